@@ -167,9 +167,10 @@ func (p *produceCall) refuseAll(err error) {
 	var invalid *record.Invalid
 	saysWhy := errors.As(err, &invalid) && invalid.Kind == record.KindCorrupt
 	for i := range p.response.Topics {
+		topic := p.handlers.topicLabel(p.response.Topics[i].Topic, p.response.Topics[i].TopicID)
 		for j := range p.response.Topics[i].Partitions {
 			a := &p.response.Topics[i].Partitions[j]
-			p.fail(a, nil, err)
+			p.fail(topic, a, nil, err)
 			if saysWhy {
 				a.ErrorMessage = &invalid.Message
 			}
@@ -260,7 +261,7 @@ func (p *produceCall) topic(i int) {
 	denied := p.context.requireTopic(acl.Write, asked.Topic, asked.TopicID, p.context.Version >= 13)
 	if denied != nil || !ok {
 		for j := range answered.Partitions {
-			p.fail(&answered.Partitions[j], nil, cmp.Or[error](denied, unknown))
+			p.fail(p.handlers.topicLabel(asked.Topic, asked.TopicID), &answered.Partitions[j], nil, cmp.Or[error](denied, unknown))
 			if denied == nil {
 				p.noteRefusal(asked, asked.Partitions[j].Partition, asked.Partitions[j].Records, unknown)
 			}
@@ -291,7 +292,7 @@ func (p *produceCall) topic(i int) {
 			if !isOneBatch(asked.Partitions[j].Records) {
 				replica = nil // Kafka validates the request format before the partition
 			}
-			p.fail(a, replica, err)
+			p.fail(name, a, replica, err)
 			p.noteRefusal(asked, a.Partition, asked.Partitions[j].Records, err)
 			traffic.ProduceFailed()
 		default:
@@ -355,7 +356,7 @@ func (p *produceCall) query(w *produceWrite) partition.AppendQuery {
 // written records the outcome of an append. flusher is nil unless the batch still needs its flush.
 func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result partition.AppendResult, err error) {
 	if err != nil {
-		p.fail(w.answer, w.replica, err)
+		p.fail(w.topic, w.answer, w.replica, err)
 		p.noteRefusal(w.asked, w.answer.Partition, w.batch, err)
 		w.traffic.ProduceFailed()
 		return
@@ -363,7 +364,7 @@ func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result p
 	p.noteAppend(w)
 	w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = result.BaseOffset, result.LogAppendTimeMs, result.LogStartOffset
 	if flusher != nil || p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset {
-		p.waiting = append(p.waiting, committing{replica: w.replica, flusher: flusher, appended: result, answer: w.answer, traffic: w.traffic})
+		p.waiting = append(p.waiting, committing{topic: w.topic, replica: w.replica, flusher: flusher, appended: result, answer: w.answer, traffic: w.traffic})
 	}
 	w.traffic.Produced(int(w.batch.Count()), len(w.batch))
 }
@@ -425,9 +426,10 @@ func rulesOf(t *config.Topic, c *Context) record.Rules {
 	return rules
 }
 
-// fail sets a partition's error. replica may be nil.
-func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backend.Replica, err error) {
+// fail sets a partition's error, and reports it. replica may be nil.
+func (p *produceCall) fail(topic string, a *kmsg.ProduceResponseTopicPartition, replica backend.Replica, err error) {
 	p.failed = true
+	p.reportRefusedRecords(topic, err)
 	a.ErrorCode = p.context.code(err)
 	if replica != nil && includesLogStart(a.ErrorCode) {
 		a.LogStartOffset = replica.LogStartOffset()

@@ -49,7 +49,11 @@ func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
 }
 
 func (h *Handlers) autoCreates(request *kmsg.MetadataRequest) bool {
-	return h.Config().AutoCreateTopicsEnable && (request.Version < 4 || request.AllowAutoTopicCreation)
+	return h.Config().AutoCreateTopicsEnable && allowsCreation(request)
+}
+
+func allowsCreation(request *kmsg.MetadataRequest) bool {
+	return request.Version < 4 || request.AllowAutoTopicCreation
 }
 
 // mayAutoCreate does not audit a denial: addByName does, if the topic is missing.
@@ -198,6 +202,7 @@ func (m *metadataBuilder) addByName(request *kmsg.MetadataRequest) {
 		seen[*name] = true
 		t, exists := m.image.Topic(*name)
 		if !m.context.authorize(acl.Describe, acl.Topic, *name) || !exists && m.autoCreate && !m.context.authorizeCreate(*name) {
+			m.reportRefusedTopic(request, *name, kerr.TopicAuthorizationFailed.Code)
 			m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.TopicAuthorizationFailed.Code, Topic: name, AuthorizedOperations: operationsOmitted})
 			continue
 		}
@@ -209,6 +214,7 @@ func (m *metadataBuilder) addByName(request *kmsg.MetadataRequest) {
 		if metadata.ValidateTopicName(*name) != nil {
 			code = kerr.InvalidTopicException.Code
 		}
+		m.reportRefusedTopic(request, *name, code)
 		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, Topic: name, IsInternal: owntopic.IsCoordinated(*name), AuthorizedOperations: m.operations(*name)})
 	}
 }

@@ -78,6 +78,7 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 		}
 	}
 	if len(known.Topics) == 0 {
+		c.reportRefusedOffsets(request.Group, response)
 		return Respond(response)
 	}
 	reply, complete := c.Pending()
@@ -95,6 +96,7 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 				}
 			}
 		}
+		c.reportRefusedOffsets(known.Group, response)
 		complete(response)
 	})
 	return reply

@@ -31,6 +31,7 @@ const firstInitFenced = 4
 
 func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDRequest) Reply {
 	if err := c.requireProducer(request.TransactionalID); err != nil {
+		c.reportRefusedProducer(err)
 		return Respond(initProducerIDError(c.code(err)))
 	}
 	const noProducerID, noProducerEpoch = -1, -1

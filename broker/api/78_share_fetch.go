@@ -57,6 +57,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 	c.release()
 	return c.asyncReply(func() Reply {
 		parts.awaitSaved()
+		c.reportRefusedAcks(update.Group, parts)
 		if !closing && fetch.MaxRecords != 0 && fetch.MaxBytes != 0 {
 			for _, id := range added {
 				parts.get(id)

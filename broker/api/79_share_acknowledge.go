@@ -40,6 +40,7 @@ func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRe
 	}
 	return c.async(func() kmsg.Response {
 		parts.awaitSaved()
+		c.reportRefusedAcks(*request.GroupID, parts)
 		return c.shareAcknowledgeResponse(parts, settings.LockDurationMs)
 	})
 }

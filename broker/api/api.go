@@ -29,6 +29,7 @@ import (
 	"sluice/broker/internal/activity"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/refusal"
 	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn"
@@ -99,6 +100,9 @@ type Deps struct {
 	// Faults and Trace belong to the test controls. They may be nil.
 	Faults *fault.Set
 	Trace  *trace.Hub
+
+	// Refusals records the errors that clients could miss. May be nil.
+	Refusals *refusal.Log
 
 	// Activity feeds the console's live view. May be nil.
 	Activity *activity.Monitor

@@ -27,6 +27,9 @@ type messageError struct {
 func (w *messageError) Error() string { return w.message }
 func (w *messageError) Unwrap() error { return w.err }
 
+// Wording implements refusal.Worded.
+func (w *messageError) Wording() string { return w.message }
+
 var (
 	errManyProducers = &messageError{kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID"}
 	errNotAdded      = &messageError{kerr.InvalidTxnState, "Partition was not added to the transaction"}
@@ -137,13 +140,13 @@ func (p *produceCall) writeHeld() {
 	for i := range p.held {
 		switch w := &p.held[i]; {
 		case w.refused != nil:
-			p.fail(w.answer, nil, w.refused)
+			p.fail(w.topic, w.answer, nil, w.refused)
 			if w.joining == nil { // otherwise OpenTransaction has told the log
 				p.noteRefusal(w.asked, w.answer.Partition, w.batch, w.refused)
 			}
 			w.traffic.ProduceFailed()
 		case w.err != nil:
-			p.fail(w.answer, w.replica, w.err)
+			p.fail(w.topic, w.answer, w.replica, w.err)
 			p.noteRefusal(w.asked, w.answer.Partition, w.batch, w.err)
 			w.traffic.ProduceFailed()
 		default:

@@ -16,6 +16,7 @@ import (
 
 // committing is a batch that is appended, but not yet flushed (flush.messages=1) or committed (acks=all).
 type committing struct {
+	topic    string
 	replica  backend.Replica
 	flusher  backend.Flusher // nil if the batch needs no flush
 	appended partition.AppendResult
@@ -98,7 +99,7 @@ func (p *produceCall) flush() {
 		w.settled = err != nil || p.request.Acks != partition.AcksAll
 		if err != nil {
 			w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = record.NoOffset, record.NoTimestamp, record.NoOffset
-			p.fail(w.answer, w.replica, err)
+			p.fail(w.topic, w.answer, w.replica, err)
 			w.traffic.ProduceFailed()
 		}
 	}
@@ -127,7 +128,7 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 		done, err := w.replica.Committed(w.appended)
 		switch {
 		case err != nil:
-			p.fail(w.answer, nil, err)
+			p.fail(w.topic, w.answer, nil, err)
 			w.settled = true
 		case done:
 			w.settled = true
@@ -142,7 +143,7 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 func (p *produceCall) Finish(delayed.Outcome) {
 	for i := range p.waiting {
 		if w := &p.waiting[i]; !w.settled {
-			p.fail(w.answer, nil, kerr.RequestTimedOut)
+			p.fail(w.topic, w.answer, nil, kerr.RequestTimedOut)
 		}
 	}
 	p.complete()

@@ -66,9 +66,10 @@ func (c *Context) detailedError(err error) (int16, *string) {
 // sharePart is one partition of a ShareFetch or ShareAcknowledge request and its response.
 type sharePart struct {
 	share.Fetched
-	acks   []delivery.Ack // they alias the request, so acknowledge clears them
-	saved  <-chan error   // set if acknowledge applied them
-	ackErr error
+	acks    []delivery.Ack // they alias the request, so acknowledge clears them
+	saved   <-chan error   // set if acknowledge applied them
+	ackErr  error
+	hadAcks bool // the request acknowledges records of the partition
 }
 
 // shareParts holds each partition once, grouped by topic in order of first use.
@@ -97,6 +98,7 @@ func (s *shareParts) get(id share.ID) *sharePart {
 }
 
 func (p *sharePart) addAck(first, last int64, types []int8) {
+	p.hadAcks = true
 	p.acks = append(p.acks, delivery.Ack{Range: delivery.Range{First: first, Last: last}, Types: types})
 }
 

@@ -52,6 +52,8 @@ const (
 	QueueFailuresKey = "sluice.queue.failures"
 	// OversizeOperationsKey lists, as JSON, each coordinator's latest operation that was too large to store.
 	OversizeOperationsKey = "sluice.coordinator.oversize.operations"
+	// RefusalsKey is the JSON of this broker's health.Refusals.
+	RefusalsKey = "sluice.refusals"
 	// ScrubReportKey is the JSON of this broker's health.ScrubReport.
 	ScrubReportKey = "sluice.scrub.report"
 	// ServicesKey lists, as JSON, the background services that this broker runs, with their errors.
@@ -80,6 +82,7 @@ type Runtime struct {
 	QueueFailures func() string
 	Services      func() string
 	ScrubReport   func() string
+	Refusals      func() string
 	Mirrors       func() string // the value of mirror.ReportKey
 	// MirrorAudit returns the response to a name that asks for an audit of a mirror.
 	MirrorAudit func(key string) string
@@ -163,7 +166,7 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 		read func() string
 	}{
 		{AdminAddressKey, r.AdminAddress}, {BalanceStatusKey, r.BalanceStatus}, {QueueFailuresKey, r.QueueFailures}, {ServicesKey, r.Services},
-		{OversizeOperationsKey, r.OversizeOperations}, {ScrubReportKey, r.ScrubReport},
+		{OversizeOperationsKey, r.OversizeOperations}, {ScrubReportKey, r.ScrubReport}, {RefusalsKey, r.Refusals},
 		{NodeContactsKey, r.NodeContacts}, {NodeReportKey, r.NodeReport}, // the report has the time, so it follows the slow contacts
 	} {
 		if fact.read != nil && slices.Contains(wanted, fact.key) {

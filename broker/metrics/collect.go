@@ -24,6 +24,8 @@ type State struct {
 	Services    func(yield func(Service) bool) // the background services that this node runs
 	Mirrors     func(yield func(Mirror) bool)
 	Findings    func() *Findings // nil unless this broker has evaluated them
+	// Refusals yields the recent refusals with their counts.
+	Refusals func(yield func(Refusal, int64) bool)
 	// Certificates yields the stores of the listeners that use TLS.
 	Certificates func(yield func(CertificateStore) bool)
 	// TransactionalIDs counts the IDs that this broker coordinates, by transaction state.
@@ -194,6 +196,11 @@ func (s *State) collect(emit page) {
 	}
 	if s.Findings != nil {
 		s.Findings().collect(emit)
+	}
+	if s.Refusals != nil {
+		for r, count := range s.Refusals {
+			emit.send(recentRefusals, float64(count), r.Kind, r.ClientID, r.Topic, r.Error, r.Setting)
+		}
 	}
 	if s.Certificates != nil {
 		for c := range s.Certificates {

@@ -9,6 +9,9 @@ type Findings struct {
 // FindingKind is what the findings of one series have in common.
 type FindingKind struct{ Code, Severity string }
 
+// Refusal is what the requests of one series of refusals have in common.
+type Refusal struct{ Kind, ClientID, Topic, Error, Setting string }
+
 // CertificateStore is the key store or the trust store of a listener.
 type CertificateStore struct {
 	Listener, Store string

@@ -52,6 +52,9 @@ func populated() *Broker {
 		Findings: func() *Findings {
 			return &Findings{EvaluatedMs: 2000, Counts: map[FindingKind]int{{"voter-down", "warning"}: 1}}
 		},
+		Refusals: func(yield func(Refusal, int64) bool) {
+			yield(Refusal{"records", "app", "orders", "MESSAGE_TOO_LARGE", "max.message.bytes"}, 3)
+		},
 		Certificates: func(yield func(CertificateStore) bool) { yield(CertificateStore{"SSL", "key", 3000}) },
 		Ready:        func() error { return errors.New("fenced") },
 		Directories: func(yield func(Directory) bool) {

@@ -115,6 +115,7 @@ const (
 	serviceFailing
 	findings
 	findingsEvaluated
+	recentRefusals
 	certificateExpiry
 	mirrorLagRecords
 	mirrorLagSeconds
@@ -341,6 +342,8 @@ var table = [rowCount]Row{
 		"Time for which a background service has been failing; 0 while it works. A node lists only the services that it runs.", ""},
 	findings: {"sluice_findings", Gauge, "findings", []string{"code", "level"},
 		"Failures and missing protection that `sluice doctor` would report, as error or warning. One broker evaluates them each minute; a code without findings has no series.", ""},
+	recentRefusals: {"sluice_recent_refusals", Gauge, "partitions", []string{"kind", "client_id", "topic", "error", "setting"},
+		"Refusals that a client could miss, with the setting that decides. A series ends ten minutes after its last refusal, and a broker has up to 20.", ""},
 	findingsEvaluated: {"sluice_findings_evaluated_timestamp_seconds", Gauge, "seconds since 1970", nil,
 		"When this broker last evaluated the findings. Only the broker in charge has it.", ""},
 	certificateExpiry: {"sluice_certificate_expiry_timestamp_seconds", Gauge, "seconds since 1970", []string{"listener", "store"},

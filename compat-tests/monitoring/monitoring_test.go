@@ -159,6 +159,8 @@ func startTraffic(t *testing.T, cluster *sluicetest.Cluster) {
 		if i == 0 {
 			_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 2, 1, map[string]*string{"remote.storage.enable": new("true")}, "orders")
 			must(t, err)
+			// The broker refuses this timestamp, which gives the metric of refusals a series.
+			_ = cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(2 * time.Hour)})
 		}
 		go func() {
 			for t.Context().Err() == nil {

@@ -141,7 +141,7 @@ groups:
 
       # One rule for every check of `sluice doctor`. Silence a code that you accept by its label.
       - alert: SluiceFinding
-        expr: max by (cluster, code, level) (sluice_findings) > 0
+        expr: max by (cluster, code, level) (sluice_findings{code!~".*-refused"}) > 0
         for: 10m
         labels: {severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'}
         annotations:
@@ -155,6 +155,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No broker evaluates the findings, so SluiceFinding cannot fire. Run `sluice doctor`."
+
+      - alert: SluiceRecordsRefused
+        expr: sum by (cluster, client_id, topic, error, setting) (sluice_recent_refusals{kind="records"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Client {{ $labels.client_id }} got {{ $labels.error }} for topic {{ $labels.topic }}, and may have dropped the records. The deciding setting: {{ or $labels.setting \"none\" }}."
+
+      # A single refusal has a series for ten minutes, so only a repeated one fires.
+      - alert: SluiceRequestsRefused
+        expr: sum by (cluster, kind, client_id, topic, error, setting) (sluice_recent_refusals{kind!="records"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Client {{ $labels.client_id }} keeps getting {{ $labels.error }} ({{ $labels.kind }}) for topic {{ $labels.topic }}. The deciding setting: {{ or $labels.setting \"none\" }}."
 
       - alert: SluiceMirrorFailing
         expr: sluice_mirror_failures > 0

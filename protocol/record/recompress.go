@@ -20,7 +20,7 @@ func (w *walk) recompress(target compress.Codec) (Batch, *Invalid) {
 		defer scratch.Release()
 		if err := scratch.Decompress(codec, payload, limit); err != nil {
 			if errors.Is(err, compress.ErrTooLarge) && target == compress.None {
-				return nil, invalid(KindTooLarge, "record batch exceeds the limit of %d bytes (max.message.bytes) without compression", w.rules.MaxMessageBytes)
+				return nil, invalid(KindTooLarge, "record batch exceeds the limit of %d bytes (max.message.bytes) without compression", w.rules.MaxMessageBytes).by("max.message.bytes")
 			}
 			return nil, w.undecodable(err)
 		}

@@ -81,12 +81,19 @@ type Invalid struct {
 	Kind         Kind
 	Message      string
 	RecordErrors []RecordError // in order; empty if it is not about single records
+	Config       string        // the topic config that decides; empty if the batch is invalid in any topic
 }
 
 func (i *Invalid) Error() string { return i.Message }
 
 func invalid(kind Kind, format string, args ...any) *Invalid {
 	return &Invalid{Kind: kind, Message: fmt.Sprintf(format, args...)}
+}
+
+// by names the topic config that decides.
+func (i *Invalid) by(config string) *Invalid {
+	i.Config = config
+	return i
 }
 
 // maxRecordErrors limits per-record errors; a batch of the default size can hold over 100,000
@@ -249,5 +256,5 @@ func checkHeader(b Batch, r Rules) *Invalid {
 }
 
 func tooLarge(size, limit int) *Invalid {
-	return invalid(KindTooLarge, "record batch of %d bytes exceeds the limit of %d bytes (max.message.bytes)", size, limit)
+	return invalid(KindTooLarge, "record batch of %d bytes exceeds the limit of %d bytes (max.message.bytes)", size, limit).by("max.message.bytes")
 }

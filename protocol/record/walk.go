@@ -24,8 +24,9 @@ type walk struct {
 	maxAt        int32 // index of the first record with maxTimestamp
 
 	errors  []RecordError
-	count   int  // invalid records, including those beyond maxRecordErrors
-	badTime bool // some record has an invalid timestamp
+	count   int    // invalid records, including those beyond maxRecordErrors
+	badTime bool   // some record has an invalid timestamp
+	config  string // the topic config that refuses the first invalid record, if any does
 }
 
 func (w *walk) prepare() {
@@ -69,7 +70,7 @@ func (w *walk) record(timestampDelta int64, offsetDelta int32, hasKey bool) {
 	}
 	switch {
 	case w.rules.Compacted && !hasKey:
-		w.bad(false, "a compacted topic does not take a record without a key")
+		w.bad(false, "cleanup.policy", "a compacted topic does not take a record without a key")
 	case w.checkTime && timestamp != NoTimestamp:
 		// The subtraction overflows as it does in Kafka.
 		age := w.rules.NowMs - timestamp
@@ -77,7 +78,7 @@ func (w *walk) record(timestampDelta int64, offsetDelta int32, hasKey bool) {
 			w.badTimestamp(timestamp)
 		}
 	case w.appendTime:
-		w.bad(true, "a producer may not claim log-append time")
+		w.bad(true, "", "a producer may not claim log-append time")
 	}
 	w.disordered = w.disordered || offsetDelta != w.index
 	w.impossible = w.impossible || timestamp < NoTimestamp
@@ -88,16 +89,23 @@ func (w *walk) record(timestampDelta int64, offsetDelta int32, hasKey bool) {
 }
 
 func (w *walk) badTimestamp(timestamp int64) {
+	config := "message.timestamp.before.max.ms"
+	if timestamp > w.rules.NowMs {
+		config = "message.timestamp.after.max.ms"
+	}
 	if w.count < maxRecordErrors {
-		w.bad(true, fmt.Sprintf("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
+		w.bad(true, config, fmt.Sprintf("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
 			timestamp, w.index, w.rules.NowMs-w.rules.BeforeMaxMs, w.rules.NowMs+w.rules.AfterMaxMs))
 		return
 	}
-	w.bad(true, "")
+	w.bad(true, config, "")
 }
 
 // bad records an error for the current record.
-func (w *walk) bad(timestamp bool, message string) {
+func (w *walk) bad(timestamp bool, config, message string) {
+	if w.count == 0 {
+		w.config = config
+	}
 	w.count++
 	w.badTime = w.badTime || timestamp
 	if len(w.errors) < maxRecordErrors {
@@ -116,7 +124,7 @@ func (w *walk) verdict() *Invalid {
 		kind = KindInvalidTimestamp
 		message = "One or more records have been rejected due to invalid timestamp"
 	}
-	return &Invalid{Kind: kind, Message: message, RecordErrors: w.errors}
+	return &Invalid{Kind: kind, Message: message, RecordErrors: w.errors, Config: w.config}
 }
 
 func (w *walk) malformed(fault string) *Invalid {
@@ -124,5 +132,6 @@ func (w *walk) malformed(fault string) *Invalid {
 }
 
 func (w *walk) recordTooLarge(size int) *Invalid {
-	return invalid(KindInvalidRecord, "record %d of %d bytes exceeds the limit of %d (max.decompressed.message.bytes)", w.index, size, w.maxRecord)
+	return invalid(KindInvalidRecord, "record %d of %d bytes exceeds the limit of %d (max.decompressed.message.bytes)", w.index, size, w.maxRecord).
+		by("max.decompressed.message.bytes")
 }

@@ -74,7 +74,7 @@ func newSlot(h *Host, spec Spec) *Slot {
 		OversizeOperations: ofNode(s, (*node.Node).OversizeOperations),
 		ScrubReport:        ofNode(s, (*node.Node).ScrubReport), Mirrors: s.mirrorReports, Version: spec.Version,
 		NodeReport: ofNode(s, (*node.Node).Report), NodeContacts: ofNode(s, (*node.Node).Contacts),
-		MirrorAudit: s.mirrorAudit,
+		MirrorAudit: s.mirrorAudit, Refusals: ofNode(s, (*node.Node).Refusals),
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)

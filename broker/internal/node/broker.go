@@ -17,6 +17,7 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/refusal"
 	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/service/balancer"
 	"sluice/broker/internal/service/findings"
@@ -59,6 +60,7 @@ type role struct {
 	restore      *restore.Service // nil without tiered storage
 	balancer     *balancer.Balancer
 	findings     *findings.Evaluator
+	refusals     *refusal.Log
 	mirrors      *mirroring.Mirrors
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
@@ -78,6 +80,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.openPartitions()
 	n.balancer = n.newBalancer()
 	n.findings = n.newFindings()
+	n.refusals = refusal.NewLog(n.log, n.clock)
 	n.openState()
 	n.mirrors = n.newMirrors()
 	if err := n.openTiered(); err != nil {
@@ -251,6 +254,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	started := n.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
 	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.Refusals = n.refusals
 	deps.SetupDone = n.options.SetupDone
 	deps.SchemaValidator = n.schemas
 	deps.AppendedAt = n.appendedAt
@@ -266,6 +270,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	state.Tiered = inspect.TieredMetrics(n.tiered, n.restore)
 	state.Services = n.serviceMetrics
 	state.Findings, state.Certificates = n.findings.Metrics, n.tls.Metrics
+	state.Refusals = n.refusals.Metrics
 	state.Mirrors = n.mirrors.Metrics
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {

@@ -95,6 +95,14 @@ func (n *Node) Contacts() string {
 	})
 }
 
+// Refusals returns the value of config.RefusalsKey, or "" on a node that is no broker.
+func (n *Node) Refusals() string {
+	if n.role == nil {
+		return ""
+	}
+	return n.refusals.Report()
+}
+
 // ReadSelf returns what a client would read about this node's next start.
 func (n *Node) ReadSelf() health.Broker {
 	return health.Broker{ID: n.ID(), Configs: map[string]string{config.NodeContactsKey: n.Contacts(), config.NodeReportKey: n.Report()}}

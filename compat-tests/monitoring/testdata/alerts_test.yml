@@ -293,3 +293,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="SluiceFindingsNotEvaluated",cluster="bad"}', value: 1}
           - {labels: '{alertname="SluiceFindingsNotEvaluated",cluster="stuck"}', value: 1}
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_recent_refusals{cluster="ok",kind="offsets"}', values: _x19 1x10}
+      - {series: 'sluice_findings{cluster="ok",code="offsets-refused",level="warning"}', values: _x19 1x10}
+      - {series: 'sluice_recent_refusals{cluster="bad",kind="offsets"}', values: 1+1x30}
+      - {series: 'sluice_recent_refusals{cluster="bad",kind="records"}', values: _x27 1x3}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="SluiceRecordsRefused",cluster="bad"}', value: 1}
+          - {labels: '{alertname="SluiceRequestsRefused",cluster="bad"}', value: 1}

@@ -78,6 +78,7 @@ func checks() []check {
 		{configs: []string{mirror.ReportKey}, run: checkMirrors},
 		{configs: []string{oversizeOperations}, run: checkCoordinators},
 		{configs: []string{services}, run: checkServices},
+		{configs: []string{RefusalsConfig}, run: checkRefusals},
 	}
 }
 

@@ -7,6 +7,7 @@
 package validate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,6 +74,7 @@ func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.Schema
 		return false, nil
 	}
 	var refused []record.RecordError
+	var firstRefused string // "key" or "value"
 	index := int32(-1)
 	for r, err := range batch.Records(0) {
 		if err != nil {
@@ -82,11 +84,14 @@ func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.Schema
 		if len(r.Headers) == 0 && key.repeats(r.Key) && value.repeats(r.Value) {
 			continue
 		}
+		checked := key.name
 		err = key.check(r.Key, r.Headers)
 		if err == nil {
+			checked = value.name
 			err = value.check(r.Value, r.Headers)
 		}
 		if err != nil {
+			firstRefused = cmp.Or(firstRefused, checked)
 			refused = append(refused, record.RecordError{BatchIndex: index, Message: err.Error()})
 		}
 		if len(refused) == maxRecordErrors {
@@ -97,7 +102,7 @@ func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.Schema
 		return false, nil
 	}
 	message := fmt.Sprintf("record %d of the batch fails the schema validation of topic %s: %s", refused[0].BatchIndex, topic, refused[0].Message)
-	return key.unknown || value.unknown, &record.Invalid{Kind: record.KindInvalidRecord, Message: message, RecordErrors: refused}
+	return key.unknown || value.unknown, &record.Invalid{Kind: record.KindInvalidRecord, Message: message, RecordErrors: refused, Config: "confluent." + firstRefused + ".schema.validation"}
 }
 
 // A part checks the keys or the values of one batch.

@@ -1,0 +1,73 @@
+package api
+
+// The handlers report here the errors that a client could miss; see package refusal.
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/refusal"
+	"sluice/internal/client/health"
+)
+
+// reportRefusal completes e with the client's identity. The brokers' own services handle their errors,
+// and the console shows them to its user.
+func (c *Context) reportRefusal(e refusal.Event) {
+	if c.origin != originNetwork {
+		return
+	}
+	e.ClientID, e.Host = c.ClientID, hostAddress(c.RemoteAddr).String()
+	if c.Principal != Anonymous {
+		e.User = c.Principal.Name
+	}
+	c.handlers.Refusals.Note(e)
+}
+
+// reportRefusedRecords reports one partition of a Produce request.
+func (p *produceCall) reportRefusedRecords(topic string, err error) {
+	p.context.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Topic: topic, Err: err, Unanswered: p.request.Acks == 0})
+}
+
+// reportRefusedProducer reports a producer that gets no ID, and so never sends its records.
+func (c *Context) reportRefusedProducer(err error) {
+	c.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Err: err})
+}
+
+// reportRefusedTopic reports a topic in a Metadata request that allows creation, as a producer's does.
+// The producer holds its records back, and drops them after its timeout.
+func (m *metadataBuilder) reportRefusedTopic(request *kmsg.MetadataRequest, topic string, code int16) {
+	if allowsCreation(request) {
+		m.context.reportRefusal(refusal.Event{Kind: health.RefusedTopic, Topic: topic, Err: kerr.ErrorForCode(code)})
+	}
+}
+
+// reportRefusedOffsets reports the errors of a commit. An automatic or asynchronous one has no caller
+// that would see them.
+func (c *Context) reportRefusedOffsets(group string, response *kmsg.OffsetCommitResponse) {
+	for i := range response.Topics {
+		t := &response.Topics[i]
+		for j := range t.Partitions {
+			if code := t.Partitions[j].ErrorCode; code != 0 {
+				topic := c.handlers.topicLabel(t.Topic, t.TopicID)
+				c.reportRefusal(refusal.Event{Kind: health.RefusedOffsets, Topic: topic, Group: group, Err: kerr.ErrorForCode(code)})
+			}
+		}
+	}
+}
+
+// reportRefusedAcks reports the errors of acknowledgements, which a consumer sees only in a callback.
+func (c *Context) reportRefusedAcks(group string, parts *shareParts) {
+	for id, p := range parts.byID {
+		if p.ackErr != nil && p.hadAcks {
+			c.reportRefusal(refusal.Event{Kind: health.RefusedAcknowledgements, Topic: c.handlers.topicName(id.Topic), Group: group, Err: p.ackErr})
+		}
+	}
+}
+
+// topicLabel returns the name of a topic that a request gives by name or by ID, or "" for an unknown ID.
+func (h *Handlers) topicLabel(name string, id [16]byte) string {
+	if name != "" {
+		return name
+	}
+	return h.topicName(id)
+}

@@ -1,0 +1,155 @@
+package refusal
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/client/health"
+	"sluice/internal/mirror"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+	"sluice/storage/producer"
+)
+
+// A cause explains an error to an operator.
+type cause struct {
+	reason  string
+	setting string // the config or the ACL that decides; empty if there is none
+	change  string
+	// retried means that a client recovers from the error or fails visibly, so that it counts only if
+	// it persists. A producer with acks=0 does neither.
+	retried bool
+}
+
+const (
+	checkACL     = "run `sluice acl check`, which names the deciding rule"
+	checkTopic   = "run `sluice topic describe`, and start the brokers of the missing replicas"
+	checkClient  = "correct or upgrade the client"
+	checkLog     = "look in the broker's log for the cause"
+	checkTimeout = "make the consumer poll more often, or raise that setting in the consumer"
+)
+
+// causeOf explains err, which has the Kafka error code.
+func causeOf(kind health.RefusalKind, code int16, err error) cause {
+	if invalid, ok := errors.AsType[*record.Invalid](err); ok {
+		return causeOfInvalid(invalid)
+	}
+	if _, ok := errors.AsType[*partition.ReadOnly](err); ok {
+		return cause{reason: "a mirror copies the topic, which is read-only", setting: mirror.MarkKey, change: "write to the source, or switch over with `sluice mirror stop`"}
+	}
+	if errors.Is(err, producer.ErrOvertakes) { // its code would blame the replicas
+		return cause{reason: "an earlier batch of the producer was refused", change: "remove the cause of that refusal", retried: true}
+	}
+	c := causeOfCode(kind, kerr.TypedErrorForCode(code))
+	// Such a message says more than the code, which stands for several causes.
+	if worded, ok := errors.AsType[Worded](err); ok {
+		c.reason = strings.TrimSuffix(worded.Wording(), ".")
+		if code == kerr.NotEnoughReplicas.Code {
+			c.setting, c.change = "", checkLog
+		}
+	}
+	return c
+}
+
+// Worded is an error whose message goes to the client in place of its code's.
+type Worded interface {
+	error
+	Wording() string
+}
+
+// causeOfInvalid explains a batch that has failed validation.
+func causeOfInvalid(invalid *record.Invalid) cause {
+	c := cause{reason: invalid.Message, setting: invalid.Config, change: "correct the producer, or change that config of the topic"}
+	switch {
+	case strings.HasSuffix(invalid.Config, ".schema.validation"):
+		// The validator's message may quote the record.
+		c.reason = "a record has no schema that the topic accepts, or does not match it"
+		c.change = "correct the producer's serializer, or turn off that config or its equivalent on the topic"
+	case invalid.Kind == record.KindTooLarge: // also of a message set
+		c.setting = "max.message.bytes"
+	case invalid.Config == "":
+		c.change = checkClient
+	case len(invalid.RecordErrors) > 0:
+		c.reason = invalid.RecordErrors[0].Message
+	}
+	return c
+}
+
+// causeOfCode is the table of the errors that need no more than their code.
+func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
+	switch code {
+	case kerr.TopicAuthorizationFailed:
+		return cause{reason: "the user lacks a right on the topic", setting: "ACL " + topicRight(kind) + " on the topic", change: checkACL}
+	case kerr.GroupAuthorizationFailed:
+		return cause{reason: "the user may not use the group", setting: "ACL READ on the group", change: checkACL}
+	case kerr.TransactionalIDAuthorizationFailed:
+		return cause{reason: "the user may not use the transactional ID", setting: "ACL WRITE on the transactional ID", change: checkACL}
+	case kerr.ClusterAuthorizationFailed:
+		return cause{reason: "the user may write to no topic", setting: "ACL WRITE on the topic", change: checkACL}
+
+	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID:
+		c := cause{reason: "the topic or the partition does not exist", change: "create the topic, or correct its name in the client", retried: true}
+		if kind == health.RefusedTopic {
+			c.setting = "auto.create.topics.enable"
+		}
+		return c
+	case kerr.InvalidTopicException:
+		return cause{reason: "the topic's name is invalid, or that of an internal topic", change: "correct the name in the client"}
+
+	case kerr.MessageTooLarge:
+		return cause{reason: "the batch is too large", setting: "max.message.bytes", change: "send smaller records, or raise that config of the topic"}
+	case kerr.RecordListTooLarge:
+		return cause{reason: "the batch is larger than a segment", setting: "segment.bytes", change: "send smaller batches, or raise that config of the topic"}
+	case kerr.InvalidRequiredAcks:
+		return cause{reason: "acks is not 0, 1 or all", setting: "acks", change: "correct that setting in the producer"}
+	case kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend:
+		return cause{reason: "too few replicas are in sync", setting: "min.insync.replicas", change: checkTopic, retried: true}
+	case kerr.RequestTimedOut:
+		return cause{reason: "the replicas did not confirm the write in time", setting: "request.timeout.ms", change: checkTopic, retried: true}
+	case kerr.NotLeaderForPartition:
+		return cause{reason: "the broker does not lead the partition", change: "check that the partition has a leader, and that the client reaches it", retried: true}
+	case kerr.KafkaStorageError:
+		return cause{reason: "the partition's disk is full or has failed", setting: "log.dirs", change: checkLog, retried: true}
+	case kerr.OutOfOrderSequenceNumber:
+		return cause{reason: "an earlier batch of the producer is missing", change: "restart the producer", retried: true}
+	case kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.TransactionAbortable:
+		return cause{
+			reason: "the producer's transaction has ended, or another producer has its transactional ID", setting: "transaction.timeout.ms",
+			change: "give each producer its own transactional.id, or raise that setting in the producer", retried: true,
+		}
+
+	case kerr.OffsetMetadataTooLarge:
+		return cause{reason: "the offset's metadata is too long", setting: "offset.metadata.max.bytes", change: "commit less metadata, or raise that config of the broker"}
+	case kerr.UnknownMemberID:
+		return cause{reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", change: checkTimeout}
+	case kerr.FencedInstanceID:
+		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value"}
+	case kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.FencedMemberEpoch:
+		return cause{reason: "the group keeps rebalancing", setting: "max.poll.interval.ms", change: checkTimeout, retried: true}
+	case kerr.InvalidRecordState:
+		return cause{
+			reason: "the consumer does not hold the records, most likely because their lock has expired", setting: "share.record.lock.duration.ms",
+			change: "acknowledge sooner, or raise that config of the group",
+		}
+	case kerr.UnknownServerError:
+		return cause{reason: "the broker could not serve the request", change: checkLog}
+	}
+	c := cause{reason: strings.TrimSuffix(cmp.Or(code.Description, code.Message), "."), change: checkClient, retried: code.Retriable}
+	if c.retried {
+		c.change = checkLog
+	}
+	return c
+}
+
+func topicRight(kind health.RefusalKind) string {
+	switch kind {
+	case health.RefusedRecords:
+		return "WRITE"
+	case health.RefusedTopic:
+		return "DESCRIBE or CREATE"
+	}
+	return "READ"
+}
