@@ -91,6 +91,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 	if b.TimestampType() == record.LogAppendTime {
 		info.LogAppendTimeMs = info.MaxTimestampMs
 	}
+	verified := t.origin != Client || l.recallProducerLocked(b)
 	update, duplicate, isDuplicate, err := l.producers.Prepare(b, t.origin, t.transactionVersion)
 	if t.transactional && !isDuplicate {
 		if unverified := l.producers.CheckVerified(b, t.origin, t.verification); unverified != nil {
@@ -124,12 +125,16 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 		}
 	}
 	l.appendedLocked(info.LastOffset + 1)
+	if !verified {
+		l.reportUnverifiedLocked(b)
+	}
 	return info, nil
 }
 
 // appendedLocked publishes the active segment's batches below end.
 func (l *Log) appendedLocked(end int64) {
 	l.producers.SetEndOffset(end)
+	l.countProducersLocked()
 	l.busy = true
 	l.end.Store(end)
 	if len(l.removals) > 0 && l.removals[0].atMs <= l.nowMs {
@@ -141,6 +146,7 @@ func (l *Log) appendedLocked(end int64) {
 
 // afterAppend runs any due flush and prepares the next roll. The caller does not hold mu.
 func (l *Log) afterAppend(rolled, prepare bool) error {
+	l.trimProducersIfDue()
 	if prepare {
 		l.background(l.prepareRoll)
 	}

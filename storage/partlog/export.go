@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"sluice/protocol/record"
-	"sluice/storage/producer"
 	"sluice/storage/segment"
 )
 
@@ -122,12 +121,12 @@ func (e *Export) fill(s *segment.Segment, offset int64) error {
 // producersAt returns a producer snapshot at a segment's base offset. The roll has written one, unless
 // a crash has lost it.
 func (l *Log) producersAt(offset int64) ([]byte, error) {
-	var producers producer.Table
+	producers := l.newProducerTable()
 	l.mu.Lock()
-	_, err := l.snapshots.LoadLatest(&producers, offset, l.nowMs, l.expirationMs.Load())
+	_, err := l.snapshots.LoadLatest(producers, offset, l.nowMs, l.expirationMs.Load())
 	l.mu.Unlock()
 	if err == nil && producers.EndOffset() < offset {
-		err = l.replayProducers(&producers, producers.EndOffset(), offset)
+		err = l.replayProducers(producers, producers.EndOffset(), offset)
 	}
 	return producers.Append(nil), err
 }

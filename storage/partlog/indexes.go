@@ -133,13 +133,14 @@ func (r *auditor) audit(s *segment.Segment) (a audit, err error) {
 // seek advances the producer state to the base offset of a segment.
 func (r *auditor) seek(base int64) error {
 	l := r.log
-	var loaded producer.Table
-	found, err := l.snapshots.LoadLatest(&loaded, base, l.nowMs, l.expirationMs.Load())
+	r.producers.SetLimit(l.budget.perLog())
+	loaded := l.newProducerTable()
+	found, err := l.snapshots.LoadLatest(loaded, base, l.nowMs, l.expirationMs.Load())
 	if err != nil {
 		return err
 	}
 	if found && loaded.EndOffset() >= r.producers.EndOffset() {
-		r.producers.TakeOver(&loaded)
+		r.producers.TakeOver(loaded)
 	}
 	segments := l.list()
 	for _, s := range segments[max(floor(segments, r.producers.EndOffset()), 0):] {

@@ -63,6 +63,8 @@ type Options struct {
 	// Background runs a function once, asynchronously. It keeps the slow flush of a rolled segment
 	// off the append path. If nil, appends wait for that flush.
 	Background func(func())
+	// Producers bounds the producer state. If it is nil, the log keeps as many as a snapshot holds.
+	Producers *ProducerBudget
 }
 
 // Recovery reports Open's repairs to a log after a crash or damage.
@@ -85,7 +87,8 @@ type Log struct {
 	background   func(func())
 	progress     func(Recovery)
 	keepDir      func() string
-	losses       []Gap // found by Open
+	budget       *ProducerBudget // may be nil
+	losses       []Gap           // found by Open
 	jitterSeed   uint64
 	spareBytes   int64
 	holesTo      int64 // gaps between segments are legal below this offset during Open
@@ -94,16 +97,17 @@ type Log struct {
 
 	// State for lock-free readers. The segment list is sorted, nonempty and copy-on-write; its last
 	// element is the active segment.
-	segments      atomic.Pointer[[]*segment.Segment]
-	logStart      atomic.Int64 // log start offset
-	start         atomic.Int64 // local log start offset; above logStart only if segments were offloaded
-	end           atomic.Int64 // log end offset
-	recoveryPoint atomic.Int64
-	truncations   atomic.Int64 // incremented before and after each; a failed read retries if it changed
-	fault         atomic.Pointer[Fault]
-	closed        atomic.Bool
-	lastFlushMs   atomic.Int64
-	epochs        *epoch.Cache // readers may read it
+	segments         atomic.Pointer[[]*segment.Segment]
+	logStart         atomic.Int64 // log start offset
+	start            atomic.Int64 // local log start offset; above logStart only if segments were offloaded
+	end              atomic.Int64 // log end offset
+	recoveryPoint    atomic.Int64
+	truncations      atomic.Int64 // incremented before and after each; a failed read retries if it changed
+	fault            atomic.Pointer[Fault]
+	closed           atomic.Bool
+	lastFlushMs      atomic.Int64
+	countedProducers atomic.Int64 // the log's part of the budget's entries
+	epochs           *epoch.Cache // readers may read it
 
 	// flushing is held to sync files or remove files that may be syncing. It is taken before mu.
 	flushing sync.Mutex
@@ -234,6 +238,7 @@ func (l *Log) ActiveProducers(nowMs int64) []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.producers.Expire(nowMs, l.expirationMs.Load())
+	l.countProducersLocked()
 	return l.producers.Active()
 }
 
@@ -243,6 +248,7 @@ func (l *Log) ExpireProducers(nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.producers.Expire(nowMs, l.expirationMs.Load())
+	l.countProducersLocked()
 }
 
 // OpenTransaction reports whether the producer has an open transaction in that epoch. If not, asOf
@@ -437,6 +443,7 @@ func (l *Log) Discard() {
 
 func (l *Log) closeFilesLocked() {
 	l.closed.Store(true)
+	l.budget.leaveLocked(l)
 	for _, s := range l.list() {
 		s.Close()
 	}

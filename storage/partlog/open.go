@@ -32,6 +32,8 @@ var sharedHandles = sync.OnceValue(func() *segment.Handles { return segment.NewH
 func Open(o Options) (*Log, error) {
 	l := &Log{fs: o.FS, dir: o.Dir, handles: o.Handles, background: o.Background, progress: o.Progress, jitterSeed: o.JitterSeed, spareBytes: o.SpareBytes, nowMs: o.NowMs}
 	l.keepDir = o.KeepDir
+	l.budget = o.Producers
+	l.producers.SetLimit(l.budget.perLog())
 	if l.handles == nil {
 		l.handles = sharedHandles()
 	}
@@ -59,6 +61,7 @@ func Open(o Options) (*Log, error) {
 	if l.manifestSum != 0 || len(l.list()) > 1 || o.CleanShutdown {
 		l.saveManifestLocked()
 	}
+	l.budget.join(l)
 	return l, nil
 }
 
@@ -189,6 +192,7 @@ func (l *Log) open(o Options) error {
 	}
 	l.manifestSum = f.manifest.sum
 	l.snapshots = producer.NewSnapshots(l.fs, l.dir, f.snapshots)
+	l.snapshots.Damaged = l.reportSnapshot
 	l.logStart.Store(max(o.LogStartOffset, 0))
 	l.start.Store(l.logStart.Load())
 	if f.tiered {
@@ -354,6 +358,10 @@ func (l *Log) recoverFrom(i int) error {
 	}
 	// Make the removals durable against another crash.
 	return l.syncDirLocked()
+}
+
+func (l *Log) reportSnapshot(offset int64, reason error) {
+	l.report(Recovery{SegmentBase: offset, Repaired: fmt.Sprintf("%v; rebuilt from the log", reason)})
 }
 
 // openProducers loads the producer state, unless recovery has rebuilt it.

@@ -226,9 +226,9 @@ func (l *Log) Head() (Head, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h := Head{StartOffset: l.logStart.Load(), EndOffset: l.start.Load(), Epochs: l.epochs.Entries()}
-	var producers producer.Table
+	producers := l.newProducerTable()
 	if h.StartOffset < h.EndOffset {
-		if _, err := l.snapshots.LoadLatest(&producers, h.EndOffset, l.nowMs, l.expirationMs.Load()); err != nil {
+		if _, err := l.snapshots.LoadLatest(producers, h.EndOffset, l.nowMs, l.expirationMs.Load()); err != nil {
 			return Head{}, &Fault{Op: "read a producer snapshot", Path: l.dir, Err: err}
 		}
 	}
@@ -255,14 +255,14 @@ func (l *Log) StartAfter(h Head) error {
 	if !l.config.Load().Tiered {
 		return ErrNotTiered // it would take the remote part for deleted
 	}
-	var producers producer.Table
+	producers := l.newProducerTable()
 	if err := producers.Load(h.Producers, h.EndOffset, l.nowMs, l.expirationMs.Load()); err != nil {
 		return err
 	}
 	l.noteTruncationLocked(h.EndOffset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
-	if err := l.startAfterLocked(h, &producers); err != nil {
+	if err := l.startAfterLocked(h, producers); err != nil {
 		return l.failedRenamingLocked("start after the remote part", err)
 	}
 	return nil

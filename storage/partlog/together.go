@@ -92,6 +92,9 @@ func (l *Log) acceptsAllLocked(c *Config, batches []record.Batch) bool {
 			return false
 		}
 	}
+	if l.producers.MayHaveForgotten(batches[0]) { // only a single append searches for the producer
+		return false
+	}
 	_, _, duplicate, err := l.producers.Prepare(batches[0], record.Client, 0)
 	return err == nil && !duplicate
 }

@@ -138,6 +138,7 @@ func (l *Log) startOverLocked(offset int64) error {
 		return err
 	}
 	l.producers.Reset(offset)
+	l.countProducersLocked()
 	return l.persistEndLocked()
 }
 
@@ -185,8 +186,8 @@ func (l *Log) rebuildProducersLocked(offset int64) error {
 // loadProducersLocked loads the latest snapshot at or before offset and replays up to offset.
 // Readers see the old state until then, since a partial one would miss open transactions.
 func (l *Log) loadProducersLocked(offset int64) error {
-	var rebuilt producer.Table
-	ok, err := l.snapshots.LoadLatest(&rebuilt, offset, l.nowMs, l.expirationMs.Load())
+	rebuilt := l.newProducerTable()
+	ok, err := l.snapshots.LoadLatest(rebuilt, offset, l.nowMs, l.expirationMs.Load())
 	if err != nil {
 		return err
 	}
@@ -194,11 +195,12 @@ func (l *Log) loadProducersLocked(offset int64) error {
 	if !ok {
 		from = l.start.Load()
 	}
-	if err := l.replayProducers(&rebuilt, from, offset); err != nil {
+	if err := l.replayProducers(rebuilt, from, offset); err != nil {
 		return err
 	}
 	rebuilt.SetEndOffset(offset)
-	l.producers.TakeOver(&rebuilt)
+	l.producers.TakeOver(rebuilt)
+	l.countProducersLocked()
 	return nil
 }
 

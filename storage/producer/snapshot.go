@@ -20,14 +20,17 @@ import (
 //	header: version 2, CRC-32C of the rest 4, number of producers 4
 //	entry:  producer id 8, epoch 2, last sequence 4, last offset 8, offset delta 4, timestamp 8,
 //	        coordinator epoch 4, first offset of the open transaction 8
+//	trailer: first offset 8, highest producer id 8, latest timestamp 8
 //
-// An entry describes the producer's last batch. The rest of its window is not stored.
+// An entry describes the producer's last batch. The rest of its window is not stored. The trailer is
+// there only if the table has forgotten producers early, and bounds those. Kafka ignores it.
 const (
-	snapshotVersion     = 1
-	snapshotHeaderBytes = 10
-	snapshotCoveredAt   = 6
-	snapshotEntryBytes  = 46
-	maxSnapshotEntries  = 1_000_000 // as many as Kafka reads
+	snapshotVersion      = 1
+	snapshotHeaderBytes  = 10
+	snapshotCoveredAt    = 6
+	snapshotEntryBytes   = 46
+	snapshotTrailerBytes = 24
+	maxSnapshotEntries   = 1_000_000 // as many as Kafka reads
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -59,6 +62,11 @@ func (t *Table) Append(dst []byte) []byte {
 		dst = binary.BigEndian.AppendUint32(dst, uint32(e.coordinatorEpoch))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(e.txnFirstOffset))
 	}
+	if f := t.forgotten; f.any {
+		for _, field := range []int64{f.from, int64(f.maxID), f.timestampMs} {
+			dst = binary.BigEndian.AppendUint64(dst, uint64(field))
+		}
+	}
 	sum := crc32.Checksum(dst[start+snapshotCoveredAt:], castagnoli)
 	binary.BigEndian.PutUint32(dst[start+2:], sum)
 	return dst
@@ -82,6 +90,7 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	if count < 0 || count > maxSnapshotEntries || int64(len(b)) < count*snapshotEntryBytes {
 		return &CorruptSnapshot{fmt.Sprintf("%d producers in %d bytes", count, len(b))}
 	}
+	t.loadTrailer(b[count*snapshotEntryBytes:], nowMs, expirationMs)
 	for ; count > 0; count-- {
 		id := record.ProducerID(binary.BigEndian.Uint64(b))
 		e := newEntry()
@@ -105,15 +114,23 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 		if e.expired(nowMs, expirationMs) {
 			continue
 		}
-		if t.producers == nil {
-			t.producers = make(map[record.ProducerID]*entry)
-		}
-		t.producers[id] = e
+		t.insert(id, e)
 		if e.txnFirstOffset != noTxn {
 			t.txns.begin(e.txnFirstOffset)
 		}
 	}
 	return nil
+}
+
+func (t *Table) loadTrailer(b []byte, nowMs, expirationMs int64) {
+	if len(b) != snapshotTrailerBytes {
+		return
+	}
+	field := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
+	f := forgotten{any: true, from: field(0), maxID: record.ProducerID(field(1)), timestampMs: field(2)}
+	if f.from >= 0 && nowMs-f.timestampMs < expirationMs {
+		t.forgotten = f
+	}
 }
 
 // Snapshots manages one log's producer snapshots, each named after its table's end offset.
@@ -123,6 +140,9 @@ type Snapshots struct {
 	offsets []int64 // ascending
 	// unsynced are those that a crash may damage.
 	unsynced []int64
+
+	// Damaged, unless it is nil, is told of each file that LoadLatest removes.
+	Damaged func(offset int64, reason error)
 }
 
 // NewSnapshots manages the existing files at offsets, which may be in any order.
@@ -203,8 +223,12 @@ func (s *Snapshots) LoadLatest(t *Table, offset, nowMs, expirationMs int64) (ok 
 		if err != nil {
 			return false, err
 		}
-		if t.Load(b, at, nowMs, expirationMs) == nil {
+		damage := t.Load(b, at, nowMs, expirationMs)
+		if damage == nil {
 			return true, nil
+		}
+		if s.Damaged != nil {
+			s.Damaged(at, damage)
 		}
 		if err := s.Remove(at); err != nil {
 			return false, err
@@ -224,7 +248,7 @@ func (s *Snapshots) read(offset int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, min(size, snapshotHeaderBytes+maxSnapshotEntries*snapshotEntryBytes))
+	b := make([]byte, min(size, snapshotHeaderBytes+maxSnapshotEntries*snapshotEntryBytes+snapshotTrailerBytes))
 	if n, err := f.ReadAt(b, 0); n < len(b) {
 		return nil, err
 	}

@@ -65,6 +65,10 @@ type Table struct {
 	txns      transactions
 	end       int64
 	seen      atomic.Int64 // the largest high watermark passed to LastStableOffset
+
+	forgotten forgotten // covers every producer that Trim has removed and that has not expired since
+	limit     int       // see SetLimit
+	trimmed   int       // see TakeTrimmed
 }
 
 // expected is the lowest first sequence that a producer has attempted.
@@ -83,6 +87,7 @@ func (t *Table) SetEndOffset(offset int64) { t.end = offset }
 // Reset empties the table and sets its end offset.
 func (t *Table) Reset(offset int64) {
 	t.producers, t.end = nil, offset
+	t.forgotten = forgotten{}
 	t.txns.open, t.txns.ended = nil, nil
 	t.txns.publish()
 	t.seen.Store(0)
@@ -92,6 +97,8 @@ func (t *Table) Reset(offset int64) {
 // afterwards.
 func (t *Table) TakeOver(from *Table) {
 	t.producers, t.end = from.producers, from.end
+	t.forgotten = from.forgotten
+	t.trimmed += from.trimmed
 	t.txns.open, t.txns.ended = from.txns.open, from.txns.ended
 	t.seen.Store(0)
 	t.txns.publish()
@@ -243,15 +250,13 @@ func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	if u.marker && u.id == ResetID {
 		// An open transaction still needs its entry, to end.
 		maps.DeleteFunc(t.producers, func(_ record.ProducerID, e *entry) bool { return e.txnFirstOffset == noTxn })
+		t.forgotten = forgotten{}
 		return Completed{}, false
 	}
 	e := t.producers[u.id]
 	if e == nil {
-		if t.producers == nil {
-			t.producers = make(map[record.ProducerID]*entry)
-		}
 		e = newEntry()
-		t.producers[u.id] = e
+		t.insert(u.id, e)
 		delete(t.expected, u.id)
 	}
 	if len(t.txns.ended) > 0 {
@@ -304,6 +309,12 @@ func (t *Table) Expire(nowMs, expirationMs int64) {
 		if e.expired(nowMs, expirationMs) {
 			delete(t.producers, id)
 		}
+	}
+	if len(t.producers) == 0 {
+		t.producers = nil // a map does not return the memory of deleted keys
+	}
+	if nowMs-t.forgotten.timestampMs >= expirationMs {
+		t.forgotten = forgotten{}
 	}
 	for id, x := range t.expected {
 		if nowMs-x.atMs >= expirationMs {

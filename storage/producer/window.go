@@ -47,6 +47,15 @@ func (w *window) add(a appended) {
 
 func (w *window) clear() { w.start, w.count = 0, 0 }
 
+// all yields the batches, oldest first.
+func (w *window) all(yield func(appended) bool) {
+	for i := range w.count {
+		if !yield(w.batches[(w.start+i)%WindowBatches]) {
+			return
+		}
+	}
+}
+
 // last is the newest batch; ok is false if there is none.
 func (w *window) last() (a appended, ok bool) {
 	if w.count == 0 {
@@ -71,6 +80,11 @@ func (w *window) find(firstSeq, lastSeq int32) (appended, bool) {
 		}
 	}
 	return appended{}, false
+}
+
+// lacksOlder reports whether a sequence precedes the window, although the window has room for more.
+func (w *window) lacksOlder(sequence int32) bool {
+	return w.count > 0 && w.count < WindowBatches && sequence < w.batches[w.start].firstSeq()
 }
 
 // follows reports whether a sequence is the successor of last. 0 follows MaxInt32.

@@ -1,0 +1,277 @@
+package partlog
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"sluice/protocol/record"
+	"sluice/storage/producer"
+	"sluice/storage/segment"
+	"sluice/storage/vfs"
+)
+
+// bounded is a rig whose log may remember only a few producers.
+type bounded struct {
+	*rig
+	budget     *ProducerBudget
+	unverified []UnverifiedBatch
+}
+
+func newBounded(t *testing.T, entries int64) *bounded {
+	b := &bounded{rig: newRig(t)}
+	b.budget = NewProducerBudget(entries*producer.EntryBytes, func(u UnverifiedBatch) { b.unverified = append(b.unverified, u) })
+	b.restart(func() { b.o.Producers, b.o.Background = b.budget, nil })
+	return b
+}
+
+func idempotent(t *testing.T, id record.ProducerID, sequence int32, timestampMs int64) record.Batch {
+	return build(t, record.BuilderOptions{ProducerID: id, BaseSequence: sequence}, 10, timestampMs)
+}
+
+// flood appends the first batch of each of n producers.
+func flood(t *testing.T, l *Log, first record.ProducerID, n int) {
+	for i := range record.ProducerID(n) {
+		mustAppend(t, l, idempotent(t, first+i, 0, 1000), 1000)
+	}
+}
+
+// However few producers a log remembers, it takes each batch once and in order, and loses no transaction.
+func TestProducerBudget_Model(t *testing.T) {
+	var searches int64
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := &forgetting{bounded: newBounded(t, 8), random: rand.New(rand.NewPCG(seed, 0)), clients: map[record.ProducerID]*client{}}
+			for range 400 {
+				m.step()
+				m.check()
+			}
+			searches += m.budget.Stats().Searches
+		})
+	}
+	if searches == 0 {
+		t.Error("no producer was forgotten")
+	}
+}
+
+type forgetting struct {
+	*bounded
+	random  *rand.Rand
+	clients map[record.ProducerID]*client
+}
+
+type client struct {
+	offsets []int64 // by sequence
+	// windowFrom is the first sequence whose retry must be acknowledged: a snapshot holds only the last.
+	windowFrom int
+	txnFrom    int64 // the first offset of the open transaction, or -1
+}
+
+func (m *forgetting) step() {
+	id := record.ProducerID(m.random.IntN(30))
+	if m.clients[id] == nil {
+		m.clients[id] = &client{txnFrom: -1}
+	}
+	c := m.clients[id]
+	transactional := id < 3
+	batch := func(sequence int) record.Batch {
+		at := 1000 + m.LogEndOffset()
+		if sequence == 0 && len(c.offsets) > 0 { // some clients stamp a retry again, which hides only a first batch
+			at = 1000 + c.offsets[0]
+		}
+		return build(m.t, record.BuilderOptions{ProducerID: id, BaseSequence: int32(sequence), Transactional: transactional}, 10, at)
+	}
+	next := len(c.offsets)
+	switch n := m.random.IntN(100); {
+	case n < 50:
+		m.write(batch(next))
+		c.offsets = append(c.offsets, m.LogEndOffset()-1)
+		if transactional && c.txnFrom < 0 {
+			c.txnFrom = m.LogEndOffset() - 1
+		}
+	case n < 80 && next > 0:
+		sequence := next - 1 - m.random.IntN(min(next, producer.WindowBatches))
+		info, err := m.AppendAsLeader(batch(sequence), 0, Client, 1000)
+		if err == nil || sequence >= c.windowFrom {
+			expect(m.t, "retry", []any{info.Duplicate, info.BaseOffset, err}, []any{true, c.offsets[sequence], nil})
+		}
+	case n < 86 && next > 0:
+		_, err := m.AppendAsLeader(batch(next+1), 0, Client, 1000)
+		expect(m.t, "gap", typeOf(err), "*producer.OutOfOrderSequence")
+	case n < 94 && c.txnFrom >= 0:
+		m.abort(id)
+		c.txnFrom = -1
+	case n == 94:
+		m.roll()
+	case n == 95:
+		m.restart(nil)
+		m.narrowWindows()
+	case n == 96:
+		m.crashed(nil)
+		m.narrowWindows()
+	}
+}
+
+func (m *forgetting) narrowWindows() {
+	for _, c := range m.clients {
+		c.windowFrom = len(c.offsets) - 1
+	}
+}
+
+// write appends a new batch in one of the three ways in which a replica receives one.
+func (m *forgetting) write(b record.Batch) {
+	end := m.LogEndOffset()
+	switch m.random.IntN(3) {
+	case 0:
+		b.SetBaseOffset(end)
+		m.follow(b)
+	case 1:
+		_, _ = m.AppendTogether([]record.Batch{b}, 0, 1000)
+	}
+	if m.LogEndOffset() == end {
+		mustAppend(m.t, m.Log, b, 1000)
+	}
+	expect(m.t, "end after a new batch", m.LogEndOffset(), end+1)
+}
+
+func (m *forgetting) check() {
+	stable := m.LogEndOffset()
+	for _, c := range m.clients {
+		if c.txnFrom >= 0 {
+			stable = min(stable, c.txnFrom)
+		}
+	}
+	expect(m.t, "last stable offset", m.LastStableOffset(m.LogEndOffset()), stable)
+	expect(m.t, "unverified", m.unverified, "[]")
+	stats := m.budget.Stats()
+	expect(m.t, "counted", stats.Entries, m.producers.Len())
+	if stats.Entries > stats.Limit+3 { // open transactions are beyond the limit
+		m.t.Fatalf("%+v", stats)
+	}
+}
+
+func TestProducerBudget_AFloodCostsOnlyItsOwnLogs(t *testing.T) {
+	budget := NewProducerBudget(100*producer.EntryBytes, nil)
+	fs := vfs.NewMem()
+	open := func(i int) *Log {
+		return mustOpen(t, Options{FS: fs, Dir: fmt.Sprint("/t-", i), NowMs: 1000, Producers: budget, RecoveryPoint: 0})
+	}
+	logs := []*Log{open(0), open(1), open(2), open(3), open(4)}
+	flood(t, logs[0], 0, 10)
+	for i := range record.ProducerID(90) {
+		for _, l := range logs[1:] {
+			flood(t, l, 100+i, 1)
+			if stats := budget.Stats(); stats.Entries > 100 {
+				t.Fatalf("%+v", stats)
+			}
+		}
+	}
+	expect(t, "producers of the quiet log", len(logs[0].ActiveProducers(1000)), 10)
+	stats := budget.Stats()
+	expect(t, "entries and forgotten ones", stats.Entries+stats.Forgotten, 370)
+	expect(t, "searches for new producers", stats.Searches, 0)
+
+	fs = fs.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+	for _, l := range logs {
+		expect(t, "close", l.Close(), nil)
+	}
+	expect(t, "entries and logs after closing", []int{int(budget.Stats().Entries), len(budget.logs)}, "[0 0]")
+	for i := range logs { // the replay meets every producer again
+		open(i)
+		if stats := budget.Stats(); stats.Entries > 100 {
+			t.Fatalf("after opening log %d: %+v", i, stats)
+		}
+	}
+}
+
+func TestProducerBudget_OpenTransactionsStartNoTrimForEachAppend(t *testing.T) {
+	b := newBounded(t, 80)
+	trims := 0
+	b.background = func(trim func()) { trims++; trim() }
+	for id := range record.ProducerID(180) {
+		b.transact(id)
+	}
+	expect(t, "producers and trims", []int{b.producers.Len(), trims}, "[180 10]")
+}
+
+// The log reports a batch whose producer's earlier batches it can no longer see.
+func TestProducerBudget_ReportsWhatItCannotVerify(t *testing.T) {
+	hide := map[string]func(*bounded){
+		"compacted": func(b *bounded) { b.compact(0, 0) },
+		"deleted":   func(b *bounded) { b.deleteBelow(3).retain(1000) },
+		"damaged": func(b *bounded) {
+			b.edit(0, segment.LogSuffix, func(data []byte) []byte { return make([]byte, len(data)) })
+		},
+		"many batches back": func(b *bounded) { b.add(20_000) },
+		"many bytes back": func(b *bounded) {
+			large := plain(b.t, 1<<20-100, 1000)
+			for range 65 {
+				mustAppend(b.t, b.Log, large, 1000)
+			}
+		},
+	}
+	for name, hide := range hide {
+		t.Run(name, func(t *testing.T) {
+			b := newBounded(t, 8)
+			for sequence := range int32(3) {
+				mustAppend(t, b.Log, idempotent(t, 1, sequence, 1000), 1000)
+			}
+			b.roll()
+			flood(t, b.Log, 100, 20)
+			hide(b)
+			info := mustAppend(t, b.Log, idempotent(t, 1, 3, 1000), 1000)
+			expect(t, "reports", b.unverified, []UnverifiedBatch{{"/t-0", info.BaseOffset, 1}})
+			expect(t, "count", b.budget.Stats().Unverified, 1)
+		})
+	}
+}
+
+// Compaction has removed the producer's last batch but not an older one, whose sequence would refuse the next.
+func TestProducerBudget_TrustsNoBatchBeforeAGap(t *testing.T) {
+	b := newBounded(t, 8)
+	first := idempotent(t, 1, 0, 1000)
+	mustAppend(t, b.Log, first, 1000)
+	mustAppend(t, b.Log, idempotent(t, 1, 1, 1000), 1000)
+	b.roll()
+	flood(t, b.Log, 100, 10)
+	b.must(b.Extent(0).Rewrite(1000, func(write func([]byte) error) error { return write(first) }))
+	mustAppend(t, b.Log, idempotent(t, 1, 2, 1000), 1000)
+	expect(t, "reports", len(b.unverified), 1)
+}
+
+func TestProducerBudget_TrustsNoMarkerWithoutItsBatches(t *testing.T) {
+	b := newBounded(t, 8)
+	b.transact(1)
+	b.roll()
+	b.abort(1)
+	flood(t, b.Log, 100, 10)
+	b.deleteBelow(1).retain(1000)
+	b.transact(1)
+	expect(t, "reports", len(b.unverified), 1)
+}
+
+// After a mirror's stop, the same ID belongs to another producer.
+func TestProducerBudget_SearchesNoFurtherThanAReset(t *testing.T) {
+	b := newBounded(t, 8)
+	flood(t, b.Log, 1, 1)
+	b.abort(producer.ResetID)
+	flood(t, b.Log, 100, 9)
+	info := mustAppend(t, b.Log, idempotent(t, 1, 0, 1000), 1000)
+	expect(t, "duplicate, searches, reports", []any{info.Duplicate, b.budget.Stats().Searches, len(b.unverified)}, "[false 1 0]")
+}
+
+func TestProducerBudget_ForgottenProducersExpire(t *testing.T) {
+	b := newBounded(t, 8)
+	flood(t, b.Log, 1, 20)
+	b.ExpireProducers(1000 + defaultProducerIDExpirationMs)
+	expect(t, "entries", b.budget.Stats().Entries, 0)
+	mustAppend(t, b.Log, idempotent(t, 1, 7, 1000), 1000)
+	expect(t, "searches", b.budget.Stats().Searches, 0)
+}
+
+func TestOpen_ReportsADamagedProducerSnapshot(t *testing.T) {
+	r := newRig(t)
+	flood(t, r.Log, 1, 2)
+	r.restart(func() { r.edit(2, segment.SnapshotSuffix, withGarbage) })
+	expect(t, "repairs and producers", []int{r.repairs(), r.producers.Len()}, "[1 2]")
+}

@@ -1,0 +1,149 @@
+package producer
+
+import (
+	"slices"
+
+	"sluice/protocol/record"
+)
+
+const (
+	// One Search reads the headers of at most so many batches, and of batches with at most so many bytes,
+	// because the partition's appends wait for it.
+	maxSearchBatches = 20_000
+	maxSearchBytes   = 64 << 20
+	// firstSearchOffsets is the length of the first range that a Search reads. Each next one is doubled.
+	firstSearchOffsets = 16
+)
+
+// A Reader visits the batches of a log in order, from the one that contains or follows an offset, until
+// visit returns false. The header suffices, except for a control batch.
+type Reader func(from int64, visit func(header record.Batch) (bool, error)) error
+
+// MayHaveForgotten reports whether the decision on a client's batch may depend on batches that the
+// table has forgotten early. The caller then calls Search before Prepare.
+func (t *Table) MayHaveForgotten(b record.Batch) bool {
+	if !t.forgotten.any || !b.HasProducerID() || b.ProducerID() > t.forgotten.maxID {
+		return false
+	}
+	if e := t.producers[b.ProducerID()]; e != nil {
+		// A follower does not search, so it knows a producer that has returned only by its newer batches.
+		return e.epoch == b.ProducerEpoch() && e.window.lacksOlder(b.BaseSequence())
+	}
+	// Brokers hand out IDs in blocks, so a new producer's ID is often a low one. Its first batch is
+	// later than all that were forgotten, which spares it the search.
+	return b.BaseSequence() > 0 || b.BaseTimestamp() <= t.forgotten.timestampMs
+}
+
+// Search reads the log backwards from its end for the last batches of b's producer, and puts its state
+// back into the table. sure is false if the producer may have batches that the search has not seen,
+// because they are too far back or no longer in the local log. Prepare then accepts b even if it is a
+// duplicate.
+func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
+	s := search{producer: b.ProducerID(), to: t.end}
+	for length := int64(firstSearchOffsets); s.goesOn(t.forgotten.from); length *= 2 {
+		if err := s.readBack(read, max(s.to-length, 0)); err != nil {
+			return false, err
+		}
+	}
+	var replayed Table
+	for _, u := range s.found {
+		replayed.Apply(u)
+	}
+	found, known := replayed.producers[s.producer], t.producers[s.producer]
+	switch {
+	case found == nil:
+		return s.to <= t.forgotten.from, nil
+	case known != nil:
+		if found.epoch == known.epoch && found.window.count > known.window.count {
+			known.window = found.window
+		}
+	case found.window.count == 0 && s.blocked:
+		// Only a marker was in reach. With an empty window, the table would refuse the next sequence.
+		return false, nil
+	case found.txnFirstOffset != noTxn:
+		// The table has no record of this transaction, so its marker would corrupt the last stable offset.
+		return false, nil
+	default:
+		t.insert(s.producer, found)
+	}
+	return true, nil
+}
+
+// search is the state of one Search.
+type search struct {
+	producer       record.ProducerID
+	to             int64    // every offset from here to the end of the log has been seen
+	found          []Update // the producer's batches among those, oldest first
+	headers, bytes int64    // of the batches that were visited
+	blocked        bool     // the offsets before to cannot be seen
+}
+
+// goesOn reports whether older batches could add to the producer's window. If the search has found none
+// down to from, the producer is not one of the forgotten ones.
+func (s *search) goesOn(from int64) bool {
+	if s.blocked || s.to == 0 {
+		return false
+	}
+	if len(s.found) == 0 {
+		return s.to > from
+	}
+	epoch := s.found[len(s.found)-1].epoch
+	batches := 0
+	for _, u := range s.found {
+		if u.epoch != epoch || !u.marker && u.batch.firstSeq() == 0 {
+			return false
+		}
+		if !u.marker {
+			batches++
+		}
+	}
+	return batches < WindowBatches
+}
+
+// readBack reads the batches from an offset up to s.to. It keeps only those after the last gap, because
+// a batch of the producer that compaction has removed would be newer than those before it.
+func (s *search) readBack(read Reader, from int64) error {
+	var (
+		found       []Update
+		first, next = s.to, int64(-1) // the batches of [first, next) have been read without a gap
+		none        Table
+		reset       bool // the IDs before a marker of ResetID are another cluster's
+	)
+	err := read(from, func(h record.Batch) (bool, error) {
+		s.headers++
+		s.bytes += record.SizeOf(h)
+		if h.BaseOffset() >= s.to || s.headers > maxSearchBatches || s.bytes > maxSearchBytes {
+			return false, nil
+		}
+		if h.BaseOffset() != next {
+			first = h.BaseOffset()
+			found = nil
+			reset = false
+		}
+		next = h.NextOffset()
+		if h.IsControl() && h.ProducerID() == ResetID {
+			found = nil
+			reset = true
+		}
+		if h.ProducerID() != s.producer {
+			return true, nil
+		}
+		u, _, _, err := none.Prepare(h, record.Replication, 0)
+		if u.has {
+			found = append(found, u)
+		}
+		return true, err
+	})
+	if next < s.to {
+		s.blocked = true
+		return err
+	}
+	s.found = slices.Concat(found, s.found)
+	if reset {
+		s.to = 0
+		return err
+	}
+	s.blocked = first > from
+	s.to = first
+	return err
+}
