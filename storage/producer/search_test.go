@@ -1,0 +1,208 @@
+package producer
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"sluice/protocol/record"
+)
+
+// history is a table with the log that it describes. Package partlog has the model test of both.
+type history struct {
+	Table
+	t       *testing.T
+	batches []record.Batch
+	visited int
+}
+
+func (h *history) build(o record.BuilderOptions, r record.Record) record.Batch {
+	o.BaseOffset = h.end
+	b, err := record.NewBuilder(o).Add(r).Build()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return b
+}
+
+func (h *history) batch(id record.ProducerID, sequence int32, timestampMs int64) record.Batch {
+	return h.build(record.BuilderOptions{ProducerID: id, BaseSequence: sequence}, record.Record{TimestampMs: timestampMs})
+}
+
+func (h *history) add(b record.Batch) {
+	u, _, _, err := h.Prepare(b, record.Replication, 0)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.Apply(u)
+	h.SetEndOffset(b.NextOffset())
+	h.batches = append(h.batches, b)
+}
+
+func (h *history) write(id record.ProducerID, sequences ...int32) {
+	for _, sequence := range sequences {
+		h.add(h.batch(id, sequence, 1000))
+	}
+}
+
+func (h *history) transact(id record.ProducerID, sequence int32) {
+	h.add(h.build(record.BuilderOptions{ProducerID: id, BaseSequence: sequence, Transactional: true}, record.Record{TimestampMs: 1000}))
+}
+
+func (h *history) mark(id record.ProducerID, epoch record.ProducerEpoch) {
+	o := record.BuilderOptions{ProducerID: id, ProducerEpoch: epoch, BaseSequence: record.NoSequence, Transactional: true, Control: true}
+	h.add(h.build(o, record.ControlRecord(record.EndTxnMarker{}, 1000)))
+}
+
+func (h *history) pad(n int) {
+	for range n {
+		h.add(h.build(record.Unattributed(), record.Record{}))
+	}
+}
+
+func (h *history) remove(offset int64) {
+	h.batches = slices.DeleteFunc(h.batches, func(b record.Batch) bool { return b.BaseOffset() == offset })
+}
+
+func (h *history) reload(nowMs int64) {
+	if err := h.Load(h.Append(nil), h.end, nowMs, 500); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+func (h *history) read(from int64, visit func(record.Batch) (bool, error)) error {
+	for _, b := range h.batches {
+		if b.NextOffset() <= from {
+			continue
+		}
+		h.visited++
+		if more, err := visit(b); !more || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decide describes what a leader does with a batch.
+func (h *history) decide(b record.Batch) string {
+	how := "unsearched"
+	if h.MayHaveForgotten(b) {
+		sure, err := h.Search(b, h.read)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		how = map[bool]string{true: "sure", false: "unsure"}[sure]
+	}
+	switch _, d, duplicate, err := h.Prepare(b, record.Client, 0); {
+	case err != nil:
+		return fmt.Sprintf("%s: %T", how, err)
+	case duplicate:
+		return fmt.Sprintf("%s: duplicate of %d", how, d.FirstOffset)
+	}
+	return how + ": new"
+}
+
+func (h *history) ids() (ids []record.ProducerID) {
+	for _, s := range h.Active() {
+		ids = append(ids, s.ProducerID)
+	}
+	return ids
+}
+
+func TestSearch(t *testing.T) {
+	forget := func(h *history) { h.write(5, 0, 1, 2); h.Trim(0) }
+	for _, c := range []struct {
+		name        string
+		before      func(*history)
+		id          record.ProducerID
+		sequence    int32
+		timestampMs int64
+		want        string
+	}{
+		{"nothing forgotten", func(h *history) { h.write(6, 0) }, 0, 3, 0, "unsearched: new"},
+		{"no producer", forget, record.NoProducerID, 3, 1000, "unsearched: new"},
+		{"a higher ID", forget, 6, 3, 1000, "unsearched: new"},
+		{"a new producer with a lower ID", forget, 4, 0, 1001, "unsearched: new"},
+		{"the same with old timestamps", forget, 4, 0, 1000, "sure: new"},
+		{"a first batch again", forget, 5, 0, 1000, "sure: duplicate of 0"},
+		{"a retry with a new timestamp", forget, 5, 1, 2000, "sure: duplicate of 1"},
+		{"the next batch", forget, 5, 3, 2000, "sure: new"},
+		{"a gap", forget, 5, 4, 2000, "sure: *producer.OutOfOrderSequence"},
+		{"after a snapshot", func(h *history) { forget(h); h.reload(1499) }, 5, 1, 1000, "sure: duplicate of 1"},
+		{"expired in a snapshot", func(h *history) { forget(h); h.reload(1500) }, 5, 1, 1000, "unsearched: new"},
+		{"not yet expired", func(h *history) { forget(h); h.Expire(1499, 500) }, 5, 1, 1000, "sure: duplicate of 1"},
+		{"expired", func(h *history) { forget(h); h.Expire(1500, 500) }, 5, 1, 1000, "unsearched: new"},
+		{"emptied", func(h *history) { forget(h); h.Reset(3) }, 5, 1, 1000, "unsearched: new"},
+		{"after a reset", func(h *history) { forget(h); h.mark(ResetID, 0) }, 5, 1, 1000, "unsearched: new"},
+		{"another cluster's ID", func(h *history) { forget(h); h.mark(ResetID, 0); h.write(6, 0); h.Trim(0) }, 5, 1, 1000, "sure: new"},
+		{"returned on a follower", func(h *history) { forget(h); h.write(5, 3) }, 5, 2, 1000, "sure: duplicate of 2"},
+		{"returned and goes on", func(h *history) { forget(h); h.write(5, 3) }, 5, 4, 1000, "unsearched: new"},
+		{"returned with a full window", func(h *history) { forget(h); h.write(5, 3, 4, 5, 6, 7) }, 5, 2, 1000, "unsearched: *producer.OutOfOrderSequence"},
+		{"a window far apart", func(h *history) {
+			for sequence := range int32(7) {
+				h.write(5, sequence)
+				h.pad(99)
+			}
+			h.Trim(0)
+		}, 5, 2, 1000, "sure: duplicate of 200"},
+		{"fenced", func(h *history) { h.transact(5, 0); h.mark(5, 1); h.Trim(0) }, 5, 1, 1000, "sure: *producer.InvalidProducerEpoch"},
+		{"its last batch compacted", func(h *history) { forget(h); h.pad(1); h.remove(2) }, 5, 3, 1000, "unsure: new"},
+		{"the log's end compacted", func(h *history) { forget(h); h.remove(2) }, 5, 3, 1000, "unsure: new"},
+		{"an older batch compacted", func(h *history) { forget(h); h.remove(1) }, 5, 2, 1000, "sure: duplicate of 2"},
+		{"a gap before all forgotten batches", func(h *history) { h.pad(2); forget(h); h.remove(1) }, 4, 3, 1000, "sure: new"},
+		{"only a marker left", func(h *history) { h.transact(5, 0); h.mark(5, 0); h.Trim(0); h.remove(0) }, 5, 1, 1000, "unsure: new"},
+		{"a transaction without its entry", func(h *history) { forget(h); h.transact(4, 0); delete(h.producers, 4) }, 4, 1, 1000, "unsure: new"},
+		{"too far back", func(h *history) { forget(h); h.pad(maxSearchBatches) }, 5, 2, 1000, "unsure: new"},
+	} {
+		h := &history{t: t}
+		c.before(h)
+		if got := h.decide(h.batch(c.id, c.sequence, c.timestampMs)); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestSearch_ReadsNoFurtherThanItNeeds(t *testing.T) {
+	for name, c := range map[string]struct {
+		id    record.ProducerID
+		write func(*history)
+	}{
+		"a full window":    {5, func(h *history) { h.write(5, 1, 2, 3, 4, 5) }},
+		"the first batch":  {5, func(h *history) { h.write(5, 0) }},
+		"an earlier epoch": {5, func(h *history) { h.transact(5, 1); h.mark(5, 1) }},
+		"never forgotten":  {4, func(h *history) { h.write(5, 1) }},
+	} {
+		h := &history{t: t}
+		h.pad(100)
+		c.write(h)
+		h.Trim(0)
+		h.decide(h.batch(c.id, 1, 1000))
+		if h.visited != firstSearchOffsets {
+			t.Errorf("%s: visited %d batches", name, h.visited)
+		}
+	}
+}
+
+func TestTable_ForgetsTheLeastRecentlyActive(t *testing.T) {
+	h := &history{t: t}
+	h.SetLimit(4)
+	h.transact(1, 0)
+	h.transact(2, 0)
+	h.write(5, 0)
+	h.write(4, 0)
+	h.write(3, 0)
+	h.write(5, 1)
+	h.mark(2, 0)
+	h.reload(1000)
+	expect := func(want string) {
+		t.Helper()
+		if got := fmt.Sprint(h.ids(), h.TakeTrimmed()); got != want {
+			t.Errorf("producers and forgotten ones: %s, want %s", got, want)
+		}
+	}
+	expect("[1 2 3 4 5] 0")
+	h.write(6, 0)
+	expect("[1 2 5 6] 2")
+	h.Trim(0)
+	expect("[1] 3")
+}
