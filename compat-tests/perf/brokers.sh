@@ -36,7 +36,15 @@ P
 begin() {
   "${argv[@]}" > "$2" 2>&1 &
   pid=$!; pids+=("$pid")
-  timeout 120 bash -c "until (exec 3<>/dev/tcp/127.0.0.1/$1) 2>/dev/null; do sleep 0.1; done"
+  await_port "$1"
+}
+await_port() { timeout 120 bash -c "until (exec 3<>/dev/tcp/127.0.0.1/$1) 2>/dev/null; do sleep 0.1; done"; }
+# make_certificate DIR: writes keystore.pem for the brokers, and sets PERF_CA for the clients.
+make_certificate() {
+  export PERF_CA=$1/certificate.pem
+  openssl req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=perf -addext subjectAltName=IP:127.0.0.1 \
+    -keyout "$1/keystore.pem" -out "$PERF_CA" 2> "$1/openssl.log"
+  cat "$PERF_CA" >> "$1/keystore.pem"
 }
 # end [SIGNAL]: ends the process that begin has started.
 end() {

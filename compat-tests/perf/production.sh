@@ -32,10 +32,7 @@ start_secure() {
 }
 
 compare() {
-  export PERF_CA=$run/certificate.pem
-  openssl req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=perf -addext subjectAltName=IP:127.0.0.1 \
-    -keyout "$run/keystore.pem" -out "$PERF_CA" 2> "$run/openssl.log"
-  cat "$PERF_CA" >> "$run/keystore.pem"
+  make_certificate "$run"
   local peers=()
   start_secure kafka "$port"
   start_secure sluice $((port + 1))

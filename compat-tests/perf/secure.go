@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 )
 
-// The listener and the account that production.sh configures.
+// The listener and the account that production.sh configures. mix.sh has the same account.
 const (
 	securePortOffset = 50
 	secureUser       = "perf"
@@ -73,11 +73,20 @@ func runSecure(ctx context.Context, args []string) error {
 	return res.emit(c.json)
 }
 
-func newSecureClient(c *common, p *produceFlags, caFile string) (*kgo.Client, error) {
+// trusting returns the option for TLS with the certificate in a PEM file.
+func trusting(caFile string) (kgo.Opt, error) {
 	pem, err := os.ReadFile(caFile)
 	roots := x509.NewCertPool()
 	if err != nil || !roots.AppendCertsFromPEM(pem) {
 		return nil, errors.Join(err, fmt.Errorf("-ca %q holds no certificate", caFile))
+	}
+	return kgo.DialTLSConfig(&tls.Config{RootCAs: roots}), nil
+}
+
+func newSecureClient(c *common, p *produceFlags, caFile string) (*kgo.Client, error) {
+	secure, err := trusting(caFile)
+	if err != nil {
+		return nil, err
 	}
 	plaintext, err := netip.ParseAddrPort(c.seeds()[0])
 	if err != nil {
@@ -87,7 +96,7 @@ func newSecureClient(c *common, p *produceFlags, caFile string) (*kgo.Client, er
 	if err != nil {
 		return nil, err
 	}
-	return kgo.NewClient(append(opts, kgo.MetadataMinAge(20*time.Millisecond), kgo.DialTLSConfig(&tls.Config{RootCAs: roots}),
+	return kgo.NewClient(append(opts, kgo.MetadataMinAge(20*time.Millisecond), secure,
 		kgo.SASL(plain.Auth{User: secureUser, Pass: securePassword}.AsMechanism()))...)
 }
 
