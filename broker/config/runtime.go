@@ -148,6 +148,11 @@ func (b *Broker) fitMemory() {
 	b.LogCleanerDedupeBufferSize = b.shareUnlessSet(memory.Cleaner, "log.cleaner.dedupe.buffer.size")
 }
 
+// ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, its share.
+func (b *Broker) ProducerStateMaxBytes() int64 {
+	return b.shareUnlessSet(memory.Producers, "sluice.producer.state.max.bytes")
+}
+
 // shareUnlessSet returns the size of a share in bytes, or the value of the config that overrides it.
 func (b *Broker) shareUnlessSet(share memory.Share, key string) int64 {
 	if b.IsSet(key) {

@@ -72,11 +72,13 @@ type Partition struct {
 
 // Replication summarizes this broker's leaders and followers.
 type Replication struct {
-	ISRShrinks, ISRExpands, ISRFailures int64 // since the start
-	FailedPartitions                    int64 // not fetched any more
-	MaxLag                              int64 // records
-	IncompleteReplicas                  int64 // known to lack records
-	CommittedTruncations                int64 // below the high watermark, since the start
+	ISRShrinks, ISRExpands, ISRFailures                     int64 // since the start
+	FailedPartitions                                        int64 // not fetched any more
+	MaxLag                                                  int64 // records
+	IncompleteReplicas                                      int64 // known to lack records
+	CommittedTruncations                                    int64 // below the high watermark, since the start
+	Producers                                               int64 // once for each replica that remembers one
+	ProducersForgotten, ProducerSearches, UnverifiedBatches int64 // since the start
 }
 
 // Cleaner is the progress of log compaction.
@@ -174,6 +176,10 @@ func (s *State) collect(emit page) {
 		r := s.Replication()
 		emit.send(incompleteReplicas, float64(r.IncompleteReplicas))
 		emit.send(committedTruncations, float64(r.CommittedTruncations))
+		emit.send(producers, float64(r.Producers))
+		emit.send(producersForgotten, float64(r.ProducersForgotten))
+		emit.send(producerSearches, float64(r.ProducerSearches))
+		emit.send(unverifiedBatches, float64(r.UnverifiedBatches))
 		emit.send(isrShrinks, float64(r.ISRShrinks))
 		emit.send(isrExpands, float64(r.ISRExpands))
 		emit.send(isrFailures, float64(r.ISRFailures))

@@ -71,6 +71,10 @@ const (
 	partitionUnderMinISR
 	incompleteReplicas
 	committedTruncations
+	producers
+	producersForgotten
+	producerSearches
+	unverifiedBatches
 	isrShrinks
 	isrExpands
 	isrFailures
@@ -253,6 +257,14 @@ var table = [rowCount]Row{
 		"Replicas that were found to lack records at start-up and have not been restored. The log names the files.", ""},
 	committedTruncations: {"sluice_truncations_below_high_watermark_total", Counter, "truncations", nil,
 		"Truncations that removed committed records from a replica. The records are kept for sluice.truncated.retention.ms.", ""},
+	producers: {"sluice_producer_state_entries", Gauge, "producers", nil,
+		"Idempotent and transactional producers that this broker remembers, counted once for each partition.", "kafka.server:type=ReplicaManager,name=ProducerIdCount"},
+	producersForgotten: {"sluice_producer_state_forgotten_total", Counter, "producers", nil,
+		"Those that it has forgotten before they expired, to stay within sluice.producer.state.max.bytes.", ""},
+	producerSearches: {"sluice_producer_state_searches_total", Counter, "searches", nil,
+		"Searches in a log for the last batches of a forgotten producer.", ""},
+	unverifiedBatches: {"sluice_producer_state_unverified_batches_total", Counter, "batches", nil,
+		"Batches that were appended although they may be duplicates, because such a search could not decide.", ""},
 	isrShrinks: {"sluice_isr_shrinks_total", Counter, "changes", nil,
 		"ISR shrinks of partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=IsrShrinksPerSec"},
 	isrExpands: {"sluice_isr_expands_total", Counter, "changes", nil,

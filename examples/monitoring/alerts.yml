@@ -120,6 +120,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} truncated committed records. Its log names the saved copies."
 
+      - alert: SluiceDuplicatesPossible
+        expr: increase(sluice_producer_state_unverified_batches_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has too many producers to check every batch for duplicates."
+
       - alert: SluiceTieredUploadStalled
         expr: sluice_tiered_upload_stalled_seconds >= 600
         labels: {severity: warning}

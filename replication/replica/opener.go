@@ -168,6 +168,7 @@ func (op *opener) logOptions(path string, id uuid.UUID, index int32, config *Top
 		JitterSeed:             jitterSeed(id, index),
 		Progress:               op.recovering,
 		Background:             op.set.options.Background,
+		Producers:              op.set.options.Producers,
 	}
 }
 

@@ -98,6 +98,8 @@ type Options struct {
 	// BeforeLoss has a function for each topic whose loss needs a precaution. A replica that is known to lack
 	// records calls it until it returns true, and only then leads. It must not block. May be nil.
 	BeforeLoss map[string]func() (ready bool)
+	// Producers bounds the producer state of all logs. May be nil.
+	Producers *partlog.ProducerBudget
 	// InOrder opens and closes logs sequentially, for deterministic tests.
 	InOrder bool
 }

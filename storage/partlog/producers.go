@@ -26,10 +26,9 @@ type ProducerBudget struct {
 	trimAt   atomic.Int64 // limit, or more if the last trim could not get below it
 	trimming atomic.Bool  // set from the decision to trim until its end
 
-	forgotten, searches, unverifiedBatches atomic.Int64
-
-	mu   sync.Mutex // guards logs; it is taken after a log's locks
-	logs map[*Log]struct{}
+	mu    sync.Mutex // guards the fields below; it is taken after a log's locks
+	logs  map[*Log]struct{}
+	stats ProducerStats // without Entries
 }
 
 // UnverifiedBatch is a batch that a log has appended although it may be a duplicate.
@@ -45,18 +44,40 @@ type ProducerStats struct {
 	Forgotten      int64 // entries that were removed before they expired
 	Searches       int64 // for a forgotten producer's last batches
 	Unverified     int64 // see UnverifiedBatch
+
+	LastForgotten, LastUnverified ProducerEvent
+}
+
+// ProducerEvent says in which log and when something has happened. It is zero if nothing has.
+type ProducerEvent struct {
+	Dir  string
+	AtMs int64
 }
 
 // NewProducerBudget returns a budget for that much memory. It calls unverified with a log's lock held.
 func NewProducerBudget(bytes int64, unverified func(UnverifiedBatch)) *ProducerBudget {
 	b := &ProducerBudget{limit: int(max(bytes/producer.EntryBytes, minProducersPerLog)), unverified: unverified, logs: map[*Log]struct{}{}}
+	b.stats.Limit = int64(b.limit)
 	b.trimAt.Store(int64(b.limit))
 	return b
 }
 
 // Stats returns the current figures.
 func (b *ProducerBudget) Stats() ProducerStats {
-	return ProducerStats{b.entries.Load(), int64(b.limit), b.forgotten.Load(), b.searches.Load(), b.unverifiedBatches.Load()}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	stats := b.stats
+	stats.Entries = b.entries.Load()
+	return stats
+}
+
+func (b *ProducerBudget) record(change func(*ProducerStats)) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	change(&b.stats)
 }
 
 // perLog is the limit of a single table. Without it, replaying one segment could exhaust the memory
@@ -172,7 +193,10 @@ func (l *Log) countProducersLocked() {
 		l.budget.entries.Add(n - before)
 	}
 	if trimmed := l.producers.TakeTrimmed(); trimmed > 0 {
-		l.budget.forgotten.Add(int64(trimmed))
+		l.budget.record(func(s *ProducerStats) {
+			s.Forgotten += int64(trimmed)
+			s.LastForgotten = ProducerEvent{l.dir, max(l.nowMs, s.LastForgotten.AtMs)} // an idle log's clock lags
+		})
 	}
 }
 
@@ -189,9 +213,7 @@ func (l *Log) recallProducerLocked(b record.Batch) (sure bool) {
 	if !l.producers.MayHaveForgotten(b) {
 		return true
 	}
-	if l.budget != nil {
-		l.budget.searches.Add(1)
-	}
+	l.budget.record(func(s *ProducerStats) { s.Searches++ })
 	// Damaged old records must not stop new ones, so a failed read only leaves the batch unverified.
 	sure, err := l.producers.Search(b, l.visitFrom)
 	l.countProducersLocked()
@@ -202,7 +224,10 @@ func (l *Log) reportUnverifiedLocked(b record.Batch) {
 	if l.budget == nil {
 		return
 	}
-	l.budget.unverifiedBatches.Add(1)
+	l.budget.record(func(s *ProducerStats) {
+		s.Unverified++
+		s.LastUnverified = ProducerEvent{l.dir, l.nowMs}
+	})
 	l.budget.unverified(UnverifiedBatch{l.dir, b.BaseOffset(), b.ProducerID()})
 }
 

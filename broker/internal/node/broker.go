@@ -156,6 +156,7 @@ func (n *Node) openPartitions() {
 		Opened:            n.followOpened,
 		Failed:            n.directoryFailed,
 		Internal:          usesReserve,
+		Producers:         n.producers,
 		BeforeLoss:        map[string]func() bool{owntopic.Schemas: n.idSkip.Done},
 	})
 	n.closers = append(n.closers, n.replicas.Close)
@@ -229,7 +230,7 @@ func (r *role) closeCoordinators() error {
 func (n *Node) inspect(quorum inspect.Quorum) *inspect.Node {
 	return &inspect.Node{
 		ID: n.nodeID(), Ready: n.Ready, Config: n.settings.Broker, Image: n.controller.Image,
-		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber,
+		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber, Producers: n.producers,
 		Quorum: quorum, Peers: n.newPeers("metrics"),
 		Groups: n.groups.Runtime, Rebalances: n.groups.Rebalances, Transactions: n.transactions.Runtime,
 		Clock: n.clock, Log: n.log,

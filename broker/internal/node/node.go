@@ -39,21 +39,23 @@ import (
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 	"sluice/storage/logdir"
+	"sluice/storage/partlog"
 	"sluice/storage/vfs"
 )
 
 // Node is one run of a node. Its methods are safe for concurrent use.
 type Node struct {
-	options  Options
-	fs       vfs.FS
-	static   *config.Broker
-	settings *liveconfig.Settings
-	log      *zap.Logger
-	tls      listener.TLS
-	sasl     *authn.Authenticator
-	quotas   *quota.Enforcer
-	clock    clock.Clock
-	memory   *memory.Accountant
+	options   Options
+	fs        vfs.FS
+	static    *config.Broker
+	settings  *liveconfig.Settings
+	log       *zap.Logger
+	tls       listener.TLS
+	sasl      *authn.Authenticator
+	quotas    *quota.Enforcer
+	clock     clock.Clock
+	memory    *memory.Accountant
+	producers *partlog.ProducerBudget
 
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled

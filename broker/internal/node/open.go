@@ -65,6 +65,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.metrics = metrics.New(n.options.Version)
 	n.metrics.SetQuotas(n.quotas.Metrics)
 	n.metrics.SetMemory(n.memory)
+	n.producers = n.newProducerBudget()
 	if err := n.bind(); err != nil {
 		return err
 	}

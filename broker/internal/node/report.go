@@ -44,6 +44,7 @@ func (r *recent[T]) get(compute func() T) T {
 // Report returns the value of config.NodeReportKey.
 func (n *Node) Report() string {
 	report := n.lastReport.get(n.inspectSelf)
+	report.Producers = n.producerReport()
 	report.Backup = n.lastBackup.get(func() *health.Backup {
 		return inspect.Backup(n.Tiered(), n.settings.Broker(), n.settings.Topic, n.controller.Image())
 	})

@@ -139,6 +139,14 @@ tests:
         exp_samples: [{labels: '{alertname="SluiceCommittedRecordsTruncated",cluster="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'sluice_producer_state_unverified_batches_total{cluster="ok"}', values: 1+0x30}
+      - {series: 'sluice_producer_state_unverified_batches_total{cluster="bad"}', values: 0 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceDuplicatesPossible",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'sluice_cleaner_uncleanable_partitions{cluster="ok"}', values: 0+0x30}
       - {series: 'sluice_cleaner_uncleanable_partitions{cluster="bad"}', values: 1+0x30}
     promql_expr_test:

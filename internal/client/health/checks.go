@@ -77,6 +77,7 @@ func checks() []check {
 		{run: checkDrains},
 		{configs: []string{mirror.ReportKey}, run: checkMirrors},
 		{configs: []string{oversizeOperations}, run: checkCoordinators},
+		{configs: []string{NodeConfig}, run: checkProducers},
 		{configs: []string{services}, run: checkServices},
 		{configs: []string{RefusalsConfig}, run: checkRefusals},
 	}

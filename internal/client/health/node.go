@@ -31,6 +31,8 @@ type Node struct {
 	// StartErrors says why the node, if it stopped now, would not start or could not rejoin.
 	StartErrors []string `json:"startErrors,omitempty"`
 	Backup      *Backup  `json:"backup,omitempty"` // nil without tiered storage
+	// Producers is nil while the producer state has stayed within its limit.
+	Producers *Producers `json:"producers,omitempty"`
 }
 
 // Voter identifies a voter. Directory is empty if the voters are static.

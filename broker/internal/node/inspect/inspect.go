@@ -19,6 +19,7 @@ import (
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
+	"sluice/storage/partlog"
 	"sluice/storage/producer"
 )
 
@@ -31,6 +32,7 @@ type Node struct {
 	Quorum       Quorum
 	Peers        backend.Peers
 	Replicas     *replica.Set
+	Producers    *partlog.ProducerBudget
 	Fetchers     *fetcher.Set
 	Scrubber     *replica.Scrubber
 	Groups       *coordinator.Runtime[*group.Machine]
@@ -108,10 +110,12 @@ func (n *Node) hasLateTransaction(r *replica.Replica) bool {
 
 func (n *Node) replication() metrics.Replication {
 	c, losses := n.Replicas.ISRChanges(), n.Replicas.Losses()
+	producers := n.Producers.Stats()
 	return metrics.Replication{
 		ISRShrinks: c.Shrinks, ISRExpands: c.Expands, ISRFailures: c.Failures,
 		FailedPartitions: n.Fetchers.Failed(), MaxLag: n.Fetchers.MaxLag(),
 		IncompleteReplicas: int64(losses.IncompleteReplicas), CommittedTruncations: losses.Truncations,
+		Producers: producers.Entries, ProducersForgotten: producers.Forgotten, ProducerSearches: producers.Searches, UnverifiedBatches: producers.Unverified,
 	}
 }
 
