@@ -25,13 +25,15 @@ import (
 // An entry describes the producer's last batch. The rest of its window is not stored. The trailer is
 // there only if the table has forgotten producers early, and bounds those. Kafka ignores it.
 const (
-	snapshotVersion      = 1
-	snapshotHeaderBytes  = 10
-	snapshotCoveredAt    = 6
-	snapshotEntryBytes   = 46
-	snapshotTrailerBytes = 24
-	maxSnapshotEntries   = 1_000_000 // as many as Kafka reads
+	snapshotVersion     = 1
+	snapshotHeaderBytes = 10
+	snapshotCoveredAt   = 6
+	snapshotEntryBytes  = 46
+	maxSnapshotEntries  = 1_000_000 // as many as Kafka reads
 )
+
+// SnapshotTrailerBytes is the size of the trailer, in a snapshot that has one.
+const SnapshotTrailerBytes = 24
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -123,7 +125,7 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 }
 
 func (t *Table) loadTrailer(b []byte, nowMs, expirationMs int64) {
-	if len(b) != snapshotTrailerBytes {
+	if len(b) != SnapshotTrailerBytes {
 		return
 	}
 	field := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
@@ -248,7 +250,7 @@ func (s *Snapshots) read(offset int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, min(size, snapshotHeaderBytes+maxSnapshotEntries*snapshotEntryBytes+snapshotTrailerBytes))
+	b := make([]byte, min(size, snapshotHeaderBytes+maxSnapshotEntries*snapshotEntryBytes+SnapshotTrailerBytes))
 	if n, err := f.ReadAt(b, 0); n < len(b) {
 		return nil, err
 	}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
+
+	"sluice/storage/producer"
 )
 
 // entries calls one for each entry of size bytes, ignoring preallocated trailing zeros.
@@ -142,7 +144,7 @@ func (p *printer) producerEntries(header func(version uint16, checksum uint32, c
 		p.damageAt(2, "snapshot checksum mismatch")
 	}
 	entries := content[headerBytes:]
-	if int64(len(entries)) != count*size {
+	if rest := int64(len(entries)) - count*size; rest != 0 && rest != producer.SnapshotTrailerBytes {
 		p.damageAt(covered, "%d producers take %d bytes, %d follow", count, count*size, len(entries))
 	}
 	for at := int64(headerBytes); len(entries) >= size; entries, at = entries[size:], at+size {

@@ -172,6 +172,25 @@ func TestVerify_AcceptsACompactedOpenTransaction(t *testing.T) {
 	}
 }
 
+func TestVerify_AcceptsASnapshotWithForgottenProducers(t *testing.T) {
+	fsys := wellMade(t)
+	dir := dataDir + "/crowded-0"
+	budget := partlog.NewProducerBudget(0, nil)
+	l, err := partlog.Open(partlog.Options{FS: fsys, Dir: dir, NowMs: 1, Producers: budget})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for id := range record.ProducerID(10) {
+		b, built := record.NewBuilder(record.BuilderOptions{ProducerID: id}).Add(record.Record{TimestampMs: 1}).Build()
+		_, appended := l.AppendAsLeader(b, 0, partlog.Client, 1)
+		err = errors.Join(err, built, appended)
+	}
+	err = errors.Join(err, l.Close(), checkpoint.WritePartitionMetadata(fsys, dir, uuid.UUID{3}))
+	if faults := verified(t, fsys); err != nil || len(faults) > 0 || budget.Stats().Forgotten == 0 {
+		t.Fatal(err, faults, budget.Stats())
+	}
+}
+
 // The metadata log has no checkpoint of its start, which retention moves to a snapshot inside a segment.
 func TestVerify_AcceptsATrimmedMetadataLog(t *testing.T) {
 	const folder = "/__cluster_metadata-0/"
