@@ -47,6 +47,7 @@ dist: ## build archives, SBOMs and deb, wheel and npm packages in dist/, for PLA
 	packaging/dist '$(DIST)' '$(VERSION)' $(PLATFORMS)
 
 release: ## create dist/release, a git repository with the module path MODULE and the tag VERSION
+	@tools/parts/evidence check
 	packaging/release '$(DIST)/release' '$(MODULE)' '$(VERSION)'
 
 # ---- testing
@@ -90,6 +91,10 @@ smoke diff apidiff:
 .PHONY: test-full
 test-full: ## run the tests that CI leaves out, or those in PART="a b"; resumes unless AGAIN=1 (root)
 	@tools/parts/run $(PART)
+
+.PHONY: evidence
+evidence: ## write the parts that have passed into docs/develop/evidence.md, which `make release` checks
+	@tools/parts/evidence write
 
 .PHONY: parts
 parts: ## list the suites, proofs and benchmarks that PART can name, with their [settings]
