@@ -16,6 +16,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -259,25 +260,45 @@ func (rt *Runtime[M]) SubmitAll(name string, op func(m M, nowMs int64) (machine.
 	}
 }
 
-// Each calls f on each active partition in turn. f blocks the partition, so it must be brief, and
-// it must not modify the machine.
+// Each calls f on each active partition in turn, as Look does.
 func (rt *Runtime[M]) Each(ctx context.Context, f func(partition int32, m M)) error {
 	for _, partition := range rt.Partitions() {
-		s := rt.shard(partition)
-		if s == nil {
-			continue
-		}
-		called := make(chan struct{})
-		look := func(m M) { f(partition, m) }
-		if !s.post(event[M]{kind: lookEvent, look: look, looked: func() { close(called) }}) {
-			continue
-		}
-		select {
-		case <-called:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := rt.Look(ctx, partition, func(m M) { f(partition, m) }); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// Look calls f on a partition, if that is active. f blocks the partition, so it must be brief, and
+// it must not modify the machine. If ctx ends before the partition gets to f, Look returns its
+// error. f never runs after Look has returned.
+func (rt *Runtime[M]) Look(ctx context.Context, partition int32, f func(m M)) error {
+	s := rt.shard(partition)
+	if s == nil {
+		return nil
+	}
+	// The event stays queued when ctx ends. Whoever sets claimed decides whether f runs, so that it
+	// cannot write to what the caller has begun to read.
+	var claimed atomic.Bool
+	look := func(m M) {
+		if !claimed.Swap(true) {
+			f(m)
+		}
+	}
+	looked := make(chan struct{})
+	if !s.post(event[M]{kind: lookEvent, look: look, looked: func() { close(looked) }}) {
+		return nil
+	}
+	select {
+	case <-looked:
+		return nil
+	case <-ctx.Done():
+	}
+	if !claimed.Swap(true) {
+		return ctx.Err()
+	}
+	<-looked
 	return nil
 }
 

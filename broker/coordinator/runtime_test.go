@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,6 +48,31 @@ func TestRuntime_QueuedOperationsShareABatch(t *testing.T) {
 			t.Errorf("%d batches, want 2", f.log.batches)
 		}
 		f.wantValues(append([]string{"first"}, want...)...)
+	})
+}
+
+func TestRuntime_LookThatTimedOutNeverRuns(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *fixture) {
+		f.Load(0, 1, f.log)
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		finished := false
+		go func() {
+			// This one has begun when the time is up, so Look waits for it.
+			err := f.Look(ctx, 0, func(*list) {
+				time.Sleep(time.Minute)
+				finished = true
+			})
+			if err != nil || !finished {
+				t.Errorf("Look returned %v while its function was running", err)
+			}
+		}()
+		synctest.Wait()
+		if err := f.Each(ctx, func(int32, *list) { t.Error("the function ran after Each had returned") }); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+		f.wantValues() // it queues behind both
 	})
 }
 
