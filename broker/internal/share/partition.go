@@ -89,6 +89,10 @@ type sharePartition struct {
 	// It may be early, since a released lock does not move it. It is nil while nothing is armed.
 	timer     clock.Timer
 	timerAtMs int64
+	// changes counts the calls of scheduleLocked, which follows every change. visited is the last
+	// result of backlog, and holds while the count is the same.
+	changes uint64
+	visited visit
 	queueState
 	leaseState
 }
@@ -154,6 +158,7 @@ func (p *sharePartition) failure() error {
 
 // scheduleLocked starts whatever the window needs.
 func (p *sharePartition) scheduleLocked() {
+	p.changes++
 	if p.ctx.Err() != nil {
 		return
 	}

@@ -3,7 +3,6 @@ package share
 import (
 	"context"
 	"reflect"
-	"time"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/backend"
@@ -39,8 +38,8 @@ type queueState struct {
 	scanErr, deadLetterErr error
 	indexBytes             int64 // its part of Leader.indexBytes; accountLocked keeps the two in step
 	retention              retention
-	// recheckAtMs is when Refresh next compares a drained queue with its saved state. recheckSkipped
-	// means that Refresh has left that out since the last recheck, so a receive must make up for it.
+	// recheckAtMs is IdleInterval after the last comparison with the saved state. recheckSkipped
+	// means that Refresh has left that out since then, so a receive must make up for it.
 	recheckAtMs    int64
 	recheckSkipped bool
 }
@@ -192,45 +191,4 @@ func (l *Leader) Position(groupID string, id ID, replica backend.Replica, epoch 
 		return 0, err // it is loading, and may have chosen any offset
 	}
 	return min(offset, p.window.StartOffset()), err
-}
-
-// IdleInterval is how often periodic work visits a queue without unfinished records.
-const IdleInterval = time.Minute
-
-// Refresh makes the loaded queues notice new records, and offsets that an administrator has changed.
-func (l *Leader) Refresh() {
-	for _, p := range l.loaded() {
-		due := false
-		_, _ = p.withQueue(func(q *delivery.Queue) { // Apply handles a failure
-			q.ForgetIdle(l.Clock.NowMs(), p.highWatermark)
-			due = p.window.StartOffset() < p.highWatermark || l.nowMs() >= p.recheckAtMs
-			p.recheckSkipped = !due
-		})
-		if due {
-			l.recheck(p)
-		}
-	}
-}
-
-// recheckIfSkipped lets a receive find the records of a drained queue that an administrator has rewound.
-func (l *Leader) recheckIfSkipped(p *sharePartition) {
-	p.mu.Lock()
-	skipped := p.recheckSkipped
-	p.mu.Unlock()
-	if skipped {
-		l.recheck(p)
-	}
-}
-
-// recheck compares a partition that no session uses with its saved state.
-func (l *Leader) recheck(p *sharePartition) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if g := l.groups[p.key.Group]; g != nil && g.users[ID{p.key.Topic, p.key.Partition}] == 0 {
-		p.update(func(*delivery.Window) {
-			p.stale = true
-			p.recheckAtMs = l.nowMs() + IdleInterval.Milliseconds()
-			p.recheckSkipped = false
-		})
-	}
 }

@@ -51,11 +51,17 @@ func (l *Leader) QueueFailures() queuewire.Failures {
 	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save)}
 }
 
+// countsLocked is the part of statusLocked that looks for no problems.
+func (p *sharePartition) countsLocked(nowMs int64, peek int) queuewire.Status {
+	status := p.queue.Status(nowMs, p.readable, peek)
+	status.Uncommitted = max(0, p.highWatermark-max(p.readable, p.window.StartOffset()))
+	return status
+}
+
 // statusLocked says which state each unfinished record of the queue is in, and what else holds them up.
 func (p *sharePartition) statusLocked(peek int) queuewire.Status {
 	l := p.leader
-	status := p.queue.Status(l.Clock.NowMs(), p.readable, peek)
-	status.Uncommitted = max(0, p.highWatermark-max(p.readable, p.window.StartOffset()))
+	status := p.countsLocked(l.Clock.NowMs(), peek)
 	status.Mishaps = queuewire.Mishaps{LockTimeouts: p.lockTimeouts.Load(), Lost: p.lost.Load()}
 	if p.syncErr != nil {
 		status.Report(queuewire.SaveFailed, "cannot read or save the delivery state: %v", p.syncErr)

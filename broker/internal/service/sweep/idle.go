@@ -41,9 +41,33 @@ func (s *Sweeper) noteSweep(image *metadata.Image, trimmed []led) {
 	s.last.finished = s.leader.Clock.Elapsed()
 }
 
+// isCurrent reports whether the last complete sweep still says which partitions are quiet.
+func (s *Sweeper) isCurrent() bool {
+	settled := s.last.image == s.leader.Image() && s.last.repeats >= settledSweeps
+	return settled && s.leader.Clock.Elapsed()-s.last.finished < share.IdleInterval
+}
+
+// longKeep is the age limit from which a deletion may be late by share.IdleInterval.
+const longKeep = time.Hour
+
+// isQuiet reports whether a partition can wait for the next complete sweep.
+func (s *Sweeper) isQuiet(p led) bool {
+	if _, aged := s.aged.Load(p.ID); !p.onAck && !aged && p.keepMs >= longKeep.Milliseconds() {
+		return true
+	}
+	return s.isEmpty(p) || s.isUnread(p)
+}
+
+// isUnread reports whether a partition's only reader is a queue that needs its first record.
+func (s *Sweeper) isUnread(p led) bool {
+	if len(p.readers) != 1 || p.Index >= p.readers[0].QueuePartitions {
+		return false
+	}
+	replica, err := s.leader.Replicas.Get(p.name, p.Index)
+	return err == nil && s.leader.StartsBy(string(p.readers[0].Group), p.ID, replica.LogStartOffset())
+}
+
 // allIdle reports whether a sweep would find nothing to do, and so need not list the readers.
 func (s *Sweeper) allIdle() bool {
-	settled := s.last.image == s.leader.Image() && s.last.repeats >= settledSweeps
-	recent := s.leader.Clock.Elapsed()-s.last.finished < share.IdleInterval
-	return settled && recent && !slices.ContainsFunc(s.last.trimmed, func(p led) bool { return !s.isEmpty(p) })
+	return s.isCurrent() && !slices.ContainsFunc(s.last.trimmed, func(p led) bool { return !s.isQuiet(p) })
 }

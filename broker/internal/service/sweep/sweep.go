@@ -13,6 +13,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"sluice/broker/coordinator/group"
@@ -36,7 +37,9 @@ type Sweeper struct {
 	// laggards holds, for each partition, the group that delete on ack waited for in the last
 	// complete sweep. noteLaggards replaces it.
 	laggards map[share.ID]laggard
-	last     lastSweep // noteSweep updates it
+	// aged has the partitions whose first record had reached the age limit when trim last saw them.
+	aged sync.Map  // share.ID to struct{}; a complete sweep clears it first
+	last lastSweep // noteSweep updates it
 }
 
 // New returns the Sweeper of the partitions that l leads.
@@ -83,6 +86,9 @@ type led struct {
 	name    string
 	configs map[string]string // of the topic
 	readers []group.Reader
+	// From the configs, once the partition is known to delete finished records.
+	onAck  bool
+	keepMs int64 // negative without an age limit
 }
 
 func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
@@ -101,12 +107,17 @@ func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
 			}
 		}
 		if _, found := slices.BinarySearch(trimmed, p.name); found {
+			p.onAck, p.keepMs = l.Config().DeletesOnAck(p.configs), l.Config().KeepFinishedMs(p.configs)
 			due = append(due, p)
 		}
 	}
 	if incomplete != nil {
 		return incomplete
 	}
+	if s.isCurrent() {
+		return s.trimAll(ctx, slices.DeleteFunc(due, s.isQuiet))
+	}
+	s.aged.Clear()
 	if err := s.trimAll(ctx, due); err != nil {
 		return err
 	}
@@ -136,7 +147,7 @@ func ledPartitions(image *metadata.Image, self metadata.BrokerID, topics []strin
 		}
 		for index := range t.Partitions {
 			if p := &t.Partitions[index]; p.Leader == self {
-				all = append(all, led{share.ID{Topic: t.ID, Index: int32(index)}, p, name, configs, readers})
+				all = append(all, led{ID: share.ID{Topic: t.ID, Index: int32(index)}, Partition: p, name: name, configs: configs, readers: readers})
 			}
 		}
 	}

@@ -60,10 +60,13 @@ func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []posi
 	}
 	logStart := replica.LogStartOffset()
 	oldEnd := logStart // the records below it have reached the topic's age limit
-	if keepMs := l.Config().KeepFinishedMs(p.configs); keepMs >= 0 {
-		oldEnd, err = l.FirstYounger(replica, p.LeaderEpoch, keepMs)
+	if p.keepMs >= 0 {
+		oldEnd, err = l.FirstYounger(replica, p.LeaderEpoch, p.keepMs)
 	}
-	onAck := l.Config().DeletesOnAck(p.configs) && len(p.readers) > 0
+	if oldEnd > logStart {
+		s.aged.Store(p.ID, struct{}{})
+	}
+	onAck := p.onAck && len(p.readers) > 0
 	if err != nil || !onAck && oldEnd <= logStart {
 		return false, nil, err
 	}
