@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -69,5 +70,55 @@ func TestMetrics_AddUpOverACluster(t *testing.T) {
 		awaitSum(cluster, nodes[1:], 1, "sluice_offline_partitions")
 		awaitSum(cluster, nodes[1:], 80, lag...)
 		awaitSum(cluster, nodes[1:], 30, committed...)
+	})
+}
+
+// Each partition has one replica, so the coordinator must ask the other brokers.
+func TestMetrics_LagInSecondsAndSums(t *testing.T) {
+	config := broker.Config{Admin: "127.0.0.1:0", Overrides: map[string]string{"default.replication.factor": "1"}}
+	brokertest.RunWith(t, 3, config, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 3)
+		writer := c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		var offsets kadm.Offsets
+		var seconds []string
+		for p := range int32(3) {
+			for _, age := range []time.Duration{time.Hour, time.Minute} {
+				c.Must(writer.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Partition: p, Timestamp: time.Now().Add(-age)}).FirstErr())
+			}
+			offsets.AddOffset("t", p, int64(p), -1)
+			seconds = append(seconds, fmt.Sprintf(`sluice_group_lag_seconds{group="g",partition="%d",topic="t"}`, p))
+		}
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "g", offsets))
+		awaitMinutes := func(want string, series ...string) {
+			brokertest.Until(c.T, fmt.Sprint(series, " = ", want), func(context.Context) (bool, error) {
+				var minutes []int
+				for _, b := range c.Nodes {
+					found := scrape(c, b, series...)
+					for _, name := range series {
+						if value, err := strconv.ParseFloat(found[name], 64); err == nil {
+							minutes = append(minutes, int(value/60))
+						}
+					}
+				}
+				if fmt.Sprint(minutes) != want {
+					return false, fmt.Errorf("got %v minutes", minutes)
+				}
+				return true, nil
+			})
+		}
+		awaitMinutes("[60 1 0]", seconds...)
+
+		// A member that reads nothing. Only partition 0 is more than one offset behind.
+		member := c.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		c.Poll(member)
+		const stalled = `sluice_group_stalled_partitions{group="g",partition="0",topic="t"}`
+		awaitSum(c, c.Nodes, 0, stalled)
+		c.Pass(5 * time.Minute)
+		awaitMinutes("[65 6 0]", seconds...)
+
+		c.Must(c.Admin.AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: "sluice.metrics.max.series", Value: new("8")}}))
+		awaitMinutes("[65]", `sluice_group_lag_seconds{group="g",topic="t"}`)
+		awaitSum(c, c.Nodes, 3, `sluice_group_lag_records{group="g",topic="t"}`)
+		awaitSum(c, c.Nodes, 1, stalled)
 	})
 }

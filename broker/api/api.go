@@ -125,6 +125,9 @@ type Deps struct {
 	// Inspect serves noderpc.Inspect, and may read the disk. May be nil.
 	Inspect func(payload []byte) ([]byte, error)
 
+	// Unread serves noderpc.Unread, and reads the disk. May be nil.
+	Unread func(payload []byte) ([]byte, error)
+
 	// Mirror serves noderpc.Mirror. May be nil.
 	Mirror func(ctx context.Context, payload []byte) error
 

@@ -70,6 +70,8 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 		return callQuery(c, h.Survey, call.Payload)
 	case noderpc.Inspect:
 		return callQuery(c, h.Inspect, call.Payload)
+	case noderpc.Unread:
+		return callQuery(c, h.Unread, call.Payload)
 	case noderpc.Health:
 		return callQuery(c, h.Health, call.Payload)
 	case noderpc.Report:

@@ -29,6 +29,8 @@ var sluiceRows = []Row{
 		Doc: "Written by the balancer: its copies in progress, as TOPIC:PARTITION:BROKER, with :disk for one within a broker."},
 	{Name: "sluice.cap.replication.factor", Type: Boolean, Default: "false", Internal: true,
 		Doc: "For development: a new topic gets as many replicas as there are registered brokers if its creator asks for more. Set it on the controllers."},
+	{Name: "sluice.metrics.max.series", Type: Int, Default: "100000", Valid: AtLeast(1), Update: ClusterWide, Internal: true,
+		Doc: "The series of one subject, such as partitions or committed offsets, above which /metrics sums them by topic, by group or for the node."},
 	{Name: "sluice.telemetry.otlp.url", Type: Password, NoDefault: true, Valid: httpURL, Internal: true,
 		Doc: "The URL to which the broker forwards the metrics that clients push, such as http://collector:4318/v1/metrics; if unset, it does not."},
 	{Name: "sluice.console.access", Type: String, NoDefault: true, Valid: OneOf("off", "metadata", "read", "write"), Internal: true,

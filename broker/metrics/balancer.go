@@ -9,7 +9,7 @@ type Balancer struct {
 }
 
 // collect emits nothing for nil.
-func (b *Balancer) collect(emit page) {
+func (b *Balancer) collect(emit *page) {
 	if b == nil {
 		return
 	}

@@ -105,24 +105,33 @@ type Lag struct {
 	Records      int64
 	Unknown      bool // the high watermark is unavailable, so Records is meaningless
 	Committed    int64
+	// AgeMs is the age of the oldest record that the group has not committed, or 0 if there is none.
+	// It is meaningless without HasAge.
+	AgeMs  int64
+	HasAge bool
+	// StuckMs is the time since the offset last moved, or 0 if the group has no members.
+	StuckMs int64
+}
+
+// stallMs is how long a group must leave records unread to count as stalled.
+const stallMs = 5 * 60_000
+
+func (l Lag) stalled() bool {
+	behind := !l.Unknown && l.Records > 1 // a single offset may be a commit marker
+	// After a quiet period, the offset is old although the first new record has only just arrived.
+	justArrived := l.HasAge && l.AgeMs < stallMs
+	return behind && l.StuckMs >= stallMs && !justArrived
 }
 
 // SetState replaces the sources that scrapes read.
 func (b *Broker) SetState(s State) { b.state.Store(&s) }
 
-// collect writes all metrics of the table.
-func (b *Broker) collect(emit page) {
+// collect writes all metrics of the table. It flushes after each subject, so that the page holds
+// the series of only one at a time.
+func (b *Broker) collect(emit *page) {
 	emit.send(buildInfo, 1, b.version)
-	b.topics.Range(func(name, recorder any) bool {
-		t, topic := recorder.(*Topic), name.(string)
-		emit.send(topicBytesIn, float64(t.bytesIn.Load()), topic)
-		emit.send(topicRecordsIn, float64(t.recordsIn.Load()), topic)
-		emit.send(topicBytesOut, float64(t.bytesOut.Load()), topic)
-		emit.send(topicProduceFailures, float64(t.produceFailures.Load()), topic)
-		emit.send(topicFetchFailures, float64(t.fetchFailures.Load()), topic)
-		emit.send(verificationFailures, float64(t.verificationFailures.Load()), topic)
-		return true
-	})
+	b.collectTopics(emit)
+	emit.flush()
 	b.listeners.Range(func(key, counts any) bool {
 		l, name := counts.(*listener), key.(string)
 		emit.send(connections, float64(l.open.Load()), name)
@@ -137,9 +146,29 @@ func (b *Broker) collect(emit page) {
 	if state := b.state.Load(); state != nil {
 		state.collect(emit)
 	}
+	emit.collectSummed()
+	emit.flush()
 }
 
-func (s *State) collect(emit page) {
+func (b *Broker) collectTopics(emit *page) {
+	b.deleted.Lock()
+	defer b.deleted.Unlock()
+	for name, recorder := range b.topics.Range {
+		recorder.(*Topic).collect(emit, name.(string))
+	}
+	// Without them the sums would fall, which Prometheus takes for a restart.
+	if emit.isSummed(topicBytesIn) {
+		b.deleted.collect(emit, "")
+	}
+}
+
+func (t *Topic) collect(emit *page, name string) {
+	for row, counter := range t.counters {
+		emit.send(row, float64(counter.Load()), name)
+	}
+}
+
+func (s *State) collect(emit *page) {
 	if s.Ready != nil {
 		emit.send(ready, boolean(s.Ready() == nil))
 	}
@@ -171,6 +200,7 @@ func (s *State) collect(emit page) {
 			}
 		}
 		emit.send(lateTransactions, float64(late))
+		emit.flush()
 	}
 	if s.Replication != nil {
 		r := s.Replication()
@@ -191,6 +221,7 @@ func (s *State) collect(emit page) {
 	}
 	if s.Share != nil {
 		s.Share().collect(emit)
+		emit.flush()
 	}
 	if s.Scrubber != nil {
 		s.Scrubber().collect(emit)
@@ -217,12 +248,14 @@ func (s *State) collect(emit page) {
 		for m := range s.Mirrors {
 			m.collect(emit)
 		}
+		emit.flush()
 	}
 	if s.Balancer != nil {
 		s.Balancer().collect(emit)
 	}
 	if s.Tiered != nil {
 		s.Tiered().collect(emit)
+		emit.flush()
 	}
 	if s.Cleaner != nil {
 		c := s.Cleaner()
@@ -257,21 +290,36 @@ func (s *State) collect(emit page) {
 		for g, n := range counts {
 			emit.send(groupCount, float64(n), g.State, g.Type)
 		}
+		emit.flush()
 	}
 	if s.Rebalances != nil {
 		for groupType, n := range s.Rebalances {
 			emit.send(groupRebalances, float64(n), groupType)
 		}
 	}
-	if s.Lags != nil {
-		for l := range s.Lags {
-			labels := []string{label(l.Group), strconv.Itoa(int(l.Partition)), l.Topic}
-			emit.send(groupCommitted, float64(l.Committed), labels...)
-			if !l.Unknown {
-				emit.send(groupLag, float64(max(l.Records, 0)), labels...)
-			}
+	if s.Lags != nil && emit.err == nil { // no peer is asked for a caller who has gone
+		s.collectLags(emit)
+	}
+}
+
+func (s *State) collectLags(emit *page) {
+	withoutAge := 0
+	for l := range s.Lags {
+		labels := []string{label(l.Group), strconv.Itoa(int(l.Partition)), l.Topic}
+		emit.send(groupCommitted, float64(l.Committed), labels...)
+		if !l.Unknown {
+			emit.send(groupLag, float64(max(l.Records, 0)), labels...)
+		}
+		if l.HasAge {
+			emit.send(groupLagSeconds, float64(l.AgeMs)/1000, labels...)
+		} else {
+			withoutAge++
+		}
+		if l.stalled() {
+			emit.send(groupStalled, 1, labels...)
 		}
 	}
+	emit.send(groupLagUnknown, float64(withoutAge))
 }
 
 // label escapes a client-supplied name that is not valid UTF-8, which Prometheus requires.

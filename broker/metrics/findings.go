@@ -18,7 +18,7 @@ type CertificateStore struct {
 	ExpiryMs        int64 // of the certificate that expires first, in Unix milliseconds
 }
 
-func (f *Findings) collect(emit page) {
+func (f *Findings) collect(emit *page) {
 	if f == nil {
 		return
 	}

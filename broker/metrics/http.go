@@ -21,7 +21,7 @@ func (b *Broker) HTTPResponded(port string, status int) {
 	count.(*atomic.Uint64).Add(1)
 }
 
-func (b *Broker) collectHTTP(emit page) {
+func (b *Broker) collectHTTP(emit *page) {
 	for key, count := range b.http.Range {
 		series := key.(httpSeries)
 		emit.send(httpResponses, float64(count.(*atomic.Uint64).Load()), series.port, strconv.Itoa(series.status))

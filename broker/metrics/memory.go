@@ -5,7 +5,7 @@ import "sluice/internal/memory"
 // SetMemory names the accountant of the node's memory.
 func (b *Broker) SetMemory(a *memory.Accountant) { b.memory.Store(a) }
 
-func (b *Broker) collectMemory(emit page) {
+func (b *Broker) collectMemory(emit *page) {
 	accountant := b.memory.Load()
 	if accountant == nil {
 		return

@@ -5,6 +5,7 @@ package metrics
 
 import (
 	"iter"
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -24,7 +25,14 @@ type Broker struct {
 	state     atomic.Pointer[State]
 	quotas    atomic.Pointer[iter.Seq[Quota]]
 	memory    atomic.Pointer[memory.Accountant]
+	maxSeries atomic.Pointer[func() int]
 	version   string
+	// deleted has the sums of the topics that ForgetTopic has removed. The lock keeps a scrape from
+	// counting a topic twice or not at all.
+	deleted struct {
+		sync.Mutex
+		Topic
+	}
 }
 
 // New returns the metrics of one broker. version labels sluice_build_info.
@@ -52,14 +60,31 @@ func (b *Broker) AddTopic(name string) *Topic {
 
 // ForgetTopic ends the series of a deleted topic.
 func (b *Broker) ForgetTopic(name string) {
-	if b != nil {
-		b.topics.Delete(name)
+	if b == nil {
+		return
+	}
+	b.deleted.Lock()
+	defer b.deleted.Unlock()
+	t, existed := b.topics.LoadAndDelete(name)
+	if !existed {
+		return
+	}
+	sums := maps.Collect(b.deleted.counters)
+	for row, counter := range t.(*Topic).counters {
+		sums[row].Add(counter.Load())
 	}
 }
 
 // Topic counts the traffic of one topic.
 type Topic struct {
 	bytesIn, recordsIn, bytesOut, produceFailures, fetchFailures, verificationFailures atomic.Uint64
+}
+
+// counters yields each counter with its row of the table.
+func (t *Topic) counters(yield func(row int, counter *atomic.Uint64) bool) {
+	_ = yield(topicBytesIn, &t.bytesIn) && yield(topicRecordsIn, &t.recordsIn) && yield(topicBytesOut, &t.bytesOut) &&
+		yield(topicProduceFailures, &t.produceFailures) && yield(topicFetchFailures, &t.fetchFailures) &&
+		yield(verificationFailures, &t.verificationFailures)
 }
 
 // Produced counts records appended for clients, and their batch bytes as stored.

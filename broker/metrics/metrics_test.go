@@ -96,7 +96,8 @@ func populated() *Broker {
 			return Cleaner{DirtiestRatio: 0.25, LastRunMs: 1500, Uncleanable: map[string]int{"/d1": 1}, Logs: 2, ReadBytes: 30, WrittenBytes: 10, RemovedRecords: 4}
 		},
 		Lags: func(yield func(Lag) bool) {
-			yield(Lag{Group: "billing\xff", Topic: "orders", Partition: 0, Records: -1})
+			yield(Lag{Group: "billing\xff", Topic: "orders", Partition: 0, Records: -1, HasAge: true})
+			yield(Lag{Group: "stuck", Topic: "orders", Records: 2, StuckMs: stallMs})
 		},
 	})
 	return b
@@ -146,6 +147,7 @@ sluice_group_rebalances_total{type="consumer"} 2
 # HELP sluice_group_lag_records High watermark minus committed offset, at least 0, for groups that this broker coordinates. Absent if the high watermark is unavailable.
 # TYPE sluice_group_lag_records gauge
 sluice_group_lag_records{group="\"billing\\xff\"",partition="0",topic="orders"} 0
+sluice_group_lag_records{group="stuck",partition="0",topic="orders"} 2
 # HELP sluice_ready 1 while /ready succeeds. For a broker, that means it can accept a Produce request.
 # TYPE sluice_ready gauge
 sluice_ready 0

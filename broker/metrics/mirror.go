@@ -10,7 +10,7 @@ type Mirror struct {
 // MirrorLag is how far a topic's partitions on one broker are behind the source.
 type MirrorLag struct{ Records, Ms int64 }
 
-func (m Mirror) collect(emit page) {
+func (m Mirror) collect(emit *page) {
 	for topic, lag := range m.Lags {
 		emit.send(mirrorLagRecords, float64(lag.Records), m.Name, topic)
 		emit.send(mirrorLagSeconds, float64(lag.Ms)/1000, m.Name, topic)

@@ -1,90 +1,115 @@
 package metrics
 
 import (
+	"cmp"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"math"
 	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/common/expfmt"
+
+	"sluice/internal/memory"
 )
 
-// maxScrapes limits concurrent scrapes, each of which holds all series in memory. Further scrapes
-// get status 503.
-const maxScrapes = 4
+const (
+	// maxScrapes limits concurrent scrapes. Further ones get status 503.
+	maxScrapes = 4
+	// memoryTimeout ends a scrape's wait for memory, with the same status.
+	memoryTimeout = 10 * time.Second
+
+	// A scrape takes about scrapeBytes, mostly to compress, and seriesBytes for each series that it holds.
+	scrapeBytes = 1 << 20
+	seriesBytes = 128
+)
 
 // Handler serves the broker's metrics and the standard Go and process metrics over HTTP. It uses a
 // private registry, so brokers in one process collide neither with each other nor with the host.
 func (b *Broker) Handler() http.Handler {
-	return promhttp.HandlerFor(b.newRegistry(), promhttp.HandlerOpts{
-		MaxRequestsInFlight: maxScrapes,
-		// Clients choose some label values. An invalid or duplicate series must not fail the scrape.
-		ErrorHandling: promhttp.ContinueOnError,
-	})
+	runtime := prometheus.NewRegistry()
+	runtime.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return &handler{broker: b, runtime: runtime, scrapes: make(chan struct{}, maxScrapes)}
 }
 
-func (b *Broker) newRegistry() *prometheus.Registry {
-	c := &collector{broker: b}
-	for _, row := range table {
-		c.descs = append(c.descs, prometheus.NewDesc(row.Name, row.Help, row.Labels, nil))
+// handler writes the page while it collects it. promhttp would first gather every series.
+type handler struct {
+	broker  *Broker
+	runtime prometheus.Gatherer
+	scrapes chan struct{} // has an element for each running scrape
+	// neededBytes is the memory that the last scrape took, and that the next reserves; 0 before the first.
+	neededBytes atomic.Int64
+}
+
+// ServeHTTP implements http.Handler.
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	select {
+	case h.scrapes <- struct{}{}:
+		defer func() { <-h.scrapes }()
+	default:
+		http.Error(w, fmt.Sprintf("Limit of concurrent requests reached (%d), try again later.", maxScrapes), http.StatusServiceUnavailable)
+		return
 	}
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(c, collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return registry
-}
-
-// collector exports the metric table. It reads the broker's counters and State at scrape time.
-type collector struct {
-	broker *Broker
-	descs  []*prometheus.Desc // indexed like table
-}
-
-// Describe implements prometheus.Collector.
-func (c *collector) Describe(out chan<- *prometheus.Desc) {
-	for _, desc := range c.descs {
-		out <- desc
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (c *collector) Collect(out chan<- prometheus.Metric) {
-	c.broker.collect(page{descs: c.descs, out: out})
-}
-
-// A page receives the series of one scrape.
-type page struct {
-	descs []*prometheus.Desc
-	out   chan<- prometheus.Metric
-}
-
-// send adds a counter or gauge series. labels are the values of the row's labels, in order.
-func (p page) send(row int, value float64, labels ...string) {
-	kind := prometheus.GaugeValue
-	if table[row].Kind == Counter {
-		kind = prometheus.CounterValue
-	}
-	metric, err := prometheus.NewConstMetric(p.descs[row], kind, value, labels...)
-	p.add(row, metric, err)
-}
-
-// sendHistogram adds a histogram series, in seconds.
-func (p page) sendHistogram(row int, h *histogram, labels ...string) {
-	var count uint64
-	cumulative := make(map[float64]uint64, durationBuckets)
-	for i := range durationBuckets {
-		count += h.buckets[i].Load()
-		cumulative[float64(uint64(firstBucketMicros)<<i)/1e6] = count
-	}
-	count += h.buckets[durationBuckets].Load()
-	sum := time.Duration(h.sumNanos.Load()).Seconds()
-	metric, err := prometheus.NewConstHistogram(p.descs[row], count, sum, cumulative, labels...)
-	p.add(row, metric, err)
-}
-
-func (p page) add(row int, metric prometheus.Metric, err error) {
+	release, err := h.reserve(r.Context())
 	if err != nil {
-		metric = prometheus.NewInvalidMetric(p.descs[row], err)
+		http.Error(w, "Other scrapes hold the memory for metrics, try again later.", http.StatusServiceUnavailable)
+		return
 	}
-	p.out <- metric
+	defer release()
+	h.neededBytes.Store(scrapeBytes + seriesBytes*int64(h.writePage(w, r)))
+}
+
+func (h *handler) reserve(ctx context.Context) (release func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, memoryTimeout)
+	defer cancel()
+	pool := h.broker.memory.Load().Pool(memory.Scrapes)
+	bytes := cmp.Or(h.neededBytes.Load(), pool.Limit()) // the first scrape runs alone
+	return func() { pool.Release(bytes) }, pool.Reserve(ctx, bytes)
+}
+
+// writePage returns the most series that it has held at once.
+func (h *handler) writePage(w http.ResponseWriter, r *http.Request) (mostHeld int) {
+	format := expfmt.Negotiate(r.Header)
+	w.Header().Set("Content-Type", string(format))
+	var body io.Writer = w
+	if acceptsGzip(r.Header) {
+		w.Header().Set("Content-Encoding", "gzip")
+		compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
+		defer compressed.Close()                                // fails only if the caller is gone
+		body = compressed
+	}
+	p := newPage(newEncoder(body, format), h.broker.seriesLimit())
+	standard, _ := h.runtime.Gather() // a collector that fails leaves out only its own metrics
+	for _, family := range standard {
+		if p.err == nil {
+			p.err = p.encoder.Encode(family)
+		}
+	}
+	h.broker.collect(p)
+	return p.mostHeld
+}
+
+func (b *Broker) seriesLimit() int {
+	if limit := b.maxSeries.Load(); limit != nil {
+		return (*limit)()
+	}
+	return math.MaxInt
+}
+
+func acceptsGzip(header http.Header) bool {
+	for coding := range strings.SplitSeq(strings.Join(header.Values("Accept-Encoding"), ","), ",") {
+		name, weight, _ := strings.Cut(strings.ReplaceAll(coding, " ", ""), ";q=")
+		if name == "gzip" {
+			q, err := strconv.ParseFloat(weight, 64)
+			return err != nil || q > 0 // no weight means 1
+		}
+	}
+	return false
 }

@@ -1,16 +1,25 @@
 package metrics
 
 import (
+	"compress/gzip"
+	"errors"
+	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
+	"sluice/internal/memory"
 )
 
 func scrape(h http.Handler) *httptest.ResponseRecorder {
@@ -26,13 +35,6 @@ func wantLines(t *testing.T, b *Broker, lines ...string) {
 		if n := strings.Count(body, "\n"+line+"\n"); n != 1 {
 			t.Errorf("%s occurs %d times", line, n)
 		}
-	}
-}
-
-// Handler omits invalid series, so this test is what catches a wrong label count or a duplicate.
-func TestRegistry_AcceptsEverySeries(t *testing.T) {
-	if _, err := populated().newRegistry().Gather(); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -75,4 +77,87 @@ func TestHandler_LimitsConcurrentScrapes(t *testing.T) {
 	}
 	close(release)
 	scrapes.Wait()
+}
+
+func TestHandler_WaitsForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, accountant := New(""), memory.NewAccountant(256<<20)
+		b.SetMemory(accountant)
+		pool := accountant.Pool(memory.Scrapes)
+		pool.Charge(pool.Limit())
+		if code := scrape(b.Handler()).Code; code != http.StatusServiceUnavailable {
+			t.Errorf("status %d without memory, want 503", code)
+		}
+		time.AfterFunc(time.Second, func() { pool.Release(pool.Limit()) })
+		if code := scrape(b.Handler()).Code; code != http.StatusOK || pool.Used() != 0 {
+			t.Errorf("status %d, and %d bytes are still reserved", code, pool.Used())
+		}
+	})
+}
+
+// Each format carries a metric that is written in several parts.
+func TestHandler_Formats(t *testing.T) {
+	const partitions = 2*seriesPerPart + 1
+	b := New("")
+	b.SetState(State{Partitions: func(yield func(Partition) bool) {
+		for i := range int32(partitions) {
+			yield(Partition{Topic: "t", Partition: i, SizeBytes: 1})
+		}
+	}})
+	protobuf := string(expfmt.NewFormat(expfmt.TypeProtoDelim))
+	for _, test := range []struct{ accept, acceptEncoding, encoding string }{
+		{"", "", ""}, {"text/plain", "zstd, gzip;q=0.5", "gzip"}, {"", "gzip; q=0", ""}, {protobuf, "gzip", "gzip"},
+	} {
+		request, response := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil), httptest.NewRecorder()
+		request.Header.Set("Accept", test.accept)
+		request.Header.Set("Accept-Encoding", test.acceptEncoding)
+		b.Handler().ServeHTTP(response, request)
+		var body io.Reader = response.Body
+		if got := response.Header().Get("Content-Encoding"); got != test.encoding {
+			t.Fatalf("%+v: the encoding is %q", test, got)
+		}
+		var err error
+		if test.encoding != "" {
+			body, err = gzip.NewReader(body)
+		}
+		decoder, sum := expfmt.NewDecoder(body, expfmt.ResponseFormat(response.Header())), 0.0
+		for err == nil {
+			var family dto.MetricFamily
+			err = decoder.Decode(&family)
+			for _, m := range family.GetMetric() {
+				if family.GetName() == table[logSize].Name {
+					sum += m.GetGauge().GetValue()
+				}
+			}
+		}
+		if !errors.Is(err, io.EOF) || sum != partitions {
+			t.Errorf("%+v: the sum is %v: %v", test, sum, err)
+		}
+	}
+}
+
+// The library, which sorts what it gathers, writes the same lines for each metric.
+func TestHandler_WritesWhatTheLibraryWould(t *testing.T) {
+	b := populated()
+	state := *b.state.Load()
+	state.Partitions = func(yield func(Partition) bool) {
+		for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(seriesPerPart + 1) {
+			yield(Partition{Topic: []string{"t", "t.1", "t1"}[i%3], Partition: int32(i / 3)})
+		}
+	}
+	b.SetState(state)
+	body := scrape(b.Handler()).Body.String()
+	families, err := prometheus.Gatherers{gatherer(b)}.Gather() // it also refuses duplicates
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, family := range families {
+		var want strings.Builder
+		if _, err := expfmt.MetricFamilyToText(&want, family); err != nil {
+			t.Fatal(err)
+		}
+		if strings.HasPrefix(family.GetName(), "sluice_") && !strings.Contains(body, want.String()) {
+			t.Errorf("the page lacks\n%s", &want)
+		}
+	}
 }

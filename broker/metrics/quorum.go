@@ -24,7 +24,7 @@ type QuorumReplica struct {
 	LagRecords int64
 }
 
-func (q Quorum) collect(emit page) {
+func (q Quorum) collect(emit *page) {
 	emit.send(activeController, boolean(q.Active))
 	emit.send(quorumLeader, float64(q.LeaderID))
 	emit.send(quorumElections, float64(q.Epoch))

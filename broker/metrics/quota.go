@@ -13,7 +13,7 @@ type Quota struct {
 // SetQuotas sets the source of the quota metrics. Unlike State, controllers have them too.
 func (b *Broker) SetQuotas(quotas iter.Seq[Quota]) { b.quotas.Store(&quotas) }
 
-func (b *Broker) collectQuotas(emit page) {
+func (b *Broker) collectQuotas(emit *page) {
 	quotas := b.quotas.Load()
 	if quotas == nil {
 		return

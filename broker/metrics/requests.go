@@ -90,7 +90,7 @@ func (h *histogram) count() (n uint64) {
 	return n
 }
 
-func (a *api) collect(name string, emit page) {
+func (a *api) collect(name string, emit *page) {
 	emit.send(requests, float64(a.duration.count()), name)
 	emit.send(requestBytes, float64(a.bytes.Load()), name)
 	emit.sendHistogram(requestDuration, &a.duration, name)
@@ -119,7 +119,7 @@ func errorName(code int16) string {
 	return strconv.Itoa(int(code))
 }
 
-func (b *Broker) collectRequests(emit page) {
+func (b *Broker) collectRequests(emit *page) {
 	for key := range b.apis {
 		if a := b.apis[key].Load(); a != nil {
 			a.collect(kmsg.NameForKey(int16(key)), emit)

@@ -20,7 +20,7 @@ type DamagedFile struct {
 	Offsets                 int64
 }
 
-func (s Scrubber) collect(emit page) {
+func (s Scrubber) collect(emit *page) {
 	emit.send(scrubPasses, float64(s.Passes))
 	emit.send(scrubLastPass, float64(s.LastPassMs)/1000)
 	emit.send(scrubBytes, float64(s.Bytes))

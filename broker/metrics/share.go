@@ -35,7 +35,7 @@ type SharePartition struct {
 	QueueStatus  *queuewire.Status // the rest of a queue's state; may be nil
 }
 
-func (s Share) collect(emit page) {
+func (s Share) collect(emit *page) {
 	emit.send(shareSessions, float64(s.Sessions))
 	emit.send(shareLockTimeouts, float64(s.LockTimeouts))
 	emit.send(shareDeadLetters, float64(s.DeadLetters))
@@ -62,7 +62,7 @@ func (s Share) collect(emit page) {
 	}
 }
 
-func (p SharePartition) collectQueue(emit page) {
+func (p SharePartition) collectQueue(emit *page) {
 	q, group, partition := p.Queue, label(p.Group), fmt.Sprint(p.Partition)
 	for state, records := range map[string]int64{
 		"ready": q.Ready, "in_flight": q.InFlight, "delayed": q.Delayed, "blocked": q.Blocked, "dying": q.Dying,

@@ -156,10 +156,14 @@ const (
 	coordinatorLoadTime
 	coordinatorLoadMax
 	groupLag
+	groupLagSeconds
+	groupLagUnknown
+	groupStalled
 	groupCommitted
 	groupMembers
 	groupCount
 	groupRebalances
+	summedLabels
 	buildInfo
 	rowCount
 )
@@ -437,6 +441,12 @@ var table = [rowCount]Row{
 		"kafka.server:type=group-coordinator-metrics, transaction-coordinator-metrics, name=partition-load-time-max"},
 	groupLag: {"sluice_group_lag_records", Gauge, "records", []string{"group", "partition", "topic"},
 		"High watermark minus committed offset, at least 0, for groups that this broker coordinates. Absent if the high watermark is unavailable.", "kafka.consumer:type=consumer-fetch-manager-metrics,name=records-lag"},
+	groupLagSeconds: {"sluice_group_lag_seconds", Gauge, "seconds", []string{"group", "partition", "topic"},
+		"Age of the oldest record that the group has not committed, by its timestamp; 0 if there is none.", ""},
+	groupLagUnknown: {"sluice_group_offsets_without_age", Gauge, "offsets", nil,
+		"Committed offsets that sluice_group_lag_seconds leaves out, because of a limit or an unavailable leader.", ""},
+	groupStalled: {"sluice_group_stalled_partitions", Gauge, "partitions", []string{"group", "partition", "topic"},
+		"1 while a group with members has left records unread, and has not moved its offset, for five minutes. Absent otherwise.", ""},
 	groupCommitted: {"sluice_group_committed_offset", Gauge, "offset", []string{"group", "partition", "topic"},
 		"Committed offset of a group that this broker coordinates.", ""},
 	groupMembers: {"sluice_group_members", Gauge, "members", []string{"group", "state"},
@@ -447,6 +457,8 @@ var table = [rowCount]Row{
 		"Rebalances that this broker has started, by group type. The log has the cause of each.",
 		"kafka.server:type=group-coordinator-metrics,name=consumer-group-rebalance-count"},
 
+	summedLabels: {"sluice_metrics_summed_labels", Gauge, "labels", []string{"subject"},
+		"Labels that the metrics of a subject lack, because they would have more series than sluice.metrics.max.series.", ""},
 	buildInfo: {"sluice_build_info", Gauge, "constant", []string{"version"},
 		"Always 1. The label holds the version.", "kafka.server:type=app-info"},
 }
@@ -465,6 +477,7 @@ func WriteDoc(w io.Writer) error {
 			jmx = append(jmx, fmt.Sprintf("| `%s` | `%s` |\n", row.Kafka, row.Name))
 		}
 	}
+	writeSubjects(&b)
 	b.WriteString("\n## Kafka's JMX metrics\n\nApply `rate()` to a counter for Kafka's `…PerSec`, and `sum()` to a per-partition gauge for its counts.\n")
 	b.WriteString("Sluice has no request thread pools, so `RequestHandlerAvgIdlePercent`, `NetworkProcessorAvgIdlePercent` and\n")
 	b.WriteString("`RequestQueueSize` have no counterpart; watch `process_cpu_seconds_total` and request durations instead.\n\n")

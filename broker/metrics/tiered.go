@@ -25,7 +25,7 @@ type TieredPartition struct {
 	LostSegments                int64
 }
 
-func (t Tiered) collect(emit page) {
+func (t Tiered) collect(emit *page) {
 	emit.send(tieredOperations, float64(t.Uploads), "upload")
 	emit.send(tieredOperations, float64(t.Deletions), "delete")
 	emit.send(tieredOperations, float64(t.Downloads), "read")

@@ -130,7 +130,7 @@ groups:
         expr: sluice_tiered_upload_stalled_seconds >= 600
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot upload {{ $labels.topic }}-{{ $labels.partition }}, so its disk keeps the records."
+          summary: "{{ $labels.instance }} cannot upload {{ or $labels.topic `a topic` }}{{ with $labels.partition }}-{{ . }}{{ end }}, so its disk keeps the records."
 
       # Keep the threshold above three times sluice.tiered.state.interval.ms.
       - alert: SluiceTieredStateStale
@@ -189,7 +189,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}."
+          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind in {{ or $labels.topic `a topic` }}."
 
       - alert: SluiceTieredUnreachable
         expr: sluice_tiered_unreachable == 1
@@ -210,7 +210,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Tiered storage has lost {{ $value }} segments of {{ $labels.topic }}-{{ $labels.partition }}."
+          summary: "Tiered storage has lost {{ $value }} segments of {{ or $labels.topic `a topic` }}{{ with $labels.partition }}-{{ . }}{{ end }}."
 
       - alert: SluiceRestoreUnconfirmed
         expr: sluice_tiered_restore_unconfirmed == 1
@@ -249,11 +249,13 @@ groups:
       # A lag of 1 is normal on a transactional topic: a consumer that commits the last record's
       # offset plus one stays behind the commit marker.
       - alert: SluiceGroupStalled
+        # The second part is for brokers of release 0.4. Sums would add up the partitions' commit markers.
         expr: |-
-          sluice_group_lag_records > 1
+          sluice_group_stalled_partitions > 0
+          or sluice_group_lag_records{partition!=""} > 1
           and changes(sluice_group_committed_offset[5m]) == 0
           and on (cluster, group) sluice_group_members > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} has members and lag, but makes no progress on {{ $labels.topic }}-{{ $labels.partition }}."
+          summary: "Group {{ $labels.group }} has members and lag, but makes no progress on {{ or $labels.topic `a topic` }}{{ with $labels.partition }}-{{ . }}{{ end }}."

@@ -17,6 +17,9 @@ type committedOffset struct {
 	expiresAtMs   int64    // neverExpires, unless OffsetCommit v2 to v4 set a retention time
 	topicID       [16]byte // at the time of the commit; zero in old record versions
 	recordOffset  int64    // where the record is in the log
+	// movedAtMs is the time of the first of the commits in a row that have this offset. put sets it.
+	// It is not stored, so after compaction and a load it is that of a later commit.
+	movedAtMs int64
 }
 
 type partitionKey struct {
@@ -31,6 +34,10 @@ type byTopic map[string]map[int32]*committedOffset
 type offsetStore struct {
 	byGroup map[string]byTopic
 	count   int
+	// version rises whenever an offset appears, moves or is removed. versions has, for each key of
+	// byGroup, its value after the group's last such change.
+	version  uint64
+	versions map[string]uint64
 
 	pending map[record.ProducerID]map[partitionKey]*committedOffset // by producer id, of open transactions
 	open    map[string]map[partitionKey]map[record.ProducerID]struct{}
@@ -39,9 +46,10 @@ type offsetStore struct {
 
 func newOffsetStore() offsetStore {
 	return offsetStore{
-		byGroup: map[string]byTopic{},
-		pending: map[record.ProducerID]map[partitionKey]*committedOffset{},
-		open:    map[string]map[partitionKey]map[record.ProducerID]struct{}{},
+		byGroup:  map[string]byTopic{},
+		versions: map[string]uint64{},
+		pending:  map[record.ProducerID]map[partitionKey]*committedOffset{},
+		open:     map[string]map[partitionKey]map[record.ProducerID]struct{}{},
 	}
 }
 
@@ -61,22 +69,36 @@ func (s *offsetStore) put(group, topic string, partition int32, c *committedOffs
 		partitions = map[int32]*committedOffset{}
 		topics[topic] = partitions
 	}
-	if partitions[partition] == nil {
+	previous := partitions[partition]
+	if previous == nil {
 		s.count++
 	}
+	if previous != nil && previous.offset == c.offset {
+		c.movedAtMs = previous.movedAtMs
+	} else {
+		c.movedAtMs = c.committedAtMs
+		s.noteChange(group)
+	}
 	partitions[partition] = c
+}
+
+func (s *offsetStore) noteChange(group string) {
+	s.version++
+	s.versions[group] = s.version
 }
 
 // remove deletes a partition's committed and pending offsets.
 func (s *offsetStore) remove(group, topic string, partition int32) {
 	if topics := s.byGroup[group]; topics[topic][partition] != nil {
 		s.count--
+		s.noteChange(group)
 		delete(topics[topic], partition)
 		if len(topics[topic]) == 0 {
 			delete(topics, topic)
 		}
 		if len(topics) == 0 {
 			delete(s.byGroup, group)
+			delete(s.versions, group)
 		}
 	}
 	key := partitionKey{group, topic, partition}

@@ -46,3 +46,33 @@ func (m *Machine) Commits() iter.Seq[Committed] {
 		}
 	}
 }
+
+// OffsetsVersion rises whenever a committed offset appears, moves or is removed. A commit that
+// repeats the offset does not count.
+func (m *Machine) OffsetsVersion() uint64 { return m.offsets.version }
+
+// OffsetVersions yields each group that has committed offsets, in no order, with the value that
+// OffsetsVersion had after their last change.
+func (m *Machine) OffsetVersions() iter.Seq2[string, uint64] { return maps.All(m.offsets.versions) }
+
+// A Progress is a committed offset, with what shows whether the group is stuck there.
+type Progress struct {
+	Committed
+	MovedAtMs  int64 // when the group first committed this offset
+	HasMembers bool
+}
+
+// ProgressOf yields the committed offsets of one group, in no order.
+func (m *Machine) ProgressOf(id string) iter.Seq[Progress] {
+	return func(yield func(Progress) bool) {
+		g := m.groups[id]
+		hasMembers := g != nil && !isEmpty(g)
+		for topic, partitions := range m.offsets.byGroup[id] {
+			for partition, c := range partitions {
+				if !yield(Progress{Committed{id, topic, partition, c.offset}, c.movedAtMs, hasMembers}) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -2,7 +2,10 @@ package group
 
 import (
 	"fmt"
+	"maps"
 	"testing"
+
+	"sluice/broker/coordinator/machine"
 )
 
 func TestWalk(t *testing.T) {
@@ -30,4 +33,42 @@ func TestWalk(t *testing.T) {
 	for range h.m.Commits() {
 		break
 	}
+}
+
+func TestOffsetVersions_FollowOnlyMoves(t *testing.T) {
+	h := newHarness(t)
+	replay := func(group string, partition int32, c *committedOffset) (changed bool) {
+		before := h.m.OffsetsVersion()
+		h.m.Replay(0, machine.NoProducer, &offsetRecord{group: group, topic: topicA, partition: partition, offset: c})
+		return h.m.OffsetsVersion() != before
+	}
+	for i, step := range []struct {
+		partition int32
+		offset    *committedOffset // nil removes it
+		changed   bool
+		movedAtMs int64 // of partition 0
+	}{
+		{0, &committedOffset{offset: 1, committedAtMs: 10}, true, 10},
+		{0, &committedOffset{offset: 1, committedAtMs: 20}, false, 10},
+		{0, &committedOffset{offset: 2, committedAtMs: 30}, true, 30},
+		{1, &committedOffset{offset: 2, committedAtMs: 40}, true, 30},
+		{1, nil, true, 30},
+		{1, nil, false, 30},
+	} {
+		if changed := replay("g", step.partition, step.offset); changed != step.changed {
+			t.Errorf("step %d: changed is %v", i, changed)
+		}
+		if got := maps.Collect(h.m.OffsetVersions())["g"]; got != h.m.OffsetsVersion() {
+			t.Errorf("step %d: the group has version %d", i, got)
+		}
+		for p := range h.m.ProgressOf("g") {
+			if p.Partition == 0 && p.MovedAtMs != step.movedAtMs || p.HasMembers {
+				t.Errorf("step %d: %+v", i, p)
+			}
+		}
+	}
+	if !replay("g", 0, nil) || len(maps.Collect(h.m.OffsetVersions())) > 0 {
+		t.Error("the group outlasts its offsets")
+	}
+	delete(h.m.groups, "g") // the harness's log does not have it
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,37 +10,65 @@ import (
 	coordinator "sluice/broker/coordinator/group"
 	"sluice/broker/internal/console/history"
 	"sluice/broker/internal/service"
+	"sluice/broker/internal/share"
 	"sluice/broker/metrics"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
 
-// Recorder samples one broker for its history.
+// Recorder samples one broker for its history. It passes on only the topics and groups that have
+// changed. Step is for one goroutine.
 type Recorder struct {
 	History  *history.Store
 	ID       metadata.BrokerID
 	Image    func() *metadata.Image
 	Replicas *replica.Set
 	Metrics  *metrics.Broker
-	Commits  func() []coordinator.Committed
-	Shares   func() metrics.Share
+	// Commits visits the groups whose offsets have changed since its last call, or all of them. A
+	// group that has left the broker has no offsets.
+	Commits func(all bool, visit func(group string, offsets []coordinator.Progress))
+	Shares  func() []share.Backlog
+
+	// topics has what the history got last for each topic of image.
+	topics map[string]topicSample
+	image  *metadata.Image
+}
+
+// topicSample is the state of a topic on this broker.
+type topicSample struct {
+	traffic metrics.Traffic
+	logs    []logSample // of the partitions that the broker leads
+}
+
+type logSample struct {
+	partition            int32
+	start, highWatermark int64
 }
 
 // Step takes the sample of the tick that has just passed.
-func (r Recorder) Step(context.Context) (service.Due, error) {
+func (r *Recorder) Step(context.Context) (service.Due, error) {
 	tick := history.TickAt(time.Now())
-	commits, shares := r.Commits(), r.Shares() // these can wait, which Record does not allow
-	r.History.Record(tick, func(yield func(history.Key, int64) bool) {
-		s := sample(func(key history.Key, value int64) { yield(key, value) }) // Record takes everything
-		r.sampleTopics(s)
-		r.sampleRequests(s)
-		s.addGroups(commits, shares)
-	})
+	if all, ok := r.History.Begin(tick); ok {
+		r.updateTopics(all)
+		r.update(history.Source{}, r.sampleRequests)
+		r.Commits(all, func(group string, offsets []coordinator.Progress) {
+			r.update(history.Source{Group: group}, func(s sample) { s.addCommits(offsets) })
+		})
+		shares := r.Shares() // it can wait, which an update does not allow
+		r.update(history.Source{Shares: true}, func(s sample) { s.addShares(shares) })
+		r.History.End()
+	}
 	return service.After(time.Until((tick + 1).Time())), nil
 }
 
 // sample adds a value to the sample being taken.
 type sample func(history.Key, int64)
+
+func (r *Recorder) update(source history.Source, take func(sample)) {
+	r.History.Update(source, func(yield func(history.Key, int64) bool) {
+		take(func(key history.Key, value int64) { yield(key, value) }) // Update takes everything
+	})
+}
 
 // addUnlessZero keeps unused topics out of the history.
 func (s sample) addUnlessZero(key history.Key, value int64) {
@@ -48,26 +77,60 @@ func (s sample) addUnlessZero(key history.Key, value int64) {
 	}
 }
 
-func (r Recorder) sampleTopics(s sample) {
-	for t := range r.Image().Topics() {
-		traffic := r.Metrics.Topic(t.Name).Traffic()
-		s.addUnlessZero(history.Key{Metric: history.RecordsIn, Topic: t.Name}, traffic.RecordsIn)
-		s.addUnlessZero(history.Key{Metric: history.BytesIn, Topic: t.Name}, traffic.BytesIn)
-		s.addUnlessZero(history.Key{Metric: history.BytesOut, Topic: t.Name}, traffic.BytesOut)
-		for i := range int32(len(t.Partitions)) {
-			if t.Partitions[i].Leader != r.ID {
-				continue
-			}
-			if log, err := r.Replicas.Get(t.Name, i); err == nil {
-				s.addUnlessZero(history.Key{Metric: history.LogStart, Topic: t.Name, Index: i}, log.LogStartOffset())
-				s.addUnlessZero(history.Key{Metric: history.HighWatermark, Topic: t.Name, Index: i}, log.HighWatermark())
-			}
+func (r *Recorder) updateTopics(all bool) {
+	if image := r.Image(); image != r.image {
+		r.image = image
+		r.endDeletedTopics()
+	}
+	var logs []logSample
+	for t := range r.image.Topics() {
+		logs = r.appendLogs(logs[:0], t)
+		traffic, last := r.Metrics.Topic(t.Name).Traffic(), r.topics[t.Name]
+		if !all && traffic == last.traffic && slices.Equal(logs, last.logs) {
+			continue
+		}
+		now := topicSample{traffic, append(last.logs[:0], logs...)}
+		r.topics[t.Name] = now
+		r.update(history.Source{Topic: t.Name}, func(s sample) { s.addTopic(t.Name, now) })
+	}
+}
+
+func (r *Recorder) endDeletedTopics() {
+	if r.topics == nil {
+		r.topics = map[string]topicSample{}
+	}
+	for name := range r.topics {
+		if _, exists := r.image.Topic(name); !exists {
+			delete(r.topics, name)
+			r.update(history.Source{Topic: name}, func(sample) {})
 		}
 	}
 }
 
+func (r *Recorder) appendLogs(logs []logSample, t *metadata.Topic) []logSample {
+	for i := range int32(len(t.Partitions)) {
+		if t.Partitions[i].Leader != r.ID {
+			continue
+		}
+		if log, err := r.Replicas.Get(t.Name, i); err == nil {
+			logs = append(logs, logSample{i, log.LogStartOffset(), log.HighWatermark()})
+		}
+	}
+	return logs
+}
+
+func (s sample) addTopic(name string, t topicSample) {
+	s.addUnlessZero(history.Key{Metric: history.RecordsIn, Topic: name}, t.traffic.RecordsIn)
+	s.addUnlessZero(history.Key{Metric: history.BytesIn, Topic: name}, t.traffic.BytesIn)
+	s.addUnlessZero(history.Key{Metric: history.BytesOut, Topic: name}, t.traffic.BytesOut)
+	for _, log := range t.logs {
+		s.addUnlessZero(history.Key{Metric: history.LogStart, Topic: name, Index: log.partition}, log.start)
+		s.addUnlessZero(history.Key{Metric: history.HighWatermark, Topic: name, Index: log.partition}, log.highWatermark)
+	}
+}
+
 // sampleRequests leaves out Fetch, whose duration is mostly the wait that the client asked for.
-func (r Recorder) sampleRequests(s sample) {
+func (r *Recorder) sampleRequests(s sample) {
 	for metric, api := range map[history.Metric]kmsg.Key{history.ProduceDurations: kmsg.Produce, history.CommitDurations: kmsg.OffsetCommit} {
 		for bucket, requests := range r.Metrics.RequestDurations(api.Int16()) {
 			s.addUnlessZero(history.Key{Metric: metric, Index: int32(bucket)}, requests)
@@ -75,18 +138,21 @@ func (r Recorder) sampleRequests(s sample) {
 	}
 }
 
-func (s sample) addGroups(commits []coordinator.Committed, shares metrics.Share) {
-	for _, c := range commits {
+func (s sample) addCommits(offsets []coordinator.Progress) {
+	for _, c := range offsets {
 		s(history.Key{Metric: history.Committed, Group: c.Group, Topic: c.Topic, Index: c.Partition}, max(history.Unknown, c.Offset))
 	}
-	for _, p := range shares.Partitions {
+}
+
+func (s sample) addShares(shares []share.Backlog) {
+	for _, p := range shares {
 		add := func(m history.Metric, value int64) {
 			s(history.Key{Metric: m, Group: p.Group, Topic: p.Topic, Index: p.Partition}, value)
 		}
 		add(history.ShareLag, p.Lag)
-		if p.Queue != nil {
-			add(history.QueueDepth, p.Queue.Total())
-			add(history.QueueAgeMs, max(0, p.Queue.OldestAgeMs))
+		if p.IsQueue {
+			add(history.QueueDepth, p.Records)
+			add(history.QueueAgeMs, p.OldestAgeMs)
 		}
 	}
 }

@@ -259,6 +259,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.SetupDone = n.options.SetupDone
 	deps.SchemaValidator = n.schemas
 	deps.AppendedAt = n.appendedAt
+	deps.Unread = inspected.ServeUnread
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

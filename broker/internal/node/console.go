@@ -20,10 +20,10 @@ func (n *Node) consoleReport() func(query []byte) ([]byte, error) {
 	}.Report
 }
 
-func (n *Node) newRecorder(inspected *inspect.Node) console.Recorder {
-	return console.Recorder{
+func (n *Node) newRecorder(inspected *inspect.Node) *console.Recorder {
+	return &console.Recorder{
 		History: &n.history, ID: n.nodeID(), Image: n.controller.Image, Replicas: n.replicas, Metrics: n.metrics,
-		Commits: inspected.Commits, Shares: n.shares.Metrics,
+		Commits: inspected.NewOffsetFeed().Changes, Shares: n.shares.Backlogs,
 	}
 }
 

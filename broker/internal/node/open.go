@@ -66,6 +66,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.metrics.SetQuotas(n.quotas.Metrics)
 	n.metrics.SetMemory(n.memory)
 	n.producers = n.newProducerBudget()
+	n.metrics.SetMaxSeries(func() int { return n.settings.Broker().MetricsMaxSeries() })
 	if err := n.bind(); err != nil {
 		return err
 	}

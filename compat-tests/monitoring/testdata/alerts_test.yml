@@ -171,23 +171,48 @@ tests:
         exp_samples: [{labels: '{alertname="SluiceDeadLettersLost",cluster="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'sluice_group_committed_offset{cluster="ok",group="g"}', values: 5+5x30}
-      - {series: 'sluice_group_committed_offset{cluster="bad",group="g"}', values: 5+0x30}
-      - {series: 'sluice_group_lag_records{cluster="ok",group="g"}', values: 9+0x30}
-      - {series: 'sluice_group_lag_records{cluster="bad",group="g"}', values: 9+0x30}
+      - {series: 'sluice_group_committed_offset{cluster="ok",group="g",partition="0"}', values: 5+5x30}
+      - {series: 'sluice_group_committed_offset{cluster="bad",group="g",partition="0"}', values: 5+0x30}
+      - {series: 'sluice_group_lag_records{cluster="ok",group="g",partition="0"}', values: 9+0x30}
+      - {series: 'sluice_group_lag_records{cluster="bad",group="g",partition="0"}', values: 9+0x30}
       - {series: 'sluice_group_members{cluster="ok",group="g"}', values: 1+0x30}
       - {series: 'sluice_group_members{cluster="bad",group="g"}', values: 1+0x30}
     promql_expr_test:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceGroupStalled",cluster="bad"}', value: 1}]
-  # Both groups are behind a commit marker. More records arrive only for the bad one.
+  # Both groups are summed, and behind a commit marker in nine partitions. The bad one is stuck in another.
   - interval: 1m
     input_series:
       - {series: 'sluice_group_committed_offset{cluster="ok",group="g"}', values: 5+0x30}
-      - {series: 'sluice_group_committed_offset{cluster="bad",group="g"}', values: 5+0x30}
-      - {series: 'sluice_group_lag_records{cluster="ok",group="g"}', values: 1+0x30}
-      - {series: 'sluice_group_lag_records{cluster="bad",group="g"}', values: 1+0x10 2+0x19}
+      - {series: 'sluice_group_committed_offset{cluster="bad",group="g"}', values: 5+5x30}
+      - {series: 'sluice_group_lag_records{cluster="ok",group="g"}', values: 9+0x30}
+      - {series: 'sluice_group_lag_records{cluster="bad",group="g"}', values: 11+0x30}
+      - {series: 'sluice_group_members{cluster="ok",group="g"}', values: 1+0x30}
+      - {series: 'sluice_group_members{cluster="bad",group="g"}', values: 1+0x30}
+      - {series: 'sluice_group_stalled_partitions{cluster="bad",group="g",topic="t",partition="9"}', values: 1+0x30}
+    alert_rule_test:
+      - alertname: SluiceGroupStalled
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: bad, group: g, topic: t, partition: "9"}
+            exp_annotations: {summary: "Group g has members and lag, but makes no progress on t-9."}
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_tiered_lost_segments{cluster="bad"}', values: 2+0x30}
+    alert_rule_test:
+      - alertname: SluiceTieredObjectsLost
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: bad}
+            exp_annotations: {summary: "Tiered storage has lost 2 segments of a topic."}
+  # Both groups are behind a commit marker. More records arrive only for the bad one.
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_group_committed_offset{cluster="ok",group="g",partition="0"}', values: 5+0x30}
+      - {series: 'sluice_group_committed_offset{cluster="bad",group="g",partition="0"}', values: 5+0x30}
+      - {series: 'sluice_group_lag_records{cluster="ok",group="g",partition="0"}', values: 1+0x30}
+      - {series: 'sluice_group_lag_records{cluster="bad",group="g",partition="0"}', values: 1+0x10 2+0x19}
       - {series: 'sluice_group_members{cluster="ok",group="g"}', values: 1+0x30}
       - {series: 'sluice_group_members{cluster="bad",group="g"}', values: 1+0x30}
     promql_expr_test:

@@ -7,7 +7,8 @@
 // system clock, which lines them up across brokers.
 //
 // A series stores only its changes, so an idle one has a single point. If the points exceed their
-// limit, the history gets shorter.
+// limit, the history gets shorter. A sample names only the sources that have changed, so idle series
+// cost no time either.
 //
 // A Store is safe for concurrent use, and takes the time as an argument.
 package history
@@ -50,35 +51,44 @@ type Key struct {
 	Index  int32  `json:"index,omitempty"` // a partition, or a bucket of a histogram
 }
 
-// Store is one broker's history. The zero value is empty and ready to use.
+// A Source is a set of series that are sampled together. At most one field is set, and the zero
+// value stands for the broker itself.
+type Source struct {
+	Topic  string // its traffic and logs
+	Group  string // its committed offsets
+	Shares bool   // all share partitions
+}
+
+// Store is one broker's history. The zero value is empty and ready to use. One goroutine takes the
+// samples, each with Begin, any number of calls to Update, and End.
 type Store struct {
 	rebalances rebalanceLog
 
-	mu     sync.Mutex
-	series map[Key]*series // nil until the first sample
-	// first and last are the ticks that the history covers. Record advances both.
+	mu      sync.Mutex
+	sources map[Source]map[Key]*series // nil until the first sample; no inner map is empty
+	// series and points count what sources holds.
+	series, points int
+	// first and last are the ticks that the history covers. End advances both.
 	first, last Tick
-	// overflowed is the last tick at which a series was left out because of maxSeries, or 0.
+	taking      Tick // Begin sets it; queries do not see its points until End
+	trimmed     Tick // of the last trimLocked
+	// partial has the sources whose last update lost a series to maxSeries.
+	partial map[Source]struct{}
+	// overflowed is the last tick at which partial was not empty, or 0.
 	overflowed Tick
 }
 
 // series is a step function.
 type series struct {
-	// points ascend by tick, and neighbours differ in value. At most one precedes the store's first
-	// tick. The series is Unknown before its first point.
+	// points ascend by tick, and neighbours differ in value. The series is Unknown before its first
+	// point. trimLocked leaves at most one before the store's first tick.
 	points []point
-	seen   Tick // of the last sample that had the series
+	seen   Tick // of the last update that had the series
 }
 
 type point struct {
 	tick  Tick
 	value int64
-}
-
-func (s *series) set(tick Tick, value int64) {
-	if len(s.points) == 0 || s.points[len(s.points)-1].value != value {
-		s.points = append(s.points, point{tick, value})
-	}
 }
 
 // after returns the index of the first point after tick.
@@ -94,58 +104,112 @@ func (s *series) at(tick Tick) int64 {
 	return Unknown
 }
 
-// Record adds a sample. Series that it lacks become Unknown. It holds the store's lock while it
-// iterates, so sample must not wait.
-func (s *Store) Record(tick Tick, sample iter.Seq2[Key, int64]) {
+// Begin starts the sample of a tick. If the store has that sample already, ok is false and the
+// caller must do nothing. If all is true, it must update the unchanged sources too.
+func (s *Store) Begin(tick Tick) (all, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.series == nil, tick < s.last: // the system clock was set back
-		s.series = map[Key]*series{}
-		s.first = tick
+	case s.sources == nil, tick < s.last: // the system clock was set back
+		s.sources, s.partial = map[Source]map[Key]*series{}, map[Source]struct{}{}
+		s.series, s.points = 0, 0
+		s.first, s.last, s.trimmed = tick, tick-1, tick
 		s.overflowed = 0
+		all = true
 	case tick == s.last:
-		return
+		return false, false
+	default:
+		all = len(s.partial) > 0 && s.series < maxSeries // there is room for series that were left out
 	}
-	s.last = tick
+	s.taking = tick
+	return all, true
+}
+
+// Update sets the values of a source, which hold until its next update. Series that the sample lacks
+// become Unknown. Update holds the store's lock while it iterates, so sample must not wait.
+func (s *Store) Update(source Source, sample iter.Seq2[Key, int64]) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.partial, source)
+	own := s.sources[source]
+	complete := true
 	for key, value := range sample {
-		found := s.series[key]
-		if found == nil && len(s.series) >= maxSeries {
-			s.overflowed = tick
+		found := own[key]
+		if found == nil && s.series >= maxSeries {
+			complete = false
 			continue
+		}
+		if own == nil {
+			own = map[Key]*series{}
+			s.sources[source] = own
 		}
 		if found == nil {
 			found = new(series)
-			s.series[key] = found
+			own[key] = found
+			s.series++
 		}
-		found.set(tick, value)
-		found.seen = tick
+		s.setLocked(found, value)
+		found.seen = s.taking
 	}
-	s.first = max(s.first, tick-Tick(Span/Interval))
-	for s.trimLocked() > maxPoints {
-		s.first += 1 + (s.last-s.first)/8
+	if !complete {
+		s.partial[source] = struct{}{}
+	}
+	for _, found := range own {
+		if found.seen < s.taking {
+			s.setLocked(found, Unknown)
+		}
 	}
 }
 
-// trimLocked ends the series that the last sample lacked, drops what precedes the first tick, and
-// returns the number of points that are left.
-func (s *Store) trimLocked() (points int) {
-	for key, found := range s.series {
-		if found.seen < s.last {
-			found.set(s.last, Unknown)
-		}
-		// A value holds until the next sample, which can be long after the one that had it.
-		if found.seen < s.first && found.at(s.first) == Unknown {
-			delete(s.series, key)
-			continue
-		}
-		if stale := found.after(s.first) - 1; stale > 0 {
-			found.points = slices.Delete(found.points, 0, stale)
-		}
-		if cap(found.points) > 2*len(found.points)+2 {
-			found.points = slices.Clone(found.points)
-		}
-		points += len(found.points)
+func (s *Store) setLocked(found *series, value int64) {
+	if len(found.points) == 0 || found.points[len(found.points)-1].value != value {
+		found.points = append(found.points, point{s.taking, value})
+		s.points++
 	}
-	return points
+}
+
+// trimTicks is how often End looks at every series, unless the points exceed their limit.
+const trimTicks = Tick(5 * time.Minute / Interval)
+
+// End completes the sample.
+func (s *Store) End() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last = s.taking
+	if len(s.partial) > 0 {
+		s.overflowed = s.last
+	}
+	s.first = max(s.first, s.last-Tick(Span/Interval))
+	if s.points > maxPoints || s.last-s.trimmed >= trimTicks {
+		s.trimLocked()
+	}
+	for s.points > maxPoints {
+		s.first += 1 + (s.last-s.first)/8
+		s.trimLocked()
+	}
+}
+
+// trimLocked drops what precedes the first tick, and the series that had ended by then.
+func (s *Store) trimLocked() {
+	s.trimmed = s.last
+	s.series, s.points = 0, 0
+	for source, own := range s.sources {
+		for key, found := range own {
+			if stale := found.after(s.first) - 1; stale > 0 {
+				found.points = slices.Delete(found.points, 0, stale)
+			}
+			if len(found.points) == 1 && found.points[0].value == Unknown {
+				delete(own, key)
+				continue
+			}
+			if cap(found.points) > 2*len(found.points)+2 {
+				found.points = slices.Clone(found.points)
+			}
+			s.series++
+			s.points += len(found.points)
+		}
+		if len(own) == 0 {
+			delete(s.sources, source)
+		}
+	}
 }

@@ -2,12 +2,21 @@ package history
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 )
+
+// record takes a sample with the series of one source.
+func record(store *Store, tick Tick, sample iter.Seq2[Key, int64]) {
+	if _, ok := store.Begin(tick); ok {
+		store.Update(Source{}, sample)
+		store.End()
+	}
+}
 
 // The store returns what a plain list of all samples would.
 func TestSameAsKeepingEverySample(t *testing.T) {
@@ -24,7 +33,11 @@ func TestSameAsKeepingEverySample(t *testing.T) {
 			if value != Unknown {
 				sample[gauge] = value
 			}
-			store.Record(tick, maps.All(sample))
+			all, _ := store.Begin(tick)
+			if all || value != values[len(values)-1] || rapid.Bool().Draw(t, "repeats") {
+				store.Update(Source{Group: "g"}, maps.All(sample))
+			}
+			store.End()
 			ticks, values = append(ticks, tick), append(values, value)
 		}
 		q := Query{Grid: Grid{tick + 1, Tick(rapid.IntRange(1, 30).Draw(t, "step")), 40}, Metrics: []Metric{Committed}, Topics: []string{"t"}, Group: "g"}
@@ -49,8 +62,8 @@ func TestSameAsKeepingEverySample(t *testing.T) {
 
 func TestLastValueHoldsAcrossAGap(t *testing.T) {
 	var store Store
-	store.Record(1000, maps.All(map[Key]int64{{Metric: Committed}: 7}))
-	store.Record(1001+Tick(Span/Interval), maps.All(map[Key]int64{}))
+	record(&store, 1000, maps.All(map[Key]int64{{Metric: Committed}: 7}))
+	record(&store, 1001+Tick(Span/Interval), maps.All(map[Key]int64{}))
 	r, _ := store.Query(Query{Grid: Grid{1001, 1, 1}, Metrics: []Metric{Committed}})
 	if len(r.Series) != 1 || r.Series[0].Values[0] != 7 {
 		t.Errorf("got %v, want 7", r.Series)
@@ -61,7 +74,7 @@ func TestTrafficIsTheIncreaseOverTopics(t *testing.T) {
 	var store Store
 	a, b := Key{Metric: RecordsIn, Topic: "a"}, Key{Metric: RecordsIn, Topic: "b"}
 	for i, sample := range []map[Key]int64{{a: 10}, {a: 15, b: 100}, {a: 15, b: 101}, {a: 17}, {a: 3}} { // b is deleted, and a recreated
-		store.Record(Tick(100+i), maps.All(sample))
+		record(&store, Tick(100+i), maps.All(sample))
 	}
 	r, _ := store.Query(Query{Grid: Grid{104, 1, 5}, Metrics: []Metric{RecordsIn}, Topics: []string{"a", "b"}})
 	if got := fmt.Sprint(r.Series[0].Values); got != "[-1 105 1 2 3]" || len(r.Series) != 1 {
@@ -75,31 +88,47 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	var store Store
 	for tick := range Tick(13) {
-		store.Record(100+tick, func(yield func(Key, int64) bool) {
+		record(&store, 100+tick, func(yield func(Key, int64) bool) {
 			for i := range int32(maxSeries + 1) {
 				yield(Key{Metric: HighWatermark, Index: i}, int64(tick))
 			}
 		})
 	}
 	r, _ := store.Query(Query{Grid: Grid{112, 1, 1}})
-	if points := store.trimLocked(); points > maxPoints || len(store.series) != maxSeries || r.First == 100 || !r.Incomplete {
-		t.Errorf("%d points in %d series; %+v", points, len(store.series), r)
+	if store.points > maxPoints || store.series != maxSeries || r.First == 100 || !r.Incomplete {
+		t.Errorf("%d points in %d series; %+v", store.points, store.series, r)
 	}
-	store.Record(50, maps.All(map[Key]int64{}))
-	if len(store.series) > 0 {
+	record(&store, 50, maps.All(map[Key]int64{}))
+	if len(store.sources) > 0 {
 		t.Error("the series survived a clock that was set back")
 	}
 }
 
-func BenchmarkRecordIdle(b *testing.B) {
+func TestSeriesThatWereLeftOutGetFreedRoom(t *testing.T) {
 	var store Store
-	sample := map[Key]int64{}
-	for i := range 5000 {
-		for _, m := range []Metric{HighWatermark, RecordsIn, BytesIn} {
-			sample[Key{Metric: m, Topic: fmt.Sprint("topic-", i)}] = 1
+	late := func() { store.Update(Source{Group: "g"}, maps.All(map[Key]int64{{Metric: Committed, Group: "g"}: 7})) }
+	store.Begin(100)
+	store.Update(Source{}, func(yield func(Key, int64) bool) {
+		for i := range int32(maxSeries) {
+			yield(Key{Metric: HighWatermark, Index: i}, 1)
 		}
+	})
+	late()
+	store.End()
+	if all, _ := store.Begin(101); all {
+		t.Error("a full store asks for unchanged sources")
 	}
-	for tick := Tick(1); b.Loop(); tick++ {
-		store.Record(tick, maps.All(sample))
+	store.Update(Source{}, maps.All(map[Key]int64{}))
+	store.End()
+	end := 102 + Tick(Span/Interval)
+	for _, tick := range []Tick{end - 1, end} {
+		if all, _ := store.Begin(tick); all {
+			late()
+		}
+		store.End()
+	}
+	r, _ := store.Query(Query{Grid: Grid{end, 1, 1}, Metrics: []Metric{Committed}, Group: "g"})
+	if r.Incomplete || len(r.Series) != 1 || r.Series[0].Values[0] != 7 {
+		t.Errorf("got %+v", r)
 	}
 }

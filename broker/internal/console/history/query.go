@@ -2,6 +2,7 @@ package history
 
 import (
 	"errors"
+	"iter"
 	"slices"
 )
 
@@ -91,7 +92,7 @@ func (s *Store) Query(q Query) (Result, error) {
 	defer s.mu.Unlock()
 	r := Result{First: s.first, Last: s.last, Incomplete: s.overflowed >= q.At(0), Rebalances: s.rebalances.of(q.Group)}
 	values := map[Key][]int64{}
-	for key, found := range s.series {
+	for key, found := range s.candidatesLocked(q.Group, topics) {
 		if !topics[key.Topic] || key.Group != "" && key.Group != q.Group || !slices.Contains(q.Metrics, key.Metric) {
 			continue
 		}
@@ -111,6 +112,26 @@ func (s *Store) Query(q Query) (Result, error) {
 		}
 	}
 	return r, nil
+}
+
+// candidatesLocked yields the series of the sources that a query for a group and topics can match.
+func (s *Store) candidatesLocked(group string, topics map[string]bool) iter.Seq2[Key, *series] {
+	var sources []Source // topics has "", which adds the zero Source
+	for topic := range topics {
+		sources = append(sources, Source{Topic: topic})
+	}
+	if group != "" {
+		sources = append(sources, Source{Group: group}, Source{Shares: true})
+	}
+	return func(yield func(Key, *series) bool) {
+		for _, source := range sources {
+			for key, found := range s.sources[source] {
+				if !yield(key, found) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // valueOf returns a series' value at a tick or, for a counter, its increase in the step before it.

@@ -22,8 +22,12 @@ func walk[M coordinator.Machine](n *Node, topic string, rt *coordinator.Runtime[
 	ctx, cancel := context.WithTimeout(context.Background(), walkTimeout)
 	defer cancel()
 	if err := rt.Each(ctx, func(_ int32, m M) { visit(m) }); err != nil {
-		n.Log.Warn("coordinator metrics are incomplete", zap.String("topic", topic), zap.Error(err))
+		n.warnIncomplete(topic, err)
 	}
+}
+
+func (n *Node) warnIncomplete(topic string, err error) {
+	n.Log.Warn("coordinator metrics are incomplete", zap.String("topic", topic), zap.Error(err))
 }
 
 func (n *Node) loads(yield func(string, metrics.Loads) bool) {

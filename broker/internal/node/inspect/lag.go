@@ -2,7 +2,7 @@ package inspect
 
 import (
 	"context"
-	"slices"
+	"maps"
 	"sync"
 	"time"
 
@@ -12,78 +12,154 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/metrics"
 	"sluice/replication/metadata"
+	"sluice/replication/replica"
 )
 
-// requestTimeout bounds a request made for a scrape, so that a stalled peer cannot fail the scrape.
-const requestTimeout = 2 * time.Second
+const (
+	// requestTimeout bounds a request made for a scrape, so that a stalled peer cannot fail the scrape.
+	requestTimeout = 2 * time.Second
+
+	// lagBatch is how many offsets a scrape holds and asks the leaders about at a time.
+	lagBatch = 10_000
+	// maxDated limits the different offsets whose records a scrape dates, since each takes a read.
+	// Groups without members stop at half of it, so that abandoned ones leave room for the others.
+	maxDated = 20_000
+)
 
 type topicPartition struct {
 	topic string
 	index int32
 }
 
-// Commits returns the committed offsets of the groups that this broker coordinates.
-func (n *Node) Commits() (commits []group.Committed) {
-	walk(n, group.Topic, n.Groups, func(m *group.Machine) { commits = slices.AppendSeq(commits, m.Commits()) })
-	return commits
+// position is an offset in a partition.
+type position struct {
+	topicPartition
+	offset int64
+}
+
+// unknown stands for a high watermark or a timestamp that nobody has reported.
+const unknown = -1
+
+// A lagReader computes the lags of one scrape. It asks for each fact once.
+type lagReader struct {
+	*Node
+	image *metadata.Image
+
+	mu     sync.Mutex               // guards the maps while askLeaders runs
+	ends   map[topicPartition]int64 // high watermarks, or unknown
+	unread map[position]int64       // the results of Replica.OldestUnread, or unknown
+	// silent has the leaders that have failed a request. They get no other, or each batch would
+	// wait for them.
+	silent map[metadata.BrokerID]bool
 }
 
 func (n *Node) lags(yield func(metrics.Lag) bool) {
-	commits := n.Commits()
-	ends := n.highWatermarks(commits)
-	for _, c := range commits {
-		end, known := ends[topicPartition{c.Topic, c.Partition}]
-		if !yield(metrics.Lag{Group: c.Group, Topic: c.Topic, Partition: c.Partition, Committed: c.Offset, Records: end - c.Offset, Unknown: !known}) {
-			return
-		}
+	r := &lagReader{
+		Node: n, image: n.Image(),
+		ends: map[topicPartition]int64{}, unread: map[position]int64{}, silent: map[metadata.BrokerID]bool{},
 	}
-}
-
-// highWatermarks asks the leaders of the committed partitions, one request each and in parallel.
-// Where a leader does not respond, it uses this broker's replica if there is one.
-func (n *Node) highWatermarks(commits []group.Committed) map[topicPartition]int64 {
-	ends, seen := map[topicPartition]int64{}, map[topicPartition]bool{}
-	remote := map[metadata.BrokerID]map[string][]int32{}
-	image := n.Image()
-	for _, c := range commits {
-		key := topicPartition{c.Topic, c.Partition}
-		t, exists := image.Topic(c.Topic)
-		if seen[key] || !exists || c.Partition < 0 || int(c.Partition) >= len(t.Partitions) {
+	var batch []group.Progress
+	for offset := range n.allOffsets {
+		batch = append(batch, offset)
+		if len(batch) < lagBatch {
 			continue
 		}
-		seen[key] = true
-		if r, err := n.Replicas.Get(c.Topic, c.Partition); err == nil {
-			ends[key] = r.HighWatermark()
+		if !r.yieldLags(batch, yield) {
+			return
 		}
-		if leader := t.Partitions[c.Partition].Leader; leader >= 0 && leader != n.ID {
+		batch = batch[:0]
+	}
+	r.yieldLags(batch, yield)
+}
+
+func positionOf(c group.Progress) position {
+	return position{topicPartition{c.Topic, c.Partition}, c.Offset}
+}
+
+func (r *lagReader) yieldLags(batch []group.Progress, yield func(metrics.Lag) bool) (more bool) {
+	r.readEnds(batch)
+	r.readUnread(batch)
+	nowMs := r.Clock.NowMs()
+	for _, c := range batch {
+		at := positionOf(c)
+		end := r.ends[at.topicPartition]
+		l := metrics.Lag{Group: c.Group, Topic: c.Topic, Partition: c.Partition, Committed: c.Offset, Records: end - c.Offset, Unknown: end == unknown}
+		if c.HasMembers {
+			l.StuckMs = nowMs - c.MovedAtMs
+		}
+		if end != unknown && c.Offset >= end {
+			l.HasAge = true
+		} else if timestampMs, asked := r.unread[at]; asked && timestampMs != unknown {
+			l.HasAge = true
+			l.AgeMs = ageMs(timestampMs, nowMs)
+		}
+		if !yield(l) {
+			return false
+		}
+	}
+	return true
+}
+
+func ageMs(timestampMs, nowMs int64) int64 {
+	if timestampMs == replica.NothingUnread {
+		return 0
+	}
+	return max(0, nowMs-timestampMs) // the producer's clock may be ahead
+}
+
+// leaderOf returns false if the partition does not exist or has no leader.
+func (r *lagReader) leaderOf(p topicPartition) (leader metadata.BrokerID, ok bool) {
+	t, exists := r.image.Topic(p.topic)
+	if !exists || p.index < 0 || int(p.index) >= len(t.Partitions) {
+		return 0, false
+	}
+	leader = t.Partitions[p.index].Leader
+	return leader, leader >= 0
+}
+
+// askLeaders calls ask for each leader that is not silent, in parallel, and waits for all.
+func askLeaders[Q any](r *lagReader, questions map[metadata.BrokerID]Q, ask func(context.Context, metadata.BrokerID, Q) error) {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	maps.DeleteFunc(questions, func(leader metadata.BrokerID, _ Q) bool { return r.silent[leader] })
+	var requests sync.WaitGroup
+	for leader, question := range questions {
+		requests.Go(func() {
+			if err := ask(ctx, leader, question); err != nil {
+				r.Log.Warn("group lag metrics are incomplete: a leader did not respond", zap.Int32("leader", int32(leader)), zap.Error(err))
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				r.silent[leader] = true
+			}
+		})
+	}
+	requests.Wait()
+}
+
+// readEnds adds the batch's partitions to ends. Where a leader does not respond, it uses this
+// broker's replica if there is one.
+func (r *lagReader) readEnds(batch []group.Progress) {
+	remote := map[metadata.BrokerID]map[string][]int32{}
+	for _, c := range batch {
+		key := topicPartition{c.Topic, c.Partition}
+		if _, seen := r.ends[key]; seen {
+			continue
+		}
+		r.ends[key] = unknown
+		if local, err := r.Replicas.Get(c.Topic, c.Partition); err == nil {
+			r.ends[key] = local.HighWatermark()
+		}
+		if leader, ok := r.leaderOf(key); ok && leader != r.ID {
 			if remote[leader] == nil {
 				remote[leader] = map[string][]int32{}
 			}
 			remote[leader][c.Topic] = append(remote[leader][c.Topic], c.Partition)
 		}
 	}
-
-	var mu sync.Mutex
-	var requests sync.WaitGroup
-	for leader, partitions := range remote {
-		requests.Go(func() {
-			topics := n.listEndOffsets(leader, partitions)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, t := range topics {
-				for _, p := range t.Partitions {
-					if p.ErrorCode == 0 {
-						ends[topicPartition{t.Topic, p.Partition}] = p.Offset
-					}
-				}
-			}
-		})
-	}
-	requests.Wait()
-	return ends
+	askLeaders(r, remote, r.listEndOffsets)
 }
 
-func (n *Node) listEndOffsets(leader metadata.BrokerID, partitions map[string][]int32) []kmsg.ListOffsetsResponseTopic {
+func (r *lagReader) listEndOffsets(ctx context.Context, leader metadata.BrokerID, partitions map[string][]int32) error {
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.ReplicaID = -1
 	for topic, indexes := range partitions {
@@ -93,12 +169,18 @@ func (n *Node) listEndOffsets(leader metadata.BrokerID, partitions map[string][]
 		}
 		request.Topics = append(request.Topics, t)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
-	response, err := n.Peers.Request(ctx, leader, request)
+	response, err := r.Peers.Request(ctx, leader, request)
 	if err != nil {
-		n.Log.Warn("group lag metrics are incomplete: ListOffsets failed", zap.Int32("leader", int32(leader)), zap.Error(err))
-		return nil
+		return err
 	}
-	return response.(*kmsg.ListOffsetsResponse).Topics
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				r.ends[topicPartition{t.Topic, p.Partition}] = p.Offset
+			}
+		}
+	}
+	return nil
 }

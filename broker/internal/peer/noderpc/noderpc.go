@@ -66,6 +66,9 @@ const (
 	Inspect Method = 12
 	// Health returns the JSON of the receiver's health.Node. The request is empty.
 	Health Method = 13
+	// Unread returns the time of the oldest unread record at offsets of partitions that the receiver leads.
+	// Package inspect defines the payloads, which are JSON.
+	Unread Method = 14
 )
 
 const (
@@ -97,6 +100,7 @@ var methods = map[Method]struct {
 	Pulse:    {"Pulse", maxPulseBytes, true},
 	Restore:  {"Restore", maxPayloadBytes, true},
 	Survey:   {"Survey", maxPayloadBytes, true},
+	Unread:   {"Unread", maxQueryBytes, false},
 }
 
 func (m Method) String() string {

@@ -89,7 +89,10 @@ type Reader struct {
 	stats   Stats
 }
 
-var _ replica.Remote = (*Reader)(nil)
+var (
+	_ replica.Remote      = (*Reader)(nil)
+	_ replica.RemoteTimes = (*Reader)(nil)
+)
 
 // New returns a reader whose downloads and waits end with ctx.
 func New(ctx context.Context, o Options) *Reader {

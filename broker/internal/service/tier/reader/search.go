@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"errors"
 	"time"
 
 	"sluice/internal/bucket/catalog"
@@ -29,6 +30,19 @@ func (r *Reader) Search(t replica.Tiered, timestampMs, upTo, waitMs int64) (foun
 		}
 	}
 	return found, false, nil
+}
+
+var errNotListed = errors.New("no remote segment is known for the offset")
+
+// NewestAround implements replica.RemoteTimes.
+func (r *Reader) NewestAround(t replica.Tiered, offset int64) (timestampMs int64, err error) {
+	p, _ := r.o.Catalog(keyOf(t)) // empty while it loads
+	for span := range LineageOf(t, p).Spans(offset, t.Log.LocalLogStartOffset()) {
+		if span.Segment != nil {
+			return span.MaxTimestampMs, nil
+		}
+	}
+	return 0, errNotListed
 }
 
 func (r *Reader) searchSpan(t replica.Tiered, span catalog.Span, timestampMs int64, deadline time.Duration) (found partlog.TimestampOffset, ok bool, err error) {
