@@ -230,3 +230,36 @@ func TestConsumeUntilEnd_FailsIfAPurgeOvertakesIt(t *testing.T) {
 		})
 	}
 }
+
+// The markers have the time of their commits, which is later than that of every record.
+func TestConsume_FindsATimeInRecordsOnly(t *testing.T) {
+	t.Parallel()
+	b := startStallingBroker(t)
+	c := b.produce("events")
+	begin := time.Now().Add(-time.Hour)
+	at := func(second int) time.Time { return begin.Add(time.Duration(second) * time.Second) }
+	send := func(second int) {
+		b.check(c.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, second), Timestamp: at(second)}).FirstErr())
+	}
+	for _, second := range []int{1, 9, 2, 3, 4} {
+		send(second)
+		b.check(c.EndTransaction(t.Context(), second != 9))
+		b.check(c.BeginTransaction())
+	}
+	send(5) // stays open
+	position := func(second int) string { return fmt.Sprint("@", at(second).UnixMilli()) }
+	for _, test := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"--from", position(2), "--to", position(4), "--read-committed"}, "2 3"},
+		{[]string{"--from", position(2)}, "9 2 3 4 5"},
+		{[]string{"--to", position(5), "--latest"}, "1 2 3 4"},
+	} {
+		var out bytes.Buffer
+		b.check(b.consume(t.Context(), &out, test.args...))
+		if got := strings.Join(strings.Fields(out.String()), " "); got != test.want {
+			t.Errorf("%v printed %q, want %q", test.args, got, test.want)
+		}
+	}
+}

@@ -51,7 +51,7 @@ func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
 	if err != nil {
 		return step, err
 	}
-	s, err := c.newSearch(q.recordQuery)
+	s, err := c.newSearch(q.recordQuery, q.Within != nil || q.State != "")
 	if err != nil {
 		return step, err
 	}

@@ -55,6 +55,19 @@ func (c *call) ranges(q recordQuery, t kmsg.MetadataResponseTopic, keys [][]byte
 	return ranges, nil
 }
 
+// startAtTime moves the start of each range, which may be a transaction's marker, to the first record of a time.
+func (c *call) startAtTime(ranges []scan.Range, unixMs int64, fetch scan.Fetch) (err error) {
+	for i, r := range ranges {
+		ranges[i].Start, err = offsets.FirstAtTime(offsets.Range{Start: r.Start, End: r.End}, unixMs, func(window offsets.Range) ([]*kgo.Record, int64, error) {
+			return fetch(c, scan.Range{Partition: r.Partition, Start: window.Start, End: window.End})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *call) resolve(span offsets.Span, t kmsg.MetadataResponseTopic, partitions []int32) (map[int32]offsets.Range, error) {
 	found, err := span.ResolveNow(c, topicLeaders{c.client, t}, *t.Topic, partitions)
 	if err != nil {

@@ -44,7 +44,8 @@ type search struct {
 	fetch  scan.Fetch
 }
 
-func (c *call) newSearch(q recordQuery) (s search, err error) {
+// newSearch starts at a time only roughly if resumed is set, because the caller then has the exact ranges.
+func (c *call) newSearch(q recordQuery, resumed bool) (s search, err error) {
 	switch {
 	case !slices.Contains([]string{"", "newest", "oldest", "offset", "time"}, q.From):
 		return s, badRequest("from must be newest, oldest, offset or time")
@@ -62,6 +63,9 @@ func (c *call) newSearch(q recordQuery) (s search, err error) {
 	q.Everywhere = q.Everywhere || q.Key != "" && c.hasKeySchema(q.Topic) // its bytes chose the partition, not its text
 	s.fetch = c.fetcher(s.topic, q.visibility())
 	s.ranges, err = c.ranges(q, s.topic, s.storedKeys())
+	if err == nil && q.From == "time" && !resumed {
+		err = c.startAtTime(s.ranges, q.At, s.fetch)
+	}
 	return s, err
 }
 
@@ -79,7 +83,7 @@ type recordPage struct {
 }
 
 func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {
-	s, err := c.newSearch(q.recordQuery)
+	s, err := c.newSearch(q.recordQuery, q.Within != nil || q.After != nil)
 	if err != nil {
 		return page, err
 	}

@@ -258,3 +258,21 @@ func TestASchemaFileAppliesToEveryWrite(t *testing.T) {
 		c.expect(0, `POST records/copy?topic=text {"target":"t","ignore_schema":true}`, 200, `"copied":"1"`)
 	})
 }
+
+func TestTimeIsThatOfARecord(t *testing.T) {
+	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
+		c.CreateTopic("t", 1)
+		producer := c.kafka(kgo.TransactionalID("tx"))
+		at := time.Now().Add(-time.Hour) // before the markers
+		for i, value := range []string{"early", "older", "wanted"} {
+			c.Must(producer.BeginTransaction())
+			c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: []byte(value), Timestamp: at.Add(time.Duration(i-2) * time.Second)}).FirstErr())
+			c.Must(producer.EndTransaction(c.Context(), kgo.TryCommit))
+		}
+		settle()
+		query := fmt.Sprint("?topic=t&from=time&at=", at.UnixMilli())
+		c.expect(0, "GET records/export"+query, 200, "wanted", "!older")
+		c.expect(0, "POST records/search"+query, 200, `"offset":"4"`, `!"offset":"2"`)
+		c.expect(0, "POST records/copy"+query+` {"target":"u"}`, 200, `"copied":"1"`)
+	})
+}

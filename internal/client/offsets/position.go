@@ -76,6 +76,7 @@ func (p Position) After(other Position) bool {
 
 // Resolve returns the position's offset in each partition of ranges, clamped to the range. It fails
 // with a *BeyondError for a typed offset that is probably a time. It counts only committed records.
+// A time is where ListOffsets finds it, as in Kafka's tools: that needs no READ, and is never too late.
 func (p Position) Resolve(ctx context.Context, cl *kgo.Client, ranges Ranges) (map[string]map[int32]int64, error) {
 	p, err := p.counted(ctx, cl, ranges, Decided)
 	if err != nil {
@@ -89,15 +90,7 @@ func (p Position) counted(ctx context.Context, cl *kgo.Client, ranges Ranges, vi
 	if p.kind != beforeEnd {
 		return p, nil
 	}
-	starts, err := startsOfLast(ctx, cl, ranges, p.n, view)
-	each := map[string]map[int32]int64{}
-	for at, start := range starts {
-		if each[at.topic] == nil {
-			each[at.topic] = map[int32]int64{}
-		}
-		each[at.topic][at.partition] = start.offset
-	}
-	return AtEach(each), err
+	return startsOfLast(ctx, cl, ranges, p.n, view)
 }
 
 var errNotCounted = errors.New("a position that counts records needs a client that reads them")

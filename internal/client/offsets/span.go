@@ -38,19 +38,21 @@ func (s Span) Resolve(ctx context.Context, cl *kgo.Client, selection Selection) 
 	if err != nil {
 		return nil, err
 	}
-	s.From, err = s.From.counted(ctx, cl, ranges, s.View)
-	if err != nil {
-		return nil, err
-	}
-	s.To, err = s.To.counted(ctx, cl, ranges, s.View)
-	if err != nil {
-		return nil, err
+	for _, p := range []*Position{&s.From, &s.To} {
+		*p, err = p.counted(ctx, cl, ranges, s.View)
+		if err != nil {
+			return nil, err
+		}
+		*p, err = p.timed(ctx, cl, ranges, s.View)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return s.narrow(ctx, cl, ranges)
 }
 
 // ResolveNow is Resolve for a caller that knows the partitions and their leaders. It waits for no
-// election, and takes no position that counts records.
+// election, and takes no position that counts records. It reads none, so a time also needs FirstAtTime.
 func (s Span) ResolveNow(ctx context.Context, leaders Sender, topic string, partitions []int32) (map[int32]Range, error) {
 	ranges, err := rangesOf(ctx, leaders, Selection{topic: partitions}, s.View.isolation())
 	if err != nil {

@@ -1,0 +1,100 @@
+package offsets
+
+// This file reads records, for the positions that ListOffsets cannot find.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"sluice/internal/client"
+	"sluice/internal/retry"
+)
+
+const (
+	maxReaders    = 8 // partitions that are read at once
+	maxFetchBytes = 1 << 20
+	fetchWait     = 250 * time.Millisecond
+	readPatience  = time.Minute // the caller's context usually ends first
+)
+
+var (
+	errNoRecords       = errors.New("the leader returns no records")
+	errOpenTransaction = errors.New("a transaction is open")
+)
+
+// findByReading calls find for each partition, and returns the position of the offsets that it has found.
+func findByReading(ctx context.Context, cl *kgo.Client, ranges Ranges, purpose string, find func(context.Context, reader, Range) (int64, error)) (Position, error) {
+	var mu sync.Mutex // guards each
+	each := map[string]map[int32]int64{}
+	for topic := range ranges {
+		each[topic] = map[int32]int64{}
+	}
+	readers, ctx := errgroup.WithContext(ctx)
+	readers.SetLimit(maxReaders)
+	for topic, partitions := range ranges {
+		leaders := &client.Leaders{Kafka: cl, Name: topic, Patience: readPatience}
+		open := sync.OnceValue(func() error {
+			return leaders.Retry(ctx, func(ctx context.Context) error { return leaders.Open(ctx, new(string)) })
+		})
+		for partition, r := range partitions {
+			readers.Go(func() error {
+				offset, err := find(ctx, reader{leaders, open, partition}, r)
+				mu.Lock()
+				defer mu.Unlock()
+				each[topic][partition] = offset
+				return client.Failed(fmt.Sprintf("read %s-%d to %s", topic, partition, purpose), err, "")
+			})
+		}
+	}
+	return AtEach(each), readers.Wait()
+}
+
+// reader reads one partition.
+type reader struct {
+	leaders   *client.Leaders
+	open      func() error // opens leaders, once for all partitions of the topic
+	partition int32
+}
+
+// read returns some records from an offset on, and a later offset at which to continue. A view of
+// committed records fails with errOpenTransaction at the last stable offset.
+func (p reader) read(ctx context.Context, offset int64, maxBytes int32, view View) (records []*kgo.Record, next int64, _ error) {
+	if err := p.open(); err != nil {
+		return nil, 0, err
+	}
+	f := client.Fetch{Topic: p.leaders.Name, Partition: p.partition, Offset: offset, MaxBytes: maxBytes, Committed: view != Uncommitted, Wait: fetchWait}
+	// A leader also sends an empty response while it waits for tiered storage, so that is no gap.
+	err := retry.Every(fetchWait).Do(ctx, func(err error) bool { return errors.Is(err, errNoRecords) }, func() (err error) {
+		records, next, err = readOnce(ctx, p.leaders, f)
+		return err
+	})
+	return records, next, err
+}
+
+func readOnce(ctx context.Context, leaders *client.Leaders, f client.Fetch) ([]*kgo.Record, int64, error) {
+	p, err := leaders.Fetch(ctx, f)
+	if errors.Is(err, kerr.OffsetOutOfRange) { // retention has overtaken the reader
+		start := lookUp(ctx, leaders.Kafka, Selection{f.Topic: {f.Partition}}, earliestTimestamp, HighWatermark)[place{f.Topic, f.Partition}]
+		if start.err == nil && start.offset > f.Offset {
+			return nil, start.offset, nil
+		}
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	records, next, err := client.DecodeBatches(f.Options(), p)
+	switch {
+	case err != nil || next > f.Offset:
+		return records, next, err
+	case f.Committed && p.LastStableOffset <= f.Offset && f.Offset < p.HighWatermark:
+		return nil, 0, errOpenTransaction
+	}
+	return nil, 0, errNoRecords
+}
