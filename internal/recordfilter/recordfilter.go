@@ -45,6 +45,9 @@ func (e *Expression) ReadsValueFields() bool {
 	return value != nil && len(value.members) > 0
 }
 
+// Reads reports whether the expression can read a field of its input, such as "key".
+func (e *Expression) Reads(field string) bool { return e.fields.member([]byte(field)) != nil }
+
 // Compile parses an expression and checks that it uses only the supported part of jq.
 func Compile(text string) (*Expression, error) {
 	if len(text) > MaxExpressionBytes {

@@ -24,7 +24,7 @@ type exportQuery struct {
 	Format string `query:"format" json:"-" doc:"json (the default) or csv, which also has the columns."`
 	Decode bool   `query:"decode" json:"-" doc:"Write a key or a value that has a schema as JSON."`
 	// Without SkipFailures, a file would lack records and not say so.
-	SkipFailures bool `query:"skip_failures" json:"-" doc:"Omit the records on which the filter fails. Otherwise the first one breaks the download."`
+	SkipFailures bool `query:"skip_failures" json:"-" doc:"Omit the records on which the filter fails, or that the query needs to decode and cannot. Otherwise the first one breaks the download."`
 }
 
 // exporter turns the matches of a search into lines.
@@ -102,6 +102,9 @@ func (e exporter) appendIfMatches(to []byte, r *kgo.Record) ([]byte, error) {
 	if !e.matches(r) {
 		if failure := e.filter.Unfiltered.First; failure != nil && !e.skipFailures {
 			return nil, badRequest("%.300v; skip_failures omits such records", failure)
+		}
+		if e.undecided != nil && !e.skipFailures {
+			return nil, badRequest("%.300v; skip_failures omits such records", e.undecided)
 		}
 		return to, e.err()
 	}

@@ -34,6 +34,13 @@ func (m *matcher) storedKeys() [][]byte {
 }
 
 func (m *matcher) hasKey(r *kgo.Record) bool {
-	stored := slices.ContainsFunc(m.storedKeys(), func(key []byte) bool { return bytes.Equal(r.Key, key) })
-	return stored || m.decoder.View(withoutValue(r)).HasKey(m.key)
+	if slices.ContainsFunc(m.storedKeys(), func(key []byte) bool { return bytes.Equal(r.Key, key) }) {
+		return true
+	}
+	view := m.decoder.View(withoutValue(r))
+	if view.HasKey(m.key) {
+		return true
+	}
+	m.noteRejection(r, view, func(string) bool { return m.forms != nil }) // a key in hexadecimal needs no decoding
+	return false
 }

@@ -46,6 +46,9 @@ type matcher struct {
 
 	problem   string // the first reason why a record may have been missed
 	expensive int    // evaluations that have exhausted their budget
+	// undecided describes the first record that was rejected by a part that could not be decoded, and so
+	// might have matched.
+	undecided error
 }
 
 func newMatcher(ctx context.Context, q recordChoice, decoder readable.Decoder) (m *matcher, err error) {
@@ -106,8 +109,30 @@ func (m *matcher) matches(r *kgo.Record) bool {
 	if d := view.Value; d != nil && d.Err != nil && !d.Doubtful && m.problem == "" {
 		m.problem = fmt.Sprintf("Searched the bytes of values that could not be decoded, such as offset %d of partition %d: %.200v", r.Offset, r.Partition, d.Err)
 	}
-	return (len(m.text) == 0 || m.contains(view.Shown)) && (m.filter.Filter == nil || m.passes(view.ForFilter()))
+	if len(m.text) > 0 && !m.contains(view.Shown) {
+		m.noteRejection(r, view, m.searchesIn)
+		return false
+	}
+	if m.filter.Filter != nil && !m.passes(view.ForFilter()) {
+		m.noteRejection(r, view, m.filter.Filter.Reads)
+		return false
+	}
+	return true
 }
+
+// noteRejection sets undecided if the condition that has rejected r reads a part that could not be decoded.
+func (m *matcher) noteRejection(r *kgo.Record, view readable.View, reads func(part string) bool) {
+	note := func(part string, d *readable.Decoded) {
+		if m.undecided == nil && d != nil && d.Err != nil && !d.Doubtful && reads(part) {
+			m.undecided = fmt.Errorf("%s-%d offset %d may match, but its %s cannot be decoded: %w", r.Topic, r.Partition, r.Offset, part, d.Err)
+		}
+	}
+	note("key", view.Key)
+	note("value", view.Value)
+}
+
+// searchesIn reports whether the text is looked for in a part of the records.
+func (m *matcher) searchesIn(part string) bool { return m.in == "" || m.in == part }
 
 // withoutValue spares a search by key the decoding of values.
 func withoutValue(r *kgo.Record) *kgo.Record {
@@ -116,7 +141,7 @@ func withoutValue(r *kgo.Record) *kgo.Record {
 
 func (m *matcher) contains(r *kgo.Record) bool {
 	has := func(part string, b []byte) bool {
-		return (m.in == "" || m.in == part) &&
+		return m.searchesIn(part) &&
 			(bytes.Contains(bytes.ToLower(b), m.text) || bytes.Contains(bytes.ToLower(readable.Unescaped(b)), m.text))
 	}
 	inHeader := func(h kgo.RecordHeader) bool { return has("headers", []byte(h.Key)) || has("headers", h.Value) }

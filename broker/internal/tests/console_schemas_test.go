@@ -55,6 +55,16 @@ func TestSchemaRecords(t *testing.T) {
 		c.expect(0, `POST record?topic=t {"key":{"base64":"AAAAAAAAAAc="},"value":{"base64":"AAAAAAH/"}}`, 200) // an Int64, and a damaged value
 		c.expect(0, "POST records/search?topic=t&from=offset&at=2", 200, `"size":8},"value":{"base64":"AAAAAAH/","size":6,"problem":`)
 		c.expect(0, "POST records/search?topic=t&text=zo", 200, "could not be decoded, such as offset 2")
+		for _, query := range []string{"text=zo", "filter=" + url.QueryEscape(`.value.name? == "Zoë"`)} {
+			c.expect(0, "GET records/export?topic=t&"+query, 400, "t-0 offset 2 may match")
+			c.expect(0, "GET records/export?topic=t&skip_failures=true&"+query, 200, `"offset":1`, `!"offset":2`)
+		}
+		for _, query := range []string{"text=zo&in=headers", "filter=.offset==1", "key=other"} { // the value is not needed
+			c.expect(0, "GET records/export?topic=t&"+query, 200)
+		}
+		c.expect(0, `POST record?topic=t {"key":{"base64":"AAAAAAH/"}}`, 200) // a damaged key
+		c.expect(0, "GET records/export?topic=t&key=other", 400, "offset 3 may match, but its key")
+		c.expect(0, "GET records/export?topic=t&key_hex=00", 200)
 	})
 }
 

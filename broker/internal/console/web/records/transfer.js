@@ -21,7 +21,7 @@ export function exportMatches(page, search) {
     fields: () => [
       { name: 'format', label: 'Format', options: { json: 'JSON lines', csv: 'CSV, with the columns of the list' } },
       { name: 'decode', label: 'Decode keys and values that have a schema', type: 'checkbox', checked: true },
-      Boolean(search.query.filter) && { name: 'skip', label: 'Omit the records on which the filter fails, instead of failing the download', type: 'checkbox' },
+      Boolean(search.query.filter || search.query.text || search.query.key) && { name: 'skip', label: 'Omit the records that cannot be searched, instead of failing the download', type: 'checkbox' },
     ],
     async submit({ format, decode, skip }) {
       const query = { ...search.query, ...(format !== 'csv' && { column: [] }), format, decode: decode && 'true', skip_failures: skip && 'true' }
