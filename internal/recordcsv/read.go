@@ -188,7 +188,7 @@ func (f *recordForm) convert(cells []string) (d recordjson.Decoded, err error) {
 	if text := strings.TrimSpace(cell("headers")); text != "" {
 		d.Headers, headersErr = recordjson.ParseHeaders([]byte(text))
 	}
-	if text := strings.TrimSpace(cell("timestamp")); text != "" {
+	if text := strings.TrimPrefix(strings.TrimSpace(cell("timestamp")), "'"); text != "" { // see mark
 		d.Timestamp, timestampErr = recordjson.ParseTimestamp(text)
 	}
 	if text := strings.TrimSpace(cell("partition")); text != "" && f.keepPartition {

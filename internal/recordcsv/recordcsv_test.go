@@ -122,7 +122,7 @@ func TestRead(t *testing.T) {
 
 func TestSpreadsheetMarksWhatItWouldConvert(t *testing.T) {
 	for want, cells := range map[bool]string{
-		true:  "00123 1234567890123456789 1.50 1,5 1e5 1-2 12:30 2026-01-31 SEPT2 TRUE 50% $5 .5 (5) -0",
+		true:  "00123 1234567890123456789 1.50 1,5 1e5 1-2 12:30 2026-01-31 SEPT2 TRUE 50% $5 .5 (5) -0 １２ ١٢٣",
 		false: `0 -7 12345678901 user1 a {"n":1} [1] "1" =1+1`,
 	} {
 		for cell := range strings.FieldsSeq(cells) {

@@ -2,7 +2,8 @@ package recordcsv
 
 // A spreadsheet converts each cell that looks like a number, a date or a boolean, and saves it as it shows
 // it: 00123 becomes 123, and 1234567890123456789 becomes 1.23456789012346E+018. Quotes do not prevent
-// that. An apostrophe does, and stays a part of the cell.
+// that. An apostrophe does. Some programs keep it as a part of the cell, but Gnumeric removes it, so a
+// reader must accept both.
 
 import (
 	"cmp"
@@ -15,7 +16,7 @@ import (
 // with a month or a weekday and has a digit, and booleans.
 var convertible = sync.OnceValue(func() *regexp.Regexp {
 	const names = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun"
-	return regexp.MustCompile(`(?is)^(\s*(true|false)\s*$|\d|([^\pL{\["]|` + names + `).*\d)`)
+	return regexp.MustCompile(`(?is)^(\s*(true|false)\s*$|\p{Nd}|([^\pL{\["]|` + names + `).*\p{Nd})`)
 })
 
 // shortNumber matches the numbers that every spreadsheet shows with all their digits.

@@ -31,7 +31,7 @@ const (
 // Writer writes records as rows.
 type Writer struct {
 	// Spreadsheet adds a byte order mark, without which Excel does not read UTF-8, and an apostrophe before
-	// each key, value or further cell that a spreadsheet would save differently.
+	// each timestamp, key, value or further cell that a spreadsheet would save differently.
 	Spreadsheet bool
 }
 
@@ -46,15 +46,17 @@ func (w Writer) AppendHeader(to []byte, extra ...string) ([]byte, error) {
 // Append adds a record, and the cells of any further columns.
 func (w Writer) Append(to []byte, d recordjson.Decoded, extra ...string) ([]byte, error) {
 	d = d.Exact()
-	key, keyFormat, err := cellsOf(d, schemas.Key)
+	key, keyFormat, err := w.cellsOf(d, schemas.Key)
 	if err != nil {
 		return to, err
 	}
-	value, valueFormat, err := cellsOf(d, schemas.Value)
+	value, valueFormat, err := w.cellsOf(d, schemas.Value)
 	if err != nil {
 		return to, err
 	}
+	timestamp := recordjson.FormatTimestamp(d.Timestamp)
 	if w.Spreadsheet {
+		timestamp, _ = mark(timestamp, "")
 		key, keyFormat = mark(key, keyFormat)
 		value, valueFormat = mark(value, valueFormat)
 		extra = slices.Clone(extra)
@@ -72,12 +74,12 @@ func (w Writer) Append(to []byte, d recordjson.Decoded, extra ...string) ([]byte
 		}
 	}
 	return appendRow(to, append([]string{
-		d.Topic, strconv.Itoa(int(d.Partition)), strconv.FormatInt(d.Offset, 10), recordjson.FormatTimestamp(d.Timestamp),
+		d.Topic, strconv.Itoa(int(d.Partition)), strconv.FormatInt(d.Offset, 10), timestamp,
 		key, value, string(headers), keyFormat, valueFormat,
 	}, extra...))
 }
 
-func cellsOf(d recordjson.Decoded, part schemas.Part) (cell, format string, err error) {
+func (w Writer) cellsOf(d recordjson.Decoded, part schemas.Part) (cell, format string, err error) {
 	data := *part.Of(d.Record)
 	switch origin := d.Schema(part); {
 	case origin != nil:
@@ -91,7 +93,8 @@ func cellsOf(d recordjson.Decoded, part schemas.Part) (cell, format string, err 
 		return "", formatNull, nil
 	case data != nil && len(data) == 0 && part == schemas.Key:
 		return "", formatText, nil
-	case !utf8.Valid(data) || slices.ContainsFunc(data, isLostInText):
+	case !utf8.Valid(data) || slices.ContainsFunc(data, isLostInText),
+		w.Spreadsheet && bytes.HasPrefix(data, []byte("'")): // a reader could not tell it from the one of mark
 		return base64.StdEncoding.EncodeToString(data), formatBase64, nil
 	}
 	return string(data), "", nil
