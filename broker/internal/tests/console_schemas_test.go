@@ -62,8 +62,11 @@ func TestSchemaRecords(t *testing.T) {
 		for _, query := range []string{"text=zo&in=headers", "filter=.offset==1", "key=other"} { // the value is not needed
 			c.expect(0, "GET records/export?topic=t&"+query, 200)
 		}
+		c.expect(0, `POST record?topic=t {"key":{"base64":"AAAAAGMAAAA="}}`, 200) // a Long that begins like the ID 99
+		c.expect(0, "POST records/search?topic=t&from=offset&at=3", 200, `"offset":"3"`, "!problem")
+		c.expect(0, "GET records/export?topic=t&key=other", 200)
 		c.expect(0, `POST record?topic=t {"key":{"base64":"AAAAAAH/"}}`, 200) // a damaged key
-		c.expect(0, "GET records/export?topic=t&key=other", 400, "offset 3 may match, but its key")
+		c.expect(0, "GET records/export?topic=t&key=other", 400, "offset 4 may match, but its key")
 		c.expect(0, "GET records/export?topic=t&key_hex=00", 200)
 	})
 }

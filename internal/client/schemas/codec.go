@@ -80,6 +80,9 @@ func (p Part) Replace(r *kgo.Record, data []byte) {
 // ErrNotFramed is the error of Decode for a key or value that is null or names no schema.
 var ErrNotFramed = wire.ErrNotFramed
 
+// ErrUnknownSchema is in the RecordError of a key or value that names a schema that the registry lacks.
+var ErrUnknownSchema = errors.New("the registry has no schema")
+
 // RecordError is a fault of one key or value: its schema is unknown or unusable, or its payload is
 // damaged. Other records may still be decoded.
 type RecordError struct{ Err error }
@@ -224,7 +227,7 @@ func (c *Codec) lookUp(ctx context.Context, n name) (entry, error) {
 	case v.Text == "" && strings.Contains(err.Error(), schema.OtherContext):
 		e = entry{err: &RecordError{err}}
 	case v.Text == "":
-		e = entry{err: &RecordError{fmt.Errorf("the registry has no schema with %s", ref)}}
+		e = entry{err: &RecordError{fmt.Errorf("%w with %s", ErrUnknownSchema, ref)}}
 	default:
 		e = entry{err: &RecordError{fmt.Errorf("the schema with %s is unusable: %w", ref, err)}}
 	}

@@ -10,9 +10,11 @@ import (
 	"sluice/internal/schema"
 )
 
-// maxUnknownSchemas ends the decoding of keys or values that only look as if they named a schema.
-// Every big-endian integer starts with the magic byte 0, and each would cost a request.
+// maxUnknownSchemas ends the decoding of keys that only look as if they named a schema.
+// Nearly every Java Long starts with the magic byte 0, and each could cost a request.
 const maxUnknownSchemas = 50
+
+const longBytes = 8
 
 // Schemas returns a decoder for records that name a schema in a registry. It serves one request,
 // on one goroutine.
@@ -27,12 +29,13 @@ type partDecoder struct {
 	part  schemas.Part
 
 	succeeded bool  // set by the first record that was decoded
-	unknown   int   // the records whose schema the registry lacks
+	unknown   int   // the keys that may be a Long, and whose schema the registry lacks
 	failure   error // of the registry; once set, it is not asked again
 }
 
 func (d *partDecoder) decode(ctx context.Context, r *kgo.Record) *Decoded {
-	if !d.succeeded && d.unknown > maxUnknownSchemas {
+	mayBeLong := d.part == schemas.Key && len(r.Key) == longBytes
+	if mayBeLong && !d.succeeded && d.unknown > maxUnknownSchemas {
 		return nil
 	}
 	if d.failure != nil {
@@ -48,7 +51,7 @@ func (d *partDecoder) decode(ctx context.Context, r *kgo.Record) *Decoded {
 		return &Decoded{Format: formatName(decoded.Type), SchemaID: decoded.ID, Message: decoded.Message, JSON: decoded.JSON, ForFilter: decoded.ForFilter}
 	case errors.Is(err, schemas.ErrNotFramed):
 		return nil
-	case schemas.IsNotFound(err):
+	case mayBeLong && errors.Is(err, schemas.ErrUnknownSchema):
 		d.unknown++
 		return &Decoded{Err: err, Doubtful: true}
 	case !errors.As(err, new(*schemas.RecordError)):
