@@ -94,7 +94,7 @@ func TestExportsRoundTrip(t *testing.T) {
 				c.Equal(describe(back.Record), describe(want))
 			}
 		}
-		c.expect(0, "GET records/export?topic=t&format=csv&text=nowhere&column=.key", 200, "valueFormat,.key\n")
+		c.expect(0, "GET records/export?topic=t&format=csv&text=nowhere&skip_failures=true&column=.key", 200, "valueFormat,.key\n")
 		c.expect(0, "GET records/export?topic=t&format=xml", 400)
 	})
 }
