@@ -104,8 +104,8 @@ test('a schema file decodes a topic, whose matches are exported as CSV and copie
   await tab.sees('1 record · searched 2 of 2')
 
   const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.submit('Export', { Format: 'CSV, with the columns of the list' })])
-  const consumed = await sluice.cli(['consume', 'filed', '--until-end', '--max', '1', '--decode', '-o', 'csv'])
-  assert.equal(await readFile(await download.path(), 'utf8'), `\ufeff${consumed}`)
+  const consumed = await sluice.cli(['consume', 'filed', '--until-end', '--max', '1', '--decode', '-o', 'csv', '--spreadsheet'])
+  assert.equal(await readFile(await download.path(), 'utf8'), consumed)
 
   await tab.submit('Copy to topic', { Topic: 'large' })
   await tab.sees('Copied 1 record to large')
