@@ -109,5 +109,5 @@ var systemTime = []string{
 	// What people watch, and limits that the test controls must not lift.
 	"broker/internal/activity", "broker/internal/console/...", "broker/internal/testctl/...",
 	"broker/internal/registry", "broker/internal/web/login", "broker/internal/web/route",
-	"internal/clock",
+	"internal/clock", "protocol/compress",
 }

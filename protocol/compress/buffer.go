@@ -4,40 +4,45 @@ import "sync"
 
 // Buffer is memory borrowed from a pool.
 type Buffer struct {
-	B     []byte
-	large bool // holds largeMu
+	B             []byte
+	reservedBytes int64 // in the share for decompression, until Release
 }
 
 var buffers = sync.Pool{New: func() any { return new(Buffer) }}
 
-// largeBytes is the most that a buffer may hold without largeMu.
+// largeBytes is the most that a buffer may hold without measuring its content first.
 const largeBytes = 8 << 20
 
 // decoderSlack is the slack that a decoder may need past its output: the largest LZ4 block.
 const decoderSlack = 4 << 20
 
-// largeMu allows one large buffer at a time, so that highly compressed batches cannot together
-// exhaust memory.
-var largeMu sync.Mutex
-
 // BorrowBuffer returns an empty buffer, to be used by appending to B.
 func BorrowBuffer() *Buffer { return buffers.Get().(*Buffer) }
 
-// Decompress decompresses into the buffer. Above largeBytes it first measures the output, then
-// waits until no other large buffer is in use.
+// Decompress decompresses into the buffer, and keeps the memory for that reserved until Release. The
+// caller must not decompress anything else meanwhile. Above largeBytes it first measures the output.
 func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
-	b.B, err = Decompress(b.B[:0], c, src, min(maxBytes, largeBytes))
+	need := needOf(c, src)
+	b.reserveInstead(need.whole(min(maxBytes, largeBytes)))
+	b.B, err = decompressReserved(b.B[:0], c, src, min(maxBytes, largeBytes))
 	if err != ErrTooLarge || maxBytes <= largeBytes {
 		return err
 	}
+	b.reserveInstead(0) // measuring makes its own reservation
 	size, err := decompressedSize(c, src, maxBytes)
 	if err != nil {
 		return err
 	}
-	largeMu.Lock()
-	b.large = true
-	b.B, err = Decompress(make([]byte, 0, size+decoderSlack), c, src, size)
+	b.reserveInstead(need.decoderBytes + int64(size) + decoderSlack)
+	b.B, err = decompressReserved(make([]byte, 0, size+decoderSlack), c, src, size)
 	return err
+}
+
+// reserveInstead releases first, because buffers that wait while they hold memory can deadlock.
+func (b *Buffer) reserveInstead(bytes int64) {
+	release(b.reservedBytes)
+	reserve(bytes)
+	b.reservedBytes = bytes
 }
 
 // decompressedSize measures the output of src in bounded memory. It fails as Decompress does.
@@ -56,11 +61,7 @@ func decompressedSize(c Codec, src []byte, maxBytes int) (int, error) {
 // Release returns the buffer to the pool, unless it is very large. Neither it nor B may be used
 // again.
 func (b *Buffer) Release() {
-	if b.large {
-		b.B = nil
-		largeMu.Unlock()
-		return
-	}
+	b.reserveInstead(0)
 	if cap(b.B) > maxPooledBytes {
 		return
 	}

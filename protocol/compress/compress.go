@@ -2,7 +2,8 @@
 // input.
 //
 // Encoders and decoders are large, so this is the one protocol package that keeps pools. Its
-// functions are safe for concurrent use; a Stream or Buffer belongs to one goroutine.
+// functions are safe for concurrent use; a Stream or Buffer belongs to one goroutine. A large
+// decompression waits until the process has memory for it.
 package compress
 
 import (
@@ -66,6 +67,14 @@ func (c *Corrupt) Unwrap() error { return c.Err }
 // Declared sizes are not trusted. Memory grows with the actual output and exceeds the cap only
 // slightly, or by up to 128 MiB for zstd windows above 8 MiB.
 func Decompress(dst []byte, c Codec, src []byte, maxBytes int) ([]byte, error) {
+	bytes := needOf(c, src).whole(maxBytes)
+	reserve(bytes)
+	defer release(bytes)
+	return decompressReserved(dst, c, src, maxBytes)
+}
+
+// decompressReserved is Decompress for a caller that has reserved the memory.
+func decompressReserved(dst []byte, c Codec, src []byte, maxBytes int) ([]byte, error) {
 	if c == None {
 		if len(src) > maxBytes {
 			return dst, ErrTooLarge

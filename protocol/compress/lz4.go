@@ -55,29 +55,37 @@ type lz4Source struct {
 }
 
 func openLz4(src []byte) (source, error) {
+	frame, err := parseLz4Header(src)
+	if err != nil {
+		return nil, err
+	}
+	return &frame, nil
+}
+
+func parseLz4Header(src []byte) (lz4Source, error) {
 	if len(src) < 7 {
-		return nil, errLz4Header
+		return lz4Source{}, errLz4Header
 	}
 	if binary.LittleEndian.Uint32(src) != lz4Magic {
-		return nil, errLz4Magic
+		return lz4Source{}, errLz4Magic
 	}
 	flags, block := src[4], src[5]
 	code := block >> 4 & 7
 	if flags&lz4VersionBits != lz4Version || flags&lz4Independent == 0 || flags&lz4ReservedBits != 0 ||
 		block&0x8f != 0 || code < lz4Block64KiB || code > lz4Block4MiB {
-		return nil, errLz4Flags
+		return lz4Source{}, errLz4Flags
 	}
 	end := 6
 	if flags&lz4HasContentSize != 0 {
 		end += 8
 	}
 	if len(src) <= end {
-		return nil, errLz4Header
+		return lz4Source{}, errLz4Header
 	}
 	if src[end] != byte(xxh32(src[4:end])>>8) {
-		return nil, errLz4Checksum
+		return lz4Source{}, errLz4Checksum
 	}
-	return &lz4Source{rest: src[end+1:], flags: flags, blockMax: lz4WrittenBlock << (2 * (code - lz4Block64KiB))}, nil
+	return lz4Source{rest: src[end+1:], flags: flags, blockMax: lz4WrittenBlock << (2 * (code - lz4Block64KiB))}, nil
 }
 
 func (l *lz4Source) fill(dst []byte) ([]byte, error) {

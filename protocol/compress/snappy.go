@@ -40,7 +40,11 @@ type snappySource struct {
 }
 
 func openSnappy(src []byte) source {
-	return &snappySource{rest: src, xerial: len(src) >= xerialHeaderBytes && bytes.HasPrefix(src, xerialMagic)}
+	return &snappySource{rest: src, xerial: isXerial(src)}
+}
+
+func isXerial(src []byte) bool {
+	return len(src) >= xerialHeaderBytes && bytes.HasPrefix(src, xerialMagic)
 }
 
 func (s *snappySource) fill(dst []byte) ([]byte, error) {

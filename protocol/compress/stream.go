@@ -18,6 +18,8 @@ type Stream struct {
 	max   int
 	err   error // what ended the decompression; io.EOF if it was complete
 	keeps bool  // callers may retain buffers, so they are not reused
+
+	reservedBytes int64 // in the share for decompression, until Close
 }
 
 // streams pools Streams for their buffers: WindowBytes plus space for the decoder's output.
@@ -29,25 +31,38 @@ const maxPooledBytes = 2 << 20
 // OpenStream begins to decompress src. The stream fails with ErrTooLarge after maxBytes bytes.
 // Close must be called.
 func OpenStream(c Codec, src []byte, maxBytes int) (*Stream, error) {
-	from, err := openSource(c, src)
+	bytes := needOf(c, src).streamed()
+	from, err := reserveAndOpen(c, src, bytes)
 	if err != nil {
-		return nil, decodeError(c, err)
+		return nil, err
 	}
 	s := streams.Get().(*Stream)
-	*s = Stream{codec: from, name: c, buf: s.buf[:0], max: maxBytes}
+	*s = Stream{codec: from, name: c, buf: s.buf[:0], max: maxBytes, reservedBytes: bytes}
 	return s, nil
+}
+
+// reserveAndOpen holds no memory if it fails.
+func reserveAndOpen(c Codec, src []byte, bytes int64) (source, error) {
+	reserve(bytes)
+	from, err := openSource(c, src)
+	if err != nil {
+		release(bytes)
+		return nil, decodeError(c, err)
+	}
+	return from, nil
 }
 
 // OpenKeptStream is OpenStream for callers that retain Peek's results, which may exceed
 // WindowBytes. Unretained memory becomes garbage after the next Peek or Discard, so a large batch
 // still streams.
 func OpenKeptStream(c Codec, src []byte, maxBytes int) (*Stream, error) {
-	from, err := openSource(c, src)
+	bytes := needOf(c, src).whole(maxBytes) // one record may be all of it
+	from, err := reserveAndOpen(c, src, bytes)
 	if err != nil {
-		return nil, decodeError(c, err)
+		return nil, err
 	}
 	chunk := min(4*len(src), WindowBytes) + minReadBytes
-	return &Stream{codec: from, name: c, buf: make([]byte, 0, chunk), max: maxBytes, keeps: true}, nil
+	return &Stream{codec: from, name: c, buf: make([]byte, 0, chunk), max: maxBytes, keeps: true, reservedBytes: bytes}, nil
 }
 
 // Peek returns the next n bytes, or fewer at the end. Unless the stream is from OpenKeptStream, n
@@ -114,6 +129,7 @@ func (s *Stream) fill() {
 func (s *Stream) Close() {
 	s.codec.close()
 	s.codec = nil
+	release(s.reservedBytes)
 	if cap(s.buf) <= maxPooledBytes && !s.keeps {
 		streams.Put(s)
 	}

@@ -16,7 +16,7 @@ const (
 	// zstdMaxWindow is the largest window allowed: 128 MiB, the default of the C and Java libraries.
 	zstdMaxWindow = 128 << 20
 	// zstdStreamWindow is the largest window for streaming, which allocates the whole window. Only
-	// levels above 19 exceed it. Such frames are decoded in one shot, one at a time, into memory
+	// levels above 19 exceed it. Such frames are decoded in one shot, into memory
 	// that grows with the output up to zstdWholeMax.
 	zstdStreamWindow = 8 << 20
 	zstdWholeMax     = zstdMaxWindow // the library does not allow less than the window
@@ -104,11 +104,8 @@ func openZstd(src []byte) (source, error) {
 	if window > zstdMaxWindow {
 		return nil, zstd.ErrWindowSizeExceeded
 	}
-	if bound <= zstdWholeBytes {
+	if bound <= zstdWholeBytes || window > zstdStreamWindow {
 		return &zstdWholeSource{src: src, bound: bound}, nil
-	}
-	if window > zstdStreamWindow {
-		return &zstdWholeSource{src: src, bound: bound, large: true}, nil
 	}
 	z, _ := zstdSources.Get().(*zstdSource)
 	if z == nil {
@@ -129,17 +126,9 @@ func openZstd(src []byte) (source, error) {
 type zstdWholeSource struct {
 	src   []byte
 	bound int64 // of the output
-	large bool  // the window is above zstdStreamWindow
 }
 
-// zstdLarge is held while a frame with a large window is decoded: a growing output is in memory twice.
-var zstdLarge sync.Mutex
-
 func (z *zstdWholeSource) fill(dst []byte) ([]byte, error) {
-	if z.large {
-		zstdLarge.Lock()
-		defer zstdLarge.Unlock()
-	}
 	dst = slices.Grow(dst, int(min(z.bound, 4*int64(len(z.src)))))
 	d := zstdWhole.Get().(*zstd.Decoder)
 	defer zstdWhole.Put(d)
