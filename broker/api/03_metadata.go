@@ -37,6 +37,11 @@ func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
 	if hasNullTopicName(request) {
 		return Respond(metadataError(request, kerr.UnknownServerError))
 	}
+	if c.reservesResponses() {
+		if reply, handled := h.reserveMetadata(c, request); handled {
+			return reply
+		}
+	}
 	if h.autoCreates(request) {
 		if missing := h.missingTopics(c, request); len(missing) > 0 {
 			return c.async(func() kmsg.Response {
@@ -46,6 +51,25 @@ func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
 		}
 	}
 	return Respond(h.metadataResponse(c, request))
+}
+
+// reserveMetadata waits for the memory of a large response, unless it can respond with a shared one.
+func (h *Handlers) reserveMetadata(c *Context, request *kmsg.MetadataRequest) (reply Reply, handled bool) {
+	bytes := metadataBytes(h.Controller.Image(), request)
+	if bytes <= smallResponseBytes {
+		return Reply{}, false
+	}
+	if m := h.newMetadataBuilder(c, request); m.sharesTopics(request) {
+		return h.sharedMetadata(&m, request, bytes), true
+	}
+	if err := c.reserveResponse(bytes); err != nil {
+		return Hangup(err.Error()), true
+	}
+	return Reply{}, false
+}
+
+func asksForAllTopics(request *kmsg.MetadataRequest) bool {
+	return request.Topics == nil || request.Version == 0 && len(request.Topics) == 0
 }
 
 func (h *Handlers) autoCreates(request *kmsg.MetadataRequest) bool {
@@ -117,12 +141,16 @@ func (h *Handlers) missingTopics(c *Context, request *kmsg.MetadataRequest) []st
 	return missing
 }
 
-func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
-	m := metadataBuilder{
+func (h *Handlers) newMetadataBuilder(c *Context, request *kmsg.MetadataRequest) metadataBuilder {
+	return metadataBuilder{
 		clusterView: h.clusterView(c), version: request.Version, context: c,
 		withOperations: request.IncludeTopicAuthorizedOperations, autoCreate: h.autoCreates(request),
 	}
+}
+
+func (m *metadataBuilder) withoutTopics(request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
+	response.Version = m.version
 	for b := range m.image.Brokers() {
 		if host, port, ok := m.endpoint(b); ok && !b.Fenced {
 			out := kmsg.MetadataResponseBroker{NodeID: int32(b.ID), Host: host, Port: port}
@@ -135,10 +163,15 @@ func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *
 	clusterID := m.image.ClusterID()
 	response.ClusterID = &clusterID
 	response.ControllerID = m.controller()
-	response.AuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
+	response.AuthorizedOperations = m.context.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
+	return response
+}
 
+func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
+	m := h.newMetadataBuilder(c, request)
+	response := m.withoutTopics(request)
 	switch {
-	case request.Topics == nil || request.Version == 0 && len(request.Topics) == 0:
+	case asksForAllTopics(request):
 		m.reserve(m.image.TopicCount())
 		for t := range m.image.Topics() {
 			if c.may(acl.Describe, acl.Topic, t.Name) {

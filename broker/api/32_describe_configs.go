@@ -34,10 +34,6 @@ func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequ
 			return Respond(describeConfigsError(request, kerr.InvalidRequest.Description))
 		}
 	}
-	return h.buildSerially(c, len(request.Resources), func() Reply { return h.describeAll(c, request) })
-}
-
-func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest) Reply {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	var size responseSize
 	for i := range request.Resources {

@@ -5,6 +5,7 @@ package api
 // Versions 0–2: 1 returns the session's lifetime (KIP-368); 2 is flexible.
 
 import (
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,7 +20,7 @@ func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRe
 		return Respond(failed(request, kerr.IllegalSaslState.Code, new("SaslAuthenticate request received after successful authentication")))
 	}
 	challenge, err := c.stepLogin(session, request.SASLAuthBytes)
-	if authn.Retriable(err) {
+	if authn.Retriable(err) || errors.Is(err, errLoginDropped) {
 		return NoReply()
 	}
 	if err != nil {

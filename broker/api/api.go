@@ -8,7 +8,7 @@
 // Concurrency: Handlers is safe for concurrent use. A handler starts on the caller's goroutine,
 // normally a connection's reader, where it may take locks and do disk I/O. To wait for a commit,
 // a timer or another node, it returns a pending Reply and completes it from any goroutine. A
-// mutex serializes the construction of very large responses.
+// response that grows with the cluster first waits for its memory; see response_memory.go.
 //
 // Programs that embed Sluice should use package broker instead.
 package api
@@ -17,7 +17,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +43,7 @@ import (
 	"sluice/broker/metrics"
 	"sluice/internal/acl"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/replication/metadata"
 )
 
@@ -81,6 +81,9 @@ type Deps struct {
 
 	// SchemaValidator checks the records of topics with schema validation. If nil, those take none.
 	SchemaValidator *validate.Validator
+
+	// Responses is the memory of the responses that grow with the cluster. If nil, it is unlimited.
+	Responses *memory.Pool
 
 	// Quotas throttles clients. If nil, there are no quotas.
 	Quotas *quota.Enforcer
@@ -149,8 +152,8 @@ type Handlers struct {
 	Deps
 	stages             []stage
 	table              index
-	controllerTable    index                            // serves Call and Envelope
-	largeResponse      sync.Mutex                       // held while building a response with many parts
+	controllerTable    index // serves Call and Envelope
+	topicLists         topicLists
 	responseBytes      [privateKeySlot + 1]atomic.Int32 // last response size per key, to size the next buffer
 	txns               *txnflow.Router
 	markers            *txnflow.MarkerWriter

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"errors"
 	"reflect"
 	"strings"
 
@@ -121,9 +122,18 @@ func (c *Context) failLogin(session *authn.Session, err error) {
 	session.Reject(c, err)
 }
 
+// errLoginDropped must not reach the client as a failed login, which it would not retry.
+var errLoginDropped = errors.New("the connection ended while the login was queued")
+
 // stepLogin passes a client's token to the session.
 func (c *Context) stepLogin(session *authn.Session, token []byte) ([]byte, error) {
+	endTurn, err := c.Request.TakeLoginTurn()
+	if err != nil {
+		c.Request.Conn.CloseAfterReply()
+		return nil, errLoginDropped
+	}
 	challenge, err := session.Step(c, token)
+	endTurn()
 	if err != nil {
 		c.failLogin(session, err)
 	} else if session.Authenticated() {

@@ -32,8 +32,9 @@ type Context struct {
 	row       *row
 	sink      func(Reply) // receives an asynchronous reply; nil sends it to the connection
 	usage     quotaUsage
-	span      *trace.Span // nil unless the request is traced
-	injection *injection  // nil unless a fault has hit the request
+	span      *trace.Span  // nil unless the request is traced
+	injection *injection   // nil unless a fault has hit the request
+	reserved  *reservation // nil unless the response has one
 	origin    origin
 	forUser   bool        // an own Produce carries a user's records, so the topic's limits apply
 	passed    uint8       // stages that passed the request on; fixed once a stage or handler takes it

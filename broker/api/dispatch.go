@@ -130,7 +130,14 @@ func (c *Context) header(size int) *server.Buffer {
 func (c *Context) encode(response kmsg.Response) (server.Response, error) {
 	response.SetVersion(c.Version)
 	last := &c.handlers.responseBytes[min(c.Key, privateKeySlot)] // the key has a row, so it is not negative
-	head := c.header(max(int(last.Load()), minResponseBytes))
+	expected := int(last.Load())
+	switch {
+	case c.reserved != nil:
+		expected = int(min(c.reserved.encodedBytes, maxResponseBytes))
+	case c.row.response.growsWithCluster():
+		expected = min(expected, smallResponseBytes) // the last response may have been another client's large one
+	}
+	head := c.header(max(expected, minResponseBytes))
 	encoded, err := codec.AppendResponse(head.B, response)
 	if err != nil {
 		head.Free()
@@ -139,9 +146,13 @@ func (c *Context) encode(response kmsg.Response) (server.Response, error) {
 	head.B = encoded
 	last.Store(int32(len(head.B)))
 	// Like Kafka since 2.0, mute the connection after the response in every version.
-	return server.Response{Head: head, ThrottleMs: Respond(response).throttleMs()}, nil
+	out := server.Response{Head: head, ThrottleMs: Respond(response).throttleMs()}
+	if c.reserved != nil {
+		c.reserved.passTo(&out)
+	}
+	return out, nil
 }
 
 func (c *Context) encodeRaw(raw *rawBody) server.Response {
-	return server.Response{Head: c.header(0), Segments: raw.segments, ThrottleMs: raw.ThrottleMs, Done: raw.Done}
+	return server.Response{Head: c.header(0), Segments: raw.segments, ThrottleMs: raw.ThrottleMs, Done: raw.Done, Reserved: raw.reserved}
 }

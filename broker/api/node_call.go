@@ -22,7 +22,7 @@ import (
 	"sluice/protocol/frame"
 )
 
-var nodeCallRow = route(noderpc.Key, 0, 0, (*Handlers).nodeCall).named(noderpc.Name).pipelined()
+var nodeCallRow = route(noderpc.Key, 0, 0, (*Handlers).nodeCall, ofForwarded).named(noderpc.Name).pipelined()
 
 // loginAPIs cannot run in AsUser: they belong to a connection, or deal in credentials that would
 // outlast the user's login to the service.

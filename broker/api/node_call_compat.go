@@ -14,7 +14,7 @@ import (
 )
 
 // consoleEnvelopeRow serves Envelopes on the inter-broker listener. ApiVersions does not list it.
-var consoleEnvelopeRow = route(kmsg.Envelope, 0, 0, (*Handlers).consoleEnvelope)
+var consoleEnvelopeRow = route(kmsg.Envelope, 0, 0, (*Handlers).consoleEnvelope, ofForwarded)
 
 // compatRow returns the row for a key that only an older node sends to this listener, or nil.
 func (h *Handlers) compatRow(key int16, listener string) *row {

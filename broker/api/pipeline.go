@@ -21,6 +21,7 @@ var stages = []stage{
 	{origins: originNetwork, onRequest: traceRequest},
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
 	{origins: originNetwork, onRequest: watchProduce},
+	{origins: originNetwork, onRequest: reserveEstimated},
 	{origins: clientOrigins, onRequest: forwardToController},
 	{origins: anyOrigin &^ ownOrigins, onRequest: checkAccess, onReply: reportScreened},
 }
@@ -114,6 +115,9 @@ func (h *Handlers) descend(c *Context, in inbound) Reply {
 			}
 		}
 		c.passed++
+	}
+	if c.row.response.bound == boundMeasure && c.reservesResponses() {
+		return h.buildMeasured(c, in.request)
 	}
 	return c.row.call(h, c, in.request)
 }

@@ -7,6 +7,7 @@ import (
 
 	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
+	"sluice/internal/memory"
 )
 
 // Reply is the outcome of a request: a response, the promise of one, no response, or a closed
@@ -56,6 +57,8 @@ type rawBody struct {
 	segments []server.Segment
 	RawOptions
 	failures []int16 // error codes for the counters, where Response would be too large
+
+	reserved *memory.Pool // see server.Response.Reserved
 }
 
 // Raw sends a body that the handler has encoded, which may include file ranges. The segments

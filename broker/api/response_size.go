@@ -24,26 +24,6 @@ func (a *responseSize) over() bool { return a.bytes.Load() > maxResponseBytes }
 // fewParts is the number of parts up to which a response is cheap to build.
 const fewParts = 100
 
-// buildSerially builds responses with many parts one at a time, because each temporarily needs several
-// times its size. It closes the connection instead if the client has disconnected, the memory
-// budget is exhausted, or the broker is shutting down, which a queue of these would delay.
-func (h *Handlers) buildSerially(c *Context, parts int, answer func() Reply) Reply {
-	if parts <= fewParts {
-		return answer()
-	}
-	h.largeResponse.Lock()
-	defer h.largeResponse.Unlock()
-	switch {
-	case c.Err() != nil:
-		return Hangup("client disconnected")
-	case h.stopping.Load():
-		return Hangup("large response dropped during shutdown")
-	case !c.charge(0):
-		return Hangup("large response dropped: responses use too much memory (queued.max.request.bytes)")
-	}
-	return answer()
-}
-
 // responseTooLarge ends the connection: no API has an error for this.
 func responseTooLarge() Reply {
 	return Hangup(fmt.Sprintf("response would exceed %d bytes", maxResponseBytes))

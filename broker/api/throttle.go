@@ -13,7 +13,7 @@ func (c *Context) throttle(reply Reply, ms int32) Reply {
 		return reply
 	}
 	if reply.raw != nil {
-		// Only Fetch and ShareFetch have raw bodies, and both start with the throttle time.
+		// Only Fetch, ShareFetch and Metadata have raw bodies, and all start with the throttle time.
 		binary.BigEndian.PutUint32(reply.raw.segments[0].Bytes, uint32(ms))
 		reply.raw.ThrottleMs = ms
 	} else if response, ok := reply.response.(kmsg.SetThrottleResponse); ok {

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 
+	"sluice/internal/memory"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -63,8 +64,10 @@ func (b *Broker) checkQueue(overrides map[string]string) error {
 	return nil
 }
 
-// QueueIndexMaxBytes returns sluice.queue.index.max.bytes.
-func (b *Broker) QueueIndexMaxBytes() int64 { return b.values.int64("sluice.queue.index.max.bytes") }
+// QueueIndexMaxBytes returns sluice.queue.index.max.bytes, whose default follows the memory.
+func (b *Broker) QueueIndexMaxBytes() int64 {
+	return b.shareUnlessSet(memory.QueueIndex, "sluice.queue.index.max.bytes")
+}
 
 // QueueSweepIntervalMs returns sluice.queue.sweep.interval.ms.
 func (b *Broker) QueueSweepIntervalMs() int32 {

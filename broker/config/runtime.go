@@ -128,6 +128,8 @@ func (b *Broker) IsSet(key string) bool {
 // defaultRequestBudget is the server's limit if queued.max.request.bytes is not positive.
 const defaultRequestBudget = 512 << 20
 
+const minTieredCacheBytes = 8 << 20
+
 // fitMemory lowers the defaults that the available memory could not hold. It never changes a value
 // that the operator has set.
 func (b *Broker) fitMemory() {
@@ -143,7 +145,7 @@ func (b *Broker) fitMemory() {
 		b.QueuedMaxRequestBytes = share
 	}
 	remote := *b.remote // an earlier snapshot shares it
-	remote.CacheBytes = b.shareUnlessSet(memory.TieredCache, "sluice.tiered.cache.bytes")
+	remote.CacheBytes = max(b.shareUnlessSet(memory.TieredCache, "sluice.tiered.cache.bytes"), minTieredCacheBytes)
 	b.remote = &remote
 	b.LogCleanerDedupeBufferSize = b.shareUnlessSet(memory.Cleaner, "log.cleaner.dedupe.buffer.size")
 }
@@ -151,6 +153,14 @@ func (b *Broker) fitMemory() {
 // ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, its share.
 func (b *Broker) ProducerStateMaxBytes() int64 {
 	return b.shareUnlessSet(memory.Producers, "sluice.producer.state.max.bytes")
+}
+
+// HTTPMemoryBytes returns the memory for the bodies of HTTP requests and responses.
+func (b *Broker) HTTPMemoryBytes() int64 {
+	if queued := b.values.int64("queued.max.request.bytes"); queued > 0 {
+		return 2 * min(max(queued, 16<<20), 256<<20) // for requests, and as much for responses
+	}
+	return memory.HTTP.Of(b.MemoryBytes())
 }
 
 // shareUnlessSet returns the size of a share in bytes, or the value of the config that overrides it.

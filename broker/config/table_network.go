@@ -30,7 +30,7 @@ var networkRows = []Row{
 	{Name: "socket.connection.setup.timeout.max.ms", Type: Long, Default: "30000",
 		Doc: "Maximum wait in milliseconds for a connection to another node after repeated failures."},
 	{Name: "max.connections", Type: Int, Default: "2147483647", Valid: AtLeast(0), Update: ClusterWide,
-		Doc: "Maximum number of connections, reduced if needed to fit the open file limit. Further connections " +
+		Doc: "Maximum number of connections, reduced if needed to fit the open file limit and, unless it is set, the memory. Further connections " +
 			"wait, except on a dedicated inter-broker listener, where the least recently used client connection " +
 			"is closed instead. listener.name.NAME.max.connections limits one listener."},
 	{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Valid: AtLeast(0), Update: ClusterWide,

@@ -101,7 +101,7 @@ var remoteRows = []Row{
 var tieredBrokerRows = []Row{
 	{Name: TieredStorageKey, Type: String, NoDefault: true, Internal: true,
 		Doc: "The object store for tiered topics: `s3://BUCKET/PREFIX` or `file:///DIR`. It must be the same on all brokers."},
-	{Name: "sluice.tiered.cache.bytes", Type: Long, Default: "134217728", Valid: AtLeast(8 << 20), Update: ClusterWide, Internal: true,
+	{Name: "sluice.tiered.cache.bytes", Type: Long, Default: "134217728", Valid: AtLeast(minTieredCacheBytes), Update: ClusterWide, Internal: true,
 		Doc: "Bytes of memory for records and indexes that were downloaded from tiered storage."},
 	{Name: "sluice.tiered.delete.grace.ms", Type: Long, Default: "86400000", Valid: Between(0, 365*24*hourMs), Update: ClusterWide, Internal: true,
 		Doc: "Milliseconds for which tiered storage keeps expired or purged records and deleted topics, so that `sluice restore TOPIC` can bring them back."},

@@ -11,6 +11,8 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+
+	"sluice/internal/memory"
 )
 
 // Errors of Begin and Enter, each with one Kafka code.
@@ -35,14 +37,19 @@ const NoSession int32 = 0
 // larger session can evict it.
 const minEvictionMs = 120_000
 
-// maxPartitions limits the partitions cached by all sessions, at about 400 bytes each. Beyond it,
-// clients fall back to full fetches. Kafka has no such limit.
-const maxPartitions = 1 << 20
+const (
+	// maxPartitions limits the partitions cached by all sessions. Beyond it, clients fall back to full
+	// fetches. Kafka has no such limit.
+	maxPartitions = 1 << 20
+	// partitionBytes is about the memory of one of them.
+	partitionBytes = 400
+)
 
 // Cache holds a broker's sessions. It is safe for concurrent use.
 type Cache struct {
 	slots    int
 	randomID func() int32
+	memory   *memory.Pool // holds the partitions of consumers; those of followers grow only with the cluster
 	mu       struct {
 		sync.Mutex
 		sessions   map[int32]*session
@@ -64,6 +71,26 @@ func New(slots int, randomID func() int32) *Cache {
 	c := &Cache{slots: slots, randomID: randomID}
 	c.mu.sessions = make(map[int32]*session)
 	return c
+}
+
+// UseMemory limits the sessions of consumers to a pool. Call it before any other method.
+func (c *Cache) UseMemory(pool *memory.Pool) { c.memory = pool }
+
+// hasRoomLocked reports whether s may grow to size partitions. Only the cache uses its pool.
+func (c *Cache) hasRoomLocked(s *session, size int) bool {
+	more := size - s.size
+	if more <= 0 {
+		return true
+	}
+	return c.mu.partitions+more <= maxPartitions && (s.privileged || int64(more)*partitionBytes <= c.memory.Limit()-c.memory.Used())
+}
+
+// countLocked records that s has gained partitions, or lost some if more is negative.
+func (c *Cache) countLocked(s *session, more int) {
+	c.mu.partitions += more
+	if more != 0 && !s.privileged {
+		c.memory.Charge(int64(more) * partitionBytes)
+	}
 }
 
 // Stats returns the current counts.
@@ -123,7 +150,7 @@ func (c *Cache) remove(id int32) {
 func (c *Cache) removeLocked(s *session) {
 	delete(c.mu.sessions, s.id)
 	c.mu.used.Remove(s.at)
-	c.mu.partitions -= s.size
+	c.countLocked(s, -s.size)
 	s.tracker.close()
 }
 
@@ -134,7 +161,7 @@ func (c *Cache) touch(s *session, size int, nowMs int64) {
 	if c.mu.sessions[s.id] != s { // evicted meanwhile
 		return
 	}
-	if c.mu.partitions+size-s.size > maxPartitions { // the next request gets ErrNotFound
+	if !c.hasRoomLocked(s, size) { // the next request gets ErrNotFound
 		c.removeLocked(s)
 		return
 	}
@@ -143,7 +170,7 @@ func (c *Cache) touch(s *session, size int, nowMs int64) {
 }
 
 func (c *Cache) touchLocked(s *session, size int, nowMs int64) {
-	c.mu.partitions += size - s.size
+	c.countLocked(s, size-s.size)
 	s.size, s.lastUsedMs = size, nowMs
 	s.old = nowMs-s.createdMs > minEvictionMs
 }
@@ -153,8 +180,14 @@ func (c *Cache) touchLocked(s *session, size int, nowMs int64) {
 func (c *Cache) add(s *session, size int, nowMs int64) int32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.mu.partitions+size > maxPartitions {
-		return NoSession
+	for !c.hasRoomLocked(s, size) {
+		// Clients that left without closing their sessions must not keep the memory for ever.
+		oldest := c.mu.used.Front()
+		if oldest == nil || nowMs-oldest.Value.(*session).lastUsedMs <= minEvictionMs {
+			return NoSession
+		}
+		c.removeLocked(oldest.Value.(*session))
+		c.mu.evictions++
 	}
 	if len(c.mu.sessions) >= c.slots && !c.evictLocked(s.privileged, size, nowMs) {
 		return NoSession

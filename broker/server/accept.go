@@ -44,7 +44,8 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 			socket.Close()
 			return
 		}
-		if wait := s.admission.creationDelay(&l.config, time.Now(), s.limits.Load()); wait > 0 && !s.pause(wait) {
+		wait := s.admission.creationDelay(&l.config, time.Now(), s.limits.Load())
+		if wait > 0 && !s.pause(wait) || !s.reserveConnection(&l.config) {
 			s.admission.release(&l.config, ip)
 			socket.Close()
 			return
@@ -74,7 +75,7 @@ func (s *Server) start(l *listener, socket net.Conn, ip string) {
 		tcp.SetWriteBuffer(l.config.SendBufferBytes) // best effort
 	}
 	if l.config.TLS != nil {
-		socket = tls.Server(socket, l.config.TLS)
+		socket = tls.Server(&handshakeSocket{Conn: socket}, l.config.TLS)
 	}
 	c := newConn(s, &l.config, socket)
 	s.open.Lock()
@@ -85,6 +86,8 @@ func (s *Server) start(l *listener, socket net.Conn, ip string) {
 	go func() {
 		defer s.wait.Done()
 		c.serve()
+		c.reader.resize(0)
+		s.connMemory.Release(l.config.connectionBytes())
 		s.open.Lock()
 		delete(s.open.conns, c)
 		s.open.Unlock()

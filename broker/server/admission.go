@@ -56,8 +56,7 @@ func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
 			a.perIP[ip]++
 			return admitted
 		}
-		if now := time.Now(); now.Sub(a.warnedAt) > limitWarningInterval {
-			a.warnedAt = now
+		if a.mayWarnLocked(time.Now()) {
 			s.log.Warn("connection limit reached; new clients wait (see max.connections and ulimit -n)",
 				zap.String("listener", l.Name), zap.Int("connections", a.total))
 		}
@@ -67,6 +66,20 @@ func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
 
 // limitWarningInterval rate-limits the warning that clients are waiting.
 const limitWarningInterval = time.Minute
+
+func (a *admission) mayWarn(now time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.mayWarnLocked(now)
+}
+
+func (a *admission) mayWarnLocked(now time.Time) bool {
+	if now.Sub(a.warnedAt) <= limitWarningInterval {
+		return false
+	}
+	a.warnedAt = now
+	return true
+}
 
 // below reports whether n is under limit. 0 is unlimited, and a negative limit allows nothing.
 func below(n, limit int) bool { return limit == 0 || n < limit }

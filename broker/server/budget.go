@@ -167,11 +167,16 @@ const largeFrame = 2 << 20
 
 // divideMemory splits Limits.QueuedBytes between the classes, so that neither large uploads nor
 // unauthenticated clients can delay ordinary requests.
-func (s *Server) divideMemory(total int64) {
-	total = min(total, 1<<60)
-	s.budget.setLimits(total/2, 2*total)
-	s.large.setLimits(total/16*7, total)
-	s.preLogin.setLimits(total/16, total)
+func (s *Server) divideMemory(total, ceiling int64) {
+	total, ceiling = min(total, 1<<60), min(ceiling, 1<<60)
+	s.budget.setLimits(total/2, 2*ceiling)
+	s.large.setLimits(total/16*7, ceiling)
+	s.preLogin.setLimits(total/16, ceiling)
+}
+
+// QueuedBytes returns the memory that requests and unreserved responses hold, and its limit.
+func (s *Server) QueuedBytes() (used, limit int64) {
+	return s.budget.used() + s.large.used() + s.preLogin.used(), s.limits.Load().QueuedBytes
 }
 
 func (c *Conn) budgetFor(frameLength int) *budget {

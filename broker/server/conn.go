@@ -43,6 +43,7 @@ type Conn struct {
 
 	stats        connStats
 	login        login
+	loginClock   loginClock
 	reader       reader
 	burst        burst
 	member       cohortMember
@@ -73,11 +74,13 @@ func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 	c := &Conn{server: s, listener: l.Name, interBroker: l.InterBroker, socket: socket}
 	c.stats.openedAt = time.Now()
 	c.queue.sentAt = c.stats.openedAt
+	c.loginClock.start = c.stats.openedAt
 	c.login.timeout = l.LoginTimeout
 	c.frameCap.Store(int64(l.PreLoginFrameBytes))
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.queue.changed.L = &c.queue
 	c.reader.init(socket)
+	c.reader.memory = s.connMemory
 	c.directWriter.init(socket)
 	return c
 }
@@ -120,7 +123,7 @@ func (c *Conn) LoggedIn() { c.frameCap.Store(0) }
 // serve runs the connection until it is closed and its writer has exited.
 func (c *Conn) serve() {
 	if c.login.timeout > 0 {
-		defer time.AfterFunc(c.login.timeout, c.closeUnlessLoggedIn).Stop()
+		defer c.loginClock.after(c.login.timeout, c.closeUnlessLoggedIn)()
 	}
 	if c.handshake() {
 		c.close(c.readLoop())
@@ -282,6 +285,10 @@ func (c *Conn) dispatch(r *Request) (reply Reply) {
 // readyLocked marks r as writable and charges its response.
 func (c *Conn) readyLocked(r *Request) {
 	r.state = stateReady
+	if r.response.Reserved != nil {
+		c.watchReserved(&r.response)
+		return
+	}
 	r.unsentBytes = r.response.inMemory()
 	c.queue.unsentBytes += r.unsentBytes
 	b := &c.server.budget

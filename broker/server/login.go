@@ -58,7 +58,14 @@ func (c *Conn) handshake() (ok bool) {
 		c.drain()
 	}
 	timeout := min(handshakeTimeout, c.server.limits.Load().IdleTimeout)
-	defer time.AfterFunc(timeout, func() { c.close(errHandshakeTimeout) }).Stop()
+	defer c.loginClock.after(timeout, func() { c.close(errHandshakeTimeout) })()
+	if below, queues := encrypted.NetConn().(*handshakeSocket); queues {
+		below.shaking = c
+		defer func() {
+			below.endTurn()
+			below.shaking = nil
+		}()
+	}
 	switch err := encrypted.Handshake(); {
 	case err == nil:
 		return true

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"sluice/internal/memory"
 	"sluice/protocol/frame"
 )
 
@@ -40,9 +41,10 @@ type reader struct {
 	recentLength int     // decaying maximum of the previous frame lengths
 	more         bool    // the last read filled its buffer
 	socket       directReader
-	activeAt     time.Time // when a byte was last read
-	armedAt      time.Time // the activeAt for which the deadline was last set
-	clientID     *string   // of the previous request, reused to avoid an allocation
+	activeAt     time.Time    // when a byte was last read
+	armedAt      time.Time    // the activeAt for which the deadline was last set
+	memory       *memory.Pool // holds burstBytes while buffer has that size
+	clientID     *string      // of the previous request, reused to avoid an allocation
 }
 
 func (r *reader) init(socket net.Conn) {
@@ -53,13 +55,16 @@ func (r *reader) init(socket net.Conn) {
 // room returns the free space after the unread bytes, which are fewer than readBufferBytes. For
 // small pipelined frames it enlarges the buffer, so that they are read and served as a batch.
 func (r *reader) room() []byte {
-	size := readBufferBytes
-	if r.more && r.recentLength <= burstBytes/2 {
-		size = burstBytes
+	// A connection keeps the large buffer while it waits for memory, so thousands could hold one.
+	enlarge := r.more && r.recentLength <= burstBytes/2 && len(r.buffer) < burstBytes
+	if enlarge {
+		enlarge = r.memory.TryReserve(burstBytes)
 	}
 	switch {
-	case len(r.buffer) < size:
-		r.resize(size)
+	case enlarge:
+		r.resize(burstBytes)
+	case len(r.buffer) < readBufferBytes:
+		r.resize(readBufferBytes)
 	case r.from == r.to || len(r.buffer)-r.to < len(r.buffer)/2:
 		r.to = copy(r.buffer, r.unread())
 		r.from = 0
@@ -80,6 +85,9 @@ func (r *reader) shrink() {
 
 // resize moves the unread bytes to a buffer of the given size. Size 0 frees the buffer.
 func (r *reader) resize(size int) {
+	if len(r.buffer) == burstBytes {
+		r.memory.Release(burstBytes)
+	}
 	unread, old := r.unread(), r.held
 	r.held, r.buffer = nil, nil
 	if size > 0 {

@@ -1,6 +1,10 @@
 package server
 
-import "io"
+import (
+	"io"
+
+	"sluice/internal/memory"
+)
 
 // Response is an encoded response: Head, then Segments.
 type Response struct {
@@ -8,6 +12,10 @@ type Response struct {
 	Segments   []Segment // written in order
 	ThrottleMs int32     // how long to mute the connection after this response
 	Done       func()    // called once, after the write or drop; must not block; may be nil
+
+	// Reserved is the pool in which the dispatcher holds the response's memory until Done, or nil. While
+	// others wait for that pool, a client that reads the response too slowly is disconnected.
+	Reserved *memory.Pool
 }
 
 // Segment is part of a response: bytes or a file range.

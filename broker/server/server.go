@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,8 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"sluice/internal/memory"
 )
 
 // Limits bound the resources that clients can use. A zero field takes the default in its comment.
@@ -25,6 +28,7 @@ type Limits struct {
 	InFlight                    int                       // outstanding requests before reading pauses; default 128
 	ResponseBytesPerConnection  int                       // unsent bytes in memory before reading pauses; default 1 MiB
 	QueuedBytes                 int64                     // queued.max.request.bytes, including responses; default 512 MiB
+	CeilingBytes                int64                     // replaces QueuedBytes as the measure of when to refuse instead of wait; default QueuedBytes
 	Connections                 int                       // max.connections; default unlimited; negative admits only brokers
 	ConnectionsPerIP            int                       // max.connections.per.ip; default unlimited; negative admits only overrides
 	ConnectionsPerIPOverrides   map[string]int            // max.connections.per.ip.overrides, by IP address
@@ -50,6 +54,7 @@ func (l Limits) withDefaults() *Limits {
 	if l.QueuedBytes <= 0 {
 		l.QueuedBytes = 512 << 20
 	}
+	l.CeilingBytes = max(l.CeilingBytes, l.QueuedBytes)
 	if l.IdleTimeout <= 0 {
 		l.IdleTimeout = 10 * time.Minute
 	}
@@ -73,6 +78,8 @@ type ListenerConfig struct {
 	// InterBroker marks a listener dedicated to other brokers. At Limits.Connections, the server
 	// evicts a client connection to admit one of theirs.
 	InterBroker bool
+	// Controller marks a controller listener, whose connections never wait for Options.ConnectionMemory.
+	Controller bool
 }
 
 // Options configure a Server.
@@ -83,6 +90,9 @@ type Options struct {
 	Limits     Limits
 	Log        *zap.Logger
 	Observer   Observer // may be nil
+
+	// ConnectionMemory is charged for each connection. While it is full, new clients wait. It may be nil.
+	ConnectionMemory *memory.Pool
 
 	// ThrottleIP counts a new connection from an address. If it returns a positive delay, the
 	// connection is closed unread after that delay. It may be nil.
@@ -118,6 +128,9 @@ type Server struct {
 	budget     budget // ordinary requests and all responses
 	large      budget // requests above largeFrame
 	preLogin   budget // requests of unauthenticated clients
+	connMemory *memory.Pool
+	logins     turns // at the cryptography of logins
+	trials     turns // at building a response of unknown size
 	cohort     cohort
 	shedding   atomic.Bool
 	admission  admission
@@ -161,6 +174,9 @@ func New(o Options) *Server {
 		return zapcore.NewSamplerWithOptions(c, time.Second, closeLogsPerSecond, 0)
 	}))
 	s.throttleIP, s.throttled = o.ThrottleIP, make(chan struct{}, maxThrottledSockets)
+	s.connMemory = o.ConnectionMemory
+	s.logins = turns{lapse: loginLapse, free: max(1, runtime.GOMAXPROCS(0)/2)}
+	s.trials = turns{lapse: trialLapse, free: trialTurns}
 	s.admission.init()
 	s.SetLimits(o.Limits)
 	s.open.conns = map[*Conn]struct{}{}
@@ -175,7 +191,7 @@ func New(o Options) *Server {
 func (s *Server) SetLimits(l Limits) {
 	limits := l.withDefaults()
 	s.limits.Store(limits)
-	s.divideMemory(limits.QueuedBytes)
+	s.divideMemory(limits.QueuedBytes, limits.CeilingBytes)
 	s.admission.limitsChanged()
 	s.evictExcess()
 }

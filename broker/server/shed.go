@@ -44,15 +44,7 @@ func (c *Conn) awaitMemory(r *Request, length int) error {
 	if r.budget.waiting.Load() > 0 {
 		c.server.startShedding(r.budget)
 	}
-	select {
-	case <-r.reserved.granted:
-		c.reader.activeAt = time.Now()
-		return nil
-	case <-c.server.stop:
-		return errDraining
-	case <-c.ctx.Done():
-		return errDisconnected
-	}
+	return c.awaitGrant(r.reserved.granted, nil)
 }
 
 // startShedding marks b as contended and ensures that shed runs.

@@ -42,7 +42,7 @@ func (c *Conn) flushDue() bool {
 	q := &c.queue
 	q.Lock()
 	defer q.Unlock()
-	return q.count >= batchRequests || q.unsentBytes >= batchBytes || (q.last != nil && q.last.state == stateReady && (q.last.kind == replyHangup || q.last.response.ThrottleMs > 0))
+	return q.count >= batchRequests || q.unsentBytes >= batchBytes || (q.last != nil && q.last.state == stateReady && (q.last.kind == replyHangup || q.last.response.ThrottleMs > 0 || q.last.response.Reserved != nil))
 }
 
 // flush ends the burst and writes the ready responses, unless a writer is active. The deferred work

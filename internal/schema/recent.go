@@ -21,6 +21,7 @@ type Recent[K comparable, V any] struct {
 	// recent holds the entries used since it replaced old, which happens when bytes would exceed half the limit.
 	recent, old map[K]sized[V]
 	bytes       int // at least that of the entries in recent
+	oldBytes    int // bytes at the time that recent replaced old
 }
 
 type sized[V any] struct {
@@ -49,6 +50,13 @@ func (r *Recent[K, V]) Put(key K, value V, weight int) {
 	r.putLocked(key, sized[V]{value, (bytesPerEntry + weight) * MemoryPerTextByte})
 }
 
+// Bytes returns at least the memory of the entries.
+func (r *Recent[K, V]) Bytes() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.bytes + r.oldBytes
+}
+
 func (r *Recent[K, V]) putLocked(key K, e sized[V]) {
 	limit := MaxRecentBytes
 	if r.MaxBytes > 0 {
@@ -57,6 +65,7 @@ func (r *Recent[K, V]) putLocked(key K, e sized[V]) {
 	if r.recent == nil || r.bytes+e.bytes > limit/2 {
 		r.old = r.recent
 		r.recent = map[K]sized[V]{}
+		r.oldBytes = r.bytes
 		r.bytes = 0
 	}
 	r.recent[key] = e

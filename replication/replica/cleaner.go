@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/internal/memory"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"
 )
@@ -57,6 +58,7 @@ func newCleaner(s *Set) *cleaner.Cleaner {
 		Checkpoint: func() { s.checkpointer.writeAll(cleanedOffsets) },
 		NowMs:      func() int64 { return s.options.NowMs() },
 		Clock:      s.options.Clock,
+		Memory:     s.options.Memory.Pool(memory.Cleaner),
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"
 	"sluice/storage/logdir"
@@ -61,6 +62,8 @@ type Options struct {
 	Dirs   []*logdir.Dir // open and locked; the Set closes them
 	Log    *zap.Logger
 	NowMs  func() int64
+	// Memory is the accountant of the node's memory. May be nil.
+	Memory *memory.Accountant
 	// Clock times retention, flushing, checkpoints and compaction. Nil means the system clock.
 	Clock clock.Clock
 	// MonotonicMs measures follower lag, so that a jump of NowMs shrinks no ISR. It starts near the

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"sluice/broker/delayed"
-	"sluice/broker/internal/node/listener"
 	"sluice/broker/internal/service/balancer/auto"
 	"sluice/replication/metadata"
 )
@@ -20,8 +19,9 @@ func (n *Node) apply(d *metadata.Delta) {
 	}
 	brokerChanged := n.settings.Apply(d)
 	if brokerChanged {
+		n.resizeShares()
 		for _, f := range n.listenerGroups() {
-			f.server.SetLimits(listener.Limits(n.settings.Broker()))
+			f.server.SetLimits(n.serverLimits(f == n.peers))
 		}
 	}
 	if n.role == nil {

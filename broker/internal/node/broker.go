@@ -31,6 +31,7 @@ import (
 	"sluice/broker/internal/topiclog"
 	"sluice/broker/internal/txnflow"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/internal/owntopic"
 	"sluice/internal/wake"
 	"sluice/protocol/uuid"
@@ -145,7 +146,7 @@ func (n *Node) openPartitions() {
 	n.registration = lifecycle.NewBroker(n.static, n.channel, n.controller.Image, n.controller.AppliedOffset, func() []uuid.UUID { return n.replicas.CordonedDirectories() }, n.dirs, n.log)
 	n.replicas = replica.NewSet(replica.Options{
 		NodeID: n.nodeID(), FS: n.disk, Dirs: n.dirs, Log: n.log, NowMs: n.clock.NowMs,
-		Clock: n.clock, MonotonicMs: monotonicMs(),
+		Clock: n.clock, MonotonicMs: monotonicMs(), Memory: n.memory,
 		BrokerEpoch:       n.ownEpoch,
 		Controller:        isrController{n.channel},
 		AssignDirectories: isrController{n.channel}.assignDirectories,
@@ -215,6 +216,7 @@ func (n *Node) openShares(node coordhost.Node) {
 		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
 		Clock: node.Clock, LogTime: n.options.Test.LogTime, Log: n.log,
 	})
+	n.shares.UseMemory(n.memory)
 	queues := &shareadmin.Queues{Leader: n.shares, Groups: n.groups, Brokers: n.newBrokers("queues")}
 	n.shareOffsets = &shareadmin.Offsets{Lifetime: n.shares.Lifetime(), Groups: n.groups, State: state, Queues: queues, Log: n.log}
 }
@@ -248,6 +250,8 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.Replicas = replicaTable{n.replicas}
 	deps.Waiting = n.waiting
 	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
+	deps.Sessions.UseMemory(n.memory.Pool(memory.FetchSessions))
+	n.trackTieredCache()
 	deps.Listeners = advertise.NewResolver(n.liveAdvertised(), n.options.PublishedPort, n.options.ForwardedPort)
 	deps.Deleted = &n.deleted
 	deps.Groups, deps.Transactions, deps.ProducerIDs = n.groups, n.transactions, n.producerIDs

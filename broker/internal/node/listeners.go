@@ -14,6 +14,7 @@ import (
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/internal/node/listener"
 	"sluice/broker/server"
+	"sluice/internal/memory"
 	"sluice/storage/logdir"
 )
 
@@ -32,13 +33,13 @@ func (n *Node) bind() error {
 	n.tls.Secure(controllers)
 	var err error
 	if len(controllers) > 0 {
-		n.peers, err = n.bindGroup(controllers, nil)
+		n.peers, err = n.bindGroup(controllers, memory.ControllerRequests, nil)
 		if err != nil {
 			return err
 		}
 	}
 	if n.static.IsBroker {
-		f, err := n.bindGroup(clients, n.quotas.ThrottleIP)
+		f, err := n.bindGroup(clients, memory.Requests, n.quotas.ThrottleIP)
 		if err != nil {
 			return err
 		}
@@ -50,12 +51,14 @@ func (n *Node) bind() error {
 	return nil
 }
 
-func (n *Node) bindGroup(listeners []server.ListenerConfig, throttleIP func(string) time.Duration) (listenerGroup, error) {
+func (n *Node) bindGroup(listeners []server.ListenerConfig, share memory.Share, throttleIP func(string) time.Duration) (listenerGroup, error) {
 	f := listenerGroup{handlers: &dispatcher{}}
 	f.server = server.New(server.Options{
-		Dispatcher: f.handlers, Listeners: listeners, Listen: n.options.Listen, Limits: listener.Limits(n.static),
+		Dispatcher: f.handlers, Listeners: listeners, Listen: n.options.Listen,
+		Limits: n.serverLimits(share == memory.ControllerRequests), ConnectionMemory: n.memory.Pool(memory.Connections),
 		Log: n.log, Observer: n.metrics, ThrottleIP: throttleIP,
 	})
+	n.memory.Track(share, f.server.QueuedBytes)
 	if err := f.listen(); err != nil {
 		return listenerGroup{}, err
 	}

@@ -1,6 +1,45 @@
 package node
 
-import "sluice/internal/memory"
+import (
+	"sluice/broker/internal/node/listener"
+	"sluice/broker/server"
+	"sluice/internal/memory"
+)
 
 // Memory returns the accountant of the node's memory.
 func (n *Node) Memory() *memory.Accountant { return n.memory }
+
+// resizeShares lets the configs that the operator has set override the sizes of pools.
+func (n *Node) resizeShares() {
+	c := n.settings.Broker()
+	connections := memory.Connections.Of(c.MemoryBytes())
+	if c.IsSet("max.connections") {
+		connections = max(connections, int64(c.MaxConnections)*server.MaxConnectionBytes)
+	}
+	n.memory.Pool(memory.Connections).SetLimit(connections)
+	n.memory.Pool(memory.HTTP).SetLimit(c.HTTPMemoryBytes())
+	n.memory.Pool(memory.Cleaner).SetLimit(c.LogCleanerDedupeBufferSize)
+}
+
+// serverLimits returns the current limits of the controller listeners or of the client listeners.
+func (n *Node) serverLimits(controller bool) server.Limits {
+	c := n.settings.Broker()
+	limits := listener.Limits(c)
+	if controller && !c.IsSet("queued.max.request.bytes") {
+		// Only the waiting follows the smaller share. The controller must not refuse what a broker accepted.
+		limits.CeilingBytes = memory.Requests.Of(c.MemoryBytes())
+		limits.QueuedBytes = memory.ControllerRequests.Of(c.MemoryBytes())
+	}
+	return limits
+}
+
+// trackTieredCache makes the metrics show the cache of tiered storage, which may be off.
+func (n *Node) trackTieredCache() {
+	tiered := n.tiered
+	n.memory.Track(memory.TieredCache, func() (used, limit int64) {
+		if tiered != nil {
+			used = tiered.Stats().Reads.CachedBytes
+		}
+		return used, n.settings.Broker().Remote().CacheBytes
+	})
+}

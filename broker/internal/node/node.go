@@ -104,6 +104,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
 	n.memory = memory.NewAccountant(n.static.MemoryBytes())
 	n.settings = liveconfig.New(n.static, o.Log)
+	n.resizeShares()
 	n.services = service.New(service.Options{Self: n.nodeID(), CatchUp: n.catchUp, Clock: n.clock, Log: n.log})
 	n.warnAboutProfile()
 	n.openAuthorizer()

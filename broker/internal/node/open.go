@@ -17,6 +17,7 @@ import (
 	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/internal/node/liveconfig"
 	"sluice/broker/metrics"
+	"sluice/internal/memory"
 	"sluice/internal/owntopic"
 	"sluice/replication/controller"
 	"sluice/replication/transport"
@@ -178,6 +179,7 @@ func (n *Node) sharedDeps() api.Deps {
 		Authorizer:  n.authorizer,
 		Audit:       n.audit,
 		Metrics:     n.metrics,
+		Responses:   n.memory.Pool(memory.Responses),
 		Controller:  clusterController{n.controller}, KRaftVersion: n.controller.KRaftVersion,
 		Features:  feature.Served(),
 		Restore:   n.serveRestore,

@@ -8,7 +8,6 @@ import (
 	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/service/mirroring"
 	"sluice/internal/idepoch"
-	"sluice/internal/memory"
 	"sluice/internal/schema/format"
 )
 
@@ -16,7 +15,7 @@ import (
 // topic's validation asks, so every broker can have it.
 func (n *Node) openSchemas() {
 	n.schemaLog = store.Partition{Partition: n.newPartition(store.Topic, "schema"), Config: n.settings.Broker}
-	n.schemas = &validate.Validator{Store: store.New(n.schemaLog, n.clock.NowMs, n.log), Schemas: format.NewCache(memory.Limit())}
+	n.schemas = &validate.Validator{Store: store.New(n.schemaLog, n.clock.NowMs, n.log), Schemas: format.NewCache(n.memory)}
 	n.closers = append(n.closers, func() error {
 		n.schemas.Store.Close()
 		return nil
@@ -37,6 +36,7 @@ func (n *Node) openRegistry() (err error) {
 		Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit,
 		TLS:            func(name string) *tls.Config { return n.tls.Admin(n.static, name) },
 		MaxConnections: maxEndpointConnections(),
+		Memory:         n.memory,
 		Responded:      func(status int) { n.metrics.HTTPResponded(registry.PortName, status) },
 		ClusterID:      n.clusterID, Version: n.options.Version, Log: n.log,
 	})

@@ -33,6 +33,7 @@ func (n *Node) sqsOptions() sqs.Options {
 		Brokers: n.localClients, Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit,
 		TLS:            func(name string) *tls.Config { return n.tls.Admin(n.static, name) },
 		MaxConnections: maxEndpointConnections(),
+		Memory:         n.memory,
 		SetupDone:      n.options.SetupDone,
 		Responded:      func(status int) { n.metrics.HTTPResponded("sqs", status) },
 		Clock:          n.clock, QueueClock: cmp.Or(n.options.Test.ExpiryClock, n.clock), Log: n.log,

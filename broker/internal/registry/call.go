@@ -13,6 +13,7 @@ import (
 
 	"sluice/broker/internal/registry/catalog"
 	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/web"
 	"sluice/internal/schema"
 )
 
@@ -23,15 +24,15 @@ const maxWork = 5 * time.Second
 // call is an admitted request. It belongs to the request's goroutine.
 type call struct {
 	*Server
-	ctx       context.Context
-	request   *http.Request
-	query     url.Values
-	actor     audit.Actor
-	context   string            // of the subjects that name none
-	confined  bool              // the URL names the context
-	path      map[string]string // the values of the route's wildcards
-	bodyBytes int64             // charged to Server.bodies until the response is sent
-	ignored   []string          // the fields and parameters that have had no effect, for the Warning header
+	ctx      context.Context
+	request  *http.Request
+	query    url.Values
+	actor    audit.Actor
+	context  string            // of the subjects that name none
+	confined bool              // the URL names the context
+	path     map[string]string // the values of the route's wildcards
+	metered  web.MeteredBody   // the request's body, whose memory is held until the response is sent
+	ignored  []string          // the fields and parameters that have had no effect, for the Warning header
 }
 
 // flag returns a Boolean parameter. Python's client sends "True".

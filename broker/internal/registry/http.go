@@ -19,6 +19,7 @@ import (
 	"sluice/broker/internal/registry/requestjson"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/web"
+	"sluice/internal/memory"
 	"sluice/internal/strictjson"
 )
 
@@ -27,8 +28,6 @@ const (
 
 	// maxBodyBytes leaves room for the escapes and comments of the largest schema.
 	maxBodyBytes = 8 << 20
-	// maxBufferedBytes limits the bodies of all requests in progress.
-	maxBufferedBytes = 128 << 20
 	// requestTimeout covers a leader change, and is below the 30 seconds of most clients.
 	requestTimeout = 20 * time.Second
 )
@@ -55,7 +54,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, actor audit.Actor
 	stop := context.AfterFunc(s.stopping, cancel)
 	defer stop()
 	c := &call{Server: s, ctx: ctx, request: r, actor: actor, context: catalog.DefaultContext}
-	defer func() { s.bodies.Release(c.bodyBytes) }()
+	c.metered = web.MeteredBody{From: r.Body, Pool: s.Memory.Pool(memory.HTTP), Busy: errBusy}
+	defer c.metered.Release()
 	body, err := c.run()
 	if len(c.ignored) > 0 {
 		w.Header().Set("Warning", `299 - "Ignored: `+strings.Join(c.ignored, ", ")+`"`)
@@ -125,7 +125,7 @@ func (c *call) decode(into any) error {
 	var body []byte
 	var err error
 	if c.request.Body != nil { // a request in the process may have none
-		body, err = io.ReadAll(bodyLimits.Reader(meteredBody{c}))
+		body, err = io.ReadAll(bodyLimits.Reader(&c.metered))
 	}
 	if _, exceeded := errors.AsType[*strictjson.LimitError](err); exceeded {
 		return catalog.Errorf(catalog.TooLarge, "The request is too large: %v.", err)
@@ -161,15 +161,4 @@ func (c *call) decode(into any) error {
 	return nil
 }
 
-// meteredBody charges a body to Server.bodies as it arrives, so a client cannot reserve memory by
-// merely announcing a length.
-type meteredBody struct{ *call }
-
-func (b meteredBody) Read(p []byte) (int, error) {
-	n, err := b.request.Body.Read(p)
-	if !b.bodies.TryAcquire(int64(n)) {
-		return 0, catalog.Errorf(http.StatusServiceUnavailable, "The registry is busy with other large requests.")
-	}
-	b.bodyBytes += int64(n)
-	return n, err
-}
+var errBusy = &catalog.Error{Code: http.StatusServiceUnavailable, Message: "The registry is busy with other large requests."}

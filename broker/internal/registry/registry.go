@@ -15,7 +15,6 @@ import (
 	"runtime"
 
 	"go.uber.org/zap"
-	"golang.org/x/sync/semaphore"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/registry/store"
@@ -25,6 +24,7 @@ import (
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/login"
 	"sluice/internal/idepoch"
+	"sluice/internal/memory"
 	"sluice/internal/schema/format"
 )
 
@@ -45,6 +45,7 @@ type Options struct {
 	// TLS returns the TLS of a Kafka listener, or nil.
 	TLS                func(listener string) *tls.Config
 	MaxConnections     int
+	Memory             *memory.Accountant // nil is no limit
 	Responded          func(status int)
 	ClusterID, Version string
 	Log                *zap.Logger
@@ -60,8 +61,7 @@ type Server struct {
 	stopping context.Context
 	stop     context.CancelFunc
 
-	bodies  *semaphore.Weighted // the bytes read for the requests in progress
-	working chan struct{}       // holds a token for each request that is parsing or comparing
+	working chan struct{} // holds a token for each request that is parsing or comparing
 }
 
 // New returns a server that owns listener, unless it fails. Serve starts it.
@@ -71,7 +71,7 @@ func New(listener net.Listener, o Options) (*Server, error) {
 	if !found {
 		return nil, fmt.Errorf("sluice.schema.registry.listener.name=%s: this node has no such listener", name)
 	}
-	s := &Server{Options: o, bodies: semaphore.NewWeighted(maxBufferedBytes), working: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
+	s := &Server{Options: o, working: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.logins = login.NewChecker(login.Options{
 		Port: PortName, Listener: accounts, Config: o.Config,
@@ -80,6 +80,7 @@ func New(listener net.Listener, o Options) (*Server, error) {
 	s.http = web.NewServer(web.Options{
 		Name: PortName, Listener: listener, Handler: s, Log: o.Log,
 		TLS: o.TLS(accounts.Name), MaxConnections: o.MaxConnections, Responded: o.Responded,
+		ConnectionMemory: o.Memory.Pool(memory.Connections),
 	})
 	return s, nil
 }

@@ -31,6 +31,7 @@ import (
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -99,6 +100,13 @@ func NewLeader(o Options) *Leader {
 	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: wake.NewSignal()}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
+}
+
+// UseMemory makes the queues take their memory from a node's shares. Call it before any other method.
+func (l *Leader) UseMemory(a *memory.Accountant) {
+	l.excerpts.MaxBytes = int(a.Pool(memory.QueueCache).Limit())
+	a.Track(memory.QueueCache, l.excerpts.Usage)
+	a.Track(memory.QueueIndex, func() (int64, int64) { return l.indexBytes.Load(), l.Config().QueueIndexMaxBytes() })
 }
 
 // Lifetime returns a context that ends with Close.

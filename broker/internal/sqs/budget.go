@@ -1,18 +1,16 @@
 package sqs
 
-// The memory of requests and responses in progress.
+// The memory of the responses in progress.
 
 import (
-	"io"
 	"sync"
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/sqswire"
+	"sluice/internal/memory"
 )
 
 const (
-	// The bounds of Server.budgetBytes. The lower one admits the largest request.
-	minBudgetBytes, maxBudgetBytes = 2 * maxBodyBytes, 256 << 20
 	// freeReceiveBytes is the size of the records that a receive may return without a charge. A long
 	// poll thus holds no budget while it waits.
 	freeReceiveBytes = 64 << 10
@@ -23,35 +21,8 @@ const (
 
 var errBusy = sqswire.Unavailable.Errorf("The broker is busy with other large requests.")
 
-// budgetBytes limits the bodies of all requests, and separately all responses with messages.
-func (s *Server) budgetBytes() int64 {
-	if queued := s.Config().QueuedMaxRequestBytes; queued > 0 { // its default follows the memory limit
-		return min(max(queued, minBudgetBytes), maxBudgetBytes)
-	}
-	return maxBudgetBytes
-}
-
-// meteredBody charges a body to Server.bodyBytes as it arrives, so a client cannot reserve memory by
-// merely announcing a length.
-type meteredBody struct {
-	from    io.Reader
-	server  *Server
-	charged int64
-}
-
-func (b *meteredBody) Read(p []byte) (int, error) {
-	n, err := b.from.Read(p)
-	b.charged += int64(n)
-	buffered := b.server.bodyBytes.Add(int64(n))
-	if buffered > b.server.budgetBytes() {
-		return n, errBusy
-	}
-	return n, err
-}
-
-func (b *meteredBody) release() { b.server.bodyBytes.Add(-b.charged) }
-
-// responseBudget counts the memory of the large responses that have not been written yet.
+// responseBudget counts the memory of the large responses that have not been written yet. They may take
+// half of the share for HTTP, so that slow readers leave room for the bodies of requests.
 type responseBudget struct {
 	mu   sync.Mutex
 	used int64 // the sum of all charges
@@ -60,16 +31,19 @@ type responseBudget struct {
 // A charge is one request's part of a responseBudget.
 type charge struct {
 	budget *responseBudget
+	pool   *memory.Pool // the share for HTTP, which is charged too
 	bytes  int64
 }
 
 // reserve returns the size of the records that a receive may now ask for, or 0 if the largest message
 // would not fit. It takes half of what is free, so that slow readers leave room for others.
-func (c *charge) reserve(limit int64) (recordBytes int64) {
+func (c *charge) reserve() (recordBytes int64) {
 	c.budget.mu.Lock()
 	defer c.budget.mu.Unlock()
-	free := (limit - c.budget.used + c.bytes) / receiveCopies
-	if free < maxBatchBytes {
+	limit := c.pool.Limit()
+	free := (min(limit/2-c.budget.used, limit-c.pool.Used()) + c.bytes) / receiveCopies
+	alone := c.budget.used == c.bytes // one receive always runs, or senders could keep a queue from draining
+	if free < maxBatchBytes && !alone {
 		return 0
 	}
 	recordBytes = min(max(free/2, maxBatchBytes), jobcall.MaxReceiveBytes)
@@ -85,6 +59,8 @@ func (c *charge) set(recordBytes int64) {
 }
 
 func (c *charge) setLocked(recordBytes int64) {
+	c.pool.Charge(recordBytes * receiveCopies)
+	c.pool.Release(c.bytes)
 	c.budget.used += recordBytes*receiveCopies - c.bytes
 	c.bytes = recordBytes * receiveCopies
 }
@@ -105,7 +81,7 @@ func (c *call) lease(q *queue, s shard, request jobcall.Call) (result jobcall.Re
 	attempts := backoff.On(c.Clock)
 	attempts.Patience = patience
 	for range attempts.Loop(c.ctx) {
-		request.MaxBytes = c.response.reserve(c.budgetBytes())
+		request.MaxBytes = c.response.reserve()
 		if request.MaxBytes > 0 {
 			result, batches, err = c.callShard(q, s, jobcall.Receive, request, nil)
 			c.response.set(int64(len(batches)))

@@ -1,14 +1,19 @@
 package sqs
 
-import "testing"
+import (
+	"testing"
+
+	"sluice/internal/memory"
+)
 
 func TestResponseBudget_ShrinksAndRecovers(t *testing.T) {
 	const limit = 64 << 20
 	var budget responseBudget
+	pool := memory.NewPool(2 * limit)
 	var held []*charge
 	for previous := int64(limit); ; {
-		c := &charge{budget: &budget}
-		granted := c.reserve(limit)
+		c := &charge{budget: &budget, pool: pool}
+		granted := c.reserve()
 		if granted == 0 {
 			break
 		}
@@ -24,7 +29,7 @@ func TestResponseBudget_ShrinksAndRecovers(t *testing.T) {
 	for _, c := range held {
 		c.set(0)
 	}
-	if budget.used != 0 {
+	if budget.used != 0 || pool.Used() != 0 {
 		t.Errorf("%d bytes stay charged", budget.used)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/sqs/sqswire"
+	"sluice/broker/internal/web"
+	"sluice/internal/memory"
 )
 
 const (
@@ -102,9 +104,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	body := &meteredBody{from: r.Body, server: s}
-	defer body.release()
-	response := &charge{budget: &s.responses}
+	pool := s.Memory.Pool(memory.HTTP)
+	body := &web.MeteredBody{From: r.Body, Pool: pool, Busy: errBusy}
+	defer body.Release()
+	response := &charge{budget: &s.responses, pool: pool}
 	defer response.set(0)
 	out, err := s.handle(ctx, r, p, body, response)
 	if err != nil {

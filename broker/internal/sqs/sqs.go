@@ -15,7 +15,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"sync/atomic"
 
 	"go.uber.org/zap"
 
@@ -28,6 +27,7 @@ import (
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/login"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/replication/metadata"
 )
 
@@ -52,6 +52,7 @@ type Options struct {
 	// TLS returns the TLS of a Kafka listener, or nil.
 	TLS            func(listener string) *tls.Config
 	MaxConnections int
+	Memory         *memory.Accountant // nil is no limit
 	// SetupDone closes once the set-up file is applied, perhaps by another node. It is nil without one.
 	SetupDone <-chan struct{}
 	Responded func(status int)
@@ -72,7 +73,6 @@ type Server struct {
 	stopping context.Context
 	stop     context.CancelFunc
 
-	bodyBytes atomic.Int64 // read for the requests in progress; see budgetBytes
 	responses responseBudget
 	changing  changes
 	pauses    pauses
@@ -94,6 +94,7 @@ func New(listener net.Listener, o Options) (*Server, error) {
 	s.http = web.NewServer(web.Options{
 		Name: portName, Listener: listener, Handler: s, Log: o.Log,
 		TLS: o.TLS(accounts.Name), MaxConnections: o.MaxConnections, Responded: o.Responded,
+		ConnectionMemory: o.Memory.Pool(memory.Connections),
 	})
 	return s, nil
 }

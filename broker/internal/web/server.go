@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"sluice/internal/memory"
 )
 
 // Limits on a client of any listener. Those on bodies belong to the routes.
@@ -38,6 +40,8 @@ type Options struct {
 	TLS *tls.Config
 	// MaxConnections limits open connections; further ones are closed on arrival. 0 is no limit.
 	MaxConnections int
+	// ConnectionMemory, if set, is charged for each connection. While it is full, new ones are closed.
+	ConnectionMemory *memory.Pool
 	// Responded, if set, is called with the status of each request that Handler has finished.
 	Responded func(status int)
 }
@@ -73,6 +77,9 @@ func NewServer(o Options) *Server {
 	}
 	if o.MaxConnections > 0 {
 		s.http.ConnState = limitConnections(o.MaxConnections)
+	}
+	if o.ConnectionMemory != nil {
+		s.http.ConnState = chargeConnections(o.ConnectionMemory, s.http.ConnState)
 	}
 	return s
 }

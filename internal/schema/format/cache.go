@@ -4,10 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"sync"
 
-	"golang.org/x/sync/semaphore"
-
+	"sluice/internal/memory"
 	"sluice/internal/schema"
 )
 
@@ -15,11 +13,10 @@ import (
 // concurrent use; two callers may parse the same source at the same time.
 
 const (
-	// maxParsingBytes limits the text that is being parsed at once, because the Protobuf compiler needs
-	// about 140 bytes of memory for each. A larger source is parsed alone.
-	maxParsingBytes = 1 << 20
-	// minParsingBytes is the least that a source counts for. A short one can expand to megabytes.
-	minParsingBytes = maxParsingBytes / 8
+	// parsingBytesPerByte is the memory that the Protobuf compiler needs for each byte of text.
+	parsingBytesPerByte = 140
+	// minParsingBytes is the least text that a source counts for. A short one can expand to megabytes.
+	minParsingBytes = 128 << 10
 )
 
 type digest [sha256.Size]byte
@@ -29,18 +26,19 @@ type entry struct {
 	err    error
 }
 
-// Cache is a cache of parsed schemas, which also bounds the memory of parsing. The zero value is empty.
+// Cache is a cache of parsed schemas, which also bounds the memory of parsing. The zero value is empty,
+// and parses any number of sources at once.
 type Cache struct {
 	entries schema.Recent[digest, entry]
-
-	start   sync.Once           // sets parsing
-	parsing *semaphore.Weighted // the bytes of the sources being parsed
+	parsing *memory.Pool
 }
 
-// NewCache returns a cache for a process that may use so many bytes of memory, or 0 if that is unknown.
-func NewCache(memoryLimit int64) *Cache {
-	c := new(Cache)
-	c.entries.MaxBytes = int(min(memoryLimit/8, schema.MaxRecentBytes))
+// NewCache returns a cache that takes its memory from a node's shares.
+func NewCache(a *memory.Accountant) *Cache {
+	c := &Cache{parsing: a.Pool(memory.SchemaParsing)}
+	limit := a.Pool(memory.SchemaCache).Limit()
+	c.entries.MaxBytes = int(min(limit, schema.MaxRecentBytes))
+	a.Track(memory.SchemaCache, func() (int64, int64) { return int64(c.entries.Bytes()), limit })
 	return c
 }
 
@@ -56,9 +54,8 @@ func (c *Cache) ParseInTurn(ctx context.Context, source schema.Source, begin fun
 	if e, found := c.entries.Get(key); found {
 		return e.schema, e.err
 	}
-	c.start.Do(func() { c.parsing = semaphore.NewWeighted(maxParsingBytes) })
-	share := int64(min(max(size, minParsingBytes), maxParsingBytes))
-	if err := c.parsing.Acquire(ctx, share); err != nil {
+	share := int64(max(size, minParsingBytes)) * parsingBytesPerByte
+	if err := c.parsing.Reserve(ctx, share); err != nil {
 		return nil, err
 	}
 	defer c.parsing.Release(share)

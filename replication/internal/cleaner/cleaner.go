@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/storage/compact"
 	"sluice/storage/partlog"
 )
@@ -83,6 +84,9 @@ type Options struct {
 	Checkpoint func()       // saves every log's CleanedTo
 	NowMs      func() int64
 	Clock      clock.Clock // for timers
+
+	// Memory is charged for the offset map of each compaction in progress. It may be nil.
+	Memory *memory.Pool
 }
 
 // Stats describes the cleaner's work. The counters are totals since the start.

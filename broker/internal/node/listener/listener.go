@@ -21,7 +21,7 @@ func Configs(c *config.Broker, inMemory bool) (clients, controllers []server.Lis
 	for _, l := range c.Listeners {
 		open := server.ListenerConfig{
 			Name: l.Name, Addresses: []string{net.JoinHostPort(l.Host, strconv.Itoa(l.Port))},
-			SendBufferBytes: c.SocketSendBufferBytes,
+			SendBufferBytes: c.SocketSendBufferBytes, Controller: l.Controller,
 		}
 		if l.Host == "localhost" && !inMemory {
 			open.Addresses = loopbackAddresses(l.Port)

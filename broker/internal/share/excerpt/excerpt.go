@@ -6,6 +6,7 @@
 package excerpt
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -155,9 +156,12 @@ const (
 // Cache keeps the most recently used Sources. Under key order, many fetches take a few records each
 // from the same batch. The zero value is empty.
 type Cache struct {
+	// MaxBytes replaces maxCacheBytes if it is positive. It must not change after the first Put.
+	MaxBytes int
+
 	mu      sync.Mutex
 	entries []cached // least recently used first
-	bytes   int      // of entries; at most maxCacheBytes between calls
+	bytes   int      // of entries; between calls, within the limit unless there is only one
 }
 
 type cached struct {
@@ -178,13 +182,21 @@ func (c *Cache) Get(log uint64, offset int64) *Source {
 	return nil
 }
 
+// Usage returns the bytes of the entries, and their limit.
+func (c *Cache) Usage() (usedBytes, limitBytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return int64(c.bytes), int64(cmp.Or(c.MaxBytes, maxCacheBytes))
+}
+
 // Put adds a Source.
 func (c *Cache) Put(log uint64, s *Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.entries = append(c.entries, cached{log, s})
 	c.bytes += s.bytes()
-	for len(c.entries) > maxCached || c.bytes > maxCacheBytes {
+	// The newest stays, or each fetch from a large batch would decompress it again.
+	for len(c.entries) > maxCached || len(c.entries) > 1 && c.bytes > cmp.Or(c.MaxBytes, maxCacheBytes) {
 		c.bytes -= c.entries[0].bytes()
 		c.entries = slices.Delete(c.entries, 0, 1)
 	}

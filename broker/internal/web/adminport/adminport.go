@@ -24,6 +24,7 @@ import (
 	"sluice/broker/internal/web/guard"
 	"sluice/broker/internal/web/route"
 	"sluice/broker/server"
+	"sluice/internal/memory"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )
@@ -85,6 +86,7 @@ func (p *Port) Open(first *node.Node) error {
 		return err
 	}
 	p.api = route.New(Dialect, g, p.Routes())
+	p.api.Memory = func() *memory.Pool { return p.slot.Node().Memory().Pool(memory.HTTP) }
 	p.server = admin.New(admin.Options{
 		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.hideConsole(next)) },
 		MaxConnections: vfs.FilesOfAdmin(), API: p.api,

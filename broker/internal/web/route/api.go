@@ -2,11 +2,13 @@ package route
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"slices"
 
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/guard"
+	"sluice/internal/memory"
 )
 
 const (
@@ -19,6 +21,9 @@ const (
 
 // API is the handler of every path under its dialect's prefix.
 type API struct {
+	// Memory, if set before the first request, returns the pool for large bodies.
+	Memory func() *memory.Pool
+
 	dialect              Dialect
 	mux                  *http.ServeMux
 	streams, largeBodies chan struct{}   // semaphores: one element for each request in progress
@@ -85,6 +90,11 @@ func (a *API) serve(route Route, w http.ResponseWriter, r *http.Request) error {
 			defer func() { <-a.largeBodies }()
 		default:
 			return web.Errorf(http.StatusTooManyRequests, "%d requests with a large body are already in progress", maxLargeBodies)
+		}
+		if a.Memory != nil {
+			body := &web.MeteredBody{From: r.Body, Pool: a.Memory(), Busy: web.ErrBusy}
+			defer body.Release()
+			r.Body = io.NopCloser(body) // the server closes the original
 		}
 	}
 	ctx, cancel := context.WithCancel(r.Context())
