@@ -1,0 +1,127 @@
+// Package storms sends a node with little memory the requests of thousands of clients at once, and checks
+// its peak resident memory. It needs Linux.
+package storms
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+const (
+	// containerMiB is the memory that a node must stay within. Nothing enforces it.
+	containerMiB = 256
+	patience     = 5 * time.Minute
+)
+
+// startNode gives the Go runtime the part of limitMiB that it would get in a container.
+func startNode(t *testing.T, limitMiB int, args ...string) *sluicetest.Process {
+	t.Helper()
+	p := sluicetest.New(t, args...)
+	p.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", limitMiB*4/5)}
+	p.Launch()
+	p.WaitReady()
+	return p
+}
+
+func newClient(t *testing.T, address string) *kgo.Client {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+	must(t, err)
+	t.Cleanup(client.Close)
+	return client
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// createTopics creates t0, t1 and so on.
+func createTopics(t *testing.T, p *sluicetest.Process, topics int, partitions int32) (names []string) {
+	t.Helper()
+	admin := kadm.NewClient(newClient(t, p.Address))
+	admin.SetTimeoutMillis(int32(patience.Milliseconds()))
+	for i := range topics {
+		names = append(names, "t"+strconv.Itoa(i))
+		_, err := admin.CreateTopic(t.Context(), partitions, 1, nil, names[i])
+		must(t, err)
+	}
+	return names
+}
+
+func peakMiB(t *testing.T, p *sluicetest.Process) int {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	must(t, err)
+	kib, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
+	must(t, err)
+	return kib >> 10
+}
+
+// storm runs clients at once, beside a producer that was running before. Each client must succeed, and
+// the node must stay within limitMiB.
+func storm(t *testing.T, p *sluicetest.Process, limitMiB, clients int, client func() error) {
+	t.Helper()
+	stopProducer := startProducer(t, p.Address)
+	before, began := peakMiB(t, p), time.Now()
+	failures := make(chan error, clients)
+	var all sync.WaitGroup
+	for range clients {
+		all.Go(func() {
+			if err := client(); err != nil {
+				failures <- err
+			}
+		})
+	}
+	all.Wait()
+	peak := peakMiB(t, p)
+	t.Logf("%d clients in %v: the peak went from %d to %d MiB; the running producer waited up to %v",
+		clients, time.Since(began).Round(time.Millisecond), before, peak, stopProducer())
+	if failed := len(failures); failed > 0 {
+		t.Errorf("%d clients failed, the first with: %v", failed, <-failures)
+	}
+	if peak > limitMiB {
+		t.Errorf("the peak exceeds the limit of %d MiB", limitMiB)
+	}
+}
+
+func dial(address string) (net.Conn, error) {
+	conn, err := net.DialTimeout("tcp", address, patience)
+	if err != nil {
+		return nil, err
+	}
+	return conn, conn.SetDeadline(time.Now().Add(patience))
+}
+
+func frameOf(request kmsg.Request) []byte {
+	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("storm")).AppendRequest(nil, request, 1)
+}
+
+// exchange sends a frame and copies the response, without its correlation ID, to body.
+func exchange(conn net.Conn, frame []byte, body io.Writer) error {
+	if _, err := conn.Write(frame); err != nil {
+		return err
+	}
+	var head [8]byte
+	if _, err := io.ReadFull(conn, head[:]); err != nil {
+		return err
+	}
+	_, err := io.CopyN(body, conn, int64(binary.BigEndian.Uint32(head[:]))-4)
+	return err
+}
