@@ -28,3 +28,24 @@ func TestWithRuntime_FitsDefaultsToMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestWithRuntime_ASoftLimitLowersTheSharesButRefusesNothing(t *testing.T) {
+	const mib = 1 << 20
+	explicit := map[string]string{"queued.max.request.bytes": "104857600", "sluice.queue.index.max.bytes": "1048576"}
+	for name, test := range map[string]struct {
+		settings map[string]string
+		want     [6]int64
+	}{
+		"default":  {nil, [6]int64{4096 * mib, 100 * mib, 8 * mib, 4 * mib, 2 * mib, 8 * mib}},
+		"explicit": {explicit, [6]int64{4096 * mib, 100 * mib, 100 * mib, 200 * mib, 1 * mib, 8 * mib}},
+	} {
+		b := load(t, test.settings).WithRuntime(Runtime{MemoryBytes: 16384 * mib, SoftMemoryBytes: 64 * mib})
+		got := [6]int64{
+			b.EphemeralMaxBytes, int64(b.SocketRequestMaxBytes),
+			b.QueuedMaxRequestBytes, b.HTTPMemoryBytes(), b.QueueIndexMaxBytes(), b.Remote().CacheBytes,
+		}
+		if got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+}

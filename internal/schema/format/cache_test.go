@@ -8,13 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/memory"
 	"sluice/internal/schema"
 	"sluice/internal/schema/format"
 )
 
 func TestLargeSourcesAreParsedInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var cache format.Cache
+		cache := format.NewCache(memory.NewAccountant(16 << 30))
 		large := func(text string) schema.Source { return schema.Source{Text: text + strings.Repeat(" ", 600<<10)} }
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
