@@ -1,14 +1,18 @@
 package redpanda
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
+	"unicode"
 
 	"github.com/spf13/pflag"
 )
@@ -30,7 +34,8 @@ type Process struct {
 // Addresses are where a broker listens. Each is HOST:PORT, or "" if it is unknown.
 type Addresses struct{ Kafka, Admin, Registry string }
 
-// commands maps each supported command to its implementation.
+// commands maps each supported command to its implementation. The list is frozen: a new need gets a
+// Sluice command, and a row in equivalents.
 var commands = map[string]func(context.Context, *invocation) error{
 	"redpanda start":   start,
 	"start":            start,
@@ -46,6 +51,15 @@ var commands = map[string]func(context.Context, *invocation) error{
 	"topic alter-config":     topicAlterConfig,
 	"topic produce":          topicProduce,
 	"topic consume":          topicConsume,
+	"topic delete":           topicDelete,
+	"topic add-partitions":   topicAddPartitions,
+	"topic trim-prefix":      topicTrimPrefix,
+	"topic trim":             topicTrimPrefix,
+	"group list":             groupList,
+	"group ls":               groupList,
+	"group describe":         groupDescribe,
+	"group delete":           groupDelete,
+	"group seek":             groupSeek,
 	"cluster config set":     clusterConfigSet,
 	"security user create":   userCreate,
 	"acl user create":        userCreate,
@@ -144,6 +158,29 @@ func (in *invocation) printTable(rows ...string) error {
 		fmt.Fprintln(table, row)
 	}
 	return table.Flush()
+}
+
+// printStatuses prints the result of a change to each named resource, and fails if any has an error.
+func (in *invocation) printStatuses(kind string, results map[string]error) error {
+	rows := []string{kind + "\tSTATUS"}
+	var failure error
+	for _, name := range slices.Sorted(maps.Keys(results)) {
+		status := "OK"
+		if err := results[name]; err != nil {
+			status = err.Error()
+			failure = fmt.Errorf("not every %s was changed", strings.ToLower(kind))
+		}
+		rows = append(rows, cell(name)+"\t"+status)
+	}
+	return cmp.Or(in.printTable(rows...), failure)
+}
+
+// cell quotes a client's text if it would break a table or control the terminal.
+func cell(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
 }
 
 // A section is a table with a title.

@@ -82,6 +82,15 @@ func (in *invocation) parse() (connection, error) {
 	return c, nil
 }
 
+// parseNames is parse for a command that takes one or more names of a kind.
+func (in *invocation) parseNames(kind string) (connection, error) {
+	c, err := in.parse()
+	if err == nil && in.flags.NArg() == 0 {
+		return nil, fmt.Errorf("name at least one %s", kind)
+	}
+	return c, err
+}
+
 func (c connection) isOn(key string) (bool, error) {
 	on, err := strconv.ParseBool(cmp.Or(c[key], "false"))
 	if err != nil {
@@ -167,6 +176,18 @@ func (in *invocation) connect(ctx context.Context, c connection, options ...kgo.
 		return nil, client.Explain(err)
 	}
 	return client, nil
+}
+
+// withClient runs a command on a connected client, within the timeout.
+func (in *invocation) withClient(ctx context.Context, c connection, run func(context.Context, *connect.Client) error) error {
+	client, err := in.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := client.Bound(ctx)
+	defer cancel()
+	return run(ctx, client)
 }
 
 // A sender sends each request on a connection of its own.
