@@ -36,6 +36,9 @@ type Config struct {
 	// AutoFormat, without Dev, runs Kafka's defaults with no preparation: an empty data directory is
 	// formatted, and the node defaults to node 1 with both roles.
 	AutoFormat bool
+	// KafkaVersion, with Dev, is the release of Apache Kafka whose APIs, features and configs clients get,
+	// such as "3.9" (docs/guides/kafka-versions.md). It replaces sluice.kafka.version when it is not empty.
+	KafkaVersion string
 	// Properties are the settings of a server.properties.
 	Properties map[string]string
 	// Environment is read for KAFKA_ variables, as os.Environ returns it.
@@ -196,6 +199,14 @@ func (c Config) load() (*config.Broker, error) {
 		sources.Overrides[config.TieredStorageKey] = c.TieredStorage
 		sources.Flags[config.TieredStorageKey] = "--tiered-storage"
 	}
+	if c.KafkaVersion != "" {
+		sources.Overrides[config.KafkaVersionKey] = c.KafkaVersion
+		sources.Flags[config.KafkaVersionKey] = "--kafka-version"
+	}
+	if setting(sources, config.KafkaVersionKey) != "" && !c.Dev {
+		return nil, errors.New("--kafka-version ($SLUICE_KAFKA_VERSION, " + config.KafkaVersionKey + ") is for the dev profile, " +
+			"which a properties file or --profile kafka turns off: leave one of them out")
+	}
 	if c.Drill == "" && !c.DrillAt.IsZero() {
 		return nil, errors.New("--at needs --drill; to restore a cluster to a time, run `sluice recover --at`")
 	}
@@ -216,6 +227,9 @@ func (c Config) load() (*config.Broker, error) {
 	loaded, warnings, err := config.Load(sources)
 	for _, w := range warnings {
 		c.Log.Warn("configuration", zap.String("key", w.Key), zap.String("source", w.Source), zap.String("problem", w.Message))
+	}
+	if err == nil && loaded.KafkaVersion() != 0 {
+		c.Log.Info("clients get the APIs, features and configs of another release", zap.Stringer("kafka_version", loaded.KafkaVersion()))
 	}
 	return loaded, err
 }

@@ -50,10 +50,12 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 			response.ApiKeys = append(response.ApiKeys, key)
 		}
 	}
+	response.ApiKeys = limitAPIs(c.kafka(), response.ApiKeys)
 	if c.offersNodeCalls(request) {
 		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: noderpc.Key.Int16()})
 	}
-	for _, feature := range h.Features {
+	features := c.supportedFeatures()
+	for _, feature := range features {
 		if request.Version < 4 && feature.Min == 0 {
 			continue
 		}
@@ -64,11 +66,12 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 
 	levels, epoch := image.FinalizedFeatures()
 	response.FinalizedFeaturesEpoch = epoch
-	for _, feature := range h.Features { // omit unsupported features that Kafka finalized
+	for _, feature := range features { // omit unsupported features that Kafka finalized
 		level := levels[feature.Name]
 		if feature.Name == metadata.FeatureKRaftVersion && h.KRaftVersion != nil { // stored in the quorum's control records
 			level = h.KRaftVersion()
 		}
+		level = c.shownLevel(feature.Name, level)
 		if level == 0 {
 			continue
 		}

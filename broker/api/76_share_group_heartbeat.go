@@ -25,7 +25,7 @@ func (h *Handlers) shareGroupHeartbeat(c *Context, request *kmsg.ShareGroupHeart
 		return Respond(failed(request, c.code(err), nil))
 	}
 	heartbeat := &group.ShareHeartbeatRequest{ShareGroupHeartbeatRequest: request, ClientID: c.ClientID, ClientHost: clientHost(c.RemoteAddr)}
-	if err := cmp.Or(h.checkShareMember(&request.GroupID, &request.MemberID), heartbeat.Validate()); err != nil {
+	if err := cmp.Or(h.checkShareMember(c, &request.GroupID, &request.MemberID), heartbeat.Validate()); err != nil {
 		return Respond(&kmsg.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: kafkaerr.Message(err)})
 	}
 	reply, complete := c.Pending()

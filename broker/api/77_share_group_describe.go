@@ -13,7 +13,7 @@ import (
 func (h *Handlers) shareGroupDescribe(c *Context, request *kmsg.ShareGroupDescribeRequest) Reply {
 	type result = kmsg.ShareGroupDescribeResponseGroup
 	return groupDescriber[result]{
-		enabled: h.shareGroupsEnabled(), includeOperations: request.IncludeAuthorizedOperations,
+		enabled: h.shareGroupsEnabled(c), includeOperations: request.IncludeAuthorizedOperations,
 		describe: (*group.Machine).DescribeShareGroup,
 		fields: func(g *result) groupFields {
 			return groupFields{&g.GroupID, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}

@@ -28,7 +28,7 @@ const (
 
 func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply {
 	refusal := func(err error) kmsg.Response { return &kmsg.ShareFetchResponse{ErrorCode: c.code(err)} }
-	if err := h.checkShareMember(request.GroupID, request.MemberID); err != nil {
+	if err := h.checkShareMember(c, request.GroupID, request.MemberID); err != nil {
 		return Respond(refusal(err))
 	}
 	update, parts := parseShareFetch(request)

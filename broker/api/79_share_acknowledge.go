@@ -15,7 +15,7 @@ import (
 // A partition's acknowledgements apply together or not at all. Success means that they are saved.
 
 func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRequest) Reply {
-	if err := h.checkShareMember(request.GroupID, request.MemberID); err != nil {
+	if err := h.checkShareMember(c, request.GroupID, request.MemberID); err != nil {
 		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.code(err)})
 	}
 	if request.ShareSessionEpoch == share.OpenEpoch {

@@ -44,7 +44,7 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 }
 
 func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []logrecord.ShareTopic, err error) {
-	if !h.shareGroupsEnabled() {
+	if !h.shareGroupsEnabled(c) {
 		return nil, kerr.UnsupportedVersion
 	}
 	if err := c.require(acl.Describe, acl.Group, asked.GroupID); err != nil {

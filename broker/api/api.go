@@ -43,6 +43,7 @@ import (
 	"sluice/broker/metrics"
 	"sluice/internal/acl"
 	"sluice/internal/clock"
+	"sluice/internal/kafkaversion"
 	"sluice/internal/memory"
 	"sluice/replication/metadata"
 )
@@ -71,6 +72,9 @@ type Deps struct {
 	Groups       backend.Groups
 	Transactions backend.Transactions
 	LogLevels    backend.LogLevels // nil: clients cannot read or set log levels
+
+	// Kafka is the release whose APIs and features clients get. If nil, they get all.
+	Kafka *kafkaversion.Broker
 
 	// TopicPeers checks that other brokers serve a new topic. If nil, CreateTopics does not wait.
 	TopicPeers backend.Peers

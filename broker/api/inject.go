@@ -37,7 +37,7 @@ func injectFault(c *Context, in inbound) (Reply, bool) {
 		}
 		fetch.SessionEpoch = -1 // no session
 	}
-	rule := h.Faults.Hit(rules, h.targetsOf(in.request))
+	rule := h.Faults.Hit(rules, h.targetsOf(c, in.request))
 	if rule == nil {
 		return Reply{}, false
 	}
@@ -81,7 +81,7 @@ func isSessionError(code int16) bool {
 }
 
 // targetsOf returns the targets that a request names or implies.
-func (h *Handlers) targetsOf(request kmsg.Request) []target.Target {
+func (h *Handlers) targetsOf(c *Context, request kmsg.Request) []target.Target {
 	named := target.Resolver(h.topicName).Of(request)
 	var implied []target.Target
 	switch r := request.(type) {
@@ -105,7 +105,7 @@ func (h *Handlers) targetsOf(request kmsg.Request) []target.Target {
 			}
 		}
 	case *kmsg.ShareFetchRequest:
-		if h.checkShareMember(r.GroupID, r.MemberID) == nil {
+		if h.checkShareMember(c, r.GroupID, r.MemberID) == nil {
 			for _, id := range h.Shares.SessionPartitions(*r.GroupID, *r.MemberID) {
 				implied = append(implied, target.Target{Group: *r.GroupID, Topic: h.topicName(id.Topic), Partition: id.Index})
 			}

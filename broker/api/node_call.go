@@ -169,7 +169,7 @@ func (c *Context) sealCall(r Reply) Reply {
 }
 
 func (h *Handlers) callQueue(c *Context, payload []byte) Reply {
-	if !h.shareGroupsEnabled() {
+	if !h.shareGroupsEnabled(c) {
 		return Respond(c.callResponse(nil, kafkaerr.New(kerr.UnsupportedVersion, "A broker does not support queues.")))
 	}
 	var call shareadmin.Call

@@ -24,7 +24,7 @@ import (
 const jobSendTimeoutMs = 15_000
 
 func (h *Handlers) callJobs(c *Context, payload []byte) Reply {
-	if !h.shareGroupsEnabled() {
+	if !h.shareGroupsEnabled(c) {
 		return Respond(c.callResponse(nil, kafkaerr.New(kerr.UnsupportedVersion, "A broker does not support queues.")))
 	}
 	user, body, err := h.openDelegated(c, payload)

@@ -15,6 +15,7 @@ var stages = []stage{
 	{origins: originNetwork, onReply: countResponse},
 	{origins: originNetwork, onReply: watchThrottle},
 	{origins: originNetwork, onRequest: authenticate},
+	{origins: originNetwork, onRequest: checkKafkaVersion},
 	{origins: anyOrigin, onRequest: checkVersion},
 	{origins: anyOrigin, onRequest: startMetering, onReply: applyQuotas},
 	{origins: anyOrigin, onRequest: decodeBody},
@@ -22,6 +23,7 @@ var stages = []stage{
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
 	{origins: originNetwork, onRequest: watchProduce},
 	{origins: originNetwork, onRequest: reserveEstimated},
+	{origins: originNetwork, onRequest: freezeFeatures},
 	{origins: clientOrigins, onRequest: forwardToController},
 	{origins: anyOrigin &^ ownOrigins, onRequest: checkAccess, onReply: reportScreened},
 }

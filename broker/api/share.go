@@ -23,14 +23,14 @@ import (
 // maxShareMemberID is the length of the longest member ID of a share group, in characters.
 const maxShareMemberID = 36
 
-func (h *Handlers) shareGroupsEnabled() bool {
-	return h.Shares != nil && h.Controller.Image().FeatureLevel(group.ShareFeature) >= 1
+func (h *Handlers) shareGroupsEnabled(c *Context) bool {
+	return h.Shares != nil && c.shownLevel(group.ShareFeature, h.Controller.Image().FeatureLevel(group.ShareFeature)) >= 1
 }
 
 // checkShareMember performs the first checks of a request from a share consumer.
-func (h *Handlers) checkShareMember(groupID, memberID *string) error {
+func (h *Handlers) checkShareMember(c *Context, groupID, memberID *string) error {
 	switch {
-	case !h.shareGroupsEnabled():
+	case !h.shareGroupsEnabled(c):
 		return kerr.UnsupportedVersion
 	case groupID == nil || memberID == nil || *memberID == "" || utf8.RuneCountInString(*memberID) > maxShareMemberID:
 		return kerr.InvalidRequest
@@ -41,7 +41,7 @@ func (h *Handlers) checkShareMember(groupID, memberID *string) error {
 // checkShareGroup performs the first checks of an administrative request.
 func (h *Handlers) checkShareGroup(c *Context, op acl.Operation, groupID string) error {
 	switch {
-	case !h.shareGroupsEnabled():
+	case !h.shareGroupsEnabled(c):
 		return kerr.UnsupportedVersion
 	case !c.authorize(op, acl.Group, groupID):
 		return kerr.GroupAuthorizationFailed

@@ -48,12 +48,12 @@ func (v values) setting(key string) value { // the first non-null synonym, in ke
 
 // build parses l.set into a snapshot. Every error is a *KeyError.
 func build(l layers) (*Broker, []error) {
-	v := values{table: brokerTable, byKey: make(map[string]value, len(brokerTable.rows))}
+	v := values{table: l.release.broker, byKey: make(map[string]value, len(l.release.broker.rows))}
 	var problems []error
 	problem := func(key, format string, args ...any) {
 		problems = append(problems, l.keyError(key, fmt.Sprintf(format, args...)))
 	}
-	for _, row := range brokerTable.rows {
+	for _, row := range v.table.rows {
 		text, ok := l.set[row.Name]
 		if !ok {
 			v.byKey[row.Name] = row.defaultValue()
@@ -61,7 +61,10 @@ func build(l layers) (*Broker, []error) {
 		}
 		parsed, why := row.parse(text)
 		if why != nil {
-			problem(row.Name, "%s", row.explain(why))
+			// A removed config without effect has never stopped a container's start.
+			if !row.restored || row.Ignored == "" {
+				problem(row.Name, "%s", row.explain(why))
+			}
 			parsed = row.defaultValue()
 		}
 		v.byKey[row.Name] = parsed
@@ -136,7 +139,7 @@ func (l layers) keyError(key, message string) *KeyError {
 	} else if text, ok := l.static[key]; ok {
 		e.Value, e.Source = text, l.origin[key]
 	}
-	if row := brokerRow(key); row != nil && row.Type == Password || key == TieredStorageKey { // an invalid URL may hold a secret
+	if row := l.release.brokerRow(key); row != nil && row.Type == Password || key == TieredStorageKey { // an invalid URL may hold a secret
 		e.Value = ""
 	}
 	return e

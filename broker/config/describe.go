@@ -49,7 +49,23 @@ func (w Wanted) namesExtension(key string) bool {
 
 // DescribeTopic shows the configs of a topic with the given overrides, by name.
 func (b *Broker) DescribeTopic(overrides map[string]string, wanted Wanted) []Entry {
-	return b.describeResource(topicTable, overrides, SourceTopic, wanted)
+	entries := b.describeResource(b.layers.release.topic, overrides, SourceTopic, wanted)
+	for i := range entries {
+		b.showProfileAsDefault(&entries[i])
+	}
+	return entries
+}
+
+// showProfileAsDefault keeps tools from listing a value of the profile among a topic's own configs. It is
+// a default, which the operator has not set.
+func (b *Broker) showProfileAsDefault(e *Entry) {
+	i := slices.IndexFunc(e.Synonyms, func(s SynonymEntry) bool { return s.Source == SourceStatic && b.FromProfile(s.Name) })
+	if i < 0 {
+		return
+	}
+	e.Synonyms = e.Synonyms[:i+1] // without Kafka's default, which it replaces
+	e.Synonyms[i].Source = SourceDefault
+	e.Source = e.Synonyms[0].Source
 }
 
 // DescribeGroup shows the configs of a group with the given overrides, by name.
@@ -105,13 +121,17 @@ func (b *Broker) describeResource(t *table, overrides map[string]string, source 
 // DescribeBroker shows this broker's configs, by name.
 func (b *Broker) DescribeBroker(wanted Wanted) []Entry {
 	var keys []string
-	for _, row := range brokerTable.rows {
-		if _, set := b.layers.set[row.Name]; set || !row.Internal && !row.DynamicOnly {
+	for _, row := range b.values.table.rows {
+		_, set := b.layers.set[row.Name]
+		if row.addedIn != 0 && b.FromProfile(row.Name) {
+			continue // the release lacks it, and the operator has not set it
+		}
+		if set || !row.Internal && !row.DynamicOnly {
 			keys = append(keys, row.Name)
 		}
 	}
 	for key := range b.layers.set {
-		if brokerTable.byName[key] == nil {
+		if b.values.table.byName[key] == nil {
 			keys = append(keys, key)
 		}
 	}
@@ -126,7 +146,7 @@ func (b *Broker) DescribeBroker(wanted Wanted) []Entry {
 }
 
 func (b *Broker) brokerValue(key string) *string {
-	row := brokerTable.byName[key]
+	row := b.values.table.byName[key]
 	if row == nil {
 		text := b.layers.set[key]
 		return &text
@@ -154,8 +174,8 @@ func (b *Broker) DescribeClusterDefault(wanted Wanted) []Entry {
 }
 
 func (b *Broker) brokerEntry(key string, text *string) Entry {
-	e := Entry{Name: key, Sensitive: IsSensitive(key), ReadOnly: true, Source: SourceDefault, Synonyms: b.synonyms(key)}
-	if row := brokerRow(key); row != nil {
+	e := Entry{Name: key, Sensitive: b.isSensitive(key), ReadOnly: true, Source: SourceDefault, Synonyms: b.synonyms(key)}
+	if row := b.layers.release.brokerRow(key); row != nil {
 		e.Type, e.Doc = row.Type, row.Doc
 		e.ReadOnly = row.Name != key || row.Update == ReadOnly
 	}
@@ -168,6 +188,12 @@ func (b *Broker) brokerEntry(key string, text *string) Entry {
 	return e
 }
 
+// isSensitive is IsSensitive, and knows the configs that a later release removed.
+func (b *Broker) isSensitive(key string) bool {
+	row := b.layers.release.brokerRow(key)
+	return row == nil || row.Type == Password
+}
+
 // synonyms lists the sources of a broker key in order of precedence. As in Kafka, the list starts
 // at the first source that has the key itself, so log.retention.hours alone is not a synonym of
 // log.retention.ms.
@@ -176,7 +202,7 @@ func (b *Broker) synonyms(key string) []SynonymEntry {
 	names := brokerSynonyms(key)
 	add := func(name string, text string, source int8) {
 		s := SynonymEntry{Name: name, Source: source}
-		if !IsSensitive(key) {
+		if !b.isSensitive(key) {
 			s.Value = &text
 		}
 		all = append(all, s)
@@ -192,7 +218,7 @@ func (b *Broker) synonyms(key string) []SynonymEntry {
 		}
 	}
 	for _, name := range names {
-		if row := brokerTable.byName[name]; row != nil && !row.NoDefault && !row.Required && !row.DynamicOnly {
+		if row := b.values.table.byName[name]; row != nil && !row.NoDefault && !row.Required && !row.DynamicOnly {
 			add(name, *row.format(row.defaultValue()), SourceDefault)
 		}
 	}

@@ -60,12 +60,12 @@ func (b *Broker) checkDynamic(configs map[string]string, perBroker bool) error {
 	}
 	var readOnly, unprefixed, perBrokerOnly []string
 	for key := range configs {
-		row := brokerTable.byName[key]
+		row := b.values.table.byName[key]
 		_, base, forListener := splitListenerKey(key)
 		switch {
 		case key == "advertised.listeners" && b.values.bool("sluice.dynamic.advertised.listeners"):
 			perBrokerOnly = append(perBrokerOnly, key)
-		case row != nil && row.Update == ReadOnly:
+		case row != nil && row.Update == ReadOnly && !row.restored: // it was an unknown key, which Kafka accepts
 			readOnly = append(readOnly, key)
 		case row != nil && slices.Contains(perListenerOnly, key):
 			unprefixed = append(unprefixed, key)
@@ -81,7 +81,7 @@ func (b *Broker) checkDynamic(configs map[string]string, perBroker bool) error {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		if row := brokerRow(key); row != nil && row.Update != ReadOnly {
+		if row := b.layers.release.brokerRow(key); row != nil && row.Update != ReadOnly {
 			if _, why := row.parseDynamic(configs[key]); why != nil {
 				return why
 			}

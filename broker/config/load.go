@@ -62,6 +62,7 @@ type layers struct {
 	own     map[string]string // dynamic, for this broker
 	set     map[string]string // the effective values: static, cluster and own, merged
 	runtime Runtime
+	release release // from static
 }
 
 // Load merges the sources, validates each value and the rules between them, and returns the
@@ -70,12 +71,18 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 	l := layers{static: make(map[string]string), origin: make(map[string]string)}
 	var warnings []Warning
 	var errs []error
-	for _, s := range []struct {
+	ranked := []struct {
 		name   string
 		values map[string]string
-	}{{sourceProfile, sources.Profile}, {sourceFile, sources.File}, {sourceEnv, sources.Env}, {sourceOverrides, sources.Overrides}} {
+	}{{sourceProfile, sources.Profile}, {sourceFile, sources.File}, {sourceEnv, sources.Env}, {sourceOverrides, sources.Overrides}}
+	merged := map[string]string{}
+	for _, s := range ranked {
+		maps.Copy(merged, s.values)
+	}
+	l.release = releaseOf(merged) // first, because it decides which keys are known
+	for _, s := range ranked {
 		for _, key := range slices.Sorted(maps.Keys(s.values)) {
-			row := brokerRow(key)
+			row := l.release.brokerRow(key)
 			switch {
 			case row == nil && pluginKey(key):
 			case row == nil && s.name == sourceOverrides:
@@ -114,13 +121,13 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 	if len(errs) > 0 {
 		return nil, warnings, errors.Join(errs...)
 	}
-	return b, append(warnings, b.conflictWarnings()...), nil
+	return b, slices.Concat(warnings, l.release.warnings(l), b.conflictWarnings()), nil
 }
 
 func changesDefault(row *Row, text string) bool {
 	v, why := row.parse(text)
 	if why != nil {
-		return false // reported as an error
+		return row.restored // otherwise reported as an error
 	}
 	given, byDefault := row.format(v), row.format(row.defaultValue())
 	return byDefault == nil || *given != *byDefault
@@ -158,7 +165,7 @@ func family(key string) []string {
 func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, []Warning) {
 	l := b.layers
 	var warnings []Warning
-	l.cluster = b.usable(cluster, false, &warnings)
+	l.cluster = b.usable(l.shownClusterDefaults(cluster), false, &warnings)
 	l.own = b.usable(own, true, &warnings)
 	for {
 		l.set = maps.Clone(l.static)

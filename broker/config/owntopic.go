@@ -11,7 +11,7 @@ var ownTopicRows = []Row{
 // those or the broker's defaults would cost an internal topic its records.
 func (b *Broker) Shield(topic string, stored map[string]string) map[string]string {
 	return owntopic.Shield(topic, stored, func(key string) string {
-		row := topicTable.byName[key]
+		row := b.layers.release.topic.byName[key]
 		return *row.format(b.topicValue(row, stored))
 	})
 }

@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 	"strings"
+
+	"sluice/internal/kafkaversion"
 )
 
 // Type is a config's value type, numbered as in DescribeConfigs.
@@ -65,6 +67,10 @@ type Row struct {
 	Synonyms []Synonym
 	Ignored  string // why the config has no effect; empty if it has one
 	Doc      string
+
+	// Only the tables of an earlier release set these; see release.go.
+	restored bool                 // a later release removed the config
+	addedIn  kafkaversion.Version // the later release that added it, or 0
 }
 
 // Synonym is a broker key for the same setting, possibly in another unit.

@@ -30,8 +30,8 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		MaxCompactionLagMs:            v.int64("max.compaction.lag.ms"),
 		MaxDecompressedMessageBytes:   v.int("max.decompressed.message.bytes"),
 		MaxMessageBytes:               v.int("max.message.bytes"),
-		MessageTimestampAfterMaxMs:    v.int64("message.timestamp.after.max.ms"),
-		MessageTimestampBeforeMaxMs:   v.int64("message.timestamp.before.max.ms"),
+		MessageTimestampAfterMaxMs:    timestampLimit(v, "message.timestamp.after.max.ms"),
+		MessageTimestampBeforeMaxMs:   timestampLimit(v, "message.timestamp.before.max.ms"),
 		MessageTimestampLogAppendTime: v.text("message.timestamp.type") == "LogAppendTime",
 		MinCleanableDirtyRatio:        v.double("min.cleanable.dirty.ratio"),
 		MinCompactionLagMs:            v.int64("min.compaction.lag.ms"),
@@ -57,8 +57,8 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 
 // topicValues returns a topic's effective values: its overrides, then the broker's.
 func (b *Broker) topicValues(overrides map[string]string) values {
-	v := values{table: topicTable, byKey: make(map[string]value, len(topicTable.rows))}
-	for _, row := range topicTable.rows {
+	v := values{table: b.layers.release.topic, byKey: make(map[string]value, len(b.layers.release.topic.rows))}
+	for _, row := range v.table.rows {
 		v.byKey[row.Name] = b.topicValue(row, overrides)
 	}
 	return v
@@ -86,7 +86,7 @@ func (b *Broker) inherited(row *Row) value {
 		if row.Name == "retention.ms" { // any negative number of hours means no limit
 			v.number = max(v.number, -1)
 		}
-		if brokerTable.byName[s.Name].Type == List && row.Type != List { // streams.assignor.name: the first of the list
+		if b.values.table.byName[s.Name].Type == List && row.Type != List { // streams.assignor.name: the first of the list
 			v.text = v.list[0]
 		}
 		return v

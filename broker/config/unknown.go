@@ -1,10 +1,17 @@
 package config
 
-import "strings"
+import (
+	"strings"
+
+	"sluice/internal/kafkaversion"
+)
 
 // unknownKey returns advice for an unknown broker key.
 func unknownKey(key string) string {
-	if why, ok := retired[key]; ok {
+	if removed, _, ok := kafkaversion.Removal(false, key); ok {
+		return "not a Kafka 4.4 config: " + removed.Advice
+	}
+	if why, ok := mistaken[key]; ok {
 		return "not a Kafka 4.4 config: " + why
 	}
 	if row := topicTable.byName[key]; row != nil {
@@ -19,34 +26,9 @@ func unknownKey(key string) string {
 	return "unknown config"
 }
 
-// retired maps keys from before Kafka 4.0 to advice.
-var retired = map[string]string{
-	"zookeeper.connect":                          "ZooKeeper is not used; the controllers store the metadata",
-	"zookeeper.connection.timeout.ms":            "ZooKeeper is not used; the controllers store the metadata",
-	"zookeeper.session.timeout.ms":               "ZooKeeper is not used; the controllers store the metadata",
-	"zookeeper.set.acl":                          "ZooKeeper is not used; the controllers store the metadata",
-	"zookeeper.max.in.flight.requests":           "ZooKeeper is not used; the controllers store the metadata",
-	"zookeeper.metadata.migration.enable":        "ZooKeeper is not used; the controllers store the metadata",
-	"broker.id.generation.enable":                "use node.id",
-	"reserved.broker.max.id":                     "use node.id",
-	"inter.broker.protocol.version":              "the protocol level is the feature metadata.version",
-	"log.message.format.version":                 "the log always uses message format v2",
-	"log.message.downconversion.enable":          "records are always converted for old consumers",
-	"log.message.timestamp.difference.max.ms":    "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms",
-	"control.plane.listener.name":                "use controller.listener.names",
-	"controlled.shutdown.max.retries":            "controlled shutdown has no retry settings",
-	"controlled.shutdown.retry.backoff.ms":       "controlled shutdown has no retry settings",
-	"leader.imbalance.per.broker.percentage":     "preferred leader elections have no imbalance threshold",
-	"group.coordinator.new.enable":               "there is one group coordinator",
-	"offsets.commit.required.acks":               "offsets are always committed with acks=all",
-	"password.encoder.secret":                    "stored passwords are not encoded",
+// mistaken maps keys that settings often have, although no release of Kafka does, to advice.
+var mistaken = map[string]string{
 	"metadata.log.min.cleanable.dirty.ratio":     "the metadata log is not compacted",
-	"advertised.host.name":                       "use advertised.listeners",
-	"advertised.port":                            "use advertised.listeners",
-	"host.name":                                  "use listeners",
-	"port":                                       "use listeners",
-	"quota.producer.default":                     "use client quotas",
-	"quota.consumer.default":                     "use client quotas",
 	"replication.factor":                         "use default.replication.factor",
 	"replica.fetch.max.wait.ms":                  "use replica.fetch.wait.max.ms",
 	"replica.high.watermark.checkpoint.interval": "use replica.high.watermark.checkpoint.interval.ms",

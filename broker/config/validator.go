@@ -29,7 +29,13 @@ func (e *Invalid) Error() string { return e.Message }
 
 // ValidateTopicConfigs checks all overrides of a topic together.
 func (v Validator) ValidateTopicConfigs(configs map[string]string) error {
-	parsed, err := parseAll(topicTable, configs, "topic")
+	r := v.broker.layers.release
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		if unknown := r.checkTopicName(key); unknown != nil {
+			return unknown
+		}
+	}
+	parsed, err := parseAll(r.topic, configs, "topic")
 	if err != nil {
 		return err
 	}
@@ -37,7 +43,7 @@ func (v Validator) ValidateTopicConfigs(configs map[string]string) error {
 		if own, ok := parsed[key]; ok {
 			return own
 		}
-		return v.broker.inherited(topicTable.byName[key])
+		return v.broker.inherited(r.topic.byName[key])
 	}
 	if low, high := get("min.compaction.lag.ms").number, get("max.compaction.lag.ms").number; low > high {
 		return &Invalid{Key: "min.compaction.lag.ms", Message: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", low, high)}
@@ -173,8 +179,10 @@ func (v Validator) ListConfig(t metadata.ResourceType, name string) (isList bool
 
 // EffectiveTopicConfigs returns every config of a topic for the CreateTopics response, sorted by name.
 func (v Validator) EffectiveTopicConfigs(topic, broker, cluster map[string]string) []metadata.TopicConfig {
-	configs := make([]metadata.TopicConfig, 0, len(topicTable.rows))
-	for _, row := range topicTable.rows {
+	rows := v.broker.layers.release.topic.rows
+	cluster = v.broker.layers.shownClusterDefaults(cluster)
+	configs := make([]metadata.TopicConfig, 0, len(rows))
+	for _, row := range rows {
 		if _, own := topic[row.Name]; row.Internal && !own {
 			continue
 		}
@@ -198,6 +206,9 @@ func (v Validator) effective(row *Row, topic, broker, cluster map[string]string)
 	}{{broker, SourceDynamicBroker}, {cluster, SourceDynamicDefault}, {v.broker.layers.static, SourceStatic}} {
 		for _, s := range row.Synonyms {
 			if text, ok := layer.values[s.Name]; ok {
+				if layer.source == SourceStatic && v.broker.FromProfile(s.Name) {
+					layer.source = SourceDefault // see showProfileAsDefault
+				}
 				if s.Factor == 1 {
 					return &text, layer.source
 				}

@@ -36,6 +36,7 @@ const stopTimeout = 8 * time.Second
 type serveFlags struct {
 	config    string
 	profile   string
+	kafka     string
 	data      string
 	ephemeral bool
 	nodes     int
@@ -84,6 +85,7 @@ the environment over the file, and the file over the profile.`,
   sluice serve --listen 127.0.0.1:19092 --ephemeral
   sluice serve --set num.partitions=3 --set auto.create.topics.enable=false
   sluice serve --nodes 3
+  sluice serve --kafka-version 3.9
   sluice serve --config server.properties`,
 		Args:          exit.Args(cobra.MaximumNArgs(1)),
 		SilenceErrors: true,
@@ -110,6 +112,8 @@ the environment over the file, and the file over the profile.`,
 	flags.SortFlags = false
 	flags.StringVar(&f.config, "config", "", "a Kafka server.properties `FILE`")
 	flags.StringVar(&f.profile, "profile", "", "the defaults to use, `NAME`: dev or kafka (default $SLUICE_PROFILE, else dev; with --config kafka)")
+	flags.StringVar(&f.kafka, "kafka-version", os.Getenv("SLUICE_KAFKA_VERSION"), "for development: behave as this `RELEASE` of Apache Kafka, from 2.8 on, such as 3.9\n($SLUICE_KAFKA_VERSION)")
+	flags.Lookup("kafka-version").DefValue = ""
 	flags.StringVar(&f.data, "data", "", "keep everything in `DIR` (default "+defaultDataDir()+"; with --config the file's log.dirs)")
 	flags.BoolVar(&f.ephemeral, "ephemeral", false, "keep everything in memory, nothing on disk")
 	flags.IntVar(&f.nodes, "nodes", 1, "run a development cluster of `N` nodes in this process, on consecutive ports, with data in\nnode1, node2 ...")
@@ -274,6 +278,7 @@ func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context
 func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	c := broker.Config{
 		AutoFormat:     f.config == "",
+		KafkaVersion:   f.kafka,
 		Environment:    os.Environ(),
 		DataDir:        f.data,
 		Ephemeral:      f.ephemeral,

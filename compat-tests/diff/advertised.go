@@ -25,13 +25,27 @@ func servedBySluice(key int16) bool {
 	return ok
 }
 
+// release is the release of Apache Kafka that both brokers behave as. It is empty for the latest.
+var release string
+
+// inRelease lowers the version of a scenario's request to the highest that an earlier release serves.
+func inRelease(key, version int16) int16 {
+	if release == "" {
+		return version
+	}
+	if v, ok := served.Load()[0][key]; ok {
+		return min(version, v.max)
+	}
+	return version
+}
+
 // askVersions asks a broker what it advertises.
 func askVersions(address string) (map[int16]versions, error) {
 	c := &conn{address: address}
 	defer c.close()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "diff", "1"
-	req.SetVersion(4)
+	req.SetVersion(3)
 	c.send(appendFrame(req, 0), req.ResponseKind())
 	a := c.receive(10 * time.Second)
 	resp, ok := a.response.(*kmsg.ApiVersionsResponse)

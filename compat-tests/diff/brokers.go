@@ -108,6 +108,12 @@ func startSluice(t testing.TB, more ...moreSettings) string {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(sluicetest.Binary(t), "serve", "--config", config, "--admin", "off")
+	if release != "" { // only the dev profile takes a release, and it takes no file
+		cmd = exec.Command(sluicetest.Binary(t), "serve", "--kafka-version", release, "--admin", "off")
+		for _, line := range lines {
+			cmd.Args = append(cmd.Args, "--set", line)
+		}
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -119,12 +119,15 @@ func waitForCoordinators(address string) error {
 		return c.receive(setupLimit).response
 	}
 	for _, coordinator := range coordinators {
+		if release != "" && !servedBySluice(coordinator.ask("").Key()) {
+			continue
+		}
 		deadline := time.Now().Add(coordinatorLimit)
 		for n := 0; n < warmUps; {
 			key := fmt.Sprintf("d-warm-up-%d", n)
 			find := kmsg.NewPtrFindCoordinatorRequest()
 			find.CoordinatorKeys, find.CoordinatorType = []string{key + coordinator.suffix}, coordinator.kind
-			find.SetVersion(6)
+			find.SetVersion(inRelease(find.Key(), 6))
 			if found, ok := ask(find).(*kmsg.FindCoordinatorResponse); ok && len(found.Coordinators) == 1 && found.Coordinators[0].ErrorCode == 0 &&
 				coordinator.refuses(ask(coordinator.ask(key))) {
 				n++
@@ -295,6 +298,9 @@ func (m member) join(s *side, group string, protocols ...string) *kmsg.JoinGroup
 	for _, name := range protocols {
 		p := kmsg.NewJoinGroupRequestProtocol()
 		p.Name, p.Metadata = name, []byte("subscription of "+m.name)
+		if release != "" { // Kafka 3 never completes the rebalance of a consumer with such metadata
+			p.Metadata = subscription("of-" + m.name)
+		}
 		req.Protocols = append(req.Protocols, p)
 	}
 	return req

@@ -122,7 +122,7 @@ func (r *Run) both(f func(i int, s *side)) {
 func (r *Run) send(version int16, build func(s *side) kmsg.Request) {
 	r.both(func(_ int, s *side) {
 		req := build(s)
-		req.SetVersion(version)
+		req.SetVersion(inRelease(req.Key(), version))
 		s.conn(r.on).send(appendFrame(req, 0), req.ResponseKind())
 	})
 }

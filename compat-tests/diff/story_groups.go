@@ -161,7 +161,7 @@ func (r *Run) until(what string, holds func(s *side) bool) {
 
 // once sends one request and returns the answer, or nil.
 func (s *side) once(connection string, req kmsg.Request, version int16) kmsg.Response {
-	req.SetVersion(version)
+	req.SetVersion(inRelease(req.Key(), version))
 	c := s.conn(connection)
 	c.send(appendFrame(req, 0), req.ResponseKind())
 	return c.receive(setupLimit).response

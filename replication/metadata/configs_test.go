@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/logrecord"
 )
 
 // APPEND cannot grow a value past a record's limit, which counts bytes and not characters.
@@ -31,5 +33,36 @@ func TestIncrementalAlterConfigs_ValueTooLong(t *testing.T) {
 			t.Errorf("value %d: error %d, want %d", i, got, test.want)
 		}
 		m.Accept(result)
+	}
+}
+
+// otherReleases says that another release accepts the config that stubConfigs refuses as unknown.
+type otherReleases struct{ stubConfigs }
+
+func (otherReleases) OfOtherRelease(name, _ string) bool { return name == "unknown" }
+
+func TestConfigOfAnotherRelease_IsRestoredAndKeptButNotSet(t *testing.T) {
+	settings := newHarness(t).settings()
+	settings.Configs = otherReleases{}
+	m := NewMachine(settings)
+	if err := m.Replay(0, &logrecord.RegisterBrokerRecord{BrokerID: 1}); err != nil {
+		t.Fatal(err)
+	}
+	topic := kmsg.CreateTopicsRequestTopic{
+		Topic: "t", NumPartitions: 1, ReplicationFactor: 1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "unknown", Value: new("1")}},
+	}
+	restored, err := m.Plan(RestoreTopic(topic, testID('t', 1), 0, nil), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Accept(restored)
+	resource := ConfigResource{TopicResource, "t"}
+	if got := m.next.configsOf(resource)["unknown"]; got != "1" {
+		t.Errorf("the restored config is %q", got)
+	}
+	for name, wantRefused := range map[string]bool{"retention.ms": false, "unknown": true} {
+		if _, refused := m.alterConfigs(resource, []configEdit{{name, new("2")}}, false); (refused != nil) != wantRefused {
+			t.Errorf("setting %s: got %v", name, refused)
+		}
 	}
 }

@@ -24,7 +24,18 @@ func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch in
 			}
 			return Result{}, nil
 		}
-		created, err := CreateTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{in}})(m, nowMs)
+		// A config that only another release of Kafka accepts must not keep the topic from coming back.
+		checked := in
+		checked.Configs = nil
+		var kept []logrecord.ClusterRecord
+		for _, c := range in.Configs {
+			if c.Value != nil && m.ofOtherRelease(c.Name, *c.Value) {
+				kept = append(kept, &logrecord.ConfigRecord{ResourceType: int8(TopicResource), ResourceName: in.Topic, Name: c.Name, Value: c.Value})
+			} else {
+				checked.Configs = append(checked.Configs, c)
+			}
+		}
+		created, err := CreateTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{checked}})(m, nowMs)
 		if err != nil {
 			return Result{}, err
 		}
@@ -43,7 +54,7 @@ func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch in
 				}
 			}
 		}
-		return Result{Records: created.Records}, nil
+		return Result{Records: append(created.Records, kept...)}, nil
 	}
 }
 

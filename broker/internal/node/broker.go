@@ -31,6 +31,7 @@ import (
 	"sluice/broker/internal/topiclog"
 	"sluice/broker/internal/txnflow"
 	"sluice/internal/clock"
+	"sluice/internal/kafkaversion"
 	"sluice/internal/memory"
 	"sluice/internal/owntopic"
 	"sluice/internal/wake"
@@ -259,6 +260,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	started := n.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
 	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
 	deps.Refusals = n.refusals
 	deps.SetupDone = n.options.SetupDone
 	deps.SchemaValidator = n.schemas

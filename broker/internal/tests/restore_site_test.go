@@ -147,7 +147,7 @@ func (w *restoreWorld) health() health.Cluster {
 func (w *restoreWorld) findings() string {
 	var codes []string
 	for _, f := range health.Check(w.health()) {
-		if !strings.HasSuffix(f.Code, "replication") && !strings.Contains(f.Code, "cap") {
+		if !strings.HasSuffix(f.Code, "replication") && !strings.Contains(f.Code, "cap") && !strings.HasSuffix(f.Code, "-refused") {
 			codes = append(codes, f.Code)
 		}
 	}
