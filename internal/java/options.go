@@ -28,6 +28,21 @@ func Property(environ []string, name string) (value string) {
 	return value
 }
 
+// OptionNames returns the options in a value of KAFKA_OPTS without their values, such as -Dname and
+// -javaagent. It leaves out the words that are no option, which may be part of a password.
+func OptionNames(options string) (names []string) {
+	for _, word := range option.FindAllString(options, -1) {
+		name := strings.Trim(word, `"'`)
+		if end := strings.IndexAny(name, "=:"); end >= 0 {
+			name = name[:end]
+		}
+		if strings.HasPrefix(name, "-") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // JAASFile returns the JAAS file that KAFKA_OPTS names, or "". A second equals sign tells Java to
 // read no other file.
 func JAASFile(environ []string) string {

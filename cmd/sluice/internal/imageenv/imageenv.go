@@ -66,7 +66,7 @@ func Translate(c Container) (Settings, error) {
 	for _, step := range []func() error{
 		t.rejectInitScripts, t.readFileVariables, t.runCommands, t.readConfigFile, t.collectConfigs,
 		t.configureNode, t.configureListeners, t.configureTLS, t.configureSASL, t.configureStorage,
-		t.rejectPolicies, t.parseTopics,
+		t.rejectPolicies, t.parseTopics, t.warnWithoutEffect,
 	} {
 		if err := step(); err != nil {
 			return Settings{}, err

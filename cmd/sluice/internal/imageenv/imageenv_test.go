@@ -57,7 +57,7 @@ func TestTranslate(t *testing.T) {
 		},
 		"unused TLS": {env: "KAFKA_SSL_KEYSTORE_FILENAME=a", warning: "no listener uses it"},
 		"bitnami": {
-			env: "KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NUM_PARTITIONS=3 KAFKA_NUM_PARTITIONS=2 KAFKA_ENABLE_KRAFT=yes", files: mount("/bitnami"),
+			env: "KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NUM_PARTITIONS=3 KAFKA_NUM_PARTITIONS=2 KAFKA_ENABLE_KRAFT=yes", files: mount("/bitnami"), warning: "no effect: KAFKA_ENABLE_KRAFT",
 			want: pairs{"node.id": "0", "num.partitions": "3", "log.dirs": "/bitnami/kafka/data"},
 		},
 		"existing data wins over a mount": {
@@ -124,7 +124,7 @@ func TestTranslate(t *testing.T) {
 		},
 		"ZooKeeper cluster, advice followed": {
 			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=2 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:8",
-			want: pairs{"listeners": "PLAINTEXT://0.0.0.0:1,CONTROLLER://:8"},
+			want: pairs{"listeners": "PLAINTEXT://0.0.0.0:1,CONTROLLER://:8"}, warning: "no effect: zookeeper.connect",
 		},
 		"debezium": {
 			env: "NODE_ID=2 NODE_ROLE=combined PORT=1 ADVERTISED_HOST_NAME=b KAFKA_CONTROLLER_QUORUM_VOTERS=2@b:9093", files: mount("/kafka/data"),

@@ -1,17 +1,14 @@
 package imageenv
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"sluice/broker/config"
 	"sluice/internal/client/health"
+	"sluice/internal/kafkaversion"
 )
-
-// zooKeeperAuthorizers are Kafka's predecessors of StandardAuthorizer, which takes the same configs.
-var zooKeeperAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}
 
 // singleBrokerConfigs are the dev profile's settings without which groups and transactions on a
 // single broker hang or wait.
@@ -27,15 +24,16 @@ func (t *translation) configureNode() error {
 	}
 	t.setDefault("node.id", "1")
 	t.ZooKeeper = t.get("zookeeper.connect") != ""
-	for _, source := range []map[string]string{t.configs, t.file} {
-		maps.DeleteFunc(source, func(key, _ string) bool { return strings.HasPrefix(key, "zookeeper.") })
+	t.dropZooKeeperConfigs()
+	if t.ZooKeeper {
+		t.setDefault(config.LenientKey, "true") // the broker says what that changes
 	}
 	if !t.ZooKeeper || t.hasQuorum() {
 		return nil
 	}
 	t.setDefault("sluice.dynamic.advertised.listeners", "true")
 	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, %s", health.ZooKeeperJoin)
-	if class := t.get("authorizer.class.name"); slices.Contains(zooKeeperAuthorizers, class) {
+	if class := t.get("authorizer.class.name"); kafkaversion.IsRemovedAuthorizer(class) {
 		t.configs["authorizer.class.name"] = config.StandardAuthorizer
 		t.warnf("StandardAuthorizer replaces %s: ACLs stored in ZooKeeper do not apply", class)
 	}
@@ -46,6 +44,25 @@ func (t *translation) configureNode() error {
 	}
 	t.setDefault(health.ZooKeeperBrokersConfig, strconv.Itoa(t.expectedBrokers()))
 	return nil
+}
+
+// dropZooKeeperConfigs names them in one warning, in place of the broker's warning for each.
+func (t *translation) dropZooKeeperConfigs() {
+	var dropped []string
+	for _, source := range []map[string]string{t.configs, t.file} {
+		for key := range source {
+			if strings.HasPrefix(key, "zookeeper.") {
+				dropped = append(dropped, key)
+				delete(source, key)
+			}
+		}
+	}
+	slices.Sort(dropped)
+	dropped = slices.Compact(dropped)
+	// configureNode says more about zookeeper.connect on a node that runs alone.
+	if len(dropped) > 1 || len(dropped) == 1 && (!t.ZooKeeper || t.hasQuorum()) {
+		t.warnf("no effect: %s: the controllers store the metadata in place of ZooKeeper", strings.Join(dropped, ", "))
+	}
 }
 
 // expectedBrokers returns how many brokers the settings need for groups and new topics, and warns

@@ -46,10 +46,46 @@ var notConfigs = []string{
 	"KAFKA_CREATE_TOPICS*", "KAFKA_*_COMMAND",
 	// Read by Debezium's client commands.
 	"KAFKA_BROKER",
-	// Irrelevant without a JVM.
-	"KAFKA_HOME", "KAFKA_DEBUG", "KAFKA_ENABLE_KRAFT",
 	// Injected by Kubernetes and Docker links for a service named kafka.
 	"KAFKA_*SERVICE_HOST", "KAFKA_*SERVICE_PORT*", "KAFKA_*PORT_*_TCP*",
+}
+
+const (
+	useMetrics = "there is no JMX; Prometheus can scrape /metrics on port 9644"
+	useMemory  = "there is no JVM; the broker follows the container's memory limit"
+	useLevel   = "pass --log-level or --log-format to /etc/kafka/docker/run"
+)
+
+// withoutEffect are patterns of the other images' variables that Sluice ignores, with their replacements.
+// The first match counts.
+var withoutEffect = []struct{ pattern, instead string }{
+	{"KAFKA_JMX_*", useMetrics},
+	{"JMX*", useMetrics}, // JMX_PORT; Debezium's JMXPORT, JMXHOST, JMXAUTH and JMXSSL
+	{"CONFLUENT_METRICS_*", useMetrics},
+	{"CONFLUENT_SUPPORT_*", "Sluice reports nothing to a vendor"},
+	{"KAFKA_HEAP_OPTS", useMemory},
+	{"HEAP_OPTS", useMemory},
+	{"KAFKA_JVM_PERFORMANCE_OPTS", useMemory},
+	{"KAFKA_GC_LOG_OPTS", useMemory},
+	{"EXTRA_ARGS", "there is no JVM; KAFKA_OPTS can name a JAAS file, and Prometheus can scrape /metrics on port 9644"},
+	{"JAVA_OPTS", "there is no JVM; KAFKA_OPTS can name a JAAS file"},
+	{"JAVA_TOOL_OPTIONS", "there is no JVM; KAFKA_OPTS can name a JAAS file"},
+	{"KAFKA_LOG4J_*", useLevel},
+	{"KAFKA_TOOLS_LOG4J_LOGLEVEL", "the tools write no log"},
+	{"LOG4J_*", useLevel},
+	{"LOG_LEVEL", useLevel},
+	{"KAFKA_DEBUG", useLevel},
+	{"BITNAMI_DEBUG", useLevel},
+	{"KAFKA_VERSION", "SLUICE_KAFKA_VERSION selects the release of Kafka that a development broker behaves as"},
+	{"KAFKA_HOME", "the tools are on the PATH"},
+	{"KAFKA_ENABLE_KRAFT", "every node uses KRaft"},
+	{"KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_USERS applies to every listener with SASL"},
+}
+
+// effectiveOptions are the options in KAFKA_OPTS that take effect.
+var effectiveOptions = []string{
+	"-Djava.security.auth.login.config", "-Djava.security.krb5.conf", "-Djava.security.krb5.realm", "-Djava.security.krb5.kdc",
+	"-Djavax.net.ssl.trustStore", "-Djavax.net.ssl.trustStorePassword",
 }
 
 var policyConfigs = []string{"create.topic.policy.class.name", "alter.config.policy.class.name"}

@@ -68,13 +68,15 @@ func (t *translation) collectConfigs() error {
 }
 
 func isConfig(name, value string) bool {
-	matches := func(pattern string) bool {
-		matched, _ := path.Match(pattern, name) // the patterns are valid
-		return matched
-	}
-	serviceLink := strings.HasSuffix(name, "_PORT") && strings.HasPrefix(value, "tcp://")
+	isListed := slices.ContainsFunc(notConfigs, func(pattern string) bool { return matches(pattern, name) })
+	serviceLink := strings.HasSuffix(name, "_PORT") && isServiceLink(value)
 	return strings.HasPrefix(name, "KAFKA_") && !serviceLink &&
-		!slices.Contains(bitnamiVariables, name) && !slices.ContainsFunc(notConfigs, matches)
+		!slices.Contains(bitnamiVariables, name) && !isListed && replacement(name) == ""
+}
+
+func matches(pattern, name string) bool {
+	matched, _ := path.Match(pattern, name) // the patterns are valid
+	return matched
 }
 
 func (t *translation) anySet(names []string) bool {

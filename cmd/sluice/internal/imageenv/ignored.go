@@ -1,0 +1,60 @@
+package imageenv
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"sluice/internal/java"
+)
+
+// warnWithoutEffect names each variable that is ignored, with its replacement. The broker does so for
+// those that name a config. No warning repeats a value, which may be a password.
+func (t *translation) warnWithoutEffect() error {
+	names := map[string][]string{} // by replacement
+	for _, name := range slices.Sorted(maps.Keys(t.vars)) {
+		if instead := replacement(name); instead != "" && t.vars[name] != "" && !isServiceLink(t.vars[name]) {
+			names[instead] = append(names[instead], name)
+		}
+	}
+	for _, option := range java.OptionNames(t.vars["KAFKA_OPTS"]) {
+		if instead := optionReplacement(option); instead != "" {
+			names[instead] = append(names[instead], option+" in KAFKA_OPTS")
+		}
+	}
+	for _, instead := range slices.Sorted(maps.Keys(names)) {
+		t.warnf("no effect: %s: %s", strings.Join(slices.Compact(names[instead]), ", "), instead)
+	}
+	return nil
+}
+
+func isServiceLink(value string) bool { return strings.HasPrefix(value, "tcp://") }
+
+// replacement returns what to use for a variable that has no effect, or "" for any other.
+func replacement(name string) string {
+	for _, v := range withoutEffect {
+		if matches(v.pattern, name) {
+			return v.instead
+		}
+	}
+	isRun := slices.ContainsFunc(commands, func(c struct{ variable, target string }) bool { return c.variable == name })
+	if matches("KAFKA_*_COMMAND", name) && !isRun {
+		return "set the variable in the container's command"
+	}
+	return ""
+}
+
+// optionReplacement is replacement for an option of the JVM.
+func optionReplacement(option string) string {
+	switch {
+	case slices.Contains(effectiveOptions, option):
+		return ""
+	case option == "-javaagent", strings.Contains(option, "jmx"), strings.HasPrefix(option, "-Djava.rmi."):
+		return useMetrics
+	case strings.HasPrefix(option, "-X"):
+		return useMemory
+	case strings.HasPrefix(option, "-Dlog4j"):
+		return useLevel
+	}
+	return "there is no JVM; only the properties for JAAS, Kerberos and a trust store apply"
+}
