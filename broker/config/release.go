@@ -129,7 +129,7 @@ func restoredRow(c kafkaversion.Removed, v kafkaversion.Version) *Row {
 }
 
 func checkFormatVersion(r *Row, v value) *Invalid {
-	if matched, _ := regexp.MatchString(`^[0-3]\.\d+(\.\d+)*(-IV\d)?$`, v.text); !matched { // the pattern is valid
+	if matched, _ := regexp.MatchString(`^(0\.(8|9|10|11)|[1-3]\.\d)(\.\d+)*(-IV\d)?$`, v.text); !matched { // the pattern is valid
 		return invalid(r.Name, v.text, "Version "+v.text+" is not a valid version")
 	}
 	return nil

@@ -52,7 +52,7 @@ func TestRelease_TopicConfigs(t *testing.T) {
 		{"", "message.format.version=2.8", "Kafka 4.0 removed it: the log always uses"},
 		{"", "segment.bytes=1000", "at least 1048576"},
 		{LenientKey + "=true", "message.format.version=2.8", ""},
-		{LenientKey + "=true", "message.format.version=new", "not a valid version"},
+		{LenientKey + "=true", "message.format.version=0.5", "not a valid version"},
 		{LenientKey + "=true", "segment.bytes=1000", ""},
 		{LenientKey + "=true", "remote.copy.lag.ms=1", ""},
 		{KafkaVersionKey + "=3.9", "remote.copy.lag.ms=1", "the config came in 4.4"},

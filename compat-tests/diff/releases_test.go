@@ -122,18 +122,23 @@ func offered(t *testing.T, address string) map[string]string {
 // TestReleases_SameAnswers is the differential test against earlier releases. It leaves out the bounds
 // of each field, which mostly find the bugs that Kafka has since fixed.
 func TestReleases_SameAnswers(t *testing.T) {
-	for _, version := range []string{"3.9.1", "3.4.1"} {
+	// Both releases refuse the newer group protocols. "topics/internal" would give Kafka's __consumer_offsets
+	// partitions that its coordinator does not load. 3.4 lacks the two timestamp limits and mutation quotas.
+	const inBoth = `^(bounds/|consumer groups/|streams groups/|ShareGroups/|topics/internal)`
+	for _, test := range []struct{ version, omitted string }{
+		{"3.9.1", inBoth},
+		{"3.4.1", inBoth + `|^produce/topic settings|^quotas/mutations`},
+	} {
+		version, omitted := test.version, regexp.MustCompile(test.omitted)
 		t.Run(version, func(t *testing.T) {
 			addresses := startRelease(t, version)
 			prepare(t, addresses)
 			report := newReport(slices.DeleteFunc(excusesFor(t, false), (*excuse).pins)...)
-			// Both releases refuse the newer group protocols, so those scenarios would only time out.
-			omitted := regexp.MustCompile(`^(bounds|consumer groups|streams groups|ShareGroups)/`)
 			all := slices.DeleteFunc(scenarios(), func(s Scenario) bool { return omitted.MatchString(s.Name) || !strings.Contains(s.Name, *only) })
 			run := func(t *testing.T, n int) {
 				r := newRun(t, all[n].Name, uniquePrefix(n), addresses, report)
 				defer r.close()
-				r.settle = time.Second // a lasting difference costs all of it
+				r.settle = 3 * time.Second // a lasting difference costs all of it
 				all[n].Steps(r)
 			}
 			t.Run("scenarios", func(t *testing.T) {

@@ -285,6 +285,9 @@ func protocols(r *Run, v int16) {
 	ask(ra, "a joins with another metadata", v, func(s *side) kmsg.Request {
 		req := a.join(s, g, "range", "roundrobin")
 		req.Protocols[0].Metadata = []byte("changed")
+		if release != "" { // see member.join
+			req.Protocols[0].Metadata = subscription("changed")
+		}
 		return req
 	}, a.keepMember)
 	ask[*kmsg.DescribeGroupsResponse](r, "described", 6, same(describeGroups(g)))

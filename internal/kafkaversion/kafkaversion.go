@@ -37,8 +37,8 @@ func Parse(text string) (Version, error) {
 	return 0, fmt.Errorf("want a release of Apache Kafka from %v to %v, such as %v", all[0].Version, all[len(all)-1].Version, LastWithZooKeeper)
 }
 
-// Release is what changed in one release. Its lists of configs leave out those of groups, and those
-// that Kafka has never listed.
+// Release is what changed in one release. Its lists of configs leave out those of groups, and the
+// broker configs that Kafka has never listed.
 type Release struct {
 	Version  Version
 	Protocol string // the default of inter.broker.protocol.version, while that config existed

@@ -324,6 +324,7 @@ func Releases() []Release {
 				"sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.jwt.retriever.class",
 				"sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.scope", "transaction.two.phase.commit.enable",
 			},
+			AddedTopic: []string{"internal.segment.bytes"},
 			Removed: []Removed{
 				{Name: "group.share.max.groups", Type: "SHORT", Default: new("10"), Advice: "the number of share groups has no limit"},
 				{Name: "group.coordinator.new.enable", Type: "BOOLEAN", Advice: "there is one group coordinator", Unlisted: true},
