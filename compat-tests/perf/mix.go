@@ -32,11 +32,11 @@ type mix struct {
 	values  [][]byte
 
 	batchRecords int
-	began        time.Time // of this run, after the backlog was written; the stamps in the records count from here
+	began        time.Time // the stamps in the records count from here
 }
 
 func runMix(ctx context.Context, args []string) error {
-	m := &mix{}
+	m := &mix{began: time.Now()}
 	fs := newFlags("mix", &m.common)
 	topics := fs.Int("topics", 200, "topics of ten partitions, each with its own producer")
 	rate := fs.Float64("rate", 500, "batches a second, of all producers")
@@ -65,7 +65,6 @@ func runMix(ctx context.Context, args []string) error {
 	if err := m.prepare(ctx, int(1.5**readRate*1e6**seconds)); err != nil {
 		return fmt.Errorf("prepare the topics: %w", err)
 	}
-	m.began = time.Now()
 	res := newResult("mix", &m.common, map[string]any{"topics": *topics, "rate": *rate, "seconds": *seconds, "read_rate": *readRate})
 	if err := m.measure(ctx, res, *rate, int64(*rate**seconds), *readRate*1e6, strings.FieldsFunc(*scrape, func(r rune) bool { return r == ',' })); err != nil {
 		return err
@@ -152,9 +151,12 @@ func (m *mix) measure(ctx context.Context, res *Result, rate float64, batches in
 		producers = append(producers, cl)
 	}
 	var acks, deliveries Hist
-	live := []*mixGroup{{mix: m, latency: &deliveries}, {mix: m, latency: &deliveries}}
+	live := []*mixGroup{{mix: m, name: randomName("mix"), latency: &deliveries}, {mix: m, name: randomName("mix"), latency: &deliveries}}
 	for _, g := range live {
-		beside.Go(func() error { return g.consume(ctx, kgo.NewOffset().AfterMilli(m.began.UnixMilli())) })
+		if err := g.skipToEnd(ctx); err != nil {
+			return err
+		}
+		beside.Go(func() error { return g.consume(ctx) })
 	}
 	var sent int64
 	// send writes batches at the rate, and waits until both live groups have every record.
@@ -187,8 +189,8 @@ func (m *mix) measure(ctx context.Context, res *Result, rate float64, batches in
 	if err != nil {
 		return err
 	}
-	backlog := &mixGroup{mix: m, bytesPerSecond: readRate}
-	beside.Go(func() error { return backlog.consume(ctx, kgo.NewOffset().AtStart()) })
+	backlog := &mixGroup{mix: m, name: randomName("mix"), bytesPerSecond: readRate}
+	beside.Go(func() error { return backlog.consume(ctx) })
 	beside.Go(func() error { return scrapeAll(ctx, metricsPages) })
 	if err := send(batches, true); err != nil {
 		return err

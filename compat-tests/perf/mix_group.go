@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 )
@@ -16,19 +18,34 @@ const mixGroupMembers = 2
 // mixGroup is a consumer group that reads all topics of the mix and commits automatically.
 type mixGroup struct {
 	*mix
+	name           string
 	latency        *Hist   // from when a record was due until it is consumed; nil for the backlog
 	bytesPerSecond float64 // 0 for no limit
 
 	records, bytes atomic.Int64 // consumed so far
 }
 
-// consume runs the group's members until ctx ends or one fails.
-func (g *mixGroup) consume(ctx context.Context, from kgo.Offset) error {
-	name := randomName("mix")
+// skipToEnd commits the end offsets. A member that looked them up itself would race with the producers.
+func (g *mixGroup) skipToEnd(ctx context.Context) error {
+	cl, err := g.client()
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	adm := kadm.NewClient(cl)
+	ends, err := adm.ListEndOffsets(ctx, g.topics...)
+	if err := errors.Join(err, ends.Error()); err != nil {
+		return err
+	}
+	return adm.CommitAllOffsets(ctx, g.name, ends.Offsets())
+}
+
+// consume runs the group's members until ctx ends or one fails. Without commits, they begin at the start.
+func (g *mixGroup) consume(ctx context.Context) error {
 	members, ctx := errgroup.WithContext(ctx)
 	for range mixGroupMembers {
 		members.Go(func() error {
-			opts := []kgo.Opt{kgo.ConsumerGroup(name), kgo.ConsumeTopics(g.topics...), kgo.ConsumeResetOffset(from), kgo.FetchMaxWait(500 * time.Millisecond)}
+			opts := []kgo.Opt{kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), kgo.FetchMaxWait(500 * time.Millisecond)}
 			if g.bytesPerSecond > 0 { // or the first fetches would take the whole backlog
 				opts = append(opts, kgo.FetchMaxBytes(1<<20))
 			}
