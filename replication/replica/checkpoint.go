@@ -103,6 +103,16 @@ const (
 	cleanedOffsets  = "compacted offsets"
 )
 
+// highWatermarkJob returns the periodic write of the high watermarks, which runs every few seconds.
+func (c *checkpointer) highWatermarkJob() func() {
+	var watch Watch
+	return func() {
+		if !watch.Idle(c.set) && !c.writeAll(highWatermarks) {
+			watch = Watch{} // so that the next turn tries again
+		}
+	}
+}
+
 // SaveLogStartOffsets checkpoints the log start offsets. If there is no space for that, a
 // background job does so later.
 func (s *Set) SaveLogStartOffsets() { s.checkpointer.writeAll(logStartOffsets) }

@@ -22,3 +22,22 @@ func TestCheckpoint_IdlePartitionsAllocateNothing(t *testing.T) {
 		t.Errorf("%v allocations with one idle partition, %v with many", one, many)
 	}
 }
+
+func TestWatch_SkipsOnlyWhileNothingMoves(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	w.apply(topicRecords("t", topicID(1), 1)...)
+	var first, second Watch
+	for round := range 3 {
+		if first.Idle(w.set) || second.Idle(w.set) {
+			t.Fatalf("round %d: a move went unnoticed", round)
+		}
+		skipped := 0
+		for first.Idle(w.set) {
+			skipped++
+		}
+		if skipped != maxIdleTurns {
+			t.Errorf("round %d: %d turns were skipped", round, skipped)
+		}
+		w.append(w.get("t", 0), "a")
+	}
+}

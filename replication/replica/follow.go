@@ -103,7 +103,7 @@ func (r *Replica) appendFetched(f partition.Fetched, nowMs int64) (moved bool, e
 	}
 	log, state := r.log(), r.writer.state
 	moved = state.FollowHighWatermark(f.HighWatermark, log.LocalLogStartOffset(), log.LogEndOffset())
-	r.highWatermark.Store(state.HighWatermark())
+	r.setHighWatermark(state.HighWatermark())
 	if log.LogEndOffset() >= f.HighWatermark {
 		if err := r.settleBoundsLocked(state.HighWatermark()); err != nil {
 			return false, err

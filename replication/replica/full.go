@@ -87,7 +87,7 @@ func (r *Replica) followLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffs
 	}
 	// Retention stops at the high watermark, which must therefore not stay below the log start offset.
 	r.writer.state.LogTruncated(log.LocalLogStartOffset(), log.LogEndOffset())
-	r.highWatermark.Store(r.writer.state.HighWatermark())
+	r.setHighWatermark(r.writer.state.HighWatermark())
 	return nil
 }
 

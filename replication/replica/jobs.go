@@ -34,7 +34,7 @@ func (s *Set) logJobs() []Job {
 		{initial, func() int64 { return config().FlushSchedulerIntervalMs }, s.janitor.flushDue},
 		{initial, func() int64 { return config().FlushOffsetCheckpointIntervalMs }, write(recoveryPoints)},
 		{initial, func() int64 { return config().FlushStartOffsetCheckpointIntervalMs }, write(logStartOffsets)},
-		every(func() int64 { return config().HighWatermarkCheckpointIntervalMs }, write(highWatermarks)),
+		every(func() int64 { return config().HighWatermarkCheckpointIntervalMs }, s.checkpointer.highWatermarkJob()),
 		every(func() int64 { return config().ProducerIDExpirationCheckIntervalMs }, s.janitor.expireProducers),
 	}
 }

@@ -106,7 +106,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		highWatermark = max(highWatermark, committedEnd)
 	}
 	r.writer.state = partition.NewState(op.set.nodeID(), highWatermark, log.LocalLogStartOffset(), log.LogEndOffset())
-	r.highWatermark.Store(r.writer.state.HighWatermark())
+	r.setHighWatermark(r.writer.state.HighWatermark())
 	r.role.Store(&role{leader: partition.NoBroker, leaderEpoch: record.NoLeaderEpoch, epochStartOffset: record.NoOffset})
 	if op.set.started && !held {
 		return r, nil

@@ -347,7 +347,7 @@ func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 	}
 	moved := r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, r.set.lagClockMs(nowMs), r.set.lagTimeMaxMs.Load(), r.awaitedMember)
 	if moved {
-		r.highWatermark.Store(r.writer.state.HighWatermark())
+		r.setHighWatermark(r.writer.state.HighWatermark())
 	}
 }
 

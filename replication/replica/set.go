@@ -17,10 +17,11 @@ import (
 
 // Set holds this broker's replicas.
 type Set struct {
-	options Options
-	dirs    []*directory
-	image   atomic.Pointer[metadata.Image]
-	serials atomic.Uint64
+	options  Options
+	dirs     []*directory
+	image    atomic.Pointer[metadata.Image]
+	serials  atomic.Uint64
+	activity activity
 	// lagTimeMaxMs caches replica.lag.time.max.ms for the append path.
 	lagTimeMaxMs atomic.Int64
 

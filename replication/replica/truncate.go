@@ -110,7 +110,7 @@ func (r *Replica) truncatedLocked(err error) error {
 		m.truncateLocked(log.LogEndOffset())
 	}
 	r.writer.state.LogTruncated(log.LocalLogStartOffset(), log.LogEndOffset())
-	r.highWatermark.Store(r.writer.state.HighWatermark())
+	r.setHighWatermark(r.writer.state.HighWatermark())
 	r.cleanedTo.Lower(log.LogEndOffset())
 	r.removals.set(r.removals.bounds.Truncated(log.LogStartOffset(), log.LogEndOffset()))
 	if err != nil {

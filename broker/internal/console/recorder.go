@@ -27,11 +27,13 @@ type Recorder struct {
 	// Commits visits the groups whose offsets have changed since its last call, or all of them. A
 	// group that has left the broker has no offsets.
 	Commits func(all bool, visit func(group string, offsets []coordinator.Progress))
-	Shares  func() []share.Backlog
+	Shares  func(appendTo []share.Backlog) []share.Backlog
 
 	// topics has what the history got last for each topic of image.
-	topics map[string]topicSample
-	image  *metadata.Image
+	topics   map[string]topicSample
+	image    *metadata.Image
+	watch    replica.Watch
+	backlogs []share.Backlog // reused, because garbage makes an idle node collect
 }
 
 // topicSample is the state of a topic on this broker.
@@ -54,8 +56,8 @@ func (r *Recorder) Step(context.Context) (service.Due, error) {
 		r.Commits(all, func(group string, offsets []coordinator.Progress) {
 			r.update(history.Source{Group: group}, func(s sample) { s.addCommits(offsets) })
 		})
-		shares := r.Shares() // it can wait, which an update does not allow
-		r.update(history.Source{Shares: true}, func(s sample) { s.addShares(shares) })
+		r.backlogs = r.Shares(r.backlogs[:0]) // it can wait, which an update does not allow
+		r.update(history.Source{Shares: true}, func(s sample) { s.addShares(r.backlogs) })
 		r.History.End()
 	}
 	return service.After(time.Until((tick + 1).Time())), nil
@@ -78,14 +80,19 @@ func (s sample) addUnlessZero(key history.Key, value int64) {
 }
 
 func (r *Recorder) updateTopics(all bool) {
+	idle := r.watch.Idle(r.Replicas)
 	if image := r.Image(); image != r.image {
+		idle = false
 		r.image = image
 		r.endDeletedTopics()
 	}
 	var logs []logSample
 	for t := range r.image.Topics() {
-		logs = r.appendLogs(logs[:0], t)
 		traffic, last := r.Metrics.Topic(t.Name).Traffic(), r.topics[t.Name]
+		if idle && !all && traffic == last.traffic {
+			continue
+		}
+		logs = r.appendLogs(logs[:0], t)
 		if !all && traffic == last.traffic && slices.Equal(logs, last.logs) {
 			continue
 		}

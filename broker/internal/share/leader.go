@@ -212,11 +212,14 @@ func (l *Leader) dropIfUnusedLocked(groupID string) {
 	}
 }
 
-func (l *Leader) loaded() (all []*sharePartition) {
+func (l *Leader) loaded() []*sharePartition {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	all := make([]*sharePartition, 0, len(l.groups))
 	for _, g := range l.groups {
-		all = slices.AppendSeq(all, maps.Values(g.partitions))
+		for _, p := range g.partitions {
+			all = append(all, p)
+		}
 	}
 	return all
 }

@@ -78,11 +78,9 @@ func (p *sharePartition) unchangedSinceVisit(now visit) (Backlog, bool) {
 	return last.Backlog, same && recent && ageKnown
 }
 
-// Backlogs returns the backlog of each loaded share partition.
-func (l *Leader) Backlogs() []Backlog {
-	loaded := l.loaded()
-	all := make([]Backlog, 0, len(loaded))
-	for _, p := range loaded {
+// AppendBacklogs appends the backlog of each loaded share partition.
+func (l *Leader) AppendBacklogs(all []Backlog) []Backlog {
+	for _, p := range l.loaded() {
 		if b, ok := p.backlog(); ok {
 			all = append(all, b)
 		}
@@ -110,9 +108,9 @@ func (l *Leader) Refresh() {
 		*sharePartition
 		atMs int64
 	}
-	var due []candidate
-	nowMs := l.nowMs()
-	for _, p := range l.loaded() {
+	loaded, nowMs := l.loaded(), l.nowMs()
+	due := make([]candidate, 0, len(loaded))
+	for _, p := range loaded {
 		if b, ok := p.backlog(); !ok || !b.IsQueue {
 			continue
 		}

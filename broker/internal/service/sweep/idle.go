@@ -44,10 +44,17 @@ func (s *Sweeper) noteSweep(image *metadata.Image, trimmed []led) {
 // isCurrent reports whether the last complete sweep still says which partitions are quiet.
 func (s *Sweeper) isCurrent() bool {
 	settled := s.last.image == s.leader.Image() && s.last.repeats >= settledSweeps
-	return settled && s.leader.Clock.Elapsed()-s.last.finished < share.IdleInterval
+	return settled && s.leader.Clock.Elapsed()-s.last.finished < completeInterval(len(s.last.trimmed))
 }
 
-// longKeep is the age limit from which a deletion may be late by share.IdleInterval.
+// completeInterval returns the longest time between two complete sweeps, each of which reads from the
+// log of every partition.
+func completeInterval(partitions int) time.Duration {
+	const perPartition, longest = 100 * time.Millisecond, 5 * time.Minute
+	return min(max(share.IdleInterval, time.Duration(partitions)*perPartition), longest)
+}
+
+// longKeep is the age limit from which a deletion may be late by completeInterval.
 const longKeep = time.Hour
 
 // isQuiet reports whether a partition can wait for the next complete sweep.
