@@ -104,7 +104,7 @@ func (pl *planner) bestReplica(between pair) (best *partition) {
 	from, to := between.from, between.to
 	inReplicas, _ := pl.uneven(between)
 	bestGain, bestSpreads := 0.0, false
-	for _, p := range from.holds {
+	for p := range from.holds.all {
 		// A move for the sake of bytes must be worth it: it narrows the gap by an average replica.
 		if narrows := 2 * min(p.bytes, from.bytes-to.bytes-p.bytes); !inReplicas && narrows < max(1, pl.mean.replicaBytes) {
 			continue

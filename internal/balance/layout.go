@@ -17,7 +17,7 @@ type broker struct {
 	Broker
 	registered bool
 	disks      []*disk
-	holds      []*partition // kept by partition.place, like the following three
+	holds      holdings // kept by partition.place, like the following three
 	bytes      int64
 	replicas   counts
 	leaders    counts // preferred ones
@@ -25,6 +25,34 @@ type broker struct {
 	// planned counts the copies that this plan adds, and plannedBytes is their size.
 	planned      int
 	plannedBytes int64
+}
+
+// holdings are partitions in the order of their arrival, which breaks ties between moves. A removal
+// takes constant time, or draining a broker would be quadratic.
+type holdings struct {
+	arrived []*partition       // nil where one has left
+	index   map[*partition]int // in arrived
+}
+
+func (h *holdings) add(p *partition) {
+	if h.index == nil {
+		h.index = map[*partition]int{}
+	}
+	h.index[p] = len(h.arrived)
+	h.arrived = append(h.arrived, p)
+}
+
+func (h *holdings) remove(p *partition) {
+	h.arrived[h.index[p]] = nil
+	delete(h.index, p)
+}
+
+func (h *holdings) all(yield func(*partition) bool) {
+	for _, p := range h.arrived {
+		if p != nil && !yield(p) {
+			return
+		}
+	}
 }
 
 // counts counts by topic and in total.
@@ -105,12 +133,12 @@ func (p *partition) place(at int, to *broker, d *disk) {
 	} else {
 		p.count(at, -1)
 		from := p.replicas[at]
-		from.holds = slices.DeleteFunc(from.holds, func(other *partition) bool { return other == p })
+		from.holds.remove(p)
 	}
 	p.replicas[at] = to
 	p.disks[at] = d
 	p.count(at, 1)
-	to.holds = append(to.holds, p)
+	to.holds.add(p)
 }
 
 func (p *partition) count(at, n int) {

@@ -171,7 +171,7 @@ func (pl *planner) run() (waiting string, paused bool) {
 	var down, expected []int32
 	counted := 0
 	for _, b := range pl.brokers {
-		if !b.registered || b.State != Up && len(b.holds) == 0 {
+		if !b.registered || b.State != Up && b.replicas.all == 0 {
 			continue
 		}
 		counted++

@@ -195,7 +195,7 @@ func (pl *planner) excess(d *disk) int64 {
 // largest. It prefers another disk of the same broker, which needs no network.
 func (pl *planner) relieve(b *broker, d *disk) (found bool) {
 	excess := pl.excess(d)
-	candidates := slices.DeleteFunc(slices.Clone(b.holds), func(p *partition) bool {
+	candidates := slices.DeleteFunc(slices.Collect(b.holds.all), func(p *partition) bool {
 		return p.bytes == 0 || p.disks[slices.Index(p.replicas, b)] != d || !pl.movable(p)
 	})
 	slices.SortStableFunc(candidates, func(p, q *partition) int {
