@@ -133,8 +133,7 @@ func offers(ctx context.Context, broker kmsg.Requestor, key kmsg.Key) (bool, err
 }
 
 // DescribeOn describes the selected groups that one broker coordinates, without lag and in no
-// particular order. The number of requests does not grow with the number of groups. A group that
-// the broker lists but cannot describe has Err set.
+// particular order. A group that the broker lists but cannot describe has Err set.
 func DescribeOn(ctx context.Context, cl *kgo.Client, broker int32, selected func(id string) bool) ([]*Group, error) {
 	var coordinator kmsg.Requestor = cl.Broker(int(broker))
 	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, coordinator)
@@ -148,7 +147,7 @@ func DescribeOn(ctx context.Context, cl *kgo.Client, broker int32, selected func
 		coordinator = cl // which splits a batch if the broker is too old for those as well
 	}
 	var groups []*Group
-	batches := map[Type]batch{}
+	byType := map[Type][]*Group{}
 	for _, l := range listed.Groups {
 		if !selected(l.Group) {
 			continue
@@ -157,27 +156,38 @@ func DescribeOn(ctx context.Context, cl *kgo.Client, broker int32, selected func
 		g.State = l.GroupState
 		g.Coordinator.NodeID = broker
 		groups = append(groups, g)
-		if batches[g.Type] == nil {
-			batches[g.Type] = batch{}
-		}
-		batches[g.Type][g.ID] = g
+		byType[g.Type] = append(byType[g.Type], g)
 	}
-	for t, b := range batches {
-		p, known := protocols[t]
-		if !known { // a type from a later release is only listed
-			continue
-		}
-		if err := p.members(b, ctx, coordinator); err != nil {
-			return nil, err
-		}
-		if err := p.offsets(b, ctx, coordinator); err != nil {
-			return nil, err
+	for t, all := range byType {
+		if p, known := protocols[t]; known { // a type from a later release is only listed
+			if err := p.describe(ctx, coordinator, all); err != nil {
+				return nil, err
+			}
 		}
 	}
 	for _, g := range groups {
 		g.finish()
 	}
 	return groups, nil
+}
+
+// groupsPerRequest keeps each response, and the coordinator's work for it, small.
+const groupsPerRequest = 500
+
+func (p protocol) describe(ctx context.Context, coordinator kmsg.Requestor, groups []*Group) error {
+	for part := range slices.Chunk(groups, groupsPerRequest) {
+		b := batch{}
+		for _, g := range part {
+			b[g.ID] = g
+		}
+		if err := p.members(b, ctx, coordinator); err != nil {
+			return err
+		}
+		if err := p.offsets(b, ctx, coordinator); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // firstVersionWithTypes is the version of ListGroups that added the group type (KIP-848).

@@ -34,6 +34,7 @@ func Elect(ctx context.Context, cl kmsg.Requestor, partitions kadm.TopicsSet, un
 		if err != nil {
 			return results, err
 		}
+		client.Progressed(ctx)
 	}
 	return results, nil
 }

@@ -40,6 +40,12 @@ func List(ctx context.Context, cl *kgo.Client) (kadm.ListPartitionReassignmentsR
 // Alter starts or cancels any number of reassignments. After an error, the responses are those of the
 // requests that have succeeded.
 func Alter(ctx context.Context, cl *kgo.Client, wanted kadm.AlterPartitionAssignmentsReq) (kadm.AlterPartitionAssignmentsResponses, error) {
+	return alterInChunks(ctx, wanted, kadm.NewClient(cl).AlterPartitionAssignments)
+}
+
+type alterFunc func(context.Context, kadm.AlterPartitionAssignmentsReq) (kadm.AlterPartitionAssignmentsResponses, error)
+
+func alterInChunks(ctx context.Context, wanted kadm.AlterPartitionAssignmentsReq, alter alterFunc) (kadm.AlterPartitionAssignmentsResponses, error) {
 	partitions := kadm.TopicsSet{}
 	for topic, assignments := range wanted {
 		partitions.Add(topic, slices.Collect(maps.Keys(assignments))...)
@@ -48,10 +54,11 @@ func Alter(ctx context.Context, cl *kgo.Client, wanted kadm.AlterPartitionAssign
 	for chunk := range client.Chunks(partitions) {
 		var request kadm.AlterPartitionAssignmentsReq
 		chunk.Each(func(topic string, p int32) { request.Assign(topic, p, wanted[topic][p]) })
-		altered, err := kadm.NewClient(cl).AlterPartitionAssignments(ctx, request)
+		altered, err := alter(ctx, request)
 		if err != nil {
 			return all, err
 		}
+		client.Progressed(ctx)
 		for topic, responses := range altered {
 			maps.Copy(responses, all[topic])
 			all[topic] = responses

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"sluice/internal/client"
 )
 
 const (
@@ -191,9 +192,9 @@ func (c *Client) options() ([]kgo.Opt, error) {
 	return options, nil
 }
 
-// Bound returns a context with the timeout for one request.
+// Bound returns a context with the timeout for one request. client.Progressed starts it again.
 func (c *Client) Bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.timeout, errTimeout)
+	return client.WithProgressTimeout(ctx, c.timeout, errTimeout)
 }
 
 // Timeout returns the request timeout.

@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 	"sluice/internal/client/groups"
 )
 
@@ -104,6 +105,7 @@ func findGroup(ctx context.Context, c *connect.Client, id string) (*groups.Group
 	if err != nil {
 		return nil, connect.Failure(c, err)
 	}
+	client.Progressed(ctx) // a command may name any number of groups
 	if !g.Exists() {
 		return nil, refusedGroup(c, "describe", id, kerr.GroupIDNotFound, "")
 	}

@@ -16,6 +16,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 	"sluice/internal/client/groups"
 )
 
@@ -46,6 +47,7 @@ type groupsTool struct {
 	conn                *connection
 	groups, topics      []string
 	states, types, file string
+	prefetched          groups.Prefetch // of --all-groups, whose groups all have the right kind
 
 	allGroups, members, verbose, execute, dryRun, export bool
 }
@@ -177,18 +179,25 @@ func (t *groupsTool) selected(ctx context.Context, c *connect.Client) ([]string,
 		return t.groups, err
 	}
 	all, err := t.listGroups(ctx, c)
+	if err == nil && (t.flags.Changed("describe") || t.flags.Changed("reset-offsets")) {
+		t.prefetched = groups.NewPrefetch(ctx, c.Client, all.Groups())
+	}
 	return all.Groups(), err
 }
 
 // load describes a group, and fails if one of its offsets could not be read.
 func (t *groupsTool) load(ctx context.Context, c *connect.Client, id string) (g *groups.Group, err error) {
-	err = untilAnswered(ctx, func(ctx context.Context) error { // a broker may be restarting
-		g, err = t.kind.load(ctx, c.Client, id)
-		return err
-	})
+	g = t.prefetched.Group(id)
+	if g == nil {
+		err = untilAnswered(ctx, func(ctx context.Context) error { // a broker may be restarting
+			g, err = t.kind.load(ctx, c.Client, id)
+			return err
+		})
+	}
 	if err != nil {
 		return nil, err
 	}
+	client.Progressed(ctx)
 	for _, p := range g.Partitions {
 		err = cmp.Or(err, p.Err)
 	}

@@ -89,7 +89,7 @@ func (t *groupsTool) describeMembers(g *groups.Group) error {
 // partition that has neither a commit nor an owner. Its LAG is the plain difference of the two
 // columns before it: absent without a commit, and not clamped to the log as groups.Partition.Lag is.
 func (t *groupsTool) describeOffsets(ctx context.Context, c *connect.Client, g *groups.Group) error {
-	g.ReadLag(ctx, c.Client)
+	t.prefetched.ReadLag(ctx, c.Client, g)
 	var rows [][]any
 	var failure error
 	for _, p := range g.Partitions {

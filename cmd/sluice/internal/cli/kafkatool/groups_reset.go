@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
 	"sluice/internal/textfile"
@@ -61,6 +62,7 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client) error {
 			if err := p.group.Reset(ctx, c.Client, p.moves); err != nil {
 				return c.Refused("reset the group "+p.group.ID, err, "")
 			}
+			client.Progressed(ctx)
 		}
 	} else if !t.dryRun {
 		fmt.Fprintln(t.Err, "WARN: nothing was changed, because --execute is missing.")
