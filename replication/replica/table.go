@@ -1,8 +1,12 @@
 package replica
 
 import (
+	"cmp"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
@@ -13,6 +17,8 @@ type topicTable struct {
 	sync.RWMutex
 	topics map[string]*topic
 	ids    map[uuid.UUID]*topic
+	// order is the result of sorted, or nil. It is stored under the read lock, and each change clears it.
+	order atomic.Pointer[[]*topic]
 }
 
 // topic holds this broker's replicas of one topic. It is immutable; a change replaces it.
@@ -43,6 +49,7 @@ func (tt *topicTable) put(t *topic) {
 	defer tt.Unlock()
 	tt.topics[t.name] = t
 	tt.ids[t.id] = t
+	tt.order.Store(nil)
 }
 
 // take removes a topic and returns it, nil when it is not known.
@@ -51,6 +58,7 @@ func (tt *topicTable) take(name string, id uuid.UUID) *topic {
 	defer tt.Unlock()
 	t := tt.ids[id]
 	delete(tt.ids, id)
+	tt.order.Store(nil)
 	if named := tt.topics[name]; named != nil && named.id == id {
 		delete(tt.topics, name)
 	}
@@ -64,23 +72,17 @@ func (tt *topicTable) find(id uuid.UUID) *topic {
 	return tt.ids[id]
 }
 
-// sorted lists all topics.
+// sorted lists all topics. The caller must not change the slice.
 func (tt *topicTable) sorted() []*topic {
 	tt.RLock()
-	topics := make([]*topic, 0, len(tt.topics))
-	for _, t := range tt.ids {
-		topics = append(topics, t)
+	defer tt.RUnlock()
+	if known := tt.order.Load(); known != nil {
+		return *known
 	}
-	tt.RUnlock()
-	slices.SortFunc(topics, func(a, b *topic) int {
-		if a.name != b.name {
-			if a.name < b.name {
-				return -1
-			}
-			return 1
-		}
-		return a.id.Compare(b.id)
+	topics := slices.SortedFunc(maps.Values(tt.ids), func(a, b *topic) int {
+		return cmp.Or(strings.Compare(a.name, b.name), a.id.Compare(b.id))
 	})
+	tt.order.Store(&topics)
 	return topics
 }
 

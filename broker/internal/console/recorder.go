@@ -28,6 +28,7 @@ type Recorder struct {
 	// group that has left the broker has no offsets.
 	Commits func(all bool, visit func(group string, offsets []coordinator.Progress))
 	Shares  func(appendTo []share.Backlog) []share.Backlog
+	Lull    *share.Lull
 
 	// topics has what the history got last for each topic of image.
 	topics   map[string]topicSample
@@ -56,8 +57,10 @@ func (r *Recorder) Step(context.Context) (service.Due, error) {
 		r.Commits(all, func(group string, offsets []coordinator.Progress) {
 			r.update(history.Source{Group: group}, func(s sample) { s.addCommits(offsets) })
 		})
-		r.backlogs = r.Shares(r.backlogs[:0]) // it can wait, which an update does not allow
-		r.update(history.Source{Shares: true}, func(s sample) { s.addShares(r.backlogs) })
+		if !r.Lull.Lasts() || all {
+			r.backlogs = r.Shares(r.backlogs[:0]) // it can wait, which an update does not allow
+			r.update(history.Source{Shares: true}, func(s sample) { s.addShares(r.backlogs) })
+		}
 		r.History.End()
 	}
 	return service.After(time.Until((tick + 1).Time())), nil

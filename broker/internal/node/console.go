@@ -23,7 +23,7 @@ func (n *Node) consoleReport() func(query []byte) ([]byte, error) {
 func (n *Node) newRecorder(inspected *inspect.Node) *console.Recorder {
 	return &console.Recorder{
 		History: &n.history, ID: n.nodeID(), Image: n.controller.Image, Replicas: n.replicas, Metrics: n.metrics,
-		Commits: inspected.NewOffsetFeed().Changes, Shares: n.shares.AppendBacklogs,
+		Commits: inspected.NewOffsetFeed().Changes, Shares: n.shares.AppendBacklogs, Lull: n.newLull(),
 	}
 }
 

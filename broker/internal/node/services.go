@@ -17,10 +17,12 @@ import (
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/sweep"
 	"sluice/broker/internal/service/tier"
+	"sluice/broker/internal/share"
 	"sluice/broker/internal/sqs"
 	"sluice/broker/metrics"
 	"sluice/internal/client/health"
 	"sluice/internal/clock"
+	"sluice/replication/replica"
 )
 
 // serviceRow is a service, and whether the node's static settings call for it. The frame never sees one
@@ -50,6 +52,7 @@ func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.Featur
 	system := clock.System()
 	writesStore := n.tiered != nil && !n.tiered.ReadOnly()
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
+	sweeper.Lull = n.newLull()
 	movers := sqs.NewMovers(n.sqsOptions(), n.stateChanged)
 	return []serviceRow{
 		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},
@@ -81,6 +84,11 @@ func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.Featur
 		// It stops before tiering, from which its last batch may have to read.
 		{true, service.Service{Name: "sqs-moves", Where: sqs.MoversPlacement, Step: movers.Step, End: movers.End}},
 	}
+}
+
+func (n *Node) newLull() *share.Lull {
+	var watch replica.Watch
+	return &share.Lull{Leader: n.shares, LogsIdle: func() bool { return watch.Idle(n.replicas) }}
 }
 
 func (n *Node) startServices(rows []serviceRow) {

@@ -88,6 +88,34 @@ func (l *Leader) AppendBacklogs(all []Backlog) []Backlog {
 	return all
 }
 
+// manyGroups is the number of loaded groups from which a Lull lets jobs skip turns.
+const manyGroups = 500
+
+// A Lull lets a job that visits every share partition skip its turns while there are many and nothing
+// happens in any. It is for one goroutine.
+type Lull struct {
+	Leader   *Leader
+	LogsIdle func() bool // as replica.Watch.Idle, which bounds the turns that are skipped
+
+	settled int64 // the sum of the leader's counters at the last call
+}
+
+// Lasts reports whether no record has arrived or been settled since the last call. It is false for nil.
+func (w *Lull) Lasts() bool {
+	if w == nil {
+		return false
+	}
+	l, before := w.Leader, w.settled
+	w.settled = l.expired.Load() + l.duplicates.Load() + l.deadLetters.Load() + l.lockTimeouts.Load()
+	for i := range l.acknowledged {
+		w.settled += l.acknowledged[i].Load()
+	}
+	logsIdle := w.LogsIdle()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return logsIdle && w.settled == before && len(l.groups) >= manyGroups
+}
+
 // StartsBy reports whether a group's partition is loaded, and has finished nothing from an offset on.
 func (l *Leader) StartsBy(groupID string, id ID, offset int64) bool {
 	l.mu.Lock()

@@ -32,14 +32,18 @@ type ListReaders func(ctx context.Context, topics []string) ([]group.Reader, err
 
 // Sweeper is the service on one broker.
 type Sweeper struct {
+	// Lull may be set before the first step.
+	Lull *share.Lull
+
 	leader      *share.Leader
 	listReaders ListReaders
 	// laggards holds, for each partition, the group that delete on ack waited for in the last
 	// complete sweep. noteLaggards replaces it.
 	laggards map[share.ID]laggard
 	// aged has the partitions whose first record had reached the age limit when trim last saw them.
-	aged sync.Map  // share.ID to struct{}; a complete sweep clears it first
-	last lastSweep // noteSweep updates it
+	aged    sync.Map  // share.ID to struct{}; a complete sweep clears it first
+	wasIdle bool      // the last result of allIdle
+	last    lastSweep // noteSweep updates it
 }
 
 // New returns the Sweeper of the partitions that l leads.
@@ -50,8 +54,12 @@ func New(l *share.Leader, listReaders ListReaders) *Sweeper {
 // Step sweeps once. It has no timer while no group or topic uses the features.
 func (s *Sweeper) Step(ctx context.Context) (service.Due, error) {
 	next := service.After(time.Duration(s.leader.Config().QueueSweepIntervalMs()) * time.Millisecond)
+	if s.Lull.Lasts() && s.wasIdle && s.isCurrent() {
+		return next, nil
+	}
 	s.leader.Refresh()
-	if s.allIdle() {
+	s.wasIdle = s.allIdle()
+	if s.wasIdle {
 		return next, nil
 	}
 	trimmed, queues := s.configured()
