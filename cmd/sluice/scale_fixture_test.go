@@ -32,6 +32,7 @@ func scaleConfig(bucket string, more ...string) broker.Config {
 	}, more...)...)}
 	if bucket != "" {
 		config.TieredStorage = "file://" + bucket
+		config.ClusterID = brokertest.ClusterID // a cluster restores only from a bucket of its ID
 		config.Overrides["rlmm.config.remote.log.metadata.topic.num.partitions"] = "3"
 	}
 	return config

@@ -158,6 +158,11 @@ func (r *scaleRun) run(s scaleStep, words []string) (err error) {
 	case s.verb == "await":
 		least, _ := strconv.Atoi(words[2])
 		awaitMetric(r.current, words[1], least)
+	case s.verb == "until":
+		brokertest.Until(r.t, s.text, func(context.Context) (bool, error) {
+			err := r.command(words[2:])
+			return strings.Contains(r.output, words[1]), err
+		})
 	case s.verb == "write":
 		return os.WriteFile(words[1], []byte(strings.Join(words[2:], " ")), 0o600)
 	case s.verb == "save":

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/client"
 	"sluice/internal/client/queue"
 	"sluice/internal/client/retention"
 	"sluice/internal/client/schemas"
@@ -184,7 +185,7 @@ func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
 
 // retry repeats an idempotent operation while metadata propagates or a leader moves, within the timeout.
 func (c Cluster) retry(ctx context.Context, operation func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	ctx, cancel := client.WithProgressTimeout(ctx, c.Timeout, context.DeadlineExceeded)
 	defer cancel()
 	return retry.Every(retryBackoff).Do(ctx, kerr.IsRetriable, func() error { return operation(ctx) })
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
+	"sluice/internal/client"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -67,14 +69,30 @@ func (c *Client) ListOn(ctx context.Context, broker int32) ([]Description, error
 	return c.describeAll(ctx, names)
 }
 
+// parallelDescribes is how many queues a list inspects at once. A request can inspect only one.
+const parallelDescribes = 16
+
 // describeAll leaves out the share groups that are not queues, or that the caller may not see.
 func (c *Client) describeAll(ctx context.Context, names []string) ([]Description, error) {
+	described, errs := make([]Description, len(names)), make([]error, len(names))
+	var calls errgroup.Group
+	calls.SetLimit(parallelDescribes)
+	for i, name := range names {
+		calls.Go(func() error {
+			described[i], errs[i] = c.Describe(ctx, name)
+			if errs[i] == nil && described[i].Error == "" { // a slow failure must not prolong the command
+				client.Progressed(ctx)
+			}
+			return nil
+		})
+	}
+	_ = calls.Wait() // errs has the failures
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	all := []Description{}
-	for _, name := range names {
-		d, err := c.Describe(ctx, name)
-		switch {
-		case ctx.Err() != nil:
-			return nil, context.Cause(ctx)
+	for i, d := range described {
+		switch err := errs[i]; {
 		case errors.Is(err, ErrNotFound), errors.Is(err, kerr.GroupAuthorizationFailed):
 			continue
 		case err != nil:
