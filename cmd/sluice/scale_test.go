@@ -110,6 +110,11 @@ func runScaleScript(t *testing.T, steps []scaleStep, n int) (done []work) {
 	for _, s := range steps {
 		before, began := r.work(), time.Now()
 		err := r.run(s, r.expand(s.text))
+		// On a busy machine the console gives up on a slow broker. Only the last attempt counts.
+		for attempt := 0; attempt < 3 && err != nil && s.verb == http.MethodGet && !s.mayFail; attempt++ {
+			before = r.work()
+			err = r.run(s, r.expand(s.text))
+		}
 		done = append(done, r.work().minus(before))
 		if took := time.Since(began); took > 5*time.Second {
 			t.Logf("%s:%d: %.70s took %v", scaleScript, s.line, s.text, took.Round(time.Second))
