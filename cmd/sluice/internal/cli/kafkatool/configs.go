@@ -81,6 +81,7 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 		default:
 			t.print(kind, name, configs)
 		}
+		client.Progressed(ctx)
 	}
 	return nil
 }

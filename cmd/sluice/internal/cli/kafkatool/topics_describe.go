@@ -13,6 +13,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 	"sluice/protocol/uuid"
 )
 
@@ -46,6 +47,7 @@ func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
 		if err := cmp.Or(topicErr, configsErr); err != nil {
 			return t.fail(err)
 		}
+		client.Progressed(ctx)
 		if len(filters) == 0 {
 			t.printSummary(name, topic, configs)
 		}

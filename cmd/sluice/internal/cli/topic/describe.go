@@ -17,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 )
 
 // describedTopic is the output of `sluice topic describe` for one topic.
@@ -62,6 +63,7 @@ leader does not respond.`,
 					errs = append(errs, err)
 					continue
 				}
+				client.Progressed(ctx)
 				described = append(described, d)
 			}
 			if len(errs) == 0 && slices.ContainsFunc(described, describedTopic.troubled) {
