@@ -14,8 +14,14 @@ import (
 )
 
 const (
-	maxHeldBytes   = 1 << 30
-	heldEntryBytes = 256 // the memory of a record, apart from its data
+	// HoldingMemory is the memory of a process whose Latest or Tail is full, if it sets this as the Go
+	// runtime's limit. Without that limit, the garbage of the fetches grows as large as the held records.
+	HoldingMemory = 1 << 30
+	// maxHeldBytes leaves the rest to the fetches and to garbage.
+	maxHeldBytes = HoldingMemory * 3 / 4
+	// heldEntryBytes is the memory of a record apart from its data, with what sorting it takes at the end.
+	heldEntryBytes  = 448
+	heldHeaderBytes = 64
 )
 
 // ErrTooMuchHeld means that the records of Latest or Tail exceed their memory.
@@ -104,9 +110,9 @@ func heldBytes(r *kgo.Record) int {
 	if r == nil {
 		return 0
 	}
-	size := heldEntryBytes + 2*len(r.Key) + len(r.Value)
+	size := heldEntryBytes + 2*cap(r.Key) + cap(r.Value) // the capacities include the allocator's rounding
 	for _, h := range r.Headers {
-		size += heldEntryBytes/4 + len(h.Key) + len(h.Value)
+		size += heldHeaderBytes + len(h.Key) + cap(h.Value)
 	}
 	return size
 }
@@ -132,9 +138,9 @@ func (t *Tail) Add(r *kgo.Record, output []byte) error {
 	}
 	at := positionOf(r)
 	entries := append(t.partitions[at.topicPartition], tailEntry{at, r.Timestamp.UnixMilli(), output})
-	t.bytes += heldEntryBytes + len(output)
+	t.bytes += heldEntryBytes + cap(output)
 	if len(entries) > t.Count {
-		t.bytes -= heldEntryBytes + len(entries[0].output)
+		t.bytes -= heldEntryBytes + cap(entries[0].output)
 		entries[0] = tailEntry{}
 		entries = entries[1:]
 	}

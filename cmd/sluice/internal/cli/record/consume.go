@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/client/pipeline"
 )
 
 // consumeFlags holds the flags of consume.
@@ -155,6 +157,11 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	p, err := newPrinter(cmd, f, o)
 	if err != nil {
 		return err
+	}
+	if o.latest || o.tail > 0 {
+		limit := debug.SetMemoryLimit(-1) // a lower GOMEMLIMIT stays
+		debug.SetMemoryLimit(min(limit, pipeline.HoldingMemory))
+		defer debug.SetMemoryLimit(limit)
 	}
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
