@@ -3,6 +3,7 @@ package console
 import (
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,7 +30,7 @@ type copyRequest struct {
 	AnyOrder      bool         `json:"any_order,omitempty" doc:"Let the records that a key has in several partitions meet in any order."`
 	IgnoreSchema  bool         `json:"ignore_schema,omitempty" doc:"Also copy records that do not fit the target's schema file."`
 	NewTimestamps bool         `json:"new_timestamps,omitempty"`
-	Within        []scan.Range `json:"within,omitempty" doc:"The offsets that a search has covered; by default those that the query covers now."`
+	Within        []scan.Range `json:"within,omitempty" doc:"The offsets that a search has covered; by default those that the query covers now. A key is also looked for in the other partitions."`
 	State         string       `json:"state,omitempty" doc:"To continue: that of the previous step."`
 }
 
@@ -37,7 +38,7 @@ type copyStep struct {
 	State   string   `json:"state"`
 	Copied  int64    `json:"copied,string" doc:"Records, in all steps."`
 	Deleted int64    `json:"deleted,string" doc:"Offsets that the source deleted before they were read, in all steps."`
-	Failed  int64    `json:"failed,string" doc:"Records that were omitted because the filter fails on them, in this step."`
+	Failed  int64    `json:"failed,string" doc:"Records that were omitted because the filter fails on them, or the query needs to decode them and cannot, in this step."`
 	Left    int64    `json:"left,string" doc:"Offsets; 0 ends the copy."`
 	Notes   []string `json:"notes"`
 	Problem string   `json:"problem,omitempty" doc:"Why the step has stopped early. Its state is still exact."`
@@ -51,7 +52,8 @@ func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
 	if err != nil {
 		return step, err
 	}
-	s, err := c.newSearch(q.recordQuery, q.Within != nil || q.State != "")
+	q.Everywhere = true // a key's older records are in another partition once the topic has grown
+	s, err := c.newSearch(q.recordQuery, q.State != "" || q.Within != nil && !q.seeksKey())
 	if err != nil {
 		return step, err
 	}
@@ -101,7 +103,7 @@ func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
 	step.State = string(encoded)
 	step.Copied = state.Copied
 	step.Deleted = state.Deleted
-	step.Failed = s.filter.Unfiltered.Count
+	step.Failed = s.filter.Unfiltered.Count + s.undecidedCount
 	step.Left = state.Left()
 	return step, err
 }
@@ -119,12 +121,28 @@ func (q copyRequest) partitioner() (p pipeline.Partitioner, _ error) {
 	return p, nil
 }
 
-func (q copyRequest) state(s search) (*replay.State, error) {
-	state, ranges := new(replay.State), q.Within
-	if ranges == nil {
-		ranges = s.ranges
+func (q copyRequest) seeksKey() bool { return q.Key != "" || q.KeyHex != "" }
+
+// ranges returns what a new copy reads. A search by key has covered only some partitions.
+func (q copyRequest) ranges(s search) []scan.Range {
+	if q.Within == nil {
+		return s.ranges
 	}
-	for _, r := range ranges {
+	if !q.seeksKey() {
+		return q.Within
+	}
+	ranges, searched := slices.Clone(q.Within), byPartition(q.Within)
+	for _, r := range s.ranges {
+		if _, found := searched[r.Partition]; !found {
+			ranges = append(ranges, r)
+		}
+	}
+	return ranges
+}
+
+func (q copyRequest) state(s search) (*replay.State, error) {
+	state := new(replay.State)
+	for _, r := range q.ranges(s) {
 		state.Ranges = append(state.Ranges, replay.Range{Partition: r.Partition, Start: r.Start, Next: r.Start, End: r.End})
 	}
 	if q.State != "" {

@@ -44,6 +44,7 @@ func (c *call) export(q exportQuery, w http.ResponseWriter) (err error) {
 	if !e.csv && q.Format != "" && q.Format != "json" {
 		return badRequest("format must be json or csv")
 	}
+	q.Everywhere = true // a key's older records are in another partition once the topic has grown
 	e.search, err = c.newSearch(q.recordQuery, false)
 	if err != nil {
 		return err

@@ -47,8 +47,9 @@ type matcher struct {
 	problem   string // the first reason why a record may have been missed
 	expensive int    // evaluations that have exhausted their budget
 	// undecided describes the first record that was rejected by a part that could not be decoded, and so
-	// might have matched.
-	undecided error
+	// might have matched. undecidedCount counts such records, except those on which the filter has failed.
+	undecided      error
+	undecidedCount int64
 }
 
 func newMatcher(ctx context.Context, q recordChoice, decoder readable.Decoder) (m *matcher, err error) {
@@ -113,22 +114,32 @@ func (m *matcher) matches(r *kgo.Record) bool {
 		m.noteRejection(r, view, m.searchesIn)
 		return false
 	}
-	if m.filter.Filter != nil && !m.passes(view.ForFilter()) {
-		m.noteRejection(r, view, m.filter.Filter.Reads)
-		return false
+	failedBefore := m.filter.Unfiltered.Count
+	if m.filter.Filter == nil || m.passes(view.ForFilter()) {
+		return true
 	}
-	return true
+	if m.filter.Unfiltered.Count == failedBefore { // or the record would count twice
+		m.noteRejection(r, view, m.filter.Filter.Reads)
+	}
+	return false
 }
 
-// noteRejection sets undecided if the condition that has rejected r reads a part that could not be decoded.
+// noteRejection counts r as undecided if the condition that has rejected it reads a part that could not be decoded.
 func (m *matcher) noteRejection(r *kgo.Record, view readable.View, reads func(part string) bool) {
-	note := func(part string, d *readable.Decoded) {
-		if m.undecided == nil && d != nil && d.Err != nil && !d.Doubtful && reads(part) {
-			m.undecided = fmt.Errorf("%s-%d offset %d may match, but its %s cannot be decoded: %w", r.Topic, r.Partition, r.Offset, part, d.Err)
-		}
+	needed := func(part string, d *readable.Decoded) bool {
+		return d != nil && d.Err != nil && !d.Doubtful && reads(part)
 	}
-	note("key", view.Key)
-	note("value", view.Value)
+	part, d := "key", view.Key
+	if !needed(part, d) {
+		part, d = "value", view.Value
+	}
+	if !needed(part, d) {
+		return
+	}
+	m.undecidedCount++
+	if m.undecided == nil {
+		m.undecided = fmt.Errorf("%s-%d offset %d may match, but its %s cannot be decoded: %w", r.Topic, r.Partition, r.Offset, part, d.Err)
+	}
 }
 
 // searchesIn reports whether the text is looked for in a part of the records.

@@ -25,7 +25,7 @@ type recordQuery struct {
 	From       string `query:"from" json:"-" doc:"newest (the default) reads backwards; oldest, offset and time read forwards."`
 	At         int64  `query:"at" json:"-" doc:"The offset, or the time in Unix milliseconds."`
 	Committed  bool   `query:"committed" json:"-" doc:"Omit aborted and open transactions."`
-	Everywhere bool   `query:"everywhere" json:"-" doc:"Look for the key in all partitions, and not only where the usual partitioners put it."`
+	Everywhere bool   `query:"everywhere" json:"-" doc:"Look for the key in all partitions, and not only where the usual partitioners put it. An export and a copy always do."`
 	recordChoice
 }
 

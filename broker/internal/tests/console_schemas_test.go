@@ -58,8 +58,10 @@ func TestSchemaRecords(t *testing.T) {
 		for _, query := range []string{"text=zo", "filter=" + url.QueryEscape(`.value.name? == "Zoë"`)} {
 			c.expect(0, "GET records/export?topic=t&"+query, 400, "t-0 offset 2 may match")
 			c.expect(0, "GET records/export?topic=t&skip_failures=true&"+query, 200, `"offset":1`, `!"offset":2`)
+			c.expect(0, "POST records/copy?topic=t&"+query+` {"target":"found"}`, 200, `"failed":"1"`)
 		}
-		for _, query := range []string{"text=zo&in=headers", "filter=.offset==1", "key=other"} { // the value is not needed
+		c.expect(0, `POST records/copy?topic=t&filter=.value.name==1 {"target":"found"}`, 200, `"failed":"1"`) // once, although the filter fails too
+		for _, query := range []string{"text=zo&in=headers", "filter=.offset==1", "key=other"} {               // the value is not needed
 			c.expect(0, "GET records/export?topic=t&"+query, 200)
 		}
 		c.expect(0, `POST record?topic=t {"key":{"base64":"AAAAAGMAAAA="}}`, 200) // a Long that begins like the ID 99

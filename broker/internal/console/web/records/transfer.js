@@ -37,16 +37,18 @@ export function exportMatches(page, search) {
  */
 export function copyMatches(page, search) {
   const { covered, total } = search
+  const byKey = Boolean(search.query.key || search.query.key_hex) && !search.query.partition
+  const scope = byKey ? 'in all partitions' : `among ${plural(total, 'offset')}`
   const status = h('div.stack')
   /** The states of the copies begun here, by target. @type {Map<string, string>} */
   const states = new Map()
   /** @type {Set<string>} */
   const notes = new Set()
-  /** The records on which the filter has failed, by target. @type {Map<string, number>} */
+  /** The records that could not be searched, by target. @type {Map<string, number>} */
   const failures = new Map()
   ask(page, {
     title: 'Copy the matches to a topic',
-    text: `Copies every committed match among ${plural(total, 'offset')}, also those not loaded yet, with its key, headers and timestamp.`,
+    text: `Copies every committed match ${scope}, also those not loaded yet, with its key, headers and timestamp.`,
     details: status,
     verb: 'Copy',
     fields: ({ keep }) => [
@@ -80,7 +82,7 @@ export function copyMatches(page, search) {
         if (step.left !== '0' && !status.isConnected) throw new Error(`The copy to ${target} was stopped after ${copied}.`)
         if (step.left !== '0') continue
         if (step.deleted !== '0') throw new Error(`Copied ${copied}, but ${plural(Number(step.deleted), 'offset')} had been deleted since the search.`)
-        if (failed > 0) throw new Error(`Copied ${copied}, but the filter failed on ${plural(failed, 'record')}.`)
+        if (failed > 0) throw new Error(`Copied ${copied}, but ${plural(failed, 'record')} could not be searched.`)
         for (const note of notes) toast('warn', note)
         return `Copied ${copied} to ${target}.`
       }
