@@ -90,7 +90,7 @@ func (m *Mapper) extend(ctx context.Context, r route) (err error) {
 			continue
 		}
 		if err != nil {
-			return &TargetError{err}
+			return &TargetError{adviseOnLevel(err, "the source has it as its latest", r.toSubject)}
 		}
 		latest = max(latest, to.Version)
 		m.carried[carry{r, number}] = &to
@@ -244,11 +244,8 @@ func (m *Mapper) addAsDeleted(ctx context.Context, subject string, d Definition)
 		}
 	}
 	to, err := m.target.Register(ctx, subject, d, false)
-	if errors.As(err, new(*IncompatibleError)) {
-		err = fmt.Errorf("%w\na record has that schema: to copy it all the same, set the compatibility of %s to NONE in the target until the copy ends", err, subject)
-	}
 	if err != nil {
-		return nil, &TargetError{err}
+		return nil, &TargetError{adviseOnLevel(err, "a record has that schema", subject)}
 	}
 	if isFirst {
 		return &to, nil
@@ -259,4 +256,12 @@ func (m *Mapper) addAsDeleted(ctx context.Context, subject string, d Definition)
 		return nil, &TargetError{fmt.Errorf("an old schema is now the latest; delete %s: %w", describeVersion(subject, to.Version), err)}
 	}
 	return &to, nil
+}
+
+// adviseOnLevel adds the next step to a registration that the target has refused as incompatible.
+func adviseOnLevel(err error, why, subject string) error {
+	if !errors.As(err, new(*IncompatibleError)) {
+		return err
+	}
+	return fmt.Errorf("%w\n%s: to copy it all the same, set the compatibility of %s to NONE in the target until the copy ends", err, why, subject)
 }

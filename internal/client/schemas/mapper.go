@@ -18,6 +18,9 @@ import (
 type Mapper struct {
 	// Unmapped counts the keys and values that only seem to name a schema, and so stay as they are.
 	Unmapped int64
+	// DryRun registers nothing. A key then gets an arbitrary other ID, unless the target already has its
+	// schema under the same one, and a value stays as it is.
+	DryRun bool
 
 	source         *Codec
 	target         *Client
@@ -25,6 +28,7 @@ type Mapper struct {
 	toContext      string             // the prefix of the target topic's subjects; UseConfigs sets it
 	stated         map[string]Stated  // by the source's subject; the results of statedIn
 	mapped         map[use]*Version   // in the target; nil if the part cannot have that schema
+	ofTopic        map[use]bool       // the results of isOfTopic
 	carried        map[carry]*Version // the results of carry
 	begun          map[carry]bool     // the versions whose references are being carried
 	extended       map[route]bool     // set when extend begins, and cleared if it fails
@@ -38,7 +42,7 @@ type use struct {
 // NewMapper returns a mapper for a copy from one topic to another.
 func NewMapper(source *Client, topic string, target *Client, toTopic string) *Mapper {
 	return &Mapper{
-		source: NewCodec(source), target: target, topic: topic, toTopic: toTopic, stated: map[string]Stated{},
+		source: NewCodec(source), target: target, topic: topic, toTopic: toTopic, stated: map[string]Stated{}, ofTopic: map[use]bool{},
 		mapped: map[use]*Version{}, carried: map[carry]*Version{}, begun: map[carry]bool{}, extended: map[route]bool{},
 	}
 }
@@ -72,11 +76,12 @@ func (p Part) split(r *kgo.Record) (ref wire.Ref, payload []byte, framed bool) {
 func (m *Mapper) Map(ctx context.Context, r *kgo.Record) error {
 	for _, part := range []Part{Key, Value} {
 		ref, payload, framed := part.split(r)
-		if !framed {
+		if !framed || m.DryRun && part == Value {
 			continue
 		}
-		to, err := m.find(ctx, use{part, ref}, payload)
-		switch header := part.header(r); {
+		header := part.header(r)
+		to, err := m.find(ctx, use{part, ref}, payload, header != nil)
+		switch {
 		case err != nil:
 			return err
 		case to == nil:
@@ -107,9 +112,8 @@ func (p Part) setHeader(r *kgo.Record, value []byte) {
 	}
 }
 
-// find returns the target's version, or nil unless the payload has that schema. A big-endian number
-// also begins with byte 0, and must not change.
-func (m *Mapper) find(ctx context.Context, u use, payload []byte) (*Version, error) {
+// find returns the target's version, or nil if the part only seems to name a schema.
+func (m *Mapper) find(ctx context.Context, u use, payload []byte, inHeader bool) (*Version, error) {
 	e, err := m.source.lookUp(ctx, m.source.nameIn(m.topic, u.part, u.ref))
 	if errors.As(err, new(*RecordError)) {
 		return nil, nil
@@ -117,18 +121,45 @@ func (m *Mapper) find(ctx context.Context, u use, payload []byte) (*Version, err
 	if err != nil {
 		return nil, err
 	}
-	if !plausible(e.schema, payload) {
-		return nil, nil
+	if !inHeader { // only a serializer writes that header
+		if meant, err := m.isMeant(ctx, u, e.schema, payload); err != nil || !meant {
+			return nil, err
+		}
 	}
 	to, known := m.mapped[u]
 	if known {
 		return to, nil
 	}
-	to, err = m.register(ctx, u, e.id)
+	if m.DryRun {
+		to, err = m.predict(ctx, u)
+	} else {
+		to, err = m.register(ctx, u, e.id)
+	}
 	if err == nil {
 		m.mapped[u] = to
 	}
 	return to, err
+}
+
+// longPayloadBytes is what follows the seeming ID in a big-endian number of 8 bytes.
+const longPayloadBytes = 3
+
+// isMeant reports whether the bytes before a payload are an ID. Other data can begin with byte 0 too, and
+// must not change. But deserializers also read payloads that do not strictly fit their schema, and with
+// the source's ID those would name another schema in the target.
+func (m *Mapper) isMeant(ctx context.Context, u use, s schema.Schema, payload []byte) (bool, error) {
+	if plausible(s, payload) {
+		return true, nil
+	}
+	if len(payload) == longPayloadBytes {
+		return false, nil
+	}
+	if s.Type() == schema.Protobuf {
+		if _, err := s.Decode(payload); err == nil { // it has fields that the schema lacks
+			return true, nil
+		}
+	}
+	return m.isOfTopic(ctx, u)
 }
 
 func plausible(s schema.Schema, payload []byte) bool {
@@ -142,10 +173,49 @@ func plausible(s schema.Schema, payload []byte) bool {
 	return s.Validate(payload) == nil
 }
 
+// isOfTopic reports whether the source topic's own subject has an ID.
+func (m *Mapper) isOfTopic(ctx context.Context, u use) (bool, error) {
+	if u.ref.HasGUID { // no data begins with a registered GUID by chance
+		return true, nil
+	}
+	if found, known := m.ofTopic[u]; known {
+		return found, nil
+	}
+	own := m.sourceSubject(u.part)
+	uses, err := m.usesOf(sr.WithParams(ctx, sr.ShowDeleted), Version{}, u.ref.ID, own)
+	if err != nil {
+		return false, err
+	}
+	m.ofTopic[u] = indexOfSubject(uses, own) >= 0
+	return m.ofTopic[u], nil
+}
+
+func indexOfSubject(uses []sr.SubjectVersion, subject string) int {
+	return slices.IndexFunc(uses, func(v sr.SubjectVersion) bool { return unqualified(v.Subject) == unqualified(subject) })
+}
+
+func (m *Mapper) sourceSubject(p Part) string { return m.source.contexts[m.topic] + p.Subject(m.topic) }
+func (m *Mapper) targetSubject(p Part) string { return m.toContext + p.Subject(m.toTopic) }
+
+// predict stands in for register in a dry run.
+func (m *Mapper) predict(ctx context.Context, u use) (*Version, error) {
+	v, err := m.source.client.ByRef(ctx, u.ref, m.sourceSubject(u.part))
+	if err != nil {
+		return nil, err
+	}
+	held, err := m.target.ByRef(ctx, u.ref, m.targetSubject(u.part))
+	if ignoreUnknown(err) != nil {
+		return nil, &TargetError{err}
+	}
+	if err == nil && held.Text == v.Text {
+		return &held, nil
+	}
+	return &Version{ID: ^u.ref.ID}, nil
+}
+
 // register puts a schema under the subject that corresponds to its subject in the source.
 func (m *Mapper) register(ctx context.Context, u use, id int32) (*Version, error) {
-	own := m.source.contexts[m.topic] + u.part.Subject(m.topic)
-	toOwn := m.toContext + u.part.Subject(m.toTopic)
+	own, toOwn := m.sourceSubject(u.part), m.targetSubject(u.part)
 	v, err := m.source.client.ByRef(ctx, u.ref, own)
 	if err != nil {
 		return nil, err
@@ -154,7 +224,7 @@ func (m *Mapper) register(ctx context.Context, u use, id int32) (*Version, error
 	if err != nil {
 		return nil, err
 	}
-	if at := slices.IndexFunc(uses, func(v sr.SubjectVersion) bool { return unqualified(v.Subject) == unqualified(own) }); at >= 0 {
+	if at := indexOfSubject(uses, own); at >= 0 {
 		return m.carry(ctx, carry{route{uses[at].Subject, toOwn}, uses[at].Version})
 	}
 	for _, v := range uses {

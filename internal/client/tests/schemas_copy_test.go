@@ -128,6 +128,58 @@ func (w *provisioned) copied(m *schemas.Mapper, id int32, payload, context strin
 	return v
 }
 
+// Deserializers read payloads that do not strictly fit their schema. With the source's ID, such a record
+// would name another schema in the target.
+func TestMapper_MapsPayloadsThatDoNotStrictlyFit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startServing(t), startServing(t)
+		source.apply(`schemas:
+  - {subject: t-value, id: 11, schema: '"int"'}
+  - {subject: Order, id: 12, type: PROTOBUF, schema: 'syntax = "proto3"; message Order { int32 a = 1; }'}
+  - {subject: other-value, id: 13, schema: '"long"'}`)
+		mapper := schemas.NewMapper(source.registry, "t", target.registry, "t")
+		for _, test := range []struct {
+			name     string
+			id       int32
+			payload  string
+			inHeader bool
+			mapped   bool
+		}{
+			{"trailing bytes, with the topic's schema", 11, "\x02\x02", false, true},
+			{"an unknown field", 12, "\x00\x08\x01\x12\x02hi", false, true},
+			{"an ID in a header", 13, "\x02\x02\x02", true, true},
+			{"trailing bytes, with another topic's schema", 13, "\x02\x02", false, false},
+			{"a Long that begins like the topic's ID", 11, "\x02\x02\x02", false, false},
+			{"a Long that ends like an unknown field", 12, "\x00\x10\x01", false, false},
+		} {
+			prefix := wire.Ref{ID: test.id}.Append(nil)
+			record := &kgo.Record{Value: slices.Concat(prefix, []byte(test.payload))}
+			named := &record.Value
+			if test.inHeader {
+				record = &kgo.Record{Value: []byte(test.payload), Headers: []kgo.RecordHeader{{Key: "__value_schema_id", Value: prefix}}}
+				named = &record.Headers[0].Value
+			}
+			target.Must(mapper.Map(t.Context(), record))
+			mapped := !slices.Equal((*named)[:len(prefix)], prefix)
+			target.equal(fmt.Sprint(test.name, ": ", mapped), fmt.Sprint(test.name, ": ", test.mapped))
+		}
+	})
+}
+
+func TestMapper_NamesTheLevelThatRefusesTheLatestVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, target := startServing(t), startServing(t)
+		source.apply(`schemas: [{subject: t-value, id: 1, schema: '"boolean"'}, {subject: t-value, id: 2, schema: '"int"'}]`)
+		mapper := schemas.NewMapper(source.registry, "t", target.registry, "t")
+		err := mapper.Map(t.Context(), &kgo.Record{Value: append(wire.Ref{ID: 1}.Append(nil), 1)})
+		target.Contains(fmt.Sprint(err), "set the compatibility of t-value to NONE")
+		target.Must(target.registry.SetCompatibility(t.Context(), "t-value", "NONE"))
+		nextRun := schemas.NewMapper(source.registry, "t", target.registry, "t")
+		target.equal(target.copied(nextRun, 1, "\x01", "").Text, `"boolean"`)
+		target.equal(fmt.Sprint(target.texts("t-value")), `["boolean" "int"]`)
+	})
+}
+
 // A registration that states no rules or metadata inherits those of the latest version.
 func TestCopies_KeepTheEndOfRulesAndMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

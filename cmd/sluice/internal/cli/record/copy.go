@@ -160,6 +160,9 @@ func runCopy(cmd *cobra.Command, o *copyFlags) error {
 	if err := run.open(ctx, cmd); err != nil {
 		return err
 	}
+	if err := saved.checkMapping(run.mapper != nil); err != nil {
+		return err
+	}
 	if saved.State == nil {
 		bounded, cancel := run.source.Bound(ctx)
 		defer cancel()
@@ -205,6 +208,7 @@ func (c *copyRun) open(ctx context.Context, cmd *cobra.Command) (err error) {
 			return err
 		}
 		c.mapper = schemas.NewMapper(c.fromRegistry.Client, c.Source, c.registry.Client, c.Target)
+		c.mapper.DryRun = bool(c.dryRun)
 	}
 	c.selector, err = c.decoding.Selector(cmd, &c.Flags, c.filter)
 	if err != nil {
@@ -234,7 +238,7 @@ func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
 		Source: replay.Topic{Kafka: c.source.Client, Name: c.Source}, Target: replay.Topic{Kafka: c.target.Client, Name: c.Target},
 		KeepPartition: c.KeepPartition, NewTimestamps: c.newTimestamps, Rate: c.rate, Patience: c.Timeout, CatchUp: c.toEnd,
 		Partitioner: c.partitioner, AnyOrder: c.anyOrder, IgnoreSchema: c.ignoreSchema, Max: c.max, DryRun: bool(c.dryRun),
-		Select: func(r *kgo.Record) (bool, error) { return c.choose(steady, r) },
+		Select: func(r *kgo.Record) (bool, error) { return c.choose(steady, r, saved) },
 		Note:   func(text string) { warn(c.stderr, text) },
 		Progress: func() error {
 			shown.show(func() string { return fmt.Sprintf("%d records copied, %d offsets left", state.Copied, state.Left()) })
@@ -263,7 +267,7 @@ func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
 	return nil
 }
 
-func (c *copyRun) choose(ctx context.Context, r *kgo.Record) (chosen bool, err error) {
+func (c *copyRun) choose(ctx context.Context, r *kgo.Record, saved *resumeFile) (chosen bool, err error) {
 	if c.filter != "" {
 		choice, err := c.selector.Select(ctx, r)
 		if choice.Failure != nil && c.resume != "" { // the saved progress must not pass the record
@@ -273,8 +277,8 @@ func (c *copyRun) choose(ctx context.Context, r *kgo.Record) (chosen bool, err e
 			return false, err
 		}
 	}
-	if c.mapper != nil && c.dryRun { // mapping would register schemas
-		return true, nil
+	if c.resume != "" && schemas.NamesSchema(r) {
+		saved.MapsIDs = new(c.mapper != nil)
 	}
 	if c.mapper != nil {
 		c.readContexts.Do(func() {

@@ -37,6 +37,8 @@ type copyScope struct {
 type resumeFile struct {
 	Scope copyScope     `json:"copy"`
 	State *replay.State `json:"state"` // nil until the copy is planned or loaded
+	// MapsIDs says whether schema IDs were replaced. It is nil until a chosen record seems to have one.
+	MapsIDs *bool `json:"mapsSchemaIds,omitempty"`
 
 	path    string
 	savedAt time.Time // zero until this run has saved
@@ -61,7 +63,22 @@ func (f *resumeFile) load() error {
 		return exit.Usagef("--resume: %s belongs to a copy with other topics, --from, --to, --partition or --keep-partition", f.path)
 	}
 	f.State = saved.State
+	if saved.State.Copied > 0 {
+		f.MapsIDs = saved.MapsIDs
+	}
 	return nil
+}
+
+// checkMapping refuses a run that would leave the target with the schema IDs of two registries.
+func (f *resumeFile) checkMapping(maps bool) error {
+	switch {
+	case f.MapsIDs == nil || *f.MapsIDs == maps:
+		return nil
+	case maps:
+		return exit.Usagef("--resume: this copy has kept the source's schema IDs so far: " +
+			"go on without a registry of the target, or start again with an empty target")
+	}
+	return exit.Usagef("--resume: this copy has mapped schema IDs so far: give the same --target-schema-registry or --target-context")
 }
 
 func (f *resumeFile) saveIfDue() error {
