@@ -76,13 +76,13 @@ func (h *handler) reserve(ctx context.Context) (release func(), err error) {
 
 // writePage returns the most series that it has held at once.
 func (h *handler) writePage(w http.ResponseWriter, r *http.Request) (mostHeld int) {
-	format := expfmt.Negotiate(r.Header)
+	format := expfmt.NegotiateAccept(r.Header, expfmt.DefaultAcceptedFormats()...)
 	w.Header().Set("Content-Type", string(format))
 	var body io.Writer = w
 	if acceptsGzip(r.Header) {
 		w.Header().Set("Content-Encoding", "gzip")
 		compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
-		defer compressed.Close()                                // fails only if the caller is gone
+		defer func() { _ = compressed.Close() }()               // fails only if the caller is gone
 		body = compressed
 	}
 	p := newPage(newEncoder(body, format), h.broker.seriesLimit())

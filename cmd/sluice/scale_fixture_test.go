@@ -20,6 +20,7 @@ import (
 	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/jobtext"
+	"sluice/internal/retry"
 )
 
 // scaleConfig keeps members and transactions alive without heartbeats. bucket may be empty.
@@ -58,14 +59,13 @@ func (f scaleFixture) each(what string, do func(ctx context.Context, i int) erro
 	var calls errgroup.Group
 	calls.SetLimit(16)
 	for i := range f.n {
-		calls.Go(func() (err error) {
-			for range 100 {
-				if err = do(f.Context(), i); err == nil {
-					return nil
-				}
-				time.Sleep(100 * time.Millisecond)
+		calls.Go(func() error {
+			ctx, cancel := context.WithTimeout(f.Context(), commandTimeout)
+			defer cancel()
+			if err := retry.Every(100*time.Millisecond).Do(ctx, func(error) bool { return true }, func() error { return do(ctx, i) }); err != nil {
+				return fmt.Errorf("%s %d: %w", what, i, err)
 			}
-			return fmt.Errorf("%s %d: %w", what, i, err)
+			return nil
 		})
 	}
 	f.Must(calls.Wait())
@@ -237,7 +237,6 @@ func awaitMetric(c *brokertest.Cluster, prefix string, least int) {
 			sum += value
 		}
 		if sum < float64(least) {
-			time.Sleep(time.Second) // a scrape is not cheap
 			return false, fmt.Errorf("the sum is %v", sum)
 		}
 		return true, nil
