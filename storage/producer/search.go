@@ -29,6 +29,11 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 		// A follower does not search, so it knows a producer that has returned only by its newer batches.
 		return e.epoch == b.ProducerEpoch() && e.window.lacksOlder(b.BaseSequence())
 	}
+	// The table has only the broker's time for such batches. Comparing the client's timestamp with that
+	// would take the retry of a client whose clock is ahead for a new producer's first batch.
+	if b.TimestampType() == record.LogAppendTime {
+		return true
+	}
 	// Brokers hand out IDs in blocks, so a new producer's ID is often a low one. Its first batch is
 	// later than all that were forgotten, which spares it the search.
 	return b.BaseSequence() > 0 || b.BaseTimestamp() <= t.forgotten.timestampMs

@@ -162,6 +162,21 @@ func TestSearch(t *testing.T) {
 	}
 }
 
+// The table has only the broker's time for such a batch, and the client's clock may be ahead of it.
+func TestSearch_FindsAFirstBatchWithLogAppendTime(t *testing.T) {
+	h := &history{t: t}
+	sentAt := func(brokerMs int64) record.Batch {
+		b := h.batch(5, 0, 31_000)
+		b.SetLogAppendTime(brokerMs)
+		return b
+	}
+	h.add(sentAt(1000))
+	h.Trim(0)
+	if got := h.decide(sentAt(2000)); got != "sure: duplicate of 0" {
+		t.Errorf("the retry is %s", got)
+	}
+}
+
 func TestSearch_ReadsNoFurtherThanItNeeds(t *testing.T) {
 	for name, c := range map[string]struct {
 		id    record.ProducerID
