@@ -87,7 +87,7 @@ func (s *Server) start(l *listener, socket net.Conn, ip string) {
 		defer s.wait.Done()
 		c.serve()
 		c.reader.resize(0)
-		s.connMemory.Release(l.config.connectionBytes())
+		s.connMemory.Release(c.memoryBytes)
 		s.open.Lock()
 		delete(s.open.conns, c)
 		s.open.Unlock()

@@ -30,7 +30,9 @@ const readBufferBytes = 4 << 10
 type Conn struct {
 	server      *Server
 	listener    string
-	interBroker bool // on a listener for other brokers
+	interBroker bool  // on a listener for other brokers
+	ofClient    bool  // on neither such a listener nor a controller's
+	memoryBytes int64 // its constant part of the server's connMemory
 	socket      net.Conn
 	ctx         context.Context
 	cancel      context.CancelFunc
@@ -40,6 +42,9 @@ type Conn struct {
 	upload upload
 
 	mutedUntil atomic.Int64 // nanoseconds after stats.openedAt; 0 if never muted
+	// quietSince is the time of the last read, in nanoseconds after stats.openedAt, while the reader awaits
+	// the next request. Otherwise it is 0.
+	quietSince atomic.Int64
 
 	stats        connStats
 	login        login
@@ -72,6 +77,8 @@ type queue struct {
 
 func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 	c := &Conn{server: s, listener: l.Name, interBroker: l.InterBroker, socket: socket}
+	c.ofClient = l.forClients()
+	c.memoryBytes = l.connectionBytes()
 	c.stats.openedAt = time.Now()
 	c.queue.sentAt = c.stats.openedAt
 	c.loginClock.start = c.stats.openedAt

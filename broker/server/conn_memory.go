@@ -23,17 +23,21 @@ func (l *ListenerConfig) connectionBytes() int64 {
 	return plainConnectionBytes
 }
 
+func (l *ListenerConfig) forClients() bool { return !l.InterBroker && !l.Controller }
+
 // reserveConnection blocks the acceptor until there is memory for another connection, so that further
 // clients wait in the backlog. It returns false if the server stops first.
 func (s *Server) reserveConnection(l *ListenerConfig) bool {
 	bytes := l.connectionBytes()
-	if l.InterBroker || l.Controller { // clients must not lock out the cluster's own nodes
+	defer s.startRelief()
+	if !l.forClients() { // clients must not lock out the cluster's own nodes
 		s.connMemory.Charge(bytes)
 		return true
 	}
 	if s.connMemory.TryReserve(bytes) {
 		return true
 	}
+	s.startRelief()
 	if s.admission.mayWarn(time.Now()) {
 		s.log.Warn("connections use all of their memory; new clients wait (add memory, or set max.connections)",
 			zap.String("listener", l.Name), zap.Int("connections", s.Connections()))

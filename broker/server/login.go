@@ -68,6 +68,7 @@ func (c *Conn) handshake() (ok bool) {
 	}
 	switch err := encrypted.Handshake(); {
 	case err == nil:
+		c.reader.activeAt = time.Now() // the wait for a turn is not the client's idleness
 		return true
 	case c.server.draining.Load(), errors.Is(err, io.EOF), errors.As(err, new(syscall.Errno)):
 		c.close(nil)

@@ -104,7 +104,9 @@ func (r *reader) unread() []byte { return r.buffer[r.from:r.to] }
 
 // nextRequest reads one frame and its header.
 func (c *Conn) nextRequest() (*Request, error) {
+	c.quietSince.Store(max(int64(c.reader.activeAt.Sub(c.stats.openedAt)), 1))
 	length, err := c.frameLength()
+	c.quietSince.Store(0)
 	if err != nil {
 		return nil, err
 	}

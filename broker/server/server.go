@@ -93,6 +93,9 @@ type Options struct {
 
 	// ConnectionMemory is charged for each connection. While it is full, new clients wait. It may be nil.
 	ConnectionMemory *memory.Pool
+	// ResizeConnectionMemory updates that pool's limit. The server calls it every second while the pool is
+	// in heavy use. It may be nil.
+	ResizeConnectionMemory func()
 
 	// ThrottleIP counts a new connection from an address. If it returns a positive delay, the
 	// connection is closed unread after that delay. It may be nil.
@@ -129,6 +132,7 @@ type Server struct {
 	large      budget // requests above largeFrame
 	preLogin   budget // requests of unauthenticated clients
 	connMemory *memory.Pool
+	relief     relief
 	logins     turns // at the cryptography of logins
 	trials     turns // at building a response of unknown size
 	cohort     cohort
@@ -175,6 +179,7 @@ func New(o Options) *Server {
 	}))
 	s.throttleIP, s.throttled = o.ThrottleIP, make(chan struct{}, maxThrottledSockets)
 	s.connMemory = o.ConnectionMemory
+	s.relief.resize = o.ResizeConnectionMemory
 	s.logins = turns{lapse: loginLapse, free: max(1, runtime.GOMAXPROCS(0)/2)}
 	s.trials = turns{lapse: trialLapse, free: trialTurns}
 	s.admission.init()

@@ -7,8 +7,9 @@ import (
 
 // An Accountant holds the shares of one node. A nil Accountant has nil pools, which limit nothing.
 type Accountant struct {
-	pools    [shareCount]*Pool
-	trackers [shareCount]atomic.Pointer[Tracker] // nil where the pool has the count
+	nodeBytes int64 // constant; 0 if unknown
+	pools     [shareCount]*Pool
+	trackers  [shareCount]atomic.Pointer[Tracker] // nil where the pool has the count
 }
 
 // A Tracker reports a share whose owner keeps the count, as a cache does. The limit is the share's size
@@ -17,7 +18,7 @@ type Tracker func() (usedBytes, limitBytes int64)
 
 // NewAccountant divides the memory of a node, which is 0 if it is unknown.
 func NewAccountant(nodeBytes int64) *Accountant {
-	a := new(Accountant)
+	a := &Accountant{nodeBytes: nodeBytes}
 	for s := range shareCount {
 		a.pools[s] = NewPool(s.Of(nodeBytes))
 	}
@@ -42,6 +43,19 @@ func (a *Accountant) Track(s Share, t Tracker) {
 	if a != nil {
 		a.trackers[s].Store(&t)
 	}
+}
+
+// ConnectionRoom returns the bytes that connections may use now: their share, and what they can borrow
+// because the other shares do not use it.
+func (a *Accountant) ConnectionRoom() int64 {
+	part := Assume(a.nodeBytes) / whole
+	unused := sharedParts * part
+	for u := range a.Usage {
+		if u.Share != Connections {
+			unused -= u.UsedBytes
+		}
+	}
+	return max(Connections.Of(a.nodeBytes), min(unused, maxConnectionParts*part))
 }
 
 // Usage is the state of one share.

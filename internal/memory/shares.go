@@ -28,6 +28,11 @@ const (
 
 	// whole is the number of parts of a node's memory. A part is 2 MiB on a node with 256 MiB.
 	whole = 128
+	// sharedParts is the sum of all shares.
+	sharedParts = 96
+	// maxConnectionParts bounds connections with what they borrow. They return memory slowly, so the
+	// shares that can fill in an instant must still fit beside them.
+	maxConnectionParts = 64
 	// assumedBytes stands for a memory of unknown size.
 	assumedBytes = 4096 * mib
 	// minBytes is the least memory that is divided. Smaller shares would not hold a default-sized batch.

@@ -49,3 +49,15 @@ func TestAccountant_ReportsPoolsAndTrackers(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestAccountant_LendsUnusedSharesToConnections(t *testing.T) {
+	for _, test := range []struct{ othersMiB, wantMiB int64 }{{0, 128}, {64, 128}, {100, 92}, {200, 40}} {
+		a := NewAccountant(256 * mib)
+		a.Pool(Connections).Charge(100 * mib)
+		a.Pool(Responses).Charge(test.othersMiB / 2 * mib)
+		a.Track(TieredCache, func() (int64, int64) { return test.othersMiB / 2 * mib, 0 })
+		if got := a.ConnectionRoom() / mib; got != test.wantMiB {
+			t.Errorf("%+v: got %d MiB", test, got)
+		}
+	}
+}

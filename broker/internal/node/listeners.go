@@ -55,7 +55,8 @@ func (n *Node) bindGroup(listeners []server.ListenerConfig, share memory.Share, 
 	f := listenerGroup{handlers: &dispatcher{}}
 	f.server = server.New(server.Options{
 		Dispatcher: f.handlers, Listeners: listeners, Listen: n.options.Listen,
-		Limits: n.serverLimits(share == memory.ControllerRequests), ConnectionMemory: n.memory.Pool(memory.Connections),
+		Limits:           n.serverLimits(share == memory.ControllerRequests),
+		ConnectionMemory: n.memory.Pool(memory.Connections), ResizeConnectionMemory: n.resizeConnectionShare,
 		Log: n.log, Observer: n.metrics, ThrottleIP: throttleIP,
 	})
 	n.memory.Track(share, f.server.QueuedBytes)

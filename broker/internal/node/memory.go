@@ -12,13 +12,18 @@ func (n *Node) Memory() *memory.Accountant { return n.memory }
 // resizeShares lets the configs that the operator has set override the sizes of pools.
 func (n *Node) resizeShares() {
 	c := n.settings.Broker()
-	connections := memory.Connections.Of(c.MemoryBytes())
-	if c.IsSet("max.connections") {
-		connections = max(connections, int64(c.MaxConnections)*server.MaxConnectionBytes)
-	}
-	n.memory.Pool(memory.Connections).SetLimit(connections)
+	n.resizeConnectionShare()
 	n.memory.Pool(memory.HTTP).SetLimit(c.HTTPMemoryBytes())
 	n.memory.Pool(memory.Cleaner).SetLimit(c.LogCleanerDedupeBufferSize)
+}
+
+// resizeConnectionShare follows max.connections and the use of the other shares.
+func (n *Node) resizeConnectionShare() {
+	bytes := n.memory.ConnectionRoom()
+	if c := n.settings.Broker(); c.IsSet("max.connections") {
+		bytes = max(bytes, int64(c.MaxConnections)*server.MaxConnectionBytes)
+	}
+	n.memory.Pool(memory.Connections).SetLimit(bytes)
 }
 
 // serverLimits returns the current limits of the controller listeners or of the client listeners.
