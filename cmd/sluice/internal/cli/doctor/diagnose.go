@@ -175,6 +175,9 @@ func (d *diagnosis) broker(e *endpoint) {
 		change = fmt.Sprintf("if broker %d is down, start it; if it stays listed, most controllers are down too (run `sluice recover` if they are lost). Otherwise %s",
 			e.Broker, change)
 	}
+	if e.Trouble == silent {
+		change = fmt.Sprintf("check in its log whether broker %d is hung, overloaded or at its limit on connections. Otherwise %s", e.Broker, change)
+	}
 	switch e.Trouble {
 	case "":
 		d.identity(e, who, change)

@@ -323,6 +323,16 @@ func TestDiagnose_Addresses(t *testing.T) {
 	}
 }
 
+func TestDiagnose_ASilentBrokerMayBeFull(t *testing.T) {
+	found := diagnose(&report{
+		Asked:   &endpoint{Broker: bootstrapBroker, Address: "192.0.2.2:9092", IPs: []string{"192.0.2.2"}, answer: &answer{brokers: []member{{id: 1}}}},
+		Brokers: []*endpoint{{Broker: 1, Address: "192.0.2.1:9092", IPs: []string{"192.0.2.1"}, Trouble: silent}},
+	})
+	if len(found) != 1 || !strings.Contains(found[0].Change, "limit on connections") {
+		t.Errorf("found %+v", found)
+	}
+}
+
 func topic(name string, leader int32, replicas, isr []int32) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	p := kmsg.NewMetadataResponseTopicPartition()
