@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,6 +47,9 @@ func unwrap(s schema.Schema) schema.Schema {
 	return s
 }
 
+var errUnknownFields = errors.New(`the original has fields that this schema lacks, and encoding the changed JSON would drop them: ` +
+	`remove the line's field "stored" to accept that`)
+
 // Payload encodes a document. from is where the document was decoded from, or nil. It supplies the
 // Protobuf message unless one is given, and its stored payload as long as that means the same.
 func Payload(s schema.Schema, document []byte, message string, from *Origin) ([]byte, error) {
@@ -61,8 +65,13 @@ func Payload(s schema.Schema, document []byte, message string, from *Origin) ([]
 		if err != nil {
 			return nil, fmt.Errorf("its stored payload is not base64: %w", err)
 		}
-		if d, err := decode(s, stored); err == nil && d.Message == message && sameJSON(d.JSON, document) {
+		d, err := decode(s, stored)
+		if err == nil && d.Message == message && sameJSON(d.JSON, document) {
 			return stored, nil
+		}
+		// The JSON does not show such fields, so the user who has edited it has not chosen to drop them.
+		if err == nil && s.Type() == schema.Protobuf && !plausible(s, stored) {
+			return nil, errUnknownFields
 		}
 	}
 	return s.Encode(document, message)

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -32,6 +33,7 @@ type Mapper struct {
 	carried        map[carry]*Version // the results of carry
 	begun          map[carry]bool     // the versions whose references are being carried
 	extended       map[route]bool     // set when extend begins, and cleared if it fails
+	latest         *Witness           // the last schema mapped since the call of Witness, without its Digest
 }
 
 type use struct {
@@ -137,6 +139,9 @@ func (m *Mapper) find(ctx context.Context, u use, payload []byte, inHeader bool)
 	}
 	if err == nil {
 		m.mapped[u] = to
+	}
+	if err == nil && to != nil && !m.DryRun {
+		m.latest = &Witness{Subject: cmp.Or(to.Subject, m.targetSubject(u.part)), ID: to.ID}
 	}
 	return to, err
 }

@@ -163,6 +163,9 @@ func runCopy(cmd *cobra.Command, o *copyFlags) error {
 	if err := saved.checkMapping(run.mapper != nil); err != nil {
 		return err
 	}
+	if err := saved.checkRegistry(ctx, run); err != nil {
+		return err
+	}
 	if saved.State == nil {
 		bounded, cancel := run.source.Bound(ctx)
 		defer cancel()
@@ -289,6 +292,10 @@ func (c *copyRun) choose(ctx context.Context, r *kgo.Record, saved *resumeFile) 
 		err := c.mapper.Map(ctx, r)
 		if errors.As(err, new(*schemas.TargetError)) {
 			return false, c.registry.Explain(err)
+		}
+		if err == nil && c.resume != "" && saved.Witness == nil {
+			saved.Witness, err = c.mapper.Witness(ctx)
+			return true, c.registry.Explain(err)
 		}
 		return true, c.fromRegistry.Explain(err)
 	}

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client/replay"
+	"sluice/internal/client/schemas"
 	"sluice/internal/strictjson"
 	"sluice/internal/textfile"
 )
@@ -39,6 +41,8 @@ type resumeFile struct {
 	State *replay.State `json:"state"` // nil until the copy is planned or loaded
 	// MapsIDs says whether schema IDs were replaced. It is nil until a chosen record seems to have one.
 	MapsIDs *bool `json:"mapsSchemaIds,omitempty"`
+	// Witness identifies the target's registry. It is nil until an ID has been replaced.
+	Witness *schemas.Witness `json:"targetSchema,omitempty"`
 
 	path    string
 	savedAt time.Time // zero until this run has saved
@@ -65,6 +69,7 @@ func (f *resumeFile) load() error {
 	f.State = saved.State
 	if saved.State.Copied > 0 {
 		f.MapsIDs = saved.MapsIDs
+		f.Witness = saved.Witness
 	}
 	return nil
 }
@@ -79,6 +84,19 @@ func (f *resumeFile) checkMapping(maps bool) error {
 			"go on without a registry of the target, or start again with an empty target")
 	}
 	return exit.Usagef("--resume: this copy has mapped schema IDs so far: give the same --target-schema-registry or --target-context")
+}
+
+// checkRegistry refuses a run whose target registry is not the one that has the IDs copied so far.
+func (f *resumeFile) checkRegistry(ctx context.Context, c *copyRun) error {
+	if f.Witness == nil || c.mapper == nil {
+		return nil
+	}
+	same, err := c.mapper.HasInTarget(ctx, *f.Witness)
+	if err != nil || same {
+		return c.registry.Explain(err)
+	}
+	return exit.Usagef("--resume: this copy has written records with the schema ID %d, which the target's registry lacks or uses for "+
+		"another schema: give the same registry as before", f.Witness.ID)
 }
 
 func (f *resumeFile) saveIfDue() error {
