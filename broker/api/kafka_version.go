@@ -53,7 +53,7 @@ func limitAPIs(kafka *kafkaversion.Broker, served []kmsg.ApiVersionsResponseApiK
 	return limited
 }
 
-// supportedFeatures returns the features that the client is told of.
+// supportedFeatures returns the features that the response lists.
 func (c *Context) supportedFeatures() []metadata.Feature {
 	kafka := c.kafka()
 	if kafka == nil {

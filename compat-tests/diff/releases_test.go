@@ -21,7 +21,7 @@ import (
 
 var (
 	releases      = flag.Bool("releases", false, "compare --kafka-version with the releases of Apache Kafka")
-	writeReleases = flag.Bool("write-releases", false, "write the lists of differences in testdata anew")
+	writeReleases = flag.Bool("write-releases", false, "rewrite the lists of differences in testdata")
 )
 
 // startRelease starts a release of Kafka, and Sluice with --kafka-version.

@@ -143,7 +143,7 @@ type Snapshots struct {
 	// unsynced are those that a crash may damage.
 	unsynced []int64
 
-	// Damaged, unless it is nil, is told of each file that LoadLatest removes.
+	// Damaged, unless it is nil, is called for each file that LoadLatest removes.
 	Damaged func(offset int64, reason error)
 }
 

@@ -37,7 +37,7 @@ type position struct {
 	offset int64
 }
 
-// unknown stands for a high watermark or a timestamp that nobody has reported.
+// unknown stands for a high watermark or a timestamp that no leader has reported.
 const unknown = -1
 
 // A lagReader computes the lags of one scrape. It asks for each fact once.
