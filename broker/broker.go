@@ -106,7 +106,7 @@ func (b *Broker) AdminAddress() string { return b.slot.AdminAddress() }
 // Controls returns the test controls. The nodes of a Cluster share them.
 func (b *Broker) Controls() *Controls { return b.controls }
 
-// ErrResetRefused is returned by Reset outside the dev profile.
+// ErrResetRefused is returned by Reset and Clear outside the dev profile.
 var ErrResetRefused = testctl.ErrResetRefused
 
 // Reset empties the cluster without a restart. It deletes all topics (and with them groups,
@@ -117,6 +117,15 @@ var ErrResetRefused = testctl.ErrResetRefused
 //
 // Reset requires Config.Dev. The admin port's access rule does not apply: the caller owns the broker.
 func (b *Broker) Reset(ctx context.Context) error { return b.controls.impl.Reset(ctx, b.slot) }
+
+// Clear is the reset that running clients survive. It removes the records of all topics and queues,
+// and keeps topics, groups, producer state, schemas, configs, ACLs and users. A running consumer skips
+// the removed records and gets each later one once. Offsets do not start again at 0, and an open
+// transaction loses its earlier records but can go on. Like Reset, Clear undoes the test controls'
+// faults and applies Config.Init again, with its records.
+//
+// Clear requires Config.Dev, and all nodes of the cluster in this process.
+func (b *Broker) Clear(ctx context.Context) error { return b.controls.impl.Clear(ctx, b.slot) }
 
 // Features returns the feature levels (KIP-584) that this build supports.
 func Features() []metadata.Feature { return feature.Served() }

@@ -171,6 +171,9 @@ func TestReset_Refused(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(t, own) })
+	if err := own.Clear(t.Context()); !errors.Is(err, broker.ErrResetRefused) {
+		t.Errorf("Clear without the dev profile: %v", err)
+	}
 	if err := own.Reset(t.Context()); !errors.Is(err, broker.ErrResetRefused) {
 		t.Errorf("without the dev profile: %v", err)
 	}

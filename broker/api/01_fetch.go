@@ -43,6 +43,8 @@ import (
 // fetch.max.bytes caps. The first batch is always returned whole. In a session, partitions that
 // returned records move to the back.
 //
+// After a reset that keeps clients, a consumer skips the removed records (cleared.go).
+//
 // Offloaded records come from the cache of tiered storage (fetch_remote.go). A follower gets
 // OFFSET_MOVED_TO_TIERED_STORAGE for them.
 //
@@ -122,6 +124,7 @@ type fetchPart struct {
 	code      int16
 	result    partition.ReadResult
 	slice     partlog.Slice
+	bridge    record.Batch         // sent instead of an empty slice; see bridgeCleared
 	preferred partition.BrokerID   // preferred read replica, or partition.NoBroker
 	leader    *partition.NotLeader // leader hint for a leadership error
 	aborted   []partlog.AbortedTransaction
@@ -309,7 +312,11 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	}
 	f.watch(part, &q)
 	var err error
+	p.ResumedAt = 0
 	part.result, part.slice, err = part.replica.Read(q)
+	if err != nil {
+		err = f.readPastCleared(part, q, err)
+	}
 	if err != nil && errors.As(err, new(*partition.Loading)) {
 		f.loading = true
 		err = nil
@@ -400,7 +407,7 @@ type watchedPart struct {
 
 func newWatchedPart(p *fetchsession.Partition, replica backend.Replica) watchedPart {
 	return watchedPart{
-		serial: delayed.Key(replica.Serial()), replica: replica, fetchOffset: p.FetchOffset,
+		serial: delayed.Key(replica.Serial()), replica: replica, fetchOffset: p.ReadOffset(),
 		maxBytes: int64(p.MaxBytes), leaderEpoch: record.LeaderEpoch(p.LeaderEpoch),
 	}
 }

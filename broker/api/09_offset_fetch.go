@@ -100,6 +100,7 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 		fetched = m.FetchOffsets(&asked, requireStable)
 		return machine.Effects{}, nil
 	}, func(err error) {
+		h.raiseCleared(&fetched)
 		switch {
 		case err != nil:
 			fetched = failedOffsetFetch(c, &asked, err)

@@ -37,6 +37,7 @@ import (
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/telemetry"
+	"sluice/broker/internal/testctl/cleared"
 	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/internal/txnflow"
@@ -104,9 +105,10 @@ type Deps struct {
 	// Clock schedules timers. If nil, New uses the system clock.
 	Clock clock.Clock
 
-	// Faults and Trace belong to the test controls. They may be nil.
-	Faults *fault.Set
-	Trace  *trace.Hub
+	// Faults, Trace and Cleared belong to the test controls. They may be nil.
+	Cleared *cleared.Set
+	Faults  *fault.Set
+	Trace   *trace.Hub
 
 	// Refusals records the errors that clients could miss. May be nil.
 	Refusals *refusal.Log

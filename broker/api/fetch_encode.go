@@ -50,6 +50,7 @@ func (f *fetchCall) finish() Reply {
 	body := &fetchBody{version: f.context.Version, all: f.parts}
 	for i := range f.parts.all {
 		part := &f.parts.all[i]
+		part.bridgeCleared()
 		if f.updateSession(part) {
 			f.parts.included = append(f.parts.included, part)
 		}
@@ -71,7 +72,7 @@ func (f *fetchCall) updateSession(part *fetchPart) bool {
 	}
 	return f.session.Tell(part.partition, fetchsession.Answer{
 		HighWatermark: part.result.HighWatermark, LogStartOffset: part.result.LogStartOffset, Settled: part.result.Settled,
-		HasRecords: part.slice.Bytes > 0, HasError: part.code != 0, HasHint: part.result.Diverging != nil || part.preferred != partition.NoBroker,
+		HasRecords: part.slice.Bytes > 0 || part.bridge != nil, HasError: part.code != 0, HasHint: part.result.Diverging != nil || part.preferred != partition.NoBroker,
 	})
 }
 
@@ -254,11 +255,13 @@ func (b *fetchBody) appendPart(dst []byte, i int) []byte {
 		dst = kbin.AppendInt32(dst, int32(part.preferred))
 	}
 	// Encode no records as length 0, because some clients cannot parse null.
+	size := part.slice.Bytes + int64(len(part.bridge))
 	if b.flexible() {
-		dst = kbin.AppendUvarint(dst, uint32(part.slice.Bytes)+1)
+		dst = kbin.AppendUvarint(dst, uint32(size)+1)
 	} else {
-		dst = kbin.AppendInt32(dst, int32(part.slice.Bytes))
+		dst = kbin.AppendInt32(dst, int32(size))
 	}
+	dst = append(dst, part.bridge...)
 	if part.slice.Bytes > 0 {
 		b.cuts = append(b.cuts, cut{len(dst), part.slice})
 		part.slice = partlog.Slice{} // the response owns it now

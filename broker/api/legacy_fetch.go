@@ -82,7 +82,7 @@ func (f *fetchCall) downconvert() (sets [][]byte, ok bool) {
 	var behind []int // parts with records to read
 	for i := range f.parts.all {
 		part := &f.parts.all[i]
-		if part.code == 0 && (part.slice.Bytes > 0 || part.partition.FetchOffset < part.result.HighWatermark) {
+		if part.code == 0 && (part.slice.Bytes > 0 || part.partition.ReadOffset() < part.result.HighWatermark) {
 			behind = append(behind, i)
 		}
 	}
@@ -100,7 +100,7 @@ func (f *fetchCall) downconvert() (sets [][]byte, ok bool) {
 			break
 		}
 		e := messageset.Encoder{
-			Next: part.partition.FetchOffset, MaxBytes: min(left, int(part.partition.MaxBytes)), AtLeastOne: f.bytes == 0,
+			Next: part.partition.ReadOffset(), MaxBytes: min(left, int(part.partition.MaxBytes)), AtLeastOne: f.bytes == 0,
 		}
 		if f.context.Version >= firstFetchWithTimestamps {
 			e.Format = messageset.V1
@@ -142,7 +142,7 @@ func (f *fetchCall) convertPart(part *fetchPart, e *messageset.Encoder) error {
 				zap.String("topic", part.partition.Topic), zap.Int32("partition", part.partition.Key.Index))
 			return kerr.KafkaStorageError
 		}
-		if err != nil || len(e.Bytes()) > 0 || e.Next == part.partition.FetchOffset {
+		if err != nil || len(e.Bytes()) > 0 || e.Next == part.partition.ReadOffset() {
 			return err
 		}
 		part.partition.FetchOffset = e.Next

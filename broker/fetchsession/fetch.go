@@ -25,6 +25,8 @@ type Partition struct {
 	MaxBytes         int32
 	LeaderEpoch      int32 // -1: not checked
 	LastFetchedEpoch int32 // -1: not checked
+	// ResumedAt is where the caller's last read began instead of FetchOffset, or 0.
+	ResumedAt int64
 	// Handle lets the caller cache a lookup between fetches.
 	Handle any
 
@@ -37,6 +39,14 @@ type Partition struct {
 	idle     bool
 	rank     uint64    // partitions are served in ascending order
 	presence *Presence // nil while the partition is not watched
+}
+
+// ReadOffset returns the offset at which the last read began.
+func (p *Partition) ReadOffset() int64 {
+	if p.ResumedAt == 0 {
+		return p.FetchOffset
+	}
+	return max(p.FetchOffset, p.ResumedAt)
 }
 
 // Request holds the session fields of a Fetch request.

@@ -157,6 +157,12 @@ func (c *Cluster) Stop() {
 	}
 }
 
+// Clear removes all records under the running clients, as broker.Broker.Clear does.
+func (c *Cluster) Clear() {
+	c.Helper()
+	c.Must(c.Nodes[0].Clear(c.Context()))
+}
+
 // ActiveController returns the active controller, or nil if there is none. A Separate cluster cannot
 // tell.
 func (c *Cluster) ActiveController() *broker.Broker { return c.active() }

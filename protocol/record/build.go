@@ -157,3 +157,11 @@ func (b Batch) Compressed(codec compress.Codec) (Batch, error) {
 	Batch(out).stampCRC()
 	return out, nil
 }
+
+// EmptyBatch returns a batch without records that covers one offset, as compaction can leave.
+func EmptyBatch(offset int64) Batch {
+	options := Unattributed()
+	options.BaseOffset = offset
+	one, _ := NewBuilder(options).Add(Record{TimestampMs: NoTimestamp}).Build() // fails only without records, or to compress
+	return one.appendEmpty(nil)
+}

@@ -215,7 +215,7 @@ func (n *Node) openShares(node coordhost.Node) {
 	n.shares = share.NewLeader(share.Options{
 		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Replicas: replicaTable{n.replicas},
 		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
-		Clock: node.Clock, LogTime: n.options.Test.LogTime, Log: n.log,
+		Clock: node.Clock, LogTime: n.options.Test.LogTime, Cleared: n.options.Test.Cleared, Log: n.log,
 	})
 	n.shares.UseMemory(n.memory)
 	queues := &shareadmin.Queues{Leader: n.shares, Groups: n.groups, Brokers: n.newBrokers("queues")}
@@ -236,7 +236,7 @@ func (n *Node) inspect(quorum inspect.Quorum) *inspect.Node {
 		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber, Producers: n.producers,
 		Quorum: quorum, Peers: n.newPeers("metrics"),
 		Groups: n.groups.Runtime, Rebalances: n.groups.Rebalances, Transactions: n.transactions.Runtime,
-		Clock: n.clock, Log: n.log,
+		Cleared: n.options.Test.Cleared, Clock: n.clock, Log: n.log,
 	}
 }
 
@@ -246,6 +246,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.Channel = n.channel
 	deps.Telemetry = n.telemetry
 	deps.Faults = n.options.Test.Faults
+	deps.Cleared = n.options.Test.Cleared
 	deps.TopicPeers = n.newPeers("topic-propagation")
 	deps.Peers = n.newPeers("transaction-partitions")
 	deps.Replicas = replicaTable{n.replicas}

@@ -13,6 +13,7 @@ import (
 	"sluice/broker/internal/console"
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/share"
+	"sluice/broker/internal/testctl/cleared"
 	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/ssl"
@@ -64,6 +65,8 @@ type Options struct {
 type TestHooks struct {
 	Faults *fault.Set
 	Trace  *trace.Hub
+	// Cleared has the offsets up to which a reset that keeps clients has emptied the partitions.
+	Cleared *cleared.Set
 	// NextProducerID is a lower bound on the producer IDs that the node may still hand out.
 	NextProducerID *atomic.Int64
 	// ExpiryClock replaces Options.Clock for the coordinators and share partitions. LogTime relates

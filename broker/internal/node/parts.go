@@ -9,6 +9,7 @@ import (
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
+	"sluice/broker/internal/share"
 	"sluice/broker/metrics"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
@@ -66,3 +67,6 @@ func (n *Node) Groups() *coordhost.Groups { return n.groups }
 
 // Transactions returns the transaction coordinator.
 func (n *Node) Transactions() *coordhost.Transactions { return n.transactions }
+
+// Shares returns the leader of the share partitions. The node must be a broker.
+func (n *Node) Shares() *share.Leader { return n.shares }

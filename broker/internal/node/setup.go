@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -105,6 +106,15 @@ func (n *Node) serviceClients(ctx context.Context, clientID string) (*kgo.Client
 
 // ApplySetup applies a set-up file, which may be nil. The operator wrote it, so it runs as a super user.
 func (n *Node) ApplySetup(ctx context.Context, f *setup.File) error {
+	return n.applySetup(ctx, f, "")
+}
+
+// SeedAgain is ApplySetup, but writes the file's records also to the topics that have had records.
+func (n *Node) SeedAgain(ctx context.Context, f *setup.File) error {
+	return n.applySetup(ctx, f, rand.Text())
+}
+
+func (n *Node) applySetup(ctx context.Context, f *setup.File, seedRound string) error {
 	if f == nil {
 		return nil
 	}
@@ -114,7 +124,7 @@ func (n *Node) ApplySetup(ctx context.Context, f *setup.File) error {
 	}
 	defer kafka.Close()
 	cluster := provision.Cluster{Kafka: kafka, Registry: registry, Timeout: setupTimeout}
-	options := provision.Options{Environ: n.options.Environ, SetPasswords: true}
+	options := provision.Options{Environ: n.options.Environ, SetPasswords: true, SeedRound: seedRound}
 	plan, err := cluster.Plan(ctx, f, options)
 	if errors.Is(err, schemas.ErrIDTaken) { // a refusal would stop every start, since the IDs stay taken
 		n.log.Warn("the schemas of the set-up file cannot keep their IDs, so the registry chooses them", zap.Error(err))

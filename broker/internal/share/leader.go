@@ -30,6 +30,7 @@ import (
 	"sluice/broker/internal/share/excerpt"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/sharestate"
+	"sluice/broker/internal/testctl/cleared"
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/wake"
@@ -54,7 +55,8 @@ type Options struct {
 	Brokers    backend.Peers // for dead letters; reaches this broker too
 	Controller backend.Channel
 	Clock      clock.Clock
-	LogTime    LogTime // nil if record timestamps follow Clock
+	LogTime    LogTime      // nil if record timestamps follow Clock
+	Cleared    *cleared.Set // may be nil
 	Log        *zap.Logger
 }
 

@@ -49,8 +49,9 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	p.update(func(*delivery.Window) {
 		previousErr = p.scanErr
 		p.scanErr = err
+		p.skipClearedLocked(logStart)
 		switch {
-		case p.queue != q: // the items were classified by another policy
+		case p.queue != q: // the items were classified for another queue
 		case !scan.Recall:
 			q.Trim(logStart)                                      // before Index takes the deleted offsets for unwanted ones
 			q.Index(l.Clock.NowMs(), items, offset, l.pressure()) // also those before an error

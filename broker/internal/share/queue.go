@@ -32,7 +32,9 @@ type queueState struct {
 	// A stale window cannot tell them from records that an administrator has skipped, so only the
 	// save, which such a window fails, reports them. A new window clears it.
 	unsavedLost int64
-	scanning    bool // the scan goroutine is running; spawnLocked sets and clears it
+	// clearedTo is the cleared offset for which skipClearedLocked has last replaced the queue.
+	clearedTo int64
+	scanning  bool // the scan goroutine is running; spawnLocked sets and clears it
 	// The errors of the last scan and of the last write of lossless dead letters. A success clears
 	// them, and so does having no dead letter to write.
 	scanErr, deadLetterErr error
@@ -154,6 +156,8 @@ func (p *sharePartition) withQueue(f func(*delivery.Queue)) (called bool, err er
 		if p.queue != q {
 			return // end may be for another isolation level
 		}
+		p.skipClearedLocked(logStart)
+		q = p.queue
 		q.Trim(logStart)
 		if end > p.readable || end == highWatermark {
 			p.flowingAtMs = p.leader.nowMs()

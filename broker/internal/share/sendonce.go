@@ -127,6 +127,7 @@ func (p *sharePartition) readSendsLocked(header string, windowMs int64) error {
 		s.last = map[sentID]jobcall.Position{}
 		s.order = nil
 	}
+	s.forgetClearedLocked(l.Cleared.Offset(p.key.Topic, p.key.Partition))
 	log := newLogReader(p.replica, p.query(0, lookAheadBytes, false))
 	defer log.close()
 	for s.next = max(s.next, p.replica.LogStartOffset()); s.next < end; {
@@ -165,11 +166,15 @@ func (p *sharePartition) noteSendsLocked(b record.Batch) error {
 // forgetLocked removes the IDs up to a time, and the oldest beyond maxSentIDs.
 func (s *sendLog) forgetLocked(upToMs int64) {
 	for len(s.order) > maxSentIDs || len(s.order) > 0 && s.order[0].clockMs <= upToMs {
-		if oldest := s.order[0]; s.last[oldest.id].Offset == oldest.offset {
-			delete(s.last, oldest.id)
-		}
-		s.order = s.order[1:]
+		s.forgetOldestLocked()
 	}
+}
+
+func (s *sendLog) forgetOldestLocked() {
+	if oldest := s.order[0]; s.last[oldest.id].Offset == oldest.offset {
+		delete(s.last, oldest.id)
+	}
+	s.order = s.order[1:]
 }
 
 // freeSendsLater frees p.sends once all of its IDs have left the window.

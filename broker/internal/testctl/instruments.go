@@ -23,7 +23,7 @@ func (c instruments) Isolated(id int32) bool { return c.links.Isolated(id) }
 
 // Adapt implements host.Instruments.
 func (c instruments) Adapt(s *host.Slot, o *node.Options) {
-	o.Test = node.TestHooks{Faults: &c.faults, Trace: &c.trace, NextProducerID: &c.nextProducerID}
+	o.Test = node.TestHooks{Faults: &c.faults, Trace: &c.trace, NextProducerID: &c.nextProducerID, Cleared: &c.cleared}
 	if c.Enabled() != nil {
 		return
 	}

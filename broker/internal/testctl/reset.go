@@ -73,6 +73,7 @@ func (c *Controls) empty(ctx context.Context, s *host.Slot) error {
 	if _, err := active.Controller().Do(ctx, metadata.Reset()); err != nil {
 		return err
 	}
+	c.cleared.Store(nil)
 	emptied := active.Image().Offset()
 	for _, n := range nodes {
 		if err := n.AwaitMetadata(ctx, emptied); err != nil {

@@ -22,6 +22,9 @@ func (c *Controls) SaveSnapshot(ctx context.Context, name string) (saved snapsho
 		}
 		return c.whileStoppedLocked(ctx, "snapshot saved", name, func() (err error) {
 			saved, err = c.store().Save(snapshot.Snapshot{Name: name, CreatedMs: clock.OrSystem(c.options().Clock).NowMs(), ClockOffsetMs: c.Clock().OffsetMs})
+			if err == nil {
+				c.clearedAtSnapshot[name] = c.cleared.Load()
+			}
 			return err
 		})
 	})
@@ -43,6 +46,7 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 			if err := c.store().Restore(name); err != nil {
 				return err
 			}
+			c.cleared.Store(c.clearedAtSnapshot[name]) // later ones would make groups skip the restored records
 			then := clock.NewAdjustableFrom(c.options().Clock)
 			then.Advance(time.Duration(saved.ClockOffsetMs) * time.Millisecond)
 			c.clock.Store(then)
@@ -65,7 +69,13 @@ func (c *Controls) Snapshots() ([]snapshot.Snapshot, error) {
 
 // DeleteSnapshot implements broker.Controls.
 func (c *Controls) DeleteSnapshot(ctx context.Context, name string) error {
-	return snapshotError(c.exclusively(ctx, func() error { return c.store().Delete(name) }))
+	return snapshotError(c.exclusively(ctx, func() error {
+		if err := c.store().Delete(name); err != nil {
+			return err
+		}
+		delete(c.clearedAtSnapshot, name)
+		return nil
+	}))
 }
 
 // whileStoppedLocked runs f between a clean stop and a start of all nodes. The nodes start even if f

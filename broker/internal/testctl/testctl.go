@@ -20,6 +20,7 @@ import (
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/node"
 	"sluice/broker/internal/node/kraft"
+	"sluice/broker/internal/testctl/cleared"
 	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/links"
 	"sluice/broker/internal/testctl/trace"
@@ -30,6 +31,8 @@ import (
 
 // ErrDisabled is returned by the methods of Controls unless they are enabled.
 var ErrDisabled = errors.New("test controls are off: use the dev profile, or set sluice.controls.enable=true")
+
+var errStarting = errors.New("the broker is starting")
 
 // Controls acts on the nodes of one host. Its exported methods are documented on broker.Controls.
 type Controls struct {
@@ -43,6 +46,11 @@ type Controls struct {
 	clock  atomic.Pointer[clock.Adjustable] // replaced by a restore, while all nodes are stopped
 	aging  sync.RWMutex                     // held while the logs and the clock advance
 
+	// cleared is set by Clear and emptied by Reset. clearedAtSnapshot has its offsets as of each snapshot
+	// that this process has saved; the host's turn guards it.
+	cleared           cleared.Set
+	clearedAtSnapshot map[string]cleared.Offsets
+
 	// nextProducerID survives a restore, so that a new producer never shares the ID of an old one.
 	nextProducerID atomic.Int64
 }
@@ -51,6 +59,7 @@ type Controls struct {
 // interrupted, because no node may open a half restored directory.
 func Attach(h *host.Host, log *zap.Logger) (*Controls, error) {
 	c := &Controls{host: h, slots: h.Slots(), log: log, links: links.New(), delays: map[*host.Slot]*followerDelay{}}
+	c.clearedAtSnapshot = map[string]cleared.Offsets{}
 	for _, s := range c.slots {
 		c.delays[s] = &followerDelay{}
 	}
@@ -73,7 +82,7 @@ func (c *Controls) Enabled() error {
 // usable returns nil if the controls are enabled and every node has started once.
 func (c *Controls) usable() error {
 	if !c.host.Started() {
-		return errors.New("the broker is starting")
+		return errStarting
 	}
 	return c.Enabled()
 }
@@ -89,16 +98,24 @@ func (c *Controls) exclusively(ctx context.Context, f func() error) error {
 // onWholeCluster is exclusively for an operation that must reach every node of the cluster.
 func (c *Controls) onWholeCluster(ctx context.Context, f func() error) error {
 	return c.exclusively(ctx, func() error {
-		n, o := c.slots[0].Node(), c.options()
-		brokers := 0
-		for range n.Image().Brokers() {
-			brokers++
-		}
-		if !n.IsBroker() || brokers > len(c.slots) || o.ClusterSize == 0 && kraft.HasPeers(o.Static) {
-			return conflictf("this control needs all nodes in one process: run a single node, or use --nodes")
+		if err := c.checkWholeCluster(); err != nil {
+			return err
 		}
 		return f()
 	})
+}
+
+// checkWholeCluster returns nil if this process runs every node of the cluster.
+func (c *Controls) checkWholeCluster() error {
+	n, o := c.slots[0].Node(), c.options()
+	brokers := 0
+	for range n.Image().Brokers() {
+		brokers++
+	}
+	if !n.IsBroker() || brokers > len(c.slots) || o.ClusterSize == 0 && kraft.HasPeers(o.Static) {
+		return conflictf("this control needs all nodes in one process: run a single node, or use --nodes")
+	}
+	return nil
 }
 
 // reachable returns the nodes that are running and not isolated.

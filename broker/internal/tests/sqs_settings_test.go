@@ -71,6 +71,20 @@ func TestPurge_EndsTheDeduplicationIDs(t *testing.T) {
 	})
 }
 
+func TestClear_EndsTheDeduplicationIDs(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q.fifo")
+		for range 3 {
+			w.Clear()
+			for range 2 {
+				c.do("SendMessage", "q.fifo", object{"MessageBody": "a", "MessageGroupId": "g", "MessageDeduplicationId": "id"})
+			}
+			c.Equal(c.counts("q.fifo"), "1 0 0")
+			c.receive("q.fifo", "a") // its lease must not block the group after the clear
+		}
+	})
+}
+
 func TestRedrivePolicy_ThatNamesItsOwnQueueMovesNothing(t *testing.T) {
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")

@@ -46,6 +46,9 @@ type Options struct {
 	SetPasswords bool
 	// NewSchemaIDs lets the registry choose the IDs and versions that the file states.
 	NewSchemaIDs bool
+	// SeedRound, unless empty, has the records written also to topics that have had records. Each value
+	// writes them once more.
+	SeedRound string
 }
 
 // Step is one change.

@@ -215,13 +215,16 @@ func validates(t setup.Topic, part string) bool {
 
 // producer returns an ID far above those that a cluster allocates.
 func (s *seeding) producer(t *kmsg.MetadataResponseTopic) record.ProducerID {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %x", t.TopicID, len(t.Partitions), s.digest))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %x%s", t.TopicID, len(t.Partitions), s.digest, s.SeedRound))
 	return record.ProducerID(1<<62 | binary.BigEndian.Uint64(sum[:])>>3)
 }
 
 // progress returns how many records each partition has. wanted means that some are missing, and that
 // the topic has never had any others.
 func (s *seeding) progress(ctx context.Context, t *kmsg.MetadataResponseTopic) (written map[int32]int64, wanted bool, _ error) {
+	if s.SeedRound != "" { // the round's producer is new, so its sequences start at 0 whatever the offsets are
+		return nil, true, nil
+	}
 	ends, err := s.admin.ListEndOffsets(ctx, s.topic)
 	if err := cmp.Or(err, ends.Error()); err != nil {
 		return nil, false, client.Failed("list the offsets of topic "+s.topic, err, "")

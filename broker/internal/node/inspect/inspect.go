@@ -14,6 +14,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/testctl/cleared"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
 	"sluice/replication/fetcher"
@@ -38,6 +39,7 @@ type Node struct {
 	Groups       *coordinator.Runtime[*group.Machine]
 	Rebalances   func(yield func(groupType string, n int64) bool)
 	Transactions *coordinator.Runtime[*txn.Machine]
+	Cleared      *cleared.Set // may be nil
 	Clock        clock.Clock
 	Log          *zap.Logger
 }

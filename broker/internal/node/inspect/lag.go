@@ -60,6 +60,9 @@ func (n *Node) lags(yield func(metrics.Lag) bool) {
 	}
 	var batch []group.Progress
 	for offset := range n.allOffsets {
+		if t, exists := r.image.Topic(offset.Topic); exists && offset.Offset >= 0 {
+			offset.Offset = max(offset.Offset, n.Cleared.Offset(t.ID, offset.Partition))
+		}
 		batch = append(batch, offset)
 		if len(batch) < lagBatch {
 			continue

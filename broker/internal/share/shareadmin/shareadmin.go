@@ -186,6 +186,11 @@ func (o *Offsets) Describe(ctx context.Context, key sharestate.Key) (s sharestat
 	if err != nil || s.StartOffset == sharestate.Unset || s.Completed == -1 {
 		return s, -1, err
 	}
+	// A group without members saves its position past the cleared records only with its next fetch.
+	if cleared := o.Queues.Leader.Cleared.Offset(key.Topic, key.Partition); s.StartOffset < cleared {
+		s.StartOffset = cleared
+		s.Completed = 0
+	}
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.ReplicaID = -1
 	request.Topics = []kmsg.ListOffsetsRequestTopic{{

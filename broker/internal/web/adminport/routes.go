@@ -1,22 +1,15 @@
 package adminport
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
-	"io"
 	"net/http"
 	"slices"
-	"time"
 
 	"sluice/broker/internal/node"
-	"sluice/broker/internal/testctl"
 	"sluice/broker/internal/web/diagnostics"
 	"sluice/broker/internal/web/guard"
 	"sluice/broker/internal/web/route"
 )
-
-const resetTimeout = 30 * time.Second
 
 // Dialect is the form of the JSON API.
 var Dialect = route.Dialect{Title: "Sluice admin API", Prefix: "/api/v1", ContentType: "application/json", ErrorBody: route.NewProblem}
@@ -64,38 +57,4 @@ func (p *Port) serveMetrics(w http.ResponseWriter, r *http.Request) {
 func (p *Port) serveInstance(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(map[string]string{"id": p.slot.InstanceID()}) // fails only if the caller is gone
-}
-
-func (p *Port) servePreviewReset(w http.ResponseWriter, _ *http.Request) {
-	topics, err := p.controls.PreviewReset(p.slot)
-	if err != nil {
-		refuseReset(w, err)
-		return
-	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(map[string][]string{"topics": topics}) // fails only if the caller is gone
-}
-
-func refuseReset(w http.ResponseWriter, err error) {
-	status := http.StatusServiceUnavailable
-	if errors.Is(err, testctl.ErrResetRefused) {
-		status = http.StatusForbidden
-	}
-	http.Error(w, err.Error(), status)
-}
-
-func (p *Port) serveReset(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
-		// Stricter than the guard: no page of this origin uses the route.
-		http.Error(w, "a web page may not reset a broker", http.StatusForbidden)
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), resetTimeout)
-	defer cancel()
-	if err := p.controls.Reset(ctx, p.slot); err != nil {
-		refuseReset(w, err)
-		return
-	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = io.WriteString(w, "reset\n")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +21,7 @@ func NewResetCommand() *cobra.Command {
 	var f adminport.Flags
 	var format output.Format
 	var dryRun output.DryRun
+	var keepClients bool
 	cmd := &cobra.Command{
 		Use:   "reset",
 		Short: "Empty a Sluice broker of the dev profile, without a restart",
@@ -28,13 +30,18 @@ transactions, producer state, dynamic configs, quotas, ACLs and stored SCRAM use
 connected. Restart consumers: one may otherwise continue at its old offset in a new topic of the
 same name.
 
+With --keep-clients it removes only the records of topics and queues. Running consumers, producers
+and serializers go on, and offsets do not start again at 0.
+
 The broker refuses if it runs with Kafka's defaults. A secured broker needs a login and, with ACLs, ALTER on the cluster.
 
 It is POST /reset on the admin port, for programs in any language.`,
 		Example: `  sluice reset
+  sluice reset --keep-clients
   sluice reset -b localhost:19092
   sluice reset --admin localhost:19644
-  curl -fsS -X POST localhost:9644/reset`,
+  curl -fsS -X POST localhost:9644/reset
+  curl -fsS localhost:9644/reset -d '{"keep_clients": true}'`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			admin, err := f.Open(cmd)
@@ -42,10 +49,10 @@ It is POST /reset on the admin port, for programs in any language.`,
 				return err
 			}
 			if dryRun {
-				return previewReset(cmd, admin, format)
+				return previewReset(cmd, admin, format, keepClients)
 			}
 			began := time.Now()
-			if _, err := admin.Ask(cmd.Context(), http.MethodPost, "/reset"); err != nil {
+			if err := reset(cmd.Context(), admin, keepClients); err != nil {
 				return err
 			}
 			took := time.Since(began).Round(time.Millisecond)
@@ -53,29 +60,68 @@ It is POST /reset on the admin port, for programs in any language.`,
 			return format.Print(cmd.OutOrStdout(), result, output.Line(fmt.Sprintf("%s is empty, after %v", admin.Address, took)))
 		},
 	}
+	cmd.Flags().BoolVar(&keepClients, "keep-clients", false, "remove only the records, so that running clients go on")
 	dryRun.AddFlag(cmd)
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
 }
 
-func previewReset(cmd *cobra.Command, admin *adminport.Client, format output.Format) error {
-	ctx, cancel := context.WithTimeout(cmd.Context(), admin.Timeout)
+// resetPreview is the response to GET /reset/preview.
+type resetPreview struct {
+	Topics         []string `json:"topics"`
+	CanKeepClients bool     `json:"can_keep_clients"`
+}
+
+func askPreview(ctx context.Context, admin *adminport.Client, keepClients bool) (preview resetPreview, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, admin.Timeout)
 	defer cancel()
 	response, err := admin.Do(ctx, http.MethodGet, "/reset/preview", nil)
 	if err != nil {
-		return err
+		return preview, err
 	}
 	defer response.Body.Close()
-	var preview struct{ Topics []string }
 	if err := json.NewDecoder(response.Body).Decode(&preview); err != nil {
-		return fmt.Errorf("read the response of %s: %w", admin.Address, err)
+		return preview, fmt.Errorf("read the response of %s: %w", admin.Address, err)
+	}
+	if keepClients && !preview.CanKeepClients {
+		return preview, fmt.Errorf("the broker at %s is too old for --keep-clients: upgrade it, or reset without that flag", admin.Address)
+	}
+	return preview, nil
+}
+
+func reset(ctx context.Context, admin *adminport.Client, keepClients bool) error {
+	if !keepClients {
+		_, err := admin.Ask(ctx, http.MethodPost, "/reset")
+		return err
+	}
+	// Release 0.4 ignores the body, and would delete the topics.
+	if _, err := askPreview(ctx, admin, keepClients); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, admin.Timeout)
+	defer cancel()
+	response, err := admin.Do(ctx, http.MethodPost, "/reset", strings.NewReader(`{"keep_clients": true}`))
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
+}
+
+func previewReset(cmd *cobra.Command, admin *adminport.Client, format output.Format, keepClients bool) error {
+	preview, err := askPreview(cmd.Context(), admin, keepClients)
+	if err != nil {
+		return err
+	}
+	each, rest := "would delete topic", "would delete all groups, schemas, dynamic configs, quotas, ACLs and stored users of "
+	if keepClients {
+		each, rest = "would empty topic", "would keep all topics, groups, schemas, dynamic configs, quotas, ACLs and stored users of "
 	}
 	result := map[string]any{"admin": admin.Address, "topics": preview.Topics, "dryRun": true}
 	return format.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
 		for _, topic := range preview.Topics {
-			fmt.Fprintln(w, "would delete topic", output.Clean(topic))
+			fmt.Fprintln(w, each, output.Clean(topic))
 		}
-		return output.Line("would delete all groups, schemas, dynamic configs, quotas, ACLs and stored users of " + admin.Address)(w)
+		return output.Line(rest + admin.Address)(w)
 	})
 }
