@@ -35,6 +35,7 @@ const (
 	lz4Block4MiB        = 7
 	lz4WrittenBlock     = 64 << 10
 	lz4MaxRatio         = 255
+	lz4UsualRatio       = 4
 	lz4DefaultKafkaFast = 9 // Kafka's default level, at which it uses the fast compressor instead of HC
 )
 
@@ -125,13 +126,26 @@ func (l *lz4Source) fill(dst []byte) ([]byte, error) {
 	if stored {
 		return append(dst, block...), nil
 	}
-	room := min(l.blockMax, lz4MaxRatio*size)
-	grown := slices.Grow(dst, room)
-	n, err := lz4.UncompressBlock(block, grown[len(dst):len(dst)+room])
-	if err != nil {
-		return dst, fmt.Errorf("lz4: %w", err)
+	return appendLz4Block(dst, block, min(l.blockMax, lz4MaxRatio*size))
+}
+
+// appendLz4Block appends a block's output, which is at most most bytes. A block does not state that
+// size, so it tries more and more room. Room for the most would cost an allocation of 4 MiB for each
+// batch of the clients that declare such blocks, as franz-go and Sarama do.
+func appendLz4Block(dst, block []byte, most int) ([]byte, error) {
+	room := min(most, max(cap(dst)-len(dst), lz4UsualRatio*len(block)))
+	for {
+		dst = slices.Grow(dst, room)
+		n, err := lz4.UncompressBlock(block, dst[len(dst):len(dst)+room])
+		if err == nil {
+			return dst[:len(dst)+n], nil
+		}
+		// The library has one error for too little room and for corrupt input.
+		if room == most {
+			return dst, fmt.Errorf("lz4: %w", err)
+		}
+		room = min(most, lz4UsualRatio*room)
 	}
-	return grown[:len(dst)+n], nil
 }
 
 func (l *lz4Source) close() {}
