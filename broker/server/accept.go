@@ -75,7 +75,7 @@ func (s *Server) start(l *listener, socket net.Conn, ip string) {
 		tcp.SetWriteBuffer(l.config.SendBufferBytes) // best effort
 	}
 	if l.config.TLS != nil {
-		socket = tls.Server(&handshakeSocket{Conn: socket}, l.config.TLS)
+		socket = tls.Server(&handshakeSocket{backlogSocket: backlogSocket{Conn: socket}}, l.config.TLS)
 	}
 	c := newConn(s, &l.config, socket)
 	s.open.Lock()

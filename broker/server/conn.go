@@ -54,6 +54,7 @@ type Conn struct {
 	member       cohortMember
 	writer       writer
 	directWriter directWriter
+	tlsWriter    *tlsWriter // nil without TLS or non-blocking writes; set before the first request
 	queue        queue
 }
 

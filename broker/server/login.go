@@ -59,7 +59,8 @@ func (c *Conn) handshake() (ok bool) {
 	}
 	timeout := min(handshakeTimeout, c.server.limits.Load().IdleTimeout)
 	defer c.loginClock.after(timeout, func() { c.close(errHandshakeTimeout) })()
-	if below, queues := encrypted.NetConn().(*handshakeSocket); queues {
+	below, wrapped := encrypted.NetConn().(*handshakeSocket)
+	if wrapped {
 		below.shaking = c
 		defer func() {
 			below.endTurn()
@@ -69,6 +70,9 @@ func (c *Conn) handshake() (ok bool) {
 	switch err := encrypted.Handshake(); {
 	case err == nil:
 		c.reader.activeAt = time.Now() // the wait for a turn is not the client's idleness
+		if wrapped && below.enable() {
+			c.tlsWriter = &tlsWriter{encrypted: encrypted, below: &below.backlogSocket}
+		}
 		return true
 	case c.server.draining.Load(), errors.Is(err, io.EOF), errors.As(err, new(syscall.Errno)):
 		c.close(nil)

@@ -5,7 +5,6 @@ package server
 // turn only while the broker computes, never while it waits for the client, so silent clients hold none.
 
 import (
-	"net"
 	"sync"
 	"time"
 )
@@ -34,9 +33,9 @@ func (c *Conn) takeLoginTurn(since time.Time) (end func(), err error) {
 }
 
 // A handshakeSocket lies below TLS. During the handshake it holds a turn from each read to the next.
-// Only the reader goroutine uses the fields.
+// Only the reader goroutine uses shaking and end.
 type handshakeSocket struct {
-	net.Conn
+	backlogSocket
 	shaking *Conn  // nil outside the handshake
 	end     func() // nil without a turn
 }

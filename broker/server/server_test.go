@@ -50,7 +50,14 @@ func startTCP(t testing.TB, d Dispatcher, limits Limits) (*Server, string) {
 
 func startLogged(t testing.TB, d Dispatcher, limits Limits, log *zap.Logger) (*Server, string) {
 	t.Helper()
-	s := New(Options{Dispatcher: d, Limits: limits, Log: log, Listeners: []ListenerConfig{{Name: "PLAINTEXT", Addresses: []string{"127.0.0.1:0"}}}})
+	return startListener(t, Options{Dispatcher: d, Limits: limits, Log: log}, ListenerConfig{Name: "PLAINTEXT"})
+}
+
+func startListener(t testing.TB, o Options, l ListenerConfig) (*Server, string) {
+	t.Helper()
+	l.Addresses = []string{"127.0.0.1:0"}
+	o.Listeners = []ListenerConfig{l}
+	s := New(o)
 	if err := s.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +69,7 @@ func startLogged(t testing.TB, d Dispatcher, limits Limits, log *zap.Logger) (*S
 			t.Error("shutdown:", err)
 		}
 	})
-	return s, s.Addrs("PLAINTEXT")[0].String()
+	return s, s.Addrs(l.Name)[0].String()
 }
 
 // client is the other end of a connection.

@@ -17,8 +17,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// The dispatcher sees the SNI name, and a failed handshake is logged.
-func TestServer_TLS(t *testing.T) {
+func selfSigned(t *testing.T) *tls.Config {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -28,10 +28,15 @@ func TestServer_TLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}}
+}
+
+// The dispatcher sees the SNI name, and a failed handshake is logged.
+func TestServer_TLS(t *testing.T) {
 	name := dispatcherFunc(func(r *Request) Reply { return Now(answer(r, r.Conn.ServerName())) })
 	core, logs := observer.New(zap.InfoLevel)
 	s := New(Options{Dispatcher: name, Log: zap.New(core), Listeners: []ListenerConfig{
-		{Name: "SSL", Addresses: []string{"127.0.0.1:0"}, TLS: &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}}},
+		{Name: "SSL", Addresses: []string{"127.0.0.1:0"}, TLS: selfSigned(t)},
 		{Name: "PLAINTEXT", Addresses: []string{"127.0.0.1:0"}},
 	}})
 	if err := s.Listen(); err != nil {

@@ -260,10 +260,18 @@ func (w *writer) sent() {
 	w.vectors = w.array[:0]
 }
 
+// output returns where blocking writes go.
+func (c *Conn) output() io.Writer {
+	if c.tlsWriter != nil {
+		return c.tlsWriter
+	}
+	return c.socket
+}
+
 func (c *Conn) write(b []byte) error {
 	for len(b) > 0 {
 		c.armWrite()
-		n, err := c.socket.Write(b[:min(len(b), stepBytes)])
+		n, err := c.output().Write(b[:min(len(b), stepBytes)])
 		c.stats.bytesOut.Add(int64(n))
 		if err != nil && !c.progressed(int64(n), err) {
 			return err
@@ -279,7 +287,7 @@ func (c *Conn) writeVectors() error {
 		together, rest := w.step()
 		for len(together) > 0 {
 			c.armWrite()
-			n, err := together.WriteTo(c.socket)
+			n, err := together.WriteTo(c.output())
 			c.stats.bytesOut.Add(n)
 			if err != nil && !c.progressed(n, err) {
 				return err

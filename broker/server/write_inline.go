@@ -13,7 +13,8 @@ const inlineBytes = 16 << 10
 // that is cheaper and faster than starting a writer. But pipelined requests tend to complete together,
 // as when a follower's fetch commits them, and a writer then sends their responses in one write.
 func (c *Conn) canWriteInlineLocked(r *Request) bool {
-	return c.directWriter.direct() && r.next == nil && r.kind == replyNow && frame.LengthBytes+r.response.Size() <= inlineBytes
+	canTry := c.directWriter.direct() || c.tlsWriter != nil
+	return canTry && r.next == nil && r.kind == replyNow && frame.LengthBytes+r.response.Size() <= inlineBytes
 }
 
 // writeInline writes as much of the next response as possible without blocking, and starts a writer
@@ -26,14 +27,11 @@ func (c *Conn) writeInline() {
 	}
 	r, out := batch[0], NewBuffer(inlineBytes)
 	err := r.response.appendTo(out)
-	left := out.B
+	left, done := out.B, false
 	if err == nil {
-		c.armWrite()
-		n := c.directWriter.tryWrite(left)
-		c.stats.bytesOut.Add(int64(n))
-		left = left[n:]
+		left, done = c.tryWrite(left)
 	}
-	if err != nil || len(left) > 0 {
+	if !done {
 		go c.writeRest(r, bytes, out, left, err)
 		return
 	}
@@ -44,8 +42,25 @@ func (c *Conn) writeInline() {
 	}
 }
 
+// tryWrite writes without blocking, and returns the bytes that it did not take. With TLS it may take
+// them all and still not be done.
+func (c *Conn) tryWrite(p []byte) (left []byte, done bool) {
+	c.armWrite()
+	taken, waiting := 0, false
+	if c.tlsWriter != nil {
+		taken, waiting = c.tlsWriter.tryWrite(p)
+	} else {
+		taken = c.directWriter.tryWrite(p)
+	}
+	c.stats.bytesOut.Add(int64(taken))
+	return p[taken:], taken == len(p) && !waiting
+}
+
 // writeRest finishes writeInline. left is the unwritten part of out, and err is an encoding error.
 func (c *Conn) writeRest(r *Request, bytes int, out *Buffer, left []byte, err error) {
+	if err == nil && c.tlsWriter != nil {
+		err = c.tlsWriter.below.drain() // or the end of this response would wait for the next one
+	}
 	if err == nil {
 		err = c.write(left)
 	}
