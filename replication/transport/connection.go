@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -29,7 +30,7 @@ type connection struct {
 	writing  chan struct{}   // write lock; also orders inFlight
 	last     int32           // last correlation id; guarded by writing
 	inFlight chan *call      // calls awaiting a response, in send order
-	reader   *bufio.Reader   // used only by run
+	reader   *bufio.Reader   // used only by run, or with CallerReads by the caller once ready is closed
 	callers  atomic.Int32    // requests that are using this connection
 	state    connectionState // guarded by itself
 }
@@ -65,11 +66,17 @@ func (c *connection) run() {
 	defer c.client.forget(c)
 	err := c.connect()
 	c.client.connected(c.node.ID, err)
-	if err == nil {
-		close(c.ready)
-		for err == nil {
-			err = c.readResponse()
-		}
+	if err != nil {
+		c.abandon(err)
+		return
+	}
+	close(c.ready)
+	if c.client.options.CallerReads {
+		<-c.broken
+		return
+	}
+	for err == nil {
+		err = c.readResponse()
 	}
 	c.abandon(err)
 }
@@ -145,7 +152,7 @@ func (c *connection) connect() error {
 	c.reader = bufio.NewReader(opened)
 	stop := context.AfterFunc(ctx, func() { c.abandon(fmt.Errorf("connection setup timed out: %w", ctx.Err())) })
 	defer stop()
-	return c.learnVersions(opened)
+	return c.learnVersions()
 }
 
 // errSelfConnect rejects a TCP self-connection.
@@ -162,7 +169,7 @@ func isSelfConnect(conn net.Conn) bool {
 // apiVersionsVersion is supported by every KRaft node.
 const apiVersionsVersion = 3
 
-func (c *connection) learnVersions(opened net.Conn) error {
+func (c *connection) learnVersions() error {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "sluice", "1"
 	req.SetVersion(apiVersionsVersion)
@@ -171,11 +178,7 @@ func (c *connection) learnVersions(opened net.Conn) error {
 	if err != nil {
 		return err
 	}
-	if _, err := opened.Write(bytes); err != nil {
-		return err
-	}
-	c.inFlight <- pending
-	if err := c.readResponse(); err != nil {
+	if err := c.writeAndRead(bytes, pending); err != nil {
 		return err
 	}
 	resp := pending.response.(*kmsg.ApiVersionsResponse)
@@ -234,6 +237,9 @@ func (c *connection) request(ctx context.Context, req kmsg.Request, minVersion i
 	if err := c.negotiate(req, minVersion); err != nil {
 		return nil, err
 	}
+	if c.client.options.CallerReads {
+		return c.exchange(ctx, req)
+	}
 	pending, err := c.write(ctx, req)
 	if err != nil {
 		return nil, err
@@ -255,6 +261,35 @@ func (c *connection) request(ctx context.Context, req kmsg.Request, minVersion i
 	default:
 		return nil, c.unreachable()
 	}
+}
+
+// exchange sends a request and reads its response on the caller's goroutine.
+func (c *connection) exchange(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	stop := context.AfterFunc(ctx, func() {
+		c.abandon(fmt.Errorf("%s request: %w", kmsg.NameForKey(req.Key()), ctx.Err()))
+	})
+	defer stop()
+	c.last++
+	pending := newCall(req, c.last)
+	bytes, err := c.encode(req, pending)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.writeAndRead(bytes, pending); err != nil {
+		c.abandon(err)
+		return nil, cmp.Or(ctx.Err(), c.unreachable())
+	}
+	c.client.lent.replace(pending.pooled)
+	return pending.response, nil
+}
+
+// writeAndRead needs a connection that nothing else uses.
+func (c *connection) writeAndRead(request []byte, pending *call) error {
+	if _, err := c.state.net.Write(request); err != nil {
+		return fmt.Errorf("write: %w", err)
+	}
+	c.inFlight <- pending
+	return c.readResponse()
 }
 
 // longAgo is a past deadline, which interrupts a write.

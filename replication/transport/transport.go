@@ -1,7 +1,7 @@
 // Package transport sends requests to other nodes of the cluster. It handles framing and version
 // negotiation; callers interpret responses and decide on retries.
 //
-// A Client pipelines requests over one connection per node, each with one reader goroutine.
+// A Client pipelines requests over one connection per node, each with one reader at a time.
 // Responses arrive in request order, so requests that can wait long, such as Fetch, need their own
 // Client.
 package transport
@@ -44,6 +44,10 @@ type Options struct {
 	// ReuseResponses saves an allocation per response. The caller must send one request at a time,
 	// and a response's byte slices are valid only until the next request.
 	ReuseResponses bool
+	// CallerReads saves a hand-over between goroutines per response. The caller must send one request
+	// at a time. A cancellation then closes the connection, and only a request notices that the node
+	// has closed it.
+	CallerReads bool
 }
 
 // Defaults of Options, and the limit on in-flight requests per connection.

@@ -93,6 +93,7 @@ func (n *Node) fetchOptions(clientID string) transport.Options {
 	o := n.transportOptions(clientID, n.static.InterBrokerListenerName)
 	o.MaxResponseBytes = math.MaxInt32
 	o.ReuseResponses = true // a fetcher appends the records before its next request
+	o.CallerReads = true
 	return o
 }
 
