@@ -45,12 +45,16 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 			return
 		}
 		wait := s.admission.creationDelay(&l.config, time.Now(), s.limits.Load())
-		if wait > 0 && !s.pause(wait) || !s.reserveConnection(&l.config) {
+		got := roomNone
+		if wait <= 0 || s.pause(wait) {
+			got = s.reserveConnection(&l.config)
+		}
+		if got == roomNone {
 			s.admission.release(&l.config, ip)
 			socket.Close()
 			return
 		}
-		s.start(l, socket, ip)
+		s.start(l, socket, ip, got)
 		if l.config.InterBroker {
 			s.evictExcess()
 		}
@@ -70,7 +74,7 @@ func (s *Server) pause(d time.Duration) bool {
 }
 
 // start serves one accepted socket.
-func (s *Server) start(l *listener, socket net.Conn, ip string) {
+func (s *Server) start(l *listener, socket net.Conn, ip string, got room) {
 	if tcp, ok := socket.(*net.TCPConn); ok && l.config.SendBufferBytes > 0 {
 		tcp.SetWriteBuffer(l.config.SendBufferBytes) // best effort
 	}
@@ -78,6 +82,10 @@ func (s *Server) start(l *listener, socket net.Conn, ip string) {
 		socket = tls.Server(&handshakeSocket{backlogSocket: backlogSocket{Conn: socket}}, l.config.TLS)
 	}
 	c := newConn(s, &l.config, socket)
+	if got == roomSpare {
+		c.spare = true
+		s.spares.add(c)
+	}
 	s.open.Lock()
 	s.open.conns[c] = struct{}{}
 	s.open.Unlock()
@@ -87,7 +95,7 @@ func (s *Server) start(l *listener, socket net.Conn, ip string) {
 		defer s.wait.Done()
 		c.serve()
 		c.reader.resize(0)
-		s.connMemory.Release(c.memoryBytes)
+		c.releaseConnectionMemory()
 		s.open.Lock()
 		delete(s.open.conns, c)
 		s.open.Unlock()

@@ -33,6 +33,7 @@ type Conn struct {
 	interBroker bool  // on a listener for other brokers
 	ofClient    bool  // on neither such a listener nor a controller's
 	memoryBytes int64 // its constant part of the server's connMemory
+	spare       bool  // it has a place in the server's spares instead; only the reader clears it
 	socket      net.Conn
 	ctx         context.Context
 	cancel      context.CancelFunc

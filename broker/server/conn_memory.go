@@ -25,29 +25,46 @@ func (l *ListenerConfig) connectionBytes() int64 {
 
 func (l *ListenerConfig) forClients() bool { return !l.InterBroker && !l.Controller }
 
-// reserveConnection blocks the acceptor until there is memory for another connection, so that further
-// clients wait in the backlog. It returns false if the server stops first.
-func (s *Server) reserveConnection(l *ListenerConfig) bool {
+// A room is what the acceptor has found for a new connection.
+type room uint8
+
+const (
+	roomNone room = iota // the server stops
+	roomReserved
+	roomSpare
+)
+
+// reserveConnection blocks the acceptor until there is room for another connection, so that further
+// clients wait in the backlog.
+func (s *Server) reserveConnection(l *ListenerConfig) room {
 	bytes := l.connectionBytes()
 	defer s.startRelief()
 	if !l.forClients() { // clients must not lock out the cluster's own nodes
 		s.connMemory.Charge(bytes)
-		return true
+		return roomReserved
 	}
 	if s.connMemory.TryReserve(bytes) {
-		return true
+		return roomReserved
 	}
 	s.startRelief()
 	if s.admission.mayWarn(time.Now()) {
 		s.log.Warn("connections use all of their memory; new clients wait (add memory, or set max.connections)",
 			zap.String("listener", l.Name), zap.Int("connections", s.Connections()))
 	}
+	if l.SharedWithBrokers {
+		if !s.awaitSparePlace() {
+			return roomNone
+		}
+		return roomSpare
+	}
 	granted := make(chan struct{})
 	claim := s.connMemory.Claim(bytes, func() { close(granted) })
 	select {
 	case <-granted:
-		return true
 	case <-s.stop:
-		return !claim.Withdraw()
+		if claim.Withdraw() {
+			return roomNone
+		}
 	}
+	return roomReserved
 }

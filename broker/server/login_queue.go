@@ -84,6 +84,12 @@ func (l *loginClock) resume() {
 	l.pausedAt = time.Time{}
 }
 
+func (l *loginClock) elapsed() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.elapsedLocked()
+}
+
 func (l *loginClock) elapsedLocked() time.Duration {
 	if l.pausedAt.IsZero() {
 		return time.Since(l.start)

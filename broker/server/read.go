@@ -110,6 +110,11 @@ func (c *Conn) nextRequest() (*Request, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.spare && c.reader.recentLength == 0 { // the first request
+		if err := c.awaitConnectionMemory(length); err != nil {
+			return nil, err
+		}
+	}
 	if err := c.awaitTurn(length); err != nil {
 		return nil, err
 	}

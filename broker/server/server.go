@@ -78,6 +78,8 @@ type ListenerConfig struct {
 	// InterBroker marks a listener dedicated to other brokers. At Limits.Connections, the server
 	// evicts a client connection to admit one of theirs.
 	InterBroker bool
+	// SharedWithBrokers marks a listener for both clients and other brokers; see spare.go.
+	SharedWithBrokers bool
 	// Controller marks a controller listener, whose connections never wait for Options.ConnectionMemory.
 	Controller bool
 }
@@ -133,6 +135,7 @@ type Server struct {
 	preLogin   budget // requests of unauthenticated clients
 	connMemory *memory.Pool
 	relief     relief
+	spares     spares
 	logins     turns // at the cryptography of logins
 	trials     turns // at building a response of unknown size
 	cohort     cohort

@@ -37,6 +37,7 @@ func Configs(c *config.Broker, inMemory bool) (clients, controllers []server.Lis
 	}
 	for i := range clients {
 		clients[i].InterBroker = len(clients) > 1 && clients[i].Name == c.InterBrokerListenerName
+		clients[i].SharedWithBrokers = len(clients) == 1
 	}
 	return clients, controllers
 }

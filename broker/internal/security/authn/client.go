@@ -21,6 +21,9 @@ import (
 	"sluice/internal/scram"
 )
 
+// loginClientID begins like a broker's other client IDs, which get past clients that wait for a connection.
+const loginClientID = "broker-login"
+
 const maxLoginResponseBytes = 64 << 10
 
 // newLogin returns the client side of a mechanism, with the account in the listener's JAAS.
@@ -147,5 +150,5 @@ func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Me
 }
 
 func roundTrip(conn net.Conn, request kmsg.Request, response kmsg.Response) error {
-	return codec.Exchange(conn, new("sluice"), request, response, maxLoginResponseBytes)
+	return codec.Exchange(conn, new(loginClientID), request, response, maxLoginResponseBytes)
 }
