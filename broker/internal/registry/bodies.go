@@ -15,7 +15,7 @@ import (
 // A streamer is a body that writes itself.
 type streamer interface{ stream(io.Writer) }
 
-// rawBody is a schema's text, sent as it is.
+// rawBody is sent as it is.
 type rawBody string
 
 func (b rawBody) stream(w io.Writer) { _, _ = io.WriteString(w, string(b)) }
@@ -39,7 +39,7 @@ func (l versionList) stream(w io.Writer) {
 		}
 		body := bodyOf(v)
 		body.Aliases = l.aliases[v.Subject]
-		jsonBody{body}.stream(w)
+		body.stream(w)
 	}
 	rawBody("]").stream(w)
 }
@@ -48,12 +48,14 @@ type jsonBody struct{ value any }
 
 // stream ignores errors: the types of this file always encode, and a write fails only if the client has
 // gone. The text has no final newline, since scripts compare it with Confluent's.
-func (b jsonBody) stream(w io.Writer) {
+func (b jsonBody) stream(w io.Writer) { _, _ = w.Write(encodeJSON(b.value)) }
+
+func encodeJSON(value any) []byte {
 	var encoded bytes.Buffer
 	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(b.value)
-	_, _ = w.Write(bytes.TrimSuffix(encoded.Bytes(), []byte("\n")))
+	_ = encoder.Encode(value)
+	return bytes.TrimSuffix(encoded.Bytes(), []byte("\n"))
 }
 
 type versionBody struct {
@@ -67,14 +69,22 @@ type versionBody struct {
 	MaxID       int32               `json:"maxId,omitempty"`
 	TimestampMs int64               `json:"ts"`
 	Deleted     bool                `json:"deleted"`
+
+	text schemaText // Text is empty until the body is sent
 }
+
+func (b versionBody) stream(w io.Writer) { b.text.streamWithin(w, &b, &b.Text) }
 
 type registration struct {
 	ID      int32  `json:"id"`
 	Version int32  `json:"version"`
 	GUID    string `json:"guid"`
 	catalog.Definition
+
+	text schemaText // Text is empty until the body is sent
 }
+
+func (b registration) stream(w io.Writer) { b.text.streamWithin(w, &b, &b.Text) }
 
 type verdict struct {
 	Compatible bool     `json:"is_compatible"`
@@ -97,8 +107,8 @@ type modeBody struct {
 
 func bodyOf(v *catalog.Version) versionBody {
 	return versionBody{
-		Subject: v.Subject, Version: v.Number, ID: new(v.ID), GUID: v.GUID.String(), Definition: *v.Whole(),
-		TimestampMs: v.TimestampMs, Deleted: v.Deleted,
+		Subject: v.Subject, Version: v.Number, ID: new(v.ID), GUID: v.GUID.String(), Definition: v.Definition,
+		TimestampMs: v.TimestampMs, Deleted: v.Deleted, text: v.TextParts(),
 	}
 }
 
@@ -130,9 +140,9 @@ func (c *call) describe(state *catalog.Catalog, v *catalog.Version) (versionBody
 		parsed, err := state.Parse(parse, v)
 		switch s := parsed.(type) {
 		case schema.Serializer:
-			body.Text = s.Serialized()
+			body.text = schemaText{s.Serialized()}
 		case schema.Inliner:
-			body.Text = s.Inlined()
+			body.text = schemaText{s.Inlined()}
 		}
 		return err
 	})

@@ -129,7 +129,7 @@ func (c *call) getTextByID() (any, error) {
 		return nil, err
 	}
 	described, err := c.describeOne(state, versions)
-	return rawBody(described.Text), err
+	return described.text, err
 }
 
 func (c *call) getByGUID() (any, error) {

@@ -88,7 +88,7 @@ func (c *call) getText() (any, error) {
 		return nil, err
 	}
 	described, err := c.describe(latest, v)
-	return rawBody(described.Text), err
+	return described.text, err
 }
 
 func (c *call) listReferrers() (any, error) {
@@ -217,7 +217,7 @@ func (c *call) addVersion(propose func(latest *catalog.Catalog, subject string) 
 		return nil, err
 	}
 	described, err := c.describe(planned, v)
-	return registration{ID: v.ID, Version: v.Number, GUID: described.GUID, Definition: described.Definition}, err
+	return registration{ID: v.ID, Version: v.Number, GUID: described.GUID, Definition: described.Definition, text: described.text}, err
 }
 
 func (c *call) deleteVersion() (any, error) {

@@ -79,6 +79,9 @@ func (v *Version) Whole() *Definition {
 	return &d
 }
 
+// TextParts returns strings whose concatenation is the version's text. It copies none of it.
+func (v *Version) TextParts() []string { return v.text.parts() }
+
 func (v *Version) place() place { return place{v.Subject, v.Number} }
 
 func (v *Version) scopedID() scopedID { return scopedID{ContextOf(v.Subject), v.ID} }

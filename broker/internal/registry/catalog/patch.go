@@ -34,6 +34,10 @@ func (p patch) String() string {
 	return p.base[:p.head] + p.middle + p.base[len(p.base)-int(p.tail):]
 }
 
+func (p patch) parts() []string {
+	return []string{p.base[:p.head], p.middle, p.base[len(p.base)-int(p.tail):]}
+}
+
 // is reports whether the patch holds a text. It assembles only one of the same length.
 func (p patch) is(text string) bool {
 	return len(text) == int(p.head+p.tail)+len(p.middle) && p.String() == text
