@@ -64,6 +64,8 @@ const maxEvaluations = 4
 type shared struct {
 	answers     answers
 	evaluations chan struct{} // holds a token for each call that runs expressions
+	exports     chan struct{} // holds a token for each download
+	reads       chan struct{} // holds a token for each other call that reads records
 	bucketReads chan struct{} // holds a token while a call reads the bucket
 }
 

@@ -34,7 +34,10 @@ type empty = route.Empty
 // Routes returns the console's part of /api/v1. Names are query parameters rather than path
 // segments, because a group or a user may be called "..".
 func (c Console) Routes() []route.Route {
-	c.shared = &shared{evaluations: make(chan struct{}, maxEvaluations), bucketReads: make(chan struct{}, 1)}
+	c.shared = &shared{
+		evaluations: make(chan struct{}, maxEvaluations), bucketReads: make(chan struct{}, 1),
+		exports: make(chan struct{}, maxExports), reads: make(chan struct{}, maxReads),
+	}
 	return []route.Route{
 		c.restrict(describes, route.JSON("GET /console/settings", guard.Read, "Describe the console", c.settings)),
 		callRoute(c, "GET /console/live", describes, "Sample the live view", (*call).live),
@@ -78,6 +81,11 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords),
 		c.restrict(reads, route.Raw("GET /console/records/export", guard.Read, "Export records", "application/jsonl",
 			func(ctx context.Context, q exportQuery, w http.ResponseWriter) error {
+				leave, err := enter(ctx, c.shared.exports)
+				if err != nil {
+					return err
+				}
+				defer leave()
 				return c.run(ctx, func(c *call) error { return c.export(q, w) })
 			})),
 
@@ -124,6 +132,13 @@ func callRoute[Req, Resp any](c Console, pattern string, n need, summary string,
 	return c.restrict(n, route.JSON(pattern, n.access, summary, func(ctx context.Context, request Req) (response Resp, err error) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
+		if n == reads {
+			leave, err := enter(ctx, c.shared.reads)
+			if err != nil {
+				return response, err
+			}
+			defer leave()
+		}
 		err = c.run(ctx, func(c *call) (err error) {
 			c.patient = n.level == Write
 			response, err = handle(c, request)
