@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"errors"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -405,8 +406,8 @@ func rulesOf(t *config.Topic, c *Context) record.Rules {
 	rules := record.Rules{
 		BeforeMaxMs: t.MessageTimestampBeforeMaxMs, AfterMaxMs: t.MessageTimestampAfterMaxMs,
 		Compacted: t.CleanupPolicyCompact, MaxMessageBytes: t.MaxMessageBytes,
-		MaxRecordBytes: t.MaxDecompressedMessageBytes,
-		NowMs:          c.NowMs, NoZstd: c.Version < 7, Origin: record.Client,
+		MaxRecordBytes: t.MaxDecompressedMessageBytes, MaxWholeBytes: int(min(c.handlers.Config().MaxItemBytes(), math.MaxInt32)),
+		NowMs: c.NowMs, NoZstd: c.Version < 7, Origin: record.Client,
 	}
 	if t.MessageTimestampLogAppendTime {
 		rules.TimestampType = record.LogAppendTime

@@ -43,11 +43,11 @@ func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Rep
 		groups = []kmsg.OffsetFetchRequestGroup{oneGroup(request)}
 	}
 	reply, complete := c.PendingReply()
-	var size responseSize
+	size := h.newResponseSize()
 	results := make([]kmsg.OffsetFetchResponseGroup, len(groups))
 	all := newCountdown(len(groups), func() {
 		if size.over() {
-			complete(responseTooLarge())
+			complete(size.tooLarge())
 			return
 		}
 		response := request.ResponseKind().(*kmsg.OffsetFetchResponse)

@@ -35,7 +35,7 @@ func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequ
 		}
 	}
 	response := kmsg.NewPtrDescribeConfigsResponse()
-	var size responseSize
+	size := h.newResponseSize()
 	for i := range request.Resources {
 		in := &request.Resources[i]
 		out := kmsg.DescribeConfigsResponseResource{ResourceType: in.ResourceType, ResourceName: in.ResourceName}
@@ -53,7 +53,7 @@ func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequ
 			size.add(describedConfigBytes(&out.Configs[j]))
 		}
 		if size.over() {
-			return responseTooLarge()
+			return size.tooLarge()
 		}
 		response.Resources = append(response.Resources, out)
 	}

@@ -17,7 +17,7 @@ import (
 func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducersRequest) Reply {
 	image := h.Controller.Image()
 	response := kmsg.NewPtrDescribeProducersResponse()
-	var size responseSize
+	size := h.newResponseSize()
 	response.Topics = make([]kmsg.DescribeProducersResponseTopic, len(request.Topics))
 	for i := range request.Topics {
 		asked, answered := &request.Topics[i], &response.Topics[i]
@@ -35,7 +35,7 @@ func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducers
 			producers, err := h.activeProducers(asked.Topic, index, c.NowMs)
 			a.ErrorCode = c.code(err)
 			if !size.add(elementBytes * (1 + len(producers))) {
-				return responseTooLarge()
+				return size.tooLarge()
 			}
 			a.ActiveProducers = describeEach(producers)
 		}

@@ -21,7 +21,7 @@ import (
 
 func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest) Reply {
 	return c.asyncReply(func() Reply {
-		var size responseSize
+		size := h.newResponseSize()
 		response := &kmsg.DescribeShareGroupOffsetsResponse{}
 		for _, asked := range request.Groups {
 			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
@@ -32,7 +32,7 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 			}
 			for _, t := range topics {
 				if !size.add(len(t.Name) + elementBytes*(1+len(t.Partitions))) {
-					return responseTooLarge()
+					return size.tooLarge()
 				}
 				g.Topics = append(g.Topics, h.describeShareTopic(c, asked.GroupID, t))
 			}

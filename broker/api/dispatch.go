@@ -134,7 +134,7 @@ func (c *Context) encode(response kmsg.Response) (server.Response, error) {
 	switch {
 	case c.reserved != nil:
 		expected = int(min(c.reserved.encodedBytes, maxResponseBytes))
-	case c.row.response.growsWithCluster():
+	case c.row.response.growsWithCluster(), c.row.response.bound == boundOwnState:
 		expected = min(expected, smallResponseBytes) // the last response may have been another client's large one
 	}
 	head := c.header(max(expected, minResponseBytes))

@@ -40,11 +40,11 @@ type groupFields struct {
 
 func (d groupDescriber[G]) serve(c *Context, ids []string) Reply {
 	reply, complete := c.PendingReply()
-	var size responseSize
+	size := c.handlers.newResponseSize()
 	results := make([]G, len(ids))
 	all := newCountdown(len(ids), func() {
 		if size.over() {
-			complete(responseTooLarge())
+			complete(size.tooLarge())
 			return
 		}
 		complete(Respond(d.respond(results)))

@@ -162,7 +162,7 @@ func (c *Context) deliver(reply Reply) {
 		c.sink(reply)
 		return
 	}
-	c.send(reply)
+	c.sendReserved(reply)
 }
 
 // guard turns a panic in f into a Hangup. Asynchronous work runs on the goroutine of a

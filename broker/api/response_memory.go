@@ -3,7 +3,7 @@ package api
 // A small request can ask for a response that grows with the cluster. Such a response gets its memory
 // from the share for responses before it is built, and keeps it until it is written.
 //
-// Only a connection's reader waits for that share, holding none of it, and only for the client's own
+// A connection waits for that share only while it holds none of it, and only for the client's own
 // request. The traffic between nodes and small responses therefore never wait.
 
 import (
@@ -49,7 +49,7 @@ var (
 	ofRecords = responseRule{bound: boundRecords}
 	// ofOwnState is for a response that carries the caller's part of the state: its assignment, a
 	// leader's members, the ACLs that it deleted. All of them together are a copy of that state. They
-	// may wait for minutes, so they cannot hold a reservation.
+	// may wait for minutes, so they reserve only their encoding; see sendReserved.
 	ofOwnState = responseRule{bound: boundOwnState}
 	// ofForwarded is for a request that another node makes for a client, and limits there.
 	ofForwarded = responseRule{bound: boundSender}
@@ -109,17 +109,21 @@ func (c *Context) beginWait() (end func()) {
 
 // A reservation is the memory of a response that is not encoded yet.
 type reservation struct {
-	pool         *memory.Pool
-	encodedBytes int64       // as expected; buildFactor times as many are reserved
-	keep         func() bool // false if the end of the connection has released them
+	pool          *memory.Pool
+	encodedBytes  int64       // as expected
+	reservedBytes int64       // at least encodedBytes
+	keep          func() bool // false if the end of the connection has released them
 }
 
-// holdReserved takes over the reserved memory. A request that gets no response, as after a panic,
-// releases it with its connection.
-func (c *Context) holdReserved(encodedBytes int64) {
+// holdReserved takes over the memory that is reserved for building a response.
+func (c *Context) holdReserved(encodedBytes int64) { c.hold(encodedBytes, encodedBytes*buildFactor) }
+
+// hold takes over reserved memory. A request that gets no response, as after a panic, releases it with
+// its connection.
+func (c *Context) hold(encodedBytes, reservedBytes int64) {
 	pool := c.handlers.Responses
-	keep := context.AfterFunc(c.Context, func() { pool.Release(encodedBytes * buildFactor) })
-	c.reserved = &reservation{pool: pool, encodedBytes: encodedBytes, keep: keep}
+	keep := context.AfterFunc(c.Context, func() { pool.Release(reservedBytes) })
+	c.reserved = &reservation{pool: pool, encodedBytes: encodedBytes, reservedBytes: reservedBytes, keep: keep}
 }
 
 // passTo exchanges the reservation for the encoded response's buffer, until that is written.
@@ -129,7 +133,7 @@ func (r *reservation) passTo(response *server.Response) {
 	}
 	pool, bufferBytes := r.pool, int64(cap(response.Head.B))
 	pool.Charge(bufferBytes) // first, or a waiter could take the room
-	pool.Release(r.encodedBytes * buildFactor)
+	pool.Release(r.reservedBytes)
 	response.Reserved = pool
 	response.Done = func() { pool.Release(bufferBytes) }
 }

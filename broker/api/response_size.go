@@ -13,20 +13,28 @@ const maxResponseBytes = 100 << 20
 
 // responseSize estimates a response's size while it is built, for APIs whose results can be much
 // larger than their requests.
-type responseSize struct{ bytes atomic.Int64 }
+type responseSize struct {
+	limit int64 // constant
+	bytes atomic.Int64
+}
+
+// newResponseSize lowers the limit on a small node, which one response could otherwise exhaust.
+func (h *Handlers) newResponseSize() *responseSize {
+	return &responseSize{limit: min(maxResponseBytes, h.Config().MaxItemBytes())}
+}
 
 // add counts n bytes and reports whether the response is still within the limit.
-func (a *responseSize) add(n int) bool { return a.bytes.Add(int64(n)) <= maxResponseBytes }
+func (a *responseSize) add(n int) bool { return a.bytes.Add(int64(n)) <= a.limit }
 
 // over reports whether the response exceeds the limit.
-func (a *responseSize) over() bool { return a.bytes.Load() > maxResponseBytes }
+func (a *responseSize) over() bool { return a.bytes.Load() > a.limit }
 
 // fewParts is the number of parts up to which a response is cheap to build.
 const fewParts = 100
 
-// responseTooLarge ends the connection: no API has an error for this.
-func responseTooLarge() Reply {
-	return Hangup(fmt.Sprintf("response would exceed %d bytes", maxResponseBytes))
+// tooLarge ends the connection: no API has an error for this.
+func (a *responseSize) tooLarge() Reply {
+	return Hangup(fmt.Sprintf("response would exceed %d bytes", a.limit))
 }
 
 // elementBytes estimates the size of a response element, excluding its strings.

@@ -50,10 +50,10 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 		return Respond(request.ResponseKind())
 	}
 	reply, complete := c.PendingReply()
-	var size responseSize
+	size := h.newResponseSize()
 	all := newCountdown(len(call.requests), func() {
 		if size.over() {
-			complete(responseTooLarge())
+			complete(size.tooLarge())
 			return
 		}
 		complete(Respond(response))

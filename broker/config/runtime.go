@@ -119,6 +119,10 @@ func (b *Broker) MemoryBytes() int64 {
 	return cmp.Or(b.layers.runtime.SoftMemoryBytes, b.layers.runtime.MemoryBytes)
 }
 
+// MaxItemBytes returns the most memory that one request, response or decompressed batch may need. Larger
+// ones are refused, so the soft limit of GOMEMLIMIT does not lower it.
+func (b *Broker) MaxItemBytes() int64 { return memory.Assume(b.layers.runtime.MemoryBytes) / 4 }
+
 // IsSet reports whether the operator has set a config, statically or dynamically.
 func (b *Broker) IsSet(key string) bool {
 	_, set := b.layers.set[key]
@@ -134,7 +138,7 @@ const minTieredCacheBytes = 8 << 20
 // that the operator has set.
 func (b *Broker) fitMemory() {
 	// These two limits refuse records, so the soft limit of GOMEMLIMIT does not lower them.
-	quarter := memory.Assume(b.layers.runtime.MemoryBytes) / 4
+	quarter := b.MaxItemBytes()
 	if !b.IsSet("sluice.ephemeral.max.bytes") {
 		b.EphemeralMaxBytes = quarter
 	}

@@ -23,6 +23,11 @@ func BorrowBuffer() *Buffer { return buffers.Get().(*Buffer) }
 // caller must not decompress anything else meanwhile. Above largeBytes it first measures the output.
 func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
 	need := needOf(c, src)
+	if UnstreamedBytes(c, src) > largeBytes { // measuring would take as much memory as decompressing
+		b.reserveInstead(need.decoderBytes)
+		b.B, err = decompressReserved(b.B[:0], c, src, maxBytes)
+		return err
+	}
 	b.reserveInstead(need.whole(min(maxBytes, largeBytes)))
 	b.B, err = decompressReserved(b.B[:0], c, src, min(maxBytes, largeBytes))
 	if err != ErrTooLarge || maxBytes <= largeBytes {
@@ -34,8 +39,19 @@ func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
 		return err
 	}
 	b.reserveInstead(need.decoderBytes + int64(size) + decoderSlack)
-	b.B, err = decompressReserved(make([]byte, 0, size+decoderSlack), c, src, size)
+	if cap(b.B) < size+decoderSlack {
+		b.B = make([]byte, 0, size+decoderSlack)
+	}
+	b.B, err = decompressReserved(b.B[:0], c, src, size)
 	return err
+}
+
+// DecompressMeasured is Buffer.Decompress into the memory of buffer, for a caller that keeps the result.
+func DecompressMeasured(buffer []byte, c Codec, src []byte, maxBytes int) ([]byte, error) {
+	b := Buffer{B: buffer}
+	defer b.reserveInstead(0)
+	err := b.Decompress(c, src, maxBytes)
+	return b.B, err
 }
 
 // reserveInstead releases first, because buffers that wait while they hold memory can deadlock.

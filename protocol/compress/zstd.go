@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -17,7 +16,7 @@ const (
 	zstdMaxWindow = 128 << 20
 	// zstdStreamWindow is the largest window for streaming, which allocates the whole window. Only
 	// levels above 19 exceed it. Such frames are decoded in one shot, into memory
-	// that grows with the output up to zstdWholeMax.
+	// for all their blocks, up to zstdWholeMax.
 	zstdStreamWindow = 8 << 20
 	zstdWholeMax     = zstdMaxWindow // the library does not allow less than the window
 	// zstdWholeBytes is the output size up to which one-shot decoding is used, as it is cheaper
@@ -89,6 +88,19 @@ func zstdExtent(src []byte) (bound int64, window uint64, err error) {
 	return bound, window, nil
 }
 
+// UnstreamedBytes returns the most output that even a Stream of src holds at once because of a large zstd
+// window, or 0 if src has none. It reads only headers.
+func UnstreamedBytes(c Codec, src []byte) int64 {
+	if c != Zstd {
+		return 0
+	}
+	bound, window, err := zstdExtent(src)
+	if err != nil || window <= zstdStreamWindow {
+		return 0
+	}
+	return bound
+}
+
 // zstdWhole pools the one-shot decoders.
 var zstdWhole = sync.Pool{New: func() any {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(zstdWholeMax), zstd.WithDecoderMaxWindow(zstdMaxWindow), zstd.WithDecoderConcurrency(1))
@@ -129,7 +141,13 @@ type zstdWholeSource struct {
 }
 
 func (z *zstdWholeSource) fill(dst []byte) ([]byte, error) {
-	dst = slices.Grow(dst, int(min(z.bound, 4*int64(len(z.src)))))
+	room := min(z.bound, 4*int64(len(z.src)))
+	if z.bound > zstdWholeBytes { // growing step by step would keep three times the output in memory
+		room = min(z.bound, zstdWholeMax) + 2*zstdBlockBytes
+	}
+	if int64(cap(dst)-len(dst)) < room { // unlike slices.Grow, make does not touch new pages
+		dst = append(make([]byte, 0, len(dst)+int(room)), dst...)
+	}
 	d := zstdWhole.Get().(*zstd.Decoder)
 	defer zstdWhole.Put(d)
 	out, err := d.DecodeAll(z.src, dst)

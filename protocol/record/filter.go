@@ -3,6 +3,7 @@ package record
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -132,7 +133,7 @@ func (f *Filter) open(b Batch) ([]byte, error) {
 		return payload, nil
 	}
 	var err error
-	f.plain, err = compress.Decompress(f.plain[:0], b.Codec(), payload, maxWholeBytes)
+	f.plain, err = compress.DecompressMeasured(f.plain[:0], b.Codec(), payload, maxWholeBytes)
 	if err != nil {
 		return nil, fmt.Errorf("records of the batch at offset %d: %w", b.BaseOffset(), err)
 	}
@@ -174,7 +175,7 @@ func (f *Filter) rewrite(dst []byte, b Batch, payload []byte, baseTimestamp int6
 	if codec != compress.None {
 		scratch := compress.BorrowBuffer()
 		defer scratch.Release()
-		records = scratch.B[:0]
+		records = slices.Grow(scratch.B[:0], len(payload)+len(f.kept)*maxVarlongBytes) // timestamps may grow
 		defer func() { scratch.B = records }()
 	}
 	maxTimestamp := NoTimestamp

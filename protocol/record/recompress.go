@@ -12,7 +12,7 @@ import (
 func (w *walk) recompress(target compress.Codec) (Batch, *Invalid) {
 	payload := w.batch.payload()
 	if codec := w.batch.Codec(); codec != compress.None {
-		limit := min(w.maxDecompressed(), maxWholeBytes)
+		limit := min(w.maxDecompressed(), w.maxWhole())
 		if target == compress.None {
 			limit = min(limit, max(w.rules.MaxMessageBytes-HeaderBytes, 0))
 		}

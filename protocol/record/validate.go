@@ -37,6 +37,7 @@ type Rules struct {
 	NowMs                int64
 	MaxRecordBytes       int  // max.decompressed.message.bytes, of one record of a compressed batch; 0 = no such limit
 	MaxDecompressedBytes int  // of a whole batch; 0 = DefaultMaxDecompressedBytes
+	MaxWholeBytes        int  // of a decompressed batch that has to be in memory at once; 0, and at most, 256 MiB
 	NoZstd               bool // the request's version (Produce before 7) does not allow zstd
 	Origin               Origin
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"errors"
 
 	"sluice/protocol/compress"
@@ -9,6 +10,9 @@ import (
 // compressed validates compressed records without rewriting them. Memory is bounded by the
 // decompressor's window.
 func (w *walk) compressed() *Invalid {
+	if w.maxWhole() < maxWholeBytes && compress.UnstreamedBytes(w.batch.Codec(), w.batch.payload()) > int64(w.maxWhole()) {
+		return invalid(KindInvalidRecord, "record batch needs more memory than the broker has for it; use a zstd level below 20")
+	}
 	stream, err := compress.OpenStream(w.batch.Codec(), w.batch.payload(), w.maxDecompressed())
 	if err != nil {
 		return w.undecodable(err)
@@ -203,9 +207,14 @@ func (w *walk) maxDecompressed() int {
 		limit = w.rules.MaxDecompressedBytes
 	}
 	if w.rules.Compacted {
-		limit = min(limit, maxWholeBytes)
+		limit = min(limit, w.maxWhole())
 	}
 	return limit
+}
+
+// maxWhole is the limit for a batch that has to be in memory at once.
+func (w *walk) maxWhole() int {
+	return min(cmp.Or(w.rules.MaxWholeBytes, maxWholeBytes), maxWholeBytes)
 }
 
 // undecodable converts a decompression error to an *Invalid.

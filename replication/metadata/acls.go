@@ -132,6 +132,9 @@ func (m *Machine) checkACL(b acl.Binding) *Error {
 const (
 	maxACLComparisons = 20_000_000
 	maxACLMatches     = 10 * maxRecordsPerOp
+	// maxRepeatedACLBytes limits the text of the ACLs that the response lists again. Only that can be
+	// more than the controller holds.
+	maxRepeatedACLBytes = 8 << 20
 )
 
 // DeleteACLs atomically removes the ACLs that match any filter of a request.
@@ -142,7 +145,7 @@ func DeleteACLs(req *kmsg.DeleteACLsRequest) Op {
 		result := Result{Response: resp}
 		candidates := m.aclCandidates()
 		removed := map[uuid.UUID]bool{}
-		comparisons, matches := 0, 0
+		comparisons, matches, repeatedBytes := 0, 0, 0
 		for i, f := range req.Filters {
 			filter, out := acl.FromDeleteFilter(f), &resp.Results[i]
 			if err := checkACLFilter(filter); err != nil {
@@ -153,7 +156,9 @@ func DeleteACLs(req *kmsg.DeleteACLsRequest) Op {
 				comparisons++
 				if b := ACLOf(r); filter.Matches(b) {
 					out.MatchingACLs = append(out.MatchingACLs, b.Deleted())
-					if !removed[r.ID] {
+					if removed[r.ID] {
+						repeatedBytes += len(b.Name) + len(b.Principal) + len(b.Host)
+					} else {
 						removed[r.ID] = true
 						result.Records = append(result.Records, &logrecord.RemoveAccessControlEntryRecord{ID: r.ID})
 					}
@@ -163,7 +168,7 @@ func DeleteACLs(req *kmsg.DeleteACLsRequest) Op {
 				return Result{}, reject(kerr.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRecordsPerOp)
 			}
 			matches += len(out.MatchingACLs)
-			if matches > maxACLMatches || comparisons > maxACLComparisons {
+			if matches > maxACLMatches || comparisons > maxACLComparisons || repeatedBytes > maxRepeatedACLBytes {
 				return Result{}, errTooLarge
 			}
 		}

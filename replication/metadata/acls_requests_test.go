@@ -81,6 +81,19 @@ func TestImage_ACLs(t *testing.T) {
 	}
 }
 
+func TestDeleteACLs_LimitsTheTextThatItRepeats(t *testing.T) {
+	m, long := newACLMachine(t, LatestMetadataVersion), numberedACL(1)
+	long.Name = string(slices.Repeat([]byte("x"), maxRepeatedACLBytes/1000))
+	m.create(long)
+	filters := slices.Repeat([]acl.Filter{acl.Everything()}, 1001)
+	if _, code := m.remove(filters...); code != kerr.PolicyViolation.Code {
+		t.Errorf("too much text: code %d", code)
+	}
+	if _, code := m.remove(filters[:990]...); code != 0 {
+		t.Errorf("less text: code %d", code)
+	}
+}
+
 func TestDeleteACLs_WorkLimits(t *testing.T) {
 	const stored = 1000
 	m := newACLMachine(t, LatestMetadataVersion)
