@@ -43,7 +43,7 @@ install: build ## install the binary in PREFIX/bin (/usr/local/bin)
 
 DIST := dist
 .PHONY: dist release
-dist: ## build archives, SBOMs and deb, wheel and npm packages in dist/, for PLATFORMS (all six)
+dist: ## build archives, SBOMs and deb, wheel, npm and Maven packages in dist/, for PLATFORMS (all six)
 	packaging/dist '$(DIST)' '$(VERSION)' $(PLATFORMS)
 
 release: ## create dist/release, a git repository with the module path MODULE and the tag VERSION

@@ -28,7 +28,7 @@ jobs:
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -q
-          apt-get install -y -q --no-install-recommends python3-venv
+          apt-get install -y -q --no-install-recommends maven openjdk-17-jdk-headless python3-venv
       - run: make dist VERSION="$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v7
         with:
@@ -46,7 +46,7 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           name: dist
-      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --notes "" ./*
+      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --notes "" sluice* SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
 
