@@ -56,6 +56,7 @@ class BinaryTest {
         ProcessBuilder builder = new ProcessBuilder("unshare", "--map-root-user", "--mount", "sh", "-c", script.toString(), "sh",
             System.getProperty("java.home") + "/bin/java", "-Djava.io.tmpdir=" + tmp, "-Duser.home=?", "-cp", classPath, Fork.class.getName());
         builder.environment().put("XDG_CACHE_HOME", cache.toString());
+        builder.environment().remove("JAVA_TOOL_OPTIONS"); // The JVM would print a line about it.
         return builder.redirectErrorStream(true);
     }
 
