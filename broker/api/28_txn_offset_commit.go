@@ -83,6 +83,7 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 		}
 	}
 	if len(known.Topics) == 0 {
+		c.reportRefusedTxnOffsets(request.Group, response)
 		return Respond(response)
 	}
 	reply, complete := c.Pending()
@@ -99,6 +100,7 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 				}
 			}
 		}
+		c.reportRefusedTxnOffsets(known.Group, response)
 		complete(response)
 	})
 	return reply

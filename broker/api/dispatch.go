@@ -36,6 +36,8 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 		return server.Later(r.Pending())
 	case replyNone:
 		return server.None()
+	case replyUnreadable:
+		c.reportUnreadable(reply.reason)
 	}
 	return server.Hangup(c.hangupReason(reply))
 }

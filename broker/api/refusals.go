@@ -3,11 +3,15 @@ package api
 // The handlers report here the errors that a client could miss; see package refusal.
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/refusal"
+	"sluice/broker/server"
 	"sluice/internal/client/health"
+	"sluice/protocol/frame"
 )
 
 // reportRefusal completes e with the client's identity. The brokers' own services handle their errors,
@@ -53,6 +57,38 @@ func (c *Context) reportRefusedOffsets(group string, response *kmsg.OffsetCommit
 			}
 		}
 	}
+}
+
+// reportRefusedTxnOffsets reports the errors of a commit in a transaction.
+func (c *Context) reportRefusedTxnOffsets(group string, response *kmsg.TxnOffsetCommitResponse) {
+	for i := range response.Topics {
+		t := &response.Topics[i]
+		for j := range t.Partitions {
+			if code := t.Partitions[j].ErrorCode; code != 0 {
+				topic := c.handlers.topicLabel(t.Topic, t.TopicID)
+				c.reportRefusal(refusal.Event{Kind: health.RefusedOffsets, Topic: topic, Group: group, Err: kerr.ErrorForCode(code)})
+			}
+		}
+	}
+}
+
+// reportUnreadable reports a request that is malformed or of an unsupported version. Its client sees
+// only that the connection closes.
+func (c *Context) reportUnreadable(reason string) {
+	c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.InvalidRequest, reason}})
+}
+
+// Oversize implements server.OversizeWatcher.
+func (h *Handlers) Oversize(conn *server.Conn, principalName, clientID string, refused *frame.BadLength) {
+	reason := fmt.Sprintf("a request has %d bytes, and the limit is %d", refused.Length, refused.Max)
+	e := refusal.Event{
+		Kind: health.RefusedRequest, ClientID: clientID, Host: hostAddress(conn.RemoteAddr()).String(),
+		Err: &messageError{kerr.MessageTooLarge, reason},
+	}
+	if principalName != Anonymous.Name {
+		e.User = principalName
+	}
+	h.Refusals.Note(e)
 }
 
 // reportRefusedAcks reports the errors of acknowledgements, which a consumer sees only in a callback.

@@ -160,10 +160,29 @@ func (c *Conn) frameLength() (int, error) {
 	}
 	length, err := frame.Length(r.unread(), maxBytes)
 	if err != nil {
+		c.reportOversize(err)
 		return 0, fmt.Errorf("%w%s", err, protocolHint(r.unread()))
 	}
 	r.from += frame.LengthBytes
 	return length, nil
+}
+
+// OversizeWatcher is a Dispatcher that learns of the requests above Limits.FrameBytes, which it never gets.
+type OversizeWatcher interface {
+	// Oversize runs on the connection's goroutine, before the connection closes. The names are those
+	// of the last Identify.
+	Oversize(c *Conn, principalName, clientID string, refused *frame.BadLength)
+}
+
+// reportOversize tells the dispatcher of a length that a Kafka client has sent. On a connection that
+// has made no request, it is more likely another protocol, and before a login another limit applies.
+func (c *Conn) reportOversize(err error) {
+	watcher, watches := c.server.dispatcher.(OversizeWatcher)
+	refused, isLength := errors.AsType[*frame.BadLength](err)
+	id := c.stats.identity.Load()
+	if watches && isLength && refused.Length > 0 && id != nil && !c.awaitsLogin() {
+		watcher.Oversize(c, id.principalName, id.clientID, refused)
+	}
 }
 
 // protocolHint guesses the peer's protocol from an invalid length prefix.

@@ -96,7 +96,10 @@ func startsImmediately(c *config.Broker, dirs logdir.Dirs) bool {
 // dispatcher lets a server bind before its handlers exist. Handlers is set before Serve is called.
 type dispatcher struct{ *api.Handlers }
 
-var _ server.Orderer = dispatcher{}
+var (
+	_ server.Orderer         = dispatcher{}
+	_ server.OversizeWatcher = dispatcher{}
+)
 
 // Address returns the HOST:PORT of the first client listener, or "" on a controller-only node.
 func (n *Node) Address() string { return n.address(false) }

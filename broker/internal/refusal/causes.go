@@ -100,6 +100,9 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the topic's name is invalid, or that of an internal topic", change: "correct the name in the client"}
 
 	case kerr.MessageTooLarge:
+		if kind == health.RefusedRequest {
+			return cause{reason: "the request is too large", setting: "socket.request.max.bytes", change: "lower max.request.size in the client, or raise that config of the broker"}
+		}
 		return cause{reason: "the batch is too large", setting: "max.message.bytes", change: "send smaller records, or raise that config of the topic"}
 	case kerr.RecordListTooLarge:
 		return cause{reason: "the batch is larger than a segment", setting: "segment.bytes", change: "send smaller batches, or raise that config of the topic"}
@@ -115,6 +118,8 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the partition's disk is full or has failed", setting: "log.dirs", change: checkLog, retried: true}
 	case kerr.OutOfOrderSequenceNumber:
 		return cause{reason: "an earlier batch of the producer is missing", change: "restart the producer", retried: true}
+	case kerr.ConcurrentTransactions: // every client retries it, although the code is not marked so
+		return cause{reason: "the producer's previous transaction has not ended", change: checkLog, retried: true}
 	case kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.TransactionAbortable:
 		return cause{
 			reason: "the producer's transaction has ended, or another producer has its transactional ID", setting: "transaction.timeout.ms",

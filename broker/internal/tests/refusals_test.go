@@ -2,11 +2,13 @@ package tests
 
 import (
 	"context"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -101,6 +103,55 @@ func TestRefusedOffsetsAndAcknowledgements(t *testing.T) {
 			}},
 		}))
 		c.Logged(refusalLine, "setting", "offset.metadata.max.bytes share.record.lock.duration.ms")
+	})
+}
+
+func TestRefusedOffsets_InATransaction(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 1)
+		producer := c.Client(kgo.TransactionalID("copy"))
+		id, epoch, err := producer.ProducerID(c.Context())
+		c.Must(err)
+		c.Eventually("the refusal", func() bool { // the group's coordinator is loading at first
+			response, err := (&kmsg.TxnOffsetCommitRequest{
+				TransactionalID: "copy", Group: "g", ProducerID: id, ProducerEpoch: epoch, Generation: -1,
+				Topics: []kmsg.TxnOffsetCommitRequestTopic{{
+					Topic: "t", TopicID: topicIDOf(c, "t"), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Metadata: new(strings.Repeat("m", 5000))}},
+				}},
+			}).RequestWith(c.Context(), producer)
+			return err == nil && response.Topics[0].Partitions[0].ErrorCode == kerr.OffsetMetadataTooLarge.Code
+		})
+		c.Logged(refusalLine, "setting", "offset.metadata.max.bytes")
+		c.Contains(refusalFindings(c), `could not store offsets for topic "t" in group "g"`)
+	})
+}
+
+func topicIDOf(c *brokertest.Cluster, name string) [16]byte {
+	topics, err := c.Admin.ListTopics(c.Context(), name)
+	c.Must(err)
+	return topics[name].ID
+}
+
+func TestRefusedRequests(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		sendUntilClosed := func(frames ...string) {
+			conn := c.Dial(c.Addresses()[0])
+			c.Must(io.WriteString(conn, strings.Join(frames, "")))
+			_, _ = io.Copy(io.Discard, conn) // a reset is a close too
+		}
+		const (
+			apiVersions    = "\x00\x00\x00\x0d" + "\x00\x12\x00\x00" + "\x00\x00\x00\x01" + "\x00\x03app"
+			withoutItsBody = "\x00\x00\x00\x0d" + "\x00\x00\x00\x03" + "\x00\x00\x00\x01" + "\x00\x03app"
+		)
+		sendUntilClosed("GET / HTTP/1.1\r\n\r\n")
+		sendUntilClosed(apiVersions, "\xff\xff\xff\xff")
+		c.Equal(refusalFindings(c), "[]")
+
+		sendUntilClosed(apiVersions, "\x7f\x00\x00\x00")
+		c.Contains(refusalFindings(c), "a request has 2130706432 bytes, and the limit is 104857600; socket.request.max.bytes decides")
+		sendUntilClosed(withoutItsBody)
+		c.Contains(refusalFindings(c), "was disconnected for a request (INVALID_REQUEST, 1 time, last 0s ago): malformed Produce request, version 3")
+		c.Logged(refusalLine, "client", "app app")
 	})
 }
 

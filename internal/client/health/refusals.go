@@ -21,9 +21,10 @@ type RefusalKind string
 // The kinds. Each is also the first word of its finding's code.
 const (
 	RefusedRecords          RefusalKind = "records"          // Produce, or a producer's InitProducerId
-	RefusedOffsets          RefusalKind = "offsets"          // OffsetCommit
+	RefusedOffsets          RefusalKind = "offsets"          // OffsetCommit or TxnOffsetCommit
 	RefusedAcknowledgements RefusalKind = "acknowledgements" // of a share consumer
 	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client expects to be created
+	RefusedRequest          RefusalKind = "request"          // too large or unreadable, so that the broker has closed the connection
 )
 
 // Refusals is what a broker has recently refused. The fields of this file may be added to but not changed.
@@ -112,6 +113,8 @@ func (r Refusal) problem() string {
 		part(" to topic %q", r.Topic)
 	case RefusedTopic:
 		fmt.Fprintf(&text, " could not use topic %q", r.Topic)
+	case RefusedRequest:
+		text.WriteString(" was disconnected for a request")
 	default:
 		fmt.Fprintf(&text, " could not store %s", r.Kind)
 		part(" for topic %q", r.Topic)
