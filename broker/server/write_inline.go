@@ -46,7 +46,8 @@ func (c *Conn) writeInline() {
 // them all and still not be done.
 func (c *Conn) tryWrite(p []byte) (left []byte, done bool) {
 	c.armWrite()
-	taken, waiting := 0, false
+	var taken int
+	var waiting bool
 	if c.tlsWriter != nil {
 		taken, waiting = c.tlsWriter.tryWrite(p)
 	} else {
