@@ -33,7 +33,10 @@ func (l *Leader) FinishAll(ctx context.Context) error {
 			continue
 		}
 		select {
-		case <-saves[i]: // after a failure, skipClearedLocked finishes the records again
+		case err := <-saves[i]:
+			if err != nil { // after a restart, the queue would report the records as lost
+				return err
+			}
 		case <-ctx.Done():
 			return errUnsettled
 		}
