@@ -17,16 +17,17 @@ import (
 
 // Broker holds the metrics of one broker. A nil *Broker records nothing.
 type Broker struct {
-	topics    sync.Map // name to *Topic
-	listeners sync.Map // name to *listener
-	http      sync.Map // httpSeries to *atomic.Uint64
-	apis      [kmsg.MaxKey + 1]atomic.Pointer[api]
-	other     api // keys beyond those known
-	state     atomic.Pointer[State]
-	quotas    atomic.Pointer[iter.Seq[Quota]]
-	memory    atomic.Pointer[memory.Accountant]
-	maxSeries atomic.Pointer[func() int]
-	version   string
+	topics      sync.Map      // name to *Topic
+	topicsAdded atomic.Uint64 // grows after topics has
+	listeners   sync.Map      // name to *listener
+	http        sync.Map      // httpSeries to *atomic.Uint64
+	apis        [kmsg.MaxKey + 1]atomic.Pointer[api]
+	other       api // keys beyond those known
+	state       atomic.Pointer[State]
+	quotas      atomic.Pointer[iter.Seq[Quota]]
+	memory      atomic.Pointer[memory.Accountant]
+	maxSeries   atomic.Pointer[func() int]
+	version     string
 	// deleted has the sums of the topics that ForgetTopic has removed. The lock keeps a scrape from
 	// counting a topic twice or not at all.
 	deleted struct {
@@ -54,8 +55,19 @@ func (b *Broker) AddTopic(name string) *Topic {
 	if b == nil {
 		return nil
 	}
-	t, _ := b.topics.LoadOrStore(name, new(Topic))
+	t, known := b.topics.LoadOrStore(name, new(Topic))
+	if !known {
+		b.topicsAdded.Add(1)
+	}
 	return t.(*Topic)
+}
+
+// TopicsAdded returns how many recorders AddTopic has created.
+func (b *Broker) TopicsAdded() uint64 {
+	if b == nil {
+		return 0
+	}
+	return b.topicsAdded.Load()
 }
 
 // ForgetTopic ends the series of a deleted topic.

@@ -33,6 +33,8 @@ type Recorder struct {
 	// topics has what the history got last for each topic of image.
 	topics   map[string]topicSample
 	image    *metadata.Image
+	meters   []meter // one for each topic, as of the last walk through image
+	added    uint64  // Metrics.TopicsAdded before that walk; a later topic has no counters in meters
 	watch    replica.Watch
 	backlogs []share.Backlog // reused, because garbage makes an idle node collect
 }
@@ -42,6 +44,14 @@ type topicSample struct {
 	traffic metrics.Traffic
 	logs    []logSample // of the partitions that the broker leads
 }
+
+// A meter lets an idle turn notice a topic's traffic without looking the topic up.
+type meter struct {
+	topic *metrics.Topic
+	last  metrics.Traffic
+}
+
+func (m meter) moved() bool { return m.topic.Traffic() != m.last }
 
 type logSample struct {
 	partition            int32
@@ -89,9 +99,18 @@ func (r *Recorder) updateTopics(all bool) {
 		r.image = image
 		r.endDeletedTopics()
 	}
+	// A consumer causes traffic and moves no high watermark, so idle alone would miss it.
+	added := r.Metrics.TopicsAdded()
+	if idle && !all && added == r.added && !slices.ContainsFunc(r.meters, meter.moved) {
+		return
+	}
+	r.added = added
+	r.meters = r.meters[:0]
 	var logs []logSample
 	for t := range r.image.Topics() {
-		traffic, last := r.Metrics.Topic(t.Name).Traffic(), r.topics[t.Name]
+		counters := r.Metrics.Topic(t.Name)
+		traffic, last := counters.Traffic(), r.topics[t.Name]
+		r.meters = append(r.meters, meter{counters, traffic})
 		if idle && !all && traffic == last.traffic {
 			continue
 		}
