@@ -23,7 +23,7 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 	return c.asyncReply(func() Reply {
 		size := h.newResponseSize()
 		response := &kmsg.DescribeShareGroupOffsetsResponse{}
-		for _, asked := range request.Groups {
+		for i, asked := range request.Groups {
 			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
 			topics, err := h.shareTopicsToDescribe(c, asked)
 			g.ErrorCode, g.ErrorMessage = c.errorFor(err)
@@ -36,7 +36,7 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 				}
 				g.Topics = append(g.Topics, h.describeShareTopic(c, asked.GroupID, t))
 			}
-			h.inspectQueue(c, request, &g)
+			h.inspectQueue(c, request, i, &g)
 			response.Groups = append(response.Groups, g)
 		}
 		return Respond(response)

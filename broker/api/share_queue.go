@@ -24,13 +24,11 @@ import (
 const maxPeekedRecords = 100_000
 
 // inspectQueue adds a status to each partition that was described without an error, if the request
-// asks for it. Only a request for a single group can.
-func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
-	if len(request.Groups) != 1 {
-		return
-	}
-	inspect := queuewire.Get[queuewire.Inspect](&request.Groups[0].UnknownTags)
-	if inspect == nil {
+// asks for it. Only a request for a single group lists records, which keeps the response within
+// maxPeekedRecords.
+func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest, index int, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
+	inspect := queuewire.Get[queuewire.Inspect](&request.Groups[index].UnknownTags)
+	if inspect == nil || inspect.Peek != 0 && len(request.Groups) != 1 {
 		return
 	}
 	results := map[sharestate.Key]*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}

@@ -92,7 +92,7 @@ test('queues', async (tab, sluice) => {
 test('a page goes on polling after a response that it cannot render', async (tab) => {
   await tab.go('/queues')
   await tab.page.evaluate(() => { console.error = () => {} })
-  await tab.page.route('**/console/queues/list', (route) => route.fulfill({ json: {} }))
+  await tab.page.route('**/console/queues/list?*', (route) => route.fulfill({ json: {} }))
   await tab.sees('Cannot show this page')
   await tab.page.unrouteAll()
   await tab.sees('No queues yet')

@@ -30,6 +30,7 @@ func (a acl) validate() error {
 }
 
 type aclList struct {
+	paged
 	Enabled bool  `json:"enabled" doc:"Whether an authorizer is configured."`
 	ACLs    []acl `json:"acls"`
 }
@@ -41,7 +42,7 @@ func (a acl) binding() rules.Binding {
 	}
 }
 
-func (c *call) listACLs(empty) (aclList, error) {
+func (c *call) listACLs(q paging) (aclList, error) {
 	bindings, err := access.DescribeACLs(c, c.home, rules.Everything())
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return aclList{}, nil
@@ -51,6 +52,7 @@ func (c *call) listACLs(empty) (aclList, error) {
 		a := b.Creation()
 		list.ACLs = append(list.ACLs, acl{a.Principal, a.Host, a.PermissionType, a.Operation, a.ResourceType, a.ResourcePatternType, a.ResourceName})
 	}
+	list.ACLs, list.paged = aclListing().cut(q, list.ACLs)
 	return list, refusal(err)
 }
 

@@ -36,7 +36,7 @@ func (c *call) topicDependents(q topicName) (d dependents, err error) {
 		return d, err
 	}
 	c.patient = true // the user is about to rely on the list
-	queues, err := c.listQueues(empty{})
+	queues, err := c.listQueues(paging{})
 	if err != nil {
 		return d, err
 	}
@@ -48,13 +48,12 @@ func (c *call) topicDependents(q topicName) (d dependents, err error) {
 			d.DeadLetters = append(d.DeadLetters, queue.Name)
 		}
 	}
-	list := c.summarizeGroups(c.everyGroup(false))
+	list := c.readersOf(q.Topic)
 	for _, g := range list.Groups {
-		at := slices.IndexFunc(g.Topics, func(t topicLag) bool { return t.Topic == q.Topic })
-		if at >= 0 && !slices.Contains(d.Queues, g.Name) {
-			d.Groups = append(d.Groups, dependentGroup{g.Name, g.Members, g.Topics[at].Lag})
+		if !slices.Contains(d.Queues, g.Name) {
+			d.Groups = append(d.Groups, dependentGroup{g.Name, g.Members, g.Lag})
 		}
 	}
-	d.Unreachable = slices.Compact(slices.Sorted(slices.Values(slices.Concat(queues.Unreachable, list.Unreachable))))
+	d.Unreachable = union(queues.Unreachable, list.Unreachable)
 	return d, nil
 }

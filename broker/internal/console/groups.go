@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +19,7 @@ type groupName struct {
 }
 
 type group struct {
+	paged
 	Name        string        `json:"name"`
 	Type        string        `json:"type" doc:"classic, consumer, share or streams."`
 	State       string        `json:"state"`
@@ -26,6 +28,7 @@ type group struct {
 	Lag         int64         `json:"lag,string" doc:"-1 if no partition's lag is known."`
 	Members     []member      `json:"members"`
 	Offsets     []groupOffset `json:"offsets"`
+	Sizes       *groupSizes   `json:"sizes,omitempty" doc:"If the request has a limit."`
 }
 
 type member struct {
@@ -33,6 +36,7 @@ type member struct {
 	ClientID   string           `json:"client_id"`
 	Host       string           `json:"host"`
 	Assignment []topicPartition `json:"assignment"`
+	More       int              `json:"more,omitempty" doc:"The partitions that a page leaves out."`
 }
 
 type topicPartition struct {
@@ -54,10 +58,11 @@ func sortedPartitions(set kadm.TopicsSet) []topicPartition {
 // groupOffset is a group's position in a partition. -1 stands for an unknown value.
 type groupOffset struct {
 	topicPartition
-	Committed int64 `json:"committed,string" doc:"For a share group, the start offset."`
-	End       int64 `json:"end,string"`
-	Lag       int64 `json:"lag,string"`
-	AgeMs     int64 `json:"age_ms" doc:"Of the next unread record."`
+	Committed  int64  `json:"committed,string" doc:"For a share group, the start offset."`
+	End        int64  `json:"end,string"`
+	Lag        int64  `json:"lag,string"`
+	AgeMs      int64  `json:"age_ms" doc:"Of the next unread record."`
+	AssignedTo string `json:"assigned_to,omitempty" doc:"The members' client IDs, if the request has a limit."`
 
 	next int64 // the offset of that record, if Lag is positive
 }
@@ -67,7 +72,7 @@ func newGroup(g *groups.Group) group {
 		Name: g.ID, Type: string(g.Type), State: g.State, Assignor: g.Assignor, Coordinator: g.Coordinator.NodeID, Lag: g.Lag(),
 	}
 	for _, m := range g.Members {
-		shown.Members = append(shown.Members, member{m.ID, m.ClientID, m.Host, sortedPartitions(m.Assignment)})
+		shown.Members = append(shown.Members, member{ID: m.ID, ClientID: m.ClientID, Host: m.Host, Assignment: sortedPartitions(m.Assignment)})
 	}
 	slices.SortFunc(shown.Members, func(a, b member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
 	for _, p := range g.Partitions {
@@ -89,6 +94,11 @@ func (c *call) groups(names []string, optional bool) (found []*groups.Group, unr
 			return groups.DescribeOn(ctx, c.client, id, func(name string) bool { return names == nil || slices.Contains(names, name) })
 		},
 	}.askAll(c)
+	return mergeGroups(byBroker), unreachable
+}
+
+// mergeGroups returns copies, sorted by name.
+func mergeGroups(byBroker map[int32][]*groups.Group) (found []*groups.Group) {
 	for _, described := range byBroker {
 		for _, g := range described {
 			own := *g // setting the lag changes the partitions
@@ -98,7 +108,7 @@ func (c *call) groups(names []string, optional bool) (found []*groups.Group, unr
 	}
 	slices.SortFunc(found, func(a, b *groups.Group) int { return cmp.Compare(a.ID, b.ID) })
 	// Two brokers may list a group while its coordinator moves.
-	return slices.CompactFunc(found, func(a, b *groups.Group) bool { return a.ID == b.ID }), unreachable
+	return slices.CompactFunc(found, func(a, b *groups.Group) bool { return a.ID == b.ID })
 }
 
 func (c *call) everyGroup(optional bool) (found []*groups.Group, unreachable []int32) {
@@ -162,47 +172,19 @@ func (c *call) describableTopics(found []*groups.Group) []string {
 	return slices.Sorted(maps.Keys(allowed))
 }
 
-type groupList struct {
-	Groups      []groupSummary `json:"groups"`
-	Unreachable []int32        `json:"unreachable"`
+type groupQuery struct {
+	groupName
+	paging
+	Members bool `query:"members" json:"-" doc:"With a limit, the response lists the members instead of the offsets."`
 }
 
-type groupSummary struct {
-	Name    string     `json:"name"`
-	Type    string     `json:"type"`
-	State   string     `json:"state"`
-	Members int        `json:"members"`
-	Lag     int64      `json:"lag,string"`
-	Topics  []topicLag `json:"topics"`
+// groupSizes stands for the lists of a group that a page leaves out.
+type groupSizes struct {
+	Members int      `json:"members"`
+	Topics  []string `json:"topics" doc:"The first 5,000 in which the group has offsets."`
 }
 
-type topicLag struct {
-	Topic string `json:"topic"`
-	Lag   int64  `json:"lag,string"`
-}
-
-func (c *call) listGroups(empty) (groupList, error) {
-	return c.summarizeGroups(c.everyGroup(false)), nil
-}
-
-func (c *call) summarizeGroups(found []*groups.Group, unreachable []int32) groupList {
-	c.setLags(found...)
-	list := groupList{Unreachable: unreachable}
-	for _, g := range found {
-		s := groupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: g.Lag()}
-		for i, p := range g.Partitions {
-			if i == 0 || g.Partitions[i-1].Topic != p.Topic {
-				s.Topics = append(s.Topics, topicLag{Topic: p.Topic, Lag: groups.Unknown})
-			}
-			topic := &s.Topics[len(s.Topics)-1]
-			topic.Lag = groups.AddLag(topic.Lag, p.Lag)
-		}
-		list.Groups = append(list.Groups, s)
-	}
-	return list
-}
-
-func (c *call) describeGroup(q groupName) (group, error) {
+func (c *call) describeGroup(q groupQuery) (group, error) {
 	g, err := c.findGroup(q.Group)
 	if err != nil {
 		return group{}, err
@@ -210,7 +192,36 @@ func (c *call) describeGroup(q groupName) (group, error) {
 	c.setLags(g)
 	shown := newGroup(g)
 	c.setAges(shown.Offsets)
+	if q.Limit > 0 {
+		shown.keepPage(q)
+	}
 	return shown, nil
+}
+
+func (g *group) keepPage(q groupQuery) {
+	g.Sizes = &groupSizes{Members: len(g.Members)}
+	for i, o := range g.Offsets {
+		if (i == 0 || g.Offsets[i-1].Topic != o.Topic) && len(g.Sizes.Topics) < maxWhole {
+			g.Sizes.Topics = append(g.Sizes.Topics, o.Topic)
+		}
+	}
+	if q.Members {
+		g.Offsets = nil
+		g.Members, g.paged = memberListing().cut(q.paging, g.Members)
+		return
+	}
+	owners := map[topicPartition][]string{}
+	for _, m := range g.Members {
+		for _, p := range m.Assignment {
+			owners[p] = append(owners[p], m.ClientID)
+		}
+	}
+	for i, o := range g.Offsets {
+		clients, _ := firstNested(owners[o.topicPartition])
+		g.Offsets[i].AssignedTo = strings.Join(clients, ", ")
+	}
+	g.Members = nil
+	g.Offsets, g.paged = offsetListing().cut(q.paging, g.Offsets)
 }
 
 func (c *call) deleteGroup(q groupName) (empty, error) {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -52,32 +51,6 @@ func newQueueStatus(d queue.Description) queueStatus {
 }
 
 func (c *call) queues() *queue.Client { return queue.NewClient(c.client) }
-
-type queueList struct {
-	Queues      []queueStatus `json:"queues"`
-	Unreachable []int32       `json:"unreachable"`
-}
-
-// allQueues is listQueues for a caller that needs all of them or an error.
-func (c *call) allQueues(empty) (statuses []queueStatus, err error) {
-	described, err := c.queues().List(c)
-	for _, d := range described {
-		statuses = append(statuses, newQueueStatus(d))
-	}
-	return statuses, err
-}
-
-func (c *call) listQueues(empty) (list queueList, err error) {
-	byBroker, unreachable := question[[]queue.Description]{key: c.userKey("queues"), ask: c.queues().ListOn}.askAll(c)
-	for _, described := range byBroker {
-		for _, d := range described {
-			list.Queues = append(list.Queues, newQueueStatus(d))
-		}
-	}
-	slices.SortFunc(list.Queues, func(a, b queueStatus) int { return cmp.Compare(a.Name, b.Name) })
-	// Two brokers may list a queue while its coordinator moves.
-	return queueList{slices.CompactFunc(list.Queues, func(a, b queueStatus) bool { return a.Name == b.Name }), unreachable}, nil
-}
 
 func (c *call) describeQueue(q queueName) (queueStatus, error) {
 	d, err := c.queues().Describe(c, q.Queue)

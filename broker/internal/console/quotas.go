@@ -34,6 +34,17 @@ func (c *call) listQuotas(empty) (list []quota, err error) {
 	return list, refusal(err)
 }
 
+type quotaList struct {
+	paged
+	Quotas []quota `json:"quotas"`
+}
+
+func (c *call) pageQuotas(q paging) (list quotaList, _ error) {
+	all, err := c.listQuotas(empty{})
+	list.Quotas, list.paged = quotaListing().cut(q, all)
+	return list, err
+}
+
 func (c *call) alterQuota(q quota) (empty, error) {
 	entity := access.Entity{}
 	for _, part := range q.Entity {

@@ -12,7 +12,8 @@ import (
 
 const (
 	requestTimeout = 20 * time.Second
-	// largeBodyBytes fits a record of Kafka's default maximum size, even in escaped JSON.
+	// largeBodyBytes fits a record of Kafka's default maximum size, even in escaped JSON. It also fits an
+	// offset for each of 50,000 partitions.
 	largeBodyBytes = 8 << 20
 )
 
@@ -63,6 +64,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "DELETE /console/transaction/hanging", writes, "Abort a hanging transaction", (*call).abortHanging),
 
 		callRoute(c, "GET /console/topics", describes, "List topics", (*call).listTopics),
+		callRoute(c, "GET /console/topics/lags", describes, "Find the largest lag in each topic", (*call).maxLags),
 		callRoute(c, "GET /console/topic", describes, "Describe a topic", (*call).describeTopic),
 		callRoute(c, "GET /console/topic/dependents", describes, "List what uses a topic", (*call).topicDependents),
 		callRoute(c, "POST /console/topic", writes, "Create a topic", (*call).createTopic),
@@ -78,7 +80,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "GET /console/record", reads, "Read one whole record", (*call).readRecord),
 		callRoute(c, "POST /console/record", writes, "Produce a record", (*call).produce).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "POST /console/records/copy", writes, "Copy the next matches to a topic", (*call).copyRecords).WithBodyLimit(largeBodyBytes),
-		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords),
+		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords).WithBodyLimit(largeBodyBytes),
 		c.restrict(reads, route.Raw("GET /console/records/export", guard.Read, "Export records", "application/jsonl",
 			func(ctx context.Context, q exportQuery, w http.ResponseWriter) error {
 				leave, err := enter(ctx, c.shared.exports)
@@ -94,7 +96,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "GET /console/group/diagnosis", describes, "Explain a group's lag", (*call).diagnoseGroup),
 		callRoute(c, "DELETE /console/group", writes, "Delete a group", (*call).deleteGroup),
 		callRoute(c, "POST /console/group/offsets/preview", describes, "Preview a reset", (*call).previewReset),
-		callRoute(c, "PUT /console/group/offsets", writes, "Reset a group's offsets", (*call).resetOffsets),
+		callRoute(c, "PUT /console/group/offsets", writes, "Reset a group's offsets", (*call).resetOffsets).WithBodyLimit(largeBodyBytes),
 
 		callRoute(c, "GET /console/queues", describes, "List queues", (*call).allQueues),
 		callRoute(c, "GET /console/queues/list", describes, "List the queues of prompt brokers", (*call).listQueues),
@@ -103,13 +105,14 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "DELETE /console/queue", destroys, "Delete a queue", (*call).deleteQueue),
 		callRoute(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
 		callRoute(c, "GET /console/queue/extent", describes, "Preview a purge or a redrive", (*call).queueExtent),
-		callRoute(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
-		callRoute(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
+		callRoute(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "GET /console/queue/letter", reads, "Read the original of a dead letter", (*call).readOriginal),
 		callRoute(c, "POST /console/queue/letter/redrive", destroys, "Redrive one dead letter", (*call).redriveLetter),
 		callRoute(c, "DELETE /console/queue/letter", destroys, "Discard one dead letter", (*call).purgeLetter),
 
 		callRoute(c, "GET /console/schemas", describes, "List subjects", (*call).listSubjects),
+		callRoute(c, "GET /console/schemas/list", describes, "List subjects in pages", (*call).pageSubjects),
 		callRoute(c, "GET /console/subject", describes, "Describe two versions of a subject", (*call).describeSubject),
 		callRoute(c, "POST /console/subject", writes, "Register a schema", (*call).registerSchema).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "DELETE /console/subject", destroys, "Delete a subject or one of its versions", (*call).deleteSubject),
@@ -120,9 +123,11 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "POST /console/acl", writes, "Create an ACL", (*call).createACL),
 		callRoute(c, "DELETE /console/acl", writes, "Delete an ACL", (*call).deleteACL),
 		callRoute(c, "GET /console/users", describes, "List SCRAM credentials", (*call).listUsers),
+		callRoute(c, "GET /console/users/list", describes, "List SCRAM credentials in pages", (*call).pageUsers),
 		callRoute(c, "PUT /console/user", writes, "Set a SCRAM credential", (*call).setUser),
 		callRoute(c, "DELETE /console/user", writes, "Delete a SCRAM credential", (*call).deleteUser),
 		callRoute(c, "GET /console/quotas", describes, "List quotas", (*call).listQuotas),
+		callRoute(c, "GET /console/quotas/list", describes, "List quotas in pages", (*call).pageQuotas),
 		callRoute(c, "PUT /console/quota", writes, "Set or remove a quota", (*call).alterQuota),
 	}
 }
@@ -130,6 +135,11 @@ func (c Console) Routes() []route.Route {
 // callRoute returns a route whose handler acts as a Kafka client of the caller.
 func callRoute[Req, Resp any](c Console, pattern string, n need, summary string, handle func(*call, Req) (Resp, error)) route.Route {
 	return c.restrict(n, route.JSON(pattern, n.access, summary, func(ctx context.Context, request Req) (response Resp, err error) {
+		if q, isPaged := any(request).(interface{ checkPaging() error }); isPaged {
+			if err := q.checkPaging(); err != nil {
+				return response, err
+			}
+		}
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		if n == reads {

@@ -112,6 +112,17 @@ func (c *call) listSubjects(empty) (subjects []schemaVersion, err error) {
 	return subjects, err
 }
 
+type subjectList struct {
+	paged
+	Subjects []schemaVersion `json:"subjects"`
+}
+
+func (c *call) pageSubjects(q paging) (list subjectList, _ error) {
+	all, err := c.listSubjects(empty{})
+	list.Subjects, list.paged = subjectListing().cut(q, all)
+	return list, err
+}
+
 type subjectName struct {
 	Subject string `query:"subject" json:"-"`
 }

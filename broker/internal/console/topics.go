@@ -30,7 +30,9 @@ type topicSummary struct {
 
 type topic struct {
 	topicSummary
-	Partitions []partition `json:"partitions"`
+	paged
+	Partitions  []partition `json:"partitions"`
+	RemoteBytes *int64      `json:"remote_bytes,omitempty" doc:"Of all partitions, if the topic is tiered and the request has a limit."`
 }
 
 type partition struct {
@@ -50,9 +52,23 @@ type replicaState struct {
 	End    int64 `json:"end,string" doc:"The log end offset, or -1 if the broker is unreachable."`
 }
 
+type topicsQuery struct {
+	paging
+	HideInternal bool `query:"hide_internal" json:"-"`
+}
+
 type topicList struct {
+	paged
 	Topics      []topicSummary `json:"topics"`
 	Unreachable []int32        `json:"unreachable"`
+	Totals      *topicTotals   `json:"totals,omitempty" doc:"Of all topics, if the request has a limit."`
+}
+
+type topicTotals struct {
+	Topics     int   `json:"topics"`
+	Partitions int   `json:"partitions"`
+	Records    int64 `json:"records,string"`
+	Bytes      int64 `json:"bytes"`
 }
 
 // metadata returns the named topics or, without names, all that the user may describe.
@@ -122,26 +138,49 @@ func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
 	return t
 }
 
-func (c *call) listTopics(empty) (list topicList, err error) {
+func (c *call) listTopics(q topicsQuery) (list topicList, err error) {
 	topics, err := c.metadata()
 	if err != nil {
 		return list, err
 	}
 	var all reports
 	all, list.Unreachable = c.reports(reportQuery{AllTopics: true})
-	for _, t := range topics {
-		list.Topics = append(list.Topics, newTopic(t, all).topicSummary)
+	var totals topicTotals
+	for _, m := range topics {
+		t := newTopic(m, all).topicSummary
+		if t.Internal && q.HideInternal {
+			continue
+		}
+		list.Topics = append(list.Topics, t)
+		totals = topicTotals{totals.Topics + 1, totals.Partitions + t.PartitionCount, totals.Records + t.Records, totals.Bytes + t.Bytes}
 	}
+	if q.Limit > 0 {
+		list.Totals = &totals
+	}
+	list.Topics, list.paged = topicListing().cut(q.paging, list.Topics)
 	return list, nil
 }
 
-func (c *call) describeTopic(q topicName) (topic, error) {
-	t, err := c.topicMetadata(q.Topic)
+type topicQuery struct {
+	topicName
+	paging
+}
+
+func (c *call) describeTopic(q topicQuery) (topic, error) {
+	m, err := c.topicMetadata(q.Topic)
 	if err != nil {
 		return topic{}, err
 	}
 	all, _ := c.reports(reportQuery{Topics: []string{q.Topic}})
-	return newTopic(t, all), nil
+	t := newTopic(m, all)
+	for _, p := range t.Partitions {
+		if p.Remote != nil && q.Limit > 0 {
+			t.RemoteBytes = cmp.Or(t.RemoteBytes, new(int64))
+			*t.RemoteBytes += p.Remote.Bytes
+		}
+	}
+	t.Partitions, t.paged = partitionListing().cut(q.paging, t.Partitions)
+	return t, nil
 }
 
 type topicCreation struct {

@@ -25,9 +25,11 @@ type transaction struct {
 	StartMs       int64            `json:"start_ms"`
 	TimeoutMs     int32            `json:"timeout_ms"`
 	Partitions    []topicPartition `json:"partitions"`
+	More          int              `json:"more,omitempty" doc:"The partitions that a page leaves out."`
 }
 
 type transactionList struct {
+	paged
 	Transactions []transaction `json:"transactions"`
 	Unreachable  []int32       `json:"unreachable"`
 }
@@ -35,16 +37,19 @@ type transactionList struct {
 // allTransactions is listTransactions for a caller that needs all of them or an error.
 func (c *call) allTransactions(empty) ([]transaction, error) {
 	c.patient = true
-	list, err := c.listTransactions(empty{})
+	list, err := c.listTransactions(paging{})
 	return list.Transactions, cmp.Or(err, errUnreachable(list.Unreachable))
 }
 
-func (c *call) listTransactions(empty) (transactionList, error) {
+func (c *call) listTransactions(q paging) (list transactionList, _ error) {
 	byBroker, unreachable := question[[]transaction]{key: c.userKey("transactions"), ask: c.openTransactions}.askAll(c)
 	open := slices.Concat(slices.Collect(maps.Values(byBroker))...)
 	slices.SortFunc(open, func(a, b transaction) int { return cmp.Compare(a.ID, b.ID) })
 	// Two brokers may list a transaction while its coordinator moves.
-	return transactionList{slices.CompactFunc(open, func(a, b transaction) bool { return a.ID == b.ID }), unreachable}, nil
+	open = slices.CompactFunc(open, func(a, b transaction) bool { return a.ID == b.ID })
+	list.Transactions, list.paged = transactionListing().cut(q, open)
+	list.Unreachable = unreachable
+	return list, nil
 }
 
 // openTransactions returns those that one broker coordinates.

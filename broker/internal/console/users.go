@@ -23,6 +23,17 @@ func (c *call) listUsers(empty) (credentials []credential, err error) {
 	return credentials, refusal(err)
 }
 
+type userList struct {
+	paged
+	Users []credential `json:"users"`
+}
+
+func (c *call) pageUsers(q paging) (list userList, _ error) {
+	all, err := c.listUsers(empty{})
+	list.Users, list.paged = userListing().cut(q, all)
+	return list, err
+}
+
 type passwordChange struct {
 	credentialName
 	Password string `json:"password"`

@@ -5,6 +5,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -34,6 +35,7 @@ func MatchingACLs(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter) 
 			return nil, err
 		}
 		all = append(all, bindings...)
+		client.Progressed(ctx)
 	}
 	slices.SortFunc(all, acl.Binding.Compare)
 	return slices.Compact(all), nil
@@ -59,12 +61,31 @@ func CreateACLs(ctx context.Context, cl kmsg.Requestor, bindings []acl.Binding) 
 			}
 			refused = cmp.Or(refused, client.Refused("add an ACL", r.ErrorCode, r.ErrorMessage))
 		}
+		client.Progressed(ctx)
 	}
 	return created, refused
 }
 
 // DeleteACLs removes the ACLs that match any filter. It returns them, and the first refusal.
-func DeleteACLs(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter) (deleted []acl.Binding, refused error) {
+func DeleteACLs(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter) ([]acl.Binding, error) {
+	deleted, err := sendDeletions(ctx, cl, filters)
+	if refusal, ok := errors.AsType[*client.Error](err); !ok || !client.TooLarge(refusal.Err, refusal.Message) {
+		return deleted, err
+	}
+	// A filter with wildcards matches more than one request may remove, so name each ACL.
+	left, err := MatchingACLs(ctx, cl, filters)
+	if err != nil {
+		return deleted, err
+	}
+	exact := make([]acl.Filter, len(left))
+	for i, b := range left {
+		exact[i] = b.Filter()
+	}
+	rest, err := sendDeletions(ctx, cl, exact)
+	return append(deleted, rest...), err
+}
+
+func sendDeletions(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter) (deleted []acl.Binding, refused error) {
 	for batch := range slices.Chunk(filters, batchSize) {
 		var request kmsg.DeleteACLsRequest
 		for _, f := range batch {
@@ -83,6 +104,7 @@ func DeleteACLs(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter) (d
 				refused = cmp.Or(refused, client.Refused("remove an ACL", m.ErrorCode, m.ErrorMessage))
 			}
 		}
+		client.Progressed(ctx)
 	}
 	return deleted, refused
 }

@@ -135,40 +135,62 @@ func offers(ctx context.Context, broker kmsg.Requestor, key kmsg.Key) (bool, err
 // DescribeOn describes the selected groups that one broker coordinates, without lag and in no
 // particular order. A group that the broker lists but cannot describe has Err set.
 func DescribeOn(ctx context.Context, cl *kgo.Client, broker int32, selected func(id string) bool) ([]*Group, error) {
-	var coordinator kmsg.Requestor = cl.Broker(int(broker))
-	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, coordinator)
+	listed, err := ListOn(ctx, cl, broker)
 	if err != nil {
 		return nil, err
 	}
+	listed.Groups = slices.DeleteFunc(listed.Groups, func(g *Group) bool { return !selected(g.ID) })
+	if err := listed.Describe(ctx); err != nil {
+		return nil, err
+	}
+	return listed.Groups, nil
+}
+
+// A Listing has the groups that one broker coordinates, with only their type and state.
+type Listing struct {
+	Groups      []*Group
+	coordinator kmsg.Requestor
+}
+
+// ListOn lists the groups of one broker, in no particular order.
+func ListOn(ctx context.Context, cl *kgo.Client, broker int32) (Listing, error) {
+	l := Listing{coordinator: cl.Broker(int(broker))}
+	listed, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, l.coordinator)
+	if err != nil {
+		return l, err
+	}
 	if listed.ErrorCode != 0 {
-		return nil, kerr.ErrorForCode(listed.ErrorCode)
+		return l, kerr.ErrorForCode(listed.ErrorCode)
 	}
 	if listed.Version < firstVersionWithTypes {
-		coordinator = cl // which splits a batch if the broker is too old for those as well
+		l.coordinator = cl // which splits a batch if the broker is too old for those as well
 	}
-	var groups []*Group
-	byType := map[Type][]*Group{}
-	for _, l := range listed.Groups {
-		if !selected(l.Group) {
-			continue
-		}
-		g := newGroup(l.Group, cmp.Or(Type(strings.ToLower(l.GroupType)), Classic))
-		g.State = l.GroupState
+	for _, entry := range listed.Groups {
+		g := newGroup(entry.Group, cmp.Or(Type(strings.ToLower(entry.GroupType)), Classic))
+		g.State = entry.GroupState
 		g.Coordinator.NodeID = broker
-		groups = append(groups, g)
+		l.Groups = append(l.Groups, g)
+	}
+	return l, nil
+}
+
+// Describe adds the members and offsets to the groups.
+func (l Listing) Describe(ctx context.Context) error {
+	byType := map[Type][]*Group{}
+	for _, g := range l.Groups {
 		byType[g.Type] = append(byType[g.Type], g)
 	}
 	for t, all := range byType {
 		if p, known := protocols[t]; known { // a type from a later release is only listed
-			if err := p.describe(ctx, coordinator, all); err != nil {
-				return nil, err
+			if err := p.describe(ctx, l.coordinator, all); err != nil {
+				return err
 			}
 		}
 	}
-	for _, g := range groups {
+	for _, g := range l.Groups {
 		g.finish()
 	}
-	return groups, nil
+	return nil
 }
 
 // groupsPerRequest keeps each response, and the coordinator's work for it, small.

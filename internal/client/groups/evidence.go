@@ -51,6 +51,13 @@ type Rebalance struct {
 // ReadEvidence looks up the last stable offsets of the partitions in which the group lags, whose lag
 // must be set. It leaves out what it cannot read.
 func (g *Group) ReadEvidence(ctx context.Context, cl *kgo.Client) Evidence {
+	return g.evidence(func(topics []string) kadm.ListedOffsets {
+		listed, _ := kadm.NewClient(cl).ListCommittedOffsets(ctx, topics...) // partial after an error
+		return listed
+	})
+}
+
+func (g *Group) evidence(lastStable func(topics []string) kadm.ListedOffsets) Evidence {
 	e := Evidence{LastStable: map[Place]int64{}, Leaderless: map[Place]bool{}}
 	lagging := kadm.TopicsSet{}
 	for _, p := range g.Partitions {
@@ -64,7 +71,7 @@ func (g *Group) ReadEvidence(ctx context.Context, cl *kgo.Client) Evidence {
 	if len(lagging) == 0 {
 		return e
 	}
-	listed, _ := kadm.NewClient(cl).ListCommittedOffsets(ctx, lagging.Topics()...) // partial after an error
+	listed := lastStable(lagging.Topics())
 	for _, p := range g.Partitions {
 		if stable, found := listed.Lookup(p.Topic, p.Partition); found && stable.Err == nil && stable.Offset < p.End {
 			e.LastStable[p.Place()] = stable.Offset

@@ -12,20 +12,18 @@ import (
 	"sluice/internal/client/offsets"
 )
 
-// manyGroups is the number of groups from which listing all of them is cheaper than asking for each.
-const manyGroups = 10
-
 // A Prefetch has groups and their logs, read in a few requests, for a caller that goes through many.
 // The zero value is empty, and has its methods ask the cluster.
 type Prefetch struct {
 	groups map[string]*Group
 	logs   map[string]offsets.Topic
+	stable kadm.ListedOffsets // nil until WithEvidence
 }
 
 // NewPrefetch reads what it can of the groups. It leaves failures to the requests for each group,
 // which retry and explain them.
 func NewPrefetch(ctx context.Context, cl *kgo.Client, ids []string) (p Prefetch) {
-	if len(ids) < manyGroups {
+	if len(ids) < client.Many {
 		return p
 	}
 	ctx, cancel := client.WithHalfTheTime(ctx) // a silent broker must not use up the time of the other brokers' groups
@@ -67,4 +65,25 @@ func (p Prefetch) ReadLag(ctx context.Context, cl *kgo.Client, g *Group) {
 		return
 	}
 	g.SetLag(p.logs)
+}
+
+// WithEvidence also reads the last stable offsets of the groups' topics.
+func (p Prefetch) WithEvidence(ctx context.Context, cl *kgo.Client) Prefetch {
+	if len(p.logs) == 0 { // kadm would list all topics
+		return p
+	}
+	ctx, cancel := client.WithHalfTheTime(ctx)
+	defer cancel()
+	if listed, err := kadm.NewClient(cl).ListCommittedOffsets(ctx, slices.Collect(maps.Keys(p.logs))...); err == nil {
+		p.stable = listed
+	}
+	return p
+}
+
+// ReadEvidence is Group.ReadEvidence.
+func (p Prefetch) ReadEvidence(ctx context.Context, cl *kgo.Client, g *Group) Evidence {
+	if p.stable == nil || p.groups[g.ID] != g {
+		return g.ReadEvidence(ctx, cl)
+	}
+	return g.evidence(func([]string) kadm.ListedOffsets { return p.stable })
 }

@@ -46,6 +46,9 @@ func findByReading(ctx context.Context, cl *kgo.Client, ranges Ranges, purpose s
 		for partition, r := range partitions {
 			readers.Go(func() error {
 				offset, err := find(ctx, reader{leaders, open, partition}, r)
+				if err == nil {
+					client.Progressed(ctx)
+				}
 				mu.Lock()
 				defer mu.Unlock()
 				each[topic][partition] = offset

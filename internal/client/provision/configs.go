@@ -41,10 +41,10 @@ func (k configKind) onWire(name string) string {
 }
 
 // ownConfigs returns the configs that are set on a resource itself, and the keys of those that are secret.
-func (c Cluster) ownConfigs(ctx context.Context, k configKind, name string) (configs map[string]string, secret []string, _ error) {
+func ownConfigs(ctx context.Context, to kmsg.Requestor, k configKind, name string) (configs map[string]string, secret []string, _ error) {
 	attempt := fmt.Sprintf("describe the configs of %s %s", k.noun, name)
 	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: k.resource, ResourceName: k.onWire(name)}}}
-	response, err := request.RequestWith(ctx, c.Kafka)
+	response, err := request.RequestWith(ctx, to)
 	if err != nil {
 		return nil, nil, client.Failed(attempt, err, "")
 	}
@@ -93,7 +93,7 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		if len(r.Configs) == 0 {
 			return nil
 		}
-		current, secret, err := p.ownConfigs(ctx, k, r.Name)
+		current, secret, err := ownConfigs(ctx, p.configReader(k), k, r.Name)
 		if err != nil {
 			return err
 		}

@@ -47,10 +47,10 @@ func (e *export) dropLocal(k configKind, name string, configs map[string]string)
 }
 
 // configs returns the configs of a resource that another cluster can get.
-func (e *export) configs(ctx context.Context, k configKind, name string) (configs map[string]string, err error) {
+func (e *export) configs(ctx context.Context, to kmsg.Requestor, k configKind, name string) (configs map[string]string, err error) {
 	var secret []string
 	err = e.retry(ctx, func(ctx context.Context) (err error) {
-		configs, secret, err = e.ownConfigs(ctx, k, name)
+		configs, secret, err = ownConfigs(ctx, to, k, name)
 		return err
 	})
 	delete(configs, mirror.MarkKey)
@@ -83,6 +83,8 @@ func (e *export) topics(ctx context.Context) error {
 		return err
 	}
 	specs := e.queueSpecs(queues)
+	exported := slices.DeleteFunc(topics.Names(), func(name string) bool { return owntopic.Is(name) || strings.HasPrefix(name, "__") })
+	ahead := client.ReadAhead(e.Kafka, exported)
 	for _, t := range topics.Sorted() {
 		if owntopic.Is(t.Topic) {
 			continue
@@ -91,7 +93,7 @@ func (e *export) topics(ctx context.Context) error {
 			e.omit("topic %s is left out, because its name marks it as internal", t.Topic)
 			continue
 		}
-		configs, err := e.configs(ctx, topicKind, t.Topic)
+		configs, err := e.configs(ctx, ahead, topicKind, t.Topic)
 		if err != nil {
 			return err
 		}
@@ -140,8 +142,9 @@ func (e *export) queueSpecs(queues []queue.Description) map[string]*queue.Spec {
 
 // resources returns those of the named resources that have configs.
 func (e *export) resources(ctx context.Context, k configKind, names ...string) (resources []setup.Resource, _ error) {
+	ahead := client.ReadAhead(e.Kafka, names)
 	for _, name := range names {
-		switch configs, err := e.configs(ctx, k, name); {
+		switch configs, err := e.configs(ctx, ahead, k, name); {
 		case errors.Is(err, kerr.GroupAuthorizationFailed):
 			e.omit("some configs are left out: %w", err)
 		case err != nil:
@@ -154,7 +157,7 @@ func (e *export) resources(ctx context.Context, k configKind, names ...string) (
 }
 
 func (e *export) brokers(ctx context.Context) error {
-	all, err := e.configs(ctx, allBrokersKind, setup.DefaultBroker)
+	all, err := e.configs(ctx, e.Kafka, allBrokersKind, setup.DefaultBroker)
 	if err != nil {
 		return err
 	}
@@ -208,10 +211,11 @@ func (e *export) groups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isQueue := func(name string) bool {
-		return slices.ContainsFunc(e.Queues, func(q setup.Queue) bool { return q.Name == name })
+	isQueue := map[string]bool{}
+	for _, q := range e.Queues {
+		isQueue[q.Name] = true
 	}
-	e.Groups, err = e.resources(ctx, groupKind, slices.DeleteFunc(names, isQueue)...)
+	e.Groups, err = e.resources(ctx, groupKind, slices.DeleteFunc(names, func(name string) bool { return isQueue[name] })...)
 	return err
 }
 

@@ -85,6 +85,7 @@ type planner struct {
 	plan     Plan
 	admin    *kadm.Client
 	queues   *queue.Client
+	known    prefetched
 	file     *setup.File
 	subjects map[string][]*version // the file's schemas that have been planned, in order
 }
@@ -102,6 +103,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	if err != nil {
 		return nil, err
 	}
+	p.prefetch(ctx)
 	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
 	// precede its modes. Brokers' defaults precede the topics that they shape. Records follow their
 	// schemas, and the queues that start at a topic's end. Quotas and ACLs come last, because they could

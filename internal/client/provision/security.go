@@ -17,7 +17,7 @@ import (
 var allMechanisms = setup.List{"SCRAM-SHA-256", "SCRAM-SHA-512"}
 
 func (p *planner) user(ctx context.Context, u setup.User) error {
-	existing, err := access.ListCredentials(ctx, p.Kafka, u.Name)
+	existing, err := p.credentialsOf(ctx, u.Name)
 	if err != nil {
 		return err
 	}
@@ -59,13 +59,12 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 }
 
 func (p *planner) acl(ctx context.Context, a setup.ACL) error {
-	filter := acl.Everything()
-	filter.Principal = &a.Bindings[0].Principal
-	existing, err := access.DescribeACLs(ctx, p.Kafka, filter)
+	principal := a.Bindings[0].Principal
+	existing, err := p.aclsOf(ctx, principal)
 	if err != nil {
 		return err
 	}
-	missing := slices.DeleteFunc(slices.Clone(a.Bindings), func(b acl.Binding) bool { return slices.Contains(existing, b) })
+	missing := slices.DeleteFunc(slices.Clone(a.Bindings), func(b acl.Binding) bool { return existing[b] })
 	if len(missing) == 0 {
 		return nil
 	}
@@ -73,7 +72,7 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 	for _, b := range missing {
 		rights = append(rights, b.Permission.String()+" "+b.Operation.On(b.Type, b.Name).String())
 	}
-	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: *filter.Principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context) error {
+	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context) error {
 		_, err := access.CreateACLs(ctx, p.Kafka, missing)
 		return err
 	})
@@ -82,7 +81,7 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 
 func (p *planner) quota(ctx context.Context, q setup.Quota) error {
 	wanted := q.Entry()
-	existing, err := access.DescribeQuotas(ctx, p.Kafka, access.QuotaFilter{Entity: wanted.Entity, Strict: true})
+	existing, err := p.quotasOf(ctx, wanted.Entity)
 	for _, entry := range existing {
 		maps.DeleteFunc(wanted.Quotas, func(key string, limit float64) bool { return entry.Quotas[key] == limit })
 	}

@@ -85,7 +85,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 	if err != nil {
 		return err
 	}
-	existing, err := p.describeTopic(ctx, t.Name)
+	existing, err := describeTopic(ctx, p.Kafka, t.Name)
 	if err != nil {
 		return err
 	}
@@ -283,7 +283,7 @@ func (s *seeding) run(ctx context.Context) error {
 
 // describeSeeded returns a retriable error until the broker knows the topic that an earlier step has made.
 func (s *seeding) describeSeeded(ctx context.Context) (*kmsg.MetadataResponseTopic, error) {
-	t, err := s.describeTopic(ctx, s.topic)
+	t, err := describeTopic(ctx, s.Kafka, s.topic)
 	if err == nil && (t == nil || len(t.Partitions) < s.partitions) {
 		err = client.Failed("describe topic "+s.topic, kerr.UnknownTopicOrPartition, "")
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,8 +16,8 @@ import (
 )
 
 // describeTopic returns nil for a topic that does not exist.
-func (c Cluster) describeTopic(ctx context.Context, name string) (*kmsg.MetadataResponseTopic, error) {
-	topics, err := client.DescribeTopics(ctx, c.Kafka, name)
+func describeTopic(ctx context.Context, to kmsg.Requestor, name string) (*kmsg.MetadataResponseTopic, error) {
+	topics, err := client.DescribeTopics(ctx, to, name)
 	if err != nil {
 		return nil, client.Failed("describe topic "+name, err, "")
 	}
@@ -37,7 +36,7 @@ func (c Cluster) describeTopic(ctx context.Context, name string) (*kmsg.Metadata
 }
 
 func (p *planner) topic(ctx context.Context, t setup.Topic) error {
-	existing, err := p.describeTopic(ctx, t.Name)
+	existing, err := describeTopic(ctx, p.known.topics, t.Name)
 	switch {
 	case err != nil:
 		return err
@@ -88,6 +87,14 @@ func (p *planner) createTopic(ctx context.Context, t setup.Topic, validateOnly b
 	}
 	created, err := create(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.Replicas, -1), configs, t.Name)
 	result := created[t.Name]
+	if client.TooLarge(result.Err, result.ErrMessage) && inSteps(t) {
+		first := t
+		first.Partitions = partitionsPerStep
+		if _, err := p.createTopic(ctx, first, validateOnly); err != nil || validateOnly {
+			return t.Partitions, err
+		}
+		return t.Partitions, p.growTopic(ctx, t, partitionsPerStep, false)
+	}
 	if validateOnly && errors.Is(result.Err, kerr.TopicAlreadyExists) { // the broker that described it was behind
 		result.Err = kerr.UnknownTopicOrPartition
 	}
@@ -97,11 +104,11 @@ func (p *planner) createTopic(ctx context.Context, t setup.Topic, validateOnly b
 func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
 	switch have := len(existing.Partitions); {
 	case int(t.Partitions) > have:
-		if err := p.growTopic(ctx, t, p.admin.ValidateUpdatePartitions); err != nil {
+		if err := p.growTopic(ctx, t, have, true); err != nil {
 			return err
 		}
 		p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + count(int(t.Partitions)-have, "partition")},
-			func(ctx context.Context) error { return p.growTopic(ctx, t, p.admin.UpdatePartitions) })
+			func(ctx context.Context) error { return p.growTopic(ctx, t, have, false) })
 	case t.Partitions > 0 && int(t.Partitions) < have:
 		p.note(t.Place, "topic %s keeps its %d partitions, because a topic cannot shrink", t.Name, have)
 	}
@@ -111,14 +118,41 @@ func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg
 	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: t.Configs})
 }
 
-// growTopic takes a topic that has meanwhile reached the size for a success.
-func (p *planner) growTopic(ctx context.Context, t setup.Topic, update func(context.Context, int, ...string) (kadm.CreatePartitionsResponses, error)) error {
-	updated, err := update(ctx, int(t.Partitions), t.Name)
-	result := updated[t.Name]
-	if errors.Is(result.Err, kerr.InvalidPartitions) && strings.Contains(result.ErrMessage, "already has") {
-		return nil
+const (
+	// partitionsPerStep leaves room for the topic's configs in a request that a controller accepts.
+	partitionsPerStep = client.MaxChanges / 2
+	// maxSteppedPartitions keeps the controller's refusal for a number that can only be a slip.
+	maxSteppedPartitions = 100_000
+)
+
+// inSteps reports whether a topic may get its partitions in several requests, as the exported one did.
+func inSteps(t setup.Topic) bool {
+	return t.Partitions > partitionsPerStep && t.Partitions <= maxSteppedPartitions
+}
+
+// growTopic takes a topic that has meanwhile reached the size for a success. It validates only the
+// first step, because the others build on it.
+func (p *planner) growTopic(ctx context.Context, t setup.Topic, have int, validateOnly bool) error {
+	update := p.admin.UpdatePartitions
+	if validateOnly {
+		update = p.admin.ValidateUpdatePartitions
 	}
-	return client.Failed("add partitions to topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
+	for have < int(t.Partitions) {
+		next := int(t.Partitions)
+		if inSteps(t) && next-have > client.MaxChanges {
+			next = have + partitionsPerStep
+		}
+		updated, err := update(ctx, next, t.Name)
+		result := updated[t.Name]
+		reached := errors.Is(result.Err, kerr.InvalidPartitions) &&
+			(strings.Contains(result.ErrMessage, "already has") || next < int(t.Partitions)) // a repeated attempt is past this step
+		if !reached && (validateOnly || cmp.Or(err, result.Err) != nil) {
+			return client.Failed("add partitions to topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
+		}
+		have = next
+		client.Progressed(ctx)
+	}
+	return nil
 }
 
 // ownTopic returns the topic that a queue without a shared one makes.
@@ -129,7 +163,7 @@ func ownTopic(q setup.Queue) setup.Topic {
 func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	spec := q.Spec()
 	spec.DeadLettersReady = spec.DeadLettersReady || p.declaresDeadLetters(q)
-	pending, exists, err := p.queues.Pending(ctx, spec)
+	pending, exists, err := p.known.queues.Pending(ctx, spec)
 	if err != nil {
 		return err
 	}
@@ -151,7 +185,7 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	if q.Topic != "" {
 		return nil
 	}
-	topic, err := p.describeTopic(ctx, q.Name)
+	topic, err := describeTopic(ctx, p.known.topics, q.Name)
 	switch {
 	case err != nil:
 		return err

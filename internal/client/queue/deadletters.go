@@ -53,12 +53,16 @@ func (c *Client) deadLetterTarget(ctx context.Context, name string) (topic strin
 // deadLetters returns a queue's backlog, which is empty if the topic does not exist yet.
 func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog, err error) {
 	b = backlog{client: c, queue: name, topic: topic, settled: map[int32][]span{}}
-	b.from, err = offsetsOf(c.admin.ListStartOffsets(ctx, topic))
+	b.from, err = listOffsets(ctx, topic, c.known.starts, c.admin.ListStartOffsets)
 	if err != nil {
 		b.from = nil
 		return b, ignore(err, kerr.UnknownTopicOrPartition)
 	}
-	committed, err := c.admin.FetchOffsets(ctx, redriveID(name))
+	redriven, known := c.known.redriven[redriveID(name)]
+	committed := redriven.Fetched
+	if !known {
+		committed, err = c.admin.FetchOffsets(ctx, redriveID(name))
+	}
 	err = ignore(cmp.Or(err, committed.Error()), kerr.GroupIDNotFound)
 	if err != nil {
 		return b, refusal("fetch the offsets of group "+redriveID(name), err, nil)
@@ -70,7 +74,7 @@ func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog
 		}
 		b.advance(index, max(o.At, committed[topic][index].At))
 	}
-	b.to, err = offsetsOf(c.admin.ListEndOffsets(ctx, topic))
+	b.to, err = listOffsets(ctx, topic, c.known.ends, c.admin.ListEndOffsets)
 	return b, err
 }
 

@@ -50,11 +50,12 @@ func (c *Client) List(ctx context.Context) ([]Description, error) {
 	if err != nil {
 		return nil, refusal("list groups", err, nil)
 	}
-	return c.describeAll(ctx, groups.Groups())
+	return c.DescribeAll(ctx, groups.Groups())
 }
 
-// ListOn is List for the queues that one broker coordinates, in no particular order.
-func (c *Client) ListOn(ctx context.Context, broker int32) ([]Description, error) {
+// NamesOn returns the share groups that one broker coordinates, in no particular order. Not all need
+// be queues.
+func (c *Client) NamesOn(ctx context.Context, broker int32) ([]string, error) {
 	listed, err := (&kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}).RequestWith(ctx, c.kafka.Broker(int(broker)))
 	if err == nil {
 		err = kerr.ErrorForCode(listed.ErrorCode)
@@ -66,14 +67,15 @@ func (c *Client) ListOn(ctx context.Context, broker int32) ([]Description, error
 	for _, g := range listed.Groups {
 		names = append(names, g.Group)
 	}
-	return c.describeAll(ctx, names)
+	return names, nil
 }
 
-// parallelDescribes is how many queues a list inspects at once. A request can inspect only one.
+// parallelDescribes is how many queues a list asks about at once, where Prefetch has not.
 const parallelDescribes = 16
 
-// describeAll leaves out the share groups that are not queues, or that the caller may not see.
-func (c *Client) describeAll(ctx context.Context, names []string) ([]Description, error) {
+// DescribeAll leaves out the share groups that are not queues, or that the caller may not see.
+func (c *Client) DescribeAll(ctx context.Context, names []string) ([]Description, error) {
+	c = c.Prefetch(ctx, names)
 	described, errs := make([]Description, len(names)), make([]error, len(names))
 	var calls errgroup.Group
 	calls.SetLimit(parallelDescribes)
@@ -110,16 +112,15 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	if err != nil {
 		return d, err
 	}
-	groups, err := c.admin.DescribeShareGroups(ctx, name)
-	err = ignore(cmp.Or(err, groups[name].Err), kerr.GroupIDNotFound)
+	consumers, err := c.countConsumers(ctx, name)
 	if err != nil {
-		return d, refusal("describe group "+name, err, nil)
+		return d, err
 	}
 	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
 	if err != nil {
 		return d, err
 	}
-	d.Consumers = len(groups[name].Members)
+	d.Consumers = consumers
 	d.Topics = topicsOf(partitions)
 	d.Partitions = partitions
 	var incomplete error
@@ -143,6 +144,15 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	return d, nil
 }
 
+func (c *Client) countConsumers(ctx context.Context, name string) (int, error) {
+	if count, has := c.known.consumers[name]; has {
+		return count, nil
+	}
+	groups, err := c.admin.DescribeShareGroups(ctx, name)
+	err = ignore(cmp.Or(err, groups[name].Err), kerr.GroupIDNotFound)
+	return len(groups[name].Members), refusal("describe group "+name, err, nil)
+}
+
 // countDead also notes whether the dead letters go to a queue.
 func (c *Client) countDead(ctx context.Context, d *Description) (count int64, err error) {
 	d.toQueue, err = c.hasDeadLetterQueue(ctx, d.Name, d.Configs)
@@ -158,6 +168,9 @@ func (c *Client) countDead(ctx context.Context, d *Description) (count int64, er
 
 // partitions returns a share group's partitions in order, with their status if inspect is set.
 func (c *Client) partitions(ctx context.Context, name string, inspect *queuewire.Inspect) ([]Partition, error) {
+	if partitions, has := c.known.partitions[name]; has {
+		return partitions, nil
+	}
 	request := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
 	if inspect != nil {
 		queuewire.Put(&request.Groups[0].UnknownTags, inspect)
@@ -169,24 +182,31 @@ func (c *Client) partitions(ctx context.Context, name string, inspect *queuewire
 	all := []Partition{}
 	for _, g := range response.Groups {
 		err = cmp.Or(err, refusal("describe group "+name, kerr.ErrorForCode(g.ErrorCode), nil))
-		for _, t := range g.Topics {
-			for _, p := range t.Partitions {
-				row := Partition{Topic: t.Topic, Partition: p.Partition, StartOffset: p.StartOffset}
-				if status := queuewire.Get[queuewire.Status](&p.UnknownTags); status != nil {
-					row.Status = *status
-				} else if inspect != nil {
-					cause := cmp.Or(kerr.ErrorForCode(p.ErrorCode), errors.New("the group's coordinator does not support queues"))
-					row.err = refusal(fmt.Sprintf("inspect %s-%d", t.Topic, p.Partition), cause, p.ErrorMessage)
-					row.Problem = row.err.Error()
-				}
-				all = append(all, row)
+		all = append(all, partitionsOf(g, inspect != nil)...)
+	}
+	return all, err
+}
+
+// partitionsOf returns a group's partitions in order.
+func partitionsOf(g kmsg.DescribeShareGroupOffsetsResponseGroup, inspected bool) []Partition {
+	all := []Partition{}
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			row := Partition{Topic: t.Topic, Partition: p.Partition, StartOffset: p.StartOffset}
+			if status := queuewire.Get[queuewire.Status](&p.UnknownTags); status != nil {
+				row.Status = *status
+			} else if inspected {
+				cause := cmp.Or(kerr.ErrorForCode(p.ErrorCode), errors.New("the group's coordinator does not support queues"))
+				row.err = refusal(fmt.Sprintf("inspect %s-%d", t.Topic, p.Partition), cause, p.ErrorMessage)
+				row.Problem = row.err.Error()
 			}
+			all = append(all, row)
 		}
 	}
 	slices.SortFunc(all, func(a, b Partition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return all, err
+	return all
 }
 
 // topics returns the topics that a share group reads.

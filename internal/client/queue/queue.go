@@ -45,6 +45,7 @@ const (
 type Client struct {
 	kafka *kgo.Client
 	admin *kadm.Client
+	known prefetched // empty unless Prefetch has returned the client
 }
 
 // NewClient wraps a Kafka client, which the caller closes.
@@ -62,8 +63,15 @@ func retryStep(ctx context.Context, step func() error) error {
 
 // configs returns all configs of a topic, or those that are set on a group.
 func (c *Client) configs(ctx context.Context, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
+	if configs, has := c.known.configs[name]; has && kind == kmsg.ConfigResourceTypeGroupConfig {
+		return maps.Clone(configs), nil
+	}
+	return describeConfigs(ctx, c.kafka, kind, name)
+}
+
+func describeConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
 	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
-	response, err := request.RequestWith(ctx, c.kafka)
+	response, err := request.RequestWith(ctx, to)
 	if err != nil {
 		return nil, err
 	}
@@ -85,12 +93,19 @@ func (c *Client) settings(ctx context.Context, name string) (map[string]string, 
 		return nil, refusal("find the queue", kerr.InvalidRequest, new("its name is missing"))
 	}
 	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name)
-	for key := range configs {
-		if strings.HasPrefix(key, queuewire.GroupPrefix) {
-			return configs, err
-		}
+	if isQueue(configs) {
+		return configs, err
 	}
 	return nil, cmp.Or(err, fmt.Errorf("%w: %s", ErrNotFound, name))
+}
+
+func isQueue(groupConfigs map[string]string) bool {
+	for key := range groupConfigs {
+		if strings.HasPrefix(key, queuewire.GroupPrefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // alterGroup atomically replaces a group's old configs with new ones, and keeps any others.

@@ -34,7 +34,7 @@ func Throttle(ctx context.Context, cl *kgo.Client, plan []balance.Placement, byt
 			return slices.Contains(p.Before, id) || slices.Contains(p.Replicas, id)
 		})
 	})
-	if err := refusedThrottle(admin.AlterTopicConfigs(ctx, set(throttledReplicas, "*"), Topics(plan)...)); err != nil {
+	if err := refusedThrottle(client.AlterTopicConfigs(ctx, admin, set(throttledReplicas, "*"), Topics(plan)...)); err != nil {
 		return err
 	}
 	return alterBrokers(ctx, admin, set(replicationRates, strconv.FormatInt(bytesPerSecond, 10)), brokers)
@@ -86,7 +86,7 @@ func RemoveThrottle(ctx context.Context, cl *kgo.Client, brokers []int32, topics
 	if len(throttled) == 0 {
 		return nil
 	}
-	return refusedThrottle(admin.AlterTopicConfigs(ctx, unset(throttledReplicas), throttled...))
+	return refusedThrottle(client.AlterTopicConfigs(ctx, admin, unset(throttledReplicas), throttled...))
 }
 
 func alterBrokers(ctx context.Context, admin *kadm.Client, changes []kadm.AlterConfig, brokers []int32) error {

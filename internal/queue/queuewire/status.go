@@ -33,7 +33,7 @@ func Get[T any](tags *kmsg.Tags) (value *T) {
 const MaxPeek = 1000
 
 // Inspect is set on a group of a DescribeShareGroupOffsets request. It asks for a Status on each
-// partition of the response.
+// partition of the response. With Peek, the request must name no other group.
 type Inspect struct {
 	Peek int `json:"peek"` // how many unfinished records to list
 }

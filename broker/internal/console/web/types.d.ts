@@ -39,20 +39,24 @@ export type Routes = {
   'GET /console/queues': QueueStatus[]
   'GET /console/queues/list': QueueList
   'GET /console/quotas': Quota[]
+  'GET /console/quotas/list': QuotaList
   'GET /console/record': KafkaRecord
   'GET /console/records/export': unknown
   'GET /console/schema': SchemaVersion
   'GET /console/schemas': SchemaVersion[]
+  'GET /console/schemas/list': SubjectList
   'GET /console/settings': Settings
   'GET /console/subject': Subject
   'GET /console/topic': Topic
   'GET /console/topic/dependents': Dependents
   'GET /console/topic/schemas': TopicSchemas
   'GET /console/topics': TopicList
+  'GET /console/topics/lags': TopicLag[]
   'GET /console/transactions': Transaction[]
   'GET /console/transactions/hanging': HangingTransaction[]
   'GET /console/transactions/list': TransactionList
   'GET /console/users': Credential[]
+  'GET /console/users/list': UserList
   'GET /demo/steps/{step}': DeliveryList
   'GET /faults': FaultList
   'GET /nodes': NodeList
@@ -109,6 +113,7 @@ export type Acl = {
 export type AclList = {
   acls: Acl[]
   enabled: boolean
+  page?: ListPage
 }
 
 export type BackupStatus = {
@@ -358,17 +363,22 @@ export type Group = {
   members: Member[]
   name: string
   offsets: GroupOffset[]
+  page?: ListPage
+  sizes?: GroupSizes
   state: string
   type: string
 }
 
 export type GroupList = {
   groups: GroupSummary[]
+  page?: ListPage
+  totals?: GroupTotals
   unreachable: number[]
 }
 
 export type GroupOffset = {
   age_ms: number
+  assigned_to?: string
   committed: string
   end: string
   lag: string
@@ -376,13 +386,26 @@ export type GroupOffset = {
   topic: string
 }
 
+export type GroupSizes = {
+  members: number
+  topics: string[]
+}
+
 export type GroupSummary = {
   lag: string
   members: number
+  more?: number
   name: string
   state: string
   topics: TopicLag[]
   type: string
+}
+
+export type GroupTotals = {
+  groups: number
+  lag: string
+  members: number
+  stable: number
 }
 
 export type HangingTransaction = {
@@ -409,11 +432,19 @@ export type KafkaRecord = {
   value: Payload | null
 }
 
+export type ListPage = {
+  matching: number
+  offset: number
+  sorts: string[]
+  total: number
+}
+
 export type Member = {
   assignment: TopicPartition[]
   client_id: string
   host: string
   id: string
+  more?: number
 }
 
 export type MirrorAudit = {
@@ -594,6 +625,7 @@ export type Push = {
 }
 
 export type QueueList = {
+  page?: ListPage
   queues: QueueStatus[]
   unreachable: number[]
 }
@@ -655,6 +687,11 @@ export type Quota = {
 export type QuotaEntity = {
   name: string | null
   type: string
+}
+
+export type QuotaList = {
+  page?: ListPage
+  quotas: Quota[]
 }
 
 export type Range = {
@@ -825,6 +862,11 @@ export type Subject = {
   versions: number[]
 }
 
+export type SubjectList = {
+  page?: ListPage
+  subjects: SchemaVersion[]
+}
+
 export type Summary = {
   clusterId?: string
   damaged?: boolean
@@ -850,9 +892,11 @@ export type Topic = {
   mirrored: boolean
   name: string
   offline: number
+  page?: ListPage
   partition_count: number
   partitions: Partition[]
   records: string
+  remote_bytes?: number
   replication_factor: number
   under_replicated: number
 }
@@ -863,7 +907,9 @@ export type TopicLag = {
 }
 
 export type TopicList = {
+  page?: ListPage
   topics: TopicSummary[]
+  totals?: TopicTotals
   unreachable: number[]
 }
 
@@ -900,9 +946,17 @@ export type TopicSummary = {
   under_replicated: number
 }
 
+export type TopicTotals = {
+  bytes: number
+  partitions: number
+  records: string
+  topics: number
+}
+
 export type Transaction = {
   coordinator: number
   id: string
+  more?: number
   partitions: TopicPartition[]
   producer_epoch: number
   producer_id: string
@@ -912,6 +966,12 @@ export type Transaction = {
 }
 
 export type TransactionList = {
+  page?: ListPage
   transactions: Transaction[]
   unreachable: number[]
+}
+
+export type UserList = {
+  page?: ListPage
+  users: Credential[]
 }

@@ -61,14 +61,25 @@ func (c clusterGroups) read(ctx context.Context, cluster *kgo.Client, groups []p
 		}
 	}
 	admin := kadm.NewClient(cluster)
-	var consumers []string
+	var consumers, shares []string
 	for _, g := range groups {
-		if !g.Share {
+		if g.Share {
+			shares = append(shares, g.Name)
+		} else {
 			consumers = append(consumers, g.Name)
-			continue
 		}
-		found, err := c.readShare(ctx, admin, g)
-		keep(g, found, err)
+	}
+	for names := range slices.Chunk(shares, shareGroupsPerRequest) {
+		described, err := admin.DescribeShareGroupOffsets(ctx, names...)
+		for _, name := range names {
+			g := plan.Group{Name: name, Share: true}
+			d, answered := described[name]
+			if !answered { // a group without a result must not pass for one without offsets
+				d.Err = cmp.Or(err, errUnanswered)
+			}
+			found, err := c.readShare(g, d)
+			keep(g, found, err)
+		}
 	}
 	for name, r := range admin.FetchManyOffsets(ctx, consumers...) {
 		found := plan.Positions{}
@@ -82,12 +93,14 @@ func (c clusterGroups) read(ctx context.Context, cluster *kgo.Client, groups []p
 	return failed
 }
 
-func (c clusterGroups) readShare(ctx context.Context, admin *kadm.Client, g plan.Group) (plan.Positions, error) {
-	described, err := admin.DescribeShareGroupOffsets(ctx, g.Name)
-	err = cmp.Or(err, described[g.Name].Err)
+// shareGroupsPerRequest is small because a coordinator describes the groups of a request one after another.
+const shareGroupsPerRequest = 100
+
+func (c clusterGroups) readShare(g plan.Group, described kadm.DescribedShareGroupOffsets) (plan.Positions, error) {
+	err := described.Err
 	found := plan.Positions{}
 	c.lags[g] = map[plan.Partition]int64{}
-	for _, partitions := range described[g.Name].Offsets {
+	for _, partitions := range described.Offsets {
 		for _, o := range partitions {
 			err = cmp.Or(err, o.Err)
 			at := plan.Partition{Topic: o.Topic, Index: o.Partition}

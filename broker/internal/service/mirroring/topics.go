@@ -42,7 +42,7 @@ func (p *pass) copyTopics(ctx context.Context) {
 		case plan.Report:
 			p.check("topic "+name, atSource(kerr.ErrorForCode(original.ErrorCode)))
 		case plan.Grow:
-			p.began("topic "+name, p.o.toController(ctx, call{Grow: &growCall{local.ID, int32(len(original.Partitions))}}))
+			p.began("topic "+name, p.o.toController(ctx, call{Grow: &growCall{local.ID, plan.NextPartitions(v.Partitions, v.SourcePartitions)}}))
 		case plan.Adopt:
 			p.began("topic "+name, p.adopt(ctx, local, original))
 		case plan.Create:
@@ -127,7 +127,7 @@ func (p *pass) create(ctx context.Context, original *kmsg.MetadataResponseTopic,
 	}
 	create := func() error {
 		return p.o.toController(ctx, call{Create: &createCall{
-			Name: *original.Topic, ID: id, Partitions: int32(len(original.Partitions)), Configs: configs, Mark: p.markFor(original, mirror.Copying),
+			Name: *original.Topic, ID: id, Partitions: plan.NextPartitions(0, len(original.Partitions)), Configs: configs, Mark: p.markFor(original, mirror.Copying),
 		}})
 	}
 	p.forgetPositions(*original.Topic)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
 )
@@ -41,7 +42,7 @@ func groupDelete(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
-		deleted, err := cl.Admin.DeleteGroups(ctx, in.flags.Args()...)
+		deleted, err := client.DeleteGroups(ctx, cl.Admin, in.flags.Args()...)
 		if err != nil {
 			return cl.Explain(err)
 		}

@@ -36,17 +36,30 @@ func topicCreate(ctx context.Context, in *invocation) error {
 		}
 		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
-	request := &kmsg.CreateTopicsRequest{TimeoutMillis: int32(timeout.Milliseconds()), ValidateOnly: *dry}
-	for _, name := range in.flags.Args() {
-		request.Topics = append(request.Topics, kmsg.CreateTopicsRequestTopic{
-			Topic: name, NumPartitions: *partitions, ReplicationFactor: *replicas, Configs: configs,
-		})
-	}
-	response, err := in.request(ctx, c, request)
-	if err != nil {
+	var all kmsg.CreateTopicsResponse
+	err = client.InBatches(ctx, in.flags.Args(), 1+max(1, int(*partitions))+len(configs), func(names []string) (bool, error) {
+		request := &kmsg.CreateTopicsRequest{TimeoutMillis: int32(timeout.Milliseconds()), ValidateOnly: *dry}
+		for _, name := range names {
+			request.Topics = append(request.Topics, kmsg.CreateTopicsRequestTopic{
+				Topic: name, NumPartitions: *partitions, ReplicationFactor: *replicas, Configs: configs,
+			})
+		}
+		response, err := request.RequestWith(ctx, sender{in, c})
+		if err != nil {
+			return false, err
+		}
+		for _, t := range response.Topics {
+			if len(names) > 1 && client.TooLarge(kerr.ErrorForCode(t.ErrorCode), client.Text(t.ErrorMessage)) {
+				return true, nil
+			}
+		}
+		all.Topics = append(all.Topics, response.Topics...)
+		return false, nil
+	})
+	if err != nil && len(all.Topics) == 0 {
 		return err
 	}
-	return in.printCreated(response.(*kmsg.CreateTopicsResponse), *mayExist)
+	return errors.Join(in.printCreated(&all, *mayExist), err)
 }
 
 func (in *invocation) printCreated(response *kmsg.CreateTopicsResponse, mayExist bool) error {

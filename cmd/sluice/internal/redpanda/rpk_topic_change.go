@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
 	"sluice/internal/client/offsets"
 	"sluice/internal/client/partitions"
 	"sluice/internal/owntopic"
@@ -20,7 +21,7 @@ func topicDelete(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
-		deleted, err := cl.Admin.DeleteTopics(ctx, in.flags.Args()...)
+		deleted, err := client.DeleteTopics(ctx, cl.Admin, in.flags.Args()...)
 		if err != nil {
 			return cl.Explain(err)
 		}

@@ -60,6 +60,10 @@ export function timestamp(ms, { date = true, milliseconds = true } = {}) {
   return [date && day, milliseconds ? time : time.split('.')[0], zone(ms)].filter(Boolean).join(' ')
 }
 
-/** As "orders 0, 1 · payments 2". @param {{ topic: string, partition: number }[]} list */
-export const partitions = (list) => [...Map.groupBy(list, (p) => p.topic)]
-  .map(([topic, group]) => `${topic} ${group.map((p) => p.partition).join(', ')}`).join(' · ') || '–'
+/**
+ * As "orders 0, 1 · payments 2".
+ * @param {{ topic: string, partition: number }[]} list @param {number} [more] how many the list leaves out
+ */
+export const partitions = (list, more) => [...Map.groupBy(list, (p) => p.topic)]
+  .map(([topic, group]) => `${topic} ${group.map((p) => p.partition).join(', ')}`)
+  .concat(more ? [`${integer(more)} more`] : []).join(' · ') || '–'

@@ -3,7 +3,7 @@
 import { api } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { ask, dangerButton } from '../ui/dialog.js'
-import { actions, list } from '../ui/table.js'
+import { actions, list, pageQuery } from '../ui/table.js'
 import { addButton, badge, emptyState, pageHeader } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -20,10 +20,11 @@ const OPERATIONS = {
 
 /** @param {Page} page */
 export default (page) => page.show({
-  load: () => api('GET /console/acls'),
+  load: () => api('GET /console/acls', { query: pageQuery(page) }),
   header: (loaded) => pageHeader('ACLs', 'What each principal may do. DENY wins over ALLOW.',
     loaded?.enabled && page.writable && addButton('Create ACL', () => create(page))),
-  body: ({ enabled, acls }) => list(page, acls, {
+  body: ({ enabled, acls, page: part }) => list(page, acls, {
+    part,
     noun: 'ACLs',
     empty: enabled
       ? emptyState('shield', 'No ACLs yet', 'Only super users have access, unless allow.everyone.if.no.acl.found is set.')

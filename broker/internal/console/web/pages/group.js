@@ -6,9 +6,9 @@ import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { ask, dangerButton } from '../ui/dialog.js'
 import { OFFSET_INPUT, TIME_INPUT, optionalNumber, parseOffset } from '../ui/form.js'
-import { list, numeric, table } from '../ui/table.js'
+import { list, numeric, pageQuery, table } from '../ui/table.js'
 import {
-  backLink, button, card, currentTab, emptyState, findings, href, link, notice, offsetLink, pageHeader, stateBadge, stats, tabs,
+  backLink, button, card, cardBar, currentTab, emptyState, findings, href, link, muted, notice, offsetLink, pageHeader, stateBadge, stats, tabs,
 } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -26,18 +26,18 @@ export default function (page) {
   const past = history(page, 'group', name)
   return page.show({
     load: async () => ({
-      group: await api('GET /console/group', { query }),
+      group: await api('GET /console/group', { query: { ...query, ...pageQuery(page), members: tab === 'members' } }),
       configs: tab === 'configs' && await api('GET /console/configs', { query: resource }),
     }),
     header: (loaded) => pageHeader(name, backLink('/groups', 'Groups'), loaded && [
       dangerButton(page, 'Delete group', `Delete ${name}?`, 'Its offsets are deleted too. The group must have no members.',
         () => api('DELETE /console/group', { query }).then(() => location.assign('#/groups'))),
-      page.settings.controls && loaded.group.members.length > 0 && button('Rebalance', () => ask(page, {
+      page.settings.controls && memberCount(loaded.group) > 0 && button('Rebalance', () => ask(page, {
         title: `Force ${name} to rebalance?`,
         verb: 'Rebalance',
         submit: () => api('POST /rebalance', { body: query }).then(() => 'Rebalance started.'),
       })),
-      page.writable && loaded.group.offsets.length > 0 && button('Reset offsets', () => reset(page, loaded.group), 'primary'),
+      page.writable && topicsOf(loaded.group).length > 0 && button('Reset offsets', () => reset(page, loaded.group), 'primary'),
     ]),
     body: ({ group, configs }) => [
       stats({
@@ -45,7 +45,7 @@ export default function (page) {
         Lag: integer(group.lag),
         Produced: perSecond(diagnosis.data?.produced),
         Consumed: perSecond(diagnosis.data?.consumed),
-        Members: integer(group.members.length),
+        Members: integer(memberCount(group)),
         Type: group.type,
         Assignor: group.assignor || '–',
         Coordinator: `Broker ${group.coordinator}`,
@@ -59,6 +59,12 @@ export default function (page) {
     ],
   })
 }
+
+/** @param {Group} group */
+const memberCount = ({ sizes }) => sizes?.members ?? 0
+
+/** @param {Group} group */
+const topicsOf = ({ sizes }) => sizes?.topics ?? []
 
 /** @param {number} [rate] */
 const perSecond = (rate = -1) => rate < 0 ? '–' : `${decimal(rate)}/s`
@@ -83,16 +89,15 @@ function explanation({ lag }, { causes, produced }) {
 }
 
 /** @param {Page} page @param {Group} group */
-function offsetList(page, { offsets, members, type }) {
-  const assigned = members.flatMap((m) => m.assignment.map((p) => ({ ...p, client: m.client_id })))
-  const owners = Map.groupBy(assigned, (p) => `${p.topic}/${p.partition}`)
+function offsetList(page, { offsets, type, page: part }) {
   return list(page, offsets, {
+    part,
     noun: 'partitions',
     empty: emptyState('topic', 'No offsets', 'The group has no assignment and has committed nothing.'),
     columns: [
       { label: 'Topic', value: (o) => o.topic, cell: (o) => link('topic', o.topic) },
       { label: 'Partition', value: (o) => o.partition },
-      { label: 'Assigned to', value: (o) => owners.get(`${o.topic}/${o.partition}`)?.map((p) => p.client).join(', ') ?? '' },
+      { label: 'Assigned to', value: (o) => o.assigned_to ?? '' },
       {
         label: type === 'share' ? 'Start offset' : 'Committed',
         classes: 'number',
@@ -106,40 +111,41 @@ function offsetList(page, { offsets, members, type }) {
 }
 
 /** @param {Page} page @param {Group} group */
-const memberList = (page, { members }) => list(page, members, {
+const memberList = (page, { members, page: part }) => list(page, members, {
+  part,
   noun: 'members',
   empty: emptyState('group', 'No members', 'No consumer is running in this group.'),
   columns: [
     { label: 'Client ID', value: (m) => m.client_id },
     { label: 'Host', value: (m) => m.host.replace(/^\//, '') },
     { label: 'Member ID', value: (m) => m.id, classes: 'mono' },
-    { label: 'Assignment', value: (m) => partitions(m.assignment), classes: 'wrap' },
+    { label: 'Assignment', value: (m) => partitions(m.assignment, m.more), classes: 'wrap' },
   ],
 })
 
 /** @param {Page} page @param {Group} group */
-const reset = (page, { name, offsets, members }, previews = new Map()) => ask(page, {
-  title: `Reset the offsets of ${name}`,
+const reset = (page, group, previews = new Map()) => ask(page, {
+  title: `Reset the offsets of ${group.name}`,
   text: 'Consumers will skip or repeat records. Nothing changes until you press Reset.',
-  details: members.length > 0 && notice('warn', 'Stop the group’s members first: a group with members cannot be reset.'),
+  details: memberCount(group) > 0 && notice('warn', 'Stop the group’s members first: a group with members cannot be reset.'),
   wide: true,
   verb: 'Reset',
   danger: true,
   fields: ({ to }) => [
-    { name: 'topic', label: 'Topic', options: [...new Set(offsets.map((o) => o.topic))], required: true, half: true },
+    { name: 'topic', label: 'Topic', options: topicsOf(group), required: true, half: true },
     { name: 'partition', label: 'Partition', type: 'number', min: 0, placeholder: 'All', half: true },
     { name: 'to', label: 'Position', options: { oldest: 'Oldest', newest: 'Newest', offset: 'Offset', time: 'Time' }, half: true },
     to === 'offset' && { name: 'at', ...OFFSET_INPUT, required: true, half: true },
     to === 'time' && { name: 'at', ...TIME_INPUT, required: true, half: true },
   ],
   async preview(values) {
-    const request = resetRequest(name, values)
+    const request = resetRequest(group.name, values)
     const moves = await api('POST /console/group/offsets/preview', request)
     previews.set(JSON.stringify(request), moves.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
     return movesTable(moves)
   },
   async submit(values) {
-    const request = resetRequest(name, values)
+    const request = resetRequest(group.name, values)
     await api('PUT /console/group/offsets', { ...request, body: { ...request.body, previewed: previews.get(JSON.stringify(request)) } })
     return `Reset the offsets in ${values.topic}.`
   },
@@ -151,14 +157,16 @@ const resetRequest = (group, { topic, partition, to, at }) => ({
   body: { topic, to, partition: optionalNumber(partition), at: to === 'time' ? String(Date.parse(at)) : at && parseOffset(at) },
 })
 
+const MAX_PREVIEWED = 500
+
 /** @param {OffsetMove[]} moves */
-const movesTable = (moves) => card(table('Preview', moves, [
+const movesTable = (moves) => card(table('Preview', moves.slice(0, MAX_PREVIEWED), [
   { label: 'Partition', value: (m) => m.partition },
   numeric('Offset', (m) => m.from),
   numeric('New offset', (m) => m.to),
   numeric('New lag', (m) => m.new_lag),
   { label: 'Effect', value: effect },
-]))
+]), moves.length > MAX_PREVIEWED && cardBar(muted(`And ${integer(moves.length - MAX_PREVIEWED)} more partitions.`)))
 
 /** @param {OffsetMove} move */
 function effect({ lag, new_lag }) {

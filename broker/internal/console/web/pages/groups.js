@@ -1,8 +1,8 @@
 // The list of groups of every type.
 
 import { api } from '../lib/api.js'
-import { integer, sum, totalLag } from '../lib/format.js'
-import { list, numeric } from '../ui/table.js'
+import { integer } from '../lib/format.js'
+import { list, numeric, pageQuery } from '../ui/table.js'
 import { emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -10,21 +10,22 @@ import { emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice
 /** @param {Page} page */
 export default (page) => page.show({
   header: () => pageHeader('Groups', 'Classic, consumer, share and streams groups.'),
-  load: () => api('GET /console/groups'),
-  body: ({ groups, unreachable }) => [
-    unreachableNotice(unreachable),
-    stats({
-      Groups: integer(groups.length),
-      Stable: integer(groups.filter((g) => g.state === 'Stable').length),
-      Members: integer(sum(groups, (g) => g.members)),
-      'Total lag': integer(totalLag(groups)),
+  load: () => api('GET /console/groups', { query: pageQuery(page) }),
+  body: (loaded) => [
+    unreachableNotice(loaded.unreachable),
+    loaded.totals && stats({
+      Groups: integer(loaded.totals.groups),
+      Stable: integer(loaded.totals.stable),
+      Members: integer(loaded.totals.members),
+      'Total lag': integer(loaded.totals.lag),
     }),
-    groupList(page, groups),
+    groupList(page, loaded),
   ],
 })
 
-/** @param {Page} page @param {import('../types.js').GroupSummary[]} groups */
-export const groupList = (page, groups) => list(page, groups, {
+/** @param {Page} page @param {import('../types.js').GroupList} loaded */
+export const groupList = (page, { groups, page: part }) => list(page, groups, {
+  part,
   noun: 'groups',
   empty: emptyState('group', 'No groups yet', 'A group appears when a consumer joins it or commits an offset.'),
   columns: [
@@ -34,7 +35,7 @@ export const groupList = (page, groups) => list(page, groups, {
     {
       label: 'Topics',
       value: (g) => g.topics.map((t) => t.topic).join(' '),
-      cell: (g) => row(g.topics.slice(0, 3).map((t) => link('topic', t.topic)), g.topics.length > 3 && `+${g.topics.length - 3}`),
+      cell: (g) => row(g.topics.slice(0, 3).map((t) => link('topic', t.topic)), g.topics.length > 3 && `+${g.topics.length + (g.more ?? 0) - 3}`),
     },
     numeric('Members', (g) => g.members),
     numeric('Lag', (g) => g.lag),

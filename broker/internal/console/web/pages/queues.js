@@ -4,7 +4,7 @@ import { api } from '../lib/api.js'
 import { duration } from '../lib/format.js'
 import { ask } from '../ui/dialog.js'
 import { DURATION_INPUT, optionalDuration, optionalNumber, parseLines, parsePairs } from '../ui/form.js'
-import { list, numeric } from '../ui/table.js'
+import { list, numeric, pageQuery } from '../ui/table.js'
 import { addButton, badge, emptyState, link, pageHeader, row, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -13,8 +13,9 @@ import { addButton, badge, emptyState, link, pageHeader, row, unreachableNotice 
 export default (page) => page.show({
   header: () => pageHeader('Queues', 'Share groups with retries, delays and dead letters.',
     page.writable && addButton('Create queue', () => create(page))),
-  load: () => api('GET /console/queues/list'),
-  body: ({ queues, unreachable }) => [unreachableNotice(unreachable), list(page, queues, {
+  load: () => api('GET /console/queues/list', { query: pageQuery(page) }),
+  body: ({ queues, unreachable, page: part }) => [unreachableNotice(unreachable), list(page, queues, {
+    part,
     noun: 'queues',
     empty: emptyState('queue', 'No queues yet', 'A queue hands each record to one consumer, and retries it until it is acknowledged.'),
     columns: [

@@ -3,7 +3,7 @@
 import { api } from '../lib/api.js'
 import { bytes } from '../lib/format.js'
 import { ask, dangerButton } from '../ui/dialog.js'
-import { actions, list } from '../ui/table.js'
+import { actions, list, pageQuery } from '../ui/table.js'
 import { addButton, button, emptyState, pageHeader } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -27,8 +27,9 @@ function limitOf({ key, value }) {
 export default (page) => page.show({
   header: () => pageHeader('Quotas', 'Limits per broker. A client that exceeds one is throttled.',
     page.writable && addButton('Set quota', () => edit(page))),
-  load: () => api('GET /console/quotas'),
-  body: (quotas) => list(page, quotas, {
+  load: () => api('GET /console/quotas/list', { query: pageQuery(page) }),
+  body: ({ quotas, page: part }) => list(page, quotas, {
+    part,
     noun: 'quotas',
     empty: emptyState('quota', 'No quotas', 'Set one to keep a user, client ID or address from crowding out the others.'),
     columns: [

@@ -3,7 +3,7 @@
 import { api } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { ask } from '../ui/dialog.js'
-import { list, numeric } from '../ui/table.js'
+import { list, numeric, pageQuery } from '../ui/table.js'
 import { addButton, card, emptyState, href, link, pageHeader } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -26,8 +26,9 @@ export default function (page) {
   return page.show({
     header,
     intervalMs: 10_000,
-    load: () => api('GET /console/schemas'),
-    body: (subjects) => list(page, subjects, {
+    load: () => api('GET /console/schemas/list', { query: pageQuery(page) }),
+    body: ({ subjects, page: part }) => list(page, subjects, {
+      part,
       noun: 'subjects',
       empty: emptyState('schema', 'No schemas yet', 'A serializer registers its schema when it first produces.'),
       columns: [

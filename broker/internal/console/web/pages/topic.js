@@ -1,7 +1,7 @@
 // One topic: its records, partitions, groups and configs.
 
 import { api } from '../lib/api.js'
-import { bytes, duration, integer, sum } from '../lib/format.js'
+import { bytes, duration, integer } from '../lib/format.js'
 import { recordBrowser } from '../records/browser.js'
 import { produce } from '../records/produce.js'
 import { attachSchemaFile } from '../records/schema-file.js'
@@ -9,8 +9,8 @@ import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { topicDeletion } from '../ui/deletion.js'
 import { ask } from '../ui/dialog.js'
-import { actions, list, numeric } from '../ui/table.js'
-import { addButton, backLink, badge, button, currentTab, offsetLink, pageHeader, row, stats, tabs } from '../ui/widgets.js'
+import { actions, list, numeric, pageQuery } from '../ui/table.js'
+import { addButton, backLink, badge, button, currentTab, offsetLink, pageHeader, row, stats, tabs, unreachableNotice } from '../ui/widgets.js'
 import { groupList } from './groups.js'
 import { health } from './topics.js'
 
@@ -30,8 +30,8 @@ export default function (page) {
   const past = tab === 'traffic' ? history(page, 'topic', name) : undefined
   return page.show({
     load: () => Promise.all([
-      api('GET /console/topic', { query }),
-      tab === 'groups' && api('GET /console/groups'),
+      api('GET /console/topic', { query: { ...query, ...tab === 'partitions' ? pageQuery(page) : { limit: 1 } } }),
+      tab === 'groups' && api('GET /console/groups', { query: { ...query, ...pageQuery(page) } }),
       tab === 'configs' && api('GET /console/configs', { query: resource }),
     ]),
     header: (loaded) => pageHeader(name, backLink('/topics', 'Topics'), loaded?.[0].internal && badge('neutral', 'Internal topic: read-only'),
@@ -57,7 +57,7 @@ export default function (page) {
       stats({
         'Retained offsets': integer(topic.records),
         Size: bytes(topic.bytes),
-        ...isTiered(topic) && { 'Remote size': bytes(Number(sum(topic.partitions, (p) => p.remote?.bytes ?? 0))) },
+        ...isTiered(topic) && { 'Remote size': bytes(topic.remote_bytes ?? 0) },
         Partitions: integer(topic.partition_count),
         Replicas: topic.replication_factor,
         Health: health(topic),
@@ -66,8 +66,7 @@ export default function (page) {
       records?.render(topic),
       past?.render('records', 'bytes'),
       tab === 'partitions' && partitionList(page, topic),
-      groups && groupList(page, groups.groups.flatMap((g) =>
-        g.topics.filter((t) => t.topic === name).map((t) => ({ ...g, lag: t.lag })))),
+      groups && [unreachableNotice(groups.unreachable), groupList(page, groups)],
       configs && configList(page, resource, configs),
     ],
   })
@@ -75,6 +74,7 @@ export default function (page) {
 
 /** @param {Page} page @param {Topic} topic */
 const partitionList = (page, topic) => list(page, topic.partitions, {
+  part: topic.page,
   noun: 'partitions',
   tools: page.writable && !topic.internal && !topic.mirrored && button('Add partitions', () => grow(page, topic)),
   columns: [
@@ -94,7 +94,7 @@ const partitionList = (page, topic) => list(page, topic.partitions, {
 })
 
 /** @param {Topic} topic */
-const isTiered = (topic) => topic.partitions.some((p) => p.remote)
+const isTiered = (topic) => topic.remote_bytes !== undefined
 
 /** An upload that has been due for less may just be large. */
 const SLOW_UPLOAD_MS = 60_000

@@ -1,35 +1,36 @@
 // The list of topics.
 
 import { api } from '../lib/api.js'
-import { bytes, integer, sum } from '../lib/format.js'
+import { bytes, integer } from '../lib/format.js'
 import { ask } from '../ui/dialog.js'
 import { optionalNumber, parsePairs } from '../ui/form.js'
-import { list, numeric, paramToggle } from '../ui/table.js'
+import { list, numeric, pageQuery, paramToggle } from '../ui/table.js'
 import { addButton, badge, emptyState, link, pageHeader, row, stats, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 
 /** @param {Page} page */
 export default function (page) {
-  const groups = page.poll({ load: () => api('GET /console/groups') })
+  /** The topics on the page of a large list. @type {string[]} */
+  let onPage = []
+  const lags = page.poll({ load: () => api('GET /console/topics/lags', { query: { topic: onPage } }) })
   return page.show({
     header: () => pageHeader('Topics', 'Partitioned, replicated logs of records.',
       page.writable && addButton('Create topic', () => create(page))),
-    load: () => api('GET /console/topics'),
-    body({ topics, unreachable }) {
-      const shown = topics.filter((t) => page.params.internal || !t.internal)
-      const readers = Map.groupBy((groups.data?.groups ?? []).flatMap((g) => g.topics), (t) => t.topic)
-      /** @param {string} name */
-      const maxLag = (name) => (readers.get(name) ?? []).map((t) => BigInt(t.lag)).reduce((a, b) => a > b ? a : b, -1n)
+    load: () => api('GET /console/topics', { query: { ...pageQuery(page), hide_internal: !page.params.internal } }),
+    rendered: ({ topics, page: part }) => { onPage = part ? topics.map((t) => t.name) : [] },
+    body({ topics, totals, unreachable, page: part }) {
+      const maxLags = new Map(lags.data?.map((t) => [t.topic, t.lag]))
       return [
         unreachableNotice(unreachable),
-        stats({
-          Topics: integer(shown.length),
-          Partitions: integer(sum(shown, (t) => t.partition_count)),
-          'Retained offsets': integer(sum(shown, (t) => t.records)),
-          Size: bytes(Number(sum(shown, (t) => t.bytes))),
+        totals && stats({
+          Topics: integer(totals.topics),
+          Partitions: integer(totals.partitions),
+          'Retained offsets': integer(totals.records),
+          Size: bytes(totals.bytes),
         }),
-        list(page, shown, {
+        list(page, topics, {
+          part,
           noun: 'topics',
           tools: paramToggle(page, 'internal', 'Show internal'),
           empty: emptyState('topic', 'No topics yet', 'Create one here or with any Kafka client.'),
@@ -39,7 +40,7 @@ export default function (page) {
             numeric('Partitions', (t) => t.partition_count),
             numeric('Replicas', (t) => t.replication_factor),
             numeric('Retained offsets', (t) => t.records),
-            numeric('Max lag', (t) => maxLag(t.name)),
+            numeric('Max lag', (t) => maxLags.get(t.name) ?? -1),
             numeric('Size', (t) => t.bytes, bytes),
           ],
         }),

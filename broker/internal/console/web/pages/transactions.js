@@ -4,11 +4,11 @@ import { api } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { duration, partitions, timestamp } from '../lib/format.js'
 import { attempt, dangerButton } from '../ui/dialog.js'
-import { actions, list, numeric, table } from '../ui/table.js'
+import { actions, list, numeric, pageQuery, table } from '../ui/table.js'
 import { button, card, cardBar, emptyState, link, muted, notice, offsetLink, pageHeader, stateBadge, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
-/** @import { HangingTransaction, Transaction } from '../types.js' */
+/** @import { HangingTransaction, TransactionList } from '../types.js' */
 
 /** @param {Page} page */
 export default function (page) {
@@ -18,23 +18,24 @@ export default function (page) {
   return page.show({
     header: () => pageHeader('Transactions', 'An open transaction holds back the read_committed consumers of its partitions.',
       button('Find hanging', () => attempt(page, findHanging))),
-    load: () => api('GET /console/transactions/list'),
-    body: ({ transactions, unreachable }) => [
-      unreachableNotice(unreachable),
+    load: () => api('GET /console/transactions/list', { query: pageQuery(page) }),
+    body: (loaded) => [
+      unreachableNotice(loaded.unreachable),
       hanging && hangingList(page, hanging, findHanging),
-      openList(page, transactions),
+      openList(page, loaded),
     ],
   })
 }
 
-/** @param {Page} page @param {Transaction[]} transactions */
-const openList = (page, transactions) => list(page, transactions, {
+/** @param {Page} page @param {TransactionList} loaded */
+const openList = (page, { transactions, page: part }) => list(page, transactions, {
+  part,
   noun: 'transactions',
   empty: emptyState('transaction', 'No open transactions', 'A transaction is listed from its first write until it commits or aborts.'),
   columns: [
     { label: 'Transactional ID', value: (t) => t.id },
     { label: 'State', value: (t) => t.state, cell: (t) => stateBadge(t.state) },
-    { label: 'Partitions', value: (t) => partitions(t.partitions), classes: 'wrap' },
+    { label: 'Partitions', value: (t) => partitions(t.partitions, t.more), classes: 'wrap' },
     { label: 'Producer', value: (t) => `${t.producer_id}, epoch ${t.producer_epoch}` },
     { label: 'Coordinator', value: (t) => `Broker ${t.coordinator}` },
     numeric('Open for', (t) => Date.now() - t.start_ms, duration),

@@ -2,7 +2,7 @@
 
 import { api } from '../lib/api.js'
 import { ask, dangerButton } from '../ui/dialog.js'
-import { actions, list, numeric } from '../ui/table.js'
+import { actions, list, numeric, pageQuery } from '../ui/table.js'
 import { addButton, button, emptyState, pageHeader } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -11,8 +11,9 @@ import { addButton, button, emptyState, pageHeader } from '../ui/widgets.js'
 export default (page) => page.show({
   header: () => pageHeader('Users', 'SCRAM credentials stored in the cluster.',
     page.writable && addButton('Create user', () => setPassword(page))),
-  load: () => api('GET /console/users'),
-  body: (credentials) => list(page, credentials, {
+  load: () => api('GET /console/users/list', { query: pageQuery(page) }),
+  body: ({ users, page: part }) => list(page, users, {
+    part,
     noun: 'users',
     empty: emptyState('user', 'No SCRAM users', 'Users of PLAIN, OAuth and client certificates are defined elsewhere and not listed.'),
     columns: [

@@ -67,6 +67,9 @@ export function recordBrowser(page, topic) {
   }
 }
 
+/** Beyond so many partitions, the user types the number. */
+const MAX_OPTIONS = 1000
+
 /** @param {Page} page @param {Topic} topic @param {(changes: Record<string, string>) => void} change */
 function filters(page, topic, change) {
   const { params } = page
@@ -75,7 +78,9 @@ function filters(page, topic, change) {
     !params.tail && { name: 'from', label: 'Start from', options: { '': 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time' } },
     from === 'offset' && { name: 'offset', ...OFFSET_INPUT, value: params.at },
     from === 'time' && { name: 'time', ...TIME_INPUT, value: params.at && localTime(params.at).slice(0, 19) },
-    { name: 'partition', label: 'Partition', options: ['', ...topic.partitions.map((p) => String(p.index))] },
+    topic.partition_count > MAX_OPTIONS
+      ? { name: 'partition', label: 'Partition', type: 'number', min: 0, placeholder: 'All' }
+      : { name: 'partition', label: 'Partition', options: ['', ...Array.from({ length: topic.partition_count }, (_, p) => String(p))] },
     { name: 'committed', label: 'Isolation', options: { '': 'Uncommitted', true: 'Committed' } },
     keyField(page),
     ...CHOICE_FIELDS,

@@ -1,4 +1,5 @@
-// Tables. A list keeps its filter, order and page in the URL, and renders one page of rows.
+// Tables. A list keeps its filter, order and page in the URL, and renders one page of rows. The node
+// filters, sorts and cuts a large list, and sends a small one whole.
 
 import { h } from '../lib/dom.js'
 import { integer } from '../lib/format.js'
@@ -6,6 +7,7 @@ import { button, card, cardBar, emptyState, muted, row, toggle } from './widgets
 
 /** @import { Content } from '../lib/dom.js' */
 /** @import { Page } from '../lib/page.js' */
+/** @import { ListPage } from '../types.js' */
 
 /**
  * @template T
@@ -18,6 +20,7 @@ import { button, card, cardBar, emptyState, muted, row, toggle } from './widgets
  */
 
 const PAGE_ROWS = 50
+const WHOLE_ROWS = 5000
 const collator = new Intl.Collator('en', { numeric: true })
 
 /**
@@ -66,45 +69,77 @@ export function table(label, rows, columns, headings = columns.map((c) => headin
     h('table', {}, h('thead', {}, h('tr', {}, headings)), h('tbody', {}, rows.map(line))))
 }
 
+/** @param {Page} page */
+const pageNumber = ({ params }) => Math.max(1, Math.min(1e6, parseInt(params.page ?? '') || 1))
+
+/** The parameters with which a route returns what `list` needs. @param {Page} page */
+export const pageQuery = (page) => ({
+  limit: PAGE_ROWS,
+  whole: WHOLE_ROWS,
+  offset: (pageNumber(page) - 1) * PAGE_ROWS,
+  filter: page.params.filter,
+  sort: page.params.sort,
+  desc: Boolean(page.params.desc),
+})
+
+/**
+ * Selects the page of a whole list, as the node does for a large one.
+ * @template T @param {Page} page @param {T[]} rows @param {Column<T>[]} columns @param {Column<T>} sorted
+ */
+function cut(page, rows, columns, sorted) {
+  const all = sort(matching(rows, columns, page.params.filter ?? ''), sorted)
+  if (page.params.desc) all.reverse()
+  const offset = Math.max(0, Math.min(Math.ceil(all.length / PAGE_ROWS), pageNumber(page)) - 1) * PAGE_ROWS
+  return { shown: all.slice(offset, offset + PAGE_ROWS), total: rows.length, matching: all.length, offset }
+}
+
 /**
  * @template T
  * @param {Page} page
- * @param {T[]} rows
- * @param {{ noun: string, columns: Column<T>[], empty?: Node, tools?: Content }} options
+ * @param {T[]} rows all of them or, with `part`, those of the page
+ * @param {{ noun: string, columns: Column<T>[], empty?: Node, tools?: Content, part?: ListPage }} options
  */
-export function list(page, rows, { noun, columns, empty, tools }) {
-  if (rows.length === 0 && !tools) return card(empty)
+export function list(page, rows, { noun, columns, empty, tools, part }) {
+  if (rows.length === 0 && !tools && !part) return card(empty)
   const { filter = '', desc } = page.params
-  const sorted = columns.find((c) => c.value && c.label === page.params.sort) ?? columns[0]
-  const shown = sort(matching(rows, columns, filter), sorted)
-  if (desc) shown.reverse()
-  const pages = Math.ceil(shown.length / PAGE_ROWS)
-  const current = Math.max(1, Math.min(pages, parseInt(page.params.page ?? '') || 1))
+  /** @param {Column<T>} c */
+  const sorts = (c) => Boolean(c.value) && (!part || part.sorts.includes(c.label))
+  const sorted = columns.find((c) => sorts(c) && c.label === page.params.sort) ?? columns[0]
+  const { shown, total, matching, offset } = part ? { ...part, shown: rows } : cut(page, rows, columns, sorted)
+  const pages = Math.ceil(matching / PAGE_ROWS)
+  const current = offset / PAGE_ROWS + 1
 
+  /** @param {Record<string, string>} changes */
+  const change = (changes) => {
+    page.set(changes)
+    if (part) page.reload()
+  }
   const headings = columns.map((c) => {
     const descending = c === sorted ? !desc : c.classes === 'number'
-    const sortBy = () => page.set({ sort: c.label, desc: descending ? '1' : '', page: '' })
+    const sortBy = () => change({ sort: c.label, desc: descending ? '1' : '', page: '' })
     const order = desc ? 'descending' : 'ascending'
-    return heading(c, c.value && button(c.label, sortBy), c === sorted ? order : undefined)
+    return heading(c, sorts(c) ? button(c.label, sortBy) : c.label, c === sorted ? order : undefined)
   })
   /** @param {string} label @param {number} to */
   const turn = (label, to) =>
-    h('button.small', { disabled: to < 1 || to > pages, onclick: () => page.set({ page: String(to) }) }, label)
-  const nothing = rows.length > 0 ? emptyState('search', `No matching ${noun}`, 'Change or clear the filter.') : empty
+    h('button.small', { disabled: to < 1 || to > pages, onclick: () => change({ page: String(to) }) }, label)
+  const nothing = total > 0 ? emptyState('search', `No matching ${noun}`, 'Change or clear the filter.') : empty
 
   return card(
     cardBar(h('input', {
       type: 'search', value: filter, placeholder: `Filter ${noun}`, 'aria-label': `Filter ${noun}`,
-      oninput: (event) => page.set({ filter: event.target.value, page: '' }),
+      oninput: (event) => change({ filter: event.target.value, page: '' }),
     }), h('div.row.push', {}, tools)),
-    shown.length > 0 ? table(noun, shown.slice((current - 1) * PAGE_ROWS, current * PAGE_ROWS), columns, headings) : nothing,
-    pages > 1 && cardBar(muted(`${integer(shown.length)} ${noun} · page ${current} of ${pages}`),
+    shown.length > 0 ? table(noun, shown, columns, headings) : nothing,
+    pages > 1 && cardBar(muted(`${integer(matching)} ${noun} · page ${current} of ${pages}`),
       h('div.row.push', {}, turn('Previous', current - 1), turn('Next', current + 1))))
 }
 
 /** A button that switches a URL parameter. @param {Page} page @param {string} name @param {string} label */
-export const paramToggle = (page, name, label) =>
-  toggle(label, Boolean(page.params[name]), () => page.set({ [name]: page.params[name] ? '' : '1' }))
+export const paramToggle = (page, name, label) => toggle(label, Boolean(page.params[name]), () => {
+  page.set({ [name]: page.params[name] ? '' : '1' })
+  page.reload()
+})
 
 /** @template T @param {T[]} rows @param {Column<T>[]} columns @param {string} filter */
 function matching(rows, columns, filter) {

@@ -55,6 +55,13 @@ func (v TopicView) Step() TopicStep {
 	return Create
 }
 
+// partitionsPerStep leaves room for a topic's configs among the 10,000 changes that a controller makes at once.
+const partitionsPerStep = 9_000
+
+// NextPartitions returns the number of partitions that Create or Grow gives a copy. A source's topic that
+// has grown beyond one request takes several passes.
+func NextPartitions(here, there int) int32 { return int32(min(there, here+partitionsPerStep)) }
+
 // Uncopied reports whether the mirror is to copy the topic, and has not begun.
 func (v TopicView) Uncopied() bool {
 	step := v.Step()

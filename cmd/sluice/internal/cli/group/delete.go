@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 )
 
 // deletedGroup is the output of `sluice group delete` for one group.
@@ -68,8 +69,8 @@ func newDeleteCommand() *cobra.Command {
 					report(group, checkDeletable(ctx, c, group))
 				}
 			default:
-				deleted, err := c.Admin.DeleteGroups(ctx, groups...)
-				if err != nil && len(deleted) == 0 {
+				deleted, err := client.DeleteGroups(ctx, c.Admin, groups...)
+				if err != nil {
 					return c.Explain(err)
 				}
 				for _, g := range deleted.Sorted() {

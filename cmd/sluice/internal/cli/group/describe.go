@@ -12,6 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/clock"
 )
@@ -86,8 +87,9 @@ partitions, compare the group's rate with the producers' and estimate the time t
 			defer done()
 			described := []describedGroup{}
 			var errs []error
+			known := groups.NewPrefetch(ctx, c.Client, ids).WithEvidence(ctx, c.Client)
 			for _, group := range ids {
-				d, err := describeGroup(ctx, c, group, earlier[group])
+				d, err := describeGroup(ctx, c, known, group, earlier[group])
 				if err != nil {
 					errs = append(errs, err)
 					continue
@@ -129,9 +131,9 @@ func observe(cmd *cobra.Command, f *connect.Flags, ids []string, period time.Dur
 		return nil, err
 	}
 	defer done()
+	known := groups.NewPrefetch(ctx, c.Client, ids)
 	for _, id := range ids {
-		if g, err := findGroup(ctx, c, id); err == nil {
-			g.ReadLag(ctx, c.Client)
+		if g, err := findWithLag(ctx, c, known, id); err == nil {
 			seen[id] = &sighting{g, time.Now()}
 		}
 	}
@@ -141,8 +143,20 @@ func observe(cmd *cobra.Command, f *connect.Flags, ids []string, period time.Dur
 	return seen, clock.Sleep(cmd.Context(), clock.System(), period)
 }
 
-func diagnose(ctx context.Context, c *connect.Client, g *groups.Group, earlier *sighting) groupDiagnosis {
-	evidence := g.ReadEvidence(ctx, c.Client)
+func findWithLag(ctx context.Context, c *connect.Client, known groups.Prefetch, id string) (g *groups.Group, err error) {
+	g = known.Group(id)
+	if g == nil {
+		g, err = findGroup(ctx, c, id)
+		if err != nil {
+			return nil, err
+		}
+	}
+	known.ReadLag(ctx, c.Client, g)
+	client.Progressed(ctx)
+	return g, nil
+}
+
+func diagnose(g *groups.Group, evidence groups.Evidence, earlier *sighting) groupDiagnosis {
 	if earlier != nil {
 		evidence.CompareWith(earlier.group, time.Since(earlier.at))
 	}
@@ -155,15 +169,14 @@ func diagnose(ctx context.Context, c *connect.Client, g *groups.Group, earlier *
 	return shown
 }
 
-func describeGroup(ctx context.Context, c *connect.Client, id string, earlier *sighting) (describedGroup, error) {
-	g, err := findGroup(ctx, c, id)
+func describeGroup(ctx context.Context, c *connect.Client, known groups.Prefetch, id string, earlier *sighting) (describedGroup, error) {
+	g, err := findWithLag(ctx, c, known, id)
 	if err != nil {
 		return describedGroup{}, err
 	}
-	g.ReadLag(ctx, c.Client)
 	d := describedGroup{
 		Group: id, State: g.State, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID, TotalLag: max(g.Lag(), 0),
-		Members: []groupMember{}, Partitions: []groupPartition{}, Diagnosis: diagnose(ctx, c, g, earlier),
+		Members: []groupMember{}, Partitions: []groupPartition{}, Diagnosis: diagnose(g, known.ReadEvidence(ctx, c.Client, g), earlier),
 	}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, groupMember{m.ID, m.InstanceID, m.ClientID, m.Host, m.Assigned()})

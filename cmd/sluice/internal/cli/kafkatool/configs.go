@@ -72,8 +72,9 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 			return err
 		}
 	}
+	ahead := client.ReadAhead(c, names)
 	for _, name := range names {
-		switch configs, err := describeConfigs(ctx, c, kind.resource, name); {
+		switch configs, err := describeConfigs(ctx, ahead, kind.resource, name); {
 		case errors.Is(err, kerr.UnknownTopicOrPartition) && !t.all:
 			t.printf("The topic '%s' doesn't exist and doesn't have dynamic config.\n", name)
 		case err != nil:
@@ -160,9 +161,9 @@ func (t *configsTool) print(kind entityType, name string, configs []configEntry)
 type configEntry = kmsg.DescribeConfigsResponseResourceConfig
 
 // describeConfigs returns a resource's configs, sorted by name.
-func describeConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, name string) ([]configEntry, error) {
+func describeConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string) ([]configEntry, error) {
 	request := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
-	response, err := request.RequestWith(ctx, c)
+	response, err := request.RequestWith(ctx, to)
 	if err != nil {
 		return nil, err
 	}

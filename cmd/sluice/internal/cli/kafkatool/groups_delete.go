@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
 )
@@ -28,7 +29,7 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 			}
 		}
 	}
-	results, err := c.Admin.DeleteGroups(ctx, names...)
+	results, err := client.DeleteGroups(ctx, c.Admin, names...)
 	if err != nil {
 		return err
 	}

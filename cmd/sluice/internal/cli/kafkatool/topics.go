@@ -174,7 +174,7 @@ func (t *topicsTool) alter(ctx context.Context, c *connect.Client) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	request := kmsg.NewPtrCreatePartitionsRequest()
+	var topics []kmsg.CreatePartitionsRequestTopic
 	for _, name := range names {
 		topic := kmsg.CreatePartitionsRequestTopic{Topic: name, Count: t.partitions}
 		for _, replicas := range assignment[min(len(existing[name].Partitions), len(assignment)):] {
@@ -183,18 +183,27 @@ func (t *topicsTool) alter(ctx context.Context, c *connect.Client) error {
 		if assignment != nil && topic.Assignment == nil {
 			return t.fail(errors.New("--replica-assignment must list the existing partitions and the new ones"))
 		}
-		request.Topics = append(request.Topics, topic)
+		topics = append(topics, topic)
 	}
-	response, err := request.RequestWith(ctx, c)
-	if err != nil {
-		return c.Explain(err)
-	}
-	for _, result := range response.Topics {
-		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
-			return t.fail(withMessage(err, client.Text(result.ErrorMessage)))
+	var refused error // the first; the other topics still grow
+	err = client.InBatches(ctx, topics, int(t.partitions), func(batch []kmsg.CreatePartitionsRequestTopic) (bool, error) {
+		request := kmsg.NewPtrCreatePartitionsRequest()
+		request.Topics = batch
+		response, err := request.RequestWith(ctx, c)
+		if err != nil {
+			return false, c.Explain(err)
 		}
+		for _, result := range response.Topics {
+			if err := kerr.ErrorForCode(result.ErrorCode); err != nil && refused == nil {
+				refused = withMessage(err, client.Text(result.ErrorMessage))
+			}
+		}
+		return false, nil // no topic gains more than t.partitions
+	})
+	if refused != nil {
+		return t.fail(refused)
 	}
-	return nil
+	return err
 }
 
 func (t *topicsTool) delete(ctx context.Context, c *connect.Client) error {
@@ -205,7 +214,7 @@ func (t *topicsTool) delete(ctx context.Context, c *connect.Client) error {
 	if len(names) == 0 {
 		return err
 	}
-	results, err := c.Admin.DeleteTopics(ctx, names...)
+	results, err := client.DeleteTopics(ctx, c.Admin, names...)
 	for _, result := range results.Sorted() {
 		if result.Err != nil {
 			return t.fail(withMessage(result.Err, result.ErrMessage))

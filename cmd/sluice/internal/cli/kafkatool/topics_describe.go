@@ -17,7 +17,10 @@ import (
 	"sluice/protocol/uuid"
 )
 
-type partitionState = kmsg.DescribeTopicPartitionsResponseTopicPartition
+type (
+	topicState     = kmsg.DescribeTopicPartitionsResponseTopic
+	partitionState = kmsg.DescribeTopicPartitionsResponseTopicPartition
+)
 
 type partitionFilter struct {
 	flag, help string
@@ -41,24 +44,34 @@ func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		topic, topicErr := describePartitions(ctx, c, name, t.pageSize)
-		configs, configsErr := describeConfigs(ctx, c, kmsg.ConfigResourceTypeTopic, name)
-		if err := cmp.Or(topicErr, configsErr); err != nil {
+	ahead := client.ReadAhead(c, names)
+	for batch := range slices.Chunk(names, client.NamesPerRead) {
+		topics, err := describePartitions(ctx, c, batch, t.pageSize)
+		if err != nil {
 			return t.fail(err)
 		}
-		client.Progressed(ctx)
-		if len(filters) == 0 {
-			t.printSummary(name, topic, configs)
-		}
-		minISR := minInSyncReplicas(configs)
-		for _, p := range topic.Partitions {
-			if len(filters) == 0 && !t.summaryOnly || slices.ContainsFunc(filters, func(f partitionFilter) bool { return f.selects(p, minISR) }) {
-				t.printPartition(name, p)
+		for _, name := range batch {
+			configs, err := describeConfigs(ctx, ahead, kmsg.ConfigResourceTypeTopic, name)
+			if err := cmp.Or(kerr.ErrorForCode(topics[name].ErrorCode), err); err != nil {
+				return t.fail(err)
 			}
+			client.Progressed(ctx)
+			t.printTopic(name, topics[name], configs, filters)
 		}
 	}
 	return nil
+}
+
+func (t *topicsTool) printTopic(name string, topic topicState, configs []configEntry, filters []partitionFilter) {
+	if len(filters) == 0 {
+		t.printSummary(name, topic, configs)
+	}
+	minISR := minInSyncReplicas(configs)
+	for _, p := range topic.Partitions {
+		if len(filters) == 0 && !t.summaryOnly || slices.ContainsFunc(filters, func(f partitionFilter) bool { return f.selects(p, minISR) }) {
+			t.printPartition(name, p)
+		}
+	}
 }
 
 func minInSyncReplicas(configs []configEntry) (n int) {
@@ -79,31 +92,34 @@ func (t *topicsTool) printPartition(topic string, p partitionState) {
 		topic, p.Partition, leader, output.JoinIDs(p.Replicas), output.JoinIDs(p.ISR), output.JoinIDs(p.EligibleLeaderReplicas), output.JoinIDs(p.LastKnownELR))
 }
 
-// describePartitions collects all pages of one topic's description.
-func describePartitions(ctx context.Context, c *connect.Client, name string, pageSize int32) (topic kmsg.DescribeTopicPartitionsResponseTopic, err error) {
+// describePartitions collects all pages of the topics' descriptions, each with its own error code.
+func describePartitions(ctx context.Context, c *connect.Client, names []string, pageSize int32) (map[string]topicState, error) {
 	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	request.ResponsePartitionLimit = max(pageSize, 1)
-	request.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
+	}
+	topics := map[string]topicState{}
 	for {
 		response, err := request.RequestWith(ctx, c)
 		if err != nil {
-			return topic, err
+			return nil, err
 		}
 		for _, page := range response.Topics {
-			if err := kerr.ErrorForCode(page.ErrorCode); err != nil {
-				return topic, err
-			}
-			topic.TopicID = page.TopicID
-			topic.Partitions = append(topic.Partitions, page.Partitions...)
+			name := client.Text(page.Topic)
+			page.ErrorCode = cmp.Or(topics[name].ErrorCode, page.ErrorCode)
+			page.Partitions = append(topics[name].Partitions, page.Partitions...)
+			topics[name] = page
 		}
 		if response.NextCursor == nil {
-			return topic, nil
+			return topics, nil
 		}
-		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: name, Partition: response.NextCursor.Partition}
+		client.Progressed(ctx)
+		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: response.NextCursor.Topic, Partition: response.NextCursor.Partition}
 	}
 }
 
-func (t *topicsTool) printSummary(name string, topic kmsg.DescribeTopicPartitionsResponseTopic, configs []configEntry) {
+func (t *topicsTool) printSummary(name string, topic topicState, configs []configEntry) {
 	var overrides []string
 	for _, config := range configs {
 		if config.Source != kmsg.ConfigSourceDefaultConfig {

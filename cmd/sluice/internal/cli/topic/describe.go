@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/config"
@@ -57,14 +58,21 @@ leader does not respond.`,
 		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, topics []string) error {
 			described := []describedTopic{}
 			var errs []error
-			for _, topic := range topics {
-				d, err := describeTopic(ctx, c, topic)
-				if err != nil {
-					errs = append(errs, err)
-					continue
+			for batch := range slices.Chunk(topics, client.NamesPerRead) {
+				healthy := describeHealthy(ctx, c, batch)
+				for _, topic := range batch {
+					d, known := healthy[topic]
+					var err error
+					if !known {
+						d, err = describeTopic(ctx, c, topic)
+					}
+					if err != nil {
+						errs = append(errs, err)
+						continue
+					}
+					client.Progressed(ctx)
+					described = append(described, d)
 				}
-				client.Progressed(ctx)
-				described = append(described, d)
 			}
 			if len(errs) == 0 && slices.ContainsFunc(described, describedTopic.troubled) {
 				errs = append(errs, exit.Silently(exit.Failed))
@@ -85,22 +93,64 @@ leader does not respond.`,
 	return f.AddTo(cmd)
 }
 
+// describeHealthy describes many topics in a few requests. It leaves out those with a problem, which
+// describeTopic explains.
+func describeHealthy(ctx context.Context, c *connect.Client, topics []string) map[string]describedTopic {
+	if len(topics) < client.Many {
+		return nil
+	}
+	ctx, cancel := client.WithHalfTheTime(ctx) // a silent broker must not use up the time of the other brokers' topics
+	defer cancel()
+	found, err := c.Admin.ListTopicsWithInternal(ctx, topics...)
+	if err != nil {
+		return nil
+	}
+	configs, _ := c.Admin.DescribeTopicConfigs(ctx, topics...)
+	logs := readLogs(ctx, c, topics...)
+	healthy := map[string]describedTopic{}
+	for _, resource := range configs {
+		t, exists := found[resource.Name]
+		if !exists || t.Err != nil || resource.Err != nil {
+			continue
+		}
+		if d := newDescribedTopic(c, t, logs, resource.Configs); !d.troubled() {
+			healthy[t.Topic] = d
+		}
+	}
+	return healthy
+}
+
 func describeTopic(ctx context.Context, c *connect.Client, topic string) (describedTopic, error) {
 	t, err := connect.FindTopic(ctx, c, topic)
 	if err != nil {
 		return describedTopic{}, err
 	}
+	logs := readLogs(ctx, c, topic)
+	configs, err := config.Describe(ctx, c, "topic", topic)
+	return newDescribedTopic(c, t, logs, configs), err
+}
+
+// logs has the offsets of partitions. A leaderless partition has none, but its metadata is still shown.
+type logs struct {
+	start, end kadm.ListedOffsets
+	err        error // why a partition is missing
+}
+
+func readLogs(ctx context.Context, c *connect.Client, topics ...string) logs {
+	start, startErr := c.Admin.ListStartOffsets(ctx, topics...)
+	end, endErr := c.Admin.ListEndOffsets(ctx, topics...)
+	return logs{start, end, cmp.Or(startErr, endErr)}
+}
+
+func newDescribedTopic(c *connect.Client, t kadm.TopicDetail, logs logs, configs []kadm.Config) describedTopic {
 	d := describedTopic{Topic: t.Topic, ID: output.UUID(t.ID), Internal: t.IsInternal, Configs: map[string]string{}}
-	// A leaderless partition has no offsets, but its metadata is still shown.
-	start, startErr := c.Admin.ListStartOffsets(ctx, topic)
-	end, endErr := c.Admin.ListEndOffsets(ctx, topic)
 	for _, p := range t.Partitions.Sorted() {
 		row := describedPartition{
 			Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
 			Replicas: output.OrEmpty(p.Replicas), ISR: output.OrEmpty(p.ISR), Offline: output.OrEmpty(p.OfflineReplicas), StartOffset: -1, EndOffset: -1,
 		}
-		first, firstOK := start.Lookup(topic, p.Partition)
-		next, nextOK := end.Lookup(topic, p.Partition)
+		first, firstOK := logs.start.Lookup(t.Topic, p.Partition)
+		next, nextOK := logs.end.Lookup(t.Topic, p.Partition)
 		if firstOK && first.Err == nil {
 			row.StartOffset = first.Offset
 		}
@@ -109,23 +159,19 @@ func describeTopic(ctx context.Context, c *connect.Client, topic string) (descri
 		}
 		problem := cmp.Or(p.Err, first.Err, next.Err)
 		if !firstOK || !nextOK { // a request fails as a whole when one partition has no leader
-			problem = cmp.Or(problem, startErr, endErr)
+			problem = cmp.Or(problem, logs.err)
 		}
 		if problem != nil {
 			row.Error = c.Explain(problem).Error()
 		}
 		d.Partitions = append(d.Partitions, row)
 	}
-	configs, err := config.Describe(ctx, c, "topic", topic)
-	if err != nil {
-		return d, err
-	}
 	for _, entry := range configs {
 		if entry.Source == kmsg.ConfigSourceDynamicTopicConfig {
 			d.Configs[entry.Key] = config.Value(entry)
 		}
 	}
-	return d, nil
+	return d
 }
 
 func (d describedTopic) troubled() bool {

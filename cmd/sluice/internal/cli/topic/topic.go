@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 )
 
 // NewCommand is `sluice topic`.
@@ -62,13 +63,13 @@ default.replication.factor. On success, clients can produce immediately.`,
 				return err
 			}
 			defer done()
-			create := c.Admin.CreateTopics
-			if dryRun {
-				create = c.Admin.ValidateCreateTopics
-			}
-			created, err := create(ctx, partitions, replicas, configs, topics...)
+			created, err := client.CreateTopics(ctx, c.Admin, dryRun, partitions, replicas, configs, topics...)
 			if err != nil {
 				return c.Explain(err)
+			}
+			var existing kadm.TopicDetails
+			if ifNotExists {
+				existing = describeExisting(ctx, c, created)
 			}
 			var results []changedTopic
 			var errs []error
@@ -84,8 +85,7 @@ default.replication.factor. On success, clients can produce immediately.`,
 					}
 				case ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists):
 					result.exists = true
-					if existing, err := c.Admin.ListTopicsWithInternal(ctx, t.Topic); err == nil { // the user may lack DESCRIBE
-						is := existing[t.Topic]
+					if is, described := existing[t.Topic]; described {
 						result.ID = output.UUID(is.ID)
 						result.Partitions = int32(len(is.Partitions))
 						result.Replicas = int16(is.Partitions.NumReplicas())
@@ -120,6 +120,21 @@ default.replication.factor. On success, clients can produce immediately.`,
 	flags.BoolVar(&ifNotExists, "if-not-exists", false, "succeed without changes if a topic already exists")
 	flags.BoolVar(&dryRun, "dry-run", false, "validate the request without creating topics")
 	return f.AddTo(cmd)
+}
+
+// describeExisting describes the topics that were already there, as far as the user may.
+func describeExisting(ctx context.Context, c *connect.Client, created kadm.CreateTopicResponses) kadm.TopicDetails {
+	var names []string
+	for name, t := range created {
+		if errors.Is(t.Err, kerr.TopicAlreadyExists) {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 { // kadm would list all topics
+		return nil
+	}
+	existing, _ := c.Admin.ListTopicsWithInternal(ctx, names...)
+	return existing
 }
 
 // listedTopic is a row of `sluice topic list`.
@@ -215,7 +230,7 @@ func newDeleteCommand() *cobra.Command {
 // deleteTopics only looks the topics up in a dry run, because DeleteTopics cannot validate.
 func deleteTopics(ctx context.Context, c *connect.Client, topics []string, dryRun output.DryRun) (kadm.DeleteTopicResponses, error) {
 	if !dryRun {
-		return c.Admin.DeleteTopics(ctx, topics...)
+		return client.DeleteTopics(ctx, c.Admin, topics...)
 	}
 	found, err := c.Admin.ListTopicsWithInternal(ctx, topics...)
 	results := kadm.DeleteTopicResponses{}

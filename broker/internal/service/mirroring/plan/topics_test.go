@@ -1,0 +1,16 @@
+package plan
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestNextPartitions_StaysWithinOneRequest(t *testing.T) {
+	var steps []int32
+	for here := 0; here < 20_000; here = int(steps[len(steps)-1]) {
+		steps = append(steps, NextPartitions(here, 20_000))
+	}
+	if want := []int32{9_000, 18_000, 20_000}; !slices.Equal(steps, want) {
+		t.Errorf("got %v, want %v", steps, want)
+	}
+}

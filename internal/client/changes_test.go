@@ -1,0 +1,110 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func numberedNames(n int) (names []string) {
+	for i := range n {
+		names = append(names, fmt.Sprint("name-", i))
+	}
+	return names
+}
+
+// Whatever a controller accepts, each item is applied once and in order, or refused by itself.
+func TestInBatches(t *testing.T) {
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		items, accepts := numberedNames(random.IntN(3000)), random.IntN(1200)
+		var done []string
+		err := InBatches(t.Context(), items, random.IntN(5), func(batch []string) (bool, error) {
+			if len(batch) <= max(1, accepts) {
+				done = append(done, batch...)
+			}
+			return len(batch) > accepts, nil
+		})
+		if err != nil || !slices.Equal(done, items) {
+			t.Fatalf("seed %d: %d of %d items, %v", seed, len(done), len(items), err)
+		}
+	}
+}
+
+func TestByName_ReportsWhatHasChangedBeforeAFailure(t *testing.T) {
+	names, lost := numberedNames(3*changesPerBatch), errors.New("lost")
+	run := func(batches int) (map[string]error, error) {
+		return byName(t.Context(), names, 1, func(batch []string) (map[string]error, error) {
+			if batches == 0 {
+				return nil, lost
+			}
+			batches--
+			results := map[string]error{}
+			for _, name := range batch {
+				results[name] = nil
+			}
+			return results, nil
+		}, func(error) bool { return false }, func(_ string, err error) error { return err })
+	}
+	if _, err := run(0); !errors.Is(err, lost) {
+		t.Errorf("without a result, got %v", err)
+	}
+	results, err := run(1)
+	maps.DeleteFunc(results, func(_ string, err error) bool { return !errors.Is(err, lost) })
+	if err != nil || len(results) != 2*changesPerBatch {
+		t.Errorf("%d names have failed, and the call with %v", len(results), err)
+	}
+}
+
+// echo describes each name that a request has, and counts the requests.
+type echo struct {
+	requests    int
+	failBatches bool
+}
+
+func (e *echo) Request(_ context.Context, r kmsg.Request) (kmsg.Response, error) {
+	e.requests++
+	request := r.(*kmsg.DescribeConfigsRequest)
+	if e.failBatches && len(request.Resources) > 1 {
+		return nil, errors.New("too many")
+	}
+	var response kmsg.DescribeConfigsResponse
+	for _, resource := range request.Resources {
+		response.Resources = append(response.Resources, configsResult{ResourceType: resource.ResourceType, ResourceName: resource.ResourceName})
+	}
+	return &response, nil
+}
+
+func TestReadAhead(t *testing.T) {
+	names := numberedNames(2*NamesPerRead + 1)
+	for _, c := range []struct {
+		name        string
+		asked       []string
+		failBatches bool
+		requests    int
+	}{
+		{"in order", names, false, 3},
+		{"a retry reaches the cluster", []string{names[0], names[0], names[1]}, false, 2},
+		{"an unlisted name", []string{names[0], "other", names[1]}, false, 2},
+		{"a failed batch is not repeated", names[:3], true, 4},
+	} {
+		cluster := &echo{failBatches: c.failBatches}
+		ahead := ReadAhead(cluster, names)
+		for _, name := range c.asked {
+			request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceName: name}}}
+			response, err := request.RequestWith(t.Context(), ahead)
+			if err != nil || len(response.Resources) != 1 || response.Resources[0].ResourceName != name {
+				t.Fatalf("%s: for %s, got %v, %v", c.name, name, response, err)
+			}
+		}
+		if cluster.requests != c.requests {
+			t.Errorf("%s: %d requests, want %d", c.name, cluster.requests, c.requests)
+		}
+	}
+}

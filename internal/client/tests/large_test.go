@@ -1,0 +1,90 @@
+package tests
+
+// Operations on more things than one request may change, or than are worth a request each.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/acl"
+	"sluice/internal/brokertest"
+	"sluice/internal/client"
+	"sluice/internal/client/access"
+	"sluice/internal/client/queue"
+)
+
+// Only the controller knows the default number of partitions, and so how many topics fit a request.
+func TestCreateTopics_SplitsARefusedRequest(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		created, err := client.CreateTopics(w.Context(), w.Admin, true, -1, -1, nil, "a", "b", "c", "d", "e")
+		w.Must(errors.Join(err, created.Error()))
+		w.Equal(len(created), "5")
+
+		created, err = client.CreateTopics(w.Context(), w.Admin, true, client.MaxChanges+1, -1, nil, "a")
+		w.Must(err)
+		w.Equal(errors.Is(created.Error(), kerr.PolicyViolation), "true")
+	}, "num.partitions=4000")
+}
+
+func TestDeleteACLs_AFilterMatchesMoreThanARequestMayRemove(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		other := acl.Binding{Type: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "User:b", Host: "*", Operation: acl.Read, Permission: acl.Allow}
+		bindings := []acl.Binding{other}
+		for i := range client.MaxChanges + 1 {
+			b := other
+			b.Principal, b.Name = "User:a", fmt.Sprint("t", i)
+			bindings = append(bindings, b)
+		}
+		w.Must(access.CreateACLs(w.Context(), w.Kafka, bindings))
+		w.Pass(time.Second)
+		filter := acl.Everything()
+		filter.Principal = new("User:a")
+		deleted, err := access.DeleteACLs(w.Context(), w.Kafka, []acl.Filter{filter})
+		w.Must(err)
+		w.Equal(len(deleted), fmt.Sprint(client.MaxChanges+1))
+		w.Pass(time.Second)
+		w.Equal(fmt.Sprint(access.DescribeACLs(w.Context(), w.Kafka, acl.Everything())), fmt.Sprint([]acl.Binding{other}, nil))
+	}, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
+}
+
+func TestPlan_ATopicLargerThanOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.CreateTopic("old", 1)
+		plan, err := w.plan("topics:\n- {name: new, partitions: 25000}\n- {name: old, partitions: 25000}")
+		w.Must(err)
+		w.equal(fmt.Sprint(plan.Steps), "[create topic new: 25000 partitions update topic old: add 24999 partitions]")
+		_, err = w.plan("topics:\n- {name: slip, partitions: 2500000}")
+		w.Equal(errors.Is(err, kerr.PolicyViolation), "true")
+	})
+}
+
+func TestList_OfManyQueuesEqualsTheirDescriptions(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		killAll(w, kgo.NoCompression(), []byte("first"), []byte("second"))
+		for i := range client.Many {
+			name := fmt.Sprint("q", i)
+			w.CreateQueue(queue.Spec{Name: name, Partitions: 1, NoDeadLetters: i%2 == 0})
+			w.Send(name, slices.Repeat([]string{"job"}, i+1)...)
+		}
+		w.Pass(time.Minute)
+		listed, err := w.Queues.List(w.Context())
+		w.Must(err)
+		w.Equal(len(listed), fmt.Sprint(client.Many+1))
+		w.Equal(listed[0].Dead, "2")
+		for _, d := range listed {
+			alone, err := w.Queues.Describe(w.Context(), d.Name)
+			w.Must(err)
+			alone.OldestAgeMs, alone.Partitions[0].OldestAgeMs = d.OldestAgeMs, d.Partitions[0].OldestAgeMs
+			w.Equal(fmt.Sprintf("%+v", d), fmt.Sprintf("%+v", alone))
+		}
+	})
+}
