@@ -61,10 +61,11 @@ record Cluster(Broker broker, Object embedded, Map<String, Object> properties) i
 
     private static Map<String, Object> properties(Broker broker, EmbeddedSluice options) {
         Map<String, Object> properties = new HashMap<>();
-        String named = options.bootstrapServersProperty().isBlank() ? BOOTSTRAP_SERVERS : options.bootstrapServersProperty();
-        properties.put(named, broker.bootstrapServers());
+        for (String name : options.bootstrapServersProperty()) {
+            properties.put(name.isBlank() ? BOOTSTRAP_SERVERS : name, broker.bootstrapServers());
+        }
         properties.put(EMBEDDED_BROKERS, broker.bootstrapServers());
-        if (named.equals(BOOTSTRAP_SERVERS)) {
+        if (properties.containsKey(BOOTSTRAP_SERVERS)) {
             // Otherwise a client with an address of its own in application.yml would write to that cluster.
             CLIENTS.forEach(client -> properties.put(client + ".bootstrap-servers", broker.bootstrapServers()));
         }

@@ -42,8 +42,8 @@ public @interface EmbeddedSluice {
     /** A resource with more broker configs, such as classpath:broker.properties. {@link #brokerProperties} win. */
     String brokerPropertiesLocation() default "";
 
-    /** The property that gets the broker's address, besides spring.embedded.kafka.brokers. */
-    String bootstrapServersProperty() default Cluster.BOOTSTRAP_SERVERS;
+    /** The properties that get the broker's address, besides spring.embedded.kafka.brokers. */
+    String[] bootstrapServersProperty() default Cluster.BOOTSTRAP_SERVERS;
 
     /** The port of each node: consecutive ones, or 0 for free ones. */
     int[] ports() default {0};

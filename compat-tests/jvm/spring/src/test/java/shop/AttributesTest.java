@@ -10,6 +10,7 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.kafka.core.ConsumerFactory;
 import org.springframework.kafka.core.ProducerFactory;
@@ -19,6 +20,7 @@ import sluice.spring.EmbeddedSluice;
 @SpringBootTest
 @EmbeddedSluice(count = 3, topics = "${shop.topic}", partitions = 4, kafkaVersion = "3.9", schemaRegistry = true,
     init = "src/test/resources/setup.yaml", brokerPropertiesLocation = "classpath:broker.properties",
+    bootstrapServersProperty = {"spring.kafka.bootstrap-servers", "shop.brokers"},
     brokerProperties = {"log.retention.hours = ${shop.hours:7}", "no.such.config=1", ""})
 class AttributesTest {
     @Autowired Broker broker;
@@ -46,6 +48,11 @@ class AttributesTest {
         assertThat(producers.getConfigurationProperties()).containsEntry("schema.registry.url", broker.schemaRegistryUrl());
         assertThat(consumers.getConfigurationProperties()).containsEntry("schema.registry.url", broker.schemaRegistryUrl());
         assertThat(URI.create(broker.schemaRegistryUrl() + "/subjects").toURL().openStream()).hasContent("[]");
+    }
+
+    @Test
+    void eachNamedPropertyIsSet(@Value("${spring.kafka.producer.bootstrap-servers}") String boot, @Value("${shop.brokers}") String own) {
+        assertThat(broker.bootstrapServers()).isEqualTo(boot).isEqualTo(own);
     }
 
     @Nested

@@ -9,6 +9,7 @@ import org.apache.kafka.clients.consumer.Consumer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.TopicExistsException;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -24,6 +25,10 @@ import sluice.spring.EmbeddedSluice;
 
 /** The same tests pass with both annotations. */
 class EmbeddedKafkaBrokerTest {
+    /** Kafka's broker leaves its address to all later contexts. */
+    @AfterAll
+    static void forgetKafka() { System.clearProperty("spring.kafka.bootstrap-servers"); }
+
     @Nested
     @EmbeddedSluice(topics = {"early", "late"})
     class WithSluice extends Contract {}
