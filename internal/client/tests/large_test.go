@@ -17,6 +17,7 @@ import (
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
+	"sluice/internal/client/offsets"
 	"sluice/internal/client/queue"
 )
 
@@ -86,5 +87,29 @@ func TestList_OfManyQueuesEqualsTheirDescriptions(t *testing.T) {
 			alone.OldestAgeMs, alone.Partitions[0].OldestAgeMs = d.OldestAgeMs, d.Partitions[0].OldestAgeMs
 			w.Equal(fmt.Sprintf("%+v", d), fmt.Sprintf("%+v", alone))
 		}
+	})
+}
+
+// One fetch covers many partitions, and must not take a transaction's marker for a record.
+func TestLastRecords_OfManyPartitions(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateTopic("t", client.Many)
+		for p := range int32(client.Many) {
+			w.SendTo("t", p, "a", "b", "c")
+		}
+		producer := w.Client(kgo.TransactionalID("x"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		w.Must(producer.BeginTransaction())
+		w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "t", Partition: 3}).FirstErr())
+		w.Must(producer.EndTransaction(w.Context(), kgo.TryCommit))
+		w.Pass(time.Second)
+		w.SendTo("t", 3, "d")
+
+		from, err := offsets.Parse("-2", time.Now())
+		w.Must(err)
+		to, err := offsets.Parse("end", time.Now())
+		w.Must(err)
+		ranges, err := offsets.Span{From: from, To: to}.Resolve(w.Context(), w.Kafka, offsets.Selection{"t": nil})
+		w.Must(err)
+		w.Equal(fmt.Sprint(ranges["t"][0], ranges["t"][3], ranges["t"][9]), "{1 3} {3 6} {1 3}")
 	})
 }
