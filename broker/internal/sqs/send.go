@@ -9,10 +9,10 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/sqswire"
+	"sluice/internal/partitioner"
 	"sluice/protocol/record"
 )
 
@@ -205,7 +205,7 @@ func (q *queue) partition(records []record.Record) map[int32][]int {
 	indexes := map[int32][]int{}
 	for i, r := range records {
 		if q.FIFO && count > 1 {
-			partition = kgo.StickyKeyPartitioner(nil).ForTopic(q.name).Partition(&kgo.Record{Key: r.Key}, count)
+			partition = int(partitioner.Of(r.Key, count))
 		}
 		indexes[int32(partition)] = append(indexes[int32(partition)], i)
 	}

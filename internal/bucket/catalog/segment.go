@@ -6,9 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"sluice/internal/owntopic"
+	"sluice/internal/partitioner"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -37,8 +36,7 @@ func (k Key) Shard(n int32) int32 {
 	for _, x := range []uint32{fold(k.TopicID[8:]), fold(k.TopicID[:8]), uint32(k.Index)} {
 		hash = 31*hash + x
 	}
-	r := kgo.Record{Key: binary.BigEndian.AppendUint32(nil, hash)}
-	return int32(kgo.StickyKeyPartitioner(nil).ForTopic(Topic).Partition(&r, int(n)))
+	return partitioner.Of(binary.BigEndian.AppendUint32(nil, hash), int(n))
 }
 
 // State is how far a copy has got, numbered as in Kafka. It only rises.

@@ -5,9 +5,10 @@ import (
 	"hash/crc32"
 	"hash/fnv"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/partitioner"
 )
 
 // A Partitioner is the way in which a family of clients places keys by default. It is a pflag.Value.
@@ -32,14 +33,8 @@ func (p Partitioner) Of(key []byte, partitions int) int32 {
 	case Sarama:
 		return int32(kgo.SaramaCompatHasher(fnv1a)(key, partitions))
 	}
-	if key == nil { // kgo would change its state, which goroutines share
-		key = []byte{}
-	}
-	return int32(murmur2().Partition(&kgo.Record{Key: key}, partitions))
+	return partitioner.Of(key, partitions)
 }
-
-// murmur2 is the only way to kgo's hash. It is shared because each new one seeds a random generator.
-var murmur2 = sync.OnceValue(func() kgo.TopicPartitioner { return kgo.StickyKeyPartitioner(nil).ForTopic("") })
 
 func fnv1a(b []byte) uint32 {
 	h := fnv.New32a()
