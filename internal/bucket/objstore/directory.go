@@ -52,10 +52,14 @@ func (d *directory) URL(key string) string {
 
 func (d *directory) path(key string) (string, error) {
 	key = d.prefix + key
-	if !fs.ValidPath(key) || key == "." || strings.ContainsAny(key, `\:`+continued) {
+	if !validKey(key) {
 		return "", fmt.Errorf("%q is not a valid key", key)
 	}
 	return path.Join(d.root, splitLongElements(key)), nil
+}
+
+func validKey(key string) bool {
+	return fs.ValidPath(key) && key != "." && !strings.ContainsAny(key, `\:`+continued)
 }
 
 func splitLongElements(key string) string {
@@ -192,10 +196,26 @@ func (d *directory) Delete(_ context.Context, key string) error {
 
 func (d *directory) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		if _, err := d.walk(ctx, d.root, "", d.prefix+prefix, yield); err != nil {
+		dir, stem := d.enclosing(d.prefix + prefix)
+		if _, err := d.walk(ctx, dir, stem, d.prefix+prefix, yield); err != nil {
 			yield(Object{}, err)
 		}
 	}
+}
+
+// enclosing returns a directory that has all keys with a prefix, and how the keys below it begin. Each upload
+// lists some keys, and a walk from the root would read an entry for every topic.
+func (d *directory) enclosing(prefix string) (dir, stem string) {
+	parent, _ := path.Split(prefix)
+	name := strings.TrimSuffix(parent, "/")
+	if !validKey(name) { // it could lead out of the root
+		return d.root, ""
+	}
+	dir = path.Join(d.root, splitLongElements(name))
+	if info, err := d.fs.Stat(dir); errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir() {
+		return dir, parent
+	}
+	return d.root, "" // an element may be an object, which cannot be read as a directory
 }
 
 // walk yields the objects below dir, whose keys start with stem.

@@ -3,6 +3,7 @@ package objstore
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -59,6 +60,11 @@ func testStore(t *testing.T, s Store) {
 	all := map[string]int64{"a/0/x": 10, long: 1, "ab": 0, "owner": 2}
 	expect("", all)
 	expect("a/", map[string]int64{"a/0/x": 10})
+	expect("a/0/x", map[string]int64{"a/0/x": 10})
+	expect(long[:273], map[string]int64{long: 1})
+	for _, prefix := range []string{"absent/", "owner/", "owner/x/", "a/0/../", "a//"} {
+		expect(prefix, nil)
+	}
 	expect(long[:260], map[string]int64{long: 1})
 	for want, at := range map[string][2]int64{"0123456789": {0, ToEnd}, "0": {0, 1}, "234": {2, 3}, "789": {7, ToEnd}, "89": {8, 5}, "": {10, 1}} {
 		r, err := s.Get(ctx, "a/0/x", at[0], at[1])
@@ -94,5 +100,34 @@ func TestDirectory_RefusesKeysOutsideItsRoot(t *testing.T) {
 		if PutBytes(t.Context(), s, key, nil) == nil || s.Delete(t.Context(), key) == nil {
 			t.Errorf("%q was accepted", key)
 		}
+	}
+}
+
+// readDirs records the directories that are read.
+type readDirs struct {
+	vfs.FS
+	names []string
+}
+
+func (r *readDirs) ReadDir(name string) ([]fs.DirEntry, error) {
+	r.names = append(r.names, name)
+	return r.FS.ReadDir(name)
+}
+
+func TestDirectory_ListsOnlyTheDirectoryOfThePrefix(t *testing.T) {
+	disk := &readDirs{FS: vfs.NewMem()}
+	s := NewDirectory(disk, "/tier", "")
+	if err := PutBytes(t.Context(), s, "topic/0/segment", nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, prefix := range []string{"topic/0/seg", "absent/"} {
+		for _, err := range s.List(t.Context(), prefix) {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if want := []string{"/tier/topic/0", "/tier/absent"}; !slices.Equal(disk.names, want) {
+		t.Errorf("read %v, want %v", disk.names, want)
 	}
 }
