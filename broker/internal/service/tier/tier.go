@@ -16,6 +16,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -119,6 +120,9 @@ type Service struct {
 	audits     int                // rises when every partition must be audited again
 	held       bool               // the claim of image is Held
 	partitions map[catalog.Key]*tracked
+	// altered has the topics whose tiering may have changed. Apply adds them, and the next Tick reviews and
+	// removes them. A review of all partitions for each would make the creation of many topics quadratic.
+	altered map[uuid.UUID]bool
 	// The times on Options.Clock from which Tick reviews, refreshes the catalog, and creates and trims its topic.
 	reviewAt, refreshAt, createAt, trimAt time.Duration
 	refreshedAt                           time.Duration // when the last refresh began
@@ -131,7 +135,7 @@ func New(o Options) *Service {
 	if o.ReadOnly {
 		o.Store = objstore.ReadOnly(o.Store)
 	}
-	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
+	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, altered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.journal.service = s
 	s.copies = s.newQueue(task{"upload", s.upload, func(c Config) int { return c.CopyThreads }, &s.counts.uploadErrors})
@@ -200,7 +204,10 @@ func (s *Service) Apply(d *metadata.Delta) {
 	}
 	for _, t := range changed {
 		was, is := s.tiered[t.ID], s.o.Topic(t.Name).Log.Tiered
-		due = due || was || is || t.Name == catalog.Topic
+		due = due || t.Name == catalog.Topic
+		if was || is {
+			s.altered[t.ID] = true
+		}
 		if is {
 			s.tiered[t.ID] = true
 		} else if was {
@@ -210,6 +217,8 @@ func (s *Service) Apply(d *metadata.Delta) {
 	}
 	if due {
 		s.reviewAt = 0
+	}
+	if due || len(s.altered) > 0 {
 		s.refreshAt = 0
 		s.wake.Notify()
 	}
@@ -238,9 +247,11 @@ func (s *Service) Tick() (wait time.Duration, idle bool) {
 		for _, p := range s.partitions {
 			s.forgetLocked(p)
 		}
+		clear(s.altered)
 		s.mu.Unlock()
 		return 0, true
 	}
+	altered := s.takeAlteredLocked(now)
 	create, refresh, review := !exists && now >= s.createAt, now >= s.refreshAt, now >= s.reviewAt
 	if create {
 		s.createAt = now + createPause
@@ -271,6 +282,10 @@ func (s *Service) Tick() (wait time.Duration, idle bool) {
 	}
 	if review {
 		s.reviewAll()
+	} else {
+		for _, p := range altered {
+			s.review(p)
+		}
 	}
 	if trim {
 		s.journal.trim(mayDelete)
@@ -286,11 +301,38 @@ func (s *Service) reviewIntervalLocked() int64 {
 	intervalMs := s.o.Config().IntervalMs
 	for id := range s.tiered {
 		t, _ := s.image.TopicByID(id)
-		if maxAgeMs := s.o.Topic(t.Name).Remote.MaxAgeMs; maxAgeMs > 0 {
-			intervalMs = min(intervalMs, max(maxAgeMs/4, minRefreshPause.Milliseconds()))
-		}
+		intervalMs = min(intervalMs, s.longestIntervalMs(t))
 	}
 	return intervalMs
+}
+
+// longestIntervalMs returns the time between reviews that a topic's bound on age allows.
+func (s *Service) longestIntervalMs(t *metadata.Topic) int64 {
+	if maxAgeMs := s.o.Topic(t.Name).Remote.MaxAgeMs; maxAgeMs > 0 {
+		return max(maxAgeMs/4, minRefreshPause.Milliseconds())
+	}
+	return math.MaxInt64
+}
+
+// takeAlteredLocked returns this broker's partitions of the altered topics. If one of them needs a shorter
+// interval, it makes the review of all partitions due, which sets that.
+func (s *Service) takeAlteredLocked(now time.Duration) (altered []*tracked) {
+	for _, id := range slices.SortedFunc(maps.Keys(s.altered), uuid.UUID.Compare) {
+		t, exists := s.image.TopicByID(id)
+		if !exists {
+			continue
+		}
+		if min(s.o.Config().IntervalMs, s.longestIntervalMs(t)) < s.intervalMs {
+			s.reviewAt = now
+		}
+		for i, p := range t.Partitions {
+			if slices.Contains(p.Replicas, s.o.NodeID) {
+				altered = append(altered, s.trackLocked(catalog.Key{TopicID: id, Index: int32(i)}))
+			}
+		}
+	}
+	clear(s.altered)
+	return altered
 }
 
 func (s *Service) refreshSoon() {
