@@ -53,6 +53,7 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	if err := p.copyQueueSettings(ctx, slices.DeleteFunc(slices.Clone(groups), func(g plan.Group) bool { return moved[g.Name] })); err != nil {
 		return err
 	}
+	began := p.o.Clock.Elapsed()
 	for _, g := range groups {
 		v := plan.GroupView{Group: g, Source: theirs[g], Local: here.positions[g], Moved: moved[g.Name]}
 		v.Safe, v.Last = p.memory.checkpoints.Safe[g], p.memory.written[g].Positions
@@ -66,6 +67,7 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 		}
 		p.copyGroup(ctx, v, logs)
 	}
+	p.committing = p.o.Clock.Elapsed() - began
 	return atSource(unread)
 }
 
@@ -275,12 +277,16 @@ func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *rewindPla
 	for g, last := range p.memory.written { // the groups of a drill return to these
 		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, rewound.Discard))
 	}
-	here, err := readGroups(ctx, p.local)
-	if err != nil {
-		return err
+	if p.readers == nil { // a rejoin would otherwise read every group for each topic
+		here, err := readGroups(ctx, p.local)
+		if err != nil {
+			return err
+		}
+		p.readers = here.byTopic()
 	}
-	for _, g := range here.sorted() {
-		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, here.positions[g], topic, rewound.Discard))
+	readers := p.readers[topic]
+	for _, g := range slices.SortedFunc(maps.Keys(readers), plan.Group.Compare) {
+		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, readers[g], topic, rewound.Discard))
 		if errors.Is(err, errActive) {
 			return mirror.Conflict.Because("group %s has read discarded records, and has members here: stop them", g.Name)
 		}

@@ -38,6 +38,10 @@ type pass struct {
 	origins []mirrors.Mirror // the source's own mirrors; nil until a step needs them
 	// groupsHere has the local groups' positions. It is nil until a topic goes back.
 	groupsHere map[plan.Group]plan.Positions
+	// readers has the same by topic, as they were after this pass's cuts. It is nil until lowerGroups needs it.
+	readers map[string]map[plan.Group]plan.Positions
+	// committing is how long the pass has written the offsets of groups here, which costs the source nothing.
+	committing time.Duration
 
 	found findings
 	slow  *findings // of the steps that run every slowInterval; the passes in between repeat them
@@ -94,7 +98,7 @@ func (p *pass) pause(took time.Duration) time.Duration {
 	case p.scope.Goal.Drains():
 		return stoppingPause
 	}
-	return max(usualPause, restFactor*took)
+	return max(usualPause, restFactor*(took-p.committing))
 }
 
 func (p *pass) run(ctx context.Context) {
@@ -104,11 +108,7 @@ func (p *pass) run(ctx context.Context) {
 		return
 	}
 	p.scope = plan.ScopeOf(p.definition.Goal, p.definition.Spec.Stage, p.stored.hasMoved)
-	for _, t := range p.topics {
-		if t.mark.Phase == mirror.Rewinding { // even without the source: the partitions may be offline
-			p.began("topic "+t.Name, p.rewind(ctx, t))
-		}
-	}
+	p.rewindAll(ctx) // even without the source: the partitions may be offline
 	switch {
 	case p.stored.Switch != nil:
 	case p.scope.Goal == mirror.Force:

@@ -37,6 +37,23 @@ func (c clusterGroups) sorted() []plan.Group {
 	return slices.SortedFunc(maps.Keys(c.positions), plan.Group.Compare)
 }
 
+// byTopic returns the positions of the groups that have any in each topic.
+func (c clusterGroups) byTopic() map[string]map[plan.Group]plan.Positions {
+	topics := map[string]map[plan.Group]plan.Positions{}
+	for g, positions := range c.positions {
+		for at, position := range positions {
+			if topics[at.Topic] == nil {
+				topics[at.Topic] = map[plan.Group]plan.Positions{}
+			}
+			if topics[at.Topic][g] == nil {
+				topics[at.Topic][g] = plan.Positions{}
+			}
+			topics[at.Topic][g][at] = position
+		}
+	}
+	return topics
+}
+
 // readGroups reads the states before the offsets, so a group that is seen empty has made its last commit.
 // After an error it returns what it could read.
 func readGroups(ctx context.Context, cluster *kgo.Client) (clusterGroups, error) {

@@ -19,11 +19,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
 
 	"sluice/broker/internal/service/mirroring/cursor"
 	"sluice/internal/client/mirrors"
@@ -279,23 +281,76 @@ func (p *pass) cutAll(ctx context.Context, t *metadata.Topic, index int32, plan 
 	return nil
 }
 
-// rewind takes the next step for a topic that is marked as rewinding.
-func (p *pass) rewind(ctx context.Context, t markedTopic) error {
-	plan := p.entry(t.Topic).Rewind
-	if plan == nil || !plan.Checked {
-		return p.confirm(ctx, t, plan)
-	}
-	pending := false
-	for index := range t.Partitions {
-		done, err := p.rewindPartition(ctx, t.Topic, int32(index), plan)
-		if err != nil {
-			return err
+// parallelRewinds is how many partitions take step 3 at a time. The controller commits their changes together,
+// so the brokers also apply them together.
+const parallelRewinds = 32
+
+// rewinding is the outcome of step 3 for the partitions of a topic, in one pass.
+type rewinding struct {
+	mu      sync.Mutex
+	pending bool  // a partition needs another pass
+	err     error // the first failure
+}
+
+func (r *rewinding) add(done bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending = r.pending || !done
+	r.err = cmp.Or(r.err, err)
+}
+
+func (r *rewinding) failed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err != nil
+}
+
+// rewindAll takes the next step for each topic that is marked as rewinding.
+func (p *pass) rewindAll(ctx context.Context) {
+	outcomes := p.rewindPartitions(ctx)
+	for _, t := range p.topics {
+		plan, outcome := p.entry(t.Topic).Rewind, outcomes[t.Name]
+		switch {
+		case t.mark.Phase != mirror.Rewinding:
+		case outcome == nil:
+			p.began("topic "+t.Name, p.confirm(ctx, t, plan))
+		case outcome.pending:
+			p.began("topic "+t.Name, outcome.err)
+		default:
+			p.began("topic "+t.Name, p.endRewind(ctx, t, plan))
 		}
-		pending = pending || !done
 	}
-	if pending {
-		return nil
+}
+
+// rewindPartitions takes step 3 for the topics that have passed step 2, and returns their outcomes by name.
+func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
+	outcomes := map[string]*rewinding{}
+	var all errgroup.Group
+	all.SetLimit(parallelRewinds)
+	for _, t := range p.topics {
+		plan := p.entry(t.Topic).Rewind
+		if t.mark.Phase != mirror.Rewinding || plan == nil || !plan.Checked {
+			continue
+		}
+		outcome := &rewinding{}
+		outcomes[t.Name] = outcome
+		for index, partition := range t.Partitions {
+			// The others would wait for the same failure, but one that is offline must get its leader back.
+			if outcome.failed() && partition.Leader != metadata.NoBroker {
+				continue
+			}
+			all.Go(func() error {
+				outcome.add(p.rewindPartition(ctx, t.Topic, int32(index), plan))
+				return nil
+			})
+		}
 	}
+	_ = all.Wait() // the outcomes have the errors
+	return outcomes
+}
+
+// endRewind is step 4.
+func (p *pass) endRewind(ctx context.Context, t markedTopic, plan *rewindPlan) error {
 	if lost := plan.losses(); len(lost) > 0 {
 		if err := p.lowerGroups(ctx, t.Name, plan); err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/service"
+	"sluice/internal/clock"
 	"sluice/internal/mirror"
 	"sluice/internal/mirror/definition"
 	"sluice/internal/retry"
@@ -28,6 +29,9 @@ const (
 	// A copier looks at its partitions this often while one of them waits for something.
 	busyInterval = 100 * time.Millisecond
 	idleInterval = time.Minute
+	// Each look visits all partitions, so it is followed by this rest for each, up to longestRest. Without it,
+	// a job that changes the metadata once for each partition would cost the square of their number.
+	restPerPartition, longestRest = 50 * time.Microsecond, time.Second
 
 	// A distant source gets another connection for each delayPerConnection of its round trip. By default Kafka
 	// sends only about 200 kB on a connection in each round trip, whatever the network could carry.
@@ -107,8 +111,15 @@ func (c *copier) run(ctx context.Context, d definition.Definition, invalid error
 		if image != followed || c.has(r.awaits) {
 			interval = busyInterval
 		}
+		_ = clock.Sleep(ctx, c.o.Clock, c.rest()) // the loop notices the end of ctx
 		service.After(interval).OrOn(changed).Wait(ctx, c.o.Clock)
 	}
+}
+
+func (c *copier) rest() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return min(time.Duration(c.total)*restPerPartition, longestRest)
 }
 
 // awaits reports whether a partition needs the copier's goroutine before the metadata changes.

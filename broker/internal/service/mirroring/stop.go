@@ -154,10 +154,11 @@ func (p *pass) movedWith(ctx context.Context, decision mirror.Switch) (map[strin
 	if err != nil {
 		return nil, err
 	}
+	readers := local.byTopic()
 	for _, name := range p.scope.Topics {
 		t := movedTopic{Switch: decision}
-		for _, g := range local.sorted() {
-			if len(within(local.positions[g], func(topic string) bool { return topic == name })) > 0 && !p.memory.activeThere[g.Name] {
+		for _, g := range slices.SortedFunc(maps.Keys(readers[name]), plan.Group.Compare) {
+			if !p.memory.activeThere[g.Name] {
 				t.Groups = append(t.Groups, g.Name)
 			}
 		}
