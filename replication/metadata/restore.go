@@ -14,18 +14,33 @@ import (
 	"sluice/protocol/uuid"
 )
 
+// PartitionsPerStep leaves room for a topic's configs among the changes that a controller makes at once.
+const PartitionsPerStep = 9_000
+
 // RestoreTopic creates a topic with the ID that it had, unless it exists with that ID. Its partitions
-// begin at a leader epoch, and those listed as offline without a leader.
+// begin at a leader epoch, and those listed as offline without a leader. A topic with more than
+// PartitionsPerStep gets that many with each call, until it has all.
 func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch int32, offline []int32) Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
 		if t, exists := m.next.topicIDs.get(keyOf(id)); exists {
 			if t.Name != in.Topic {
 				return Result{}, reject(kerr.TopicAlreadyExists, "Topic '%s' has the ID %s.", t.Name, id)
 			}
-			return Result{}, nil
+			// A smaller topic was created whole, so it lacks only partitions that were added later.
+			if in.NumPartitions <= PartitionsPerStep || int(in.NumPartitions) <= len(t.Partitions) {
+				return Result{}, nil
+			}
+			count := min(in.NumPartitions, int32(len(t.Partitions))+PartitionsPerStep)
+			added, rejected := m.createPartitions(&kmsg.CreatePartitionsRequestTopic{Topic: t.Name, Count: count}, nil)
+			if rejected != nil {
+				return Result{}, rejected
+			}
+			m.markRestored(added, id, leaderEpoch, offline)
+			return Result{Records: added}, nil
 		}
 		// A config that only another release of Kafka accepts must not keep the topic from coming back.
 		checked := in
+		checked.NumPartitions = min(in.NumPartitions, PartitionsPerStep)
 		checked.Configs = nil
 		var kept []logrecord.ClusterRecord
 		for _, c := range in.Configs {
@@ -42,19 +57,25 @@ func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch in
 		if out := created.Response.(*kmsg.CreateTopicsResponse).Topics[0]; out.ErrorCode != 0 {
 			return Result{}, &Error{out.ErrorCode, *cmp.Or(out.ErrorMessage, new(""))}
 		}
-		for _, r := range created.Records {
-			switch r := r.(type) {
-			case *logrecord.TopicRecord:
-				r.TopicID = id
-			case *logrecord.PartitionRecord:
-				r.TopicID, r.LeaderEpoch = id, leaderEpoch
-				if slices.Contains(offline, r.PartitionID) {
-					r.LastKnownELR = m.lastKnownLeader(BrokerID(r.Leader))
-					r.Leader = int32(NoBroker)
-				}
+		m.markRestored(created.Records, id, leaderEpoch, offline)
+		return Result{Records: append(created.Records, kept...)}, nil
+	}
+}
+
+// markRestored changes the records of a new topic or its new partitions as RestoreTopic says.
+func (m *Machine) markRestored(records []logrecord.ClusterRecord, id uuid.UUID, leaderEpoch int32, offline []int32) {
+	offline = slices.Sorted(slices.Values(offline))
+	for _, r := range records {
+		switch r := r.(type) {
+		case *logrecord.TopicRecord:
+			r.TopicID = id
+		case *logrecord.PartitionRecord:
+			r.TopicID, r.LeaderEpoch = id, leaderEpoch
+			if _, listed := slices.BinarySearch(offline, r.PartitionID); listed {
+				r.LastKnownELR = m.lastKnownLeader(BrokerID(r.Leader))
+				r.Leader = int32(NoBroker)
 			}
 		}
-		return Result{Records: append(created.Records, kept...)}, nil
 	}
 }
 

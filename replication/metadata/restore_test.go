@@ -1,6 +1,10 @@
 package metadata
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 func TestElectRestored(t *testing.T) {
 	for leader, want := range map[BrokerID]string{NoBroker: "[2]", 1: "[]"} {
@@ -20,5 +24,28 @@ func TestRaiseLeaderEpoch_OnlyWithoutALeader(t *testing.T) {
 		if p := topic.Partitions[0]; (p.LeaderEpoch == 7) != (leader == NoBroker) || p.Leader != leader {
 			t.Errorf("with leader %d: %+v", leader, p)
 		}
+	}
+}
+
+func TestRestoreTopic_CreatesALargeTopicInSteps(t *testing.T) {
+	const partitions, leaderEpoch = 2*PartitionsPerStep + 1, 7
+	m := withPartition(t, Partition{ISR: brokers(1), Leader: 1})
+	in := kmsg.CreateTopicsRequestTopic{Topic: "large", NumPartitions: partitions, ReplicationFactor: 3}
+	restore := RestoreTopic(in, testID('t', 2), leaderEpoch, []int32{partitions - 1, 0})
+	for _, want := range []int{PartitionsPerStep, 2 * PartitionsPerStep, partitions, partitions} {
+		replay(t, m, planned(t, m, restore).Records...)
+		topic, _ := m.next.topicIDs.get(keyOf(testID('t', 2)))
+		if len(topic.Partitions) != want {
+			t.Fatalf("the topic has %d partitions, want %d", len(topic.Partitions), want)
+		}
+		for i, p := range topic.Partitions {
+			if offline := i == 0 || i == partitions-1; p.LeaderEpoch != leaderEpoch || (p.Leader == NoBroker) != offline {
+				t.Fatalf("partition %d: %+v", i, p)
+			}
+		}
+	}
+	small := kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: 2, ReplicationFactor: 1}
+	if records := planned(t, m, RestoreTopic(small, testID('t', 1), leaderEpoch, nil)).Records; len(records) > 0 {
+		t.Errorf("a small topic that exists gets %v", records)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -59,6 +60,7 @@ type Survey struct {
 	pinned     bool               // the topics are those of State, even if later ones have their names
 	required   string             // the key of the state to use, if Selection names none
 	prefersOwn bool
+	preview    bool // inventory has only the selected topics
 	verified   bool
 	archived   map[string]objstore.Object // the segments' objects of such a storage class, by key
 	unusable   []string                   // the keys, without suffix, of the segments that lack an object or a valid manifest
@@ -118,6 +120,11 @@ func TakeState(ctx context.Context, store objstore.Store, own uuid.UUID, key str
 // Take surveys a store. own is the generation of the cluster that asks, or zero.
 func Take(ctx context.Context, store objstore.Store, own uuid.UUID, selection Selection) (*Survey, error) {
 	return take(ctx, store, own, &Survey{Selection: selection})
+}
+
+// Preview is Take for a dry run. It lists only the selected topics, so the result has no Fork.
+func Preview(ctx context.Context, store objstore.Store, own uuid.UUID, selection Selection) (*Survey, error) {
+	return take(ctx, store, own, &Survey{Selection: selection, preview: !selection.Whole()})
 }
 
 func take(ctx context.Context, store objstore.Store, own uuid.UUID, s *Survey) (*Survey, error) {
@@ -214,7 +221,7 @@ func (s *Survey) describeSegments(ctx context.Context, store objstore.Store) (ma
 	var manifests []string
 	later := 0
 	s.inventory = Inventory{}
-	for o, err := range store.List(ctx, "") {
+	for o, err := range s.list(ctx, store) {
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", store.URL(""), err)
 		}
@@ -267,6 +274,29 @@ func (s *Survey) describeSegments(ctx context.Context, store objstore.Store) (ma
 		slices.SortStableFunc(segments, func(a, b *catalog.Segment) int { return cmp.Compare(a.StartedMs, b.StartedMs) })
 	}
 	return byTopic, nil
+}
+
+// list yields each object that the survey needs once.
+func (s *Survey) list(ctx context.Context, store objstore.Store) iter.Seq2[objstore.Object, error] {
+	if !s.preview {
+		return store.List(ctx, "")
+	}
+	var prefixes []string
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(s.Selection.Topics))) {
+		// The keys of topic a-b are among those that begin like the keys of topic a.
+		if !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			prefixes = append(prefixes, name+"-")
+		}
+	}
+	return func(yield func(objstore.Object, error) bool) {
+		for _, prefix := range prefixes {
+			for o, err := range store.List(ctx, prefix) {
+				if !yield(o, err) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // readHistories finds the history of the state, and returns that of the newest term.

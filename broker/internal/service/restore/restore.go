@@ -106,7 +106,11 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 func (s *Service) restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
 	progress("reading " + s.Tiered.Store().URL(""))
 	image := s.Image()
-	survey, err := backup.Take(ctx, s.Tiered.Store(), tier.Generation(image), request.Selection)
+	take := backup.Take
+	if request.DryRun { // `sluice recover` makes one for each topic that it names
+		take = backup.Preview
+	}
+	survey, err := take(ctx, s.Tiered.Store(), tier.Generation(image), request.Selection)
 	switch {
 	case err != nil:
 	case request.Verify:

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"sluice/internal/bucket/backup"
 	"sluice/internal/bucket/logcopy"
@@ -25,17 +26,49 @@ const epochMargin = 1000
 // deferredKeys are the topic configs that wait for the groups.
 var deferredKeys = []string{queuewire.DeleteOnAck, queuewire.KeepFinishedMs}
 
+// parallelPartitions exceeds backup.Parallel, because a partition mostly waits for the controller and the
+// catalog, which commit concurrent changes together.
+const parallelPartitions = 64
+
+// topicSlots is what the topics share that are restored at the same time.
+type topicSlots struct {
+	// tiered and copied limit the partitions in progress. Each load of a copy holds a part in memory.
+	tiered, copied *semaphore.Weighted
+	lose           func(string) // reports a damaged part
+}
+
 // topics reports a topic that fails, and goes on with the others. Only the complete ones stay in the survey.
 func (r *run) topics(ctx context.Context) error {
+	var mu sync.Mutex // guards the report
+	slots := topicSlots{tiered: semaphore.NewWeighted(parallelPartitions), copied: semaphore.NewWeighted(logcopy.Parallel)}
+	slots.lose = func(loss string) {
+		mu.Lock()
+		defer mu.Unlock()
+		if !slices.Contains(r.report.Losses, loss) {
+			r.report.Harm(loss)
+		}
+	}
+	failures := make([]error, len(r.survey.Topics))
+	var all errgroup.Group
+	all.SetLimit(backup.Parallel)
+	for i, t := range r.survey.Topics {
+		if ctx.Err() != nil {
+			break
+		}
+		r.progress(fmt.Sprintf("restoring topic %s (%d of %d)", t.Name, i+1, len(r.survey.Topics)))
+		all.Go(func() error {
+			failures[i] = r.topic(ctx, t, slots)
+			return nil
+		})
+	}
+	if err := cmp.Or(all.Wait(), ctx.Err()); err != nil {
+		return err
+	}
 	var complete []*backup.Recoverable
 	for i, t := range r.survey.Topics {
-		r.progress(fmt.Sprintf("restoring topic %s (%d of %d)", t.Name, i+1, len(r.survey.Topics)))
-		switch err := r.topic(ctx, t); {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err != nil:
-			r.fail("topic %s: %v", t.Name, err)
-		default:
+		if failures[i] != nil {
+			r.fail("topic %s: %v", t.Name, failures[i])
+		} else {
 			complete = append(complete, t)
 		}
 	}
@@ -43,41 +76,25 @@ func (r *run) topics(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) topic(ctx context.Context, t *backup.Recoverable) error {
-	partitions := slices.Sorted(maps.Keys(t.Heads))
-	create := topicCall{Topic: t.Topic, Offline: partitions}
-	create.LeaderEpoch += epochMargin
-	create.StartOffsets, create.UploadedEnds, create.Copies = nil, nil, nil
-	create.Configs = maps.Clone(t.Configs)
-	maps.DeleteFunc(create.Configs, func(key, _ string) bool { return slices.Contains(deferredKeys, key) })
-	err := retryStep(ctx, func(ctx context.Context) error {
-		if _, exists := r.Image().TopicByID(t.ID); exists {
-			return nil
-		}
-		return cmp.Or(r.toController(ctx, call{Topic: &create}), errors.New("this broker's metadata does not have the topic yet"))
-	})
-	if err != nil {
+func (r *run) topic(ctx context.Context, t *backup.Recoverable, slots topicSlots) error {
+	if err := r.createTopic(ctx, t); err != nil {
 		return err
 	}
-	var mu sync.Mutex // guards the report
-	lose := func(loss string) {
-		mu.Lock()
-		defer mu.Unlock()
-		if !slices.Contains(r.report.Losses, loss) {
-			r.report.Harm(loss)
-		}
+	free := slots.tiered
+	if len(t.Copies) > 0 {
+		free = slots.copied
 	}
 	var all errgroup.Group
-	all.SetLimit(backup.Parallel)
-	if len(t.Copies) > 0 { // each load holds a part in memory
-		all.SetLimit(logcopy.Parallel)
-	}
 	for _, h := range allHeads(t) {
 		if r.intact[h] {
 			continue
 		}
+		if err := free.Acquire(ctx, 1); err != nil {
+			return cmp.Or(all.Wait(), err)
+		}
 		all.Go(func() error {
-			if err := r.partition(ctx, h, lose); err != nil {
+			defer free.Release(1)
+			if err := r.partition(ctx, h, slots.lose); err != nil {
 				return fmt.Errorf("partition %d: %w", h.Index, err)
 			}
 			return nil
@@ -87,6 +104,37 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable) error {
 		return err
 	}
 	return r.undelete(ctx, t)
+}
+
+// createTopic returns once this broker's metadata has the topic. A large one takes several calls.
+func (r *run) createTopic(ctx context.Context, t *backup.Recoverable) error {
+	create := topicCall{Topic: t.Topic, Offline: slices.Sorted(maps.Keys(t.Heads))}
+	create.LeaderEpoch += epochMargin
+	create.StartOffsets, create.UploadedEnds, create.Copies = nil, nil, nil
+	create.Configs = maps.Clone(t.Configs)
+	maps.DeleteFunc(create.Configs, func(key, _ string) bool { return slices.Contains(deferredKeys, key) })
+	present := func() int32 {
+		if existing, exists := r.Image().TopicByID(t.ID); exists {
+			return int32(len(existing.Partitions))
+		}
+		return 0
+	}
+	needed := int32(1) // as in metadata.RestoreTopic, a smaller topic that exists stays as it is
+	if t.Partitions > metadata.PartitionsPerStep {
+		needed = t.Partitions
+	}
+	for before := present(); before < needed; before = present() {
+		err := retryStep(ctx, func(ctx context.Context) error {
+			if present() > before {
+				return nil
+			}
+			return cmp.Or(r.toController(ctx, call{Topic: &create}), errors.New("this broker's metadata does not have the topic yet"))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *run) deferredConfigs(ctx context.Context) error {
