@@ -84,6 +84,7 @@ func TestClear_EveryReplicaServesAnOldPosition(t *testing.T) {
 			c.Must(err)
 			c.Equal([]any{p.ErrorCode, p.LogStartOffset, empty.Count(), empty.NextOffset()}, "[0 3 0 3]")
 		}
+		c.Equal(len(fetchOrders(c, 1, 4, 1).RecordBatches), "0") // kafka-python 2.0 crashes on an empty batch
 		c.Must(c.Controls.MoveLeader(c.Context(), "orders", 0, 1))
 		c.Send("orders", "fresh")
 		for _, version := range []int16{2, 4, 12} {
