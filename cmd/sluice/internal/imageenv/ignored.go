@@ -16,6 +16,9 @@ func (t *translation) warnWithoutEffect() error {
 		if instead := replacement(name); instead != "" && t.vars[name] != "" && !isServiceLink(t.vars[name]) {
 			names[instead] = append(names[instead], name)
 		}
+		if winner := t.overriddenBy(name); winner != "" {
+			names[winner+" has another value, and wins"] = []string{name}
+		}
 	}
 	for _, option := range java.OptionNames(t.vars["KAFKA_OPTS"]) {
 		if instead := optionReplacement(option); instead != "" {
@@ -26,6 +29,15 @@ func (t *translation) warnWithoutEffect() error {
 		t.warnf("no effect: %s: %s", strings.Join(slices.Compact(names[instead]), ", "), instead)
 	}
 	return nil
+}
+
+// overriddenBy returns Bitnami's form of a config's variable if that is set to another value, or else "".
+func (t *translation) overriddenBy(name string) string {
+	bitnami := strings.Replace(name, "KAFKA_", "KAFKA_CFG_", 1)
+	if value, set := t.vars[bitnami]; set && value != t.vars[name] && isConfig(name, t.vars[name]) {
+		return bitnami
+	}
+	return ""
 }
 
 func isServiceLink(value string) bool { return strings.HasPrefix(value, "tcp://") }

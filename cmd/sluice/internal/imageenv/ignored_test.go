@@ -13,6 +13,11 @@ func TestSettingsWithoutEffect_AreNamed(t *testing.T) {
 		"JMX_PORT=9999":                   "JMX_PORT: there is no JMX",
 		"KAFKA_HEAP_OPTS=-Xmx1g":          "KAFKA_HEAP_OPTS: there is no JVM",
 		"KAFKA_LOG4J_LOGGERS=kafka=WARN":  "--log-level",
+		"KAFKA_CFG_JMX_PORT=9999":         "KAFKA_CFG_JMX_PORT: there is no JMX",
+		"KAFKA_REST_LISTENERS=secret":     "KAFKA_REST_LISTENERS: there is no REST proxy",
+		"KAFKA_EXTRA_FLAGS=secret":        "KAFKA_EXTRA_FLAGS: pass --set",
+		"LOG_DIR=/logs":                   "LOG_DIR: the broker logs to",
+		"CLASSPATH=/secret.jar":           "CLASSPATH: there is no JVM",
 		"KAFKA_VERSION=2.8.1":             "SLUICE_KAFKA_VERSION",
 		"KAFKA_RACK_COMMAND=secret":       "KAFKA_RACK_COMMAND",
 		"KAFKA_ZOOKEEPER_PASSWORD=secret": "zookeeper.password",
@@ -46,6 +51,18 @@ func TestZooKeeperSettings_SelectTheLenientConfigs(t *testing.T) {
 	}) {
 		s, err := translate(nil, strings.Fields(env)...)
 		if got := config.FromEnv(s.Environ)[config.LenientKey]; err != nil || got != want {
+			t.Errorf("%s: got %q, %v; want %q", env, got, err, want)
+		}
+	}
+}
+
+func TestVariablesThatBitnamisFormOverrides_AreNamed(t *testing.T) {
+	for env, want := range (pairs{
+		"KAFKA_NUM_PARTITIONS=4 KAFKA_CFG_NUM_PARTITIONS=3": "no effect: KAFKA_NUM_PARTITIONS: KAFKA_CFG_NUM_PARTITIONS has another value, and wins",
+		"KAFKA_NUM_PARTITIONS=3 KAFKA_CFG_NUM_PARTITIONS=3": "",
+	}) {
+		s, err := translate(nil, strings.Fields(env)...)
+		if got := strings.Join(s.Warnings, "; "); err != nil || got != want {
 			t.Errorf("%s: got %q, %v; want %q", env, got, err, want)
 		}
 	}

@@ -60,6 +60,7 @@ const (
 // The first match counts.
 var withoutEffect = []struct{ pattern, instead string }{
 	{"KAFKA_JMX_*", useMetrics},
+	{"KAFKA_CFG_JMX_*", useMetrics},
 	{"JMX*", useMetrics}, // JMX_PORT; Debezium's JMXPORT, JMXHOST, JMXAUTH and JMXSSL
 	{"CONFLUENT_METRICS_*", useMetrics},
 	{"CONFLUENT_SUPPORT_*", "Sluice reports nothing to a vendor"},
@@ -74,6 +75,10 @@ var withoutEffect = []struct{ pattern, instead string }{
 	{"KAFKA_TOOLS_LOG4J_LOGLEVEL", "the tools write no log"},
 	{"LOG4J_*", useLevel},
 	{"LOG_LEVEL", useLevel},
+	{"LOG_DIR", "the broker logs to the container's output"},
+	{"CLASSPATH", "there is no JVM, so no plugin is loaded"},
+	{"KAFKA_EXTRA_FLAGS", "pass --set KEY=VALUE to /etc/kafka/docker/run"},
+	{"KAFKA_REST_*", "there is no REST proxy; run one in its own container"},
 	{"KAFKA_DEBUG", useLevel},
 	{"BITNAMI_DEBUG", useLevel},
 	{"KAFKA_VERSION", "SLUICE_KAFKA_VERSION selects the release of Kafka that a development broker behaves as"},
