@@ -4,6 +4,7 @@ package api
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -76,6 +77,14 @@ func (c *Context) reportRefusedTxnOffsets(group string, response *kmsg.TxnOffset
 // only that the connection closes.
 func (c *Context) reportUnreadable(reason string) {
 	c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.InvalidRequest, reason}})
+}
+
+// reportRefusedLogin reports a failed login, which librdkafka retries until its records time out.
+// Sluice's commands show the error, and nodes report it among their contacts.
+func (c *Context) reportRefusedLogin() {
+	if c.ClientID != "sluice" && !strings.HasPrefix(c.ClientID, "sluice-") && !peerClientID.MatchString(c.ClientID) {
+		c.reportRefusal(refusal.Event{Kind: health.RefusedLogin, Err: kerr.SaslAuthenticationFailed})
+	}
 }
 
 // Oversize implements server.OversizeWatcher.

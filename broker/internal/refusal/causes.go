@@ -81,6 +81,11 @@ func causeOfInvalid(invalid *record.Invalid) cause {
 // causeOfCode is the table of the errors that need no more than their code.
 func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 	switch code {
+	case kerr.SaslAuthenticationFailed:
+		return cause{
+			reason: "the client has no credentials that the listener accepts",
+			change: "correct the client's credentials or security.protocol; the broker's log has the user and the cause, as \"login failed\"",
+		}
 	case kerr.TopicAuthorizationFailed:
 		return cause{reason: "the user lacks a right on the topic", setting: "ACL " + topicRight(kind) + " on the topic", change: checkACL}
 	case kerr.GroupAuthorizationFailed:

@@ -36,7 +36,7 @@ const (
 	logInterval = time.Minute
 	maxLines    = 20
 
-	maxKept     = 256 // refusals, and as many errors that have not persisted yet
+	maxKept     = 256 // refusals, and as many logins, and errors that have not persisted yet
 	maxReported = 20
 	// maxTextBytes cuts a client's texts. A valid topic name is shorter.
 	maxTextBytes = 255
@@ -82,6 +82,7 @@ type Log struct {
 	// The two are apart so that the many errors of a failover cannot displace a refusal.
 	recent   lru[kept]
 	retried  lru[run]
+	logins   lru[kept]     // apart from recent, or a client without an account could displace its entries
 	lines    int           // logged in the interval that ends at linesEnd
 	linesEnd time.Duration // moved by the first line after it
 }
@@ -112,7 +113,11 @@ func (l *Log) add(k key, host string, c cause) (_ health.Refusal, due bool) {
 	if c.retried && !k.unanswered && !l.persistsLocked(k, now) {
 		return health.Refusal{}, false
 	}
-	r, known := l.recent.touch(k)
+	list := &l.recent
+	if k.kind == health.RefusedLogin {
+		list = &l.logins
+	}
+	r, known := list.touch(k)
 	if !known || now-r.lastAt >= keepFor {
 		*r = kept{logAt: now, Refusal: health.Refusal{
 			Kind: k.kind, ClientID: strings.Clone(k.clientID), User: strings.Clone(k.user), Topic: strings.Clone(k.topic), Group: strings.Clone(k.group),
@@ -122,6 +127,9 @@ func (l *Log) add(k key, host string, c cause) (_ health.Refusal, due bool) {
 	r.Host, r.Reason = host, strings.Clone(printable(c.reason))
 	r.Count++
 	r.lastAt = now
+	if k.kind == health.RefusedLogin { // the audit log has a line with the cause
+		return health.Refusal{}, false
+	}
 	if now < r.logAt || !l.takeLineLocked(now) {
 		return health.Refusal{}, false
 	}
@@ -151,27 +159,35 @@ func (l *Log) takeLineLocked(now time.Duration) bool {
 	return true
 }
 
-// Recent returns the latest refusals, lost records before the other kinds.
+// Recent returns the latest refusals, lost records first and logins last.
 func (l *Log) Recent() health.Refusals {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed()
 	var records, others []health.Refusal
-	for r := range l.recent.newestFirst {
-		if now-r.lastAt >= keepFor {
-			break
-		}
-		shown := r.Refusal
-		shown.AgeMs = (now - r.lastAt).Milliseconds()
+	for _, shown := range unexpired(&l.recent, now) {
 		if shown.Kind == health.RefusedRecords {
 			records = append(records, shown)
 		} else {
 			others = append(others, shown)
 		}
 	}
-	all := slices.Concat(records, others)
+	all := slices.Concat(records, others, unexpired(&l.logins, now))
 	n := min(len(all), maxReported)
 	return health.Refusals{Latest: all[:n], More: len(all) - n}
+}
+
+// unexpired returns the refusals of a list that are still reported, newest first.
+func unexpired(list *lru[kept], now time.Duration) (all []health.Refusal) {
+	for r := range list.newestFirst {
+		if now-r.lastAt >= keepFor {
+			break
+		}
+		shown := r.Refusal
+		shown.AgeMs = (now - r.lastAt).Milliseconds()
+		all = append(all, shown)
+	}
+	return all
 }
 
 // Report returns the value of health.RefusalsConfig.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"sluice/broker"
 	"sluice/internal/brokertest"
@@ -167,5 +168,20 @@ func TestRefusedProducer_WithoutRights(t *testing.T) {
 		c.Contains(c.ClientAs("app", kgo.AllowAutoTopicCreation()).ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr(), "TOPIC_AUTHORIZATION_FAILED")
 		c.Logged(refusalLine, "user", "app app")
 		c.Logged(refusalLine, "setting", "ACL WRITE on the topic ACL DESCRIBE or CREATE on the topic")
+	})
+}
+
+func TestRefusedLogins(t *testing.T) {
+	brokertest.RunWith(t, 1, broker.Config{Users: []broker.User{{Name: "admin", Password: "a"}}}, func(c *brokertest.Cluster) {
+		logIn := func(clientID string) {
+			kafka := c.BareClient(kgo.ClientID(clientID), kgo.SASL(plain.Auth{User: "admin", Pass: "old"}.AsMechanism()))
+			defer kafka.Close()
+			c.Contains(kafka.Ping(c.Context()), "SASL_AUTHENTICATION_FAILED")
+		}
+		logIn("sluice") // a command, which shows the error
+		c.Equal(refusalFindings(c), "[]")
+		logIn("app")
+		c.Contains(refusalFindings(c), `login-refused`)
+		c.Contains(refusalFindings(c), `could not log in (SASL_AUTHENTICATION_FAILED`)
 	})
 }

@@ -25,6 +25,7 @@ const (
 	RefusedAcknowledgements RefusalKind = "acknowledgements" // of a share consumer
 	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client expects to be created
 	RefusedRequest          RefusalKind = "request"          // too large or unreadable, so that the broker has closed the connection
+	RefusedLogin            RefusalKind = "login"            // by SASL or a certificate, or a request without one
 )
 
 // Refusals is what a broker has recently refused. The fields of this file may be added to but not changed.
@@ -65,12 +66,17 @@ func checkRefusals(c Cluster, f *findings) {
 			all = addRefusal(all, r)
 		}
 	}
-	// Lost records come first, so that other kinds cannot push them out of the findings.
+	// Lost records come first, so that other kinds cannot push them out of the findings. Logins come last,
+	// because anyone can fail one.
 	rank := func(r Refusal) int {
-		if r.Kind == RefusedRecords {
+		switch r.Kind {
+		case RefusedRecords:
 			return 0
+		case RefusedLogin:
+			return 2
+		default:
+			return 1
 		}
-		return 1
 	}
 	slices.SortStableFunc(all, func(a, b Refusal) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Count, a.Count)) })
 	shown := all[:min(len(all), maxRefusalFindings)]
@@ -113,6 +119,8 @@ func (r Refusal) problem() string {
 		part(" to topic %q", r.Topic)
 	case RefusedTopic:
 		fmt.Fprintf(&text, " could not use topic %q", r.Topic)
+	case RefusedLogin:
+		text.WriteString(" could not log in")
 	case RefusedRequest:
 		text.WriteString(" was disconnected for a request")
 	default:
