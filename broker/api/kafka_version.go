@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/acl"
+	"sluice/internal/client"
 	"sluice/internal/kafkaversion"
 	"sluice/replication/metadata"
 )
@@ -19,6 +20,9 @@ import (
 func (c *Context) kafka() *kafkaversion.Broker {
 	h := c.handlers
 	if h.Kafka == nil || c.origin != originNetwork || h.Kind != BrokerListener || peerClientID.MatchString(c.ClientID) {
+		return nil
+	}
+	if c.ClientID == client.WaitClientID { // or a test with SQS clients could not wait for its queue
 		return nil
 	}
 	return h.Kafka

@@ -96,7 +96,9 @@ func (b *Broker) describeResource(t *table, overrides map[string]string, source 
 		}
 		v := b.inherited(row)
 		if own {
-			if parsed, why := row.parse(text); why == nil {
+			parsed, why := row.parse(text)
+			own = why == nil // otherwise an export would take the inherited value for an override
+			if own {
 				v = parsed
 			}
 		}

@@ -212,6 +212,9 @@ func (b *Broker) usable(stored map[string]string, perBroker bool, warnings *[]Wa
 			*warnings = append(*warnings, Warning{Key: key, Source: sourceDynamic, Message: err.Error()})
 			continue
 		}
+		if why := removal(b.layers.release.broker, false, key); why != "" {
+			*warnings = append(*warnings, Warning{Key: key, Source: sourceDynamic, Message: "has no effect: " + why})
+		}
 		kept[key] = stored[key]
 	}
 	return kept

@@ -219,8 +219,8 @@ func (r release) checkTopicName(key string) *Invalid {
 	unknown := &Invalid{Key: key, Message: "Unknown topic config name: " + key}
 	switch row := r.topic.byName[key]; {
 	case row == nil:
-		if removed, in, ok := kafkaversion.Removal(true, key); ok {
-			unknown.Message += fmt.Sprintf(" (Kafka %v removed it: %s)", in, removed.Advice)
+		if why := removal(r.topic, true, key); why != "" {
+			unknown.Message += " (" + why + ")"
 		}
 		return unknown
 	// The SQS endpoint and the console serve queues in every release, and set this config on their topics.

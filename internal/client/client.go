@@ -50,6 +50,12 @@ func Refused(attempt string, code int16, message *string) error {
 	return Failed(attempt, kerr.ErrorForCode(code), Text(message))
 }
 
+// IsUnsupportedRequest reports whether a client has not sent a request because the broker lacks its API or
+// version. franz-go does not export that error.
+func IsUnsupportedRequest(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "broker is too old;")
+}
+
 // Text returns a nullable string of a response, with "" for null.
 func Text(s *string) string {
 	if s == nil {

@@ -82,6 +82,7 @@ type Node struct {
 
 	lastReport   recent[health.Node]
 	lastBackup   recent[*health.Backup]
+	lastSkipped  recent[*health.SkippedConfigs]
 	lastContacts recent[string]
 
 	services       *service.Frame

@@ -45,6 +45,7 @@ func (r *recent[T]) get(compute func() T) T {
 func (n *Node) Report() string {
 	report := n.lastReport.get(n.inspectSelf)
 	report.Producers = n.producerReport()
+	report.SkippedConfigs = n.lastSkipped.get(func() *health.SkippedConfigs { return inspect.SkippedConfigs(n.static, n.controller.Image()) })
 	report.Backup = n.lastBackup.get(func() *health.Backup {
 		return inspect.Backup(n.Tiered(), n.settings.Broker(), n.settings.Topic, n.controller.Image())
 	})

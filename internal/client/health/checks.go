@@ -78,6 +78,7 @@ func checks() []check {
 		{configs: []string{mirror.ReportKey}, run: checkMirrors},
 		{configs: []string{oversizeOperations}, run: checkCoordinators},
 		{configs: []string{NodeConfig}, run: checkProducers},
+		{configs: []string{NodeConfig}, run: checkSkippedConfigs},
 		{configs: []string{services}, run: checkServices},
 		{configs: []string{RefusalsConfig}, run: checkRefusals},
 	}

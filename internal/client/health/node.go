@@ -33,6 +33,8 @@ type Node struct {
 	Backup      *Backup  `json:"backup,omitempty"` // nil without tiered storage
 	// Producers is nil while the producer state has stayed within its limit.
 	Producers *Producers `json:"producers,omitempty"`
+	// SkippedConfigs is nil if every stored config is valid in the node's release of Kafka.
+	SkippedConfigs *SkippedConfigs `json:"skippedConfigs,omitempty"`
 }
 
 // Voter identifies a voter. Directory is empty if the voters are static.

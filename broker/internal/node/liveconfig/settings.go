@@ -67,6 +67,9 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 			if unsafe := owntopic.CheckStored(r.Name, d.Next.Configs(r)); unsafe != nil {
 				s.log.Warn("internal topic has an unsafe config; correct it", zap.String("topic", r.Name), zap.Error(unsafe))
 			}
+			for _, w := range s.static.TopicWithoutEffect(d.Next.Configs(r)) {
+				s.log.Warn("a topic's stored config has no effect", zap.String("topic", r.Name), zap.String("key", w.Key), zap.String("problem", w.Message))
+			}
 		case metadata.BrokerResource:
 			brokerChanged = true
 		}

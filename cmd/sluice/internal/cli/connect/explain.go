@@ -51,6 +51,9 @@ func (c *Client) Explain(err error) error {
 		}
 		return exit.With(exit.Unreachable, c.advise("%s did not respond within %v: is that a Kafka listener? Run `sluice doctor %s`, or raise --timeout", where, c.timeout, c.Target.Seeds[0]))
 	}
+	if client.IsUnsupportedRequest(err) {
+		return fmt.Errorf("%w\nthis needs a later release of Kafka: upgrade the broker, or start Sluice without --kafka-version", err)
+	}
 	if WantsCertificate(err) {
 		return exit.With(exit.Unreachable, c.advise("%s ended the TLS connection (%s): it requires a trusted client certificate; use --tls-cert FILE and "+
 			"--tls-key FILE", where, err.Error()))

@@ -1,0 +1,49 @@
+package config
+
+// The metadata keeps the configs that were set under another release of Kafka. This file finds those
+// that the present release skips.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"sluice/internal/kafkaversion"
+)
+
+// TopicWithoutEffect returns those of a topic's stored overrides that the release has removed or finds invalid.
+func (b *Broker) TopicWithoutEffect(stored map[string]string) []Warning {
+	return withoutEffect(b.layers.release.topic, true, stored)
+}
+
+// DynamicWithoutEffect is TopicWithoutEffect for the dynamic configs of brokers.
+func (b *Broker) DynamicWithoutEffect(stored map[string]string) []Warning {
+	return withoutEffect(b.layers.release.broker, false, stored)
+}
+
+func withoutEffect(t *table, ofTopic bool, stored map[string]string) (all []Warning) {
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		problem := removal(t, ofTopic, key)
+		if row := t.byName[key]; row != nil && row.Type != Password { // the message would quote the password
+			if _, why := row.parse(stored[key]); why != nil {
+				problem = why.Error()
+			}
+		}
+		if problem != "" {
+			all = append(all, Warning{Key: key, Source: sourceDynamic, Message: problem})
+		}
+	}
+	return all
+}
+
+// removal says which release has removed a key that the table lacks, or returns "".
+func removal(t *table, ofTopic bool, key string) string {
+	if t.byName[key] != nil {
+		return ""
+	}
+	removed, in, isRemoved := kafkaversion.Removal(ofTopic, key)
+	if !isRemoved {
+		return ""
+	}
+	return fmt.Sprintf("Kafka %v removed it: %s", in, removed.Advice)
+}
