@@ -11,12 +11,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.security.DigestInputStream;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
+import java.util.zip.CRC32;
+import java.util.zip.CheckedInputStream;
 
 /** Unpacks the program that a platform's Maven artifact puts on the class path. */
 final class Binary {
@@ -27,11 +25,13 @@ final class Binary {
     private static String command; // null until a call has found the program; guarded by the class
 
     private final URL packed;
-    private final String sha256; // of the packed program, in hexadecimal
+    private final String sha256; // of the packed program, in hexadecimal; it names the build
+    private final long crc32; // of the packed program; it finds a damaged copy in a fraction of SHA-256's time
 
-    private Binary(URL packed, String sha256) {
+    private Binary(URL packed, String sha256, long crc32) {
         this.packed = packed;
         this.sha256 = sha256;
+        this.crc32 = crc32;
     }
 
     /** Returns the program's path, or "sluice" if no artifact has one for this platform. Broker calls this by name. */
@@ -58,9 +58,10 @@ final class Binary {
         String resource = "/sluice/" + PLATFORM + "/" + FILE;
         URL packed = Binary.class.getResource(resource);
         if (packed == null) return "sluice";
-        try (InputStream sum = Binary.class.getResourceAsStream(resource + ".sha256")) {
+        try (InputStream sum = Binary.class.getResourceAsStream(resource + ".sums")) {
             if (sum == null) throw new IOException(packed + " has no checksum beside it");
-            return new Binary(packed, new String(sum.readAllBytes(), StandardCharsets.US_ASCII).strip()).unpack().toString();
+            String[] sums = new String(sum.readAllBytes(), StandardCharsets.US_ASCII).strip().split(" ");
+            return new Binary(packed, sums[0], Long.parseLong(sums[1])).unpack().toString();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -130,11 +131,9 @@ final class Binary {
 
     private boolean isWhole(Path file) throws IOException {
         if (!Files.isExecutable(file)) return false;
-        try (DigestInputStream in = new DigestInputStream(Files.newInputStream(file), MessageDigest.getInstance("SHA-256"))) {
+        try (CheckedInputStream in = new CheckedInputStream(Files.newInputStream(file), new CRC32())) {
             in.transferTo(OutputStream.nullOutputStream());
-            return HexFormat.of().formatHex(in.getMessageDigest().digest()).equals(sha256);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
+            return in.getChecksum().getValue() == crc32;
         }
     }
 

@@ -168,7 +168,7 @@ class BinaryTest {
     @Test
     void oneDependencyServesOtherPlatforms() {
         assertNotNull(Binary.class.getResource("/sluice/windows-amd64/sluice.exe"));
-        assertNotNull(Binary.class.getResource("/sluice/windows-amd64/sluice.exe.sha256"));
+        assertNotNull(Binary.class.getResource("/sluice/windows-amd64/sluice.exe.sums"));
         assertNotNull(Binary.class.getResource("/sluice/windows-amd64/THIRD-PARTY-NOTICES.txt"));
     }
 }
