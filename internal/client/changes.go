@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -49,25 +50,48 @@ func byName[R any](ctx context.Context, names []string, changesEach int, send fu
 	tooLarge func(R) bool, failed func(name string, err error) R,
 ) (map[string]R, error) {
 	all := map[string]R{}
-	err := InBatches(ctx, names, changesEach, func(batch []string) (bool, error) {
-		results, err := send(batch)
+	err := InBatches(ctx, groupEqual(names), changesEach, func(batch [][]string) (bool, error) {
+		results, err := send(slices.Concat(batch...))
 		for _, r := range results {
 			if tooLarge(r) && len(batch) > 1 {
 				return true, err
 			}
 		}
 		maps.Copy(all, results)
+		if err != nil && len(results) > 0 { // one coordinator has failed, and the others can take the next batch
+			failRest(all, slices.Concat(batch...), err, failed)
+			return false, ctx.Err()
+		}
 		return false, err
 	})
 	if err == nil || len(all) == 0 {
 		return all, err
 	}
+	failRest(all, names, err, failed)
+	return all, nil
+}
+
+// failRest gives failed's result to the names that have none.
+func failRest[R any](results map[string]R, names []string, err error, failed func(name string, err error) R) {
 	for _, name := range names {
-		if _, has := all[name]; !has {
-			all[name] = failed(name, err)
+		if _, has := results[name]; !has {
+			results[name] = failed(name, err)
 		}
 	}
-	return all, nil
+}
+
+// groupEqual keeps the repeats of a name in one request. In a later one, "already exists" or "does not
+// exist" would replace the result of the change that the first has made.
+func groupEqual(names []string) (groups [][]string) {
+	index := map[string]int{}
+	for _, name := range names {
+		if _, seen := index[name]; !seen {
+			index[name] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[index[name]] = append(groups[index[name]], name)
+	}
+	return groups
 }
 
 // CreateTopics is kadm's CreateTopics, or its ValidateCreateTopics, for any number of topics.

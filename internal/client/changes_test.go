@@ -108,3 +108,33 @@ func TestReadAhead(t *testing.T) {
 		}
 	}
 }
+
+func TestByName_GoesOnAfterOneCoordinatorFails(t *testing.T) {
+	names, lost := numberedNames(3*changesPerBatch), errors.New("lost")
+	results, err := byName(t.Context(), names, 1, func(batch []string) (map[string]error, error) {
+		results := map[string]error{}
+		for _, name := range batch[1:] {
+			results[name] = nil
+		}
+		return results, lost
+	}, func(error) bool { return false }, func(_ string, err error) error { return err })
+	if err != nil || len(results) != len(names) {
+		t.Fatalf("%d results, %v", len(results), err)
+	}
+	for i, name := range names {
+		if failed := results[name] != nil; failed != (i%changesPerBatch == 0) {
+			t.Fatalf("%s: %v", name, results[name])
+		}
+	}
+}
+
+func TestByName_SendsTheRepeatsOfANameTogether(t *testing.T) {
+	var sent [][]string
+	_, err := byName(t.Context(), []string{"a", "b", "c", "a"}, changesPerBatch/2, func(batch []string) (map[string]error, error) {
+		sent = append(sent, batch)
+		return map[string]error{}, nil
+	}, func(error) bool { return false }, func(_ string, err error) error { return err })
+	if got := fmt.Sprint(sent); err != nil || got != "[[a a b] [c]]" {
+		t.Errorf("sent %s, %v", got, err)
+	}
+}

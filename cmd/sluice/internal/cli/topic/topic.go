@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
@@ -67,7 +68,7 @@ default.replication.factor. On success, clients can produce immediately.`,
 			if err != nil {
 				return c.Explain(err)
 			}
-			var existing kadm.TopicDetails
+			var existing map[string]kmsg.MetadataResponseTopic
 			if ifNotExists {
 				existing = describeExisting(ctx, c, created)
 			}
@@ -86,9 +87,9 @@ default.replication.factor. On success, clients can produce immediately.`,
 				case ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists):
 					result.exists = true
 					if is, described := existing[t.Topic]; described {
-						result.ID = output.UUID(is.ID)
+						result.ID = output.UUID(is.TopicID)
 						result.Partitions = int32(len(is.Partitions))
-						result.Replicas = int16(is.Partitions.NumReplicas())
+						result.Replicas = int16(len(is.Partitions[0].Replicas))
 					}
 				default:
 					err := c.Refused("create the topic "+t.Topic, t.Err, t.ErrMessage)
@@ -123,17 +124,20 @@ default.replication.factor. On success, clients can produce immediately.`,
 }
 
 // describeExisting describes the topics that were already there, as far as the user may.
-func describeExisting(ctx context.Context, c *connect.Client, created kadm.CreateTopicResponses) kadm.TopicDetails {
+func describeExisting(ctx context.Context, c *connect.Client, created kadm.CreateTopicResponses) map[string]kmsg.MetadataResponseTopic {
 	var names []string
 	for name, t := range created {
 		if errors.Is(t.Err, kerr.TopicAlreadyExists) {
 			names = append(names, name)
 		}
 	}
-	if len(names) == 0 { // kadm would list all topics
-		return nil
+	described, _ := client.DescribeTopics(ctx, c.Client, names...) // kadm would return none if one is hidden
+	existing := map[string]kmsg.MetadataResponseTopic{}
+	for _, t := range described {
+		if t.ErrorCode == 0 && len(t.Partitions) > 0 {
+			existing[client.Text(t.Topic)] = t
+		}
 	}
-	existing, _ := c.Admin.ListTopicsWithInternal(ctx, names...)
 	return existing
 }
 
