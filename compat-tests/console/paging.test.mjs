@@ -46,3 +46,11 @@ test('of many queues, only those on the page are described', async (tab, sluice)
   await firstCell(tab, 'q50')
   await until(async () => (await tab.column(4))[0] === '1')
 })
+
+test('the overview does not take unread groups for groups without lag', async (tab) => {
+  const json = { under_replicated: 0, offline: 0, lag: '0', behind: [], problems: [], unreachable: [1] }
+  await tab.page.route('**/console/overview*', (route) => route.fulfill({ json }))
+  await tab.go('/')
+  await tab.sees('broker 1 did not describe its groups in time')
+  await tab.page.unrouteAll()
+})

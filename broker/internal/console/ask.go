@@ -16,6 +16,8 @@ import (
 //  3. In its place the page gets that broker's last response to the same question, if it is recent.
 //     So a broker that is always slow appears with a delay, and a silent one as unreachable.
 //  4. The next page waits only for lateWait for a broker that was late, until it is prompt again.
+//  5. A late broker gets an optional question again only when it has responded or timed out. Pages
+//     poll, so the requests would otherwise pile up, each with its memory, and make each other later.
 //
 // A call that changes something is patient: it waits for every broker, and uses no earlier response.
 const (
@@ -69,15 +71,21 @@ type response[T any] struct {
 	err    error
 }
 
-// send starts the requests. Each delivers one response, whether or not anybody still waits.
+// send starts the requests, except as rule 5 says. Each delivers one response, whether or not anybody
+// still waits.
 func (q question[T]) send(c *call, brokers []int32) <-chan response[T] {
 	responses, start := make(chan response[T], len(brokers)), time.Now()
 	for _, broker := range brokers {
+		key := answerKey{q.key, broker}
+		if q.optional && !c.patient && c.answers.overdue(key) {
+			continue
+		}
+		finished := c.answers.begin(key)
 		c.background.Go(func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(c), brokerTimeout)
 			defer cancel()
 			value, err := q.ask(ctx, broker)
-			key := answerKey{q.key, broker}
+			finished()
 			switch {
 			case err == nil:
 				c.answers.put(key, value, time.Since(start) < patience)
@@ -136,6 +144,7 @@ type answer struct {
 	value    any // nil until a response arrives
 	received time.Time
 	late     bool // set by missed, and cleared by a prompt response
+	running  int  // the requests that have begun and not finished
 	expiry   *time.Timer
 }
 
@@ -154,6 +163,27 @@ func (a *answers) useLocked(key answerKey) *answer {
 		a.entries[key] = e
 	}
 	return e
+}
+
+// begin counts a request as running until the caller calls finished.
+func (a *answers) begin(key answerKey) (finished func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	e := a.useLocked(key)
+	e.running++
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		e.running--
+	}
+}
+
+// overdue reports whether a late broker still works on the question.
+func (a *answers) overdue(key answerKey) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	e := a.entries[key]
+	return e != nil && e.late && e.running > 0
 }
 
 func (a *answers) put(key answerKey, value any, prompt bool) {

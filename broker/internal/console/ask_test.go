@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,5 +58,37 @@ func TestQuestionDoesNotWaitForASlowBroker(t *testing.T) {
 		if len(state.answers.entries) > 0 {
 			t.Errorf("%d responses are still held", len(state.answers.entries))
 		}
+	})
+}
+
+func TestQuestion_PollsDoNotPileUpOnALateBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		state := new(shared)
+		var asked atomic.Int32
+		poll := func(patient bool) string {
+			c := &call{Context: t.Context(), brokers: []int32{1}, shared: state, patient: patient}
+			results, missing := question[int32]{key: "q", optional: true, ask: func(context.Context, int32) (int32, error) {
+				n := asked.Add(1)
+				time.Sleep(2 * time.Second) // virtual
+				return n, nil
+			}}.askAll(c)
+			return fmt.Sprint(results, missing, asked.Load())
+		}
+		for i, step := range []struct {
+			after   time.Duration
+			patient bool
+			want    string // the results, the missing brokers, and the requests so far
+		}{
+			{want: "map[] [1] 1"},
+			{after: time.Second, want: "map[] [1] 1"},
+			{after: time.Second, want: "map[1:1] [] 2"},
+			{patient: true, want: "map[1:3] [] 3"},
+		} {
+			time.Sleep(step.after)
+			if got := poll(step.patient); got != step.want {
+				t.Errorf("poll %d: got %s, want %s", i, got, step.want)
+			}
+		}
+		time.Sleep(2 * answerLifetime)
 	})
 }

@@ -50,7 +50,7 @@ export default function (page) {
         totals && totals.problems.length > 0 && findings('Problems', totals.problems.map(describe)),
         stage(page, sample),
         past.render('records', 'bytes', 'latency'),
-        h('div.pair', {}, behind(totals?.behind), eventLog(sample)),
+        h('div.pair', {}, behind(totals?.behind, totals?.unreachable), eventLog(sample)),
       ]
     },
   })
@@ -74,12 +74,17 @@ function nextPage(code) {
   return code === 'queue-failing' ? ['Queues', href('/queues')] : ['Brokers', href('/brokers')]
 }
 
-/** @param {GroupSummary[] | undefined} groups */
-const behind = (groups) => card(cardBar(h('h2', {}, 'Groups with the most lag')), groups?.length
+/** @param {GroupSummary[] | undefined} groups @param {number[]} [unreachable] */
+const behind = (groups, unreachable = []) => card(cardBar(h('h2', {}, 'Groups with the most lag')), groups?.length
   ? table('Groups with the most lag', groups, [
     { label: 'Group', cell: (g) => link('group', g.name), classes: 'fill' },
     { label: 'State', cell: (g) => stateBadge(g.state) },
     { label: 'Members', value: (g) => plural(g.members, 'member') },
     numeric('Lag', (g) => g.lag),
   ])
-  : h('div.events', {}, muted(groups ? 'No group is behind.' : 'Loading…')))
+  : h('div.events', {}, muted(groups ? noneBehind(unreachable) : 'Loading…')))
+
+/** @param {number[]} unreachable */
+const noneBehind = (unreachable) => unreachable.length > 0
+  ? `Unknown: broker ${unreachable.join(', ')} did not describe its groups in time.`
+  : 'No group is behind.'
