@@ -13,6 +13,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
+	"sluice/internal/client/queue"
 	"sluice/internal/client/health"
 	"sluice/internal/kafkaversion"
 	"sluice/protocol/frame"
@@ -143,5 +144,14 @@ func TestKafkaVersion_AWaitGetsEveryAPI(t *testing.T) {
 		c.Must(request.RequestWith(c.Context(), c.Client(kgo.ClientID(client.WaitClientID)).Broker(1)))
 		_, err := request.RequestWith(c.Context(), c.Kafka.Broker(1))
 		c.Equal(client.IsUnsupportedRequest(err), "true")
+	})
+}
+
+func TestKafkaVersion_AnIncompleteDescriptionKeepsTheDeadLetterTopic(t *testing.T) {
+	brokertest.RunWith(t, 1, broker.Config{KafkaVersion: "3.9"}, func(c *brokertest.Cluster) {
+		c.Must(queue.NewClient(c.Client(kgo.ClientID(client.WaitClientID))).Create(c.Context(), queue.Spec{Name: "jobs", DeadLetterTopic: "dlq.failed"}))
+		described, err := queue.NewClient(c.Kafka).Describe(c.Context(), "jobs")
+		c.Equal(err != nil, "true")
+		c.Equal(described.DeadLetterTopic, "dlq.failed")
 	})
 }

@@ -112,6 +112,8 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	if err != nil {
 		return d, err
 	}
+	// This comes before the steps that can fail, or an export would say that the queue has no dead letters.
+	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]
 	consumers, err := c.countConsumers(ctx, name)
 	if err != nil {
 		return d, err
@@ -130,7 +132,6 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 		d.Lost += p.Lost
 		incomplete = cmp.Or(incomplete, p.err)
 	}
-	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]
 	if d.DeadLetterTopic != "" {
 		d.Dead, err = c.countDead(ctx, &d)
 		if err != nil {
