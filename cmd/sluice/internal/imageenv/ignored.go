@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sluice/internal/java"
+	"sluice/internal/spelling"
 )
 
 // warnWithoutEffect names each variable that is ignored, with its replacement. The broker does so for
@@ -52,6 +53,30 @@ func replacement(name string) string {
 	isRun := slices.ContainsFunc(commands, func(c struct{ variable, target string }) bool { return c.variable == name })
 	if matches("KAFKA_*_COMMAND", name) && !isRun {
 		return "set the variable in the container's command"
+	}
+	if meant := misspelt(name); meant != "" {
+		return "did you mean " + meant + "?"
+	}
+	return ""
+}
+
+// serveVariables are the variables of `sluice serve`.
+var serveVariables = []string{
+	"SLUICE_FORWARDED_PORT", "SLUICE_HEAP_BALLAST", "SLUICE_IDLE_GC", "SLUICE_INIT", "SLUICE_KAFKA_VERSION", "SLUICE_PROFILE",
+	"SLUICE_PUBLISHED_PORT", "SLUICE_SASL_PASSWORD", "SLUICE_SCHEMA_REGISTRY", "SLUICE_SQS", "SLUICE_TIERED_STORAGE", "SLUICE_TIMER_SLACK",
+}
+
+// misspelt returns the variable of `sluice serve` that a name nearly is, or "". Other unknown names may be
+// the operator's own, such as a set-up file's password-env.
+func misspelt(name string) string {
+	if !strings.HasPrefix(name, "SLUICE_") || slices.Contains(serveVariables, name) {
+		return ""
+	}
+	for _, known := range serveVariables {
+		tooFar := 1 + len(known)/10
+		if spelling.Distance(name, known, tooFar) < tooFar {
+			return known
+		}
 	}
 	return ""
 }

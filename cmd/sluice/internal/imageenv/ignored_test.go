@@ -19,6 +19,7 @@ func TestSettingsWithoutEffect_AreNamed(t *testing.T) {
 		"LOG_DIR=/logs":                   "LOG_DIR: the broker logs to",
 		"CLASSPATH=/secret.jar":           "CLASSPATH: there is no JVM",
 		"KAFKA_VERSION=2.8.1":             "SLUICE_KAFKA_VERSION",
+		"SLUICE_KAFKA_VERSON=secret":      "SLUICE_KAFKA_VERSON: did you mean SLUICE_KAFKA_VERSION?",
 		"KAFKA_RACK_COMMAND=secret":       "KAFKA_RACK_COMMAND",
 		"KAFKA_ZOOKEEPER_PASSWORD=secret": "zookeeper.password",
 		"KAFKA_OPTS=-Djava.security.auth.login.config=/jaas -javaagent:/secret.jar=7071:/a.yml": "no effect: -javaagent in KAFKA_OPTS: there is no JMX",
@@ -39,6 +40,14 @@ func TestVariablesOfTheJVM_HaveAReplacement(t *testing.T) {
 	} {
 		if len(config.FromEnv([]string{name + "=x"})) > 0 || replacement(name) == "" {
 			t.Errorf("%s is a config, or has no replacement", name)
+		}
+	}
+}
+
+func TestOwnVariables_AreNotTakenForMisspeltOnes(t *testing.T) {
+	for _, name := range []string{"SLUICE_INIT", "SLUICE_PORT", "SLUICE_SERVICE_HOST", "SLUICE_PASSWORD", "SLUICE_SCHEMA_REGISTRY_URL", "SLUICE_TLS"} {
+		if instead := replacement(name); instead != "" {
+			t.Errorf("%s: %s", name, instead)
 		}
 	}
 }
