@@ -57,7 +57,7 @@ func (r *run) updateTopics(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// updateTopic returns nil once this broker's metadata has the new partitions.
+// updateTopic returns nil once this broker's metadata has the new partitions. Many take several calls.
 func (r *run) updateTopic(ctx context.Context, change plan.TopicChange) error {
 	admin := kadm.NewClient(r.kafka)
 	var configs []kadm.AlterConfig
@@ -77,10 +77,11 @@ func (r *run) updateTopic(ctx context.Context, change plan.TopicChange) error {
 			return err
 		}
 	}
-	if t, exists := r.Image().Topic(change.Name); !exists || len(t.Partitions) >= int(change.Partitions) {
+	t, exists := r.Image().Topic(change.Name)
+	if !exists || len(t.Partitions) >= int(change.Partitions) {
 		return nil
 	}
-	updated, err := admin.UpdatePartitions(ctx, int(change.Partitions), change.Name)
+	updated, err := admin.UpdatePartitions(ctx, change.NextPartitions(len(t.Partitions)), change.Name)
 	if err := cmp.Or(err, updated.Error()); err != nil && !errors.Is(err, kerr.InvalidPartitions) {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/bucket/backup"
 	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
 )
 
 // Age is how a cluster's metadata relates to the state in the store.
@@ -90,6 +91,12 @@ type TopicChange struct {
 	Name       string
 	Partitions int32              // the new number, or 0
 	Configs    map[string]*string // nil deletes one
+}
+
+// NextPartitions returns the number of partitions to ask for, for a topic that has some. A controller
+// refuses a request that adds too many.
+func (c TopicChange) NextPartitions(has int) int {
+	return min(int(c.Partitions), has+metadata.PartitionsPerStep)
 }
 
 // TopicChanges returns the changes between the base and the stored state, except where the cluster has made

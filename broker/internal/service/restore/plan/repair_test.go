@@ -184,3 +184,12 @@ func runMetadata(t *testing.T, d *datadriven.TestData) (lines []string) {
 	}
 	return lines
 }
+
+func TestTopicChange_AddsManyPartitionsInSteps(t *testing.T) {
+	change := TopicChange{Partitions: 20_000}
+	for has, want := range map[int]int{1: 9_001, 9_001: 18_001, 18_001: 20_000} {
+		if got := change.NextPartitions(has); got != want {
+			t.Errorf("after %d partitions: got %d, want %d", has, got, want)
+		}
+	}
+}
