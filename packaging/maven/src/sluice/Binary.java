@@ -55,10 +55,12 @@ final class Binary {
     }
 
     private static String find() {
-        String resource = "/sluice/" + PLATFORM + "/" + FILE;
-        URL packed = Binary.class.getResource(resource);
+        String resource = "sluice/" + PLATFORM + "/" + FILE;
+        // On the module path, Class.getResource would search only this class's artifact.
+        ClassLoader loader = Binary.class.getClassLoader();
+        URL packed = loader.getResource(resource);
         if (packed == null) return "sluice";
-        try (InputStream sum = Binary.class.getResourceAsStream(resource + ".sums")) {
+        try (InputStream sum = loader.getResourceAsStream(resource + ".sums")) {
             if (sum == null) throw new IOException(packed + " has no checksum beside it");
             String[] sums = new String(sum.readAllBytes(), StandardCharsets.US_ASCII).strip().split(" ");
             return new Binary(packed, sums[0], Long.parseLong(sums[1])).unpack().toString();

@@ -147,6 +147,18 @@ class BinaryTest {
     }
 
     @Test
+    void artifactsWorkOnTheModulePath() throws Exception {
+        List<String> artifacts = Stream.of(classPath.split(File.pathSeparator)).filter(entry -> entry.matches(".*/sluice-[^/]*jar")).toList();
+        // Fork shares its package with the artifact, so only a class outside that package can run beside the module.
+        Path main = Files.writeString(root.resolve("Main.java"), "class Main { public static void main(String[] a) { new sluice.Broker().close(); } }");
+        ProcessBuilder fork = fork("");
+        fork.command().subList(fork.command().indexOf("-cp"), fork.command().size()).clear();
+        fork.command().addAll(List.of("--module-path", String.join(File.pathSeparator, artifacts), "--add-modules", "sluice.junit", main.toString()));
+        output(fork.start(), 0);
+        assertEquals(List.of(cache.resolve("sluice")), entries(cache));
+    }
+
+    @Test
     void brokerEndsWhenTheJvmIsKilled() throws Exception {
         // Another process holds the fork's input open, so that only the kill can end the broker.
         List<Process> pipeline = ProcessBuilder.startPipeline(List.of(new ProcessBuilder("cat"), fork("")));
