@@ -30,6 +30,10 @@ record Cluster(Broker broker, Object embedded, Map<String, Object> properties) i
     /** Spring Boot prefers the properties of these to the common ones. */
     private static final List<String> CLIENTS = List.of("spring.kafka.producer", "spring.kafka.consumer", "spring.kafka.streams");
 
+    /** Spring Cloud Stream prefers the properties of these to Spring Boot's. */
+    private static final List<String> BINDERS = List.of("spring.cloud.stream.kafka.binder", "spring.cloud.stream.kafka.streams.binder");
+    private static final List<String> BINDER_CONFIGS = List.of("configuration", "producer-properties", "consumer-properties");
+
     static Cluster start(EmbeddedSluice options, UnaryOperator<String> resolve) {
         String[] topics = Arrays.stream(options.topics()).map(resolve).toArray(String[]::new);
         Broker broker = new Broker(options.count(), settings(options, resolve));
@@ -68,10 +72,14 @@ record Cluster(Broker broker, Object embedded, Map<String, Object> properties) i
         if (properties.containsKey(BOOTSTRAP_SERVERS)) {
             // Otherwise a client with an address of its own in application.yml would write to that cluster.
             CLIENTS.forEach(client -> properties.put(client + ".bootstrap-servers", broker.bootstrapServers()));
+            BINDERS.forEach(binder -> properties.put(binder + ".brokers", broker.bootstrapServers()));
         }
         if (options.schemaRegistry()) {
             properties.put("spring.kafka.properties.schema.registry.url", broker.schemaRegistryUrl());
             CLIENTS.forEach(client -> properties.put(client + ".properties.schema.registry.url", broker.schemaRegistryUrl()));
+            for (String binder : BINDERS) {
+                BINDER_CONFIGS.forEach(configs -> properties.put(binder + "." + configs + ".schema.registry.url", broker.schemaRegistryUrl()));
+            }
         }
         return properties;
     }

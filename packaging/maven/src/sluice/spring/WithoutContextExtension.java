@@ -8,23 +8,29 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.jupiter.api.extension.TestInstanceFactoryContext;
+import org.junit.jupiter.api.extension.TestInstancePreConstructCallback;
 import org.junit.platform.commons.support.AnnotationSupport;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.test.context.junit.jupiter.SpringExtension;
 import sluice.Broker;
 
 /** Serves an {@link EmbeddedSluice} on a class without an application context. The broker lasts as long as the class's tests. */
-final class WithoutContextExtension implements BeforeAllCallback, BeforeEachCallback, ParameterResolver {
+final class WithoutContextExtension implements TestInstancePreConstructCallback, BeforeAllCallback, BeforeEachCallback, ParameterResolver {
     private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(WithoutContextExtension.class);
 
     /** Kept in the class's store, which closes it. JUnit 5.13 replaced the first interface with the second. */
     private record Running(Cluster cluster, boolean clear) implements ExtensionContext.Store.CloseableResource, AutoCloseable {
         @Override
         public void close() {
-            cluster.properties().forEach(System.getProperties()::remove);
+            SystemProperties.withdraw(cluster);
             cluster.close();
         }
     }
+
+    /** With Lifecycle.PER_CLASS, JUnit runs the field initializers before it calls {@link #beforeAll}. */
+    @Override
+    public void preConstructTestInstance(TestInstanceFactoryContext factory, ExtensionContext context) { beforeAll(context); }
 
     @Override
     public void beforeAll(ExtensionContext context) {
@@ -67,7 +73,7 @@ final class WithoutContextExtension implements BeforeAllCallback, BeforeEachCall
 
     private static Running start(EmbeddedSluice options) {
         Cluster cluster = Cluster.start(options, UnaryOperator.identity());
-        System.getProperties().putAll(cluster.properties());
+        SystemProperties.publish(cluster);
         return new Running(cluster, options.clear());
     }
 }

@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.core.env.Environment;
 import org.springframework.kafka.core.ConsumerFactory;
 import org.springframework.kafka.core.ProducerFactory;
 import sluice.Broker;
@@ -53,6 +54,16 @@ class AttributesTest {
     @Test
     void eachNamedPropertyIsSet(@Value("${spring.kafka.producer.bootstrap-servers}") String boot, @Value("${shop.brokers}") String own) {
         assertThat(broker.bootstrapServers()).isEqualTo(boot).isEqualTo(own);
+    }
+
+    @Test
+    void bindersOfSpringCloudStreamKnowTheAddresses(@Autowired Environment environment) {
+        for (String binder : List.of("spring.cloud.stream.kafka.binder.", "spring.cloud.stream.kafka.streams.binder.")) {
+            assertThat(environment.getProperty(binder + "brokers")).isEqualTo(broker.bootstrapServers());
+            for (String configs : List.of("configuration", "producer-properties", "consumer-properties")) {
+                assertThat(environment.getProperty(binder + configs + ".schema.registry.url")).isEqualTo(broker.schemaRegistryUrl());
+            }
+        }
     }
 
     @Nested

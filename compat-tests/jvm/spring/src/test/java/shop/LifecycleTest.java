@@ -6,11 +6,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationContextInitializer;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.test.context.ContextConfiguration;
+import org.springframework.test.context.ContextHierarchy;
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestContextManager;
+import org.springframework.test.context.TestExecutionListeners;
+import org.springframework.test.context.TestExecutionListeners.MergeMode;
 import sluice.Broker;
 import sluice.spring.EmbeddedSluice;
 
@@ -42,6 +48,28 @@ class LifecycleTest {
     @ContextConfiguration(classes = Failing.class)
     static class FailingApplication {}
 
+    static class FailingInitializer implements ApplicationContextInitializer<ConfigurableApplicationContext> {
+        @Override
+        public void initialize(ConfigurableApplicationContext context) { throw new IllegalStateException("the initializer fails"); }
+    }
+
+    @EmbeddedSluice
+    @SpringBootTest(classes = Shop.class)
+    @ContextConfiguration(initializers = FailingInitializer.class)
+    static class FailingBeforeRefresh {}
+
+    @EmbeddedSluice
+    @ContextHierarchy({@ContextConfiguration(classes = Empty.class), @ContextConfiguration(classes = Object.class)})
+    static class Hierarchy {}
+
+    @EmbeddedSluice(clear = true)
+    @TestExecutionListeners
+    static class ReplacedListeners extends Unannotated {}
+
+    @EmbeddedSluice(clear = true)
+    @TestExecutionListeners(mergeMode = MergeMode.MERGE_WITH_DEFAULTS)
+    static class MergedListeners extends Unannotated {}
+
     @EmbeddedSluice(topics = "no spaces")
     static class BadTopic extends Unannotated {}
 
@@ -72,6 +100,31 @@ class LifecycleTest {
     }
 
     @Test
+    void systemPropertyFollowsTheRunningTest() throws Exception {
+        String first = load(Listener.class).getBean(Broker.class).bootstrapServers();
+        String second = load(KraftListeners.class).getBean(Broker.class).bootstrapServers();
+        new TestContextManager(Listener.class).beforeTestClass();
+        assertThat(System.getProperty("spring.embedded.kafka.brokers")).isEqualTo(first);
+        new TestContextManager(KraftListeners.class).beforeTestMethod(new KraftListeners(), Object.class.getMethod("toString"));
+        assertThat(System.getProperty("spring.embedded.kafka.brokers")).isEqualTo(second);
+    }
+
+    @Test
+    void levelsOfAHierarchyShareABroker() {
+        ApplicationContext child = load(Hierarchy.class);
+        Broker broker = child.getParent().getBean(Broker.class);
+        assertThat(child.getBean(Broker.class)).isSameAs(broker);
+        assertThat(child.getEnvironment().getProperty("spring.kafka.bootstrap-servers")).isEqualTo(broker.bootstrapServers());
+        assertThat(brokers()).hasSize(earlier.size() + 1);
+    }
+
+    @Test
+    void clearIsRefusedIfNothingWouldCarryItOut() {
+        assertThatThrownBy(() -> load(ReplacedListeners.class)).hasStackTraceContaining("MERGE_WITH_DEFAULTS");
+        assertThat(load(MergedListeners.class).getBeansOfType(Broker.class)).hasSize(1);
+    }
+
+    @Test
     void otherContextsGetNothing() {
         assertThat(load(Unannotated.class).getEnvironment().getProperty("spring.kafka.bootstrap-servers")).isNull();
         assertThat(brokers()).isEqualTo(earlier);
@@ -91,6 +144,7 @@ class LifecycleTest {
     @Test
     void failedStartSaysWhyAndLeavesNoBroker() {
         assertThatThrownBy(() -> load(FailingApplication.class)).hasStackTraceContaining("the application fails");
+        assertThatThrownBy(() -> load(FailingBeforeRefresh.class)).hasStackTraceContaining("the initializer fails");
         assertThatThrownBy(() -> load(BadTopic.class)).hasStackTraceContaining("cannot create the topic no spaces");
         assertThatThrownBy(() -> load(BadPorts.class)).hasStackTraceContaining("consecutive");
         assertThatThrownBy(() -> load(BadConfig.class)).hasStackTraceContaining("num.partitions=many");

@@ -10,10 +10,12 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import sluice.Broker;
 import sluice.spring.EmbeddedSluice;
@@ -24,6 +26,11 @@ class WithoutContextTest {
 
     @BeforeAll
     static void remember(EmbeddedKafkaBroker broker) { embedded = broker; }
+
+    @AfterAll
+    static void nestedClassesRestoreTheProperties() {
+        assertThat(System.getProperty("spring.kafka.bootstrap-servers")).isEqualTo(embedded.getBrokersAsString());
+    }
 
     @Test
     void classHasOneBroker(Broker broker) throws Exception {
@@ -46,6 +53,16 @@ class WithoutContextTest {
                 assertThat(consumer.beginningOffsets(List.of(new TopicPartition("orders", 0)))).containsValue(offset);
             }
         }
+    }
+
+    @Nested
+    @EmbeddedSluice
+    @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+    class OneInstance {
+        final String address = System.getProperty("spring.embedded.kafka.brokers");
+
+        @Test
+        void brokerStartsBeforeTheInstance(Broker own) { assertThat(address).isEqualTo(own.bootstrapServers()); }
     }
 
     @Nested
