@@ -13,8 +13,8 @@ import (
 	"sluice/broker"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
-	"sluice/internal/client/queue"
 	"sluice/internal/client/health"
+	"sluice/internal/client/queue"
 	"sluice/internal/kafkaversion"
 	"sluice/protocol/frame"
 )
