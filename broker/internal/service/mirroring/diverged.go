@@ -85,9 +85,10 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 		return 0, false, atSource(err)
 	}
 	first, end := max(original.Start, local.Start), min(end, original.End)
+	var known leadersOfTopic
 	for back := int64(firstLookBack); back <= maxLookBack; back *= 8 {
 		span := mirror.Range{From: max(first, end-back), To: end}
-		compared, err := p.compareRecords(ctx, plan.Partition{Topic: t.Name, Index: index}, span)
+		compared, err := p.compareRecords(ctx, plan.Partition{Topic: t.Name, Index: index}, span, &known)
 		switch {
 		case err != nil:
 			return 0, false, err

@@ -29,6 +29,7 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 	var found []mirror.Finding
 	for _, t := range topics {
 		logs := offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
+		var known leadersOfTopic
 		for index, c := range t.Copies {
 			at := plan.Partition{Topic: t.Name, Index: int32(index)}
 			log := logs.Partitions[at.Index]
@@ -36,7 +37,7 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 			var compared plan.Comparison
 			err := cmp.Or(logs.Err, log.Err, atSource(c.Original.Err))
 			if err == nil {
-				compared, err = p.compareRecords(ctx, at, span)
+				compared, err = p.compareRecords(ctx, at, span, &known)
 			}
 			audit.Records += compared.Equal
 			switch {
@@ -50,16 +51,22 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 	return audit.With(found...)
 }
 
+// leadersOfTopic has a topic's metadata on each side, or nil where it is not known. The comparisons of a
+// topic's partitions share it, or their cost would grow with the square of their number.
+type leadersOfTopic struct{ theirs, ours *kmsg.MetadataResponseTopic }
+
 // compareRecords begins again where retention has overtaken it on either side.
-func (p *pass) compareRecords(ctx context.Context, at plan.Partition, span mirror.Range) (plan.Comparison, error) {
+func (p *pass) compareRecords(ctx context.Context, at plan.Partition, span mirror.Range, known *leadersOfTopic) (plan.Comparison, error) {
 	t, _ := p.image.Topic(at.Topic) // the callers have it from that image
 	entry := p.entry(t)
 	policies := entry.Configs["cleanup.policy"] + client.VisibleConfigs(ctx, p.local, at.Topic)["cleanup.policy"]
 	content := plan.Content{Compacted: strings.Contains(policies, "compact"), Skipped: entry.Partitions[at.Index].Skipped}
 	for {
-		theirs := &logReader{cluster: p.source, clock: p.o.Clock, at: at, bytesPerSecond: p.definition.Spec.BytesPerSecond}
-		ours := &logReader{cluster: p.local, clock: p.o.Clock, at: at}
+		theirs := &logReader{cluster: p.source, clock: p.o.Clock, at: at, bytesPerSecond: p.definition.Spec.BytesPerSecond, topic: known.theirs}
+		ours := &logReader{cluster: p.local, clock: p.o.Clock, at: at, topic: known.ours}
 		compared := content.Compare(theirs.records(ctx, span), ours.records(ctx, span))
+		known.theirs = theirs.topic
+		known.ours = ours.topic
 		start := max(theirs.start, ours.start)
 		if start <= span.From {
 			return compared, cmp.Or(atSource(theirs.err), ours.err)
@@ -75,7 +82,7 @@ type logReader struct {
 	at             plan.Partition
 	bytesPerSecond int64 // 0 is no limit
 
-	topic *kmsg.MetadataResponseTopic // nil before the first fetch, and after a failure
+	topic *kmsg.MetadataResponseTopic // nil until it is known, and after a failure
 	err   error                       // why the records have ended early
 	start int64                       // the log's, if it has passed the reader
 }
