@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -73,12 +74,17 @@ func newClearModel(c *brokertest.Cluster, seed uint64) *clearModel {
 	return m
 }
 
-// startConsumer returns a member that fails where another would apply auto.offset.reset.
+// startConsumer starts a member that fails where another would apply auto.offset.reset.
 func (m *clearModel) startConsumer() {
+	var assigned atomic.Bool
 	m.consumer = m.Client(kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(clearTopics...), kgo.DisableAutoCommit(),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { assigned.Store(true) }))
 	m.consumer.PauseFetchTopics(clearTopics...)
+	// A coordinator stores a member at SyncGroup. If the next step stopped it before that, its successor
+	// would answer UNKNOWN_MEMBER_ID, as Kafka's does.
+	m.Eventually("the consumer's assignment", assigned.Load)
 }
 
 func (m *clearModel) replaceConsumer() {
