@@ -86,6 +86,7 @@ func TestProtection(t *testing.T) {
 		{"development", func(f *fixture) { oneVoter(f); dev(f); f.place(1); f.nodes[0].Backup.Uncovered = 1 }, "", ""},
 		{"a wrong address", func(f *fixture) { f.contacts[0], f.contacts[1] = []Contact{refused}, []Contact{refused} }, "warning voter-unreachable", "voter 3 at h:1"},
 		{"the address of a voter that is down", func(f *fixture) { f.lose(2); f.contacts[0] = []Contact{refused} }, "warning voter-down", ""},
+		{"the address of a voter that has just stopped", func(f *fixture) { f.Fenced, f.contacts[0] = []int32{3}, []Contact{refused} }, "warning broker-fenced", ""},
 		{"another voter's address", func(f *fixture) { f.contacts[0] = []Contact{{Origin: FromVoters, ID: 3, Node: &f.nodes[1]}} }, "warning voter-unreachable", "node 2 responds"},
 		{"old bootstrap servers", func(f *fixture) {
 			f.Quorum.CurrentVoters[2].ReplicaID = 9

@@ -92,7 +92,10 @@ func checkVoterAddresses(c Cluster, f *findings) {
 	reported := map[string]bool{}
 	for _, b := range c.Brokers {
 		for _, contact := range b.Contacts() {
-			running := hasReplica(c.Quorum.CurrentVoters, contact.ID, func(r quorum.Replica) bool { return follows(c.Quorum, r) })
+			following := hasReplica(c.Quorum.CurrentVoters, contact.ID, func(r quorum.Replica) bool { return follows(c.Quorum, r) })
+			// A node that stops is fenced long before its voter counts as behind. Without the second test, the
+			// operator would be told meanwhile to correct an address that is right.
+			running := following && !slices.Contains(c.Fenced, contact.ID)
 			if !contact.OfVoter() || contact.Fault() == "" || !running || reported[contact.Address] {
 				continue
 			}
