@@ -80,6 +80,10 @@ func RunRPK(ctx context.Context, argv []string, p Process) (exitCode int, isRPK 
 	words, rest := splitCommand(args)
 	run, ok := commands[strings.Join(words, " ")]
 	if !ok {
+		if list := commandList(words); list != "" && wantsHelp(rest) {
+			fmt.Fprint(p.Out, list)
+			return 0, true
+		}
 		fmt.Fprintln(p.Err, "rpk:", advice(args))
 		return 1, true
 	}
@@ -143,7 +147,7 @@ type invocation struct {
 }
 
 func start(ctx context.Context, in *invocation) error {
-	if slices.Contains(in.args, "--help") || slices.Contains(in.args, "-h") {
+	if wantsHelp(in.args) {
 		_, err := fmt.Fprintln(in.Out, "Runs one Sluice broker with Redpanda's flags and files. docs/start/redpanda.md lists them.")
 		return err
 	}

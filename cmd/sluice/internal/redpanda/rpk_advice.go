@@ -1,6 +1,7 @@
 package redpanda
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -47,4 +48,23 @@ func advice(args []string) string {
 		}
 	}
 	return "this is Sluice, whose rpk has only " + supported + ": `sluice --help` lists Sluice's own commands"
+}
+
+func wantsHelp(args []string) bool {
+	return slices.Contains(args, "--help") || slices.Contains(args, "-h")
+}
+
+// commandList returns the help for the commands that begin with the words, or "" if none does.
+func commandList(words []string) string {
+	var list strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		if own := strings.Fields(name); len(own) > len(words) && slices.Equal(own[:len(words)], words) {
+			list.WriteString("  rpk " + name + "\n")
+		}
+	}
+	if list.Len() == 0 {
+		return ""
+	}
+	return "This is Sluice, whose rpk has only " + supported + ":\n\n" + list.String() +
+		"\n--help after a command lists its flags. `sluice --help` lists Sluice's own commands.\n"
 }
