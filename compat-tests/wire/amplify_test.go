@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,6 +105,7 @@ const mostForOne = 400 << 20
 // TestBadInput_RepetitionByMany: many such answers at once, which nobody reads, are made one after the other, and no more of them when they fill the memory.
 func TestBadInput_RepetitionByMany(t *testing.T) {
 	const limit = 32 << 20
+	t.Setenv("GOMEMLIMIT", fmt.Sprint(16*limit)) // Large responses get a sixteenth.
 	p := own(t, "--set", fmt.Sprintf("socket.request.max.bytes=%d", limit), "--set", fmt.Sprintf("queued.max.request.bytes=%d", limit))
 	topic := fresh("many")
 	createTopic(t, sluicetest.Dial(t, p.Address), topic, 1)
@@ -115,18 +117,24 @@ func TestBadInput_RepetitionByMany(t *testing.T) {
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("wire")).AppendRequest(nil, configs, 1)
 	before, most := p.ResidentBytes(), int64(0)
 	const clients = 30
+	var served atomic.Int32
 	for range clients {
-		if _, err := sluicetest.Dial(t, p.Address).Write(frame); err != nil {
+		conn := sluicetest.Dial(t, p.Address)
+		if _, err := conn.Write(frame); err != nil {
 			t.Fatal(err)
 		}
+		go func() {
+			_, _ = conn.Read(make([]byte, 1)) // The broker may also close the connection.
+			served.Add(1)
+		}()
 	}
-	// A slow host sheds each client before the next response is built, so nothing is refused. The last client
-	// may stay, because nothing then waits for its memory.
-	sluicetest.Until(t, 2*time.Minute, "requests are refused, or every client is shed", func() bool {
+	sluicetest.Until(t, 2*time.Minute, "every response has begun", func() bool {
 		most = max(most, p.ResidentBytes()-before)
-		output := p.Output()
-		return strings.Contains(output, "responses use too much memory") || strings.Count(output, "reads responses too slowly") >= clients-1
+		return served.Load() == clients
 	})
+	if !strings.Contains(p.Output(), "too slowly") {
+		t.Error("the broker has closed no connection to free its response")
+	}
 	t.Logf("%d MiB more", most>>20)
 	if most > mostForOne+4*limit {
 		t.Errorf("%d MiB for 30 requests", most>>20)

@@ -184,7 +184,8 @@ func staticReturnsBeforeSync(t *testing.T, address string, v groupVersions) {
 	b.wantFenced()
 }
 
-// staticReturnsChanged: a return is no reason to rebalance while the group goes on with the protocol that it has, whatever the subscription.
+// staticReturnsChanged: a member that returns with other topics, or without the group's protocol, starts a
+// rebalance. Kafka 4.4 ignores the topics (KAFKA-12759).
 func staticReturnsChanged(t *testing.T, address string, v groupVersions) {
 	group := fresh("v21")
 	a, b := static(t, address, group, "a", v), static(t, address, group, "b", v)
@@ -192,9 +193,12 @@ func staticReturnsChanged(t *testing.T, address string, v groupVersions) {
 	form(t, a, b)
 	same := b.again()
 	same.subscribed = []string{"another"}
-	same.join()
+	same.sendJoin()
+	a.awaitRebalance()
+	a.sendJoin()
+	settle(t, a, same)
 	for _, m := range []*member{a, same} {
-		if code := m.heartbeat(); code != none || m.generation != b.generation {
+		if code := m.heartbeat(); code != none || m.generation != b.generation+1 {
 			t.Errorf("after a return with another subscription: error %d, generation %d after %d", code, m.generation, b.generation)
 		}
 	}
@@ -205,7 +209,7 @@ func staticReturnsChanged(t *testing.T, address string, v groupVersions) {
 	changed.WantSilence(200 * time.Millisecond)
 	a.sendJoin()
 	for _, m := range []*member{a, changed} {
-		if resp := m.joined(); resp.Protocol == nil || *resp.Protocol != "roundrobin" || m.generation != b.generation+1 {
+		if resp := m.joined(); resp.Protocol == nil || *resp.Protocol != "roundrobin" || m.generation != b.generation+2 {
 			t.Errorf("protocol %v, generation %d after %d", resp.Protocol, m.generation, b.generation)
 		}
 	}
