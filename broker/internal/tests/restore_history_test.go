@@ -203,3 +203,27 @@ func TestRestoredACLs_NeedAnAuthorizer(t *testing.T) {
 		open.Contains(open.repair(false).Notes, "the ACLs have no effect")
 	})
 }
+
+// An operator deletes the topic and restores it at once, so the newest state still has the later records.
+// `sluice recover` looks for losses right afterwards, and must not bring those back.
+func TestDeletedTopic_IsRestoredToATimeBeforeTheNextState(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, configs: {" + tiered + "}}, {name: keys, configs: {" + compacted + "}}]")
+		w.set("keys", 0, "k=good")
+		w.fill("t", "a")
+		w.settle()
+		then := backup.Selection{Topics: []string{"t", "keys"}, At: time.Now()}
+		w.sleep(time.Second)
+		w.set("keys", 0, "k=bad")
+		w.fill("t", "bad")
+		w.settle()
+		w.deleteTopic("t")
+		w.deleteTopic("keys")
+		w.Equal(w.command(backup.Request{Selection: then}).Failures, "[]")
+		w.Equal(w.missing(), "")
+		w.settle()
+		w.Equal(w.missing(), "")
+		w.Equal(fmt.Sprint(w.committed("t", 0), w.pairs("keys", 0)), "[0=a] [0:k=good 1]")
+	})
+}

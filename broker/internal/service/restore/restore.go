@@ -104,6 +104,9 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 }
 
 func (s *Service) restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
+	if err := s.recordDeletions(ctx, request); err != nil {
+		return nil, err
+	}
 	progress("reading " + s.Tiered.Store().URL(""))
 	image := s.Image()
 	take := backup.Take

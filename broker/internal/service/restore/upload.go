@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"sluice/broker/config"
@@ -117,6 +118,38 @@ func (s *Service) uploadUnlessRestoring(ctx context.Context) (loss, err error) {
 	}
 	err = s.upload(ctx)
 	return s.uploads.loss, err
+}
+
+// recordDeletions stores a state before a deleted topic returns as it was at an earlier time, if the newest state
+// still has that topic. Otherwise the topic, which keeps its ID, would seem to have lost its later records: the next
+// repair would bring them back, and until then the uploads would fail. The caller holds the token.
+func (s *Service) recordDeletions(ctx context.Context, request backup.Request) error {
+	own := tier.Generation(s.Image())
+	if request.DryRun || request.Verify || request.Whole() || request.Newest() || s.Tiered.ReadOnly() || own.IsZero() {
+		return nil
+	}
+	unrecorded := func() (bool, error) {
+		stored, err := backup.ReadStored(ctx, s.Tiered.Store(), own)
+		if err != nil || stored.Key == request.State {
+			return false, err
+		}
+		return slices.ContainsFunc(stored.Latest.Topics, func(t backup.Topic) bool {
+			_, exists := s.Image().TopicByID(t.ID)
+			return !exists && slices.Contains(request.Topics, t.Name)
+		}), nil
+	}
+	if needed, err := unrecorded(); !needed {
+		return err
+	}
+	uploadErr := s.upload(ctx)
+	if errors.As(uploadErr, new(*tier.FencedError)) {
+		return nil // the newest state may be later than this cluster's metadata; takeStore decides
+	}
+	// A round that fails may still have stored its state, or been overtaken by another broker's.
+	if needed, err := unrecorded(); !needed {
+		return err
+	}
+	return errors.Join(errors.New("the newest backup still has the deleted topic; try again after the next one"), uploadErr)
 }
 
 // uploadWhole repeats the round while it is copying topics that take longer than one. The caller holds the
