@@ -53,7 +53,7 @@ var steps = []step{
 	{line: "sluice produce orders --key 42 --header source=shop hello"},
 	{line: `printf '43:tea\n44:coffee\n' | sluice produce orders --key-separator :`},
 	{line: `sluice consume orders --until-end --format '%p %o %k %v\n'`, want: `(?m)^\d \d 43 tea$`},
-	{line: "sluice consume orders --until-end -o json | sluice produce copies --input json"},
+	{line: "sluice copy orders copies", want: "3 records"},
 	{line: "sluice consume orders --group readers --from beginning --until-end", want: "coffee"},
 	{line: "sluice group describe readers", want: "orders"},
 	{line: "sluice group reset readers --to beginning", want: "orders"},
@@ -187,7 +187,7 @@ var claims = []claim{
 			u.t.Errorf("somebody answers on localhost:9644: %s", out)
 		}
 	}},
-	{"The broker's ready line says which applies", func(u *user) {
+	{"that line's field `durability` says which setting applies", func(u *user) {
 		u.serve("sluice serve --data ./flushed --set log.flush.interval.messages=1")
 		if !strings.Contains(u.broker.out.String(), "fsync before acknowledgement: survives a power failure") {
 			u.t.Errorf("it says: %s", u.broker.out.String())
