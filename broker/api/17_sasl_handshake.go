@@ -12,6 +12,9 @@ import (
 func (h *Handlers) saslHandshake(c *Context, request *kmsg.SASLHandshakeRequest) Reply {
 	response := kmsg.NewPtrSASLHandshakeResponse()
 	session := c.session()
+	if session == nil {
+		c.reportRefusedLogin(kerr.IllegalSaslState)
+	}
 	if session == nil || session.Authenticated() && session.Lifetime() == 0 {
 		response.ErrorCode = kerr.IllegalSaslState.Code
 		return Respond(response)

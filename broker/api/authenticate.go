@@ -31,7 +31,7 @@ func authenticate(c *Context, in inbound) (Reply, bool) {
 		c.Principal = p.certified
 		if p.err != nil {
 			c.handlers.SASL.LogFailure(c.actor(), "TLS", p.err)
-			c.reportRefusedLogin()
+			c.reportRefusedLogin(kerr.SaslAuthenticationFailed)
 			c.Request.Conn.CloseAfterReply()
 			return NoReply(), true
 		}
@@ -117,7 +117,7 @@ func (c *Context) session() *authn.Session {
 
 // failLogin ends the connection after the current reply, which it delays.
 func (c *Context) failLogin(session *authn.Session, err error) {
-	c.reportRefusedLogin()
+	c.reportRefusedLogin(kerr.SaslAuthenticationFailed)
 	c.Request.Conn.CloseAfterReply()
 	c.release()
 	c.endBurst()

@@ -4,6 +4,7 @@ package api
 
 import (
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -81,9 +82,9 @@ func (c *Context) reportUnreadable(reason string) {
 
 // reportRefusedLogin reports a failed login, which librdkafka retries until its records time out.
 // Sluice's commands show the error, and nodes report it among their contacts.
-func (c *Context) reportRefusedLogin() {
+func (c *Context) reportRefusedLogin(err *kerr.Error) {
 	if c.ClientID != "sluice" && !strings.HasPrefix(c.ClientID, "sluice-") && !peerClientID.MatchString(c.ClientID) {
-		c.reportRefusal(refusal.Event{Kind: health.RefusedLogin, Err: kerr.SaslAuthenticationFailed})
+		c.reportRefusal(refusal.Event{Kind: health.RefusedLogin, Err: err})
 	}
 }
 
@@ -98,6 +99,11 @@ func (h *Handlers) Oversize(conn *server.Conn, principalName, clientID string, r
 		e.User = principalName
 	}
 	h.Refusals.Note(e)
+}
+
+// Rejected implements server.RejectionWatcher.
+func (h *Handlers) Rejected(remote net.Addr, why server.Rejection) {
+	h.Refusals.Note(refusal.Event{Kind: health.RefusedConnection, Host: hostAddress(remote).String(), Err: refusal.Rejected{Why: why}})
 }
 
 // reportRefusedAcks reports the errors of acknowledgements, which a consumer sees only in a callback.

@@ -29,6 +29,7 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 		if s.throttleIP != nil {
 			if delay := s.throttleIP(ip); delay > 0 {
 				s.observer.ConnectionRefused(l.config.Name)
+				s.reportRejection(socket, RejectedForRate)
 				s.closeAfter(socket, delay)
 				continue
 			}
@@ -37,6 +38,7 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 		case admitted:
 		case addressLimitReached:
 			s.observer.ConnectionRefused(l.config.Name)
+			s.reportRejection(socket, RejectedForCount)
 			s.log.Debug("too many connections from one address", zap.String("listener", l.config.Name), zap.String("address", ip))
 			socket.Close()
 			continue

@@ -97,8 +97,9 @@ func startsImmediately(c *config.Broker, dirs logdir.Dirs) bool {
 type dispatcher struct{ *api.Handlers }
 
 var (
-	_ server.Orderer         = dispatcher{}
-	_ server.OversizeWatcher = dispatcher{}
+	_ server.Orderer          = dispatcher{}
+	_ server.OversizeWatcher  = dispatcher{}
+	_ server.RejectionWatcher = dispatcher{}
 )
 
 // Address returns the HOST:PORT of the first client listener, or "" on a controller-only node.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/server"
 	"sluice/internal/client/health"
 	"sluice/internal/mirror"
 	"sluice/protocol/record"
@@ -37,6 +38,9 @@ func causeOf(kind health.RefusalKind, code int16, err error) cause {
 	if invalid, ok := errors.AsType[*record.Invalid](err); ok {
 		return causeOfInvalid(invalid)
 	}
+	if rejected, ok := errors.AsType[Rejected](err); ok {
+		return causeOfRejection(rejected.Why)
+	}
 	if _, ok := errors.AsType[*partition.ReadOnly](err); ok {
 		return cause{reason: "a mirror copies the topic, which is read-only", setting: mirror.MarkKey, change: "write to the source, or switch over with `sluice mirror stop`"}
 	}
@@ -58,6 +62,34 @@ func causeOf(kind health.RefusalKind, code int16, err error) cause {
 type Worded interface {
 	error
 	Wording() string
+}
+
+// Rejected is the error of a connection that the server has closed before its first request.
+type Rejected struct{ Why server.Rejection }
+
+func (r Rejected) Error() string { return causeOfRejection(r.Why).reason }
+
+// Unwrap returns Kafka's error for a connection that closes.
+func (Rejected) Unwrap() error { return kerr.NetworkException }
+
+func causeOfRejection(why server.Rejection) cause {
+	switch why {
+	case server.RejectedForCount:
+		return cause{
+			reason: "the address has too many connections", setting: "max.connections.per.ip",
+			change: "close unused clients at that address, or raise its limit in max.connections.per.ip.overrides",
+		}
+	case server.RejectedForRate:
+		return cause{
+			reason: "the address opens connections too fast", setting: "connection_creation_rate",
+			change: "reuse the clients at that address, or raise that quota", retried: true,
+		}
+	default:
+		return cause{
+			reason: "the client has no certificate that the listener trusts", setting: "ssl.client.auth",
+			change: "give the client a valid certificate; the broker's log has the cause, as \"closing a connection\"",
+		}
+	}
 }
 
 // causeOfInvalid explains a batch that has failed validation.
@@ -86,6 +118,8 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 			reason: "the client has no credentials that the listener accepts",
 			change: "correct the client's credentials or security.protocol; the broker's log has the user and the cause, as \"login failed\"",
 		}
+	case kerr.IllegalSaslState:
+		return cause{reason: "the listener has no SASL", setting: "security.protocol", change: "correct that setting in the client, or connect to a SASL listener"}
 	case kerr.TopicAuthorizationFailed:
 		return cause{reason: "the user lacks a right on the topic", setting: "ACL " + topicRight(kind) + " on the topic", change: checkACL}
 	case kerr.GroupAuthorizationFailed:

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"sluice/broker/server"
 	"sluice/internal/client/health"
 	"sluice/internal/clock"
 )
@@ -21,5 +22,15 @@ func TestLogins_DisplaceNoOtherRefusal(t *testing.T) {
 	}
 	if latest := l.Recent().Latest; len(latest) != maxReported || latest[0].ClientID != "app" || lines.Len() != 1 {
 		t.Errorf("got %d lines and %v", lines.Len(), latest)
+	}
+}
+
+func TestThrottledConnections_CountOnlyIfTheyPersist(t *testing.T) {
+	l := NewLog(zap.NewNop(), clock.System())
+	for _, why := range []server.Rejection{server.RejectedForCount, server.RejectedForRate} {
+		l.Note(Event{Kind: health.RefusedConnection, Err: Rejected{Why: why}})
+	}
+	if latest := l.Recent().Latest; len(latest) != 1 || latest[0].Setting != "max.connections.per.ip" {
+		t.Errorf("got %v", latest)
 	}
 }

@@ -127,7 +127,7 @@ func (l *Log) add(k key, host string, c cause) (_ health.Refusal, due bool) {
 	r.Host, r.Reason = host, strings.Clone(printable(c.reason))
 	r.Count++
 	r.lastAt = now
-	if k.kind == health.RefusedLogin { // the audit log has a line with the cause
+	if k.code == kerr.SaslAuthenticationFailed.Code { // the audit log has a line with the cause
 		return health.Refusal{}, false
 	}
 	if now < r.logAt || !l.takeLineLocked(now) {

@@ -26,6 +26,7 @@ const (
 	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client expects to be created
 	RefusedRequest          RefusalKind = "request"          // too large or unreadable, so that the broker has closed the connection
 	RefusedLogin            RefusalKind = "login"            // by SASL or a certificate, or a request without one
+	RefusedConnection       RefusalKind = "connection"       // before its first request, so that the client has no ID
 )
 
 // Refusals is what a broker has recently refused. The fields of this file may be added to but not changed.
@@ -110,7 +111,11 @@ func (r Refusal) problem() string {
 			fmt.Fprintf(&text, format, value)
 		}
 	}
-	fmt.Fprintf(&text, "client %q", r.ClientID)
+	if r.Kind == RefusedConnection {
+		text.WriteString("a client")
+	} else {
+		fmt.Fprintf(&text, "client %q", r.ClientID)
+	}
 	part(" of user %q", r.User)
 	part(" at %s", r.Host)
 	switch r.Kind {
@@ -121,6 +126,8 @@ func (r Refusal) problem() string {
 		fmt.Fprintf(&text, " could not use topic %q", r.Topic)
 	case RefusedLogin:
 		text.WriteString(" could not log in")
+	case RefusedConnection:
+		text.WriteString(" could not connect")
 	case RefusedRequest:
 		text.WriteString(" was disconnected for a request")
 	default:
