@@ -16,6 +16,8 @@ func TestSettingsWithoutEffect_AreNamed(t *testing.T) {
 		"KAFKA_CFG_JMX_PORT=9999":         "KAFKA_CFG_JMX_PORT: there is no JMX",
 		"KAFKA_REST_LISTENERS=secret":     "KAFKA_REST_LISTENERS: there is no REST proxy",
 		"KAFKA_EXTRA_FLAGS=secret":        "KAFKA_EXTRA_FLAGS: pass --set",
+		"KAFKA_MAX_MESSAGE_BYTES=1":       "use KAFKA_MESSAGE_MAX_BYTES",
+		"KAFKA_BROKER_PASSWORD=secret":    "use KAFKA_CLIENT_PASSWORDS",
 		"LOG_DIR=/logs":                   "LOG_DIR: the broker logs to",
 		"CLASSPATH=/secret.jar":           "CLASSPATH: there is no JVM",
 		"KAFKA_VERSION=2.8.1":             "SLUICE_KAFKA_VERSION",

@@ -64,7 +64,7 @@ func Translate(c Container) (Settings, error) {
 		delete(t.vars, strings.Replace(name, "KAFKA_", "KAFKA_CFG_", 1))
 	}
 	for _, step := range []func() error{
-		t.rejectInitScripts, t.readFileVariables, t.runCommands, t.readConfigFile, t.collectConfigs,
+		t.rejectInitScripts, t.normalizeVariables, t.readFileVariables, t.runCommands, t.readConfigFile, t.collectConfigs,
 		t.configureNode, t.configureListeners, t.configureTLS, t.configureSASL, t.configureStorage,
 		t.rejectPolicies, t.parseTopics, t.warnWithoutEffect,
 	} {

@@ -77,6 +77,24 @@ func TestTranslate(t *testing.T) {
 			files: pairs{"/c/certs/kafka.keystore.key": "key", "/c/certs/kafka.keystore.pem": "chain"},
 			want:  pairs{"ssl.client.auth": "none", "listener.name.my_tls.ssl.client.auth": "required", "ssl.keystore.key": "key", "ssl.keystore.certificate.chain": "chain"},
 		},
+		"bitnami's TLS variables of the ZooKeeper era": {
+			env:  bitnamiTLS + "KAFKA_CFG_TLS_TYPE=PEM KAFKA_CFG_TLS_CLIENT_AUTH=requested KAFKA_CFG_SSL_KEYSTORE_LOCATION=/k.pem",
+			want: pairs{"ssl.client.auth": "requested", "ssl.keystore.type": "PEM"},
+		},
+		"bitnami's newer TLS variable wins": {
+			env:  bitnamiTLS + "KAFKA_CFG_TLS_CLIENT_AUTH=none KAFKA_TLS_CLIENT_AUTH=required",
+			want: pairs{"ssl.client.auth": "required"}, warning: "no effect: KAFKA_CFG_TLS_CLIENT_AUTH: KAFKA_TLS_CLIENT_AUTH has another value",
+		},
+		"empty variables that count as unset": {env: "KAFKA_BROKER_ID= KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE=", want: pairs{"node.id": "1"}},
+		"hosts and ports beside listeners": {
+			env:     "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:1 KAFKA_ADVERTISED_HOST_NAME=b KAFKA_ADVERTISED_PORT=2 KAFKA_HOST_NAME=c KAFKA_PORT=3",
+			want:    pairs{"advertised.listeners": "PLAINTEXT://a:1"},
+			warning: "no effect: host.name, port, advertised.host.name, advertised.port: ",
+		},
+		"port of an advertised host": {
+			env:  "KAFKA_LISTENERS=PLAINTEXT://:1 KAFKA_ADVERTISED_HOST_NAME=b KAFKA_PORT=3",
+			want: pairs{"advertised.listeners": "PLAINTEXT://b:3"},
+		},
 		"bitnami users": {
 			env:  `KAFKA_CFG_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2 KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=x;y"z`,
 			want: pairs{"listener.name.sasl_plaintext.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_a="x" user_b="y\"z";`},

@@ -46,6 +46,7 @@ func (t *translation) configureListeners() error {
 
 // applyHostAndPort converts the host and port configs that Kafka 3.0 removed.
 func (t *translation) applyHostAndPort(explicitListeners bool) {
+	t.warnOfUnusedHostAndPort()
 	host, port := t.take("host.name"), cmp.Or(t.take("port"), "9092")
 	advertisedHost, advertisedPort := t.take("advertised.host.name"), t.take("advertised.port")
 	if !explicitListeners {
@@ -58,6 +59,28 @@ func (t *translation) applyHostAndPort(explicitListeners bool) {
 			advertisedHost = ""
 		}
 		t.setDefault("advertised.listeners", "PLAINTEXT://"+net.JoinHostPort(advertisedHost, cmp.Or(advertisedPort, port)))
+	}
+}
+
+// warnOfUnusedHostAndPort names those that listeners override. The broker does so for a file's.
+func (t *translation) warnOfUnusedHostAndPort() {
+	listens, advertises := t.get("listeners") != "", t.get("advertised.listeners") != ""
+	advertisedHost, advertisedPort := t.get("advertised.host.name"), t.get("advertised.port")
+	// One half of an advertised address takes the other from host.name or port.
+	completesHost := !advertises && advertisedHost == "" && advertisedPort != ""
+	completesPort := !advertises && advertisedPort == "" && advertisedHost != ""
+	var unused []string
+	add := func(key string, overridden bool) {
+		if overridden && t.configs[key] != "" {
+			unused = append(unused, key)
+		}
+	}
+	add("host.name", listens && !completesHost)
+	add("port", listens && !completesPort)
+	add("advertised.host.name", advertises)
+	add("advertised.port", advertises)
+	if len(unused) > 0 {
+		t.warnf("no effect: %s: listeners and advertised.listeners decide", strings.Join(unused, ", "))
 	}
 }
 

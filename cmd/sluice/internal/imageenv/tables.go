@@ -40,6 +40,16 @@ var bitnamiVariables = []string{
 	"KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD",
 }
 
+// renamed are the names that some of bitnamiVariables had in the images for ZooKeeper.
+var renamed = []struct{ old, current string }{
+	{"KAFKA_CFG_TLS_TYPE", "KAFKA_TLS_TYPE"},
+	{"KAFKA_CFG_TLS_CLIENT_AUTH", "KAFKA_TLS_CLIENT_AUTH"},
+}
+
+// unsetIfEmpty are the variables that wurstmeister's or Bitnami's image gives a default if they are empty.
+// Any other empty number or boolean stops the start, as it does there: a default could delete records.
+var unsetIfEmpty = []string{"KAFKA_BROKER_ID", "KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE"}
+
 // notConfigs are patterns of further KAFKA_* variables that name no broker config.
 var notConfigs = []string{
 	// Translated by this package.
@@ -85,6 +95,12 @@ var withoutEffect = []struct{ pattern, instead string }{
 	{"KAFKA_HOME", "the tools are on the PATH"},
 	{"KAFKA_ENABLE_KRAFT", "every node uses KRaft"},
 	{"KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_USERS applies to every listener with SASL"},
+	// Bitnami's oldest names
+	{"KAFKA_BROKER_USER", "use KAFKA_CLIENT_USERS"},
+	{"KAFKA_BROKER_PASSWORD", "use KAFKA_CLIENT_PASSWORDS"},
+	{"KAFKA_LOGS_DIRS", "use KAFKA_LOG_DIRS"},
+	{"KAFKA_MAX_MESSAGE_BYTES", "use KAFKA_MESSAGE_MAX_BYTES"},
+	{"KAFKA_SEGMENT_BYTES", "use KAFKA_LOG_SEGMENT_BYTES"},
 }
 
 // effectiveOptions are the options in KAFKA_OPTS that take effect.

@@ -10,6 +10,27 @@ import (
 	"sluice/broker/config"
 )
 
+// normalizeVariables drops the empty variables that count as unset, and applies renamed.
+func (t *translation) normalizeVariables() error {
+	for _, name := range unsetIfEmpty {
+		if t.vars[name] == "" {
+			delete(t.vars, name)
+		}
+	}
+	for _, r := range renamed {
+		value := t.vars[r.old]
+		delete(t.vars, r.old)
+		switch {
+		case value == "":
+		case t.vars[r.current] == "":
+			t.vars[r.current] = value
+		case t.vars[r.current] != value:
+			t.warnf("no effect: %s: %s has another value, and wins", r.old, r.current)
+		}
+	}
+	return nil
+}
+
 // readFileVariables resolves Bitnami's NAME_FILE form.
 func (t *translation) readFileVariables() error {
 	for _, name := range append([]string{"KAFKA_CFG_SASL_ENABLED_MECHANISMS"}, bitnamiVariables...) {
