@@ -71,7 +71,9 @@ func tryDescribe(ctx context.Context, cl *kgo.Client, id string, newerTypes []Ty
 		return nil, err
 	}
 	if g == nil {
-		return newGroup(id, ""), nil
+		g = newGroup(id, "")
+		g.Coordinator = routed.responder
+		return g, nil
 	}
 	g.Coordinator = routed.responder
 	if err := protocols[g.Type].offsets(batch{id: g}, ctx, cl); err != nil {

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // The binary stands in for Redpanda's rpk in health checks and init steps. It reproduces the text that
@@ -162,6 +163,19 @@ func (in *invocation) printTable(rows ...string) error {
 		fmt.Fprintln(table, row)
 	}
 	return table.Flush()
+}
+
+// names returns the arguments, sorted and each once, because a broker refuses a request that repeats one.
+func (in *invocation) names() []string {
+	return slices.Compact(slices.Sorted(slices.Values(in.flags.Args())))
+}
+
+// withReason puts the broker's message, if there is one, in place of the description of err's code.
+func withReason(err error, message string) error {
+	if code, ok := errors.AsType[*kerr.Error](err); ok && message != "" {
+		return fmt.Errorf("%s: %s", code.Message, cell(message))
+	}
+	return err
 }
 
 // printStatuses prints the result of a change to each named resource, and fails if any has an error.

@@ -42,13 +42,13 @@ func groupDelete(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
-		deleted, err := client.DeleteGroups(ctx, cl.Admin, in.flags.Args()...)
+		deleted, err := client.DeleteGroups(ctx, cl.Admin, in.names()...)
 		if err != nil {
 			return cl.Explain(err)
 		}
 		results := map[string]error{}
 		for name, g := range deleted {
-			results[name] = g.Err
+			results[name] = withReason(g.Err, g.ErrMessage)
 		}
 		return in.printStatuses("GROUP", results)
 	})
@@ -68,7 +68,7 @@ func groupDescribe(ctx context.Context, in *invocation) error {
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
 		var rows []string
 		var failure error
-		for _, id := range slices.Sorted(slices.Values(in.flags.Args())) {
+		for _, id := range in.names() {
 			g, err := describeGroup(ctx, cl, id)
 			if err != nil {
 				return err

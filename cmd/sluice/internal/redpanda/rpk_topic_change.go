@@ -21,20 +21,20 @@ func topicDelete(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
-		deleted, err := client.DeleteTopics(ctx, cl.Admin, in.flags.Args()...)
+		deleted, err := client.DeleteTopics(ctx, cl.Admin, in.names()...)
 		if err != nil {
 			return cl.Explain(err)
 		}
 		results := map[string]error{}
 		for name, t := range deleted {
-			results[name] = t.Err
+			results[name] = withReason(t.Err, t.ErrMessage)
 		}
 		return in.printStatuses("TOPIC", results)
 	})
 }
 
 func topicAddPartitions(ctx context.Context, in *invocation) error {
-	count := in.flags.IntP("num", "n", 0, "the number of partitions to add to each topic")
+	count := in.flags.Int32P("num", "n", 0, "the number of partitions to add to each topic")
 	c, err := in.parseNames("topic")
 	if err != nil {
 		return err
@@ -46,13 +46,13 @@ func topicAddPartitions(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
-		grown, err := cl.Admin.CreatePartitions(ctx, *count, in.flags.Args()...)
+		grown, err := cl.Admin.CreatePartitions(ctx, int(*count), in.names()...)
 		if err != nil {
 			return cl.Explain(err)
 		}
 		results := map[string]error{}
 		for name, t := range grown {
-			results[name] = t.Err
+			results[name] = withReason(t.Err, t.ErrMessage)
 		}
 		return in.printStatuses("TOPIC", results)
 	})
