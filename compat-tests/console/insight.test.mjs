@@ -110,3 +110,13 @@ test('the overview lists the problems that the doctor finds', async (tab, sluice
     return findings.length > 0 && findings.every((f) => shown.includes(f.problem) && shown.includes(f.change))
   })
 })
+
+// This test goes last, because a broker keeps its refusals across a reset.
+test('the overview shows a refusal, without a link to a page that says less', async (tab, sluice) => {
+  await sluice.cli(['topic', 'create', 'profiles', '--config', 'cleanup.policy=compact'])
+  await assert.rejects(sluice.cli(['produce', 'profiles'], 'without a key\n'))
+  await tab.go('/')
+  const refusal = tab.page.getByRole('list', { name: 'Problems' }).getByRole('listitem').filter({ hasText: 'cleanup.policy decides' })
+  await refusal.waitFor()
+  assert.equal(await refusal.getByRole('link').count(), 0)
+})

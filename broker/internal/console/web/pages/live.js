@@ -66,8 +66,9 @@ function describe({ severity, code, problem, change }) {
   }
 }
 
-/** The label and address of the page with a finding's details. @param {string} code @returns {[string, string]} */
+/** The label and address of the page with a finding's details. @param {string} code @returns {[string, string] | undefined} */
 function nextPage(code) {
+  if (code.endsWith('-refused')) return undefined // no page says more than the finding
   if (code === 'no-leader' || code === 'out-of-sync') return ['Topics', href('/topics', { sort: 'Health', desc: 1, internal: 1 })]
   if (code.startsWith('group-')) return ['Groups', href('/groups')]
   if (/^(backup|certificate|clock|records|restart|store|topics|voters?)-/.test(code)) return ['Protection', href('/protection')]
