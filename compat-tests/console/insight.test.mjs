@@ -61,7 +61,7 @@ test('a stuck partition is diagnosed as on the command line, and charted', async
     assert.match(described, /no progress in payments-1.*\n.*"fraud-1", and the record at offset 7/)
     await tab.sees(`Records ${await tile(tab, 'Lag').textContent()}`)
     await tab.page.getByRole('img', { name: /^Lag, with a peak of \d/ }).hover()
-    await tab.sees(/^\d\d:\d\d:\d\d$/)
+    await tab.page.locator('h2:text-is("History") + *', { hasText: /^\d\d:\d\d:\d\d \S+$/ }).waitFor()
     await tab.press('1 h')
     assert.match(tab.page.url(), /minutes=60/)
     await tab.go('/topic?name=payments&tab=traffic')

@@ -65,6 +65,7 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 	cluster.WaitReady()
 	awaitData := startPrometheus(t, cluster)
 	startTraffic(t, cluster)
+	startStalledGroup(t, cluster)
 	startFailedMirror(t, cluster.Nodes[1].Address)
 
 	var dashboard struct {
@@ -80,12 +81,13 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 			awaitData("(" + variables.Replace(target.Expr) + ") >= 0") // the comparison drops NaN
 		}
 	}
-	for _, metric := range regexp.MustCompile(`sluice_\w+`).FindAllString(read(t, examples+"alerts.yml"), -1) {
-		awaitData(metric)
-	}
 	awaitData("sum(sluice_ready) == 3")
 	awaitData("count(sluice_metadata_dir_free_bytes > 0) == 3") // the controller has no log directory metrics
 	awaitData(`absent(ALERTS{severity="critical"})`)
+	for _, metric := range regexp.MustCompile(`sluice_\w+`).FindAllString(read(t, examples+"alerts.yml"), -1) {
+		awaitData(metric)
+	}
+	awaitData(`sluice_group_stalled_partitions{group="stalled"} and on() absent(sluice_group_stalled_partitions{group="readers"})`)
 
 	cluster.Nodes[2].Kill()
 	for _, alert := range []string{"SluiceNodeDown", "SluiceOfflinePartitions", "SluiceUnderReplicated", "SluiceUnderMinISR"} {
@@ -107,6 +109,16 @@ func startFailedMirror(t *testing.T, address string) {
 			t.Fatal(output)
 		}
 	}
+}
+
+// startStalledGroup starts a member that commits its first record and reads no further.
+func startStalledGroup(t *testing.T, cluster *sluicetest.Cluster) {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.WithContext(t.Context()), kgo.SeedBrokers(cluster.Bootstrap()...), kgo.ConsumeTopics("orders"),
+		kgo.ConsumerGroup("stalled"), kgo.DisableAutoCommit())
+	must(t, err)
+	t.Cleanup(cl.Close)
+	must(t, cl.CommitRecords(t.Context(), cl.PollRecords(t.Context(), 1).Records()...))
 }
 
 // startPrometheus runs the example configuration against the cluster. The returned function waits
@@ -131,7 +143,8 @@ func startPrometheus(t *testing.T, cluster *sluicetest.Cluster) func(query strin
 
 	return func(query string) {
 		t.Helper()
-		sluicetest.Eventually(t, time.Minute, func(context.Context) error {
+		// A group counts as stalled after five minutes.
+		sluicetest.Eventually(t, 7*time.Minute, func(context.Context) error {
 			resp, err := http.PostForm("http://"+address+"/api/v1/query", url.Values{"query": {query}})
 			if err != nil {
 				return err
