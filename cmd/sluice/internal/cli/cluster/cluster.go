@@ -43,7 +43,7 @@ type describedBroker struct {
 	Host    string `json:"host"`
 	Port    int32  `json:"port"`
 	Rack    string `json:"rack,omitempty"`
-	Release string `json:"kafkaRelease,omitempty"` // see connect.Release
+	Release string `json:"kafkaRelease,omitempty"` // see connect.ReleaseOf
 	Fenced  bool   `json:"fenced"`                 // registered, and not serving
 	Leads   int    `json:"leads"`                  // partitions
 	Holds   int    `json:"replicas"`               // including leader replicas
@@ -87,7 +87,7 @@ but not serving.`,
 			for _, b := range m.Brokers {
 				row := describedBroker{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: client.Text(b.Rack), Leads: leads[b.NodeID], Holds: holds[b.NodeID]}
 				if v, ok := versions[b.NodeID]; ok && v.Err == nil {
-					row.Release = connect.Release(v.Raw().ApiKeys)
+					row.Release = connect.ReleaseOf(v.Raw())
 				}
 				d.Brokers = append(d.Brokers, row)
 			}

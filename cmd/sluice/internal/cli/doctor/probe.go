@@ -307,6 +307,7 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 	}
 	switch {
 	case err == nil:
+		e.Release = cmp.Or(fetchRelease(ctx, seed), e.Release)
 		if e.Broker >= 0 {
 			e.answer.broker, e.answer.brokerErr = health.ReadBroker(ctx, seed, e.Broker, health.Reading{
 				Configs: true, Contacts: true, MoreConfigs: []string{listeners, advertisedListeners}, Directories: offers(apis, kmsg.DescribeLogDirs),

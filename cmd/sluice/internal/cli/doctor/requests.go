@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client"
 	"sluice/internal/client/health"
 	"sluice/internal/client/quorum"
@@ -90,6 +91,17 @@ func fetchAPIs(conn net.Conn, deadline time.Time) ([]kmsg.ApiVersionsResponseApi
 		return nil, fmt.Errorf("its response cannot be decoded: %w", err)
 	}
 	return response.ApiKeys, kerr.ErrorForCode(response.ErrorCode)
+}
+
+// fetchRelease returns the broker's Kafka release, or "". Unlike fetchAPIs, it sees the features.
+func fetchRelease(ctx context.Context, b *kgo.Broker) string {
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "sluice", "doctor"
+	response, err := request.RequestWith(ctx, b)
+	if err != nil || response.ErrorCode != 0 {
+		return ""
+	}
+	return connect.ReleaseOf(response)
 }
 
 func offers(apis []kmsg.ApiVersionsResponseApiKey, key kmsg.Key) bool {
