@@ -40,6 +40,9 @@ type Context struct {
 	passed    uint8       // stages that passed the request on; fixed once a stage or handler takes it
 	completed atomic.Bool // complete has been called
 
+	unattended unattended  // set before the handler runs
+	reported   atomic.Bool // reportRefusal has been called
+
 	amend func(kmsg.Response) // see accessRule.screen
 }
 

@@ -39,7 +39,7 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	case replyUnreadable:
 		c.reportUnreadable(reply.reason)
 	}
-	return server.Hangup(c.hangupReason(reply))
+	return server.Hangup(c.reportHangup(reply))
 }
 
 // Pipelined implements server.Orderer. The requests that nodes send to controllers never wait,
@@ -97,7 +97,7 @@ func (c *Context) send(r Reply) {
 	switch r.kind {
 	case replyRespond:
 		if response, err := c.encode(r.response); err != nil {
-			pending.Hangup(c.hangupReason(Hangup(err.Error())))
+			pending.Hangup(c.reportHangup(Hangup(err.Error())))
 		} else {
 			pending.Complete(response)
 		}
@@ -106,7 +106,7 @@ func (c *Context) send(r Reply) {
 	case replyNone:
 		pending.Omit()
 	default:
-		pending.Hangup(c.hangupReason(r))
+		pending.Hangup(c.reportHangup(r))
 	}
 }
 

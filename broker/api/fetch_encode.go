@@ -96,13 +96,14 @@ func (f *fetchCall) leaders(included []*fetchPart) []kmsg.FetchResponseBroker {
 	return brokers
 }
 
-// count records the fetch metrics.
+// count records the fetch metrics, and reports the errors.
 func (f *fetchCall) count(included []*fetchPart) {
 	for i := range included {
 		traffic := f.handlers.traffic(included[i].partition.Topic)
 		switch {
 		case included[i].code != 0:
 			traffic.FetchFailed()
+			f.reportRefusedFetch(included[i])
 		case included[i].slice.Bytes > 0 && f.follower == partition.NoBroker:
 			traffic.Fetched(included[i].slice.Bytes)
 		}

@@ -21,6 +21,7 @@ var stages = []stage{
 	{origins: anyOrigin, onRequest: decodeBody},
 	{origins: originNetwork, onRequest: traceRequest},
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
+	{origins: originNetwork, onRequest: noteUnattended, onReply: reportErrors},
 	{origins: originNetwork, onRequest: watchProduce},
 	{origins: originNetwork, onRequest: reserveEstimated},
 	{origins: originNetwork, onRequest: freezeFeatures},

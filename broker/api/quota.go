@@ -86,6 +86,7 @@ func (c *Context) chargeProduce(in inbound) {
 	if ms := q.Record(float64(size)); ms > 0 {
 		c.usage.raise(ms)
 		c.mute(ms)
+		c.reportLongPause(milliseconds(ms))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +15,7 @@ import (
 	"sluice/broker/server"
 	"sluice/internal/client/health"
 	"sluice/protocol/frame"
+	"sluice/replication/partition"
 )
 
 // reportRefusal completes e with the client's identity. The brokers' own services handle their errors,
@@ -22,11 +24,20 @@ func (c *Context) reportRefusal(e refusal.Event) {
 	if c.origin != originNetwork {
 		return
 	}
+	c.reported.Store(true)
 	e.ClientID, e.Host = c.ClientID, hostAddress(c.RemoteAddr).String()
 	if c.Principal != Anonymous {
 		e.User = c.Principal.Name
 	}
 	c.handlers.Refusals.Note(e)
+}
+
+// isOwnClient reports whether the client claims to be a command of Sluice, which shows its errors, or a
+// node, which reports them among its contacts.
+func (c *Context) isOwnClient() bool { return isOwnClientID(c.ClientID) }
+
+func isOwnClientID(id string) bool {
+	return id == "sluice" || strings.HasPrefix(id, "sluice-") || peerClientID.MatchString(id)
 }
 
 // reportRefusedRecords reports one partition of a Produce request.
@@ -39,12 +50,35 @@ func (c *Context) reportRefusedProducer(err error) {
 	c.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Err: err})
 }
 
-// reportRefusedTopic reports a topic in a Metadata request that allows creation, as a producer's does.
-// The producer holds its records back, and drops them after its timeout.
-func (m *metadataBuilder) reportRefusedTopic(request *kmsg.MetadataRequest, topic string, code int16) {
-	if allowsCreation(request) {
-		m.context.reportRefusal(refusal.Event{Kind: health.RefusedTopic, Topic: topic, Err: kerr.ErrorForCode(code)})
+// longPause is the clients' default request timeout. A shorter pause is a quota's ordinary effect.
+const longPause = 30 * time.Second
+
+// reportLongPause reports a producer that its quota pauses for so long that it may drop its records.
+func (c *Context) reportLongPause(pause time.Duration) {
+	if pause >= longPause {
+		reason := fmt.Sprintf("its quota has paused the producer for %v, in which its records may time out", pause.Round(time.Second))
+		c.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Err: &messageError{kerr.ThrottlingQuotaExceeded, reason}})
 	}
+}
+
+// reportRefusedFetch reports one failed partition of a consumer's fetch.
+func (f *fetchCall) reportRefusedFetch(part *fetchPart) {
+	if f.follower == partition.NoBroker {
+		f.context.reportCode(f.handlers.topicLabel(part.partition.Topic, part.partition.Key.TopicID), part.code)
+	}
+}
+
+// reportRefusedTopic reports a topic that a Metadata request names. A producer holds its records back, and
+// drops them after its timeout.
+func (m *metadataBuilder) reportRefusedTopic(request *kmsg.MetadataRequest, topic string, code int16) {
+	if m.context.isOwnClient() && !allowsCreation(request) {
+		return
+	}
+	err := kerr.ErrorForCode(code)
+	if code == kerr.UnknownTopicOrPartition.Code && allowsCreation(request) {
+		err = refusal.NotCreated{Enabled: m.autoCreate}
+	}
+	m.context.reportRefusal(refusal.Event{Kind: health.RefusedTopic, Topic: topic, Err: err})
 }
 
 // reportRefusedOffsets reports the errors of a commit. An automatic or asynchronous one has no caller
@@ -80,10 +114,19 @@ func (c *Context) reportUnreadable(reason string) {
 	c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.InvalidRequest, reason}})
 }
 
+// reportHangup reports a close that nothing else has explained, and returns its reason. The client
+// reconnects and repeats its request, so that the close counts only if it persists.
+func (c *Context) reportHangup(r Reply) (reason string) {
+	reason = c.hangupReason(r)
+	if !c.reported.Load() && c.injection == nil && !c.isOwnClient() {
+		c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.NetworkException, reason}})
+	}
+	return reason
+}
+
 // reportRefusedLogin reports a failed login, which librdkafka retries until its records time out.
-// Sluice's commands show the error, and nodes report it among their contacts.
 func (c *Context) reportRefusedLogin(err *kerr.Error) {
-	if c.ClientID != "sluice" && !strings.HasPrefix(c.ClientID, "sluice-") && !peerClientID.MatchString(c.ClientID) {
+	if !c.isOwnClient() {
 		c.reportRefusal(refusal.Event{Kind: health.RefusedLogin, Err: err})
 	}
 }
@@ -91,10 +134,18 @@ func (c *Context) reportRefusedLogin(err *kerr.Error) {
 // Oversize implements server.OversizeWatcher.
 func (h *Handlers) Oversize(conn *server.Conn, principalName, clientID string, refused *frame.BadLength) {
 	reason := fmt.Sprintf("a request has %d bytes, and the limit is %d", refused.Length, refused.Max)
-	e := refusal.Event{
-		Kind: health.RefusedRequest, ClientID: clientID, Host: hostAddress(conn.RemoteAddr()).String(),
-		Err: &messageError{kerr.MessageTooLarge, reason},
+	h.reportClosed(conn.RemoteAddr(), principalName, clientID, &messageError{kerr.MessageTooLarge, reason})
+}
+
+// Dropped implements server.RejectionWatcher.
+func (h *Handlers) Dropped(remote net.Addr, principalName, clientID string, reason error) {
+	if !isOwnClientID(clientID) {
+		h.reportClosed(remote, principalName, clientID, refusal.Dropped{Reason: reason})
 	}
+}
+
+func (h *Handlers) reportClosed(remote net.Addr, principalName, clientID string, err error) {
+	e := refusal.Event{Kind: health.RefusedRequest, ClientID: clientID, Host: hostAddress(remote).String(), Err: err}
 	if principalName != Anonymous.Name {
 		e.User = principalName
 	}

@@ -34,7 +34,7 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 				continue
 			}
 		}
-		switch s.admission.admit(&l.config, ip, s) {
+		switch s.admission.admit(&l.config, ip, s, func() { s.reportRejection(socket, RejectedForTotal) }) {
 		case admitted:
 		case addressLimitReached:
 			s.observer.ConnectionRefused(l.config.Name)
@@ -49,7 +49,7 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 		wait := s.admission.creationDelay(&l.config, time.Now(), s.limits.Load())
 		got := roomNone
 		if wait <= 0 || s.pause(wait) {
-			got = s.reserveConnection(&l.config)
+			got = s.reserveConnection(&l.config, socket)
 		}
 		if got == roomNone {
 			s.admission.release(&l.config, ip)

@@ -38,8 +38,8 @@ func (a *admission) init() {
 }
 
 // admit blocks until a connection slot is free and takes it, unless the address is at its limit or
-// the server stops.
-func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
+// the server stops. It calls waiting before it blocks.
+func (a *admission) admit(l *ListenerConfig, ip string, s *Server, waiting func()) verdict {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for {
@@ -60,6 +60,7 @@ func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
 			s.log.Warn("connection limit reached; new clients wait (see max.connections and ulimit -n)",
 				zap.String("listener", l.Name), zap.Int("connections", a.total))
 		}
+		waiting()
 		a.changed.Wait()
 	}
 }

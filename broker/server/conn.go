@@ -436,6 +436,7 @@ func (c *Conn) close(reason error) {
 	if reason == nil {
 		return
 	}
+	c.reportClose(reason)
 	level := zap.InfoLevel
 	if errors.Is(reason, errIdle) {
 		level = zap.DebugLevel

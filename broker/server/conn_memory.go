@@ -1,6 +1,7 @@
 package server
 
 import (
+	"net"
 	"time"
 
 	"go.uber.org/zap"
@@ -36,7 +37,7 @@ const (
 
 // reserveConnection blocks the acceptor until there is room for another connection, so that further
 // clients wait in the backlog.
-func (s *Server) reserveConnection(l *ListenerConfig) room {
+func (s *Server) reserveConnection(l *ListenerConfig, socket net.Conn) room {
 	bytes := l.connectionBytes()
 	defer s.startRelief()
 	if !l.forClients() { // clients must not lock out the cluster's own nodes
@@ -47,6 +48,7 @@ func (s *Server) reserveConnection(l *ListenerConfig) room {
 		return roomReserved
 	}
 	s.startRelief()
+	s.reportRejection(socket, RejectedForMemory)
 	if s.admission.mayWarn(time.Now()) {
 		s.log.Warn("connections use all of their memory; new clients wait (add memory, or set max.connections)",
 			zap.String("listener", l.Name), zap.Int("connections", s.Connections()))

@@ -77,8 +77,8 @@ func (c *Conn) handshake() (ok bool) {
 	case c.server.draining.Load(), errors.Is(err, io.EOF), errors.As(err, new(syscall.Errno)):
 		c.close(nil)
 	default:
-		if isCertificateFailure(err) {
-			c.server.reportRejection(encrypted, RejectedForCertificate)
+		if why, ok := handshakeRejection(err); ok {
+			c.server.reportRejection(encrypted, why)
 		}
 		c.close(fmt.Errorf("the TLS handshake failed: %w", err))
 	}

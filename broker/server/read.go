@@ -161,6 +161,9 @@ func (c *Conn) frameLength() (int, error) {
 	length, err := frame.Length(r.unread(), maxBytes)
 	if err != nil {
 		c.reportOversize(err)
+		if startsTLS(r.unread()) {
+			c.server.reportRejection(c.socket, RejectedForTLS)
+		}
 		return 0, fmt.Errorf("%w%s", err, protocolHint(r.unread()))
 	}
 	r.from += frame.LengthBytes
@@ -188,7 +191,7 @@ func (c *Conn) reportOversize(err error) {
 // protocolHint guesses the peer's protocol from an invalid length prefix.
 func protocolHint(b []byte) string {
 	switch first := binary.BigEndian.Uint32(b); {
-	case first>>16 == 0x1603:
+	case startsTLS(b):
 		return " (a TLS client on a plaintext listener?)"
 	case first == 0x47455420, first == 0x504f5354, first == 0x48454144: // "GET ", "POST", "HEAD"
 		return " (an HTTP client?)"

@@ -41,6 +41,12 @@ func causeOf(kind health.RefusalKind, code int16, err error) cause {
 	if rejected, ok := errors.AsType[Rejected](err); ok {
 		return causeOfRejection(rejected.Why)
 	}
+	if dropped, ok := errors.AsType[Dropped](err); ok { // the requests that the broker had not read are lost
+		return cause{reason: dropped.Error(), change: "remove that cause; the broker's log has each case, as \"closing a connection\""}
+	}
+	if missing, ok := errors.AsType[NotCreated](err); ok {
+		return missing.cause()
+	}
 	if _, ok := errors.AsType[*partition.ReadOnly](err); ok {
 		return cause{reason: "a mirror copies the topic, which is read-only", setting: mirror.MarkKey, change: "write to the source, or switch over with `sluice mirror stop`"}
 	}
@@ -64,7 +70,34 @@ type Worded interface {
 	Wording() string
 }
 
-// Rejected is the error of a connection that the server has closed before its first request.
+// NotCreated is the error of a missing topic whose creation the client allows.
+type NotCreated struct {
+	Enabled bool // the broker allows it too
+}
+
+func (n NotCreated) Error() string { return n.cause().reason }
+
+// Unwrap returns the error that the client gets.
+func (NotCreated) Unwrap() error { return kerr.UnknownTopicOrPartition }
+
+func (n NotCreated) cause() cause {
+	if n.Enabled {
+		return cause{reason: "the topic does not exist, and the broker has not created it", change: "run `sluice topic create`, which creates it or says why not", retried: true}
+	}
+	c := causeOfCode(health.RefusedTopic, kerr.UnknownTopicOrPartition)
+	c.setting = "auto.create.topics.enable"
+	return c
+}
+
+// Dropped is the error of a connection that the server has closed after its first request.
+type Dropped struct{ Reason error }
+
+func (d Dropped) Error() string { return d.Reason.Error() }
+
+// Unwrap returns Kafka's error for a connection that closes.
+func (Dropped) Unwrap() error { return kerr.NetworkException }
+
+// Rejected is the error of a connection of which the server serves no request.
 type Rejected struct{ Why server.Rejection }
 
 func (r Rejected) Error() string { return causeOfRejection(r.Why).reason }
@@ -83,6 +116,22 @@ func causeOfRejection(why server.Rejection) cause {
 		return cause{
 			reason: "the address opens connections too fast", setting: "connection_creation_rate",
 			change: "reuse the clients at that address, or raise that quota", retried: true,
+		}
+	case server.RejectedForTotal:
+		return cause{
+			reason: "the broker or the listener has too many connections, so that new ones wait", setting: "max.connections",
+			change: "close unused clients, or raise that config and ulimit -n",
+		}
+	case server.RejectedForMemory:
+		return cause{reason: "connections use all of their memory, so that new ones wait", change: "close unused clients, or add memory"}
+	case server.RejectedForTLS:
+		return cause{reason: "the client uses TLS, and the listener does not", setting: "security.protocol", change: "correct that setting in the client, or connect to a TLS listener"}
+	case server.RejectedForPlaintext:
+		return cause{reason: "the listener uses TLS, and the client does not", setting: "security.protocol", change: "set it to SSL or SASL_SSL in the client"}
+	case server.RejectedForHandshake:
+		return cause{
+			reason: "the TLS handshake failed, as it does if the client does not trust the broker's certificate",
+			change: "run `sluice doctor --tls-ca FILE` with the client's address and authority; the broker's log has the cause, as \"closing a connection\"",
 		}
 	default:
 		return cause{
@@ -130,11 +179,7 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the user may write to no topic", setting: "ACL WRITE on the topic", change: checkACL}
 
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID:
-		c := cause{reason: "the topic or the partition does not exist", change: "create the topic, or correct its name in the client", retried: true}
-		if kind == health.RefusedTopic {
-			c.setting = "auto.create.topics.enable"
-		}
-		return c
+		return cause{reason: "the topic or the partition does not exist", change: "create the topic, or correct its name in the client", retried: true}
 	case kerr.InvalidTopicException:
 		return cause{reason: "the topic's name is invalid, or that of an internal topic", change: "correct the name in the client"}
 
@@ -145,6 +190,13 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the batch is too large", setting: "max.message.bytes", change: "send smaller records, or raise that config of the topic"}
 	case kerr.RecordListTooLarge:
 		return cause{reason: "the batch is larger than a segment", setting: "segment.bytes", change: "send smaller batches, or raise that config of the topic"}
+	case kerr.ThrottlingQuotaExceeded:
+		return cause{reason: "the client is above its quota", setting: "producer_byte_rate", change: "send less, or raise that quota with `sluice quota set`"}
+	case kerr.InvalidTransactionTimeout:
+		return cause{
+			reason: "the producer's transaction timeout is too long", setting: "transaction.max.timeout.ms",
+			change: "lower transaction.timeout.ms in the producer, or raise that config of the broker",
+		}
 	case kerr.InvalidRequiredAcks:
 		return cause{reason: "acks is not 0, 1 or all", setting: "acks", change: "correct that setting in the producer"}
 	case kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend:
@@ -165,11 +217,31 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 			change: "give each producer its own transactional.id, or raise that setting in the producer", retried: true,
 		}
 
+	case kerr.OffsetOutOfRange:
+		return cause{
+			reason: "the partition does not have the consumer's offset, so that the consumer skips records, repeats them or stops", setting: "auto.offset.reset",
+			change: "if retention has removed records that the consumer had not read, raise retention.ms or retention.bytes of the topic",
+		}
+	case kerr.InvalidSessionTimeout:
+		return cause{
+			reason: "the consumer's session timeout is outside the broker's limits", setting: "session.timeout.ms",
+			change: "set it in the consumer between the broker's group.min.session.timeout.ms and group.max.session.timeout.ms",
+		}
+	case kerr.GroupMaxSizeReached:
+		return cause{reason: "the group is full", change: "run fewer members, or raise the broker's group.max.size, group.consumer.max.size, group.share.max.size or group.streams.max.size"}
+	case kerr.InconsistentGroupProtocol:
+		return cause{
+			reason: "the group is of another type, or its members have none of the consumer's assignors", setting: "partition.assignment.strategy",
+			change: "give the members an assignor in common, or use another group.id",
+		}
+	case kerr.UnsupportedAssignor:
+		return cause{reason: "the broker does not have the consumer's assignor", setting: "group.remote.assignor", change: "set it in the consumer to one of the broker's group.consumer.assignors"}
 	case kerr.OffsetMetadataTooLarge:
 		return cause{reason: "the offset's metadata is too long", setting: "offset.metadata.max.bytes", change: "commit less metadata, or raise that config of the broker"}
 	case kerr.UnknownMemberID:
-		return cause{reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", change: checkTimeout}
-	case kerr.FencedInstanceID:
+		// A consumer joins again, but does not repeat a commit.
+		return cause{reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", change: checkTimeout, retried: kind == health.RefusedGroup}
+	case kerr.FencedInstanceID, kerr.UnreleasedInstanceID:
 		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value"}
 	case kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.FencedMemberEpoch:
 		return cause{reason: "the group keeps rebalancing", setting: "max.poll.interval.ms", change: checkTimeout, retried: true}

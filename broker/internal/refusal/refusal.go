@@ -59,7 +59,7 @@ type key struct {
 	kind                         health.RefusalKind
 	clientID, user, topic, group string
 	code                         int16
-	setting                      string
+	setting, change              string // two causes may have one code and one setting
 	unanswered                   bool
 }
 
@@ -97,7 +97,7 @@ func (l *Log) Note(e Event) {
 	}
 	code := backend.ErrorCode(e.Err)
 	c := causeOf(e.Kind, code, e.Err)
-	k := key{e.Kind, printable(e.ClientID), printable(e.User), printable(e.Topic), printable(e.Group), code, c.setting, e.Unanswered}
+	k := key{e.Kind, printable(e.ClientID), printable(e.User), printable(e.Topic), printable(e.Group), code, c.setting, c.change, e.Unanswered}
 	if r, due := l.add(k, e.Host, c); due {
 		l.log.Warn("refused a client's request", zap.String("kind", string(r.Kind)), zap.String("client", r.ClientID),
 			zap.String("user", r.User), zap.String("host", r.Host), zap.String("topic", r.Topic), zap.String("group", r.Group),

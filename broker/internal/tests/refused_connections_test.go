@@ -2,8 +2,11 @@ package tests
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,7 +46,7 @@ func TestRefusedConnections_AboveTheLimitOfAnAddress(t *testing.T) {
 	c.Contains(refusalFindings(c), "max.connections.per.ip decides")
 }
 
-func TestRefusedConnections_ForTheirCertificate(t *testing.T) {
+func TestRefusedConnections_ForTLS(t *testing.T) {
 	const keys = "../../ssl/testdata/"
 	config := broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",
@@ -61,5 +64,15 @@ func TestRefusedConnections_ForTheirCertificate(t *testing.T) {
 		c.Eventually("the finding", func() bool { return len(refusalFindings(c)) > 0 })
 		c.Contains(refusalFindings(c), "could not connect")
 		c.Contains(refusalFindings(c), "ssl.client.auth decides")
+
+		expect := func(reason string) {
+			c.Eventually(reason, func() bool { return strings.Contains(fmt.Sprint(refusalFindings(c)), reason) })
+		}
+		c.Must(io.WriteString(c.Dial("localhost:9094"), "\x00\x00\x00\x0d\x00\x12"))
+		expect("the listener uses TLS, and the client does not")
+		_ = tls.Client(c.Dial("localhost:9092"), &tls.Config{ServerName: "localhost"}).Handshake() // it fails
+		expect("the client uses TLS, and the listener does not")
+		_ = tls.Client(c.Dial("localhost:9094"), &tls.Config{ServerName: "localhost", RootCAs: x509.NewCertPool()}).Handshake()
+		expect("does not trust the broker's certificate")
 	})
 }

@@ -20,11 +20,13 @@ type RefusalKind string
 
 // The kinds. Each is also the first word of its finding's code.
 const (
-	RefusedRecords          RefusalKind = "records"          // Produce, or a producer's InitProducerId
+	RefusedRecords          RefusalKind = "records"          // Produce, or a producer's request for an ID or about its transaction
 	RefusedOffsets          RefusalKind = "offsets"          // OffsetCommit or TxnOffsetCommit
 	RefusedAcknowledgements RefusalKind = "acknowledgements" // of a share consumer
-	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client expects to be created
-	RefusedRequest          RefusalKind = "request"          // too large or unreadable, so that the broker has closed the connection
+	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client names
+	RefusedFetch            RefusalKind = "fetch"            // a consumer's request for records or for a partition's offsets
+	RefusedGroup            RefusalKind = "group"            // a consumer's request for its coordinator, its membership or its committed offsets
+	RefusedRequest          RefusalKind = "request"          // the broker has closed the connection, as it does for a request that is too large
 	RefusedLogin            RefusalKind = "login"            // by SASL or a certificate, or a request without one
 	RefusedConnection       RefusalKind = "connection"       // before its first request, so that the client has no ID
 )
@@ -124,6 +126,13 @@ func (r Refusal) problem() string {
 		part(" to topic %q", r.Topic)
 	case RefusedTopic:
 		fmt.Fprintf(&text, " could not use topic %q", r.Topic)
+	case RefusedFetch:
+		text.WriteString(" could not read")
+		part(" topic %q", r.Topic)
+		part(" in group %q", r.Group)
+	case RefusedGroup:
+		text.WriteString(" could not use its group")
+		part(" %q", r.Group)
 	case RefusedLogin:
 		text.WriteString(" could not log in")
 	case RefusedConnection:
