@@ -76,11 +76,20 @@ func (m *handleModel) step() {
 	case n < 94:
 		m.Pass(55 * time.Second)
 	case n < 98:
+		m.finishDeadLetters()
 		m.saveOrRestore()
+	case m.fifo:
+		m.Restart(1)
+		m.receiveSome() // repeats an interrupted dead letter within the deduplication window
 	default:
+		m.finishDeadLetters()
 		m.Restart(1)
 	}
 }
+
+// A broker that stops between a dead letter and the saving of its source's state writes the letter again.
+// Only a FIFO queue drops that duplicate, and only for five minutes.
+func (m *handleModel) finishDeadLetters() { m.Pass(time.Second) }
 
 // After a restore, new messages take the offsets that the clients' handles name.
 func (m *handleModel) saveOrRestore() {

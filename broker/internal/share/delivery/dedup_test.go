@@ -1,11 +1,14 @@
 package delivery
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 	"unsafe"
 
+	"sluice/broker/config"
 	"sluice/internal/queue/queuewire"
+	"sluice/protocol/record"
 )
 
 // The ring agrees with a map while it grows, shrinks and wraps its serials.
@@ -36,6 +39,32 @@ func TestDedupIndex_AreBounded(t *testing.T) {
 	}
 	if unsafe.Sizeof(block{})+8 > blockBytes || unsafe.Sizeof(entry{}) > entryBytes || unsafe.Sizeof(dedupSlot{})+4 > dedupSlotBytes {
 		t.Error("the memory estimate is too low")
+	}
+}
+
+func TestClassify_ARepeatedDeadLetterIsADuplicate(t *testing.T) {
+	policy := NewPolicy(config.Queue{DedupHeader: "id", DedupWindowMs: 1000}, "dead", "dead")
+	idOf := func(changed string) digest {
+		text := func(name string) []byte { return fmt.Append(nil, name == changed) }
+		letter := record.Record{Key: text("key"), Value: text("value")}
+		for _, name := range append([]string{"id", queuewire.DeadLetterPrefix + "delivery.count"}, letterOrigin[:]...) {
+			letter.Headers = append(letter.Headers, record.Header{Key: name, Value: text(name)})
+		}
+		item, _ := policy.Classify(0, &letter)
+		return item.id
+	}
+	first := idOf("")
+	if first == (digest{}) || first != idOf("id") || first != idOf(queuewire.DeadLetterPrefix+"delivery.count") {
+		t.Error("two letters of one record have different IDs, or none")
+	}
+	for _, changed := range append([]string{"key", "value"}, letterOrigin[:]...) {
+		if idOf(changed) == first {
+			t.Errorf("a letter with another %s has the same ID", changed)
+		}
+	}
+	policy = NewPolicy(config.Queue{}, "dead", "dead")
+	if idOf("") != (digest{}) {
+		t.Error("a queue without deduplication identifies letters")
 	}
 }
 

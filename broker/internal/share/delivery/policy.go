@@ -54,7 +54,11 @@ func (p *Policy) Classify(nowMs int64, r *record.Record) (Item, bool) {
 	if p.KeyOrder && r.Key != nil {
 		item.key = maphash.Bytes(p.seeds[0], r.Key) | 1
 	}
-	if !redriven && !isDeadLetter(r) {
+	switch {
+	case redriven, p.DedupWindowMs == 0:
+	case isDeadLetter(r):
+		item.id = p.identifyLetter(r)
+	default:
 		item.id = p.identify(r)
 	}
 	return item, true
@@ -92,6 +96,26 @@ func (p *Policy) identify(r *record.Record) (id digest) {
 		} else if p.DedupContent {
 			id[i] = maphash.Comparable(seed, digest{maphash.Bytes(seed, r.Key), maphash.Bytes(seed, r.Value)})
 		}
+	}
+	return id
+}
+
+// letterOrigin lists the headers that say which queue gave up which record.
+var letterOrigin = [...]string{
+	queuewire.DeadLetterPrefix + "group", queuewire.DeadLetterPrefix + "topic", queuewire.DeadLetterPrefix + "partition",
+	queuewire.DeadLetterPrefix + "offset", queuewire.TimestampHeader,
+}
+
+// identifyLetter returns the same ID for each dead letter of one record, which a leader writes again if its
+// predecessor stopped before it had saved the source's state. The content counts too, because a source topic
+// that is created again reuses its offsets.
+func (p *Policy) identifyLetter(r *record.Record) (id digest) {
+	for i, seed := range p.seeds {
+		var origin [len(letterOrigin)]uint64
+		for j, name := range letterOrigin {
+			origin[j] = maphash.Bytes(seed, header(r, name))
+		}
+		id[i] = maphash.Comparable(seed, [...]uint64{maphash.Comparable(seed, origin), maphash.Bytes(seed, r.Key), maphash.Bytes(seed, r.Value)})
 	}
 	return id
 }
