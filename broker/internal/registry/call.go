@@ -32,6 +32,7 @@ type call struct {
 	confined bool              // the URL names the context
 	path     map[string]string // the values of the route's wildcards
 	metered  web.MeteredBody   // the request's body, whose memory is held until the response is sent
+	body     []byte            // nil until decode has read it; a handler that runs again needs it again
 	ignored  []string          // the fields and parameters that have had no effect, for the Warning header
 }
 

@@ -72,7 +72,27 @@ func (c *call) run() (_ any, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return handle(c)
+	before, _ := c.Store.Cached()
+	body, err := handle(c)
+	if !isAbsence(err) {
+		return body, err
+	}
+	// Clients do not retry "not found". Without this, a replaced leader would stop the consumers of a
+	// schema that its successor has registered.
+	confirmed, unconfirmed := c.Store.Confirmed(c.ctx)
+	switch {
+	case unconfirmed != nil:
+		return nil, unconfirmed
+	case confirmed != before:
+		return handle(c)
+	}
+	return nil, err
+}
+
+// isAbsence reports whether an error says that the catalog lacks a subject, a version or a schema.
+func isAbsence(err error) bool {
+	refusal, ok := errors.AsType[*catalog.Error](err)
+	return ok && slices.Contains([]catalog.Code{catalog.SubjectNotFound, catalog.VersionNotFound, catalog.SchemaNotFound}, refusal.Code)
 }
 
 func (s *Server) respond(w http.ResponseWriter, r *http.Request, body any, err error) {
@@ -122,10 +142,9 @@ func (c *call) decode(into any) error {
 	if !slices.Contains(bodyTypes, given) {
 		return catalog.Errorf(http.StatusUnsupportedMediaType, "HTTP 415 Unsupported Media Type. Send Content-Type: %s", contentType)
 	}
-	var body []byte
 	var err error
-	if c.request.Body != nil { // a request in the process may have none
-		body, err = io.ReadAll(bodyLimits.Reader(&c.metered))
+	if c.body == nil && c.request.Body != nil { // a request in the process may have none
+		c.body, err = io.ReadAll(bodyLimits.Reader(&c.metered))
 	}
 	if _, exceeded := errors.AsType[*strictjson.LimitError](err); exceeded {
 		return catalog.Errorf(catalog.TooLarge, "The request is too large: %v.", err)
@@ -136,7 +155,7 @@ func (c *call) decode(into any) error {
 	if err != nil {
 		return catalog.Errorf(http.StatusBadRequest, "The request's body did not arrive whole and in time.")
 	}
-	body = bytes.TrimPrefix(body, []byte("\ufeff")) // the byte order mark of a file from Windows
+	body := bytes.TrimPrefix(c.body, []byte("\ufeff")) // the byte order mark of a file from Windows
 	if err := strictjson.CheckText(body); err != nil {
 		return catalog.Errorf(http.StatusBadRequest, "The body is not text: %v.", err)
 	}

@@ -3,16 +3,20 @@ package tests
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
 	"sluice/internal/clock"
+	batches "sluice/protocol/record"
 )
 
 func (w *registryWorld) pass(d time.Duration) { w.Must(clock.Sleep(w.Context(), clock.System(), d)) }
@@ -206,5 +210,51 @@ func TestTopic_IsNotSharedWithConfluentsServer(t *testing.T) {
 		w.expect("POST /subjects/a/versions", avroRecord("A"), "200")
 		other.Close()
 		w.expect("POST /subjects/b/versions", avroRecord("B"), "200")
+	})
+}
+
+// Clients do not retry "not found", so a leader that has been replaced unawares must not say it.
+func TestCluster_AReplacedLeaderDoesNotDenyANewSchema(t *testing.T) {
+	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
+		w.expect("POST /subjects/a/versions", avroRecord("A"), `200 {"id":1,`)
+		old := w.schemasPartition().Leader
+		w.CreateTopic("b", 3, "confluent.value.schema.validation=true")
+		atOld, atOther := w.urls[old-1:old], w.urls[old%3:old%3+1]
+		topics, err := w.Admin.ListTopics(w.Context(), "b")
+		w.Must(err)
+		partitions := topics["b"].Partitions.Sorted()
+		led := partitions[slices.IndexFunc(partitions, func(p kadm.PartitionDetail) bool { return p.Leader == old })]
+		batch, err := batches.NewBuilder(batches.Unattributed()).Add(batches.Record{TimestampMs: batches.NoTimestamp, Value: framed(2, "")}).Build()
+		w.Must(err)
+		produce := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{{
+			Topic: "b", TopicID: topics["b"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: led.Partition, Records: batch}},
+		}}}
+		toOld := w.Kafka.Broker(int(old))
+
+		w.Must(w.Controls.IsolateNode(w.Context(), old))
+		w.urls = atOther
+		w.expect("POST /subjects/b-value/versions", avroRecord("B"), `200 {"id":2,`)
+
+		produced, err := produce.RequestWith(w.Context(), toOld)
+		w.Must(err)
+		if refusal := kerr.ErrorForCode(produced.Topics[0].Partitions[0].ErrorCode); !kerr.IsRetriable(refusal) {
+			t.Errorf("a record with the new schema got %v", refusal)
+		}
+		w.urls = atOld
+		w.expect("GET /schemas/ids/1", "", "200")
+		for _, request := range []string{"GET /schemas/ids/2", "GET /subjects/b-value/versions/1", "POST /subjects/b-value"} {
+			w.expect(request, avroRecord("B"), `500 {"error_code":50001,`)
+		}
+
+		var waiting sync.WaitGroup
+		waiting.Go(func() {
+			if got, err := w.try(atOld[0], "POST /subjects/b-value", avroRecord("B")); !strings.Contains(got, `"id":2,`) {
+				t.Errorf("a look-up that waited for the node's return got %s, %v", got, err)
+			}
+		})
+		w.pass(time.Second)
+		w.Must(w.Controls.HealNode(w.Context(), old))
+		waiting.Wait()
+		w.expect("GET /schemas/ids/3", "", "40403")
 	})
 }

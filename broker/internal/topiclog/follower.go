@@ -100,14 +100,31 @@ func (f *Follower[T]) Cached() (state *T, age time.Duration) {
 // Refresh starts to catch up, and does not wait.
 func (f *Follower[T]) Refresh() { f.join() }
 
-// Latest returns a state that includes every change acknowledged before the call. It retries until ctx
-// ends.
+// Latest returns a state that includes every change acknowledged before the call, as far as the log's
+// leader knows. It retries until ctx ends.
 func (f *Follower[T]) Latest(ctx context.Context) (*T, error) {
 	v, err := f.sync(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return v.state, nil
+}
+
+// Confirmed is Latest for a caller that is about to report something as absent. A leader that was paused
+// or cut off lacks its successor's changes, so Confirmed also waits for the other in-sync replicas.
+func (f *Follower[T]) Confirmed(ctx context.Context) (*T, error) {
+	cause := errLoading
+	for range backoff.Loop(ctx) {
+		v, err := f.sync(ctx)
+		if err != nil {
+			return nil, err
+		}
+		cause = f.log.Confirm(ctx, v.head)
+		if cause == nil {
+			return v.state, nil
+		}
+	}
+	return nil, f.failure(Unreadable, cause)
 }
 
 func (f *Follower[T]) sync(ctx context.Context) (*view[T], error) {

@@ -56,6 +56,8 @@ func (*faultyLog) ID() uuid.UUID { return uuid.UUID{1} }
 
 func (*faultyLog) Prepare(context.Context) error { return nil }
 
+func (l *faultyLog) Confirm(context.Context, topiclog.Head) error { return l.travel() }
+
 func (l *faultyLog) Head(context.Context) (topiclog.Head, error) {
 	l.mu.Lock()
 	head := topiclog.Head{Topic: l.ID(), Epoch: l.epoch, End: l.end}

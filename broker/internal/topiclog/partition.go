@@ -24,9 +24,14 @@ const (
 	// The first versions with what Partition needs: OFFSET_NOT_AVAILABLE, and topic IDs.
 	listOffsetsVersion, fetchVersion = 5, 13
 	latest, earliest                 = -1, -2 // the timestamps of ListOffsets
+	// The replica IDs of ListOffsets. Only the leader answers a consumer, and any replica a debugger.
+	consumer, debugger = -1, -2
 )
 
-var errNoLeader = errors.New("its partition has no leader")
+var (
+	errNoLeader  = errors.New("its partition has no leader")
+	errNewLeader = errors.New("its partition has a new leader")
+)
 
 // Creator is what a Partition needs of autocreate.Creator.
 type Creator interface {
@@ -73,23 +78,45 @@ func (p Partition) Head(ctx context.Context) (Head, error) {
 		return head, errNoLeader
 	}
 	var err error
-	head.End, err = p.listOffset(ctx, head, latest)
+	head.End, err = p.listOffset(ctx, metadata.BrokerID(head.Leader), consumer, head.Epoch, latest)
 	return head, err
+}
+
+// Confirm implements Log. A successor comes from the ISR, so one of its members would know a later epoch.
+// The controller is no witness, because the paused node may also take itself for the active controller.
+func (p Partition) Confirm(ctx context.Context, head Head) error {
+	if head.Topic.IsZero() { // Head has asked the controller
+		return nil
+	}
+	t, exists := p.Image().TopicByID(head.Topic)
+	if !exists || t.Partitions[0].LeaderEpoch != head.Epoch { // the ISR would be another leader's
+		return errNewLeader
+	}
+	for _, replica := range t.Partitions[0].ISR {
+		if int32(replica) == head.Leader {
+			continue
+		}
+		if _, err := p.listOffset(ctx, replica, debugger, head.Epoch, earliest); err != nil {
+			return fmt.Errorf("broker %d does not confirm that broker %d is still its leader: %w", replica, head.Leader, err)
+		}
+	}
+	return nil
 }
 
 // Start returns the log start offset.
 func (p Partition) Start(ctx context.Context, head Head) (int64, error) {
-	return p.listOffset(ctx, head, earliest)
+	return p.listOffset(ctx, metadata.BrokerID(head.Leader), consumer, head.Epoch, earliest)
 }
 
-func (p Partition) listOffset(ctx context.Context, head Head, timestamp int64) (int64, error) {
+func (p Partition) listOffset(ctx context.Context, broker metadata.BrokerID, replicaID int32, epoch record.LeaderEpoch, timestamp int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	asked := kmsg.NewListOffsetsRequestTopicPartition()
-	asked.CurrentLeaderEpoch, asked.Timestamp = int32(head.Epoch), timestamp
+	asked.CurrentLeaderEpoch, asked.Timestamp = int32(epoch), timestamp
 	request := kmsg.NewPtrListOffsetsRequest()
+	request.ReplicaID = replicaID
 	request.Version, request.Topics = listOffsetsVersion, []kmsg.ListOffsetsRequestTopic{{Topic: p.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked}}}
-	response, err := p.Reads.Request(ctx, metadata.BrokerID(head.Leader), request)
+	response, err := p.Reads.Request(ctx, broker, request)
 	if err != nil {
 		return 0, err
 	}

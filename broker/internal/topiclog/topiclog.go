@@ -37,8 +37,11 @@ type Log interface {
 	Name() string
 	// ID returns the topic's ID according to this node's metadata, or zero. It does not wait.
 	ID() uuid.UUID
-	// Head returns an end that includes every write acknowledged before the call.
+	// Head returns an end that includes every write acknowledged before the call, unless the leader has
+	// been replaced and does not know it yet.
 	Head(ctx context.Context) (Head, error)
+	// Confirm fails unless the leader that reported a head has had no successor before the call.
+	Confirm(ctx context.Context, head Head) error
 	// Read returns committed batches from an offset on; the last may be cut off. lastEpoch is that of
 	// the batch before the offset. Read returns ErrDiverged if the log does not continue from there.
 	// Offset 0 stands for the log start offset.

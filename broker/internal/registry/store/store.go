@@ -44,6 +44,12 @@ func (s *Store) Latest(ctx context.Context) (*catalog.Catalog, error) {
 	return c, worded(err)
 }
 
+// Confirmed is the Follower's, with a *catalog.Error.
+func (s *Store) Confirmed(ctx context.Context) (*catalog.Catalog, error) {
+	c, err := s.Follower.Confirmed(ctx)
+	return c, worded(err)
+}
+
 // A Plan returns the records that make a change to a catalog, or none if it needs none. It may run
 // several times. The write is that of its last run.
 type Plan func(*catalog.Catalog) ([]catalog.Record, error)

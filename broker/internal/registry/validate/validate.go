@@ -1,7 +1,7 @@
 // Package validate checks that produced records have schemas of their topic's subjects.
 //
 // A batch is accepted on the cached catalog, without a wait. It is refused for an unknown schema only
-// on the latest one, so a producer can use a schema as soon as any node has registered it.
+// on a confirmed one, so a producer can use a schema as soon as any node has registered it.
 //
 // A Validator is safe for concurrent use.
 package validate
@@ -59,7 +59,15 @@ func (v *Validator) Check(ctx context.Context, topic string, rules *config.Schem
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	_, err = v.check(latest, topic, rules, batch)
+	if unknown, err := v.check(latest, topic, rules, batch); !unknown {
+		return err
+	}
+	// A producer drops a refused batch, so a replaced leader's catalog must not decide that.
+	confirmed, err := v.Store.Confirmed(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	_, err = v.check(confirmed, topic, rules, batch)
 	return err
 }
 
