@@ -62,20 +62,28 @@ func (c *call) diagnose(g *groups.Group, topics []string, all reports) groups.Di
 // stallCauses are the causes of lag that keep running consumers from making any progress.
 var stallCauses = []string{"stuck", "open-transaction", "repeated-rebalances"}
 
-// stalledGroups diagnoses the groups that have members and the most lag, which must be set. It leaves
+// stalledGroups diagnoses the groups that have members and the most lag in their summaries. It leaves
 // out share groups, because a delay or a back-off looks the same.
-func (c *call) stalledGroups(found []*groups.Group) []health.Finding {
-	behind := slices.DeleteFunc(slices.Clone(found), func(g *groups.Group) bool { return g.Type == groups.Share || len(g.Members) == 0 || g.Lag() <= 0 })
+func (c *call) stalledGroups(found []*groups.Group, summaries []groupSummary) []health.Finding {
+	lags := map[string]int64{}
+	for _, s := range summaries {
+		lags[s.Name] = s.Lag
+	}
+	behind := slices.DeleteFunc(slices.Clone(found), func(g *groups.Group) bool { return g.Type == groups.Share || len(g.Members) == 0 || lags[g.ID] <= 0 })
 	if len(behind) == 0 {
 		return nil
 	}
-	slices.SortFunc(behind, func(a, b *groups.Group) int { return cmp.Or(cmp.Compare(b.Lag(), a.Lag()), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(behind, func(a, b *groups.Group) int {
+		return cmp.Or(cmp.Compare(lags[b.ID], lags[a.ID]), cmp.Compare(a.ID, b.ID))
+	})
 	behind = behind[:min(len(behind), maxDiagnosed)]
 	topics := c.describableTopics(behind)
 	all, _ := c.reports(reportQuery{Topics: topics})
 	findings := make([][]health.Finding, len(behind))
 	var diagnosing sync.WaitGroup
+	logs := all.logs(topics)
 	for i, g := range behind {
+		g.SetLag(logs)
 		own := slices.DeleteFunc(g.Topics(), func(topic string) bool { return !slices.Contains(topics, topic) })
 		diagnosing.Go(func() {
 			for _, cause := range c.diagnose(g, own, all).Causes {

@@ -141,16 +141,13 @@ func (c *call) readersOf(topic string) groupList {
 }
 
 func (c *call) summarizeGroups(found []*groups.Group, unreachable []int32) groupList {
-	c.setLags(found...)
+	sums := groups.NewLagSums(c.logsOf(found...))
 	list := groupList{Unreachable: unreachable}
 	for _, g := range found {
-		s := groupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: g.Lag()}
-		for i, p := range g.Partitions {
-			if i == 0 || g.Partitions[i-1].Topic != p.Topic {
-				s.Topics = append(s.Topics, topicLag{Topic: p.Topic, Lag: groups.Unknown})
-			}
-			topic := &s.Topics[len(s.Topics)-1]
-			topic.Lag = groups.AddLag(topic.Lag, p.Lag)
+		topics, lag := sums.Of(g)
+		s := groupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: lag}
+		for _, t := range topics {
+			s.Topics = append(s.Topics, topicLag(t))
 		}
 		list.Groups = append(list.Groups, s)
 	}

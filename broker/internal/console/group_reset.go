@@ -49,7 +49,7 @@ func (c *call) previewReset(q offsetReset) (preview []offsetMove, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c.setLags(g)
+	g.SetLag(c.logsOf(g))
 	g.Members = nil
 	moves, err := c.planReset(g, q)
 	partitions := map[groups.Place]groups.Partition{}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/client/groups"
+	"sluice/internal/client/offsets"
 )
 
 type groupName struct {
@@ -132,14 +133,12 @@ func (c *call) findGroup(name string) (*groups.Group, error) {
 	return nil, explainf(kerr.GroupIDNotFound, "Group %q does not exist.", name)
 }
 
-// setLags takes the logs from the brokers' reports, which cover partitions without a leader too.
-func (c *call) setLags(found ...*groups.Group) {
+// logsOf takes the logs of the groups' topics from the brokers' reports, which cover partitions without a
+// leader too.
+func (c *call) logsOf(found ...*groups.Group) map[string]offsets.Topic {
 	topics := c.describableTopics(found)
 	all, _ := c.reports(reportQuery{Topics: topics})
-	logs := all.logs(topics)
-	for _, g := range found {
-		g.SetLag(logs)
-	}
+	return all.logs(topics)
 }
 
 // describableTopics returns those of the groups' topics that the user may describe. Reports ignore
@@ -189,7 +188,7 @@ func (c *call) describeGroup(q groupQuery) (group, error) {
 	if err != nil {
 		return group{}, err
 	}
-	c.setLags(g)
+	g.SetLag(c.logsOf(g))
 	shown := newGroup(g)
 	c.setAges(shown.Offsets)
 	if q.Limit > 0 {

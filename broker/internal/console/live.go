@@ -70,14 +70,10 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 		f.Topics = append(f.Topics, newTopic(t, all))
 	}
 	logs := all.logs(names)
-	for _, g := range <-described {
+	for _, g := range mostNotable(<-described, groups.NewLagSums(logs)) {
 		g.SetLag(logs)
 		f.Groups = append(f.Groups, newGroup(g))
 	}
-	slices.SortStableFunc(f.Groups, func(a, b group) int {
-		return cmp.Or(cmp.Compare(notable(b.Lag), notable(a.Lag)), min(1, len(b.Members))-min(1, len(a.Members)))
-	})
-	f.Groups = f.Groups[:min(len(f.Groups), maxLiveGroups)]
 	if !seesClients {
 		return f, nil
 	}
@@ -90,6 +86,19 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 		}
 	}
 	return f, nil
+}
+
+// mostNotable returns the groups to show: first those that lag, then those with members.
+func mostNotable(found []*groups.Group, sums groups.LagSums) []*groups.Group {
+	lags := map[*groups.Group]int64{}
+	for _, g := range found {
+		_, lag := sums.Of(g)
+		lags[g] = notable(lag)
+	}
+	slices.SortStableFunc(found, func(a, b *groups.Group) int {
+		return cmp.Or(cmp.Compare(lags[b], lags[a]), min(1, len(b.Members))-min(1, len(a.Members)))
+	})
+	return found[:min(len(found), maxLiveGroups)]
 }
 
 // notable ignores the small lag that every busy group has between its commits, which would keep

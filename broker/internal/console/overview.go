@@ -34,7 +34,7 @@ func (c *call) overview(empty) (o overview, err error) {
 	listing.Go(func() {
 		all, unreachable := c.everyGroup(true)
 		list = c.summarizeGroups(all, unreachable)
-		stalled = c.stalledGroups(all)
+		stalled = c.stalledGroups(all, list.Groups)
 	})
 	facts, _, err := c.healthFacts(false)
 	listing.Wait()

@@ -48,6 +48,11 @@ func (g *Group) SetLag(logs map[string]offsets.Topic) {
 		}
 		g.include(all)
 	}
+	g.setListedLag(logs)
+}
+
+// setListedLag is SetLag for the partitions that the group already has.
+func (g *Group) setListedLag(logs map[string]offsets.Topic) {
 	for i := range g.Partitions {
 		p := &g.Partitions[i]
 		log, listed := logs[p.Topic].Partitions[p.Partition]
