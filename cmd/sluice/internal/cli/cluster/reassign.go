@@ -288,11 +288,10 @@ func newReassignStatusCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows, err := reassignmentProgress(ctx, c, moving)
-			if err != nil {
-				return err
-			}
-			return f.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
+			// A move whose broker is down is the one that the operator asks about, so it is listed anyway.
+			dirs, incomplete := movingLogDirs(ctx, c, moving)
+			rows := reassignmentProgress(moving, dirs)
+			err = f.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
 				if len(rows) == 0 {
 					_, err := fmt.Fprintln(w, "no reassignments in progress")
 					return err
@@ -303,41 +302,56 @@ func newReassignStatusCommand() *cobra.Command {
 				}
 				return table.Write(w)
 			})
+			return errors.Join(err, incomplete)
 		}),
 	}
 	return f.AddTo(cmd)
 }
 
-// reassignmentProgress estimates progress by comparing each adding replica's size with the largest
-// replica's.
-func reassignmentProgress(ctx context.Context, c *connect.Client, moving kadm.ListPartitionReassignmentsResponses) ([]movingPartition, error) {
-	rows := []movingPartition{}
-	if len(moving) == 0 {
-		return rows, nil
+// movingLogDirs describes the replicas of the moving partitions. If a broker fails, it returns the
+// others' with an error.
+func movingLogDirs(ctx context.Context, c *connect.Client, moving kadm.ListPartitionReassignmentsResponses) ([]logDir, error) {
+	if len(moving) == 0 { // kadm would describe all partitions
+		return nil, nil
 	}
 	var chosen kadm.TopicsSet
 	moving.Each(func(p kadm.ListPartitionReassignmentsResponse) { chosen.Add(p.Topic, p.Partition) })
 	dirs, err := fetchLogDirs(ctx, c, chosen)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		return dirs, nil
 	}
+	if obstacle := findObstacle(ctx, c, moving); obstacle != "" {
+		return dirs, fmt.Errorf("the sizes leave out the brokers that do not respond\n%s", obstacle)
+	}
+	return dirs, fmt.Errorf("the sizes leave out the brokers that do not respond: %w", err)
+}
+
+// reassignmentProgress estimates progress by comparing each adding replica's size with the largest
+// replica's.
+func reassignmentProgress(moving kadm.ListPartitionReassignmentsResponses, dirs []logDir) []movingPartition {
+	sizes := map[reassign.Replica]int64{}
+	for _, d := range dirs {
+		for _, r := range d.Replicas {
+			if !r.Future {
+				sizes[reassign.Replica{Topic: r.Topic, Partition: r.Partition, Broker: d.Broker}] = r.Bytes
+			}
+		}
+	}
+	rows := []movingPartition{}
 	for _, p := range moving.Sorted() {
 		row := movingPartition{Topic: p.Topic, Partition: p.Partition, Replicas: output.OrEmpty(p.Replicas), Adding: output.OrEmpty(p.AddingReplicas), Removing: output.OrEmpty(p.RemovingReplicas)}
 		largest := int64(0)
-		for _, d := range dirs {
-			for _, r := range d.Replicas {
-				if r.Topic == p.Topic && r.Partition == p.Partition && !r.Future {
-					largest = max(largest, r.Bytes)
-					if slices.Contains(p.AddingReplicas, d.Broker) {
-						row.Copied += r.Bytes
-					}
-				}
+		for _, broker := range p.Replicas {
+			size := sizes[reassign.Replica{Topic: p.Topic, Partition: p.Partition, Broker: broker}]
+			largest = max(largest, size)
+			if slices.Contains(p.AddingReplicas, broker) {
+				row.Copied += size
 			}
 		}
 		row.Bytes = largest * int64(len(p.AddingReplicas))
 		rows = append(rows, row)
 	}
-	return rows, nil
+	return rows
 }
 
 func newReassignCancelCommand() *cobra.Command {
