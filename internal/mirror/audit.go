@@ -64,9 +64,17 @@ type Audit struct {
 	Omitted  int       `json:"omitted,omitempty"`
 }
 
-// With returns the audit with more findings.
+// With returns the audit with more findings. It keeps one of equal findings, because the supervisor and the
+// comparison can both report a failure.
 func (a Audit) With(findings ...Finding) Audit {
-	a.Findings = append(append([]Finding{}, a.Findings...), findings...)
+	all, seen := slices.Concat(a.Findings, findings), map[Finding]bool{}
+	a.Findings = []Finding{}
+	for _, f := range all {
+		if !seen[f] {
+			seen[f] = true
+			a.Findings = append(a.Findings, f)
+		}
+	}
 	slices.SortStableFunc(a.Findings, func(x, y Finding) int { return slices.Index(kinds, x.Kind) - slices.Index(kinds, y.Kind) })
 	a.Loses = len(a.Findings) > 0 && a.Findings[0].Kind == Missing
 	return a

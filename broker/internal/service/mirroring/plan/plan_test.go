@@ -82,7 +82,10 @@ func TestACLPlan_AShortAuditNamesWhatIsLifted(t *testing.T) {
 	for i := range pinnedDenials + 10 {
 		p.Lifted = append(p.Lifted, acl.Binding{Name: strconv.Itoa(i), Permission: acl.Deny})
 	}
-	others := slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, 7)
+	var others []mirror.Finding
+	for i := range 7 {
+		others = append(others, TopicOnlyHere(strconv.Itoa(i)))
+	}
 	audit := mirror.Audit{}.With(others...).With(p.Findings()...).Limited(5)
 	if len(audit.Findings) != 5+1+pinnedDenials || audit.Omitted != 2+10 || !strings.Contains(audit.Findings[5].Detail, "after the stop: 60") {
 		t.Errorf("%d omitted from %v", audit.Omitted, audit.Findings)
