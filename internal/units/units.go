@@ -1,4 +1,4 @@
-// Package units parses the sizes that users write, and the units in the values of configs.
+// Package units parses the sizes that users write and the units in the values of configs, and formats amounts.
 //
 // Concurrency: the package has no state.
 package units
@@ -77,6 +77,14 @@ func Config(key, text string) (string, error) {
 		return strconv.FormatInt(bytes, 10), nil
 	}
 	return text, nil
+}
+
+// Count returns n with the singular or the plural of a regular noun, such as "1 offset" or "2 offsets".
+func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // FormatSize returns a number of bytes in a decimal unit, such as "1.5 MB".

@@ -11,7 +11,7 @@ import (
 
 func TestAShorterRetentionNeedsConsent(t *testing.T) {
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
-		const loss, shorter = "retention deletes 1 offsets of topic t", `configs?kind=topic&name=t {"key":"retention.ms","value":"1h"`
+		const loss, shorter = "retention deletes 1 offset of topic t", `configs?kind=topic&name=t {"key":"retention.ms","value":"1h"`
 		c.CreateTopic("t", 1)
 		c.Must(c.kafka().ProduceSync(c.Context(), &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-2 * time.Hour)}).FirstErr())
 		c.expect(0, `POST configs/losses?kind=topic&name=t {"key":"retention.ms","value":"1h"}`, 200, loss)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/units"
 	"sluice/protocol/uuid"
 )
 
@@ -42,7 +43,7 @@ func (t *Topic) offsets() (n int64) {
 func (s *State) namesakes(name string) (flags []string) {
 	for _, d := range s.Deleted {
 		if d.Name == name {
-			flags = append(flags, fmt.Sprintf("--state %s (%d offsets)", d.State, d.Offsets))
+			flags = append(flags, fmt.Sprintf("--state %s (%s)", d.State, units.Count(d.Offsets, "offset")))
 		}
 	}
 	if len(flags) > 0 && !s.hasBackupOf(name) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/units"
 	"sluice/protocol/uuid"
 )
 
@@ -52,5 +53,5 @@ func (t *Recoverable) Describe() string {
 	for _, h := range t.Heads {
 		offsets += h.EndOffset - h.StartOffset - h.Missing
 	}
-	return fmt.Sprintf("topic %s, with %d offsets", t.Name, offsets)
+	return fmt.Sprintf("topic %s, with %s", t.Name, units.Count(offsets, "offset"))
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"sluice/internal/units"
 )
 
 // maxUnboundedWait is how long a record may wait for its upload if its topic sets no limit.
@@ -119,7 +121,7 @@ func checkCoverage(c Cluster, f *findings) {
 		return
 	}
 	if backup.Uncovered > 0 {
-		f.add(Warning, "topics-not-backed-up", fmt.Sprintf("the records of %s have no backup: %s", plural(backup.Uncovered, "topic"), some(backup.FirstUncovered)),
+		f.add(Warning, "topics-not-backed-up", fmt.Sprintf("the records of %s have no backup: %s", units.Count(backup.Uncovered, "topic"), some(backup.FirstUncovered)),
 			"set remote.storage.enable=true or sluice.backup.enable=true on each, or sluice.backup.enable=false if it needs none")
 	}
 }

@@ -1,6 +1,10 @@
 package health
 
-import "fmt"
+import (
+	"fmt"
+
+	"sluice/internal/units"
+)
 
 // SkippedConfigs are the stored configs that a broker's release of Kafka has removed or finds invalid.
 type SkippedConfigs struct {
@@ -29,7 +33,7 @@ func checkSkippedConfigs(c Cluster, f *findings) {
 				fmt.Sprintf("set a valid value or the config that replaces it; `sluice config delete %s %s` removes it", s.Resource, s.Key))
 		}
 		if more := n.SkippedConfigs.More; more > 0 {
-			f.add(Warning, code, fmt.Sprintf("broker %d has %s without effect", b.ID, plural(more, "more stored config")), "read the warnings of its start")
+			f.add(Warning, code, fmt.Sprintf("broker %d has %s without effect", b.ID, units.Count(more, "more stored config")), "read the warnings of its start")
 		}
 		return
 	}

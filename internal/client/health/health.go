@@ -90,14 +90,6 @@ func counted(n int, one, many string) string {
 	return fmt.Sprintf("%d partitions %s", n, many)
 }
 
-// plural returns "1 NOUN" or "N NOUNs".
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func itoa(id int32) string { return strconv.Itoa(int(id)) }
 
 func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

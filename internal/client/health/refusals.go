@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/internal/units"
 )
 
 // RefusalsConfig is the config in which a broker reports its Refusals, as JSON.
@@ -87,7 +89,7 @@ func checkRefusals(c Cluster, f *findings) {
 		f.add(Warning, string(r.Kind)+"-refused", r.problem(), r.Change)
 	}
 	if more += len(all) - len(shown); more > 0 {
-		f.add(Warning, "more-refused", "the brokers report "+plural(more, "more refusal"), "search their logs for \"refused a client's request\"")
+		f.add(Warning, "more-refused", "the brokers report "+units.Count(more, "more refusal"), "search their logs for \"refused a client's request\"")
 	}
 }
 
@@ -144,7 +146,7 @@ func (r Refusal) problem() string {
 		part(" for topic %q", r.Topic)
 		part(" in group %q", r.Group)
 	}
-	fmt.Fprintf(&text, " (%s, %s, last %s ago): %s", r.Error, plural(int(r.Count), "time"), milliseconds(r.AgeMs).Truncate(time.Second), r.Reason)
+	fmt.Fprintf(&text, " (%s, %s, last %s ago): %s", r.Error, units.Count(int(r.Count), "time"), milliseconds(r.AgeMs).Truncate(time.Second), r.Reason)
 	part("; %s decides", r.Setting)
 	if r.Unanswered {
 		text.WriteString("; with acks=0 the producer was not told")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/internal/client/quorum"
+	"sluice/internal/units"
 	"sluice/protocol/uuid"
 )
 
@@ -73,7 +74,7 @@ func checkQuorumSize(c Cluster, f *findings) {
 			idle = append(idle, itoa(m.ID))
 		}
 	}
-	size := fmt.Sprintf("the quorum has only %s, so the loss of one stops the cluster", plural(len(q.CurrentVoters), "voter"))
+	size := fmt.Sprintf("the quorum has only %s, so the loss of one stops the cluster", units.Count(len(q.CurrentVoters), "voter"))
 	switch {
 	case len(idle) > 0:
 		f.add(Warning, "voters-missing", fmt.Sprintf("%s; these controllers run without a vote: %s", size, some(idle)),

@@ -59,7 +59,7 @@ func (f Forecast) Warnings() (lines []string) {
 func (l Loss) String() string {
 	var amounts []string
 	if l.Offsets > 0 {
-		amounts = append(amounts, fmt.Sprintf("%d offsets", l.Offsets))
+		amounts = append(amounts, units.Count(l.Offsets, "offset"))
 	}
 	if l.Bytes > 0 {
 		amounts = append(amounts, "up to "+units.FormatSize(float64(l.Bytes)))

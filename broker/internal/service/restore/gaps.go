@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"sluice/internal/bucket/backup"
+	"sluice/internal/units"
 	"sluice/protocol/logrecord"
 )
 
@@ -26,7 +27,7 @@ func (r *run) reportDeletedRecords(ctx context.Context) error {
 		}
 		promised := &r.report.Topics[slices.IndexFunc(r.report.Topics, func(p backup.TopicReport) bool { return p.Name == t.Name })]
 		promised.Offsets = max(promised.Offsets-gone, 0)
-		text := fmt.Sprintf("%d offsets of topic %s, which this cluster has deleted since that state", gone, t.Name)
+		text := fmt.Sprintf("%s of topic %s, which this cluster has deleted since that state", units.Count(gone, "offset"), t.Name)
 		if selection := r.survey.Selection; selection.State != "" && !selection.Whole() {
 			r.fail("%s: restore it on another cluster with `sluice.tiered.read.only=true`, or delete the topic with its newer records and restore again", text)
 		} else {

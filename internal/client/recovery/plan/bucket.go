@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/internal/bucket/backup"
+	"sluice/internal/units"
 )
 
 // Bucket is what the cluster's tiered storage can contribute. The zero value stands for a cluster without one.
@@ -62,7 +63,7 @@ func (p *clusterPlanner) describeStored(r *backup.Report) {
 	}
 	for _, t := range r.Topics {
 		if t.Offsets > 0 {
-			p.best("topic "+t.Name, fmt.Sprintf("the bucket: %d offsets", t.Offsets))
+			p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
 		}
 	}
 	for _, loss := range r.Losses {

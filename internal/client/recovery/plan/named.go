@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/bucket/backup"
+	"sluice/internal/units"
 )
 
 // Named is a topic that the operator has asked for.
@@ -32,7 +33,7 @@ func (p *clusterPlanner) offerUndeletions(r *backup.Report) {
 		if slices.ContainsFunc(r.Deleted[i+1:], func(later backup.Deletion) bool { return later.Name == d.Name }) {
 			arguments += " --state " + d.State
 		}
-		p.note(text, fmt.Sprintf("the deleted topic %s (%d offsets)", d.Name, d.Offsets), d.Until.UTC().Format(time.RFC3339), arguments)
+		p.note(text, fmt.Sprintf("the deleted topic %s (%s)", d.Name, units.Count(d.Offsets, "offset")), d.Until.UTC().Format(time.RFC3339), arguments)
 	}
 	for _, d := range r.DeletedRecords {
 		p.note(text, fmt.Sprintf("%d offsets that were deleted from topic %s", d.Offsets, d.Topic), d.Until.UTC().Format(time.RFC3339), d.Topic)
@@ -74,7 +75,7 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 
 func (p *clusterPlanner) undelete(n Named, losses ...Loss) {
 	for _, t := range n.Report.Topics {
-		p.best("topic "+t.Name, fmt.Sprintf("the bucket: %d offsets", t.Offsets))
+		p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
 	}
 	for _, note := range n.Report.Notes {
 		p.note("%s", note)

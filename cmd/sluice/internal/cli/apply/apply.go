@@ -22,6 +22,7 @@ import (
 	"sluice/internal/client/provision"
 	"sluice/internal/client/schemas"
 	"sluice/internal/setup"
+	"sluice/internal/units"
 )
 
 // targetFlags select a cluster and its registry.
@@ -150,18 +151,18 @@ func run(cmd *cobra.Command, r result, format output.Format) error {
 		return err
 	}
 	err := format.Print(cmd.OutOrStdout(), r, func(w io.Writer) error {
-		summary := "applied " + output.Count(len(r.Steps), "change")
+		summary := "applied " + units.Count(len(r.Steps), "change")
 		switch {
 		case len(r.Steps) == 0:
 			summary = "nothing to change"
 		case !r.Applied:
-			summary = "would apply " + output.Count(len(r.Steps), "change")
+			summary = "would apply " + units.Count(len(r.Steps), "change")
 		}
 		_, err := fmt.Fprintln(w, summary)
 		return err
 	})
 	if err == nil && len(r.Skipped) > 0 {
-		return fmt.Errorf("the cluster lacks %s of the file", output.Count(len(r.Skipped), "part"))
+		return fmt.Errorf("the cluster lacks %s of the file", units.Count(len(r.Skipped), "part"))
 	}
 	return err
 }

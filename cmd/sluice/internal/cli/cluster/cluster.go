@@ -17,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/probe"
 	"sluice/internal/client"
+	"sluice/internal/units"
 )
 
 // NewCommand is `sluice cluster`.
@@ -130,12 +131,12 @@ func fencedBrokers(ctx context.Context, c *connect.Client, versions kadm.Brokers
 }
 
 func (d describedCluster) write(w io.Writer) error {
-	fmt.Fprintf(w, "cluster %s  %s  %s, %s\n", output.Clean(d.ClusterID), output.Count(len(d.Brokers), "broker"), output.Count(d.Topics, "topic"), output.Count(d.Partitions, "partition"))
+	fmt.Fprintf(w, "cluster %s  %s  %s, %s\n", output.Clean(d.ClusterID), units.Count(len(d.Brokers), "broker"), units.Count(d.Topics, "topic"), units.Count(d.Partitions, "partition"))
 	if d.Leaderless > 0 {
-		fmt.Fprintf(w, "%s without a leader\n", output.Count(d.Leaderless, "partition"))
+		fmt.Fprintf(w, "%s without a leader\n", units.Count(d.Leaderless, "partition"))
 	}
 	if d.OutOfSync > 0 {
-		fmt.Fprintf(w, "%s with replicas out of sync\n", output.Count(d.OutOfSync, "partition"))
+		fmt.Fprintf(w, "%s with replicas out of sync\n", units.Count(d.OutOfSync, "partition"))
 	}
 	table := output.NewTable("BROKER", "ADDRESS", "RACK", "LEADS", "REPLICAS", "KAFKA", "")
 	for _, b := range d.Brokers {

@@ -17,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
+	"sluice/internal/units"
 )
 
 func newDrainCommand() *cobra.Command {
@@ -192,7 +193,7 @@ func (d *drain) checkRemaining() error {
 	for _, p := range d.cluster.Partitions {
 		if factor := len(p.Replicas) - len(p.Removing); factor > remaining && slices.ContainsFunc(p.Replicas, leaves) {
 			return fmt.Errorf("%s has %s, but only %s would remain: add a broker, or lower the replication factor with `sluice cluster reassign start --replicas`",
-				p.ID.Topic, output.Count(factor, "replica"), output.Count(remaining, "broker"))
+				p.ID.Topic, units.Count(factor, "replica"), units.Count(remaining, "broker"))
 		}
 	}
 	return nil

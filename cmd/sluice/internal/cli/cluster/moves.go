@@ -22,6 +22,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
+	"sluice/internal/units"
 )
 
 const (
@@ -124,7 +125,7 @@ type moved struct {
 
 func (r moved) write(w io.Writer) {
 	if r.Partitions > 0 {
-		fmt.Fprintf(w, "moved %s (%s)\n", output.Count(r.Partitions, "partition"), output.Bytes(float64(r.Bytes)))
+		fmt.Fprintf(w, "moved %s (%s)\n", units.Count(r.Partitions, "partition"), output.Bytes(float64(r.Bytes)))
 	}
 }
 
@@ -252,7 +253,7 @@ func summarize(stalls []balance.Stall) []string {
 	case 1:
 		return []string{stalls[0].String()}
 	}
-	return []string{fmt.Sprintf("%s (%s stalled in all)", stalls[0], output.Count(len(stalls), "move"))}
+	return []string{fmt.Sprintf("%s (%s stalled in all)", stalls[0], units.Count(len(stalls), "move"))}
 }
 
 // report prints the problems that are new.
@@ -272,7 +273,7 @@ func (m *mover) showProgress() {
 	}
 	plan := balance.Whole(m.cluster, m.policy)
 	m.progressAt = time.Now().Add(max(progressInterval, 10*time.Since(began))) // at most a tenth of the time
-	line := fmt.Sprintf("%s to move, %d moving, %s left to copy", output.Count(len(plan.Moves), "partition"),
+	line := fmt.Sprintf("%s to move, %d moving, %s left to copy", units.Count(len(plan.Moves), "partition"),
 		len(m.cluster.Copying()), output.Bytes(float64(plan.Bytes()+plan.Pending)))
 	if line != m.progress {
 		fmt.Fprintln(m.stderr, line)

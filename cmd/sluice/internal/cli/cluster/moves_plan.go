@@ -6,6 +6,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/balance"
+	"sluice/internal/units"
 )
 
 // printPlan is the output of --dry-run.
@@ -25,7 +26,7 @@ func (m *mover) printPlan(w io.Writer, plan balance.Plan) error {
 			fmt.Fprintln(w, "cannot move:", output.Clean(obstacle))
 		}
 		warn(w, plan.Warnings...)
-		_, err := fmt.Fprintf(w, "%s to move, %s to copy; nothing was changed (--dry-run)\n", output.Count(len(plan.Moves), "partition"), output.Bytes(float64(plan.Bytes())))
+		_, err := fmt.Fprintf(w, "%s to move, %s to copy; nothing was changed (--dry-run)\n", units.Count(len(plan.Moves), "partition"), output.Bytes(float64(plan.Bytes())))
 		return err
 	})
 }

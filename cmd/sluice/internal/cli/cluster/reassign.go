@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
+	"sluice/internal/units"
 )
 
 func newReassignCommand() *cobra.Command {
@@ -148,7 +149,7 @@ func (r reassignment) compare(m kadm.Metadata, moving kadm.ListPartitionReassign
 		}
 		now, ok := t.Partitions[p.Partition]
 		if !ok {
-			return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d; it has %s", p.Topic, p.Partition, output.Count(len(t.Partitions), "partition")))
+			return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d; it has %s", p.Topic, p.Partition, units.Count(len(t.Partitions), "partition")))
 		}
 		if _, is := moving[p.Topic][p.Partition]; is {
 			return fmt.Errorf("%s, partition %d, is already being reassigned: wait for the reassignment or cancel it", p.Topic, p.Partition)
@@ -185,7 +186,7 @@ func (r *reassignment) spread(m kadm.Metadata, named []int, replicas int) error 
 	brokers = slices.Compact(slices.Sorted(slices.Values(brokers)))
 	for _, p := range r.Partitions {
 		if n := cmp.Or(replicas, len(p.Before)); n > len(brokers) {
-			return fmt.Errorf("%s, partition %d, would have %s on %s: name more brokers, or fewer replicas", p.Topic, p.Partition, output.Count(n, "replica"), output.Count(len(brokers), "broker"))
+			return fmt.Errorf("%s, partition %d, would have %s on %s: name more brokers, or fewer replicas", p.Topic, p.Partition, units.Count(n, "replica"), units.Count(len(brokers), "broker"))
 		}
 	}
 	r.Partitions = balance.Spread(r.Partitions, brokers, racks, replicas)

@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/retry"
+	"sluice/internal/units"
 )
 
 const (
@@ -65,7 +66,7 @@ If a partition has no leader or its new broker is down, say so on standard error
 					reported, checked = obstacle, time.Now()
 				}
 				if expired {
-					return fmt.Errorf("%s still being reassigned after %v, and any throttle remains: see `sluice cluster reassign status`", output.Count(len(moving.Sorted()), "partition"), maxWait)
+					return fmt.Errorf("%s still being reassigned after %v, and any throttle remains: see `sluice cluster reassign status`", units.Count(len(moving.Sorted()), "partition"), maxWait)
 				}
 			}
 			return cmd.Context().Err()

@@ -14,8 +14,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
+	"sluice/internal/units"
 )
 
 func newUnregisterCommand() *cobra.Command {
@@ -136,10 +136,10 @@ func replicasLeft(topics []kmsg.MetadataResponseTopic, id int32) (warnings []str
 	}
 	if offline > 0 {
 		warnings = append(warnings, fmt.Sprintf("broker %d may have the only complete replica of %s without a leader: keep its disks, and run `sluice recover`",
-			id, output.Count(offline, "partition")))
+			id, units.Count(offline, "partition")))
 	}
 	if held > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s will lack a replica until you run `sluice cluster drain %d`, or a new broker takes that ID", output.Count(held, "partition"), id))
+		warnings = append(warnings, fmt.Sprintf("%s will lack a replica until you run `sluice cluster drain %d`, or a new broker takes that ID", units.Count(held, "partition"), id))
 	}
 	return warnings
 }

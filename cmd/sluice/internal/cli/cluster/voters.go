@@ -15,8 +15,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/quorum"
+	"sluice/internal/units"
 )
 
 func newQuorumAddCommand() *cobra.Command {
@@ -183,7 +183,7 @@ func smallerQuorum(before, after int) []string {
 	switch {
 	case after == before || after == 0: // the leader refuses both
 	case survives(after) == 0:
-		return []string{fmt.Sprintf("the quorum will have %s, so the loss of one stops the cluster; add a voter soon", output.Count(after, "voter"))}
+		return []string{fmt.Sprintf("the quorum will have %s, so the loss of one stops the cluster; add a voter soon", units.Count(after, "voter"))}
 	case survives(after) < survives(before):
 		return []string{fmt.Sprintf("the quorum will have %d voters, and survive the loss of %d instead of %d", after, survives(after), survives(before))}
 	}

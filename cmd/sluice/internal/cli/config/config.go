@@ -172,7 +172,7 @@ func runAlter(cmd *cobra.Command, f *alterFlags, kind, name string, changes []ka
 		result.Keys = append(result.Keys, change.Name)
 	}
 	return f.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "%s %s of %s %s\n", done, output.Count(len(changes), "config"), kind, name)
+		_, err := fmt.Fprintf(w, "%s %s of %s %s\n", done, units.Count(len(changes), "config"), kind, name)
 		return err
 	})
 }

@@ -18,11 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
 	"sluice/internal/credentials"
 	"sluice/internal/oauth"
+	"sluice/internal/units"
 )
 
 // errTimeout is the cause of an expired Bound context.
@@ -225,7 +225,7 @@ func Failure(c *Client, err error) error {
 		if missing.Partitions == 0 {
 			return TopicMissing(missing.Topic)
 		}
-		return exit.With(exit.NotFound, fmt.Errorf("%w; it has %s", missing, output.Count(missing.Partitions, "partition")))
+		return exit.With(exit.NotFound, fmt.Errorf("%w; it has %s", missing, units.Count(missing.Partitions, "partition")))
 	}
 	if errors.As(err, new(*offsets.NoLeaderError)) {
 		return exit.With(exit.Unreachable, c.advise("%w; `sluice topic describe` shows which, and --timeout waits longer", err))

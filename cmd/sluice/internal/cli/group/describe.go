@@ -15,6 +15,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/clock"
+	"sluice/internal/units"
 )
 
 // describedGroup is the output of `sluice group describe` for one group.
@@ -196,7 +197,7 @@ func describeGroup(ctx context.Context, c *connect.Client, known groups.Prefetch
 }
 
 func (d describedGroup) write(w io.Writer) error {
-	fmt.Fprintf(w, "%s  %s  %s  coordinator %d  total lag %d\n", output.Clean(d.Group), d.State, output.Count(len(d.Members), "member"), d.Coordinator, d.TotalLag)
+	fmt.Fprintf(w, "%s  %s  %s  coordinator %d  total lag %d\n", output.Clean(d.Group), d.State, units.Count(len(d.Members), "member"), d.Coordinator, d.TotalLag)
 	if len(d.Members) > 0 {
 		members := output.NewTable("MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS")
 		for _, m := range d.Members {

@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
+	"sluice/internal/units"
 )
 
 // resetPartition is a row of what `sluice group reset` did, or would do.
@@ -104,7 +105,7 @@ func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offset
 	switch {
 	case errors.Is(err, groups.ErrActive):
 		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %[1]s` shows them",
-			id, output.Count(len(g.Members), "member"))
+			id, units.Count(len(g.Members), "member"))
 	case err != nil:
 		return nil, connect.Failure(c, err)
 	case len(moves) == 0 && !g.Exists():

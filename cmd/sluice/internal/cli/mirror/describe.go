@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/mirrors"
 	"sluice/internal/mirror"
+	"sluice/internal/units"
 )
 
 func newListCommand() *cobra.Command {
@@ -64,7 +65,7 @@ func writeMirror(w io.Writer, m mirrors.Mirror, partitions bool) error {
 	line("Source:   %s", describeSource(m))
 	line("Copies:   %s", describeSpec(m))
 	if m.Switch == nil && m.Supervised {
-		line("Progress: %s and %s; lag %d, %s behind", output.Count(len(m.Topics), "topic"), output.Count(m.Groups, "group"), m.LagRecords, behind(m.LagMs))
+		line("Progress: %s and %s; lag %d, %s behind", units.Count(len(m.Topics), "topic"), units.Count(m.Groups, "group"), m.LagRecords, behind(m.LagMs))
 	}
 	for _, note := range m.Notes {
 		line("Note:     %s", note)

@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/mirrors"
 	"sluice/internal/mirror"
+	"sluice/internal/units"
 )
 
 func newVerifyCommand() *cobra.Command {
@@ -71,9 +72,9 @@ func (s session) verify(ctx context.Context, records bool, limit time.Duration) 
 
 func writeAudit(w io.Writer, audit mirror.Audit, records bool) error {
 	writeFindings(w, audit)
-	compared := fmt.Sprintf("%s, %s and %s", output.Count(audit.Topics, "topic"), output.Count(audit.Partitions, "partition"), output.Count(audit.Groups, "group"))
+	compared := fmt.Sprintf("%s, %s and %s", units.Count(audit.Topics, "topic"), units.Count(audit.Partitions, "partition"), units.Count(audit.Groups, "group"))
 	if records {
-		compared += fmt.Sprintf(", with %s equal", output.Count(int(audit.Records), "record"))
+		compared += fmt.Sprintf(", with %s equal", units.Count(int(audit.Records), "record"))
 	}
 	verdict := "Nothing is missing."
 	if audit.Loses {

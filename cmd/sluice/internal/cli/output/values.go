@@ -7,14 +7,6 @@ import (
 	"strings"
 )
 
-// Count formats n with the singular or plural of noun.
-func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // OrNone returns a table cell: the number, or an empty cell, which prints as "-", for -1.
 func OrNone(n int64) any {
 	if n < 0 {

@@ -19,6 +19,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/await"
 	"sluice/internal/recordfilter"
+	"sluice/internal/units"
 )
 
 type dataFlags struct {
@@ -99,7 +100,7 @@ func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Fl
 		if err := d.awaitTopic(ctx, cmd, f, c); err != nil {
 			return "", err
 		}
-		met = append(met, fmt.Sprintf("topic %s has %s", d.records.Topic, output.Count(int(d.records.Count), "record")))
+		met = append(met, fmt.Sprintf("topic %s has %s", d.records.Topic, units.Count(int(d.records.Count), "record")))
 		if d.records.Count == 0 {
 			met[0] = fmt.Sprintf("topic %s exists", d.records.Topic)
 		}

@@ -13,12 +13,12 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
 	"sluice/internal/client/pipeline"
 	"sluice/internal/recordcsv"
 	"sluice/internal/recordfilter"
 	"sluice/internal/recordjson"
+	"sluice/internal/units"
 )
 
 // recordFormat is the value of consume's -o, which has one format more than that of other commands.
@@ -166,7 +166,7 @@ func (p *printer) finish(ctx context.Context, out io.Writer, err error) error {
 	}
 	var cells error
 	if p.failedCells > 0 {
-		cells = fmt.Errorf("a column failed in %s", output.Count(p.failedCells, "cell"))
+		cells = fmt.Errorf("a column failed in %s", units.Count(p.failedCells, "cell"))
 	}
 	return errors.Join(err, p.Err(), cells)
 }

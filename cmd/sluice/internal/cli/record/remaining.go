@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/units"
 )
 
 // remaining tracks the unread offsets for --until-end. End offsets are fixed at startup, so
@@ -88,7 +88,7 @@ func (r *remaining) missed() error {
 	if r.deleted == 0 {
 		return nil
 	}
-	return fmt.Errorf("the output is incomplete: a purge or retention deleted %s before they were read", output.Count(int(r.deleted), "offset"))
+	return fmt.Errorf("the output is incomplete: a purge or retention deleted %s before they were read", units.Count(int(r.deleted), "offset"))
 }
 
 // done reports whether all end offsets have been reached.

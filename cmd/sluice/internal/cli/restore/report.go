@@ -9,6 +9,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/bucket/backup"
+	"sluice/internal/units"
 )
 
 func write(w io.Writer, r *backup.Report, request backup.Request) error {
@@ -21,12 +22,12 @@ func write(w io.Writer, r *backup.Report, request backup.Request) error {
 	}
 	var deleted []string
 	for _, d := range r.Deleted {
-		deleted = append(deleted, fmt.Sprintf("%d offsets, until about %s: sluice restore %s --state %s", d.Offsets, d.Until.Format(time.RFC3339), d.Name, d.State))
+		deleted = append(deleted, fmt.Sprintf("%s, until about %s: sluice restore %s --state %s", units.Count(d.Offsets, "offset"), d.Until.Format(time.RFC3339), d.Name, d.State))
 	}
 	list(w, "Deleted topics that can be restored:", deleted)
 	var records []string
 	for _, d := range r.DeletedRecords {
-		records = append(records, fmt.Sprintf("%d offsets, until about %s: sluice restore %s", d.Offsets, d.Until.Format(time.RFC3339), d.Topic))
+		records = append(records, fmt.Sprintf("%s, until about %s: sluice restore %s", units.Count(d.Offsets, "offset"), d.Until.Format(time.RFC3339), d.Topic))
 	}
 	list(w, "Expired or purged records that can be restored:", records)
 	list(w, "Notes:", r.Notes)
@@ -78,8 +79,8 @@ func writeContents(w io.Writer, r *backup.Report) error {
 	if err := table.Write(w); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\nAlso %s, %s, %s, %s and %s.\n", output.Count(r.Groups, "group"), output.Count(r.Users, "user"),
-		output.Count(r.ACLs, "ACL"), output.Count(r.Quotas, "quota"), output.Count(r.Schemas, "schema record"))
+	fmt.Fprintf(w, "\nAlso %s, %s, %s, %s and %s.\n", units.Count(r.Groups, "group"), units.Count(r.Users, "user"),
+		units.Count(r.ACLs, "ACL"), units.Count(r.Quotas, "quota"), units.Count(r.Schemas, "schema record"))
 	return nil
 }
 

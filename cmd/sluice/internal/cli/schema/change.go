@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/schemas"
 	"sluice/internal/schema"
+	"sluice/internal/units"
 )
 
 func newRegister() *cobra.Command {
@@ -170,7 +171,7 @@ records stay readable. After --permanent they cannot, unless another subject has
 			return deleted{args[0], numbers, *permanent}, err
 		},
 		text: func(w io.Writer, d deleted) error {
-			what := output.Count(len(d.Versions), "version")
+			what := units.Count(len(d.Versions), "version")
 			if version != 0 && len(d.Versions) > 0 {
 				what = fmt.Sprint("version ", d.Versions[0])
 			}

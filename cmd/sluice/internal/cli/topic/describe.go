@@ -19,6 +19,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
+	"sluice/internal/units"
 )
 
 // describedTopic is the output of `sluice topic describe` for one topic.
@@ -179,7 +180,7 @@ func (d describedTopic) troubled() bool {
 }
 
 func (d describedTopic) write(w io.Writer) error {
-	fmt.Fprintf(w, "%s  id %s  %s\n", d.Topic, d.ID, output.Count(len(d.Partitions), "partition"))
+	fmt.Fprintf(w, "%s  id %s  %s\n", d.Topic, d.ID, units.Count(len(d.Partitions), "partition"))
 	table := output.NewTable("PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "START", "END")
 	var problems []string
 	for _, p := range d.Partitions {

@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
+	"sluice/internal/units"
 )
 
 // NewCommand is `sluice topic`.
@@ -105,7 +106,7 @@ default.replication.factor. On success, clients can produce immediately.`,
 					case dryRun && !r.exists:
 						fmt.Fprintf(w, "%s could be created\n", r.Topic)
 					case r.Changed:
-						fmt.Fprintf(w, "created %s, %s\n", r.Topic, output.Count(int(r.Partitions), "partition"))
+						fmt.Fprintf(w, "created %s, %s\n", r.Topic, units.Count(int(r.Partitions), "partition"))
 					default:
 						fmt.Fprintf(w, "%s already exists\n", r.Topic)
 					}
