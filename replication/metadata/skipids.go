@@ -37,9 +37,15 @@ func (m *Machine) skipIDsIfSchemasLost(records []logrecord.ClusterRecord) []logr
 	if !exists {
 		return records
 	}
+	registering := NoBroker
+	for _, r := range records {
+		if registration, is := r.(*logrecord.RegisterBrokerRecord); is {
+			registering = BrokerID(registration.BrokerID)
+		}
+	}
 	loses := func(r logrecord.ClusterRecord) bool {
 		change, is := r.(*logrecord.PartitionChangeRecord)
-		return is && change.TopicID == t.ID && change.PartitionID == 0 && t.Partitions[0].mayLoseRecords(change)
+		return is && change.TopicID == t.ID && change.PartitionID == 0 && t.Partitions[0].mayLoseRecords(change, registering)
 	}
 	if !slices.ContainsFunc(records, loses) {
 		return records
@@ -47,13 +53,16 @@ func (m *Machine) skipIDsIfSchemasLost(records []logrecord.ClusterRecord) []logr
 	return append(m.skipIDs(m.next.nextProducerID), records...)
 }
 
-// mayLoseRecords reports whether a change lets a replica lead that may lack committed records.
-func (p *Partition) mayLoseRecords(change *logrecord.PartitionChangeRecord) bool {
+// mayLoseRecords reports whether a change lets a replica lead that may lack committed records. registering is
+// the broker whose registration causes the change, or NoBroker.
+func (p *Partition) mayLoseRecords(change *logrecord.PartitionChangeRecord, registering BrokerID) bool {
 	complete := slices.Concat(p.ISR, p.ELR)
 	// The return of the last leader after a crash counts as unclean too. It is routine on a single broker,
 	// whose schema IDs must stay consecutive. If its log has lost records, that broker asks for an epoch itself.
-	if len(complete) == 0 && len(p.LastKnownELR) == 1 {
-		complete = p.LastKnownELR
+	// The last eligible replica may report its own crash in this operation. If it still counted, the order in
+	// which crashed brokers return would decide whether an epoch begins.
+	if len(without(complete, registering)) == 0 && len(p.LastKnownELR) == 1 {
+		complete = append(complete, p.LastKnownELR[0])
 	}
 	if leader := BrokerID(change.Leader); leader >= 0 && !slices.Contains(complete, leader) {
 		return true
