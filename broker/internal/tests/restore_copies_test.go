@@ -140,6 +140,7 @@ func TestCompactedTopic_ComesBackOnEveryReplica(t *testing.T) {
 		w.configure("t", "sluice.backup.enable", new("true"))
 		w.sleep(10 * time.Second)
 		w.apply("topics: [{name: t, partitions: 3}]")
+		w.sleep(time.Second) // or the new client may ask a broker that still has two partitions
 		w.Kafka = w.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		w.set("t", 2, "added=1")
 		producer := w.client(kgo.TransactionalID("p"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
