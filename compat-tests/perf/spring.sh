@@ -5,9 +5,10 @@
 # Each class sends a record to the application of compat-tests/jvm/spring and waits for its listener. One suite has
 # a context for each class, as with @DirtiesContext or differing attributes. The other has one cached context.
 # A run is a JVM from start to exit. The broker's share is a run's time minus that of the same suite without the
-# annotation, whose clients use a broker that is already running. A first round is discarded.
+# annotation, whose clients use a broker that is already running. A first round is discarded. The cached
+# suite runs three times as many rounds, because the share in it is small beside the noise.
 #
-#   CLASSES (20)   ROUNDS (5)   BOOT (4.2.0: a release of Spring Boot 4)   SLUICE (bin/sluice)
+#   CLASSES (20)   ROUNDS (5)   SUITES (own cached)   BOOT (4.2.0: a release of Spring Boot 4)   SLUICE (bin/sluice)
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 classes=${CLASSES:-20} rounds=${ROUNDS:-5} boot=${BOOT:-4.2.0} binary=$(realpath "${SLUICE:-bin/sluice}")
@@ -95,19 +96,20 @@ measure() ( # CONTEXT BROKER: prints the milliseconds of one run
   echo $(($(date +%s%3N) - began))
 )
 
-for ((round = 0; round <= rounds; round++)); do
-  order=(kafka running sluice)
-  ((round % 2)) || order=(sluice running kafka)
-  for context in own cached; do
+declare -A last_round=([own]=$rounds [cached]=$((3 * rounds)))
+for context in ${SUITES:-own cached}; do
+  for ((round = 0; round <= last_round[$context]; round++)); do
+    order=(kafka running sluice)
+    ((round % 2)) || order=(sluice running kafka)
     for broker in "${order[@]}"; do
       ms=$(measure "$context" "$broker")
-      echo "round $round of $rounds, $context context, $broker: $ms ms" >&2
+      echo "round $round of ${last_round[$context]}, $context context, $broker: $ms ms" >&2
       ((round == 0)) || echo "$context $broker $ms" >> results
     done
   done
 done
 
-echo "$classes classes, Spring Boot $boot, seconds: the median and range of $rounds rounds. Load average at the end: $(cut -d ' ' -f 1 /proc/loadavg)."
+echo "$classes classes, Spring Boot $boot, seconds: the median and range of $rounds rounds, or ${last_round[cached]} with a cached context. Load average at the end: $(cut -d ' ' -f 1 /proc/loadavg)."
 echo
 python3 - <<'END'
 from collections import defaultdict
@@ -121,6 +123,8 @@ for line in open("results"):
 print("| suite | broker already running | `@EmbeddedKafka` | `@EmbeddedSluice` | Kafka's share | Sluice's share | ratio |")
 print("|---|---|---|---|---|---|---|")
 for context, title in ("own", "a context for each class"), ("cached", "one cached context"):
+    if (context, "sluice") not in seconds:
+        continue
     runs = [seconds[context, broker] for broker in ("running", "kafka", "sluice")]
     kafka, sluice = (median(run) - median(runs[0]) for run in runs[1:])
     ratio = f"{kafka / sluice:.1f}" if sluice > 0 else "none: Sluice's share is below the noise"

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.StringReader;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -35,15 +36,12 @@ record Cluster(Broker broker, Object embedded, Map<String, Object> properties) i
     private static final List<String> BINDER_CONFIGS = List.of("configuration", "producer-properties", "consumer-properties");
 
     static Cluster start(EmbeddedSluice options, UnaryOperator<String> resolve) {
-        String[] topics = Arrays.stream(options.topics()).map(resolve).toArray(String[]::new);
+        String[] topics = Arrays.stream(options.topics()).map(resolve).distinct().toArray(String[]::new);
         Broker broker = new Broker(options.count(), settings(options, resolve));
         try {
-            Object embedded = null;
-            if (hasEmbeddedKafkaBroker()) {
-                embedded = SluiceKafkaBroker.create(broker, options, topics);
-            } else if (topics.length > 0) { // A test that names no topics needs no kafka-clients.
-                new Topics(broker, options).create(topics);
-            }
+            // Kafka's admin client would take longer at its first use than the broker takes to start.
+            broker.createTopics(options.partitions(), options.count(), Duration.ofSeconds(options.adminTimeout()), topics);
+            Object embedded = hasEmbeddedKafkaBroker() ? SluiceKafkaBroker.create(broker, options, topics) : null;
             return new Cluster(broker, embedded, properties(broker, options));
         } catch (RuntimeException | LinkageError e) {
             broker.close();

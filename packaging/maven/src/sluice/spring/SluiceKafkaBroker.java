@@ -26,9 +26,9 @@ public final class SluiceKafkaBroker implements EmbeddedKafkaBroker {
     private SluiceKafkaBroker(Topics topics) { this.topics = topics; }
 
     /** Returns an Object, so that the verifier loads none of Spring's classes for the caller. */
-    static Object create(Broker broker, EmbeddedSluice options, String... names) {
+    static Object create(Broker broker, EmbeddedSluice options, String... existing) {
         SluiceKafkaBroker embedded = new SluiceKafkaBroker(new Topics(broker, options));
-        embedded.addTopics(names);
+        embedded.names.addAll(List.of(existing));
         return embedded;
     }
 

@@ -11,13 +11,11 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.errors.InterruptException;
 import sluice.Broker;
 
-/** Creates topics with the application's own kafka-clients. */
+/** Creates the topics that a test adds. It uses kafka-clients, because Spring's interface returns that library's exceptions. */
 record Topics(Broker broker, EmbeddedSluice options) {
     NewTopic[] describe(String... names) {
         return Arrays.stream(names).distinct().map(name -> new NewTopic(name, options.partitions(), (short) options.count())).toArray(NewTopic[]::new);
     }
-
-    void create(String... names) { check(tryCreate(describe(names))); }
 
     /** Returns for each topic why it was not created, or null. */
     Map<String, Exception> tryCreate(NewTopic... topics) {

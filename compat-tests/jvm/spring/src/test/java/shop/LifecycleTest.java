@@ -145,7 +145,7 @@ class LifecycleTest {
     void failedStartSaysWhyAndLeavesNoBroker() {
         assertThatThrownBy(() -> load(FailingApplication.class)).hasStackTraceContaining("the application fails");
         assertThatThrownBy(() -> load(FailingBeforeRefresh.class)).hasStackTraceContaining("the initializer fails");
-        assertThatThrownBy(() -> load(BadTopic.class)).hasStackTraceContaining("cannot create the topic no spaces");
+        assertThatThrownBy(() -> load(BadTopic.class)).hasStackTraceContaining("cannot create the topics [no spaces]");
         assertThatThrownBy(() -> load(BadPorts.class)).hasStackTraceContaining("consecutive");
         assertThatThrownBy(() -> load(BadConfig.class)).hasStackTraceContaining("num.partitions=many");
         assertThat(brokers()).isEqualTo(earlier);
