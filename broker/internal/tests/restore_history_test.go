@@ -4,6 +4,9 @@ package tests
 
 import (
 	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -225,5 +228,57 @@ func TestDeletedTopic_IsRestoredToATimeBeforeTheNextState(t *testing.T) {
 		w.settle()
 		w.Equal(w.missing(), "")
 		w.Equal(fmt.Sprint(w.committed("t", 0), w.pairs("keys", 0)), "[0=a] [0:k=good 1]")
+	})
+}
+
+// deleteAfterABadWrite deletes topic t, which the newest state still has, and returns a request for it without the bad record.
+func (w *restoreWorld) deleteAfterABadWrite() backup.Request {
+	w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+	w.fill("t", "a")
+	w.settle()
+	then := backup.Selection{Topics: []string{"t"}, At: time.Now()}
+	w.sleep(time.Second)
+	w.fill("t", "bad")
+	w.settle()
+	w.deleteTopic("t")
+	return backup.Request{Selection: then}
+}
+
+func TestDeletedTopic_IsNotRestoredToATimeWhileNoStateCanBeStored(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		request := w.deleteAfterABadWrite()
+		// The store can still be read, but it creates no object without its lock.
+		lock := filepath.Join(s.bucket, "+lock")
+		w.Must(os.Remove(lock))
+		w.Must(os.Mkdir(lock, 0o700))
+		w.Contains(w.refusal(request), "the newest backup still has the deleted topic")
+
+		w.Must(os.Remove(lock))
+		w.Equal(w.command(request).Failures, "[]")
+		w.settle()
+		w.Equal(fmt.Sprintf("%q %v", w.missing(), w.committed("t", 0)), `"" [0=a]`)
+	})
+}
+
+// A broker that has started from a copy of its disk may lack a topic that nobody has deleted.
+func TestFencedCluster_StoresNoStateForARestoreToATime(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		original := machine{dir: t.TempDir()}
+		w := s.start(original)
+		w.apply("topics: [{name: other, configs: {" + tiered + "}}]")
+		w.settle()
+		w.halt()
+		copied := s.copyOf(original)
+		w = s.start(original)
+		request := w.deleteAfterABadWrite()
+		w.halt()
+		before := s.contents()
+
+		stale := s.start(copied)
+		stale.settle()
+		stale.Equal(stale.fenced(), "true")
+		stale.Contains(stale.refusal(request), `{"error":"this cluster no longer writes to`) // and no advice to try again
+		stale.Equal(maps.Equal(s.contents(), before), "true")
 	})
 }
