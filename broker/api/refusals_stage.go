@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/refusal"
+	"sluice/internal/client"
 	"sluice/internal/client/health"
 )
 
@@ -25,9 +26,9 @@ func unattendedOf(request kmsg.Request) unattended {
 	case *kmsg.FetchRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest:
 		return unattended{kind: health.RefusedFetch}
 	case *kmsg.ShareFetchRequest:
-		return unattended{health.RefusedFetch, orEmpty(r.GroupID)}
+		return unattended{health.RefusedFetch, client.Text(r.GroupID)}
 	case *kmsg.ShareAcknowledgeRequest:
-		return unattended{health.RefusedAcknowledgements, orEmpty(r.GroupID)}
+		return unattended{health.RefusedAcknowledgements, client.Text(r.GroupID)}
 	case *kmsg.OffsetCommitRequest:
 		return unattended{health.RefusedOffsets, r.Group}
 	case *kmsg.AddOffsetsToTxnRequest:
@@ -61,13 +62,6 @@ func unattendedOf(request kmsg.Request) unattended {
 		return unattended{health.RefusedGroup, r.CoordinatorKey}
 	}
 	return unattended{}
-}
-
-func orEmpty(text *string) string {
-	if text == nil {
-		return ""
-	}
-	return *text
 }
 
 // noteUnattended keeps what reportErrors needs of the request.

@@ -194,7 +194,7 @@ test('a shorter retention names its loss first', async (tab, sluice) => {
   await tab.press('Edit', tab.row('retention.ms'))
   await tab.fill({ Value: '60000' })
   await tab.press('Save')
-  await tab.sees('retention deletes 1 offsets of topic aged')
+  await tab.sees('retention deletes 1 offset of topic aged')
   await tab.press('Accept the loss')
   await tab.sees('60000 · 1 min')
 })

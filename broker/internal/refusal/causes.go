@@ -207,8 +207,8 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the broker does not lead the partition", change: "check that the partition has a leader, and that the client reaches it", retried: true}
 	case kerr.KafkaStorageError:
 		return cause{
-			reason: "the partition's disk is full or has failed", setting: "log.dirs (with --ephemeral, sluice.ephemeral.max.bytes)",
-			change: checkLog, retried: true,
+			reason: "the partition's disk is full or has failed", setting: "log.dirs",
+			change: "free space on that disk or replace it; with --ephemeral, raise sluice.ephemeral.max.bytes", retried: true,
 		}
 	case kerr.OutOfOrderSequenceNumber:
 		return cause{reason: "an earlier batch of the producer is missing", change: "restart the producer", retried: true}

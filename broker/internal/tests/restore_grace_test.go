@@ -34,7 +34,7 @@ func TestGrace_AMistakenRetentionIsUndone(t *testing.T) {
 		w.Equal(fmt.Sprint(w.logStart(), len(w.objects("t-*/0/*.log"))), "2 2")
 		listed := w.command(backup.Request{DryRun: true}).DeletedRecords
 		w.Equal(fmt.Sprint(len(listed), listed[0].Topic, listed[0].Offsets), "1t2")
-		w.Contains(w.restore("t").Notes, "2 offsets of topic t stay deleted")
+		w.Contains(w.restore("t").Notes, "topic t does not get back 2 offsets")
 
 		w.configure("t", "retention.ms", new("-1"))
 		w.fill("t", "c")

@@ -15,6 +15,7 @@ import (
 	"sluice/broker/internal/service/restore/logplan"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/backup"
+	"sluice/internal/units"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/grace"
 	"sluice/replication/metadata"
@@ -79,11 +80,12 @@ func (r *run) findUndeletionsOf(ctx context.Context, t *backup.Recoverable) erro
 	r.report.ExpiredAgain += expired
 	if offsets > 0 {
 		r.report.DeletedRecords = slices.DeleteFunc(r.report.DeletedRecords, func(d backup.DeletedRecords) bool { return d.Topic == t.Name && !r.view.DryRun })
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("%d offsets of topic %s, which retention or a purge had deleted, come back", offsets, t.Name))
+		r.report.Notes = append(r.report.Notes, fmt.Sprintf("topic %s gets back %s, which retention or a purge had deleted",
+			t.Name, units.Count(offsets, "offset")))
 	}
 	if expired > 0 {
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("%d offsets of topic %s stay deleted, because its retention would delete them again: "+
-			"raise that, and restore again", expired, t.Name))
+		r.report.Notes = append(r.report.Notes, fmt.Sprintf("topic %s does not get back %s, which its retention would delete again: "+
+			"raise the retention, and restore again", t.Name, units.Count(expired, "offset")))
 	}
 	return nil
 }

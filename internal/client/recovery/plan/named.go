@@ -36,7 +36,7 @@ func (p *clusterPlanner) offerUndeletions(r *backup.Report) {
 		p.note(text, fmt.Sprintf("the deleted topic %s (%s)", d.Name, units.Count(d.Offsets, "offset")), d.Until.UTC().Format(time.RFC3339), arguments)
 	}
 	for _, d := range r.DeletedRecords {
-		p.note(text, fmt.Sprintf("%d offsets that were deleted from topic %s", d.Offsets, d.Topic), d.Until.UTC().Format(time.RFC3339), d.Topic)
+		p.note(text, fmt.Sprintf("%s of topic %s", units.Count(d.Offsets, "deleted offset"), d.Topic), d.Until.UTC().Format(time.RFC3339), d.Topic)
 	}
 }
 
@@ -57,10 +57,10 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 		p.undelete(n, Loss{"topic " + n.Topic, fmt.Sprintf("the records of topic %s that had not been uploaded; new records reuse their offsets, "+
 			"and an application that has produced them does not go back", n.Topic)})
 	case r.ExpiredAgain > 0 && r.Undeleted == 0:
-		p.happened("the retention of topic %s would delete its %d deleted offsets again", n.Topic, r.ExpiredAgain)
+		p.happened("the retention of topic %s would delete its %s again", n.Topic, units.Count(r.ExpiredAgain, "deleted offset"))
 		p.add(Step{Action: Fix, Text: "raise the retention of topic " + n.Topic})
 	case r.Undeleted > 0:
-		p.happened("%d offsets of topic %s have been deleted", r.Undeleted, n.Topic)
+		p.happened("retention or a purge has deleted %s of topic %s", units.Count(r.Undeleted, "offset"), n.Topic)
 		p.undelete(n)
 	case slices.ContainsFunc(r.Deleted, func(d backup.Deletion) bool { return d.Name == n.Topic }):
 		p.happened("topic %s has been deleted, and created again", n.Topic)

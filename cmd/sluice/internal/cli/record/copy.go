@@ -22,6 +22,7 @@ import (
 	"sluice/internal/client/pipeline"
 	"sluice/internal/client/replay"
 	"sluice/internal/client/schemas"
+	"sluice/internal/units"
 )
 
 type copyFlags struct {
@@ -259,7 +260,7 @@ func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
 	case err != nil:
 		err = c.explain(err)
 	case state.Deleted > deletedBefore:
-		err = fmt.Errorf("%s deleted %d offsets of the range before they were read", c.Source, state.Deleted-deletedBefore)
+		err = fmt.Errorf("%s deleted %s of the range before they were read", c.Source, units.Count(state.Deleted-deletedBefore, "offset"))
 	}
 	if !errors.Is(err, errCannotSave) {
 		err = errors.Join(err, saved.save())

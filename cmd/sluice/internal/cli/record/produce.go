@@ -26,6 +26,7 @@ import (
 	"sluice/internal/client/pipeline"
 	"sluice/internal/client/schemas"
 	"sluice/internal/recordjson"
+	"sluice/internal/units"
 )
 
 // producing are the flags that produce and perf produce share.
@@ -356,12 +357,7 @@ func warn(stderr io.Writer, text string) {
 	fmt.Fprintln(stderr, "sluice:", output.Clean(text)) //nolint:errcheck // a warning
 }
 
-func recordCount(n int) string {
-	if n == 1 {
-		return "1 record"
-	}
-	return fmt.Sprintf("%d records", n)
-}
+func recordCount(n int) string { return units.Count(n, "record") }
 
 func explainProduce(c *connect.Client, topic string, err error) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
