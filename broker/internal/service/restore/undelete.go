@@ -15,9 +15,9 @@ import (
 	"sluice/broker/internal/service/restore/logplan"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/backup"
-	"sluice/internal/units"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/grace"
+	"sluice/internal/units"
 	"sluice/replication/metadata"
 )
 
