@@ -74,6 +74,7 @@ type mixed struct {
 	registries []*sr.Client
 
 	workloads []workload // in the order of their start
+	schemas   *registryHistory
 
 	// The loops of repeat run until stopLoops, and finish the round that they are in.
 	loops     sync.WaitGroup

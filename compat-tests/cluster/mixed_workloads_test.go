@@ -359,6 +359,7 @@ func (m *mixed) startSQS() {
 // startSchemas runs the clients of TestSchemasUnderFaults on a fixed number of schemas.
 func (m *mixed) startSchemas() {
 	h := &registryHistory{t: m.t, began: time.Now(), schemas: 20, pause: 4 * mixedPace, nodes: m.registries}
+	m.schemas = h
 	m.must(m.registry(0, "admin").SetCompatibility(m.t.Context(), sr.SetCompatibility{Level: sr.CompatNone})[0].Err)
 	client := func(id int) func(context.Context) {
 		random := rand.New(rand.NewPCG(m.random.Uint64(), 0))

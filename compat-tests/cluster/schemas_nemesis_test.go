@@ -25,6 +25,7 @@ import (
 const (
 	registryClients  = 5
 	registrySubjects = 3
+	idsPerEpoch      = 1_000_000 // that the registry skips when it may have lost the record of an ID
 )
 
 // TestSchemasUnderFaults kills brokers while clients, which choose a node at random for each request,
@@ -116,6 +117,7 @@ type registryHistory struct {
 	nodes     []*sr.Client
 	schemas   int           // the most that the clients register
 	pause     time.Duration // the longest before an attempt
+	idEpochs  bool          // something else begins ID epochs during the run
 	completed atomic.Int64
 
 	mu         sync.Mutex
@@ -124,10 +126,27 @@ type registryHistory struct {
 
 // judge checks the history once the clients have ended.
 func (h *registryHistory) judge() {
+	if h.idEpochs {
+		h.removeEpochs()
+	}
 	if result := porcupine.CheckOperationsTimeout(registryModel, h.operations, 5*time.Minute); result != porcupine.Ok {
 		h.t.Fatalf("the history of %d registry requests: %s", len(h.operations), result)
 	}
 	h.t.Logf("%d registry requests are linearizable", len(h.operations))
+}
+
+// removeEpochs makes the IDs consecutive, as the model expects them. A schema must keep its whole ID.
+func (h *registryHistory) removeEpochs() {
+	ids := map[int]int{}
+	for i, operation := range h.operations {
+		schema, response := operation.Input.(registryRequest).schema, operation.Output.(registryResponse)
+		if first, seen := ids[schema]; seen && first != response.id {
+			h.t.Fatalf("schema %d has the IDs %d and %d", schema, first, response.id)
+		}
+		ids[schema] = response.id
+		response.id %= idsPerEpoch
+		h.operations[i].Output = response
+	}
 }
 
 // work repeats each request until it succeeds. A registration is idempotent, so its attempts count as one.

@@ -37,6 +37,7 @@ func (m *mixed) startChurn(mirrorSource string) {
 	m.repeat("topics that the balancer has moved", 15*time.Second, m.churnLopsided)
 	m.repeat("short-lived SQS queues", 10*time.Second, m.churnQueue)
 	m.repeat("short-lived subjects", 5*time.Second, m.churnSubject)
+	m.schemas.idEpochs = true // by the deletion of a mirror that still copies
 	m.repeat("short-lived mirrors", 20*time.Second, func(round int) error { return m.churnMirror(mirrorSource, round) })
 	m.repeat("rounds of abandoned connections", 3*time.Second, m.churnConnections)
 }
