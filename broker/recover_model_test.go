@@ -41,7 +41,13 @@ var (
 //
 // A seed fixes the losses, but not the order of the nodes' goroutines.
 func TestRecoverModel(t *testing.T) {
-	for seed := *recoverFirst; seed < *recoverFirst+*recoverSeeds; seed++ {
+	seeds := []int{173} // The comparison with an emptied bucket directly follows an election.
+	for n := range *recoverSeeds {
+		if seed := *recoverFirst + n; !slices.Contains(seeds, seed) {
+			seeds = append(seeds, seed)
+		}
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			atDisaster(t, 4, seed%3 == 2, seed%5 != 4, func(d *disaster) {
 				e := newEstate(d)

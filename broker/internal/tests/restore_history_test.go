@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"sluice/broker"
 	"sluice/internal/bucket/backup"
 )
 
@@ -75,6 +76,22 @@ func TestWrongClock_NeitherHidesNorRevivesATopic(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestoreToATime_NeedsTheLeadersToRespond(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		w := s.start(machine{})
+		request := w.spoilTopic()
+		w.Must(w.Controls.MoveLeader(w.Context(), "t", 0, 2)) // no fault hits a broker's request to itself
+		silence := broker.Fault{ClientID: "broker-3-restore", Drop: "before"}
+		w.Must(w.Controls.AddFault(silence))
+		w.Contains(w.command(request).Failures, "topic t may have later records: the leader of t-0 does not respond")
+
+		w.Controls.ClearFaults()
+		silence.Count = 3
+		w.Must(w.Controls.AddFault(silence))
+		w.Contains(w.command(request).Failures, "topic t has later records")
+	})
 }
 
 func TestRestoreToATime(t *testing.T) {
@@ -231,8 +248,8 @@ func TestDeletedTopic_IsRestoredToATimeBeforeTheNextState(t *testing.T) {
 	})
 }
 
-// deleteAfterABadWrite deletes topic t, which the newest state still has, and returns a request for it without the bad record.
-func (w *restoreWorld) deleteAfterABadWrite() backup.Request {
+// spoilTopic ends topic t with a bad record, which the newest state has. It returns a request for the time before.
+func (w *restoreWorld) spoilTopic() backup.Request {
 	w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
 	w.fill("t", "a")
 	w.settle()
@@ -240,14 +257,14 @@ func (w *restoreWorld) deleteAfterABadWrite() backup.Request {
 	w.sleep(time.Second)
 	w.fill("t", "bad")
 	w.settle()
-	w.deleteTopic("t")
 	return backup.Request{Selection: then}
 }
 
 func TestDeletedTopic_IsNotRestoredToATimeWhileNoStateCanBeStored(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})
-		request := w.deleteAfterABadWrite()
+		request := w.spoilTopic()
+		w.deleteTopic("t")
 		// The store can still be read, but it creates no object without its lock.
 		lock := filepath.Join(s.bucket, "+lock")
 		w.Must(os.Remove(lock))
@@ -271,7 +288,8 @@ func TestFencedCluster_StoresNoStateForARestoreToATime(t *testing.T) {
 		w.halt()
 		copied := s.copyOf(original)
 		w = s.start(original)
-		request := w.deleteAfterABadWrite()
+		request := w.spoilTopic()
+		w.deleteTopic("t")
 		w.halt()
 		before := s.contents()
 

@@ -50,16 +50,13 @@ func (r *run) findLostObjects(ctx context.Context) error {
 			harmed[c.Topic] = true
 		}
 	}
-	led := ledPartitions(existing(r.Image(), slices.Sorted(maps.Keys(harmed))...))
-	starts, localStarts := r.listOffsets(ctx, led, earliest), r.listOffsets(ctx, led, earliestLocal)
+	led, offsets, err := r.awaitOffsets(ctx, slices.Sorted(maps.Keys(harmed)), earliest, earliestLocal)
+	if err != nil {
+		return fmt.Errorf("the store has lost segments, and %w", err)
+	}
 	for _, p := range led {
-		key := catalog.Key{TopicID: p.topic.ID, Index: p.index}
-		start, hasStart := starts[key]
-		localStart, hasLocalStart := localStarts[key]
-		if !hasStart || !hasLocalStart {
-			return fmt.Errorf("the store has lost segments of topic %s, and the leader of partition %d does not respond", p.topic.Name, p.index)
-		}
-		r.reportUnreadable(p, start, plan.FindUnreadable(copies[key], start, localStart))
+		start, localStart := offsets[earliest][p.key()], offsets[earliestLocal][p.key()]
+		r.reportUnreadable(p, start, plan.FindUnreadable(copies[p.key()], start, localStart))
 	}
 	return nil
 }

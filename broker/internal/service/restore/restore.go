@@ -183,7 +183,12 @@ func (r *run) refuseLaterRecords(ctx context.Context) {
 		return
 	}
 	r.survey.Topics = slices.DeleteFunc(r.survey.Topics, func(t *backup.Recoverable) bool {
-		for k, end := range r.listOffsets(ctx, ledPartitions(existing(r.Image(), t.Name)), highWatermark) {
+		_, ends, err := r.awaitOffsets(ctx, []string{t.Name}, highWatermark)
+		if err != nil { // the restore would succeed, and leave the later records in place
+			r.fail("topic %s may have later records: %v", t.Name, err)
+			return true
+		}
+		for k, end := range ends[highWatermark] {
 			// An earlier run has written a marker for each open transaction.
 			if h := cmp.Or(t.Heads[k.Index], &backup.Head{}); end > h.EndOffset+int64(len(h.Open)) {
 				r.fail("topic %s has later records: delete it and restore again, or read it as it was with `sluice serve --drill URL --at TIME`", t.Name)
