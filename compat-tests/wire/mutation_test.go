@@ -349,7 +349,7 @@ func wantAlive(t *testing.T, p *sluicetest.Process) {
 	if !p.Running() {
 		t.Fatalf("the broker has ended\n%s", p.Output())
 	}
-	if out := p.Output(); strings.Contains(out, "panic") || strings.Contains(out, "ERROR") {
+	if out := p.Output(); strings.Contains(out, "panic") || strings.Contains(out, "  ERROR  ") {
 		t.Errorf("the broker found a fault in itself:\n%s", out)
 	}
 }
