@@ -126,8 +126,8 @@ var operationsOf = map[ResourceType][]Operation{
 // Operations returns the operations that apply to a type. The slice must not be modified.
 func (t ResourceType) Operations() []Operation { return operationsOf[t] }
 
-// implies reports whether allowing o also allows other. Denials imply nothing.
-func (o Operation) implies(other Operation) bool {
+// Implies reports whether allowing o also allows other. Denials imply nothing.
+func (o Operation) Implies(other Operation) bool {
 	return other == Describe && (o == Read || o == Write || o == Delete || o == Alter) ||
 		other == DescribeConfigs && o == AlterConfigs
 }

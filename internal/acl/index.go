@@ -118,7 +118,7 @@ func (s *search) visit(principals *byPrincipal) {
 				continue
 			}
 			named := r.Operation == s.operation || r.Operation == All
-			if r.Permission == Allow && (named || r.Operation.implies(s.operation)) {
+			if r.Permission == Allow && (named || r.Operation.Implies(s.operation)) {
 				s.allow = &r.Binding
 			} else if named {
 				s.deny = &r.Binding

@@ -62,7 +62,9 @@ func shutsOut(rights []acl.Binding) func(acl.Binding) bool {
 // limits reports whether a DENY takes back any part of a right.
 func limits(deny, right acl.Binding) bool {
 	sharesPrincipal := deny.Principal == right.Principal || isForEveryone(deny) || isForEveryone(right)
-	return deny.Permission == acl.Deny && sharesPrincipal && sharesOperation(deny, right) && (includes(deny, right) || includes(right, deny))
+	// A right to read also allows DESCRIBE, so it would be wider without a DENY of that.
+	deniesPart := sharesOperation(deny, right) || right.Operation.Implies(deny.Operation)
+	return deny.Permission == acl.Deny && sharesPrincipal && deniesPart && (includes(deny, right) || includes(right, deny))
 }
 
 // includes reports whether outer names every resource that inner names.

@@ -281,7 +281,7 @@ func (s *script) configs() []string {
 	return append([]string{fmt.Sprintf("set %v, unset %v, kept %v", p.Set, p.Unset, p.Kept)}, s.findings(ConfigFindings("t", source, s.pairs("local")))...)
 }
 
-// bindings reads [!]USER:TYPE:NAME[:OPERATION], where ! denies and a name that ends in ... is a prefix.
+// bindings reads [!]USER:TYPE:NAME[:OPERATION[:HOST]], where ! denies and a name that ends in ... is a prefix.
 func (s *script) bindings(name string) (all []acl.Binding) {
 	types := map[string]acl.ResourceType{"topic": acl.Topic, "group": acl.Group, "txn": acl.TransactionalID, "cluster": acl.Cluster}
 	for _, word := range s.words(name) {
@@ -291,6 +291,9 @@ func (s *script) bindings(name string) (all []acl.Binding) {
 		b := acl.Binding{Type: types[parts[1]], Pattern: acl.Literal, Name: parts[2], Principal: "User:" + parts[0], Host: "*", Operation: acl.Read, Permission: acl.Allow}
 		if len(parts) > 3 {
 			b.Operation, _ = acl.ParseOperation(parts[3])
+		}
+		if len(parts) > 4 {
+			b.Host = parts[4]
 		}
 		if denies {
 			b.Permission = acl.Deny
@@ -321,7 +324,11 @@ func (s *script) acls() []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	return append(s.findings(p.Findings()), fmt.Sprintf("owns %d, restores %d", len(p.Owned), len(p.Restored)))
+	lines := append(s.findings(p.Findings()), fmt.Sprintf("owns %d, restores %d", len(p.Owned), len(p.Restored)))
+	if s.HasArg("count-fences") {
+		lines = append(lines, fmt.Sprintf("remembers %d fences", len(p.Fences)))
+	}
+	return lines
 }
 
 func (s *script) stage() *mirror.Stage {
@@ -386,6 +393,9 @@ func (s *script) auditTopic() []string {
 	if s.HasArg("leaderless") {
 		c.Original = Original{Err: errors.New("no leader")}
 	}
+	if s.HasArg("partly-listed") {
+		c.Original.Err = errors.New("no last stable offset")
+	}
 	if s.HasArg("skipped") {
 		c.Report.Skipped = []mirror.Range{span(s.arg("skipped"))}
 	}
@@ -424,6 +434,22 @@ func TestOnlyHere_NamesStayText(t *testing.T) {
 func TestFewOf(t *testing.T) {
 	found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers+3))
 	if last := found[len(found)-1]; len(found) != listedLeftovers+1 || !last.OnlyHere || !strings.HasSuffix(last.Detail, ": 3") {
+		t.Error(found)
+	}
+}
+
+func TestOnlyHere_NamesTheLongestCommandWhole(t *testing.T) {
+	const command = "sluice group delete"
+	longest := strings.Repeat("a", maxCommandBytes-len(command+" "))
+	for name, want := range map[string]string{longest: command + " " + longest, longest + "a": command} {
+		if f := GroupOnlyHere(name); !strings.HasSuffix(f.Detail, "`"+want+"`") {
+			t.Errorf("a name of %d bytes: %s", len(name), f.Detail)
+		}
+	}
+}
+
+func TestFewOf_CountsNothingIfAllAreListed(t *testing.T) {
+	if found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers)); len(found) != listedLeftovers {
 		t.Error(found)
 	}
 }

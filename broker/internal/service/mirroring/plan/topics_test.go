@@ -14,3 +14,16 @@ func TestNextPartitions_StaysWithinOneRequest(t *testing.T) {
 		t.Errorf("got %v, want %v", steps, want)
 	}
 }
+
+func TestValidates(t *testing.T) {
+	for key, want := range map[string]bool{
+		"confluent.value.schema.validation":        true,
+		"confluent.key.subject.name.strategy":      true,
+		"confluent.schema.validation.context.name": false,
+		"retention.ms": false,
+	} {
+		if got := Validates(key); got != want {
+			t.Errorf("%s: got %v", key, got)
+		}
+	}
+}
