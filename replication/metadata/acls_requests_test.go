@@ -83,14 +83,15 @@ func TestImage_ACLs(t *testing.T) {
 
 func TestDeleteACLs_LimitsTheTextThatItRepeats(t *testing.T) {
 	m, long := newACLMachine(t, LatestMetadataVersion), numberedACL(1)
-	long.Name = string(slices.Repeat([]byte("x"), maxRepeatedACLBytes/1000))
+	const repeats = 1024
+	long.Name = string(slices.Repeat([]byte("x"), maxRepeatedACLBytes/repeats-len(long.Principal)-len(long.Host)))
 	m.create(long)
-	filters := slices.Repeat([]acl.Filter{acl.Everything()}, 1001)
-	if _, code := m.remove(filters...); code != kerr.PolicyViolation.Code {
+	most := slices.Repeat([]acl.Filter{acl.Everything()}, 1+repeats)
+	if _, code := m.remove(append(most, acl.Everything())...); code != kerr.PolicyViolation.Code {
 		t.Errorf("too much text: code %d", code)
 	}
-	if _, code := m.remove(filters[:990]...); code != 0 {
-		t.Errorf("less text: code %d", code)
+	if _, code := m.remove(most...); code != 0 {
+		t.Errorf("the most text: code %d", code)
 	}
 }
 
@@ -111,7 +112,11 @@ func TestDeleteACLs_WorkLimits(t *testing.T) {
 	if _, code := m.remove(append(most, nothing)...); code != kerr.PolicyViolation.Code {
 		t.Errorf("too many comparisons: code %d", code)
 	}
-	if _, code := m.remove(slices.Repeat([]acl.Filter{acl.Everything()}, maxACLMatches/stored)...); code != 0 {
+	most = slices.Repeat([]acl.Filter{acl.Everything()}, maxACLMatches/stored)
+	if _, code := m.remove(append(most, bindings[0].Filter())...); code != kerr.PolicyViolation.Code {
+		t.Errorf("too many matches: code %d", code)
+	}
+	if _, code := m.remove(most...); code != 0 {
 		t.Errorf("the most matches: code %d", code)
 	}
 }

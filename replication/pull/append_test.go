@@ -48,3 +48,41 @@ func TestAppend_FlushesOverlap(t *testing.T) {
 		t.Errorf("%v appends overlapped, and the next Fetch is at %v", overlapped, offsets)
 	}
 }
+
+// recordingLog keeps what it was last given to append.
+type recordingLog struct {
+	*epochLog
+	fetched partition.Fetched
+}
+
+func (l *recordingLog) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
+	l.fetched = f
+	return l.epochLog.AppendFetched(f, nowMs)
+}
+
+func TestAppend_PassesOnRestoredTo(t *testing.T) {
+	offset := []byte{0, 0, 0, 0, 0, 0, 1, 2}
+	for name, test := range map[string]struct {
+		tag   uint32
+		value []byte
+		want  int64
+	}{
+		"the field":     {partition.RestoredToTag, offset, 258},
+		"another field": {partition.RestoredToTag + 1, offset, 0},
+		"a short value": {partition.RestoredToTag, offset[1:], 0},
+		"a long value":  {partition.RestoredToTag, append(offset, 3), 0},
+	} {
+		plan := New(Settings{BrokerEpoch: func() partition.BrokerEpoch { return 1 }, Limits: func() Limits { return limits }})
+		log := &recordingLog{epochLog: &epochLog{h: &harness{t: t}}}
+		plan.Assign(Assignment{Log: log})
+		fetched := kmsg.NewFetchResponseTopicPartition()
+		fetched.RecordBatches = []byte{0}
+		fetched.UnknownTags.Set(test.tag, test.value)
+		topic := kmsg.FetchResponseTopic{Partitions: []kmsg.FetchResponseTopicPartition{fetched}}
+		request, _ := plan.Next(1)
+		plan.Answered(request, &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{topic}}, nil, 1)
+		if log.end != 1 || log.fetched.RestoredTo != test.want {
+			t.Errorf("%s: the log ends at %d, and was given %+v", name, log.end, log.fetched)
+		}
+	}
+}
