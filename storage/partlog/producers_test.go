@@ -269,6 +269,93 @@ func TestProducerBudget_ForgottenProducersExpire(t *testing.T) {
 	expect(t, "searches", b.budget.Stats().Searches, 0)
 }
 
+// A transaction can end in a partition to which it wrote nothing.
+func TestProducerBudget_AMarkerHidesNoForgottenBatches(t *testing.T) {
+	b := newBounded(t, 8)
+	b.transact(1)
+	b.abort(1)
+	flood(t, b.Log, 100, 20)
+	b.abort(1)
+	expect(t, "searches for the marker", b.budget.Stats().Searches, 0)
+	b.transact(1)
+	expect(t, "searches and reports", []any{b.budget.Stats().Searches, len(b.unverified)}, "[1 0]")
+}
+
+func TestProducerBudget_AForgottenProducersRetrySharesNoWrite(t *testing.T) {
+	b := newBounded(t, 8)
+	flood(t, b.Log, 1, 20)
+	_, err := b.AppendTogether([]record.Batch{idempotent(t, 1, 0, 1000)}, 0, 1000)
+	expect(t, "error and end", []any{err, b.LogEndOffset()}, []any{ErrNotTogether, 20})
+}
+
+// A snapshot's trailer makes even a log without a budget search.
+func TestProducerBudget_ForgottenProducersOutliveIt(t *testing.T) {
+	b := newBounded(t, 8)
+	flood(t, b.Log, 1, 1)
+	b.roll()
+	flood(t, b.Log, 100, 20)
+	b.deleteBelow(1).restart(func() { b.o.Producers = nil })
+	retry := mustAppend(t, b.Log, idempotent(t, 100, 0, 1000), 1000)
+	unverified := mustAppend(t, b.Log, idempotent(t, 1, 1, 1000), 1000)
+	expect(t, "offsets", []int64{retry.BaseOffset, unverified.BaseOffset}, "[1 21]")
+}
+
+func TestProducerBudget_ForgetsNothingWithinItsLimit(t *testing.T) {
+	b := newBounded(t, 8)
+	flood(t, b.Log, 1, 8)
+	b.restart(nil)
+	expect(t, "stats", b.budget.Stats(), ProducerStats{Entries: 8, Limit: 8})
+}
+
+func TestProducerBudget_StartsOneTrimAtATime(t *testing.T) {
+	b := newBounded(t, 8)
+	trims := 0
+	b.background = func(func()) { trims++ }
+	for id := range record.ProducerID(12) {
+		b.transact(id)
+	}
+	expect(t, "trims", trims, 1)
+}
+
+// A log holds its lock while it waits for its disk.
+func TestProducerBudget_ATrimWaitsForNoLogWithinItsShare(t *testing.T) {
+	quiet := newBounded(t, 8)
+	flood(t, quiet.Log, 1, minProducersPerLog)
+	busy := mustOpen(t, Options{FS: quiet.mem, Dir: "/t-1", NowMs: 1000, Producers: quiet.budget})
+	quiet.mu.Lock()
+	defer quiet.mu.Unlock()
+	flood(t, busy, 1, 5)
+	expect(t, "stats", quiet.budget.Stats(), ProducerStats{Entries: 8, Limit: 8, Forgotten: 1, LastForgotten: ProducerEvent{"/t-1", 1000}})
+}
+
+func TestProducerBudget_ATrimForgetsNothingOfAClosedLog(t *testing.T) {
+	b := newBounded(t, 8)
+	flood(t, b.Log, 1, 8)
+	b.must(b.Close())
+	b.countedProducers.Store(8) // as the trim saw it before Close
+	b.trimProducers(4)
+	expect(t, "forgotten", b.budget.Stats().Forgotten, 0)
+}
+
+func TestLargestShare(t *testing.T) {
+	for _, test := range []struct {
+		counts      []int
+		total, want int
+	}{{[]int{10, 10}, 5, 2}, {[]int{10, 2}, 5, 3}, {[]int{10, 1}, 5, 4}, {[]int{1, 2}, 5, 5}} {
+		expect(t, test, largestShare(test.counts, test.total), test.want)
+	}
+}
+
+func TestVisitFrom_ReadsNoSegmentAfterItsEnd(t *testing.T) {
+	r := newRig(t, 2, 2, 2)
+	var visited []int64
+	r.must(r.visitFrom(1, func(header record.Batch) (bool, error) {
+		visited = append(visited, header.BaseOffset())
+		return header.BaseOffset() < 2, nil
+	}))
+	expect(t, "visited", visited, "[1 2]")
+}
+
 func TestOpen_ReportsADamagedProducerSnapshot(t *testing.T) {
 	r := newRig(t)
 	flood(t, r.Log, 1, 2)

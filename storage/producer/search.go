@@ -26,7 +26,8 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 		return false
 	}
 	if e := t.producers[b.ProducerID()]; e != nil {
-		// A follower does not search, so it knows a producer that has returned only by its newer batches.
+		// Neither a follower nor a marker searches, so the entry of a producer that has returned may have
+		// only its newer batches.
 		return e.epoch == b.ProducerEpoch() && e.window.lacksOlder(b.BaseSequence())
 	}
 	// The table has only the broker's time for such batches. Comparing the client's timestamp with that

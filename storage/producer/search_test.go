@@ -1,6 +1,7 @@
 package producer
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"testing"
@@ -52,6 +53,12 @@ func (h *history) transact(id record.ProducerID, sequence int32) {
 func (h *history) mark(id record.ProducerID, epoch record.ProducerEpoch) {
 	o := record.BuilderOptions{ProducerID: id, ProducerEpoch: epoch, BaseSequence: record.NoSequence, Transactional: true, Control: true}
 	h.add(h.build(o, record.ControlRecord(record.EndTxnMarker{}, 1000)))
+}
+
+// emptyLast leaves only the header of the last batch, as compaction does.
+func (h *history) emptyLast() {
+	const countAt = 57
+	binary.BigEndian.PutUint32(h.batches[len(h.batches)-1][countAt:], 0)
 }
 
 func (h *history) pad(n int) {
@@ -152,6 +159,37 @@ func TestSearch(t *testing.T) {
 		{"a gap before all forgotten batches", func(h *history) { h.pad(2); forget(h); h.remove(1) }, 4, 3, 1000, "sure: new"},
 		{"only a marker left", func(h *history) { h.transact(5, 0); h.mark(5, 0); h.Trim(0); h.remove(0) }, 5, 1, 1000, "unsure: new"},
 		{"a transaction without its entry", func(h *history) { forget(h); h.transact(4, 0); delete(h.producers, 4) }, 4, 1, 1000, "unsure: new"},
+		{"the first of two forgotten", func(h *history) { h.write(5, 0); h.pad(100); h.write(4, 0); h.Trim(0) }, 5, 0, 1000, "sure: duplicate of 0"},
+		{"a clock that went back", func(h *history) { h.add(h.batch(5, 0, 2000)); h.write(5, 1); h.Trim(0) }, 5, 0, 2000, "sure: duplicate of 0"},
+		{"fenced by its only marker", func(h *history) { h.mark(5, 1); h.Trim(0); h.Expire(1499, 500) }, 5, 1, 1000, "sure: *producer.InvalidProducerEpoch"},
+		{"returned and retries", func(h *history) { forget(h); h.write(5, 3) }, 5, 3, 1000, "unsearched: duplicate of 3"},
+		{"returned in a later epoch", func(h *history) {
+			forget(h)
+			h.add(h.build(record.BuilderOptions{ProducerID: 5, ProducerEpoch: 1, BaseSequence: 3}, record.Record{}))
+		}, 5, 2, 1000, "unsearched: *producer.InvalidProducerEpoch"},
+		{"returned with an open transaction", func(h *history) { forget(h); h.transact(5, 3) }, 5, 2, 1000, "sure: duplicate of 2"},
+		{"returned with a marker and goes on", func(h *history) { forget(h); h.mark(5, 0) }, 5, 3, 1000, "sure: new"},
+		{"returned with a marker and retries", func(h *history) { forget(h); h.mark(5, 0) }, 5, 2, 1000, "sure: duplicate of 2"},
+		{"a first batch after a marker", func(h *history) { forget(h); h.mark(4, 0) }, 4, 0, 1000, "unsearched: new"},
+		{"markers take no place in the window", func(h *history) {
+			for sequence := range int32(7) {
+				h.transact(5, sequence)
+				h.mark(5, 0)
+				h.pad(99)
+			}
+			h.Trim(0)
+		}, 5, 2, 1000, "sure: duplicate of 202"},
+		{"a window across two ranges", func(h *history) { h.write(5, 0, 1, 2, 3, 4); h.pad(firstSearchOffsets - 1); h.Trim(0) }, 5, 0, 1000, "sure: duplicate of 0"},
+		{"a client with the ID of a reset", func(h *history) { forget(h); h.write(ResetID, 0) }, 5, 1, 1000, "sure: duplicate of 1"},
+		{"another cluster's batches far back", func(h *history) {
+			forget(h)
+			h.pad(100)
+			h.mark(ResetID, 0)
+			h.write(5, 7)
+			h.Trim(0)
+		}, 5, 2, 1000, "sure: *producer.OutOfOrderSequence"},
+		{"its marker compacted", func(h *history) { forget(h); h.pad(100); h.mark(5, 0); h.emptyLast(); h.Trim(0) }, 5, 1, 1000, "sure: duplicate of 1"},
+		{"a negative offset in the trailer", func(h *history) { forget(h); h.forgotten.from = -1; h.reload(1000) }, 5, 1, 1000, "unsearched: new"},
 		{"too far back", func(h *history) { forget(h); h.pad(maxSearchBatches) }, 5, 2, 1000, "unsure: new"},
 	} {
 		h := &history{t: t}
@@ -185,6 +223,7 @@ func TestSearch_ReadsNoFurtherThanItNeeds(t *testing.T) {
 		"a full window":    {5, func(h *history) { h.write(5, 1, 2, 3, 4, 5) }},
 		"the first batch":  {5, func(h *history) { h.write(5, 0) }},
 		"an earlier epoch": {5, func(h *history) { h.transact(5, 1); h.mark(5, 1) }},
+		"just in reach":    {4, func(h *history) { h.write(5, 1); h.pad(firstSearchOffsets - 1) }},
 		"never forgotten":  {4, func(h *history) { h.write(5, 1) }},
 	} {
 		h := &history{t: t}
@@ -195,6 +234,55 @@ func TestSearch_ReadsNoFurtherThanItNeeds(t *testing.T) {
 		if h.visited != firstSearchOffsets {
 			t.Errorf("%s: visited %d batches", name, h.visited)
 		}
+	}
+}
+
+// The partition's appends wait for a search, so it stops at the first header beyond either limit.
+func TestSearch_GivesUpAtItsLimits(t *testing.T) {
+	for batchBytes, within := range map[uint32]int{100: maxSearchBatches, 1 << 20: maxSearchBytes >> 20} {
+		h := &history{t: t}
+		h.write(5, 0)
+		h.Trim(0)
+		h.pad(within + 100)
+		for _, header := range h.batches {
+			binary.BigEndian.PutUint32(header[8:], batchBytes-12) // the length excludes the offset and itself
+		}
+		if got := h.decide(h.batch(5, 1, 1000)); got != "unsure: new" || h.visited != within+1 {
+			t.Errorf("batches of %d bytes: %s after %d headers", batchBytes, got, h.visited)
+		}
+	}
+}
+
+// The table's record of a batch outlasts what compaction does to that batch.
+func TestSearch_KeepsAWindowThatItCannotExtend(t *testing.T) {
+	for _, removed := range []int64{0, 1} {
+		h := &history{t: t}
+		h.write(5, 0)
+		h.Trim(0)
+		h.write(5, 1, 2)
+		retries := slices.Clone(h.batches)
+		h.batches[2] = h.batch(5, 2, 900) // without its latest record
+		h.batches[2].SetBaseOffset(2)
+		h.remove(removed)
+		h.decide(retries[0])
+		for _, b := range retries[1:] {
+			if _, got, _, err := h.Prepare(b, record.Client, 0); got != (Duplicate{b.BaseOffset(), b.LastOffset(), 1000}) {
+				t.Errorf("without offset %d, the retry of offset %d: %+v, %v", removed, b.BaseOffset(), got, err)
+			}
+		}
+	}
+}
+
+// Compaction has emptied the marker that began the epoch, so the search sees only the epoch before.
+func TestSearch_TakesNoWindowOfAnotherEpoch(t *testing.T) {
+	h := &history{t: t}
+	h.write(5, 0, 1)
+	h.Trim(0)
+	h.mark(5, 1)
+	h.emptyLast()
+	b := h.build(record.BuilderOptions{ProducerID: 5, ProducerEpoch: 1, BaseSequence: 1}, record.Record{})
+	if got := h.decide(b); got != "sure: *producer.OutOfOrderSequence" {
+		t.Errorf("the batch is %s", got)
 	}
 }
 
@@ -215,9 +303,33 @@ func TestTable_ForgetsTheLeastRecentlyActive(t *testing.T) {
 			t.Errorf("producers and forgotten ones: %s, want %s", got, want)
 		}
 	}
+	h.Trim(6)
 	expect("[1 2 3 4 5] 0")
 	h.write(6, 0)
 	expect("[1 2 5 6] 2")
 	h.Trim(0)
 	expect("[1] 3")
+}
+
+func TestTable_AMarkerWithoutACoordinatorEpochIsActivity(t *testing.T) {
+	table := tableAfter(t, "batch producer=4", "batch producer=5", "marker producer=3 coordinator=-1")
+	table.Trim(1)
+	if left := table.Active(); len(left) != 1 || left[0].ProducerID != 3 {
+		t.Errorf("%+v is left", left)
+	}
+}
+
+// Open transactions do not count towards the limit, but Load would refuse a larger snapshot.
+func TestTable_HoldsNoMoreThanASnapshot(t *testing.T) {
+	h := &history{t: t}
+	h.producers = make(map[record.ProducerID]*entry, maxSnapshotEntries)
+	h.transact(0, 0)
+	idle := newEntry()
+	for id := record.ProducerID(1); id < maxSnapshotEntries; id++ {
+		h.producers[id] = idle
+	}
+	h.write(maxSnapshotEntries, 0)
+	if h.Len() > maxSnapshotEntries || !h.HasOpenTransaction(0, 0) {
+		t.Errorf("%d producers, and the transaction is open: %v", h.Len(), h.HasOpenTransaction(0, 0))
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -56,6 +57,30 @@ func TestTable_Load_NegativeOffsetsMeanNone(t *testing.T) {
 	}
 	if a, ok := loaded.producers[2].window.last(); ok {
 		t.Errorf("a producer without a batch has got %+v", a)
+	}
+}
+
+func TestTable_Append_HasATrailerOnlyForForgottenProducers(t *testing.T) {
+	table := tableAfter(t, "batch producer=1", "batch producer=2")
+	if n := len(table.Append(nil)); n != snapshotHeaderBytes+2*snapshotEntryBytes {
+		t.Errorf("%d bytes for two producers", n)
+	}
+	table.Trim(1)
+	if n := len(table.Append(nil)); n != snapshotHeaderBytes+snapshotEntryBytes+SnapshotTrailerBytes {
+		t.Errorf("%d bytes after one was forgotten", n)
+	}
+}
+
+func TestSnapshots_LoadLatest_ReportsDamage(t *testing.T) {
+	fs := vfs.NewMem()
+	s := NewSnapshots(fs, "/t", []int64{7})
+	if err := errors.Join(fs.MkdirAll("/t", 0o755), checkpoint.WriteFile(fs, s.path(7), []byte("torn"))); err != nil {
+		t.Fatal(err)
+	}
+	var damaged []int64
+	s.Damaged = func(offset int64, _ error) { damaged = append(damaged, offset) }
+	if ok, err := s.LoadLatest(new(Table), 7, 0, 1); ok || err != nil || !slices.Equal(damaged, []int64{7}) {
+		t.Errorf("loaded: %v, %v; damaged: %v", ok, err, damaged)
 	}
 }
 

@@ -82,9 +82,14 @@ func (w *window) find(firstSeq, lastSeq int32) (appended, bool) {
 	return appended{}, false
 }
 
-// lacksOlder reports whether a sequence precedes the window, although the window has room for more.
+// lacksOlder reports whether the decision on a sequence needs batches from before the window, and the
+// window has room for them.
 func (w *window) lacksOlder(sequence int32) bool {
-	return w.count > 0 && w.count < WindowBatches && sequence < w.batches[w.start].firstSeq()
+	if w.count == 0 {
+		// Only a marker has made the entry. Without the older batches, the next one would be out of order.
+		return sequence > 0
+	}
+	return w.count < WindowBatches && sequence < w.batches[w.start].firstSeq()
 }
 
 // follows reports whether a sequence is the successor of last. 0 follows MaxInt32.
