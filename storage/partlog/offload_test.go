@@ -2,10 +2,13 @@ package partlog
 
 import (
 	"errors"
+	"fmt"
 	"syscall"
 	"testing"
 
+	"sluice/storage/epoch"
 	"sluice/storage/producer"
+	"sluice/storage/segment"
 	"sluice/storage/vfs/errorfs"
 )
 
@@ -30,6 +33,70 @@ func TestTiered_StartsSurviveARestart(t *testing.T) {
 		r.restart(func() { writeFile(t, r.mem, "/t-0/"+TieredFile, []byte(content)) })
 		expect(t, content, []any{r.saved == nil, r.LogStartOffset()}, "[true 0]")
 	}
+}
+
+func TestTiered_WhereAnOpenedLogStarts(t *testing.T) {
+	for name, test := range map[string]struct {
+		segments []int
+		file     starts
+		want     string // the log start offset and the local one
+	}{
+		"lowered from inside the first segment": {[]int{3, 1}, starts{0, 2}, "[0 2]"},
+		"lowered from the log's end":            {[]int{3}, starts{0, 3}, "[0 3]"},
+		"the end was lost in a crash":           {[]int{3}, starts{0, 4}, "[0 0]"},
+		"an offload was interrupted":            {[]int{2, 2}, starts{0, 2}, "[0 0]"},
+		"no remote part has the records below":  {[]int{3}, starts{2, 2}, "[0 0]"},
+	} {
+		r := configured(t, tiered, test.segments...)
+		r.must(r.saveStartsLocked(test.file))
+		r.restart(nil)
+		expect(t, name, []int64{r.LogStartOffset(), r.LocalLogStartOffset()}, test.want)
+	}
+}
+
+func TestTiered_LowerLogStartOffset(t *testing.T) {
+	remote := []epoch.Entry{{Epoch: 1}, {Epoch: 2, StartOffset: 1}}
+	for name, test := range map[string]struct {
+		offset int64
+		epochs []epoch.Entry
+		want   string // the error, both start offsets and the epochs
+	}{
+		"lower":          {0, remote, "<nil> 0 2 [{1 0} {2 1} {3 3}]"},
+		"without epochs": {0, nil, "<nil> 0 2 [{2 2} {3 3}]"},
+		"the same":       {2, remote, "<nil> 2 2 [{2 2} {3 3}]"},
+		"higher":         {3, remote, "<nil> 2 2 [{2 2} {3 3}]"},
+		"negative":       {-1, remote, "*partlog.OffsetOutOfRange 2 2 [{2 2} {3 3}]"},
+	} {
+		r := configured(t, tiered).follow(batchAt(t, 0, 1, 1), batchAt(t, 1, 2, 2), batchAt(t, 3, 3, 1))
+		r.must(r.AdvanceLogStartOffset(2))
+		err := r.LowerLogStartOffset(test.offset, test.epochs)
+		expect(t, name, fmt.Sprintf("%T %d %d %v", err, r.LogStartOffset(), r.LocalLogStartOffset(), r.Epochs()), test.want)
+	}
+	r := newRig(t, 2).deleteBelow(1)
+	expect(t, "without tiering", []any{r.LowerLogStartOffset(0, nil), r.LogStartOffset()}, []any{ErrNotTiered, 1})
+}
+
+func TestTiered_ATruncationOfLocalRecordsOffloadsNothing(t *testing.T) {
+	r := configured(t, tiered, 2, 3).offloaded(2)
+	r.must(r.TruncateTo(4))
+	r.restart(nil)
+	expect(t, "start offsets", []int64{r.LogStartOffset(), r.LocalLogStartOffset()}, "[0 2]")
+}
+
+func TestTiered_ATruncationBelowTheStartHidesNoLaterLoss(t *testing.T) {
+	r := configured(t, tiered, 4)
+	r.must(r.AdvanceLogStartOffset(3))
+	r.roll() // records the start offsets
+	r.must(r.TruncateTo(1))
+	r.add(1)
+	r.roll()
+	r.add(1)
+	r.must(errors.Join(r.Close(), r.mem.Remove(segmentPath(0, segment.LogSuffix))))
+	if gap := MissingHead(r.mem, "/t-0", 1); gap == nil || gap.From != 1 || gap.To != 2 {
+		t.Errorf("the loss of offset 1 is reported as %+v", gap)
+	}
+	offloaded, known := OffloadedTo(r.mem, "/t-0")
+	expect(t, "offloaded to", []any{offloaded, known}, "[1 true]")
 }
 
 func TestTiered_WritesItsFileWhenNeeded(t *testing.T) {

@@ -43,7 +43,7 @@ func (l *Log) truncateToLocked(offset int64) error {
 	if i < 0 {
 		return l.startOverLocked(offset)
 	}
-	if s := l.saved; s != nil && s.Log < s.Local && offset < s.Local { // or Open would take the new records for offloaded
+	if s := l.saved; s != nil && offset < s.Local { // or the new records, even lost ones, would pass for offloaded
 		if err := l.saveStartsLocked(starts{min(s.Log, offset), offset}); err != nil {
 			return err
 		}
