@@ -37,6 +37,7 @@ func (m shareMember) fetch(step string, records int32, mode int8) {
 	ask[*kmsg.ShareFetchResponse](m.r, m.id+" "+step, 2, func(s *side) kmsg.Request {
 		req := m.fetchRequest(s, records)
 		req.ShareAcquireMode = mode
+		req.MaxWaitMillis = 15000 // Records are due, but a busy Kafka cluster needs seconds to load the partition's state.
 		return req
 	})
 }
