@@ -245,7 +245,8 @@ func (w *world) backUp(n *node, p int) {
 
 // startedOver reports whether a replica's high watermark has fallen because it discarded its log.
 func (h *history) startedOver(n *node, p int, known *at, highWatermark int64) bool {
-	if !h.harm.compacted || highWatermark >= known.highWatermark {
+	_, hasGap := h.givenUp[p] // A leader that has copied a gap cannot know whether that held a marker.
+	if !h.harm.compacted && !hasGap || highWatermark >= known.highWatermark {
 		return false
 	}
 	if h.mayLead(n, p) {
