@@ -6,12 +6,12 @@
 # a context for each class, as with @DirtiesContext or differing attributes. The other has one cached context.
 # A run is a JVM from start to exit. The broker's share is a run's time minus that of the same suite without the
 # annotation, whose clients use a broker that is already running. A first round is discarded. The cached
-# suite runs three times as many rounds, because the share in it is small beside the noise.
+# suite runs five times as many rounds, because the share in it is small beside the noise.
 #
-#   CLASSES (20)   ROUNDS (5)   SUITES (own cached)   BOOT (4.2.0: a release of Spring Boot 4)   SLUICE (bin/sluice)
+#   CLASSES (20)   ROUNDS (3)   SUITES (own cached)   BOOT (4.2.0: a release of Spring Boot 4)   SLUICE (bin/sluice)
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-classes=${CLASSES:-20} rounds=${ROUNDS:-5} boot=${BOOT:-4.2.0} binary=$(realpath "${SLUICE:-bin/sluice}")
+classes=${CLASSES:-20} rounds=${ROUNDS:-3} boot=${BOOT:-4.2.0} binary=$(realpath "${SLUICE:-bin/sluice}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 version=0.0.0 repository=$work/maven
@@ -96,7 +96,7 @@ measure() ( # CONTEXT BROKER: prints the milliseconds of one run
   echo $(($(date +%s%3N) - began))
 )
 
-declare -A last_round=([own]=$rounds [cached]=$((3 * rounds)))
+declare -A last_round=([own]=$rounds [cached]=$((5 * rounds)))
 for context in ${SUITES:-own cached}; do
   for ((round = 0; round <= last_round[$context]; round++)); do
     order=(kafka running sluice)
