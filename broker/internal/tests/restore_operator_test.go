@@ -10,6 +10,7 @@ package tests
 //  4. It gives the last writer's group too, and never one that is ahead of the records. No wrong clock changes that.
 //  5. A drill to an earlier time gives what the writer of that time had uploaded.
 //  6. A repair finds nothing in a healthy writer, takes nothing from one that runs, and brings back lost offsets.
+//     It moves the log start only past records that the bucket has lost.
 
 import (
 	"context"
@@ -413,7 +414,7 @@ func (o *operator) drillToATime(*copyOfCluster) {
 func (o *operator) repairInPlace(c *copyOfCluster) {
 	switch {
 	case o.writes(c):
-		c.Equal(c.repair(true).Missing, "[]")
+		o.repairWriter(c, "")
 	case slices.ContainsFunc(o.running, o.writes):
 		if report := c.command(backup.Request{Repair: true, AcceptLoss: true}); report.LiveWriter == "" {
 			o.Fatalf("a repair has not noticed the writer: %+v", report)
@@ -428,6 +429,21 @@ func (o *operator) loseOffsets(c *copyOfCluster) {
 	}
 	c.restoreWorld = o.withoutLogs(c.restoreWorld, c.disks, "__consumer_offsets")
 	c.electUnclean("__consumer_offsets")
-	c.Equal(c.missing(), "groups")
+	o.repairWriter(c, "groups")
+}
+
+// repairWriter expects the repair to find what is given, and any segments that the bucket has lost. It may
+// give up only the records that no disk has.
+func (o *operator) repairWriter(c *copyOfCluster, missing string) {
+	o.Helper()
+	found := c.missing()
+	if o.harmed {
+		found = strings.TrimSpace(strings.TrimSuffix(found, string(backup.MissingObjects)))
+	}
+	c.Equal(found, missing)
 	c.repair(true)
+	c.logStart = int(c.offset("t", (*kadm.Client).ListStartOffsets))
+	if c.logStart > c.readableFrom {
+		o.Fatalf("the repair has moved the log start to %d, but the records from %d on have survived", c.logStart, c.readableFrom)
+	}
 }
