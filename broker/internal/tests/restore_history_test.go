@@ -94,6 +94,82 @@ func TestRestoreToATime_NeedsTheLeadersToRespond(t *testing.T) {
 	})
 }
 
+func TestRestoreToATime_WaitsOnceForASilentLeader(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		w := s.start(machine{})
+		silent := []string{"t", "u", "v"}
+		for _, topic := range silent[1:] {
+			w.apply("topics: [{name: " + topic + ", values: [a], configs: {" + tiered + "}}]")
+		}
+		request := w.spoilTopic()
+		request.Topics = silent
+		for _, topic := range silent {
+			w.Must(w.Controls.MoveLeader(w.Context(), topic, 0, 2))
+		}
+		w.Must(w.Controls.AddFault(broker.Fault{ClientID: "broker-3-restore", Drop: "before"}))
+		began := time.Now() // in virtual time
+		failures := w.command(request).Failures
+		for _, topic := range silent {
+			w.Contains(failures, "the leader of "+topic+"-0 does not respond")
+		}
+		if waited := time.Since(began); waited >= 2*time.Minute {
+			w.Errorf("the restore has waited for %v", waited)
+		}
+	})
+}
+
+// The partition has no leader when the restore begins, and gets one while the restore waits for broker 2.
+func TestRestoreToATime_FindsLaterRecordsWhenALeaderReturns(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		w := s.start(machine{})
+		request := w.spoilTopic()
+		w.assign("t", 0, 1, 2)
+		w.configure("t", "min.insync.replicas", new("1"))
+		w.settle()
+		w.Must(w.Controls.StopNode(w.Context(), 2))
+		w.settle()
+		w.Must(w.Controls.StopNode(w.Context(), 1))
+		w.Must(w.Controls.StartNode(w.Context(), 2))
+		w.sleep(30 * time.Second)
+
+		w.Must(w.Controls.AddFault(broker.Fault{ClientID: "broker-3-restore", Drop: "before"}))
+		returned := make(chan error, 1)
+		time.AfterFunc(20*time.Second, func() {
+			returned <- w.Controls.StartNode(w.Context(), 1)
+			w.Controls.ClearFaults()
+		})
+		failures := w.command(request).Failures
+		w.Must(<-returned)
+		w.Contains(failures, "topic t: partition 0: it has later records")
+	})
+}
+
+func TestRestoreToATime_RefusesALaterPartitionWithoutALeader(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, replicas: 1, values: [a], configs: {" + tiered + "}}]")
+		w.assign("t", 0, 3)
+		w.settle()
+		then := backup.Selection{Topics: []string{"t"}, At: time.Now()}
+		w.sleep(time.Second)
+		_, err := w.Admin.CreatePartitions(w.Context(), 1, "t")
+		w.Must(err)
+		w.assign("t", 1, 1)
+		w.settle()
+		w.Must(w.Controls.StopNode(w.Context(), 1))
+		w.settle()
+		w.Contains(w.command(backup.Request{Selection: then}).Failures, "topic t may have later records: t-1 has no leader")
+	})
+}
+
+// assign begins to move a partition to those brokers.
+func (w *restoreWorld) assign(topic string, partition int32, brokers ...int32) {
+	w.Helper()
+	results, err := w.Admin.AlterPartitionAssignments(w.Context(), kadm.AlterPartitionAssignmentsReq{topic: {partition: brokers}})
+	w.Must(err)
+	w.Must(results.Error())
+}
+
 func TestRestoreToATime(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		old := s.start(machine{id: oldID})
@@ -278,7 +354,7 @@ func TestDeletedTopic_IsNotRestoredToATimeWhileNoStateCanBeStored(t *testing.T) 
 	})
 }
 
-// A broker that has started from a copy of its disk may lack a topic that nobody has deleted.
+// A broker that has started from a copy of its disk may lack a topic that was never deleted.
 func TestFencedCluster_StoresNoStateForARestoreToATime(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		original := machine{dir: t.TempDir()}

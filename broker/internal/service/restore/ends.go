@@ -21,7 +21,7 @@ import (
 )
 
 // The timestamps of ListOffsets.
-const highWatermark, logStart = -1, -2
+const latest, earliest, earliestLocal = -1, -2, -4
 
 // stateTopics are the internal topics whose contents a state holds.
 var stateTopics = []string{owntopic.Offsets, owntopic.ShareState, owntopic.Schemas}
@@ -145,7 +145,7 @@ func (s *Service) readEnds(ctx context.Context, image *metadata.Image, state, pr
 		copy(ends[t.ID], previous.Ends[t.ID])
 	}
 	partitions := ledPartitions(topics)
-	offsets := s.listOffsets(ctx, partitions, highWatermark)
+	offsets := s.listOffsets(ctx, partitions, latest)
 	for _, p := range partitions {
 		if offset, known := offsets[p.key()]; known {
 			ends[p.topic.ID][p.index] = backup.LogEnd{Offset: offset, LeaderEpoch: int32(p.LeaderEpoch)}

@@ -225,9 +225,6 @@ func (r *run) compareContent(ctx context.Context, v *view) error {
 	return nil
 }
 
-// The timestamps of ListOffsets.
-const latest, earliest, earliestLocal = -1, -2, -4
-
 // askEarlierRelease describes the log of a broker of release 0.4, which only a leader can do. Any other
 // replica counts as empty: it refuses a step that would cost it a record.
 func (r *run) askEarlierRelease(ctx context.Context, id metadata.BrokerID, v *view) *logplan.Log {

@@ -131,6 +131,10 @@ func (r *run) bringOnline(ctx context.Context, h *backup.Head) error {
 // finish completes a partition whose leader has the store's records.
 func (r *run) finish(ctx context.Context, v *view, step logplan.Step) error {
 	h := v.head
+	// The leader has appeared during the restore, which would succeed with its later records in place.
+	if r.unchecked[h] && exceeds(step.Best.Log.EndOffset, h) {
+		return refusal{errors.New("it " + laterRecords)}
+	}
 	if step.Abort {
 		request := kmsg.NewPtrWriteTxnMarkersRequest()
 		request.Version = 1

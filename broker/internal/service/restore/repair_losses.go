@@ -234,7 +234,7 @@ func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
 	}
 	topics := existing(image, names...)
 	led := ledPartitions(topics)
-	l.starts, l.ends = r.listOffsets(ctx, led, logStart), r.listOffsets(ctx, led, highWatermark)
+	l.starts, l.ends = r.listOffsets(ctx, led, earliest), r.listOffsets(ctx, led, latest)
 	answered := len(l.starts) == len(led) && len(l.ends) == len(led)
 	surviving := func(ends map[uuid.UUID][]backup.LogEnd) partitionOffsets {
 		offsets := r.surviving(ctx, topics, ends)

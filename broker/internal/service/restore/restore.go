@@ -177,28 +177,6 @@ func (r *run) conclude(ctx context.Context, request backup.Request) (*backup.Rep
 	return r.report, err
 }
 
-// refuseLaterRecords drops the topics that have gone on since the selected time. A restore deletes no record.
-func (r *run) refuseLaterRecords(ctx context.Context) {
-	if r.survey.Selection.At.IsZero() {
-		return
-	}
-	r.survey.Topics = slices.DeleteFunc(r.survey.Topics, func(t *backup.Recoverable) bool {
-		_, ends, err := r.awaitOffsets(ctx, []string{t.Name}, highWatermark)
-		if err != nil { // the restore would succeed, and leave the later records in place
-			r.fail("topic %s may have later records: %v", t.Name, err)
-			return true
-		}
-		for k, end := range ends[highWatermark] {
-			// An earlier run has written a marker for each open transaction.
-			if h := cmp.Or(t.Heads[k.Index], &backup.Head{}); end > h.EndOffset+int64(len(h.Open)) {
-				r.fail("topic %s has later records: delete it and restore again, or read it as it was with `sluice serve --drill URL --at TIME`", t.Name)
-				return true
-			}
-		}
-		return false
-	})
-}
-
 // view describes a request to the planner.
 func (s *Service) view(request backup.Request, survey *backup.Survey) plan.Restore {
 	return plan.Restore{
@@ -218,6 +196,7 @@ type run struct {
 
 	acceptLoss bool                                   // of the request
 	intact     map[*backup.Head]bool                  // the partitions that findLostRecords has found nothing to bring back in
+	unchecked  map[*backup.Head]bool                  // the partitions in which refuseLaterRecords had no leader to ask
 	undeleted  map[*backup.Recoverable][]*backup.Head // the partitions that findUndeletions has found deleted records of
 	repair     *repair                                // nil unless the request is one
 	lost       internalLosses
