@@ -25,11 +25,16 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 	if !t.forgotten.any || !b.HasProducerID() || b.ProducerID() > t.forgotten.maxID {
 		return false
 	}
-	if e := t.producers[b.ProducerID()]; e != nil {
-		// Neither a follower nor a marker searches, so the entry of a producer that has returned may have
-		// only its newer batches.
-		return e.epoch == b.ProducerEpoch() && e.window.lacksOlder(b.BaseSequence())
+	switch e := t.producers[b.ProducerID()]; {
+	case e == nil:
+	case e.epoch != b.ProducerEpoch():
+		return false
+	case e.window.count > 0:
+		// A follower does not search, so it knows a producer that has returned only by its newer batches.
+		return e.window.lacksOlder(b.BaseSequence())
 	}
+	// The table knows no batch of the producer. If there is an entry, a marker has made it without a search.
+
 	// The table has only the broker's time for such batches. Comparing the client's timestamp with that
 	// would take the retry of a client whose clock is ahead for a new producer's first batch.
 	if b.TimestampType() == record.LogAppendTime {

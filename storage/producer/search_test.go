@@ -170,7 +170,8 @@ func TestSearch(t *testing.T) {
 		{"returned with an open transaction", func(h *history) { forget(h); h.transact(5, 3) }, 5, 2, 1000, "sure: duplicate of 2"},
 		{"returned with a marker and goes on", func(h *history) { forget(h); h.mark(5, 0) }, 5, 3, 1000, "sure: new"},
 		{"returned with a marker and retries", func(h *history) { forget(h); h.mark(5, 0) }, 5, 2, 1000, "sure: duplicate of 2"},
-		{"a first batch after a marker", func(h *history) { forget(h); h.mark(4, 0) }, 4, 0, 1000, "unsearched: new"},
+		{"a first batch after a marker", func(h *history) { forget(h); h.mark(4, 0) }, 4, 0, 2000, "unsearched: new"},
+		{"returned with a marker and retries its first batch", func(h *history) { forget(h); h.mark(5, 0) }, 5, 0, 1000, "sure: duplicate of 0"},
 		{"markers take no place in the window", func(h *history) {
 			for sequence := range int32(7) {
 				h.transact(5, sequence)

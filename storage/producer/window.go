@@ -82,13 +82,8 @@ func (w *window) find(firstSeq, lastSeq int32) (appended, bool) {
 	return appended{}, false
 }
 
-// lacksOlder reports whether the decision on a sequence needs batches from before the window, and the
-// window has room for them.
+// lacksOlder reports whether a sequence precedes a window that is not empty, and has room for more.
 func (w *window) lacksOlder(sequence int32) bool {
-	if w.count == 0 {
-		// Only a marker has made the entry. Without the older batches, the next one would be out of order.
-		return sequence > 0
-	}
 	return w.count < WindowBatches && sequence < w.batches[w.start].firstSeq()
 }
 
