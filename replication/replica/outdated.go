@@ -21,7 +21,8 @@ const outdatedMarker = "sluice-outdated"
 func (r *Replica) StartOver(leaderEpoch record.LeaderEpoch) (partition.Position, error) {
 	return r.truncate(leaderEpoch, func() error {
 		logger := r.logger().With(zap.Int64("log_end_offset", r.LogEndOffset()), zap.Int64("bytes", r.SizeBytes()))
-		const message = "the leader has compacted away tombstones or transaction markers that this replica may lack; copying the partition again"
+		const message = "the leader no longer has tombstones or transaction markers that this replica may lack, after compaction or a loss of records; " +
+			"copying the partition again"
 		if _, hasGap := r.gapOffset(); hasGap {
 			logger.Warn(message)
 			return r.truncateLocked(0) // which keeps the records in any case

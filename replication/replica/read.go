@@ -163,7 +163,7 @@ func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, 
 		slice.Close()
 		return result, partlog.Slice{}, &partition.NotLeader{LeaderID: now.leader, LeaderEpoch: now.leaderEpoch}
 	case removal.Restart:
-		r.logger().Info("follower may lack tombstones or transaction markers that compaction has removed; it must copy the partition again",
+		r.logger().Info("follower may lack tombstones or transaction markers that compaction or a loss of records has removed; it must copy the partition again",
 			zap.Int32("follower", int32(fetch.Broker)), zap.Int64("fetch_offset", q.Offset))
 		result.Diverging = new(removal.StartOver)
 	}

@@ -260,7 +260,7 @@ func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
 	case err != nil:
 		err = c.explain(err)
 	case state.Deleted > deletedBefore:
-		err = fmt.Errorf("%s deleted %s of the range before they were read", c.Source, units.Count(state.Deleted-deletedBefore, "offset"))
+		err = fmt.Errorf("%s deleted %s of the range ahead of the copy", c.Source, units.Count(state.Deleted-deletedBefore, "offset"))
 	}
 	if !errors.Is(err, errCannotSave) {
 		err = errors.Join(err, saved.save())

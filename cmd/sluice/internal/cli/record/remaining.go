@@ -88,7 +88,7 @@ func (r *remaining) missed() error {
 	if r.deleted == 0 {
 		return nil
 	}
-	return fmt.Errorf("the output is incomplete: a purge or retention deleted %s before they were read", units.Count(int(r.deleted), "offset"))
+	return fmt.Errorf("the output is incomplete: a purge or retention deleted %s ahead of the reader", units.Count(int(r.deleted), "offset"))
 }
 
 // done reports whether all end offsets have been reached.
