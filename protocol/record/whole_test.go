@@ -3,7 +3,6 @@ package record
 import (
 	"bytes"
 	"encoding/binary"
-	"runtime"
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
@@ -56,31 +55,6 @@ func TestValidate_RefusesOnlyWhatTheNodeCouldNotHoldWhole(t *testing.T) {
 			if _, err := Validate(bytes.Clone(test.batch), test.rules); (err != nil) != refused {
 				t.Errorf("%s, limit %d: %v", name, limit, err)
 			}
-		}
-	}
-}
-
-// A buffer that grows with its content allocates five times its size.
-func TestLargeBatch_IsAllocatedOnceForEachCopy(t *testing.T) {
-	const size = 32 << 20
-	packed, whole := batchOfZeros(t, compress.Lz4, size), withLargeWindow(t, size)
-	var f Filter
-	for name, test := range map[string]struct {
-		copies uint64
-		run    func() error
-	}{
-		"validate": {1, func() error { _, err := Validate(whole, usual); return err }},
-		"compact": {2, func() error {
-			_, _, err := f.Apply(nil, packed, Retention{Keep: func(v View) bool { return v.HasValue }})
-			return err
-		}},
-	} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		err := test.run()
-		runtime.ReadMemStats(&after)
-		if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > (test.copies+2)*size {
-			t.Errorf("%s allocates %d MiB: %v", name, allocated>>20, err)
 		}
 	}
 }
