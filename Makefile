@@ -78,7 +78,7 @@ FUZZTIME ?= 10s
 .PHONY: fuzz
 fuzz: ## run each fuzz target for FUZZTIME (10s)
 	@go list -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package directory; do \
-	  cat "$$directory"/*.go | sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*testing\.F.*/\1/p' | while read -r target; do \
+	  find "$$directory" -maxdepth 1 -name '*_test.go' -exec sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' {} + | while read -r target; do \
 	    echo "$$package $$target"; go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; done || exit 1; done
 
 .PHONY: smoke diff apidiff
