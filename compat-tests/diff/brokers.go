@@ -32,6 +32,10 @@ func startBrokers(t testing.TB) [2]string {
 	return [2]string{kafka, startSluice(t)}
 }
 
+// keepEmptyGroups postpones the periodic deletion of groups without members or offsets. By default it
+// comes every ten minutes, at another moment in each broker, and may fall between two steps of a scenario.
+const keepEmptyGroups = "offsets.retention.check.interval.ms=86400000"
+
 // moreSettings returns properties that override the defaults, given the listeners' addresses.
 type moreSettings func(broker, controller string) []string
 
@@ -60,10 +64,11 @@ func startKafka(t testing.TB, running string, more ...moreSettings) string {
 	}
 	defer log.Close()
 	start := command("start", "1", fmt.Sprint(port))
+	lines := []string{keepEmptyGroups}
 	for _, settings := range more {
-		lines := settings(fmt.Sprint("127.0.0.1:", port), fmt.Sprint("127.0.0.1:", port+101))
-		start.Env = append(start.Env, "KAFKA_REF_PROPS="+strings.Join(lines, "\n"))
+		lines = append(lines, settings(fmt.Sprint("127.0.0.1:", port), fmt.Sprint("127.0.0.1:", port+101))...)
 	}
+	start.Env = append(start.Env, "KAFKA_REF_PROPS="+strings.Join(lines, "\n"))
 	start.Stdout, start.Stderr = log, log
 	if err := start.Run(); err != nil {
 		text, _ := os.ReadFile(log.Name())
@@ -92,7 +97,7 @@ func startSluice(t testing.TB, more ...moreSettings) string {
 		"log.dirs=" + filepath.Join(dir, "data"),
 		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
-		"group.initial.rebalance.delay.ms=0",
+		"group.initial.rebalance.delay.ms=0", keepEmptyGroups,
 	}
 	for _, settings := range more {
 		lines = append(lines, settings(address, controller)...)

@@ -19,7 +19,7 @@ const clusterStory = "cluster/"
 var clusterProperties = []string{
 	"offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2", "inter.broker.listener.name=PLAINTEXT",
 	"group.initial.rebalance.delay.ms=0", "auto.leader.rebalance.enable=false", "replica.lag.time.max.ms=10000",
-	"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+	"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector", keepEmptyGroups,
 }
 
 // clusters are two clusters in step: first Apache Kafka's, then Sluice's.
