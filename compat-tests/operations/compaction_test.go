@@ -19,14 +19,23 @@ func TestCompactionBesideKafka(t *testing.T) {
 			nodes[0].wantOutput(deletedValues, "^1\n")
 			nodes[0].wantOutput(`until (sluice doctor kafka3:9092 || true) | grep "different contents"; do sleep 1; done`, "broker 3 still has a value at offset 0")
 			readGuide(t, "operate/recovery.md").run(copyAgain, nodes[0])
-			nodes[0].shell(lead(3, 1, 2))
+			nodes[0].shell(lead(3, 1, 2) + awaitFollowers)
 			nodes[0].wantOutput(deletedValues, "^0\n")
 			nodes[0].shell(`while (sluice doctor kafka3:9092 || true) | grep "different contents"; do sleep 1; done`)
 		})
 	})
 }
 
-const deletedValues = "sluice consume " + ordersTopic + " --until-end | grep -c secret || true"
+const (
+	produceJSON = " | sluice produce " + ordersTopic + " --input json\n"
+	filler      = `echo '{"key":"filler","value":"v"}'` + produceJSON
+	// A read that fails must fail the script. In a pipeline it would look like a log without the record.
+	readAll       = "sluice consume " + ordersTopic + " --until-end -o json > records\n"
+	deletedValues = readAll + "grep -c secret records || true"
+	// The old leader serves its own log until it learns of the election. Only then does it fetch from
+	// the new one, which the acknowledgement of a record waits for.
+	awaitFollowers = "\n" + filler
+)
 
 // lead returns the commands that give the partition those replicas, and make the first its leader.
 func lead(first, second, third int) string {
@@ -62,13 +71,12 @@ func missTombstone(t *testing.T, leader, follower string) []*machine {
 	one, three := nodes[0], nodes[2]
 	one.shell("sluice topic create " + ordersTopic + " --partitions 1 --replication-factor 3 " +
 		"--set cleanup.policy=compact --set segment.ms=200 --set delete.retention.ms=500 --set min.cleanable.dirty.ratio=0\n" + lead(1, 2, 3))
-	const produce = " | sluice produce " + ordersTopic + " --input json\n"
-	one.shell(`echo '{"key":"deleted","value":"secret"}'` + produce)
+	one.shell(`echo '{"key":"deleted","value":"secret"}'` + produceJSON)
 	three.systemctl("stop " + follower)
-	one.shell(`echo '{"key":"deleted","value":null}'` + produce +
-		"while sluice consume " + ordersTopic + ` --until-end -o json | grep deleted; do echo '{"key":"filler","value":"v"}'` + produce + "sleep 0.5; done")
+	one.shell(`echo '{"key":"deleted","value":null}'` + produceJSON +
+		readAll + "while grep deleted records; do " + filler + "sleep 0.5\n" + readAll + "done")
 	three.systemctl("start " + follower)
 	awaitInSync(nodes)
-	one.shell(lead(3, 1, 2))
+	one.shell(lead(3, 1, 2) + awaitFollowers)
 	return nodes
 }
