@@ -20,25 +20,54 @@ import (
 //
 // It lists the groups of which this node is the coordinator: clients ask all brokers.
 //
-// Differences from Apache Kafka: the tagged field queuewire.Using narrows the list.
+// Differences from Apache Kafka: the tagged field queuewire.Using narrows the list, and the response then
+// has queuewire.HiddenUse if ACLs hide such a group.
 
 func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply {
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
-	list := func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup { return m.ListGroups(filter) }
 	using := queuewire.Get[queuewire.Using](&request.UnknownTags)
 	hidden := func(topic string) bool { return !c.may(acl.Describe, acl.Topic, topic) }
 	if using != nil && len(using.Topics) <= queuewire.MaxUsing && !slices.ContainsFunc(using.Topics, hidden) {
-		list = func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup {
-			return h.groupsUsing(m, filter, using)
-		}
+		return h.listGroupsUsing(c, request, filter, using)
 	}
+	list := func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup { return m.ListGroups(filter) }
 	reply, complete := c.Pending()
 	listAll(h.Groups, list, func(listed []kmsg.ListGroupsResponseGroup, err error) {
-		response := request.ResponseKind().(*kmsg.ListGroupsResponse)
-		response.ErrorCode = c.code(err)
-		response.Groups = listed
-		if err == nil && !c.mayCluster(acl.Describe) {
-			response.Groups = slices.DeleteFunc(listed, func(g kmsg.ListGroupsResponseGroup) bool { return !c.may(acl.Describe, acl.Group, g.Group) })
+		complete(c.listGroupsResponse(request, listed, err))
+	})
+	return reply
+}
+
+// listGroupsResponse leaves out the groups that the client may not list.
+func (c *Context) listGroupsResponse(request *kmsg.ListGroupsRequest, listed []kmsg.ListGroupsResponseGroup, err error) *kmsg.ListGroupsResponse {
+	response := request.ResponseKind().(*kmsg.ListGroupsResponse)
+	response.ErrorCode = c.code(err)
+	response.Groups = listed
+	if err == nil && !c.mayCluster(acl.Describe) {
+		response.Groups = slices.DeleteFunc(listed, func(g kmsg.ListGroupsResponseGroup) bool { return !c.may(acl.Describe, acl.Group, g.Group) })
+	}
+	return response
+}
+
+// A topicUser is a group with its use of the topics of a queuewire.Using.
+type topicUser struct {
+	listing     kmsg.ListGroupsResponseGroup
+	reads       []string
+	deadLetters string // "" unless its dead-letter topic is one of them
+}
+
+func (h *Handlers) listGroupsUsing(c *Context, request *kmsg.ListGroupsRequest, filter group.Filter, using *queuewire.Using) Reply {
+	list := func(m *group.Machine, _ int64) []topicUser { return h.groupsUsing(m, filter, using) }
+	reply, complete := c.Pending()
+	listAll(h.Groups, list, func(users []topicUser, err error) {
+		var listed []kmsg.ListGroupsResponseGroup
+		for _, u := range users {
+			listed = append(listed, u.listing)
+		}
+		response := c.listGroupsResponse(request, listed, err)
+		// Without this, the client would take a topic for unused, and delete the records of a hidden group.
+		if use := c.hiddenUse(users); len(use.Read) > 0 || len(use.DeadLetters) > 0 {
+			queuewire.Put(&response.UnknownTags, use)
 		}
 		complete(response)
 	})
@@ -46,13 +75,40 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 }
 
 // groupsUsing lists the named group, and those that read one of the topics or write dead letters to it.
-func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, using *queuewire.Using) []kmsg.ListGroupsResponseGroup {
+func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, using *queuewire.Using) (users []topicUser) {
 	image := h.Controller.Image()
-	return m.ListSomeGroups(filter, func(id string) bool {
+	deadLetters := func(id string) string {
+		topic := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})[queuewire.DeadLetterTopic]
+		if !slices.Contains(using.Topics, topic) {
+			return ""
+		}
+		return topic
+	}
+	wanted := func(id string) bool {
 		if id == using.Group || len(using.Topics) == 0 {
 			return id == using.Group
 		}
-		configs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
-		return m.Reads(id, using.Topics) || slices.Contains(using.Topics, configs[queuewire.DeadLetterTopic])
-	})
+		return m.Reads(id, using.Topics) || deadLetters(id) != ""
+	}
+	for _, g := range m.ListSomeGroups(filter, wanted) {
+		unread := func(topic string) bool { return !m.Reads(g.Group, []string{topic}) }
+		users = append(users, topicUser{listing: g, reads: slices.DeleteFunc(slices.Clone(using.Topics), unread), deadLetters: deadLetters(g.Group)})
+	}
+	return users
+}
+
+// hiddenUse returns the uses that the client cannot find by describing the groups' offsets and configs.
+func (c *Context) hiddenUse(users []topicUser) (use queuewire.HiddenUse) {
+	for _, u := range users {
+		described := c.may(acl.Describe, acl.Group, u.listing.Group)
+		if !described {
+			use.Read = append(use.Read, u.reads...)
+		}
+		if u.deadLetters != "" && (!described || !c.may(acl.DescribeConfigs, acl.Group, u.listing.Group)) {
+			use.DeadLetters = append(use.DeadLetters, u.deadLetters)
+		}
+	}
+	slices.Sort(use.Read) // repetitions would reveal the number of groups
+	slices.Sort(use.DeadLetters)
+	return queuewire.HiddenUse{Read: slices.Compact(use.Read), DeadLetters: slices.Compact(use.DeadLetters)}
 }

@@ -233,7 +233,7 @@ func (c *Client) configure(ctx context.Context, name string, configs map[string]
 // interrupted Create or from workers that wait for the topic. It also accepts a queue whose configs a
 // simultaneous Delete has removed.
 func (c *Client) checkGroup(ctx context.Context, s *Spec) error {
-	groups, err := c.listGroups(ctx, queuewire.Using{Group: s.Name})
+	groups, _, err := c.listGroups(ctx, queuewire.Using{Group: s.Name})
 	i := slices.IndexFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == s.Name })
 	if err != nil || i < 0 {
 		return err

@@ -13,13 +13,16 @@ import (
 	"sluice/internal/queue/queuewire"
 )
 
-// otherGroups holds the IDs of the visible groups that are not a queue's own.
-type otherGroups struct{ share, consumer []string }
+// otherGroups are the groups that are not a queue's own.
+type otherGroups struct {
+	share, consumer []string            // the IDs of the visible ones
+	hidden          queuewire.HiddenUse // what the brokers say of the rest
+}
 
 // A usage returns the topics on which groups depend.
 type usage func(context.Context, otherGroups) ([]string, error)
 
-// exclusiveTopics returns the topics that a queue owns and that no other visible group uses.
+// exclusiveTopics returns the topics that a queue owns and that no other group uses.
 func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string, usedBy usage) (owned []string, err error) {
 	for _, topic := range used {
 		owner, err := c.owner(ctx, topic)
@@ -33,11 +36,11 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 	if len(owned) == 0 {
 		return nil, nil
 	}
-	listed, err := c.listGroups(ctx, queuewire.Using{Topics: owned})
+	listed, hidden, err := c.listGroups(ctx, queuewire.Using{Topics: owned})
 	if err != nil {
 		return nil, err
 	}
-	var others otherGroups
+	others := otherGroups{hidden: hidden}
 	for _, g := range listed {
 		switch id := g.Group; {
 		case id == name, id == redriveID(name):
@@ -54,18 +57,29 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 	return without(owned, theirs), nil
 }
 
-// listGroups returns at least the visible groups that using asks for.
-func (c *Client) listGroups(ctx context.Context, using queuewire.Using) ([]kmsg.ListGroupsResponseGroup, error) {
+// listGroups returns at least the visible groups that using asks for, and what hidden groups use.
+func (c *Client) listGroups(ctx context.Context, using queuewire.Using) (groups []kmsg.ListGroupsResponseGroup, hidden queuewire.HiddenUse, _ error) {
 	var request kmsg.ListGroupsRequest
 	queuewire.Put(&request.UnknownTags, using)
-	listed, err := request.RequestWith(ctx, c.kafka)
-	if err != nil {
-		return nil, refusal("list groups", err, nil)
+	for _, shard := range c.kafka.RequestSharded(ctx, &request) { // a merged response would lack the tagged fields
+		if shard.Err != nil {
+			return nil, hidden, refusal("list groups", shard.Err, nil)
+		}
+		listed := shard.Resp.(*kmsg.ListGroupsResponse)
+		if err := kerr.ErrorForCode(listed.ErrorCode); err != nil {
+			return nil, hidden, refusal("list groups", err, nil)
+		}
+		groups = append(groups, listed.Groups...)
+		if use := queuewire.Get[queuewire.HiddenUse](&listed.UnknownTags); use != nil {
+			hidden.Read = append(hidden.Read, use.Read...)
+			hidden.DeadLetters = append(hidden.DeadLetters, use.DeadLetters...)
+		}
 	}
-	return listed.Groups, refusal("list groups", kerr.ErrorForCode(listed.ErrorCode), nil)
+	return groups, hidden, nil
 }
 
 // unlessHidden drops the error of a group that has gone, or that the caller may not see.
+// otherGroups.hidden covers the latter.
 func unlessHidden(err error) error {
 	return ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed)
 }
@@ -73,6 +87,7 @@ func unlessHidden(err error) error {
 // topicsUsed is the usage that adds the share groups' dead-letter topics to topicsRead.
 func (c *Client) topicsUsed(ctx context.Context, groups otherGroups) ([]string, error) {
 	topics, err := c.topicsRead(ctx, groups)
+	topics = append(topics, groups.hidden.DeadLetters...)
 	if err != nil || len(groups.share) == 0 {
 		return topics, err
 	}
@@ -98,6 +113,7 @@ func (c *Client) topicsUsed(ctx context.Context, groups otherGroups) ([]string, 
 }
 
 func (c *Client) topicsRead(ctx context.Context, groups otherGroups) (topics []string, err error) {
+	topics = append(topics, groups.hidden.Read...)
 	if len(groups.consumer) > 0 {
 		for _, committed := range c.admin.FetchManyOffsets(ctx, groups.consumer...) {
 			err = cmp.Or(err, unlessHidden(committed.Err))

@@ -2,6 +2,7 @@ package tests
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/brokertest"
+	"sluice/internal/client"
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuewire"
 )
@@ -80,4 +82,70 @@ func TestACLs(t *testing.T) {
 		w.Must(err)
 		w.Equal(response.UnknownTags.Len(), "0")
 	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+}
+
+// deny takes rights away from the cluster's client, and leaves it all others.
+func deny(w *brokertest.Cluster, rights ...*kadm.ACLBuilder) {
+	const user = "User:ANONYMOUS"
+	all := []*kadm.ACLBuilder{kadm.NewACLs().Topics("*").Groups("*").Clusters().Allow(user).Operations(kadm.OpAll)}
+	for _, right := range rights {
+		all = append(all, right.Deny(user))
+	}
+	for _, acls := range all {
+		results, err := w.Admin.CreateACLs(w.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral))
+		w.Must(err)
+		w.Must(results[0].Err)
+	}
+	w.Pass(time.Second)
+}
+
+var withAuthorizer = []string{"authorizer.class.name=" + config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true"}
+
+func TestDelete_KeepsTheTopicsOfHiddenGroups(t *testing.T) {
+	group := func(op kadm.ACLOperation) *kadm.ACLBuilder { return kadm.NewACLs().Groups("other").Operations(op) }
+	cluster := func() *kadm.ACLBuilder { return kadm.NewACLs().Clusters().Operations(kadm.OpDescribe) }
+	reads := func(topic string) func(*brokertest.Cluster) {
+		return func(w *brokertest.Cluster) { w.CreateQueue(queue.Spec{Name: "other", Topic: topic}) }
+	}
+	writesLetters := func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "other"})
+		change := client.ConfigChange{Name: queuewire.DeadLetterTopic, Value: new("dlq.q")}
+		w.Must(client.AlterConfigs(w.Context(), w.Kafka, kmsg.ConfigResourceTypeGroupConfig, "other", change))
+	}
+	for name, c := range map[string]struct {
+		other  func(*brokertest.Cluster)
+		denied []*kadm.ACLBuilder
+		want   string
+	}{
+		"unlisted reader":       {reads("q"), []*kadm.ACLBuilder{group(kadm.OpAll), cluster()}, "[dlq.q] [q]"},
+		"listed reader":         {reads("q"), []*kadm.ACLBuilder{group(kadm.OpAll)}, "[dlq.q] [q]"},
+		"unlisted dead letters": {writesLetters, []*kadm.ACLBuilder{group(kadm.OpDescribe), cluster()}, "[q] [dlq.q]"},
+		"unreadable configs":    {writesLetters, []*kadm.ACLBuilder{group(kadm.OpDescribeConfigs)}, "[q] [dlq.q]"},
+		"unrelated":             {reads(""), []*kadm.ACLBuilder{group(kadm.OpAll), cluster()}, "[q dlq.q] []"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateQueue(queue.Spec{Name: "q"})
+				c.other(w)
+				deny(w, c.denied...)
+				d, err := w.Queues.Delete(w.Context(), "q")
+				w.Must(err)
+				w.Equal(fmt.Sprint(d.Deleted, d.Kept), c.want)
+			}, withAuthorizer...)
+		})
+	}
+}
+
+func TestPurgeDead_KeepsTheRecordsOfAHiddenGroup(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		ctx := w.Context()
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.Send("dlq.q", "letter")
+		w.Must(w.Admin.CommitAllOffsets(ctx, "audit", kadm.Offsets{"dlq.q": {0: {Topic: "dlq.q", LeaderEpoch: -1}}}))
+		deny(w, kadm.NewACLs().Groups("audit").Operations(kadm.OpAll))
+		w.Must(w.Queues.PurgeDead(ctx, "q"))
+		starts, err := w.Admin.ListStartOffsets(ctx, "dlq.q")
+		w.Must(err)
+		w.Equal(starts["dlq.q"][0].Offset, "0")
+	}, withAuthorizer...)
 }

@@ -49,6 +49,13 @@ type Using struct {
 	Group  string   `json:"group,omitempty"` // is listed whatever it uses
 }
 
+// HiddenUse is set on the response to Using. It names the topics of the request that are used by groups which
+// ACLs hide from the caller, and never those groups. Kafka and release 0.4 do not send it.
+type HiddenUse struct {
+	Read        []string `json:"read,omitempty"`
+	DeadLetters []string `json:"deadLetters,omitempty"`
+}
+
 // MaxUsing limits Using.Topics. A broker ignores a longer list.
 const MaxUsing = 16
 
