@@ -110,8 +110,8 @@ func (f *Follower[T]) Latest(ctx context.Context) (*T, error) {
 	return v.state, nil
 }
 
-// Confirmed is Latest for a caller that is about to report something as absent. A leader that was paused
-// or cut off lacks its successor's changes, so Confirmed also waits for the other in-sync replicas.
+// Confirmed is Latest for a caller that must not miss a change. A leader that was paused or cut off
+// lacks its successor's changes, so Confirmed also waits for the other in-sync replicas.
 func (f *Follower[T]) Confirmed(ctx context.Context) (*T, error) {
 	cause := errLoading
 	for range backoff.Loop(ctx) {

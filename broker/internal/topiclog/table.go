@@ -52,8 +52,9 @@ func (t *Table) Close() { t.follower.Close() }
 // Section is the part of a Table whose keys begin with a prefix, which no other section's may begin
 // with. Values are stored as JSON, so the fields of V may be added to but not changed.
 //
-// Each call sees every update that any node acknowledged before it, and retries until its context ends
-// or Patience has passed. Its values are the caller's own, and nil stands for a missing key.
+// Each call sees every update that any node acknowledged before it, for which every in-sync replica
+// must confirm the leader. It retries until its context ends or Patience has passed. Its values
+// are the caller's own, and nil stands for a missing key.
 type Section[V any] struct {
 	Table    *Table
 	Prefix   string
@@ -64,7 +65,7 @@ type Section[V any] struct {
 func (s Section[V]) Get(ctx context.Context, key string) (*V, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
-	all, err := s.Table.follower.Latest(ctx)
+	all, err := s.Table.follower.Confirmed(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +76,7 @@ func (s Section[V]) Get(ctx context.Context, key string) (*V, error) {
 func (s Section[V]) All(ctx context.Context) (map[string]*V, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
-	all, err := s.Table.follower.Latest(ctx)
+	all, err := s.Table.follower.Confirmed(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +100,10 @@ func (s Section[V]) All(ctx context.Context) (map[string]*V, error) {
 func (s Section[V]) Update(ctx context.Context, key string, change func(old *V) (*V, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
+	// A replaced leader cannot commit a write, but its old value could make change refuse or do nothing.
+	if _, err := s.Table.follower.Confirmed(ctx); err != nil {
+		return err
+	}
 	return s.Table.follower.Write(ctx, func(all *entries) ([]Record, error) {
 		value, err := s.decode(all, key)
 		if err == nil {

@@ -170,3 +170,53 @@ func TestSection_CompressesALargeValue(t *testing.T) {
 		}
 	})
 }
+
+// replacedLeader is the log of a paused leader, which is empty until another replica contradicts it.
+type replacedLeader struct {
+	*faultyLog
+	noticed atomic.Bool
+}
+
+func (l *replacedLeader) Head(ctx context.Context) (topiclog.Head, error) {
+	head, err := l.faultyLog.Head(ctx)
+	if !l.noticed.Load() {
+		head.End = 0
+	}
+	return head, err
+}
+
+func (l *replacedLeader) Confirm(context.Context, topiclog.Head) error {
+	if l.noticed.Swap(true) {
+		return nil
+	}
+	return errors.New("another broker leads")
+}
+
+func TestSection_DoesNotTrustAReplacedLeader(t *testing.T) {
+	type section = topiclog.Section[[]string]
+	for name, read := range map[string]func(context.Context, section) (*[]string, error){
+		"Get": func(ctx context.Context, s section) (*[]string, error) { return s.Get(ctx, "a") },
+		"All": func(ctx context.Context, s section) (*[]string, error) {
+			all, err := s.All(ctx)
+			return all["a"], err
+		},
+		"Update": func(ctx context.Context, s section) (seen *[]string, err error) {
+			err = s.Update(ctx, "a", func(old *[]string) (*[]string, error) {
+				seen = old
+				return old, nil
+			})
+			return seen, err
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			log := &faultyLog{random: rand.New(rand.NewPCG(1, 0))}
+			paused := &replacedLeader{faultyLog: log}
+			if err := lists(openTable(t, log)).Update(t.Context(), "a", adding("x")); err != nil {
+				t.Fatal(err)
+			}
+			if seen, err := read(t.Context(), lists(openTable(t, paused))); err != nil || seen == nil {
+				t.Errorf("%s misses an acknowledged update: %v", name, err)
+			}
+		})
+	}
+}
