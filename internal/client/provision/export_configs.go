@@ -82,6 +82,7 @@ func (e *export) topics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	e.omitHidden(ctx, topics)
 	specs := e.queueSpecs(queues)
 	exported := slices.DeleteFunc(topics.Names(), func(name string) bool { return owntopic.Is(name) || strings.HasPrefix(name, "__") })
 	ahead := client.ReadAhead(e.Kafka, exported)
@@ -119,6 +120,33 @@ func (e *export) topics(ctx context.Context) error {
 		e.Queues = append(e.Queues, setup.QueueOf(*spec))
 	}
 	return nil
+}
+
+// omitHidden names the topics that ACLs have kept out of a list. Otherwise the file would pass for complete.
+func (e *export) omitHidden(ctx context.Context, listed kadm.TopicDetails) {
+	known := func(topic string) bool { return listed.Has(topic) || owntopic.Is(topic) }
+	var hidden []string
+	err := e.retry(ctx, func(ctx context.Context) error {
+		brokers, err := kadm.NewClient(e.Kafka).ListBrokers(ctx)
+		if err != nil {
+			return err
+		}
+		for _, id := range brokers.NodeIDs() {
+			own, err := client.HiddenTopics(ctx, e.Kafka.Broker(int(id)), known)
+			if err != nil {
+				return err
+			}
+			hidden = append(hidden, own...)
+		}
+		return nil
+	})
+	slices.Sort(hidden)
+	for _, topic := range slices.Compact(hidden) {
+		e.omit("topic %s is left out, because this login may not describe it; a queue on it lacks its topic's settings", topic)
+	}
+	if err != nil {
+		e.omit("any topic that this login may not describe is left out: %w", client.Failed("list the brokers' replicas", err, ""))
+	}
 }
 
 func (e *export) queueSpecs(queues []queue.Description) map[string]*queue.Spec {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
@@ -291,31 +290,17 @@ func (c *Cluster) addPartitions(ctx context.Context, view *plan.Cluster, seen he
 	return err
 }
 
-// hiddenTopics finds the topics that ACLs leave out of Metadata, which would pass for healthy. DescribeLogDirs
-// needs only a right on the cluster.
+// hiddenTopics finds the topics that ACLs leave out of Metadata, which would pass for healthy.
 func (c *Cluster) hiddenTopics(ctx context.Context, seen health.Cluster, visible map[string]bool) (hidden []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	unlisted := map[string]bool{}
 	for _, b := range seen.Brokers {
-		response, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, c.client.Broker(int(b.ID)))
+		own, err := client.HiddenTopics(ctx, c.client.Broker(int(b.ID)), func(topic string) bool { return visible[topic] })
 		if err != nil {
 			return nil, client.Failed(fmt.Sprintf("describe the log directories of broker %d", b.ID), err, "")
 		}
-		for _, dir := range response.Dirs {
-			for _, t := range dir.Topics {
-				if !visible[t.Topic] {
-					unlisted[t.Topic] = true
-				}
-			}
-		}
+		hidden = append(hidden, own...)
 	}
-	// A topic that has just been created or deleted is unlisted too.
-	described, err := client.DescribeTopics(ctx, c.client, slices.Sorted(maps.Keys(unlisted))...)
-	for _, t := range described {
-		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
-			hidden = append(hidden, client.Text(t.Topic))
-		}
-	}
-	return hidden, client.Failed("describe the topics", err, "")
+	slices.Sort(hidden)
+	return slices.Compact(hidden), nil
 }

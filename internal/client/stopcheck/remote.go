@@ -48,36 +48,13 @@ func ReadPartitions(ctx context.Context, c *kgo.Client, nodes []int32) ([]Partit
 	return partitions, readMinISRs(ctx, c, partitions)
 }
 
-// refuseHiddenTopics keeps missing ACLs from turning into a yes. Metadata silently omits the topics
-// that the user may not describe, whereas DescribeLogDirs lists all of a broker's.
+// refuseHiddenTopics keeps missing ACLs from turning into a yes.
 func refuseHiddenTopics(ctx context.Context, c *kgo.Client, broker int32, visible map[string]bool) error {
-	attempt := fmt.Sprintf("list the replicas of broker %d", broker)
-	resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, c.Broker(int(broker)))
-	if err != nil {
-		return client.Failed(attempt, err, "")
+	hidden, err := client.HiddenTopics(ctx, c.Broker(int(broker)), func(topic string) bool { return visible[topic] })
+	if len(hidden) > 0 {
+		return client.Refused("describe topic "+hidden[0], kerr.TopicAuthorizationFailed.Code, nil)
 	}
-	if err := client.Refused(attempt, resp.ErrorCode, nil); err != nil {
-		return err
-	}
-	var unlisted []string
-	for _, dir := range resp.Dirs {
-		for _, t := range dir.Topics {
-			if !visible[t.Topic] {
-				unlisted = append(unlisted, t.Topic)
-			}
-		}
-	}
-	// A topic may also be unlisted because it has just been created or deleted.
-	named, err := client.DescribeTopics(ctx, c, unlisted...)
-	if err != nil {
-		return client.Failed(attempt, err, "")
-	}
-	for _, t := range named {
-		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
-			return client.Refused("describe topic "+client.Text(t.Topic), t.ErrorCode, nil)
-		}
-	}
-	return nil
+	return client.Failed(fmt.Sprintf("list the replicas of broker %d", broker), err, "")
 }
 
 // readMinISRs sets MinISR in partitions, in which those of one topic are adjacent.

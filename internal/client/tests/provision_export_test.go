@@ -344,3 +344,21 @@ func TestSeeds_WarnIfRetentionWouldDeleteThem(t *testing.T) {
 		}
 	})
 }
+
+func TestExport_NamesHiddenTopics(t *testing.T) {
+	hidden := func() *kadm.ACLBuilder { return kadm.NewACLs().Topics("secret").Operations(kadm.OpAll) }
+	for want, denied := range map[string][]*kadm.ACLBuilder{
+		"topic secret is left out":                   {hidden()},
+		"any topic that this login may not describe": {hidden(), kadm.NewACLs().Clusters().Operations(kadm.OpDescribe)},
+	} {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			w.CreateTopic("open", 1)
+			w.CreateTopic("secret", 1)
+			deny(w, denied...)
+			f, omitted, err := provision.Cluster{Kafka: w.Kafka, Timeout: time.Minute}.Export(w.Context())
+			w.Must(err)
+			w.Equal(len(f.Topics), "1")
+			w.Contains(fmt.Sprint(omitted), want)
+		}, withAuthorizer...)
+	}
+}

@@ -111,6 +111,7 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 		r.Unprivileged = slices.ContainsFunc(r.Brokers, func(b *endpoint) bool {
 			return b.answer != nil && errors.Is(b.answer.brokerErr, kerr.ClusterAuthorizationFailed)
 		})
+		r.HiddenTopics = r.Unprivileged || slices.ContainsFunc(r.Brokers, func(b *endpoint) bool { return b.answer != nil && b.answer.hidesTopics })
 		if age, known := r.cluster().BackupAge(); known {
 			r.BackupAgeMs = new(age.Milliseconds())
 		}

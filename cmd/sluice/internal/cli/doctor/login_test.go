@@ -10,7 +10,9 @@ import (
 	"sluice/broker"
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/acl"
 	"sluice/internal/brokertest"
+	"sluice/internal/client/access"
 )
 
 func TestDoctor_LeavesOnlyTheRealReasonInTheBrokersLog(t *testing.T) {
@@ -43,5 +45,21 @@ func TestDoctor_SaysWhatTheUserMayNotCheck(t *testing.T) {
 		if strings.Contains(report, "needs DescribeConfigs") != want {
 			t.Errorf("the report for %s is:\n%s", user, report)
 		}
+	}
+}
+
+func TestDoctor_SaysThatTopicsAreHidden(t *testing.T) {
+	w := brokertest.StartOnLoopback(t, 1, broker.Config{
+		Overrides: map[string]string{"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true"},
+	})
+	w.CreateTopic("secret", 1)
+	target := connect.Target{Seeds: []string{w.Nodes[0].Address()}}
+	if _, report := codes(t, target, step); strings.Contains(report, "may not describe") {
+		t.Errorf("with all rights, the report is:\n%s", report)
+	}
+	only := acl.Binding{Type: acl.Topic, Pattern: acl.Literal, Name: "secret", Principal: "User:other", Host: "*", Operation: acl.Read, Permission: acl.Allow}
+	w.Must(access.CreateACLs(t.Context(), w.Kafka, []acl.Binding{only}))
+	if _, report := codes(t, target, step); !strings.Contains(report, "may not describe") {
+		t.Errorf("with a hidden topic, the report is:\n%s", report)
 	}
 }

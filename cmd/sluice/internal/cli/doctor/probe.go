@@ -310,8 +310,9 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 		e.Release = cmp.Or(fetchRelease(ctx, seed), e.Release)
 		if e.Broker >= 0 {
 			e.answer.broker, e.answer.brokerErr = health.ReadBroker(ctx, seed, e.Broker, health.Reading{
-				Configs: true, Contacts: true, MoreConfigs: []string{listeners, advertisedListeners}, Directories: offers(apis, kmsg.DescribeLogDirs),
+				Configs: true, Contacts: true, MoreConfigs: []string{listeners, advertisedListeners, authorizerClass}, Directories: offers(apis, kmsg.DescribeLogDirs),
 			})
+			e.answer.findHiddenTopics(ctx, seed)
 		} else if offers(apis, kmsg.DescribeQuorum) {
 			e.answer.readQuorum(ctx, seed)
 		}

@@ -25,6 +25,8 @@ type report struct {
 	BackupAgeMs *int64 `json:"backupAgeMs,omitempty"`
 	// OldestPending is the tiered partition with the oldest record that has no backup.
 	OldestPending *health.Pending `json:"oldestPending,omitempty"`
+	// HiddenTopics means that the checks of partitions may have left out topics, which the user may not describe.
+	HiddenTopics bool `json:"hiddenTopics,omitempty"`
 	// Unprivileged means that the checks of brokers were left out, because the user may not read their configs.
 	Unprivileged bool      `json:"unprivileged,omitempty"`
 	Findings     []finding `json:"findings"`
@@ -130,6 +132,9 @@ func (r *report) write(w io.Writer) error {
 	if len(r.Findings) == 0 {
 		fmt.Fprintf(w, "\nNothing is wrong: a client on this machine reaches every broker.\n")
 		fmt.Fprintln(w, "Stored records were not checked; `sluice dump --verify DIRECTORY` does that.")
+	}
+	if r.HiddenTopics {
+		fmt.Fprintln(w, "Topics that this login may not describe were not checked: their partitions may be offline or lack replicas.")
 	}
 	if r.Unprivileged {
 		fmt.Fprintln(w, "The nodes' configs, certificates, clocks, background services and backups were not checked: that needs DescribeConfigs on the cluster.")

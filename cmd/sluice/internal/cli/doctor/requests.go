@@ -33,6 +33,8 @@ type answer struct {
 	// configs. Neither is set for a bootstrap address.
 	broker    health.Broker
 	brokerErr error
+	// hidesTopics means that the expected broker may have topics that the user may not describe.
+	hidesTopics bool
 
 	// quorum is read only through a bootstrap address, and is nil if that fails.
 	quorum *quorum.Quorum
@@ -119,6 +121,21 @@ func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 		a.racks[b.NodeID] = client.Text(b.Rack)
 	}
 	return a, nil
+}
+
+const authorizerClass = "authorizer.class.name"
+
+// findHiddenTopics sets hidesTopics. The checks of partitions would take such topics for healthy.
+func (a *answer) findHiddenTopics(ctx context.Context, b *kgo.Broker) {
+	if a.broker.Configs[authorizerClass] == "" { // which spares most clusters a list of all replicas
+		return
+	}
+	visible := map[string]bool{}
+	for _, t := range a.topics {
+		visible[client.Text(t.Topic)] = true
+	}
+	hidden, err := client.HiddenTopics(ctx, b, func(topic string) bool { return visible[topic] })
+	a.hidesTopics = len(hidden) > 0 || health.IsDenied(err)
 }
 
 // The configs that decide whether a broker advertises the address that the client connected to.
