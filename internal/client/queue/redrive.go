@@ -142,13 +142,14 @@ func (r *redrive) run(ctx context.Context) error {
 		r.clearPending()
 		err = r.move(ctx)
 	}
-	if err == nil {
-		err = r.trim(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil && r.refused > 0 {
-		return fmt.Errorf("%d of the dead letters stay in %s: %w", r.refused, r.topic, r.refusal)
+	var refused error
+	if r.refused > 0 {
+		refused = fmt.Errorf("%d of the dead letters stay in %s: %w", r.refused, r.topic, r.refusal)
 	}
-	return err
+	return errors.Join(refused, r.trim(ctx))
 }
 
 func (r *redrive) fullLimit() int {
