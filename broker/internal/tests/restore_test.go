@@ -160,6 +160,9 @@ func (w *restoreWorld) ask(ctx context.Context, user string, request backup.Requ
 	defer response.Body.Close()
 	var last string
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), ":") { // a comment that keeps the stream alive may follow the report
+			continue
+		}
 		last = cmp.Or(strings.TrimPrefix(lines.Text(), "data: "), last)
 		if interruptAt != "" && strings.Contains(last, interruptAt) {
 			break
