@@ -43,9 +43,10 @@ func (l *Log) AppendOversize(b record.Batch, epoch record.LeaderEpoch, o Origin,
 }
 
 // AppendMarker is AppendAsLeader for a transaction marker. From transaction version 2, each
-// transaction has its own producer epoch (KIP-890).
+// transaction has its own producer epoch (KIP-890). MaxMessageBytes does not apply: a refused marker
+// would leave its transaction open, which blocks the producer and the partition's committed readers.
 func (l *Log) AppendMarker(b record.Batch, epoch record.LeaderEpoch, transactionVersion int16, nowMs int64) (AppendInfo, error) {
-	return l.appendAsLeader(b, epoch, appendOptions{origin: Coordinator, transactionVersion: transactionVersion}, nowMs)
+	return l.appendAsLeader(b, epoch, appendOptions{origin: Coordinator, transactionVersion: transactionVersion, oversize: true}, nowMs)
 }
 
 // appendOptions holds a batch's origin and transaction state.

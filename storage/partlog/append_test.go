@@ -23,6 +23,12 @@ func TestAppend_SizeLimits(t *testing.T) {
 	}
 }
 
+func TestAppendMarker_IgnoresMaxMessageBytes(t *testing.T) {
+	l := configured(t, func(c *Config) { c.MaxMessageBytes = 1 })
+	_, err := l.AppendMarker(controlBatch(t, 7, record.EndTxnMarker{}), 0, 0, 1000)
+	expect(t, "error", typeOf(err), "<nil>")
+}
+
 func TestAppend_KeepsALogAppendTime(t *testing.T) {
 	b := batchAt(t, 0, 0, 1)
 	b.SetLogAppendTime(7)
