@@ -187,10 +187,10 @@ func (c *call) prepareDeadLetters(source string, settings attribute.Settings) er
 		return nil
 	}
 	invalid := func(reason string) error { return sqswire.Invalid("RedrivePolicy", c.arn(name), reason) }
-	if err := c.requireSight(name); err != nil {
+	dead, err := c.find(name)
+	switch {
+	case err != nil && !errors.Is(err, sqswire.ErrNoQueue):
 		return err
-	}
-	switch dead := c.lookUp(name); {
 	case dead == nil || dead.own == nil:
 		return invalid("Dead letter target does not exist.")
 	case dead.FIFO != settings.FIFO:
@@ -205,7 +205,7 @@ func (c *call) prepareDeadLetters(source string, settings attribute.Settings) er
 	if admits() {
 		return nil
 	}
-	err := c.alter(kmsg.IncrementalAlterConfigsRequestResource{
+	err = c.alter(kmsg.IncrementalAlterConfigsRequestResource{
 		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			{Name: config.DeadLetterTopicKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new("true")},

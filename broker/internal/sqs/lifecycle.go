@@ -38,6 +38,9 @@ func (c *call) createQueue(in *createInput) (target, error) {
 	if err := c.requireSight(name); err != nil {
 		return target{}, err
 	}
+	if c.lookUp(name) != nil {
+		c.refresh() // or a queue that another node has deleted would count as created
+	}
 	// A DeleteQueue through another node can take away what an attempt has made.
 	transient := func(err error) bool { return !sqswire.ErrorFrom(err).SenderFault() && c.stopping.Err() == nil }
 	attempts := backoff.On(c.Clock)

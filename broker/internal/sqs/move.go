@@ -92,7 +92,13 @@ func (c *call) newTask(source *queue, in *startMoveInput) (task moveTask, err er
 		}
 		task.Destination = destination.name
 	}
-	if !slices.ContainsFunc(c.allQueues(), func(q *queue) bool { return q.Redrive.Target == source.name }) {
+	isTarget, err := c.confirm("the source is a dead-letter queue", func() bool {
+		return slices.ContainsFunc(c.allQueues(), func(q *queue) bool { return q.Redrive.Target == source.name })
+	})
+	if err != nil {
+		return task, err
+	}
+	if !isTarget {
 		return task, sqswire.InvalidParameterValue.Errorf("Source queue must be configured as a Dead Letter Queue.")
 	}
 	if err := c.checkRoomForTask(); err != nil {
@@ -205,8 +211,12 @@ func (c *call) listMessageMoveTasks(in *listMovesInput) (out listMovesOutput, er
 	if err := cmp.Or(err, c.require(acl.DescribeConfigs, q.name)); err != nil {
 		return out, err
 	}
+	used, err := c.confirm("the queue has move tasks", func() bool {
+		_, exists := c.Image().Topic(owntopic.ServiceState)
+		return exists
+	})
 	var stored *queueMoves
-	if _, used := c.Image().Topic(owntopic.ServiceState); used { // otherwise the read would need the controller
+	if used { // otherwise the read would create the topic
 		stored, err = c.moves().Get(c.ctx, q.name)
 	}
 	if err != nil {

@@ -2,7 +2,6 @@ package sqs
 
 import (
 	"cmp"
-	"context"
 	"net/url"
 	"strings"
 	"sync"
@@ -70,19 +69,15 @@ func (c *call) find(name string) (*queue, error) {
 	if err := c.requireSight(name); err != nil {
 		return nil, err
 	}
-	if q := c.lookUp(name); q != nil {
-		return q, nil
+	var q *queue
+	exists, err := c.confirm("the queue exists", func() bool {
+		q = c.lookUp(name)
+		return q != nil
+	})
+	if !exists {
+		return nil, cmp.Or[error](err, sqswire.ErrNoQueue)
 	}
-	// Clients do not retry ErrNoQueue, and this node may have yet to learn of a queue that another has created.
-	ctx, cancel := context.WithTimeout(c.ctx, patience)
-	defer cancel()
-	if err := c.CatchUp(ctx); err != nil {
-		return nil, sqswire.Unavailable.Errorf("This node cannot reach the controller, so it cannot tell whether the queue exists.")
-	}
-	if q := c.lookUp(name); q != nil {
-		return q, nil
-	}
-	return nil, sqswire.ErrNoQueue
+	return q, nil
 }
 
 func groupConfigs(image *metadata.Image, name string) map[string]string {

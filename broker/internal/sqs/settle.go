@@ -1,6 +1,8 @@
 package sqs
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/internal/share/jobcall"
@@ -81,6 +83,15 @@ func (c *call) settle(q *queue, settlements []settlement, finish bool) []error {
 		index int32
 	}
 	errs := make([]error, len(settlements))
+	_, behind := c.confirm("the receipt handles are valid", func() bool {
+		return !slices.ContainsFunc(settlements, func(s settlement) bool {
+			handle, ok := sqswire.ParseReceipt(q.name, s.ReceiptHandle)
+			return ok && !c.hasPartition(handle)
+		})
+	})
+	if behind != nil {
+		return slices.Repeat([]error{behind}, len(settlements))
+	}
 	changes, sources := map[partition][]jobcall.Change{}, map[partition][]int{}
 	for i, s := range settlements {
 		handle, change, err := c.parseSettlement(q, s, finish)
@@ -106,13 +117,18 @@ func (c *call) settle(q *queue, settlements []settlement, finish bool) []error {
 	return errs
 }
 
+// hasPartition is false for a handle from before the queue was deleted and created again.
+func (c *call) hasPartition(h sqswire.Receipt) bool {
+	t, exists := c.Image().TopicByID(h.Topic)
+	return exists && int(h.Partition) < len(t.Partitions)
+}
+
 func (c *call) parseSettlement(q *queue, s settlement, finish bool) (h sqswire.Receipt, change jobcall.Change, err error) {
 	if s.ReceiptHandle == "" {
 		return h, change, sqswire.Missing("ReceiptHandle")
 	}
 	h, ok := sqswire.ParseReceipt(q.name, s.ReceiptHandle)
-	t, exists := c.Image().TopicByID(h.Topic) // it does not if the queue has been deleted and created again
-	if !ok || !exists || int(h.Partition) >= len(t.Partitions) {
+	if !ok || !c.hasPartition(h) {
 		return h, change, sqswire.ReceiptHandleIsInvalid.Errorf("The input receipt handle \"%.600s\" is not a valid receipt handle.", s.ReceiptHandle)
 	}
 	if finish {
