@@ -261,6 +261,7 @@ func TestLostReplica_AllShort_LongestLeads(t *testing.T) {
 func TestLostReplica_PowerFailureOfAll(t *testing.T) {
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		time.Sleep(10 * time.Second)
+		synctest.Wait() // as in kill
 		for i := range c.disks {
 			c.disks[i] = c.disks[i].CrashClone(vfs.CrashConfig{})
 		}

@@ -64,6 +64,9 @@ func (c *crashing) start(i int) {
 // kill freezes the nodes' disks, so that their later writes are lost. It also silences them, except
 // for an active controller.
 func (c *crashing) kill(nodes ...int) {
+	// A record that is committed between two clones would be on the later disk alone, as if a majority
+	// had lost it. That node then rightly refuses to start.
+	synctest.Wait()
 	for _, i := range nodes {
 		c.disks[i] = c.disks[i].CrashClone(vfs.CrashConfig{ProcessOnly: true})
 	}
@@ -86,7 +89,8 @@ func (c *crashing) stop(nodes ...int) {
 // Earlier connections are refused, or closed immediately while the node checks that its address is
 // free.
 func (c *crashing) firstAnswer(i int) (time.Duration, error) {
-	for ; ; time.Sleep(time.Millisecond) { // of fake time
+	for range 10_000 { // or a node that has failed would make the test hang
+		time.Sleep(time.Millisecond) // of fake time
 		began := time.Now()
 		err := c.ask(i)
 		waited := time.Since(began)
@@ -94,6 +98,7 @@ func (c *crashing) firstAnswer(i int) (time.Duration, error) {
 			return waited, err
 		}
 	}
+	return 0, errors.New("it refuses connections")
 }
 
 func (c *crashing) ask(i int) error {
@@ -175,6 +180,9 @@ func TestRestart_AfterAKill(t *testing.T) {
 					})
 				}
 				all.Wait()
+				if t.Failed() { // the write could wait forever
+					return
+				}
 				serving := time.Since(began)
 				write("second")
 				if took := time.Since(began); took > time.Second {
