@@ -74,11 +74,11 @@ func (c *call) run() (_ any, err error) {
 	}
 	before, _ := c.Store.Cached()
 	body, err := handle(c)
-	if !isAbsence(err) {
+	if !dependsOnCatalog(err) {
 		return body, err
 	}
-	// Clients do not retry "not found". Without this, a replaced leader would stop the consumers of a
-	// schema that its successor has registered.
+	// Clients do not retry a refusal. Without this, a replaced leader would stop the consumers of a
+	// schema that its successor has registered, and the producers of one that refers to it.
 	confirmed, unconfirmed := c.Store.Confirmed(c.ctx)
 	switch {
 	case unconfirmed != nil:
@@ -89,10 +89,17 @@ func (c *call) run() (_ any, err error) {
 	return nil, err
 }
 
-// isAbsence reports whether an error says that the catalog lacks a subject, a version or a schema.
-func isAbsence(err error) bool {
+// catalogRefusals are the refusals that a later change to the catalog can overturn.
+var catalogRefusals = []catalog.Code{
+	catalog.SubjectNotFound, catalog.VersionNotFound, catalog.SchemaNotFound, catalog.NoSubjectConfig, catalog.NoSubjectMode,
+	catalog.SubjectSoftDeleted, catalog.SubjectNotSoftDeleted, catalog.VersionSoftDeleted, catalog.VersionNotSoftDeleted,
+	catalog.Incompatible, catalog.NotPermitted, catalog.Referenced, catalog.ContextNotEmpty,
+	catalog.InvalidSchema, // also the code of a missing reference
+}
+
+func dependsOnCatalog(err error) bool {
 	refusal, ok := errors.AsType[*catalog.Error](err)
-	return ok && slices.Contains([]catalog.Code{catalog.SubjectNotFound, catalog.VersionNotFound, catalog.SchemaNotFound}, refusal.Code)
+	return ok && slices.Contains(catalogRefusals, refusal.Code)
 }
 
 func (s *Server) respond(w http.ResponseWriter, r *http.Request, body any, err error) {

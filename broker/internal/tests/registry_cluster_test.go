@@ -258,3 +258,43 @@ func TestCluster_AReplacedLeaderDoesNotDenyANewSchema(t *testing.T) {
 		w.expect("GET /schemas/ids/3", "", "40403")
 	})
 }
+
+// Nor do clients retry a refusal, so a replaced leader must not base one on its old catalog.
+func TestCluster_AReplacedLeaderDoesNotRefuseAValidRequest(t *testing.T) {
+	const referrer = `{"schema":"[\"null\",\"B\"]","references":[{"name":"B","subject":"b","version":1}]}`
+	requests := map[string]string{
+		"POST /subjects/referrer/versions":    referrer,
+		"POST /subjects/relaxed/versions":     avroRecord("B"),
+		"POST /subjects/thawed/versions":      avroRecord("B"),
+		"DELETE /subjects/old?permanent=true": "",
+		"GET /config/relaxed":                 "",
+		"GET /mode/frozen":                    "",
+	}
+	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
+		w.expect("POST /subjects/relaxed/versions", avroRecord("A"), "200")
+		w.expect("POST /subjects/old/versions", avroRecord("A"), "200")
+		w.expect("PUT /mode/thawed", `{"mode":"READONLY"}`, "200")
+		old := w.schemasPartition().Leader
+		atOld, atOther := w.urls[old-1:old], w.urls[old%3:old%3+1]
+
+		w.Must(w.Controls.IsolateNode(w.Context(), old))
+		w.urls = atOther
+		w.expect("POST /subjects/b/versions", avroRecord("B"), "200")
+		w.expect("PUT /config/relaxed", `{"compatibility":"NONE"}`, "200")
+		w.expect("PUT /mode/thawed", `{"mode":"READWRITE"}`, "200")
+		w.expect("PUT /mode/frozen", `{"mode":"READONLY"}`, "200")
+		w.expect("DELETE /subjects/old", "", "200")
+
+		var waiting sync.WaitGroup
+		for request, body := range requests {
+			waiting.Go(func() {
+				if got, err := w.try(atOld[0], request, body); !strings.HasPrefix(got, "200") {
+					t.Errorf("%s got %s, %v", request, got, err)
+				}
+			})
+		}
+		w.pass(time.Second)
+		w.Must(w.Controls.HealNode(w.Context(), old))
+		waiting.Wait()
+	})
+}
