@@ -5,6 +5,8 @@ package sqs
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"sluice/broker/internal/sqs/sqswire"
@@ -25,6 +27,24 @@ func (c *call) confirm(fact string, holds func() bool) (bool, error) {
 		return false, sqswire.Unavailable.Errorf("This node cannot reach the controller, so it cannot tell whether %s.", fact)
 	}
 	return holds(), nil
+}
+
+// recheckAbsence makes each ErrNoQueue in errs retriable if a queue of that name exists after all. A node
+// that is behind sends to the topic of a queue that has since been deleted and created again.
+func (c *call) recheckAbsence(name string, errs []error) {
+	absent := func(err error) bool { return errors.Is(err, sqswire.ErrNoQueue) }
+	if !slices.ContainsFunc(errs, absent) {
+		return
+	}
+	_, verdict := c.find(name)
+	if verdict == nil {
+		verdict = sqswire.Unavailable.Errorf("The queue has just been deleted and created again. Repeat the request.")
+	}
+	for i, err := range errs {
+		if absent(err) {
+			errs[i] = verdict
+		}
+	}
 }
 
 // refresh catches up if the controller responds soon.

@@ -126,6 +126,7 @@ func (c *call) send(q *queue, messages []*sqswire.Outgoing) ([]sendOutput, []err
 		}
 	}
 	positions, failures := c.produce(q, records)
+	c.recheckAbsence(q.name, failures)
 	for n, i := range sources {
 		m := messages[i]
 		errs[i] = failures[n]

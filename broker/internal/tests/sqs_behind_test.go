@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -29,6 +30,17 @@ func TestANodeThatIsBehindCatchesUpBeforeItAnswers(t *testing.T) {
 			return func(behind sqsClient) {
 				behind.create("q")
 				current.send("q", "a")
+			}
+		},
+		"a send to a queue that was created again": func(current sqsClient) func(sqsClient) {
+			current.do("DeleteQueue", "q", nil)
+			current.create("q")
+			return func(behind sqsClient) {
+				first := behind.try("SendMessage", "q", object{"MessageBody": "a"})
+				if first.status == http.StatusServiceUnavailable { // SDKs retry only such an error
+					behind.send("q", "a")
+				}
+				current.receive("q", "a")
 			}
 		},
 		"the handle of a queue that was created again": func(current sqsClient) func(sqsClient) {
