@@ -90,6 +90,9 @@ health check, and the message says what the command saw instead. A usage error e
 			if quiet {
 				return nil
 			}
+			if inSync {
+				warnOfHiddenTopics(cmd.Context(), f, cmd.ErrOrStderr())
+			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s, after %v\n", output.Clean(met), time.Since(began).Round(time.Millisecond))
 			return err
 		},

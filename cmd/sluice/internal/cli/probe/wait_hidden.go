@@ -1,0 +1,55 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
+)
+
+// maxNamedTopics limits the length of a warning.
+const maxNamedTopics = 5
+
+// warnOfHiddenTopics names the topics that --in-sync could not check. Metadata omits those that the user
+// may not describe, so they would pass for healthy.
+func warnOfHiddenTopics(ctx context.Context, f connect.Flags, w io.Writer) {
+	hidden, err := hiddenTopics(ctx, f)
+	if err != nil {
+		fmt.Fprintln(w, "warning: any topic that this login may not describe was not checked:", output.Clean(err.Error()))
+		return
+	}
+	if len(hidden) > maxNamedTopics {
+		hidden = append(hidden[:maxNamedTopics], fmt.Sprintf("and %d more", len(hidden)-maxNamedTopics))
+	}
+	if len(hidden) > 0 {
+		fmt.Fprintln(w, "warning: topics that this login may not describe were not checked, and may lack replicas:", output.Clean(strings.Join(hidden, ", ")))
+	}
+}
+
+func hiddenTopics(ctx context.Context, f connect.Flags) (hidden []string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	c, err := f.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	m, err := c.Admin.Metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range m.Brokers.NodeIDs() {
+		own, err := client.HiddenTopics(ctx, c.Broker(int(id)), m.Topics.Has)
+		if err != nil {
+			return nil, fmt.Errorf("cannot list the replicas of broker %d: %w", id, err)
+		}
+		hidden = append(hidden, own...)
+	}
+	slices.Sort(hidden)
+	return slices.Compact(hidden), nil
+}
