@@ -127,14 +127,16 @@ func (c *Client) topicsRead(ctx context.Context, groups otherGroups) (topics []s
 	for _, id := range groups.share {
 		request.Groups = append(request.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: id})
 	}
-	response, err := request.RequestWith(ctx, c.kafka)
-	if err != nil {
-		return nil, err
-	}
-	for _, g := range response.Groups {
-		err = cmp.Or(err, unlessHidden(kerr.ErrorForCode(g.ErrorCode)))
-		for _, t := range g.Topics {
-			topics = append(topics, t.Topic)
+	for _, shard := range c.kafka.RequestSharded(ctx, &request) {
+		if shard.Err != nil { // ACLs also refuse the search for a hidden group's coordinator
+			err = cmp.Or(err, unlessHidden(shard.Err))
+			continue
+		}
+		for _, g := range shard.Resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups {
+			err = cmp.Or(err, unlessHidden(kerr.ErrorForCode(g.ErrorCode)))
+			for _, t := range g.Topics {
+				topics = append(topics, t.Topic)
+			}
 		}
 	}
 	return topics, err

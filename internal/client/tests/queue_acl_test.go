@@ -128,7 +128,8 @@ func TestDelete_KeepsTheTopicsOfHiddenGroups(t *testing.T) {
 				w.CreateQueue(queue.Spec{Name: "q"})
 				c.other(w)
 				deny(w, c.denied...)
-				d, err := w.Queues.Delete(w.Context(), "q")
+				// A new client has to look for the other group's coordinator, which ACLs refuse too.
+				d, err := queue.NewClient(w.Client()).Delete(w.Context(), "q")
 				w.Must(err)
 				w.Equal(fmt.Sprint(d.Deleted, d.Kept), c.want)
 			}, withAuthorizer...)
