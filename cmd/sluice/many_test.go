@@ -10,7 +10,7 @@ import (
 
 // A command reads many names in batches, and must print what it prints for each of them alone.
 func TestManyNames_PrintWhatEachDoes(t *testing.T) {
-	r := &scaleRun{t: t, n: client.Many, dir: t.TempDir(), clusters: map[string]*brokertest.Cluster{}}
+	r := &scaleRun{t: t, n: client.Many, dir: t.TempDir(), clusters: map[string]*brokertest.Cluster{}, requests: map[string]int64{}}
 	t.Setenv("SLUICE_CONTEXT", "")
 	t.Setenv("XDG_CONFIG_HOME", r.dir)
 	r.start("main", []string{"1"})

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,7 +32,19 @@ import (
 var scaleN = flag.Int("scale.n", 0, "run TestScale with `N` and 10 N of each thing")
 
 // work is what the process has done, which has both the clients and the brokers.
-type work struct{ allocations, bytes, requests int64 }
+type work struct {
+	allocations, bytes int64
+	requests           map[string]int64 // by requestKind
+}
+
+// requestKind separates a mirror's requests by API. A mirror repeats some of each kind on a timer, so their
+// sum grows with the time that a step takes. A request for each thing makes one kind grow.
+func requestKind(clientID, api string) string {
+	if clientID == "sluice-mirror" {
+		return "the mirror's " + api
+	}
+	return "requests"
+}
 
 func allocated() work {
 	var m runtime.MemStats
@@ -40,11 +53,17 @@ func allocated() work {
 }
 
 func (w work) minus(o work) work {
-	return work{w.allocations - o.allocations, w.bytes - o.bytes, w.requests - o.requests}
+	requests := map[string]int64{}
+	for kind, count := range w.requests {
+		if count != o.requests[kind] {
+			requests[kind] = count - o.requests[kind]
+		}
+	}
+	return work{w.allocations - o.allocations, w.bytes - o.bytes, requests}
 }
 
 func (w work) String() string {
-	return fmt.Sprintf("%d allocations, %d KiB, %d requests", w.allocations, w.bytes>>10, w.requests)
+	return fmt.Sprintf("%d allocations, %d KiB, %v", w.allocations, w.bytes>>10, w.requests)
 }
 
 // maxGrowth lies between the 10 of linear work and the 100 of quadratic work.
@@ -59,7 +78,10 @@ func grewTooFast(small, large work, n int) bool {
 }
 
 // asksForEach reports whether the 9 n further things have cost about a request each.
-func asksForEach(small, large work, n int) bool { return large.requests-small.requests > 6*int64(n) }
+func asksForEach(small, large work, n int) bool {
+	further := slices.Collect(maps.Values(large.minus(small).requests))
+	return slices.ContainsFunc(further, func(count int64) bool { return count > 6*int64(n) })
+}
 
 func needScale(t *testing.T) int {
 	if *scaleN == 0 {
@@ -96,12 +118,14 @@ type scaleRun struct {
 	dir      string
 	clusters map[string]*brokertest.Cluster
 	current  *brokertest.Cluster
-	requests atomic.Int64 // of clients, to all clusters
-	output   string       // of the last step
+	output   string // of the last step
+
+	mu       sync.Mutex
+	requests map[string]int64 // of clients, to all clusters, by requestKind; mu guards it
 }
 
 func runScaleScript(t *testing.T, steps []scaleStep, n int) (done []work) {
-	r := &scaleRun{t: t, n: n, dir: t.TempDir(), clusters: map[string]*brokertest.Cluster{}}
+	r := &scaleRun{t: t, n: n, dir: t.TempDir(), clusters: map[string]*brokertest.Cluster{}, requests: map[string]int64{}}
 	t.Setenv("SLUICE_CONTEXT", "")
 	t.Setenv("XDG_CONFIG_HOME", r.dir)
 	for _, variable := range numbered("PASSWORD_USER_", n) { // an exported file names them
@@ -128,7 +152,9 @@ func runScaleScript(t *testing.T, steps []scaleStep, n int) (done []work) {
 
 func (r *scaleRun) work() work {
 	w := allocated()
-	w.requests = r.requests.Load()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w.requests = maps.Clone(r.requests)
 	return w
 }
 
@@ -202,7 +228,9 @@ func (r *scaleRun) start(name string, words []string) {
 	c.Must(err)
 	go func() {
 		for request := range requests {
-			r.requests.Add(1 + request.Dropped)
+			r.mu.Lock()
+			r.requests[requestKind(request.ClientID, request.API)] += 1 + request.Dropped
+			r.mu.Unlock()
 		}
 	}()
 }
