@@ -83,17 +83,18 @@ func (c *call) settle(q *queue, settlements []settlement, finish bool) []error {
 		index int32
 	}
 	errs := make([]error, len(settlements))
-	_, behind := c.confirm("the receipt handles are valid", func() bool {
-		return !slices.ContainsFunc(settlements, func(s settlement) bool {
-			handle, ok := sqswire.ParseReceipt(q.name, s.ReceiptHandle)
-			return ok && !c.hasPartition(handle)
-		})
-	})
-	if behind != nil {
-		return slices.Repeat([]error{behind}, len(settlements))
+	unknown := func(s settlement) bool {
+		handle, ok := sqswire.ParseReceipt(q.name, s.ReceiptHandle)
+		return ok && !c.hasPartition(handle)
 	}
+	_, behind := c.confirm("the receipt handle is valid", func() bool { return !slices.ContainsFunc(settlements, unknown) })
 	changes, sources := map[partition][]jobcall.Change{}, map[partition][]int{}
 	for i, s := range settlements {
+		// A node that is behind would otherwise refuse a valid handle, with an error that SDKs do not retry.
+		if behind != nil && unknown(s) {
+			errs[i] = behind
+			continue
+		}
 		handle, change, err := c.parseSettlement(q, s, finish)
 		errs[i] = err
 		if err == nil {

@@ -1,8 +1,10 @@
 package tests
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/internal/brokertest"
@@ -64,4 +66,27 @@ func TestANodeThatIsBehindCatchesUpBeforeItAnswers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAHandleThatCannotBeCheckedFailsOnlyItsEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker)
+		w.Configs[1].Properties["sluice.sqs.address"] = "localhost:9324"
+		w.StartNodes()
+		c := sqsClient{Cluster: w.Cluster, address: w.Nodes[1].SQSAddress()}
+		handleOfNewQueue := func() string {
+			c.create("q", "VisibilityTimeout", "600")
+			c.send("q", "a")
+			return c.receive("q", "a")[0].ReceiptHandle
+		}
+		outdated := handleOfNewQueue()
+		c.do("DeleteQueue", "q", nil)
+		valid := handleOfNewQueue()
+		w.StopNode(0)
+
+		r := c.do("DeleteMessageBatch", "q", object{"Entries": []object{
+			{"Id": "outdated", "ReceiptHandle": outdated}, {"Id": "valid", "ReceiptHandle": valid},
+		}})
+		c.Equal(fmt.Sprintln(r.Successful, r.Failed[0]["Code"]), "[map[Id:valid]] ServiceUnavailable\n")
+	})
 }
