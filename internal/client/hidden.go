@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -37,4 +39,19 @@ func HiddenTopics(ctx context.Context, broker kmsg.Requestor, visible func(topic
 	}
 	slices.Sort(hidden)
 	return hidden, err
+}
+
+// HiddenTopicsOn returns the sorted union of HiddenTopics over the given brokers. With an error, it
+// returns the topics that it found before.
+func HiddenTopicsOn(ctx context.Context, c *kgo.Client, brokers []int32, visible func(topic string) bool) (hidden []string, _ error) {
+	for _, id := range brokers {
+		own, err := HiddenTopics(ctx, c.Broker(int(id)), visible)
+		hidden = append(hidden, own...)
+		slices.Sort(hidden)
+		hidden = slices.Compact(hidden)
+		if err != nil {
+			return hidden, Failed(fmt.Sprintf("list the replicas of broker %d", id), err, "")
+		}
+	}
+	return hidden, nil
 }

@@ -129,23 +129,16 @@ func (e *export) omitHidden(ctx context.Context, listed kadm.TopicDetails) {
 	err := e.retry(ctx, func(ctx context.Context) error {
 		brokers, err := kadm.NewClient(e.Kafka).ListBrokers(ctx)
 		if err != nil {
-			return err
+			return client.Failed("list the brokers", err, "")
 		}
-		for _, id := range brokers.NodeIDs() {
-			own, err := client.HiddenTopics(ctx, e.Kafka.Broker(int(id)), known)
-			if err != nil {
-				return err
-			}
-			hidden = append(hidden, own...)
-		}
-		return nil
+		hidden, err = client.HiddenTopicsOn(ctx, e.Kafka, brokers.NodeIDs(), known)
+		return err
 	})
-	slices.Sort(hidden)
-	for _, topic := range slices.Compact(hidden) {
+	for _, topic := range hidden {
 		e.omit("topic %s is left out, because this login may not describe it; a queue on it lacks its topic's settings", topic)
 	}
 	if err != nil {
-		e.omit("any topic that this login may not describe is left out: %w", client.Failed("list the brokers' replicas", err, ""))
+		e.omit("any topic that this login may not describe is left out: %w", err)
 	}
 }
 

@@ -291,16 +291,12 @@ func (c *Cluster) addPartitions(ctx context.Context, view *plan.Cluster, seen he
 }
 
 // hiddenTopics finds the topics that ACLs leave out of Metadata, which would pass for healthy.
-func (c *Cluster) hiddenTopics(ctx context.Context, seen health.Cluster, visible map[string]bool) (hidden []string, _ error) {
+func (c *Cluster) hiddenTopics(ctx context.Context, seen health.Cluster, visible map[string]bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	var brokers []int32
 	for _, b := range seen.Brokers {
-		own, err := client.HiddenTopics(ctx, c.client.Broker(int(b.ID)), func(topic string) bool { return visible[topic] })
-		if err != nil {
-			return nil, client.Failed(fmt.Sprintf("describe the log directories of broker %d", b.ID), err, "")
-		}
-		hidden = append(hidden, own...)
+		brokers = append(brokers, b.ID)
 	}
-	slices.Sort(hidden)
-	return slices.Compact(hidden), nil
+	return client.HiddenTopicsOn(ctx, c.client, brokers, func(topic string) bool { return visible[topic] })
 }

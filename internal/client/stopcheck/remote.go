@@ -3,7 +3,6 @@ package stopcheck
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -37,24 +36,25 @@ func ReadPartitions(ctx context.Context, c *kgo.Client, nodes []int32) ([]Partit
 			}
 		}
 	}
+	var stopping []int32
 	for _, b := range metadata.Brokers {
-		if !slices.Contains(nodes, b.NodeID) {
-			continue
+		if slices.Contains(nodes, b.NodeID) {
+			stopping = append(stopping, b.NodeID)
 		}
-		if err := refuseHiddenTopics(ctx, c, b.NodeID, visible); err != nil {
-			return nil, err
-		}
+	}
+	if err := refuseHiddenTopics(ctx, c, stopping, visible); err != nil {
+		return nil, err
 	}
 	return partitions, readMinISRs(ctx, c, partitions)
 }
 
 // refuseHiddenTopics keeps missing ACLs from turning into a yes.
-func refuseHiddenTopics(ctx context.Context, c *kgo.Client, broker int32, visible map[string]bool) error {
-	hidden, err := client.HiddenTopics(ctx, c.Broker(int(broker)), func(topic string) bool { return visible[topic] })
+func refuseHiddenTopics(ctx context.Context, c *kgo.Client, brokers []int32, visible map[string]bool) error {
+	hidden, err := client.HiddenTopicsOn(ctx, c, brokers, func(topic string) bool { return visible[topic] })
 	if len(hidden) > 0 {
 		return client.Refused("describe topic "+hidden[0], kerr.TopicAuthorizationFailed.Code, nil)
 	}
-	return client.Failed(fmt.Sprintf("list the replicas of broker %d", broker), err, "")
+	return err
 }
 
 // readMinISRs sets MinISR in partitions, in which those of one topic are adjacent.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
@@ -31,7 +30,7 @@ func warnOfHiddenTopics(ctx context.Context, f connect.Flags, w io.Writer) {
 	}
 }
 
-func hiddenTopics(ctx context.Context, f connect.Flags) (hidden []string, _ error) {
+func hiddenTopics(ctx context.Context, f connect.Flags) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	c, err := f.Open(ctx)
@@ -43,13 +42,5 @@ func hiddenTopics(ctx context.Context, f connect.Flags) (hidden []string, _ erro
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range m.Brokers.NodeIDs() {
-		own, err := client.HiddenTopics(ctx, c.Broker(int(id)), m.Topics.Has)
-		if err != nil {
-			return nil, fmt.Errorf("cannot list the replicas of broker %d: %w", id, err)
-		}
-		hidden = append(hidden, own...)
-	}
-	slices.Sort(hidden)
-	return slices.Compact(hidden), nil
+	return client.HiddenTopicsOn(ctx, c.Client, m.Brokers.NodeIDs(), m.Topics.Has)
 }
