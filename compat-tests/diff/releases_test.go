@@ -125,6 +125,9 @@ func TestReleases_SameAnswers(t *testing.T) {
 	// Both releases refuse the newer group protocols. "topics/internal" would give Kafka's __consumer_offsets
 	// partitions that its coordinator does not load. 3.4 lacks the two timestamp limits and mutation quotas.
 	const inBoth = `^(bounds/|consumer groups/|streams groups/|ShareGroups/|topics/internal)`
+	// When any topic is deleted, Kafka 3 also deletes every empty group without offsets, even one that a
+	// member of another scenario is just joining. So these scenarios run alone.
+	deletesTopics := regexp.MustCompile(`^(topics/delete|fetch/session|groups/topic is deleted)`)
 	for _, test := range []struct{ version, omitted string }{
 		{"3.9.1", inBoth},
 		{"3.4.1", inBoth + `|^produce/topic settings|^quotas/mutations`},
@@ -144,7 +147,7 @@ func TestReleases_SameAnswers(t *testing.T) {
 			t.Run("scenarios", func(t *testing.T) {
 				for n, s := range all {
 					t.Run(s.Name, func(t *testing.T) {
-						if !s.Alone { // a parallel test starts once the others have ended
+						if !s.Alone && !deletesTopics.MatchString(s.Name) { // a parallel test starts once the others have ended
 							t.Parallel()
 						}
 						run(t, n)
