@@ -247,7 +247,9 @@ func topicSettings(r *Run, v int16) {
 		part := *r
 		part.prefix += topic.name[:1] + topic.name[len(topic.name)-1:] + "-"
 		// Without retention, because Kafka's next check of it would delete the records of 1970.
-		part.topic(part.name("t"), 1, append(topic.configs, "retention.ms", "-1")...)
+		// Compaction waits a day: a Kafka 3 broker accepts the record of 2100 and rolls a segment, which
+		// each broker's cleaner would then compact at a moment of its own.
+		part.topic(part.name("t"), 1, append(topic.configs, "retention.ms", "-1", "min.compaction.lag.ms", "86400000")...)
 		say := func(step string) string { return topic.name + ": " + step }
 		if topic.name != "recompressed" { // the bytes of two compressors differ
 			write(&part, say("keyless"), v, keyless)
