@@ -119,6 +119,10 @@ func reportPage(here string) (string, error) {
 		}
 	}
 	d.Deliberate = slices.DeleteFunc(entries, func(e waiting.Entry) bool { return e.For != waiting.Decided })
+	return d.render()
+}
+
+func (d *reportData) render() (string, error) {
 	t, err := template.New("page").Funcs(template.FuncMap{"join": strings.Join}).Parse(reportTemplate)
 	if err != nil {
 		return "", err

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"sluice/compat-tests/suites/waiting"
@@ -46,6 +47,27 @@ func TestOnlyAuditedPassesCount(t *testing.T) {
 	want = tally{Expected: 1, Deliberate: 1, Flaky: 1, NotRun: 1, Fail: 1, Unaudited: 6}
 	if d.Own.tally != want {
 		t.Errorf("suite without an audit: got %+v, want %+v", d.Own.tally, want)
+	}
+}
+
+// The recorded runs may have no failure, so TestReportIsFresh need not reach this table.
+func TestReportNamesFailingTests(t *testing.T) {
+	for _, outcome := range []struct{ recorded, shown string }{{failed, "fail"}, {flaky, "flaky"}} {
+		for _, own := range []bool{false, true} {
+			d := newReportData()
+			d.addSuite(&suite{name: "s", own: own}, kept{
+				kafka: &result{tests: map[string]string{"rebalance": passed}},
+				ours:  &result{suite: "s", tests: map[string]string{"rebalance": outcome.recorded}},
+			}, nil)
+			page, err := d.render()
+			if err != nil {
+				t.Fatal(err)
+			}
+			want := "| Suite | Test | Outcome |\n|---|---|---|\n| s | `rebalance` | " + outcome.shown + " |\n\n"
+			if !strings.Contains(page, want) {
+				t.Errorf("own suite %t: the page lacks\n%s", own, want)
+			}
+		}
 	}
 }
 
