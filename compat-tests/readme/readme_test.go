@@ -489,7 +489,13 @@ func (u *user) compile(snippet string) {
 	}
 	u.write("cmd/snippet/main.go", "package main\n\nimport (\n\t\"context\"\n\t\"fmt\"\n\n\t\"sluice/broker\"\n)\n\nfunc main() {\n\tctx := context.Background()\n"+
 		snippet+"\tif err != nil {\n\t\tpanic(err)\n\t}\n\tfmt.Println(\"ran on\", b.Address())\n}\n")
-	if out := u.must("GOFLAGS=-trimpath CGO_ENABLED=0 go run ./cmd/snippet"); !strings.Contains(out, "ran on 127.0.0.1:") {
+	// A user's program lacks the Makefile's build tag, so much of the broker compiles again. On a busy
+	// machine that takes longer than run allows, whose deadline is for commands that hang.
+	build := u.command(u.t.Context(), "GOFLAGS=-trimpath CGO_ENABLED=0 go build -o cmd/snippet/snippet ./cmd/snippet")
+	if out, err := build.CombinedOutput(); err != nil {
+		u.t.Fatalf("the snippet does not compile: %v\n%s", err, out)
+	}
+	if out := u.must("cmd/snippet/snippet"); !strings.Contains(out, "ran on 127.0.0.1:") {
 		u.t.Errorf("the snippet prints %s", out)
 	}
 	if err := os.RemoveAll(filepath.Join(u.dir, "cmd/snippet")); err != nil {
