@@ -8,29 +8,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/backend"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 )
 
 // A log accepts any first sequence from a producer that it does not know. If the broker refuses a
 // producer's first batch and appends the second, which was already in flight, the retry of the first
-// is out of order for ever. Two rules prevent that:
+// is out of order for ever. So after the broker has refused a batch, later ones get a retriable error
+// until the producer retries.
 //
-//   - A log that has never held a record accepts only sequence 0, as in Kafka 4.5. The error is fatal
-//     to librdkafka if the batch is its oldest. The rule therefore spares producers that may continue
-//     from a log that a deletion, a reset or a restore has removed.
-//   - After the broker has refused a batch, later ones get a retriable error until the producer
-//     retries. This covers the spared producers, and logs that hold other producers' records.
+// Kafka 4.5 instead accepts only sequence 0 in an empty log. That error is fatal to librdkafka, KafkaJS
+// and aiokafka when a producer rightly continues from a log that has been deleted.
 
 // start returns how w's producer may begin, in case the log does not know it.
 func (p *produceCall) start(w *produceWrite) record.Start {
 	b := w.batch
 	if !b.HasProducerID() || b.BaseSequence() <= 0 {
 		return record.StartAnywhere
-	}
-	if log, ok := w.replica.(backend.Ender); ok && log.LogEndOffset() == 0 && p.handlers.ProducerIDs.IsNew(b.ProducerID()) {
-		return record.StartAtZero
 	}
 	if r := &p.handlers.refused; r.any(p.context.NowMs) && r.precede(sequenceOf(w.asked, w.answer.Partition, b), b.BaseSequence()) {
 		return record.StartLater

@@ -28,6 +28,10 @@ func Of(producerID int64) Epoch { return Epoch(max(producerID, 0) / producerIDs)
 // Issued reports whether a producer ID that was found in a log can be from a cluster.
 func Issued(producerID int64) bool { return producerID >= 0 && producerID < madeUp }
 
+// FirstProducerID turns a random number into the first producer ID of a new cluster. It leaves half of
+// epoch 0 for the IDs that follow.
+func FirstProducerID(random uint64) int64 { return int64(random%(producerIDs/2)) + 1 }
+
 // NextProducerID returns the next producer ID after a loss, which also begins the next epoch. highest is the
 // highest ID of which a trace has survived, or -1. Of the IDs in logs, only those count that are Issued.
 func NextProducerID(highest int64) int64 {

@@ -9,7 +9,8 @@ const (
 	// StartAnywhere accepts any sequence (KIP-360).
 	StartAnywhere Start = iota
 	// StartAtZero accepts only sequence 0 if the log has never held a record (KAFKA-15591). It is for
-	// a producer that cannot have written to a deleted log of the partition.
+	// a producer that cannot have written to a deleted log of the partition. The broker cannot
+	// know that of a client, and does not use it.
 	StartAtZero
 	// StartLater accepts no batch, because the producer is about to retry an earlier one.
 	StartLater

@@ -64,11 +64,6 @@ type JointAppender interface {
 	AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error)
 }
 
-// An Ender is a Replica that can tell its log end offset without blocking.
-type Ender interface {
-	LogEndOffset() int64
-}
-
 // A Candidate is a Replica that can describe its log for an unclean election.
 type Candidate interface {
 	WholePosition() partition.Position

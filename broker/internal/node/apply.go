@@ -30,10 +30,6 @@ func (n *Node) apply(d *metadata.Delta) {
 	if brokerChanged {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
 	}
-	// A snapshot can hide a topic that was both created and deleted since the last image.
-	if len(d.TopicsDeleted) > 0 || d.Jumps() {
-		n.producerIDs.Retire(d.Next) // first: the delta may also create a topic of the same name
-	}
 	n.replicas.Apply(d)
 	n.applyTiered(d)
 	n.followReplicas(d)

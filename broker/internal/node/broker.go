@@ -94,7 +94,6 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	}
 	n.checkStoreOwner(ctx)
 	n.authorizer.Load(n.currentACLs)
-	n.producerIDs.Retire(n.controller.Image()) // only now does the metadata cover the time before this start
 	// Open the logs only now that the metadata includes this broker's registration. With older
 	// metadata, newer partitions on disk would be marked as strays.
 	n.controller.Subscribe(n.apply)

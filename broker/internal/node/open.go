@@ -50,7 +50,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.cancel = cancel
 	n.disk = datadir.NewDisk(n.fs, usesReserve)
 	dirs, metadataDir, err := datadir.Open(n.disk, n.static, datadir.Options{
-		AutoFormat: n.options.Dev || n.options.AutoFormat || n.options.Ephemeral, Ephemeral: n.options.Ephemeral,
+		AutoFormat: n.options.Dev || n.options.AutoFormat || n.options.Ephemeral, Ephemeral: n.options.Ephemeral, Dev: n.options.Dev,
 		ClusterID: n.options.ClusterID, Log: n.log,
 	})
 	if err != nil {

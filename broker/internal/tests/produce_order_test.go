@@ -72,8 +72,8 @@ func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {
 			s := newSequencer(c)
 			s.send(1, 0, kerr.UnknownTopicOrPartition)
 			c.CreateTopic("t", 1)
-			s.send(1, 1, kerr.OutOfOrderSequenceNumber)
-			s.send(1, 1, kerr.OutOfOrderSequenceNumber)
+			s.send(1, 1, kerr.NotEnoughReplicas)
+			s.send(1, 2, kerr.NotEnoughReplicas)
 			s.send(1, 0, nil)
 			s.send(1, 1, nil)
 			c.Must(c.Admin.DeleteTopic(c.Context(), "t"))
@@ -81,18 +81,39 @@ func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {
 	})
 }
 
-// The leader has neither issued the ID nor seen the refusal.
-func TestFirstBatch_IsNotOvertakenOnAnotherBroker(t *testing.T) {
-	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+// A cluster with Kafka's defaults issues the same IDs after each start without data, so an ID does
+// not show that its producer is new. OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal to librdkafka.
+func TestFirstBatch_AnEmptyLogAcceptsAnySequence(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := newSequencer(c)
 		c.CreateTopic("t", 1)
-		leadOn(c, 2)
-		s.send(3, 0, kerr.NotLeaderForPartition)
-		s.send(3, 1, kerr.NotLeaderForPartition)
-		s.send(2, 1, kerr.OutOfOrderSequenceNumber)
-		s.send(2, 0, nil)
-		s.send(2, 1, nil)
-	}, "default.replication.factor=3")
+		s.send(1, 7, nil)
+		s.send(1, 8, nil)
+	})
+}
+
+func TestProducerIDs_DifferAfterAStartWithoutData(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		var earlier record.ProducerID
+		brokertest.Run(t, nodes, func(c *brokertest.Cluster) { earlier = newSequencer(c).id })
+		brokertest.Run(t, nodes, func(c *brokertest.Cluster) {
+			c.CreateTopic("t", 1)
+			leadOn(c, 1)
+			s := newSequencer(c)
+			s.send(1, 0, nil)
+			s.id = earlier
+			s.send(1, 0, nil) // with one ID for both producers, this would count as a duplicate
+			ends, err := c.Admin.ListEndOffsets(c.Context(), "t")
+			c.Must(err)
+			c.Equal(ends["t"][0].Offset, "2")
+		}, fmt.Sprint("default.replication.factor=", nodes))
+	}
+}
+
+func TestProducerIDs_StartAtZeroWithKafkasDefaults(t *testing.T) {
+	brokertest.RunWith(t, 1, broker.Config{AutoFormat: true}, func(c *brokertest.Cluster) {
+		c.Equal(newSequencer(c).id, "0")
+	})
 }
 
 func TestFirstBatch_IsNotOvertakenInALogWithRecords(t *testing.T) {
@@ -242,12 +263,11 @@ func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
 	}, "metadata.log.max.record.bytes.between.snapshots=2000", "metadata.max.retention.bytes=1", "metadata.log.segment.ms=1000")
 }
 
-// Both clusters have issued the producer's ID.
 func TestFirstBatch_ALiveProducerContinuesAfterAMirror(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		before, after := newSequencer(l.source), newSequencer(l.Cluster)
-		l.Equal(after.id, fmt.Sprint(before.id))
+		after.id = before.id
 		before.send(1, 0, nil)
 		l.create("t")
 		l.awaitCopy("t")

@@ -37,11 +37,6 @@ type ProducerIDs struct {
 		allocating bool  // one request is in flight; prefetchLocked sets it and deliver clears it
 		// waiting holds the callers of Await in arrival order. It is empty unless allocating is set.
 		waiting []func(id record.ProducerID, err error)
-
-		// The last Retire sets these. An ID below newFrom is old, unless it is in spared, which holds
-		// what this broker had yet to issue.
-		newFrom record.ProducerID
-		spared  [2]block
 	}
 }
 
@@ -49,8 +44,6 @@ type ProducerIDs struct {
 type block struct{ next, end record.ProducerID } // end is exclusive
 
 func (b block) remaining() int64 { return int64(b.end - b.next) }
-
-func (b block) has(id record.ProducerID) bool { return b.next <= id && id < b.end }
 
 // prefetchBelow is the number of remaining IDs that triggers a prefetch: a tenth of a block.
 const prefetchBelow = 100
@@ -101,35 +94,6 @@ func (p *ProducerIDs) Await(f func(id record.ProducerID, err error)) {
 	}
 }
 
-// Retire notes that each producer so far may have written to a log that no longer exists. The node
-// calls it when it starts and when image may have lost a topic, before it creates any further log.
-func (p *ProducerIDs) Retire(image *metadata.Image) {
-	next := image.NextProducerID()
-	if p.Unused != nil {
-		next = max(next, p.Unused.Load())
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.mu.newFrom = record.ProducerID(next)
-	p.mu.spared = [2]block{p.mu.current, p.mu.next}
-}
-
-// IsNew reports whether this cluster has issued id since the last Retire. It is false for the IDs in
-// a block that another broker already had then.
-func (p *ProducerIDs) IsNew(id record.ProducerID) bool {
-	allocated := record.ProducerID(p.Image().NextProducerID())
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	m := &p.mu
-	if m.current.has(id) || m.next.has(id) {
-		return false // not issued yet, so the producer is from another cluster
-	}
-	if idepoch.Of(int64(id)) != idepoch.Of(int64(allocated)) {
-		return false // the cluster has skipped most IDs of that epoch, because others may have them
-	}
-	return block{m.newFrom, allocated}.has(id) || m.spared[0].has(id) || m.spared[1].has(id)
-}
-
 func (p *ProducerIDs) prefetchLocked() {
 	if p.mu.allocating {
 		return
@@ -171,6 +135,10 @@ func (p *ProducerIDs) deliver(got block, err error) {
 	}
 }
 
+// maxSkippedIDs is how far a broker goes to reach Unused, with one request for each block. The IDs in a
+// snapshot of another cluster or of an earlier epoch can be days of requests away.
+const maxSkippedIDs = 100_000_000
+
 func (p *ProducerIDs) allocateUnused() (block, error) {
 	for {
 		got, err := p.allocate()
@@ -178,7 +146,7 @@ func (p *ProducerIDs) allocateUnused() (block, error) {
 			return got, err
 		}
 		unused := p.Unused.Load()
-		if idepoch.Of(unused) > idepoch.Of(int64(got.next)) { // too far to reach block by block
+		if unused-int64(got.next) > maxSkippedIDs {
 			return got, nil
 		}
 		if int64(got.next) >= unused && p.Unused.CompareAndSwap(unused, int64(got.end)) {

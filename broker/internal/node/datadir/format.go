@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	mathrand "math/rand/v2"
 	"time"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/internal/security/authn"
+	"sluice/internal/idepoch"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
@@ -135,7 +137,7 @@ func isFormatted(fsys vfs.FS, dir string) (bool, error) {
 
 // formatEmpty formats the directories if none is formatted, generating a cluster id if needed. A
 // lone controller without static voters starts its own quorum.
-func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broker, clusterID string) error {
+func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broker, opening Options) error {
 	for _, dir := range dirs {
 		if formatted, err := isFormatted(fsys, dir); err != nil || formatted {
 			return err
@@ -148,6 +150,7 @@ func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broke
 	if standalone && kraft.HasPeers(c) { // a second quorum would split the cluster
 		return fmt.Errorf("the data directory is not formatted, and this controller is one of several without controller.quorum.voters: %s", howToFormat(fsys, dirs, c))
 	}
+	clusterID := opening.ClusterID
 	if clusterID == "" {
 		if kraft.HasPeers(c) {
 			return errNeedsClusterID
@@ -161,12 +164,22 @@ func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broke
 	o, err := formatOptions(c, fsys, Formatting{ClusterID: clusterID, Standalone: standalone})
 	if err == nil {
 		o.Dirs, o.MetadataDir = dirs, metadataDir
+		if opening.Dev {
+			o.Records = append(o.Records, randomProducerIDs())
+		}
 		err = controller.Format(o)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot prepare the data directory: %w", err)
 	}
 	return nil
+}
+
+// randomProducerIDs returns the record with which a new cluster starts at a random producer ID.
+// Applications outlive a development cluster's data. If a new producer got the ID of one that still
+// runs, a partition would drop the batches of one as duplicates of the other's.
+func randomProducerIDs() logrecord.ClusterRecord {
+	return &logrecord.ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: idepoch.FirstProducerID(mathrand.Uint64())}
 }
 
 // refuseForeign fails if an unformatted directory has subdirectories named like partitions, such as

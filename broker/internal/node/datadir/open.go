@@ -68,6 +68,7 @@ func withMetadataDir(dirs []string, metadataDir string) []string {
 type Options struct {
 	AutoFormat bool   // format the directories if they are all empty
 	Ephemeral  bool   // ignore the configured paths: the file system is in memory
+	Dev        bool   // for AutoFormat: the dev profile applies
 	ClusterID  string // for AutoFormat; empty generates one
 	Log        *zap.Logger
 }
@@ -76,7 +77,7 @@ type Options struct {
 func Open(fsys *Disk, loaded *config.Broker, o Options) (opened logdir.Dirs, metadataDir string, err error) {
 	dirs, metadataDir := Directories(loaded, o.Ephemeral)
 	if o.AutoFormat {
-		if err := formatEmpty(fsys, withMetadataDir(dirs, metadataDir), metadataDir, loaded, o.ClusterID); err != nil {
+		if err := formatEmpty(fsys, withMetadataDir(dirs, metadataDir), metadataDir, loaded, o); err != nil {
 			return nil, "", advise(err)
 		}
 	}
