@@ -46,6 +46,9 @@ func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToT
 		transactions = []kmsg.AddPartitionsToTxnRequestTransaction{one}
 	}
 	results := make([]kmsg.AddPartitionsToTxnResponseTransaction, len(transactions))
+	if many {
+		c.release() // a broker's request shares its memory with the fetches that it waits for
+	}
 	reply, complete := c.Pending()
 	all := newCountdown(len(transactions), func() {
 		if many {

@@ -39,6 +39,7 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 	if !c.mayCluster(acl.Alter) && c.requireCluster(acl.ClusterAction) != nil {
 		denied = kerr.ClusterAuthorizationFailed
 	}
+	c.release() // the request shares its memory with the fetches that it waits for
 	reply, complete := c.Pending()
 	all := newCountdown(count, func() {
 		response.Markers = dedupeMarkerResults(response.Markers)

@@ -20,7 +20,13 @@ func TestWriteTxnMarkers_RespondsBeforeTheTimeout(t *testing.T) {
 		q := kmsg.NewPtrWriteTxnMarkersRequest()
 		q.Version, q.Markers = 1, append(q.Markers, marker)
 		began := time.Now()
-		answer := ask[*kmsg.WriteTxnMarkersResponse](w.dial(), q)
+		c := w.dial()
+		c.send(q)
+		w.pass(time.Second)
+		if held, _ := w.server.QueuedBytes(); held != 0 {
+			t.Errorf("the request holds %d bytes while it waits for the followers", held)
+		}
+		answer := await[*kmsg.WriteTxnMarkersResponse](c, q)
 		if code := answer.Markers[0].Topics[0].Partitions[0].ErrorCode; code != kerr.RequestTimedOut.Code {
 			t.Errorf("code %d", code)
 		}

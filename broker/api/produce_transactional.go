@@ -111,6 +111,7 @@ func (p *produceCall) transactional() Reply {
 		h.queues.Run(slot, func() {
 			p.applyVerification(err)
 			p.writeHeld()
+			p.context.release() // or a slow follower would let these frames fill the request budget
 			p.completeOrWait()
 		})
 	}

@@ -3,6 +3,7 @@ package api_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,26 +31,82 @@ func (l *loadingOnce) Submit(_ int32, op func(*txn.Machine, int64) (machine.Effe
 	done(err)
 }
 
+// withOpenTransaction returns a coordinator in which producer 5 has added t-0 to a transaction.
+func withOpenTransaction(t *testing.T, id string) *txn.Machine {
+	m := txn.New(func() *txn.Config { return &txn.Config{MaxTimeoutMs: 60_000} })
+	replay := func(e machine.Effects, err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range e.Records {
+			m.Replay(0, machine.NoProducer, r)
+		}
+	}
+	replay(m.InitProducerID(nowMs(), txn.InitRequest{TransactionalID: id, TimeoutMs: 60_000, NewProducerID: 5}, 1))
+	replay(m.AddPartitions(nowMs(), txn.AddRequest{
+		TransactionalID: id, Producer: machine.Producer{ID: 5}, Partitions: []txn.TopicPartitions{{Topic: "t", Partitions: []int32{0}}},
+	}))
+	return m
+}
+
+// slowCoordinator completes each operation after a delay, or at once if that is 0.
+type slowCoordinator struct {
+	api.Transactions
+	machine *txn.Machine
+	delay   time.Duration
+}
+
+func (s slowCoordinator) Submit(_ int32, op func(*txn.Machine, int64) (machine.Effects, error), done func(error)) {
+	_, err := op(s.machine, nowMs())
+	if s.delay == 0 {
+		done(err)
+		return
+	}
+	time.AfterFunc(s.delay, func() { done(err) })
+}
+
+func TestTransactions_AwaitReplicationWithoutTheirFrames(t *testing.T) {
+	produce := func() kmsg.Request {
+		options := sequenced(5, 0, 0)
+		options.Transactional = true
+		q := produceRequest(11, -1, "t", buildBatch(t, options, "v"))
+		q.TransactionID = new("id")
+		return q
+	}
+	verify := func() kmsg.Request {
+		return &kmsg.AddPartitionsToTxnRequest{Version: 4, Transactions: []kmsg.AddPartitionsToTxnRequestTransaction{{
+			TransactionalID: "id", ProducerID: 5, Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "t", Partitions: []int32{0}}},
+		}}}
+	}
+	for name, test := range map[string]struct {
+		request func() kmsg.Request
+		delay   time.Duration
+	}{
+		"Produce, verified at once": {produce, 0},
+		"Produce, verified later":   {produce, time.Millisecond},
+		"AddPartitionsToTxn":        {verify, time.Second},
+	} {
+		world(t, nil, func(w *partitionsWorld) {
+			w.createFollowed(1) // its follower never fetches
+			w.handlers.Transactions = slowCoordinator{machine: withOpenTransaction(t, "id"), delay: test.delay}
+			c, request := w.dial(), test.request()
+			c.send(request)
+			w.pass(100 * time.Millisecond)
+			if held, _ := w.server.QueuedBytes(); held != 0 { // an early response would be unsent, and count too
+				t.Errorf("%s holds %d bytes", name, held)
+			}
+			await[kmsg.Response](c, request)
+		})
+	}
+}
+
 // A transaction version 1 client pipelines writes, and verification of the first fails. The second
 // must not be appended before it, or every retry of the first would be out of order.
 func TestProduce_TransactionBeginsWithItsFirstBatch(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 1)
 		id := "id"
-		coordinator := &loadingOnce{machine: txn.New(func() *txn.Config { return &txn.Config{MaxTimeoutMs: 60_000} })}
-		replay := func(e machine.Effects, err error) {
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, r := range e.Records {
-				coordinator.machine.Replay(0, machine.NoProducer, r)
-			}
-		}
-		replay(coordinator.machine.InitProducerID(nowMs(), txn.InitRequest{TransactionalID: id, TimeoutMs: 60_000, NewProducerID: 5}, 1))
-		replay(coordinator.machine.AddPartitions(nowMs(), txn.AddRequest{
-			TransactionalID: id, Producer: machine.Producer{ID: 5}, Partitions: []txn.TopicPartitions{{Topic: "t", Partitions: []int32{0}}},
-		}))
-		w.handlers.Transactions = coordinator
+		w.handlers.Transactions = &loadingOnce{machine: withOpenTransaction(t, id)}
 		c := w.dial()
 		for _, test := range []struct {
 			sequence int32

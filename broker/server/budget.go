@@ -161,31 +161,3 @@ func (b *budget) dequeueLocked(r *reservation) {
 	b.waiting.Add(-1)
 	r.waiter = nil
 }
-
-// largeFrame is the length above which a frame is charged to the budget for large requests.
-const largeFrame = 2 << 20
-
-// divideMemory splits Limits.QueuedBytes between the classes, so that neither large uploads nor
-// unauthenticated clients can delay ordinary requests.
-func (s *Server) divideMemory(total, ceiling int64) {
-	total, ceiling = min(total, 1<<60), min(ceiling, 1<<60)
-	s.budget.setLimits(total/2, 2*ceiling)
-	s.large.setLimits(total/16*7, ceiling)
-	s.preLogin.setLimits(total/16, ceiling)
-}
-
-// QueuedBytes returns the memory that requests and unreserved responses hold, and its limit.
-func (s *Server) QueuedBytes() (used, limit int64) {
-	return s.budget.used() + s.large.used() + s.preLogin.used(), s.limits.Load().QueuedBytes
-}
-
-func (c *Conn) budgetFor(frameLength int) *budget {
-	switch {
-	case c.awaitsLogin():
-		return &c.server.preLogin
-	case frameLength > largeFrame:
-		return &c.server.large
-	default:
-		return &c.server.budget
-	}
-}

@@ -5,12 +5,18 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/protocol/frame"
 )
 
-func (s *Server) memoryHeld() int64 { return s.budget.used() + s.large.used() + s.preLogin.used() }
+func (s *Server) memoryHeld() int64 {
+	used, _ := s.QueuedBytes()
+	return used
+}
 
 // stall opens connections that announce a frame and send only its first bytes.
 func stall(dial func() client, connections, announced, sent int) {
@@ -77,6 +83,37 @@ func TestBudget_OversizedFrameSkipsTheBacklog(t *testing.T) {
 			t.Errorf("waited %v", waited)
 		}
 	})
+}
+
+// Commits and unverified transactional batches keep their frames until the followers have fetched.
+func TestBudget_ReplicationPassesRequestsThatWaitForIt(t *testing.T) {
+	for clientID, passes := range map[string]bool{
+		"broker-12-fetcher-0": true, "broker-1-transaction-partitions": true, "broker-1-transaction-markers": true,
+		"broker-1-local-client": false, "broker-quotes-fetcher-0": false, "app": false, "": false,
+	} {
+		var served atomic.Bool
+		d := dispatcherFunc(func(r *Request) Reply {
+			if r.Header.ClientID != nil {
+				served.Store(true)
+			}
+			return Later(r.Pending())
+		})
+		onPipe(t, d, Limits{QueuedBytes: 1 << 20}, func(t *testing.T, s *Server, dial func() client) {
+			body := make([]byte, 30_000)
+			for range 40 {
+				go dial().Write(requestBytes(1, string(body)))
+			}
+			synctest.Wait()
+			request := frame.AppendRequestHeader(nil, frame.RequestHeader{Key: testKey, Version: testVersion, ClientID: &clientID})
+			request = append(request, body...)
+			go dial().Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...))
+			synctest.Wait()
+			if served.Load() != passes {
+				t.Errorf("client %q was served: %t", clientID, served.Load())
+			}
+			s.eachConn(func(c *Conn) { c.close(nil) })
+		})
+	}
 }
 
 func TestShed_SparesASlowUploadWhileNobodyWaits(t *testing.T) {

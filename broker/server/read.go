@@ -121,7 +121,7 @@ func (c *Conn) nextRequest() (*Request, error) {
 	if err := c.awaitUnmuted(); err != nil { // before the frame takes memory
 		return nil, err
 	}
-	r := &Request{Conn: c, size: frame.LengthBytes + length, budget: c.budgetFor(length)}
+	r := &Request{Conn: c, size: frame.LengthBytes + length}
 	err = c.readFrame(r, length)
 	c.upload.end()
 	if err == nil {
@@ -199,7 +199,7 @@ func protocolHint(b []byte) string {
 	return ""
 }
 
-// readFrame fills r.frame with length bytes.
+// readFrame chooses r.budget, and fills r.frame with length bytes.
 func (c *Conn) readFrame(r *Request, length int) error {
 	in := &c.reader
 	for in.to-in.from < min(length, firstStep) {
@@ -208,6 +208,7 @@ func (c *Conn) readFrame(r *Request, length int) error {
 		}
 	}
 	have := min(in.to-in.from, length)
+	r.budget = c.budgetFor(in.unread()[:have], length)
 	if err := c.growFrame(r, length, have); err != nil {
 		return err
 	}

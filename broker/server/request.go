@@ -54,9 +54,11 @@ func (r *Request) Size() int { return r.size }
 // Elapsed returns the real time since ReceivedAt.
 func (r *Request) Elapsed() time.Duration { return time.Since(r.ReceivedAt) }
 
-// Release frees Body before the reply, so that a waiting request does not hold its frame. Call it
-// only from Dispatch.
+// Release frees Body before the reply, so that a waiting request does not hold its frame. Any
+// goroutine may call it, once nothing reads Body any more.
 func (r *Request) Release() {
+	r.Conn.queue.Lock()
+	defer r.Conn.queue.Unlock()
 	r.Body = nil
 	r.recycle()
 }
@@ -81,7 +83,7 @@ func (r *Request) releaseMemory() {
 	}
 }
 
-// recycle frees the frame. The caller is the reader before the request is queued, and holds
+// recycle frees the frame. The caller is the reader before the request is dispatched, and holds
 // Conn.queue afterwards.
 func (r *Request) recycle() {
 	r.releaseMemory()

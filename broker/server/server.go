@@ -124,31 +124,32 @@ type Timing struct {
 
 // Server owns the listeners and the connections.
 type Server struct {
-	dispatcher Dispatcher
-	orderer    Orderer // the dispatcher, or nil if it is not one
-	log        *zap.Logger
-	closeLog   *zap.Logger // sampled to closeLogsPerSecond
-	observer   Observer
-	limits     atomic.Pointer[Limits]
-	budget     budget // ordinary requests and all responses
-	large      budget // requests above largeFrame
-	preLogin   budget // requests of unauthenticated clients
-	connMemory *memory.Pool
-	relief     relief
-	spares     spares
-	logins     turns // at the cryptography of logins
-	trials     turns // at building a response of unknown size
-	cohort     cohort
-	shedding   atomic.Bool
-	admission  admission
-	throttleIP func(ip string) time.Duration
-	throttled  chan struct{} // one element per socket that closeAfter holds
-	listeners  []*listener
-	listen     func(address string) (net.Listener, error)
-	draining   atomic.Bool
-	stop       chan struct{} // closed when accepting ends
-	wait       sync.WaitGroup
-	open       struct {
+	dispatcher  Dispatcher
+	orderer     Orderer // the dispatcher, or nil if it is not one
+	log         *zap.Logger
+	closeLog    *zap.Logger // sampled to closeLogsPerSecond
+	observer    Observer
+	limits      atomic.Pointer[Limits]
+	budget      budget // ordinary requests and all responses
+	large       budget // requests above largeFrame
+	replication budget // requests of brokers for which other requests wait
+	preLogin    budget // requests of unauthenticated clients
+	connMemory  *memory.Pool
+	relief      relief
+	spares      spares
+	logins      turns // at the cryptography of logins
+	trials      turns // at building a response of unknown size
+	cohort      cohort
+	shedding    atomic.Bool
+	admission   admission
+	throttleIP  func(ip string) time.Duration
+	throttled   chan struct{} // one element per socket that closeAfter holds
+	listeners   []*listener
+	listen      func(address string) (net.Listener, error)
+	draining    atomic.Bool
+	stop        chan struct{} // closed when accepting ends
+	wait        sync.WaitGroup
+	open        struct {
 		sync.Mutex
 		conns map[*Conn]struct{}
 	}

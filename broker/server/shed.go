@@ -70,7 +70,7 @@ func (c *Conn) progress() progress {
 
 // shed closes stalled connections once per interval, until no budget is contended.
 func (s *Server) shed() {
-	budgets := [...]*budget{&s.budget, &s.large, &s.preLogin}
+	budgets := s.budgets()
 	for {
 		before := map[*Conn]progress{}
 		s.eachConn(func(c *Conn) {

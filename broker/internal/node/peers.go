@@ -14,7 +14,7 @@ import (
 )
 
 // peerClientID returns the client ID of this node's connections for one use. Other nodes recognize
-// a node by this form.
+// a node by this form, and reserve request memory for the uses that begin with "transaction-".
 func (n *Node) peerClientID(use string) string {
 	return fmt.Sprintf("broker-%d-%s", n.static.NodeID, use)
 }
