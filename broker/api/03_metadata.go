@@ -16,6 +16,7 @@ package api
 //   - Kafka returns UNKNOWN_TOPIC_OR_PARTITION to the request that triggers auto-creation.
 //   - Topics are in request order, or sorted by name; Kafka uses hash order.
 //   - The controller id is the active controller if that is a broker; Kafka picks any live broker.
+//   - If all brokers are fenced, the response lists this one; Kafka lists none.
 
 import (
 	"cmp"
@@ -159,6 +160,11 @@ func (m *metadataBuilder) withoutTopics(request *kmsg.MetadataRequest) *kmsg.Met
 			}
 			response.Brokers = append(response.Brokers, out)
 		}
+	}
+	// Given an empty list, librdkafka forgets every address and never connects again (its issue 5301).
+	// The controller ID -1 still shows that no broker is alive.
+	if len(response.Brokers) == 0 && m.reached && !m.relayed {
+		response.Brokers = []kmsg.MetadataResponseBroker{{NodeID: int32(m.node), Host: m.host, Port: m.port}}
 	}
 	clusterID := m.image.ClusterID()
 	response.ClusterID = &clusterID

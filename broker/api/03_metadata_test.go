@@ -310,6 +310,29 @@ func TestMetadata_UnreachableBrokers(t *testing.T) {
 	}
 }
 
+func TestMetadata_AlwaysListsABroker(t *testing.T) {
+	h := adminHandlers(t, nil, remoteBroker(1, false, "PLAINTEXT"), remoteBroker(2, false, "PLAINTEXT"))
+	w := serveOn(t, h, "PLAINTEXT")()
+	machine := h.Controller.(*clusterOfOne).machine
+	for _, step := range []struct {
+		change             logrecord.ClusterRecord
+		listed, controller int32
+	}{
+		{&logrecord.BrokerRegistrationChangeRecord{BrokerID: 1, BrokerEpoch: 1, Fenced: 1}, 2, 2},
+		{&logrecord.BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: 2, Fenced: 1}, 1, -1},
+		{&logrecord.UnregisterBrokerRecord{BrokerID: 1, BrokerEpoch: 1}, 1, -1},
+	} {
+		if err := machine.Replay(machine.NextOffset(), step.change); err != nil {
+			t.Fatal(err)
+		}
+		machine.Publish(1)
+		got := ask[*kmsg.MetadataResponse](w, metadataRequest(12))
+		if len(got.Brokers) != 1 || got.Brokers[0].NodeID != step.listed || got.Brokers[0].Port == 0 || got.ControllerID != step.controller {
+			t.Errorf("after %+v: brokers %+v, controller %d", step.change, got.Brokers, got.ControllerID)
+		}
+	}
+}
+
 // BenchmarkMetadata requests all of 1,000 topics with 3 partitions each.
 func BenchmarkMetadata(b *testing.B) {
 	h := adminHandlers(b, nil)

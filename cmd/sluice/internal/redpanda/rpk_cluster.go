@@ -74,7 +74,7 @@ func clusterInfo(ctx context.Context, in *invocation) error {
 	if err != nil {
 		return err
 	}
-	if len(m.Brokers) == 0 {
+	if len(m.Brokers) == 0 || m.ControllerID < 0 { // a fenced broker lists itself if no other is alive
 		return errors.New("the cluster has no live broker")
 	}
 	return nil

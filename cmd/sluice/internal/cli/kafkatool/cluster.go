@@ -104,6 +104,9 @@ func cub(ctx context.Context, in *invocation) error {
 	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
 		return untilAnswered(ctx, func(ctx context.Context) error {
 			metadata, err := c.Admin.BrokerMetadata(ctx)
+			if metadata.Controller < 0 {
+				metadata.Brokers = nil // a fenced broker lists itself if no other is alive
+			}
 			if err == nil && len(metadata.Brokers) < expected {
 				err = fmt.Errorf("expected %d brokers but found only %d", expected, len(metadata.Brokers))
 			}
