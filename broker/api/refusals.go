@@ -118,6 +118,9 @@ func (c *Context) reportUnreadable(reason string) {
 // reconnects and repeats its request, so that the close counts only if it persists.
 func (c *Context) reportHangup(r Reply) (reason string) {
 	reason = c.hangupReason(r)
+	if c.Err() != nil { // already closed, as by a consumer that exits while its fetch waits
+		return reason
+	}
 	if !c.reported.Load() && c.injection == nil && !c.isOwnClient() {
 		c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.NetworkException, reason}})
 	}

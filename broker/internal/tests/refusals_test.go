@@ -156,6 +156,24 @@ func TestRefusedRequests(t *testing.T) {
 	})
 }
 
+// librdkafka closes its connection while a fetch waits for records.
+func TestRefusedRequests_OmitConsumersThatExit(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 1)
+		fetch := &kmsg.FetchRequest{
+			Version: 4, ReplicaID: -1, MaxWaitMillis: 5000, MinBytes: 1, MaxBytes: 1000,
+			Topics: []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{PartitionMaxBytes: 1000}}}},
+		}
+		for range 30 {
+			conn := c.Dial(c.Addresses()[0])
+			c.Must(conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("app")).AppendRequest(nil, fetch, 1)))
+			c.Pass(time.Second)
+			c.Must(conn.Close())
+		}
+		c.Equal(refusalFindings(c), "[]")
+	})
+}
+
 func TestRefusedProducer_WithoutRights(t *testing.T) {
 	config := broker.Config{
 		Users:     []broker.User{{Name: "admin", Password: "a"}, {Name: "app", Password: "b"}},
