@@ -318,6 +318,7 @@ func (s *Set) configureTopic(t *topic) {
 			if m := r.move.Load(); m != nil {
 				m.log.SetConfig(&config.Log)
 			}
+			r.createBoundsFile()
 			r.flushIfRequired()
 			r.advance(config, s.options.NowMs()) // min.insync.replicas may have held the high watermark back
 			r.changed()

@@ -105,6 +105,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		// The checkpoint can lag. Followers take gaps for compaction only below the high watermark.
 		highWatermark = max(highWatermark, committedEnd)
 	}
+	r.createBoundsFile()
 	r.writer.state = partition.NewState(op.set.nodeID(), highWatermark, log.LocalLogStartOffset(), log.LogEndOffset())
 	r.setHighWatermark(r.writer.state.HighWatermark())
 	r.role.Store(&role{leader: partition.NoBroker, leaderEpoch: record.NoLeaderEpoch, epochStartOffset: record.NoOffset})

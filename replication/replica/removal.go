@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"os"
 	"path"
 	"sync/atomic"
 
@@ -28,7 +29,9 @@ type removals struct {
 	// bounds describes the log. saved is what its file holds, and differs if the last write has
 	// failed, or if opening the log has changed the bounds.
 	bounds, saved removal.Bounds
-	followers     removal.Followers
+	// hasFile is set once the log has a valid file. Without one, saved is zero.
+	hasFile   bool
+	followers removal.Followers
 	// admitsFrom and compactedTo are bounds.AdmitsFrom and bounds.CompactedTo, or math.MaxInt64 while the
 	// bounds are partial. A fetch from admitsFrom on needs no admission.
 	admitsFrom, compactedTo atomic.Int64
@@ -48,38 +51,68 @@ func (m *removals) set(b removal.Bounds) {
 }
 
 // readBounds returns the bounds in a partition directory. A damaged file counts as none.
-func (r *Replica) readBounds() (removal.Bounds, error) {
-	name := path.Join(r.directory().dir.PartitionPath(r.partition()), removal.File)
+func (r *Replica) readBounds() (b removal.Bounds, valid bool, err error) {
+	name := r.boundsPath()
 	content, err := checkpoint.ReadFile(r.set.options.FS, name, 1<<10)
 	if errors.Is(err, fs.ErrNotExist) {
-		return removal.Bounds{}, nil
+		return b, false, nil
 	}
 	if err != nil && !errors.As(err, new(*checkpoint.Corrupt)) {
-		return removal.Bounds{}, &partlog.Fault{Op: "read", Path: name, Err: err}
+		return b, false, &partlog.Fault{Op: "read", Path: name, Err: err}
 	}
-	b, err := removal.Decode(content)
+	b, err = removal.Decode(content)
 	if err != nil {
 		r.logger().Warn("ignoring a damaged file; assuming that the whole log is compacted", zap.String("file", name), zap.Error(err))
 	}
-	return b, nil
+	return b, err == nil, nil
+}
+
+func (r *Replica) boundsPath() string {
+	return path.Join(r.directory().dir.PartitionPath(r.partition()), removal.File)
 }
 
 // openBounds loads the bounds of a log that was found on disk, before the replica is published. It
 // returns the high watermark that they prove.
 func (r *Replica) openBounds(found checkpoints) (committedEnd int64, err error) {
-	saved, err := r.readBounds()
+	saved, hasFile, err := r.readBounds()
 	if err != nil {
 		return 0, err
 	}
 	// The cleaner checkpoint has no checksum, so it counts only as far as the high watermark confirms it.
 	cleanedTo := min(found.cleanedTo, found.highWatermark)
 	// Kafka or an earlier release may also have copied gaps beyond it from another replica.
-	if saved == (removal.Bounds{}) && r.config.Load().Log.Compact {
+	if !hasFile && r.config.Load().Log.Compact {
 		cleanedTo = found.highWatermark
 	}
 	r.removals.saved = saved
+	r.removals.hasFile = hasFile
 	r.removals.set(saved.Opened(cleanedTo, r.LogStartOffset(), r.LogEndOffset()))
 	return saved.CompactedTo, nil
+}
+
+// createBoundsFile gives the log of a compacted topic its file, unless it has one. Otherwise the next
+// start would assume that all of it is compacted, and a follower that lacks one record would copy it again.
+//
+// That copy is all that a lost file costs. So an error is ignored, and the file is not synced, which
+// would slow down the creation of topics.
+func (r *Replica) createBoundsFile() {
+	if !r.config.Load().Log.Compact {
+		return
+	}
+	r.writer.Lock()
+	defer r.writer.Unlock()
+	if r.removals.hasFile {
+		return
+	}
+	f, err := r.set.options.FS.OpenFile(r.boundsPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return
+	}
+	_, err = f.WriteAt(r.removals.bounds.Encode(), 0)
+	if errors.Join(err, f.Close()) == nil {
+		r.removals.saved = r.removals.bounds
+		r.removals.hasFile = true
+	}
 }
 
 // saveBoundsLocked changes the bounds, and makes them durable unless the file already holds them.
@@ -92,12 +125,13 @@ func (r *Replica) saveBoundsLocked(next removal.Bounds) error {
 		return err
 	}
 	r.removals.saved = next
+	r.removals.hasFile = true
 	return nil
 }
 
 func writeBounds(fsys vfs.FS, dir string, b removal.Bounds) error {
 	name := path.Join(dir, removal.File)
-	if err := replaceFile(fsys, name, b.Encode()); err != nil {
+	if err := checkpoint.WriteFile(fsys, name, b.Encode()); err != nil {
 		return &partlog.Fault{Op: "write", Path: name, Err: err}
 	}
 	return nil

@@ -234,10 +234,46 @@ func TestRemoval_SwapAfterATruncationOrDeletion(t *testing.T) {
 	wantErr[*partition.Unknown](t, l.Swap(0, 5, swap))
 }
 
+func TestRemoval_LogThatWasNeverCompactedAdmitsEveryFollower(t *testing.T) {
+	for name, before := range map[string]func(removalWorld){
+		"new": func(removalWorld) {},
+		"moved": func(w removalWorld) {
+			w.must(w.set.MoveReplica("t", 0, "/d2"))
+			for w.step() {
+			}
+		},
+		"compaction enabled later": func(w removalWorld) {
+			delete(w.configs, "t")
+			w.must(w.set.Close())
+			w.must(w.fs.Remove(boundsFile))
+			w.start()
+			if _, err := w.fs.Stat(boundsFile); err == nil {
+				w.t.Error("a topic that is not compacted has the file")
+			}
+			w.configure()
+			w.set.Reconfigure()
+		},
+		"of release 0.5": func(w removalWorld) {
+			w.must(w.fs.Remove(boundsFile))
+			w.restart()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newRemovalWorld(t, vfs.NewMem(), int32(self))
+			w.put(w.r(), 1, "a")
+			before(w)
+			w.put(w.r(), 5, "b")
+			w.restart()
+			w.expectFetch(3, "served")
+		})
+	}
+}
+
 // Kafka or an earlier release has compacted the log, or the file is damaged.
 func TestRemoval_WithoutItsFile(t *testing.T) {
 	for name, harm := range map[string]func(vfs.FS) error{
 		"missing": func(f vfs.FS) error { return f.Remove(boundsFile) },
+		"torn":    func(f vfs.FS) error { return checkpoint.WriteFile(f, boundsFile, nil) },
 		"damaged": func(f vfs.FS) error { return checkpoint.WriteFile(f, boundsFile, []byte("{")) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -251,6 +287,7 @@ func TestRemoval_WithoutItsFile(t *testing.T) {
 
 			delete(w.configs, "t") // no longer compacted
 			w.must(w.set.Close())
+			w.must(harm(w.fs))
 			w.start()
 			w.expectFetch(w.r().cleanedTo.Load()-1, "start over")
 			w.expectFetch(w.r().cleanedTo.Load(), "served")
@@ -376,6 +413,7 @@ func TestRemoval_FollowerRecordsAGapBeforeItAppends(t *testing.T) {
 func TestRemoval_TopicThatIsNoLongerCompacted(t *testing.T) {
 	w := newRemovalWorld(t, vfs.NewMem(), 2)
 	delete(w.configs, "t")
+	w.must(w.fs.Remove(boundsFile))
 	w.set.Reconfigure()
 	w.must(w.follow(0, 5))
 	if _, err := w.fs.Stat(boundsFile); !errors.Is(err, fs.ErrNotExist) {
@@ -397,9 +435,12 @@ func TestRemoval_TruncationIntoTheCompactedRange(t *testing.T) {
 			w.must(w.follow(offset, 10))
 		}
 		at, err := w.r().Truncate(0, offset)
-		_, noFile := w.fs.Stat(boundsFile)
-		if err != nil || at.LogEndOffset != wantEnd || (noFile != nil) != (wantEnd == 0) {
-			t.Errorf("truncation to %d: %+v, %v; the file: %v", offset, at, err, noFile)
+		w.must(err)
+		content, err := checkpoint.ReadFile(w.fs, boundsFile, 1<<10)
+		w.must(err)
+		saved, err := removal.Decode(content)
+		if err != nil || at.LogEndOffset != wantEnd || (saved == removal.Bounds{}) != (wantEnd == 0) {
+			t.Errorf("truncation to %d: %+v; the file: %s, %v", offset, at, content, err)
 		}
 	}
 }
@@ -508,11 +549,11 @@ func TestRemoval_UnreadableFile(t *testing.T) {
 	faults := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newRemovalWorld(t, faults, int32(self))
 	w.must(checkpoint.WriteFile(w.fs, boundsFile, make([]byte, 2<<10)))
-	if _, err := w.r().readBounds(); err != nil {
+	if _, _, err := w.r().readBounds(); err != nil {
 		t.Errorf("a file that is too long is damaged, and no fault of the disk: %v", err)
 	}
 	faults.SetInject(func(errorfs.Op, string, int) error { return syscall.EIO })
-	_, err := w.r().readBounds()
+	_, _, err := w.r().readBounds()
 	wantErr[*partlog.Fault](t, err)
 }
 

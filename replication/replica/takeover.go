@@ -76,6 +76,7 @@ func (mv *mover) replaceLog(m *move, buffer *[]byte) (done bool, err error) {
 	}
 	r.removals.set(bounds)
 	r.removals.saved = bounds
+	r.removals.hasFile = true
 	old := r.current.Load()
 	r.restoreEpochLocked(next)
 	r.current.Store(&stored{log: next, dir: m.dir})
@@ -105,7 +106,7 @@ func (r *Replica) restoreEpochLocked(next *partlog.Log) {
 // it.
 func (mv *mover) promoteLocked(m *move, bounds removal.Bounds) (*partlog.Log, error) {
 	r := m.replica
-	if future, ok := m.dir.dir.Future(r.partition()); ok && bounds != (removal.Bounds{}) {
+	if future, ok := m.dir.dir.Future(r.partition()); ok {
 		if err := writeBounds(mv.set.options.FS, future.Path, bounds); err != nil {
 			return nil, err
 		}

@@ -24,11 +24,8 @@ func (b Bounds) checksum() uint32 {
 	return crc32.Checksum(fmt.Appendf(nil, "%d %d %t %d", b.RemovedTo, b.CompactedTo, b.Partial, b.RestoredTo), crc32.MakeTable(crc32.Castagnoli))
 }
 
-// Encode returns the content of File, or nil if there should be no file.
+// Encode returns the content of File.
 func (b Bounds) Encode() []byte {
-	if b == (Bounds{}) {
-		return nil
-	}
 	content, _ := json.Marshal(stored{b.RemovedTo, b.CompactedTo, b.Partial, b.RestoredTo, b.checksum()}) // cannot fail for these types
 	return append(content, '\n')
 }

@@ -184,8 +184,8 @@ func TestFile(t *testing.T) {
 	if got, err := Decode(content); string(content) != want || got != b || err != nil {
 		t.Fatalf("%s gives %+v, %v", content, got, err)
 	}
-	if content := (Bounds{}).Encode(); content != nil {
-		t.Errorf("a log with all its records has the file %s", content)
+	if got, err := Decode(Bounds{}.Encode()); got != (Bounds{}) || err != nil {
+		t.Errorf("the file of a log with all its records gives %+v, %v", got, err)
 	}
 	for at := range len(content) - 1 {
 		damaged := slices.Clone(content)
@@ -200,7 +200,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(Bounds{RemovedTo: 10, CompactedTo: 20}.Encode())
 	f.Fuzz(func(t *testing.T, content []byte) {
 		b, err := Decode(content)
-		if err != nil || b == (Bounds{}) {
+		if err != nil {
 			return
 		}
 		if again, err := Decode(b.Encode()); again != b || err != nil {
