@@ -42,7 +42,7 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 		}
 		g = newClassicGroup(req.Group, nowMs)
 		if m.groups[g.id] == nil {
-			m.groups[g.id] = g
+			m.putGroup(g.id, g)
 		} else {
 			o.replaceGroup(g.id, g) // an empty group of another type
 		}

@@ -176,8 +176,35 @@ func (h *harness) replayed() *Machine {
 	return m
 }
 
+// checkIndexes compares the machine's indexes with what they are derived from.
+func (h *harness) checkIndexes() {
+	h.t.Helper()
+	groupsOf := map[string]map[string]struct{}{}
+	for group, topics := range h.m.offsets.byGroup {
+		for topic := range topics {
+			if groupsOf[topic] == nil {
+				groupsOf[topic] = map[string]struct{}{}
+			}
+			groupsOf[topic][group] = struct{}{}
+		}
+	}
+	if !maps.EqualFunc(groupsOf, h.m.offsets.groupsOf, maps.Equal) {
+		h.t.Fatalf("the groups of each topic are %v, want %v", h.m.offsets.groupsOf, groupsOf)
+	}
+	shareGroups := map[string]*shareGroup{}
+	for id, g := range h.m.groups {
+		if share, ok := g.(*shareGroup); ok {
+			shareGroups[id] = share
+		}
+	}
+	if !maps.Equal(shareGroups, h.m.shareGroups) {
+		h.t.Fatalf("the share groups are %v, want %v", h.m.shareGroups, shareGroups)
+	}
+}
+
 func (h *harness) checkReplayLaw() {
 	h.t.Helper()
+	h.checkIndexes()
 	fresh := h.replayed()
 	if diff := cmp.Diff(offsetsOf(fresh), offsetsOf(h.m)); diff != "" {
 		h.t.Fatalf("offsets after replay (-) are not the live ones (+):\n%s", diff)

@@ -44,9 +44,10 @@ type Machine struct {
 	config func() *Config
 	env    Environment
 
-	groups  map[string]group
-	offsets offsetStore
-	timers  timerheap.Heap[func(*op)]
+	groups      map[string]group       // only putGroup and removeGroup change it
+	shareGroups map[string]*shareGroup // the share groups among groups
+	offsets     offsetStore
+	timers      timerheap.Heap[func(*op)]
 
 	retention timer // the next check for expired offsets
 }
@@ -58,11 +59,12 @@ func New(config func() *Config) *Machine { return NewWithEnvironment(config, Env
 // NewWithEnvironment is New for a machine that sees the cluster.
 func NewWithEnvironment(config func() *Config, env Environment) *Machine {
 	return &Machine{
-		config:    config,
-		env:       env.withDefaults(),
-		groups:    map[string]group{},
-		offsets:   newOffsetStore(),
-		retention: timer{Value: (*op).expireOffsets},
+		config:      config,
+		env:         env.withDefaults(),
+		groups:      map[string]group{},
+		shareGroups: map[string]*shareGroup{},
+		offsets:     newOffsetStore(),
+		retention:   timer{Value: (*op).expireOffsets},
 	}
 }
 
@@ -120,6 +122,15 @@ func (m *Machine) Expire(nowMs int64) (machine.Effects, bool) {
 // ClockMoved shifts all timers after a wall-clock jump. Commit timestamps are unchanged.
 func (m *Machine) ClockMoved(byMs int64) { m.timers.Shift(byMs) }
 
+// putGroup adds a group, or replaces the one with this id.
+func (m *Machine) putGroup(id string, g group) {
+	m.groups[id] = g
+	delete(m.shareGroups, id)
+	if share, ok := g.(*shareGroup); ok {
+		m.shareGroups[id] = share
+	}
+}
+
 // removeGroup forgets a group and its timers. Its offsets are removed by records of their own.
 func (m *Machine) removeGroup(id string) {
 	g := m.groups[id]
@@ -130,4 +141,5 @@ func (m *Machine) removeGroup(id string) {
 		m.timers.Cancel(t)
 	}
 	delete(m.groups, id)
+	delete(m.shareGroups, id)
 }

@@ -79,8 +79,8 @@ func (m *Machine) TopicsDeleted(nowMs int64, deleted []DeletedTopic) machine.Eff
 	o.effects.Splittable = true
 	o.forgetShareTopics(deleted)
 	of := func(d DeletedTopic, c *committedOffset) bool { return !differs(c.topicID, d.ID) }
-	for _, group := range sortedKeys(m.offsets.byGroup) {
-		for _, d := range deleted {
+	for _, d := range deleted {
+		for _, group := range sortedKeys(m.offsets.groupsOf[d.Name]) {
 			partitions := m.offsets.byGroup[group][d.Name]
 			for _, partition := range slices.Sorted(maps.Keys(partitions)) {
 				if of(d, partitions[partition]) {

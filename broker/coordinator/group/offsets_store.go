@@ -34,6 +34,8 @@ type byTopic map[string]map[int32]*committedOffset
 type offsetStore struct {
 	byGroup map[string]byTopic
 	count   int
+	// groupsOf has, for each topic in byGroup, the groups that have an offset in it.
+	groupsOf map[string]map[string]struct{}
 	// version rises whenever an offset appears, moves or is removed. versions has, for each key of
 	// byGroup, its value after the group's last such change.
 	version  uint64
@@ -47,6 +49,7 @@ type offsetStore struct {
 func newOffsetStore() offsetStore {
 	return offsetStore{
 		byGroup:  map[string]byTopic{},
+		groupsOf: map[string]map[string]struct{}{},
 		versions: map[string]uint64{},
 		pending:  map[record.ProducerID]map[partitionKey]*committedOffset{},
 		open:     map[string]map[partitionKey]map[record.ProducerID]struct{}{},
@@ -68,6 +71,10 @@ func (s *offsetStore) put(group, topic string, partition int32, c *committedOffs
 	if partitions == nil {
 		partitions = map[int32]*committedOffset{}
 		topics[topic] = partitions
+		if s.groupsOf[topic] == nil {
+			s.groupsOf[topic] = map[string]struct{}{}
+		}
+		s.groupsOf[topic][group] = struct{}{}
 	}
 	previous := partitions[partition]
 	if previous == nil {
@@ -95,6 +102,10 @@ func (s *offsetStore) remove(group, topic string, partition int32) {
 		delete(topics[topic], partition)
 		if len(topics[topic]) == 0 {
 			delete(topics, topic)
+			delete(s.groupsOf[topic], group)
+		}
+		if len(s.groupsOf[topic]) == 0 {
+			delete(s.groupsOf, topic)
 		}
 		if len(topics) == 0 {
 			delete(s.byGroup, group)

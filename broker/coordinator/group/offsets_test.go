@@ -1,6 +1,7 @@
 package group
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -243,6 +244,19 @@ func TestV22_DeleteTopic(t *testing.T) {
 		h.wantOffset("h", topicA, 0, -1)
 		h.wantOffset("g", topicB, 0, 4)
 		h.reload()
+	}
+}
+
+func TestTopicsDeleted_CostsNothingForOtherGroups(t *testing.T) {
+	allocations := func(groups int) float64 {
+		h := newHarness(t)
+		for i := range groups {
+			h.mustCommit(commit{w: who{group: fmt.Sprint(i)}, generation: -1})
+		}
+		return testing.AllocsPerRun(10, func() { h.m.TopicsDeleted(h.nowMs, []DeletedTopic{{Name: topicB}}) })
+	}
+	if few, many := allocations(1), allocations(50); many > few {
+		t.Errorf("%v allocations beside one group, and %v beside 50", few, many)
 	}
 }
 

@@ -19,7 +19,7 @@ func (m *Machine) Replay(offset int64, p machine.Producer, r machine.Record) {
 	case *groupMetadataRecord:
 		m.removeGroup(r.group)
 		if r.value != nil {
-			m.groups[r.group] = loadedGroup(r.group, r.value)
+			m.putGroup(r.group, loadedGroup(r.group, r.value))
 		}
 	case *stateRecord:
 		switch {
@@ -42,7 +42,7 @@ func (m *Machine) replayOffset(offset int64, p machine.Producer, r *offsetRecord
 	}
 	if m.groups[r.group] == nil {
 		// A group without members has no state timestamp. Use the commit's, which is deterministic.
-		m.groups[r.group] = newClassicGroup(r.group, r.offset.committedAtMs)
+		m.putGroup(r.group, newClassicGroup(r.group, r.offset.committedAtMs))
 	}
 	c := *r.offset
 	c.recordOffset = offset
@@ -111,7 +111,7 @@ func replayState[G interface {
 	case !exists:
 		m.removeGroup(id)
 		g = create(id)
-		m.groups[id] = g
+		m.putGroup(id, g)
 	case r.key.Type == epochType && r.value == nil:
 		m.removeGroup(id)
 		return

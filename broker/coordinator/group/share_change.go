@@ -232,9 +232,9 @@ func (m *Machine) HasShareState(id string) bool {
 // forgetShareTopics adds the records that remove deleted topics from every share group. The share
 // coordinator deletes its own state for them.
 func (o *op) forgetShareTopics(deleted []DeletedTopic) {
-	for _, id := range sortedKeys(o.groups) {
-		g, ok := o.groups[id].(*shareGroup)
-		if !ok || !slices.ContainsFunc(deleted, func(t DeletedTopic) bool { return g.partitions.has(t.ID) }) {
+	for _, id := range sortedKeys(o.shareGroups) {
+		g := o.shareGroups[id]
+		if !slices.ContainsFunc(deleted, func(t DeletedTopic) bool { return g.partitions.has(t.ID) }) {
 			continue
 		}
 		next := g.partitions.clone()

@@ -51,11 +51,11 @@ func (o *op) replaceGroup(id string, next group) {
 			o.stopTimer(t)
 		}
 	}
-	o.groups[id] = next
+	o.putGroup(id, next)
 	o.onRollback(func() {
 		o.removeGroup(id)
 		if previous != nil {
-			o.groups[id] = previous
+			o.putGroup(id, previous)
 		}
 	})
 }
