@@ -45,9 +45,6 @@ func (m ClientMetrics) Matches(parameters map[string]string) bool {
 // TelemetryMaxBytes returns telemetry.max.bytes.
 func (b *Broker) TelemetryMaxBytes() int { return b.values.int("telemetry.max.bytes") }
 
-// MetricsMaxSeries returns sluice.metrics.max.series.
-func (b *Broker) MetricsMaxSeries() int { return b.values.int("sluice.metrics.max.series") }
-
 // TelemetryCollector returns sluice.telemetry.otlp.url.
 func (b *Broker) TelemetryCollector() string {
 	return b.values.get("sluice.telemetry.otlp.url", Password).text

@@ -119,7 +119,7 @@ func (b *Broker) MemoryBytes() int64 {
 	return cmp.Or(b.layers.runtime.SoftMemoryBytes, b.layers.runtime.MemoryBytes)
 }
 
-// MaxItemBytes returns the most memory that one request, response or decompressed batch may need. Larger
+// MaxItemBytes returns the most memory that one response or decompressed batch may need. Larger
 // ones are refused, so the soft limit of GOMEMLIMIT does not lower it.
 func (b *Broker) MaxItemBytes() int64 { return memory.Assume(b.layers.runtime.MemoryBytes) / 4 }
 
@@ -132,6 +132,10 @@ func (b *Broker) IsSet(key string) bool {
 // defaultRequestBudget is the server's limit if queued.max.request.bytes is not positive.
 const defaultRequestBudget = 512 << 20
 
+// holdsAnyRequestBytes is the least memory in which a node serves requests of Kafka's default limit,
+// 100 MiB. Clients assume that limit and cannot ask for another: franz-go repeats a larger request for ever.
+const holdsAnyRequestBytes = 240 << 20
+
 const minTieredCacheBytes = 8 << 20
 
 // fitMemory lowers the defaults that the available memory could not hold. It never changes a value
@@ -142,7 +146,7 @@ func (b *Broker) fitMemory() {
 	if !b.IsSet("sluice.ephemeral.max.bytes") {
 		b.EphemeralMaxBytes = quarter
 	}
-	if !b.IsSet("socket.request.max.bytes") {
+	if !b.IsSet("socket.request.max.bytes") && memory.Assume(b.layers.runtime.MemoryBytes) < holdsAnyRequestBytes {
 		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), quarter))
 	}
 	if share := memory.Requests.Of(b.MemoryBytes()); b.QueuedMaxRequestBytes <= 0 && share < defaultRequestBudget {
@@ -157,6 +161,16 @@ func (b *Broker) fitMemory() {
 // ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, its share.
 func (b *Broker) ProducerStateMaxBytes() int64 {
 	return b.shareUnlessSet(memory.Producers, "sluice.producer.state.max.bytes")
+}
+
+// MetricsMaxSeries returns sluice.metrics.max.series. If that is not set, it rises to as many series as
+// the share for scrapes holds.
+func (b *Broker) MetricsMaxSeries() int {
+	const key = "sluice.metrics.max.series"
+	if b.IsSet(key) {
+		return b.values.int(key)
+	}
+	return max(b.values.int(key), int(memory.Scrapes.Of(b.MemoryBytes())/memory.SeriesBytes))
 }
 
 // HTTPMemoryBytes returns the memory for the bodies of HTTP requests and responses.

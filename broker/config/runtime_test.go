@@ -13,7 +13,8 @@ func TestWithRuntime_FitsDefaultsToMemory(t *testing.T) {
 		settings map[string]string
 		want     [4]int64
 	}{
-		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 64 * mib, 8 * mib}},
+		"160 MiB":  {160 * mib, nil, [4]int64{40 * mib, 20 * mib, 40 * mib, 5 * mib}},
+		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 100 * mib, 8 * mib}},
 		"16 GiB":   {16384 * mib, nil, [4]int64{4096 * mib, -1, 100 * mib, 128 * mib}},
 		"unknown":  {0, nil, [4]int64{1024 * mib, -1, 100 * mib, 128 * mib}},
 		"explicit": {256 * mib, explicit, [4]int64{200 * mib, 200 * mib, 100 * mib, 128 * mib}},
@@ -46,6 +47,19 @@ func TestWithRuntime_ASoftLimitLowersTheSharesButRefusesNothing(t *testing.T) {
 		}
 		if got != test.want {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+func TestMetricsMaxSeries_FollowsTheMemory(t *testing.T) {
+	for bytes, want := range map[int64]int{256 << 20: 100_000, 4 << 30: 262_144, 32 << 30: 2_097_152} {
+		b := load(t, nil).WithRuntime(Runtime{MemoryBytes: bytes})
+		if got := b.MetricsMaxSeries(); got != want {
+			t.Errorf("%d MiB: %d series, want %d", bytes>>20, got, want)
+		}
+		set, _ := b.WithDynamic(map[string]string{"sluice.metrics.max.series": "8"}, nil)
+		if got := set.MetricsMaxSeries(); got != 8 {
+			t.Errorf("%d MiB: %d series, want the configured 8", bytes>>20, got)
 		}
 	}
 }

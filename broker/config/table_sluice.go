@@ -30,7 +30,7 @@ var sluiceRows = []Row{
 	{Name: "sluice.cap.replication.factor", Type: Boolean, Default: "false", Internal: true,
 		Doc: "For development: a new topic gets as many replicas as there are registered brokers if its creator asks for more. Set it on the controllers."},
 	{Name: "sluice.metrics.max.series", Type: Int, Default: "100000", Valid: AtLeast(1), Update: ClusterWide, Internal: true,
-		Doc: "The series of one subject, such as partitions or committed offsets, above which /metrics sums them by topic, by group or for the node."},
+		Doc: "The series of one subject, such as partitions or committed offsets, above which /metrics sums them by topic, by group or for the node. If unset, 65,536 for each GiB of the node's memory, and at least 100,000."},
 	{Name: "sluice.telemetry.otlp.url", Type: Password, NoDefault: true, Valid: httpURL, Internal: true,
 		Doc: "The URL to which the broker forwards the metrics that clients push, such as http://collector:4318/v1/metrics; if unset, it does not."},
 	{Name: "sluice.console.access", Type: String, NoDefault: true, Valid: OneOf("off", "metadata", "read", "write"), Internal: true,

@@ -26,9 +26,8 @@ const (
 	// memoryTimeout ends a scrape's wait for memory, with the same status.
 	memoryTimeout = 10 * time.Second
 
-	// A scrape takes about scrapeBytes, mostly to compress, and seriesBytes for each series that it holds.
+	// A scrape takes about scrapeBytes, mostly to compress, in addition to its series.
 	scrapeBytes = 1 << 20
-	seriesBytes = 128
 )
 
 // Handler serves the broker's metrics and the standard Go and process metrics over HTTP. It uses a
@@ -63,7 +62,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer release()
-	h.neededBytes.Store(scrapeBytes + seriesBytes*int64(h.writePage(w, r)))
+	h.neededBytes.Store(scrapeBytes + memory.SeriesBytes*int64(h.writePage(w, r)))
 }
 
 func (h *handler) reserve(ctx context.Context) (release func(), err error) {

@@ -39,6 +39,9 @@ const (
 	minBytes = 64 * mib
 )
 
+// SeriesBytes is what a scrape takes from the share Scrapes for each series that it holds.
+const SeriesBytes = 128
+
 // shares is the only list of shares. docs/reference/limits.md says what happens when one is full.
 var shares = [shareCount]struct {
 	name     string // the label of the metrics
@@ -49,7 +52,7 @@ var shares = [shareCount]struct {
 	Requests:           {"requests", 16, 512 * mib},
 	ControllerRequests: {"controller_requests", 3, 512 * mib},
 	HTTP:               {"http", 8, 512 * mib},
-	Scrapes:            {"scrapes", 1, 64 * mib},
+	Scrapes:            {"scrapes", 1, 0},
 	Responses:          {"responses", 8, 1024 * mib},
 	SchemaParsing:      {"schema_parsing", 2, 140 * mib},
 	Decompression:      {"decompression", 6, 512 * mib},
