@@ -22,12 +22,9 @@ func (c *cluster) awaitObject(pattern string) {
 	})
 }
 
-// The directories of the objects that mark a deletion of records: one that is final, or in its grace period.
-const startMarks, graceMarks = "starts", "grace"
-
 // writeCopyAndMark gives the bucket a compacted topic's copy, and a tiered topic whose first
 // segment is deleted. Its result checks a cluster that is restored from them.
-func (c *cluster) writeCopyAndMark(marks string) func(*cluster) {
+func (c *cluster) writeCopyAndMark(writer release) func(*cluster) {
 	const copied, purged = "copied", "purged"
 	c.createTopic(copied, 1, "cleanup.policy=compact")
 	c.produce(c.client, record(copied, "a", "1"), record(copied, "b", "1"))
@@ -42,7 +39,12 @@ func (c *cluster) writeCopyAndMark(marks string) func(*cluster) {
 	c.must(err, deleted.Error())
 
 	c.awaitObject("sluice-terms/*")
-	c.awaitObject("sluice-state/*/" + marks + "/*/0")
+	if writer.lacksHistory() {
+		c.awaitObject("sluice-state/*/starts/*/0")
+	} else {
+		c.awaitObject("sluice-state/*/grace/*/0")
+		c.awaitObject("sluice-heartbeats/*")
+	}
 	c.awaitObject("sluice-state/*/compacted/*/0/*.batches")
 	return func(c *cluster) {
 		c.wantCommitted(copied, "a=1 b=1")

@@ -67,7 +67,7 @@ func start(nodes []*sluicetest.Process) {
 	}
 }
 
-// Only node 1 runs the current build. The others cannot describe their logs, unless they lead.
+// Only node 1 runs the current build. Nodes of release 0.4 cannot describe their logs, unless they lead.
 func TestRecoverInAHalfUpgradedCluster(t *testing.T) {
 	t.Parallel()
 	losses := map[string]func(c *cluster){
@@ -141,7 +141,7 @@ func TestReleaseUsesARecoveredBucket(t *testing.T) {
 			c.awaitBackup("last-of-the-release")
 
 			c = c.loseAndRecover()
-			checks = append(checks, c.writeCopyAndMark(graceMarks))
+			checks = append(checks, c.writeCopyAndMark(current(t)))
 			c.offload("recovered")
 			c.awaitBackup("last-of-this-build")
 			want := func(records string) {

@@ -145,7 +145,7 @@ func testRestore(t *testing.T, r release, variant restoreVariant) {
 	c.writeTiered()
 	checks := []func(*cluster){c.writeSchemas(), c.writeSQSSettings()}
 	if !r.lacksMirrors() {
-		checks = append(checks, c.writeCopyAndMark(startMarks))
+		checks = append(checks, c.writeCopyAndMark(r))
 	}
 	c.setPassword("create", "alice", "secret")
 	c.must(c.admin.CommitAllOffsets(t.Context(), "readers", kadm.Offsets{tieredTopic: {0: {Topic: tieredTopic, At: 1, LeaderEpoch: -1}}}))

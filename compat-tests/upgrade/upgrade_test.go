@@ -30,6 +30,12 @@ func (r release) lacksMirrors() bool {
 	return r.lacksServices() || strings.HasPrefix(r.revision, "b3d8959f")
 }
 
+// lacksHistory reports whether the release has no sluice-compaction files, and no heartbeats, grace marks
+// or history of states in its bucket.
+func (r release) lacksHistory() bool {
+	return r.lacksMirrors() || strings.HasPrefix(r.revision, "0e160d25")
+}
+
 // current is the build under test.
 func current(t *testing.T) release { return release{"current", sluicetest.Binary(t)} }
 

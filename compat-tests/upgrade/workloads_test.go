@@ -3,6 +3,7 @@ package upgrade
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -15,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/compat-tests/sluicetest"
 )
 
 // A workload stores one kind of data with the release. The function that it returns runs after the
@@ -35,7 +38,11 @@ func (r release) workloads() []workload {
 	if r.lacksMirrors() {
 		return all
 	}
-	return append(all, mirrors)
+	all = append(all, mirrors)
+	if r.lacksHistory() {
+		return all
+	}
+	return append(all, compactionBounds)
 }
 
 func topics(c *cluster) func() {
@@ -95,6 +102,46 @@ func compaction(c *cluster) func() {
 		c.produce(c.client, record(topic, "b", "2"))
 		c.roll(topic, "current")
 		c.wantCommitted(topic, "a=2 c= b=2")
+	}
+}
+
+// compactionBounds lets a tombstone expire. The current build must keep each replica's record of that:
+// without a file that it can read, it would write one that covers the whole log.
+func compactionBounds(c *cluster) func() {
+	const topic = "expired"
+	c.createTopic(topic, 1, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=0")
+	tombstone := &kgo.Record{Topic: topic, Key: []byte("a")}
+	c.produce(c.client, record(topic, "a", "1"), record(topic, "b", "1"), tombstone)
+	bound := func(node *sluicetest.Process, field string) (int64, error) {
+		var bounds map[string]any
+		content, err := os.ReadFile(filepath.Join(node.DataDir, topic+"-0", "sluice-compaction"))
+		if err == nil {
+			err = json.Unmarshal(content, &bounds)
+		}
+		offset, _ := bounds[field].(float64)
+		return int64(offset), err
+	}
+	for _, field := range []string{"compacted_to", "removed_to"} { // the second compaction removes the tombstone
+		c.roll(topic, field)
+		for _, node := range c.nodes.Nodes {
+			c.eventually(func(context.Context) error {
+				if offset, err := bound(node, field); offset <= tombstone.Offset {
+					return errors.Join(fmt.Errorf("%s is %d", field, offset), err)
+				}
+				return nil
+			})
+		}
+	}
+	last := record(topic, "c", "1")
+	c.produce(c.client, last)
+	c.wantCommitted(topic, "b=1 c=1")
+	return func() {
+		c.wantCommitted(topic, "b=1 c=1")
+		for _, node := range c.nodes.Nodes {
+			if offset, err := bound(node, "removed_to"); offset <= tombstone.Offset || offset > last.Offset {
+				c.t.Errorf("removed_to is %d (%v), want %d to %d", offset, err, tombstone.Offset+1, last.Offset)
+			}
+		}
 	}
 }
 
