@@ -20,6 +20,8 @@ type cost struct {
 	values bool
 	// pairs means that the function combines each element of its input with its argument.
 	pairs bool
+	// numeric means that the input must be a number.
+	numeric bool
 }
 
 const (
@@ -36,9 +38,10 @@ func functions() map[string]cost {
 		cost  cost
 	}{
 		{"select not empty type first last isempty values nulls booleans numbers strings arrays objects iterables scalars", cost{}},
-		{"floor ceil round abs now", cost{weight: 1}},
-		{"length utf8bytelength any all map reverse min max tonumber fromjson", cost{weight: 1}},
-		{"ascii_downcase ascii_upcase trim ltrim rtrim todate fromdate", cost{weight: 2}},
+		{"floor ceil round", cost{weight: 1, numeric: true}},
+		{"todate", cost{weight: 2, numeric: true}},
+		{"length utf8bytelength any all map reverse min max tonumber fromjson abs now", cost{weight: 1}},
+		{"ascii_downcase ascii_upcase trim ltrim rtrim fromdate", cost{weight: 2}},
 		{"has startswith endswith ltrimstr rtrimstr IN", cost{weight: 1, values: true}},
 		{"keys to_entries add sort unique tostring tojson", cost{weight: encodingWeight}},
 		{"split", cost{weight: splittingWeight, values: true}},
@@ -64,6 +67,8 @@ const (
 	compareFunction = "_compare" // _compare(X; OPERATOR) compares its input with X
 	numericFunction = "_numeric" // returns the number that its input spells, or else its input
 	numberFunction  = "_number"  // _number(TEXT) returns a literal with all its digits
+	summandFunction = "_summand" // _summand(X; Y) is `X | _numeric` if Y is a number, and else X
+	absentFunction  = "_absent"  // _absent(X...) returns null if an X is, and else fails with its input
 )
 
 // replacement returns the name to call instead of a function. jq's tonumber and fromjson parse
@@ -99,6 +104,8 @@ func (e *Expression) natives() []gojq.CompilerOption {
 		}),
 		gojq.WithFunction(compareFunction, 2, 2, func(v any, args []any) any { return e.holds(v, gojq.Operator(integerOf(args[1])), args[0]) }),
 		gojq.WithFunction(numericFunction, 0, 0, func(v any, _ []any) any { return numeric(v) }),
+		gojq.WithFunction(summandFunction, 2, 2, summand),
+		gojq.WithFunction(absentFunction, 1, 2, absent),
 		gojq.WithFunction(numberFunction, 1, 1, func(_ any, args []any) any { return parseNumber(args[0].(string)) }),
 		gojq.WithFunction(operandFunction, 0, 0, func(v any, _ []any) any { return operand(numeric(v)) }),
 		gojq.WithFunction(subscriptFunction, 0, 0, func(v any, _ []any) any {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp/syntax"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -15,14 +14,15 @@ import (
 // meter rewrites a query so that each operation that takes more than constant time first pays for
 // its operands. For example, `keys` becomes `_pay(8) | keys`. It rejects whatever it
 // has no rule for, so a new feature of gojq stays unavailable until it gets one.
-func meter(q *gojq.Query) error {
-	m := meterer{functions: functions()}
+func meter(q *gojq.Query, lenient bool) error {
+	m := meterer{functions: functions(), lenient: lenient}
 	m.query(q)
 	return m.err
 }
 
 type meterer struct {
 	functions map[string]cost
+	lenient   bool  // the current part of the query gets the rules of absent.go; catching suspends it
 	err       error // the first reason to reject the query
 }
 
@@ -65,17 +65,31 @@ func (m *meterer) operator(q *gojq.Query) {
 		if isLiteral(q.Left, gojq.TermTypeNumber) {
 			q.Right = pipe(q.Right, call(numericFunction))
 		}
-		*q = *paidOperation(q.Left, q.Right, func(right *gojq.Query) *gojq.Query {
-			return &gojq.Query{Left: identity(), Op: gojq.OpAdd, Right: right}
-		})
-	case gojq.OpSub, gojq.OpMul, gojq.OpDiv, gojq.OpMod: // on other types they repeat, split or pair
-		q.Left = pipe(q.Left, call(operandFunction))
-		q.Right = pipe(q.Right, call(operandFunction))
+		*q = *paidOperation(q.Left, q.Right, m.sum)
+	case gojq.OpSub, gojq.OpMul, gojq.OpDiv, gojq.OpMod:
+		if m.lenient {
+			*q = *eachOrNull(q.Left, q.Right, arithmetic(identity(), q.Op, call(rightVariable)))
+		} else {
+			*q = *arithmetic(q.Left, q.Op, q.Right)
+		}
 	case 0:
 		m.err = cmp.Or(m.err, errors.New("the expression is empty"))
 	default:
 		m.err = cmp.Or(m.err, fmt.Errorf("the assignment %s cannot be used here; to compare, write ==", q.Op))
 	}
+}
+
+// sum returns `. + RIGHT`.
+func (m *meterer) sum(right *gojq.Query) *gojq.Query {
+	if m.lenient {
+		return &gojq.Query{Left: call(summandFunction, identity(), right), Op: gojq.OpAdd, Right: call(summandFunction, call(rightVariable), identity())}
+	}
+	return &gojq.Query{Left: identity(), Op: gojq.OpAdd, Right: right}
+}
+
+// arithmetic admits only numbers, because on other types the operators repeat, split or pair.
+func arithmetic(left *gojq.Query, op gojq.Operator, right *gojq.Query) *gojq.Query {
+	return &gojq.Query{Left: pipe(left, call(operandFunction)), Op: op, Right: pipe(right, call(operandFunction))}
 }
 
 // comparison returns `LEFT | _compare(RIGHT; OP)`. The usual case is free: a comparison with a
@@ -91,9 +105,8 @@ func comparison(left *gojq.Query, op gojq.Operator, right *gojq.Query) *gojq.Que
 // paidOperation returns `RIGHT as $right | LEFT | OPERATION(_pay($right; 2))`, in which each
 // combination of the operands' values pays for both.
 func paidOperation(left, right *gojq.Query, operation func(right *gojq.Query) *gojq.Query) *gojq.Query {
-	const variable = "$%right" // not a name that an expression can write
-	paid := operation(call(payFunction, call(variable), number(2)))
-	return &gojq.Query{Left: parenthesized(right), Op: gojq.OpPipe, Patterns: []*gojq.Pattern{{Name: variable}}, Right: pipe(left, paid)}
+	paid := operation(call(payFunction, call(rightVariable), number(2)))
+	return bind(right, rightVariable, pipe(left, paid))
 }
 
 // term meters the head of a term, and then applies its suffixes to that.
@@ -103,17 +116,30 @@ func (m *meterer) term(t *gojq.Term) {
 		*t = gojq.Term{Type: gojq.TermTypeIdentity}
 	}
 	t.SuffixList = nil
-	m.head(t)
-	for _, s := range suffixes {
-		if s.Index != nil {
-			m.index(s.Index)
-		}
-		// Iterating copies its operand, and indexing or slicing a string walks along it.
-		if s.Iter || s.Index != nil && (s.Index.Start != nil || s.Index.End != nil) {
-			replace(t, pipe(queryOf(t), pay(1)))
-		}
-		t.SuffixList = append(t.SuffixList, s)
+	m.catching(startsOptional(suffixes), func() { m.head(t) })
+	for i, s := range suffixes {
+		m.catching(startsOptional(suffixes[i+1:]), func() { m.suffix(t, s) })
 	}
+}
+
+func (m *meterer) suffix(t *gojq.Term, s *gojq.Suffix) {
+	if s.Index != nil {
+		m.index(s.Index)
+	}
+	computed := s.Index != nil && (s.Index.Start != nil || s.Index.End != nil)
+	// Iterating copies its operand, and indexing or slicing a string walks along it.
+	if s.Iter || computed {
+		replace(t, pipe(queryOf(t), pay(1)))
+	}
+	if m.lenient && computed && !s.Index.IsSlice {
+		element := &gojq.Term{Type: gojq.TermTypeIndex, Index: &gojq.Index{Start: call(rightVariable)}}
+		replace(t, eachOrNull(queryOf(t), s.Index.Start, queryOf(element)))
+		return
+	}
+	if m.lenient && s.Iter { // a missing list has no elements
+		replace(t, pipe(queryOf(t), call("values")))
+	}
+	t.SuffixList = append(t.SuffixList, s)
 }
 
 func (m *meterer) index(i *gojq.Index) {
@@ -152,10 +178,18 @@ func (m *meterer) head(t *gojq.Term) {
 		for _, member := range t.Object.KeyVals {
 			m.text(member.KeyString)
 			member.KeyQuery = m.subscript(member.KeyQuery)
+			if m.lenient && member.KeyQuery != nil {
+				member.KeyQuery = pipe(member.KeyQuery, call("values"))
+			}
 			m.query(member.Val)
 		}
 	case gojq.TermTypeUnary:
 		m.term(t.Unary.Term)
+		if m.lenient {
+			operand := queryOf(t.Unary.Term)
+			t.Unary.Term = call(numericFunction).Term
+			replace(t, pipe(operand, orNull(queryOf(t))))
+		}
 	case gojq.TermTypeIf:
 		for _, branch := range t.If.Elif {
 			m.query(branch.Cond)
@@ -165,7 +199,7 @@ func (m *meterer) head(t *gojq.Term) {
 		m.query(t.If.Then)
 		m.query(t.If.Else)
 	case gojq.TermTypeTry:
-		m.query(t.Try.Body)
+		m.catching(true, func() { m.query(t.Try.Body) })
 		m.query(t.Try.Catch)
 	default:
 		keyword, _, _ := strings.Cut(t.String(), " ") // reduce, foreach, label, break or a format
@@ -216,6 +250,9 @@ func (m *meterer) function(t *gojq.Term) {
 	f.Name = replacement(f.Name)
 	if c.weight > 0 && !c.values {
 		replace(t, pipe(pay(c.weight), queryOf(t)))
+	}
+	if m.lenient {
+		replace(t, lenientCall(queryOf(t), f, c))
 	}
 }
 
@@ -268,29 +305,4 @@ func isScalarLiteral(q *gojq.Query) bool {
 // losesDigits reports whether t is a number that gojq would round.
 func losesDigits(t *gojq.Term) bool {
 	return t.Type == gojq.TermTypeNumber && isWide(parseNumber(t.Number)) && strings.Contains(t.Number, ".")
-}
-
-// queryOf returns a query of a copy of t, so that t can be replaced.
-func queryOf(t *gojq.Term) *gojq.Query { return &gojq.Query{Term: new(*t)} }
-
-func replace(t *gojq.Term, q *gojq.Query) { *t = gojq.Term{Type: gojq.TermTypeQuery, Query: q} }
-
-func pipe(left, right *gojq.Query) *gojq.Query {
-	return &gojq.Query{Left: parenthesized(left), Op: gojq.OpPipe, Right: right}
-}
-
-func parenthesized(q *gojq.Query) *gojq.Query {
-	return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeQuery, Query: q}}
-}
-
-func call(name string, args ...*gojq.Query) *gojq.Query {
-	return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeFunc, Func: &gojq.Func{Name: name, Args: args}}}
-}
-
-func identity() *gojq.Query { return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeIdentity}} }
-
-func pay(weight int64) *gojq.Query { return call(payFunction, number(weight)) }
-
-func number(n int64) *gojq.Query {
-	return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeNumber, Number: strconv.FormatInt(n, 10)}}
 }

@@ -4,7 +4,8 @@
 //	{"key": …, "value": …, "headers": {"name": "text"}, "partition": 0, "offset": 0, "timestamp": 0}
 //
 // A value that is valid JSON appears as that JSON, and otherwise as a string. So does a key, except
-// that a bare number, true, false or null stays a string. Comparisons go by meaning (see compare.go).
+// that a bare number, true, false or null stays a string. Comparisons go by meaning (see compare.go),
+// and an operation on null gives null (see absent.go).
 //
 // The console runs expressions inside a broker, where nothing can stop a goroutine or take back its
 // memory. Each evaluation therefore has a budget, and every operation pays before it runs (see
@@ -32,9 +33,12 @@ var ErrTooExpensive = errors.New("the expression needs too much time or memory")
 
 // Expression is a compiled expression.
 type Expression struct {
-	code   *gojq.Code
-	direct condition   // equivalent to code where it decides; nil for most of the language
-	fields *projection // the parts of a record that code can read
+	// lenient defines the results. strict gives the same ones or fails, and runs first because it takes
+	// far fewer instructions, and so can afford larger records.
+	strict, lenient *gojq.Code
+
+	direct condition   // equivalent to strict where it decides; nil for most of the language
+	fields *projection // the parts of a record that the expression can read
 	budget budget      // refilled for each record
 	input  decoder
 }
@@ -60,24 +64,33 @@ func Compile(text string) (*Expression, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The projection comes first, because the metered query hides which fields it reads.
 	e := &Expression{fields: project(query)}
 	e.input.budget = &e.budget
 	if err := checkFields(e.fields); err != nil {
 		return nil, err
 	}
-	if err := meter(query); err != nil {
-		return nil, err
-	}
-	e.code, err = gojq.Compile(query, e.natives()...)
+	e.strict, err = e.compile(text, false)
 	if err != nil {
 		return nil, err
 	}
-	// This comes last because it runs literals, which meter has checked. It needs the query as written.
-	if written, err := gojq.Parse(text); err == nil {
-		e.direct = e.conditionOf(written)
+	e.lenient, err = e.compile(text, true)
+	if err != nil {
+		return nil, err
 	}
+	e.direct = e.conditionOf(query) // last, because it runs literals, which meter has checked
 	return e, nil
+}
+
+// compile parses the text anew, because meter rewrites a query in place.
+func (e *Expression) compile(text string, lenient bool) (*gojq.Code, error) {
+	query, err := gojq.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	if err := meter(query, lenient); err != nil {
+		return nil, err
+	}
+	return gojq.Compile(query, e.natives()...)
 }
 
 // Match reports whether the expression yields any value other than false and null, so that both
@@ -111,7 +124,7 @@ func (e *Expression) Text(ctx context.Context, r *kgo.Record) (string, error) {
 	return string(encoded), err
 }
 
-// each passes the expression's values to yield until it returns false.
+// each passes the expression's values to yield until it returns false. It may start over once.
 func (e *Expression) each(ctx context.Context, r *kgo.Record, yield func(any) bool) error {
 	e.budget = budget{Context: ctx, left: budgetUnits}
 	input := e.input.record(r, e.fields)
@@ -122,7 +135,15 @@ func (e *Expression) each(ctx context.Context, r *kgo.Record, yield func(any) bo
 			return nil
 		}
 	}
-	values := e.code.RunWithContext(&e.budget, input)
+	err := e.run(e.strict, input, yield)
+	if err != nil && e.budget.Err() == nil {
+		return e.run(e.lenient, input, yield) // on the rest of the budget
+	}
+	return err
+}
+
+func (e *Expression) run(code *gojq.Code, input any, yield func(any) bool) error {
+	values := code.RunWithContext(&e.budget, input)
 	for {
 		v, more := values.Next()
 		if e.budget.exhausted() { // also if the expression has caught the error

@@ -114,6 +114,8 @@ func TestExpensiveExpressionsAreStopped(t *testing.T) {
 		{doubled + " | . == .", "1"},
 		{doubled + " | [..] | false", "1"},
 		{doubled, "1"},
+		{"(.key | floor) // .value" + strings.Repeat(" | . + .", 60), text}, // in the lenient form
+		{`(.key | floor) // .value | contains(map(2))`, list},
 		{"try (" + doubled + " | tostring) catch true", "1"},
 		{".value" + strings.Repeat(" | tojson", 60), text},
 		{`.value | split("") | split("")`, text},
@@ -194,8 +196,15 @@ func TestSameResultsAsPlainJQ(t *testing.T) {
 		json.Unmarshal([]byte(value), &parsed)
 		query, _ := gojq.Parse(text)
 		want, _ := query.Run(map[string]any{"key": "k", "value": parsed, "headers": map[string]any{}, "partition": 0, "offset": 0, "timestamp": 0}).Next()
-		got, err := compile(t, text).Text(t.Context(), &kgo.Record{Key: []byte("k"), Value: []byte(value), Timestamp: time.UnixMilli(0)})
-		if _, failed := want.(error); failed != (err != nil) {
+		e := compile(t, text)
+		_, failed := want.(error)
+		if !failed && rapid.Bool().Draw(r, "lenient") { // the two forms may differ only where jq fails
+			e.strict = e.lenient
+		} else {
+			e.lenient = e.strict
+		}
+		got, err := e.Text(t.Context(), &kgo.Record{Key: []byte("k"), Value: []byte(value), Timestamp: time.UnixMilli(0)})
+		if failed != (err != nil) {
 			r.Fatalf("%s: got %s, %v; want %v", text, got, err, want)
 		} else if !failed {
 			if encoded, _ := gojq.Marshal(want); got != string(encoded) {
