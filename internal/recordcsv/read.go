@@ -135,11 +135,9 @@ func (r *Reader) chooseForm(names []string) (err error) {
 	isTable := r.options.Rows == Objects || r.options.KeyColumn != "" || len(r.options.JSONColumns) > 0
 	exported := has("valueFormat") || r.options.Rows == Records
 	switch isRecords := !isTable && has("value") && (len(foreign) == 0 || exported); {
-	case isRecords && !exported && len(unused) > 0 && !has("key") && !r.options.KeepPartition:
-		return fmt.Errorf("as records, the rows would lose the column %q: give --rows objects to keep it, or --rows records", unused[0])
 	case isRecords:
-		if !exported {
-			foreign = unused
+		if !exported && len(unused) > 0 {
+			r.options.Warn(fmt.Sprintf("the records get nothing from the columns %s: --rows objects writes whole rows as JSON", strings.Join(unused, ", ")))
 		}
 		if len(foreign) > 0 {
 			r.options.Warn(fmt.Sprintf("the records get nothing from the columns %s, even if you have edited them", schema.Abbreviate(strings.Join(foreign, ", "))))

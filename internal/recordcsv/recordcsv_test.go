@@ -101,7 +101,8 @@ func TestRead(t *testing.T) {
 		{"a,a\n1,2", Options{}, `line 1: two columns are called "a"`},
 		{"key,value,note\n", Options{}, `line 1: a record has no "note": give --rows records to ignore that column, or --rows objects to write whole rows as JSON`},
 		{"key,value,note\na,1,x", Options{Rows: Records}, "a:1"},
-		{"Topic,Value\nhall,19", Options{}, `line 1: as records, the rows would lose the column "Topic": give --rows objects to keep it, or --rows records`},
+		{"Topic,Value\nhall,19", Options{}, ":19"},
+		{"offset,timestamp,value\n0,2026-01-31T15:04:05Z,a", Options{}, ":a"},
 		{"Topic,Value\nhall,19", Options{Rows: Objects}, `:{"Topic":"hall","Value":"19"}`},
 		{"Topic,Value\nhall,19", Options{Rows: Records}, ":19"},
 		{"topic,offset,key,value\nt,0,a,1", Options{}, "a:1"},
@@ -136,6 +137,7 @@ func TestSpreadsheetMarksWhatItWouldConvert(t *testing.T) {
 func TestReadWarnsOfWhatItIgnores(t *testing.T) {
 	for file, want := range map[string]string{
 		"key,value,valueFormat,.value.n\na,1,,2":                      "nothing from the columns .value.n",
+		"Topic,Value\nhall,19":                                        "columns Topic: --rows objects",
 		"topic,key,value\nt,a,1":                                      "nothing from the columns topic",
 		"key,value,valueFormat\n1.23456789012346E+018,1,\n1.2E+18,2,": "rounded keys",
 	} {

@@ -62,9 +62,6 @@ func Parse(line []byte, o InputOptions) (Decoded, error) {
 
 // checkFields refuses the valid JSON of which encoding/json would make another record than it says.
 func checkFields(line []byte) error {
-	if string(bytes.TrimSpace(line)) == "null" { // as jq prints for a missing field; it would be a tombstone
-		return errors.New(`want an object, got null; a tombstone is {"value":null}`)
-	}
 	for name := range repeatedNames(line, strings.ToLower) { // fields match in any case
 		if name != "headers" { // those add up
 			return fmt.Errorf("the field %q is given twice", name)

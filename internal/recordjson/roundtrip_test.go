@@ -72,7 +72,7 @@ func TestHalfOfACharacterIsRefused(t *testing.T) {
 
 func TestNothingOfALineIsDroppedOrInvented(t *testing.T) {
 	for line, valid := range map[string]bool{
-		` null `: false, `{"value":"a","value":"b"}`: false, `{"value":"a","key":"k","Value":"b"}`: false, `{"headers":{"h":"1","h":"2"}}`: false,
+		` null `: true, `{"value":"a","value":"b"}`: false, `{"value":"a","key":"k","Value":"b"}`: false, `{"headers":{"h":"1","h":"2"}}`: false,
 		`{"value":null}`: true, `{"key":"value","value":{"a":1,"a":2}}`: true, `{"headers":{"h":"1","H":"2"}}`: true, `{"headers":null}`: true,
 		`{"headers":[{"key":"h"},{"key":"h"}]}`: true,
 	} {
