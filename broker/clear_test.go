@@ -216,14 +216,14 @@ func TestClear_Route(t *testing.T) {
 	brokertest.RunWith(t, 1, broker.Config{Admin: "localhost:0"}, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		c.Send("orders", "a")
-		for _, mistake := range []string{`{"keep-clients": true}`, `{"keep_clients": "yes"}`, "keep_clients=true"} {
+		for _, mistake := range []string{`{"keep-clients": true}`, `{"keepClients": true}`, `{"keep_clients": "yes"}`, "keep_clients=true"} {
 			c.Contains(httpText(c, "POST", "/reset", mistake), "400 Bad Request")
 		}
 		c.Equal(storedValues(c, "orders"), "[a]")
 		c.Equal(httpText(c, "POST", "/reset", `{"keep_clients": true}`), "200 OK: cleared\n")
 		c.Equal(storedValues(c, "orders"), "[]")
 		c.Contains(httpText(c, "GET", "/reset/preview", ""), `["orders"]`)
-		for _, body := range []string{`{"keep_clients": false}`, "{}", "anything"} {
+		for _, body := range []string{`{"keep_clients": false}`, "{}", "anything", `{"reason": "housekeeping"}`, "keep clients apart"} {
 			c.Equal(httpText(c, "POST", "/reset", body), "200 OK: reset\n")
 		}
 	})

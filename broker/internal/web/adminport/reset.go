@@ -1,12 +1,12 @@
 package adminport
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
+	"regexp"
 	"time"
 
 	"sluice/broker/internal/testctl"
@@ -23,11 +23,14 @@ type resetRequest struct {
 	KeepClients bool `json:"keep_clients"`
 }
 
-// readResetRequest ignores a body that does not speak of keeping, since scripts may send any. It is
+// keepClientsName matches the option of resetRequest, and its likely misspellings.
+const keepClientsName = `(?i)keep[-_]?client`
+
+// readResetRequest ignores a body that does not name the option, since scripts may send any. It is
 // strict with one that does, because a misspelt option would otherwise delete the topics.
 func readResetRequest(r *http.Request) (request resetRequest, _ error) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxResetBodyBytes))
-	if err != nil || !bytes.Contains(bytes.ToLower(body), []byte("keep")) {
+	if err != nil || !regexp.MustCompile(keepClientsName).Match(body) {
 		return request, err
 	}
 	err = strictjson.Unmarshal(body, &request)
