@@ -28,7 +28,7 @@ type copyRequest struct {
 	KeepPartition bool         `json:"keep_partition,omitempty"`
 	Partitioner   string       `json:"partitioner,omitempty" doc:"java, librdkafka or sarama: hash the keys as that client does."`
 	AnyOrder      bool         `json:"any_order,omitempty" doc:"Let the records that a key has in several partitions meet in any order."`
-	IgnoreSchema  bool         `json:"ignore_schema,omitempty" doc:"Also copy records that do not fit the target's schema file."`
+	IgnoreSchema  bool         `json:"ignore_schema,omitempty" doc:"Do not warn of records that do not fit the target's schema file."`
 	NewTimestamps bool         `json:"new_timestamps,omitempty"`
 	Within        []scan.Range `json:"within,omitempty" doc:"The offsets that a search has covered; by default those that the query covers now. A key is also looked for in the other partitions."`
 	State         string       `json:"state,omitempty" doc:"To continue: that of the previous step."`
@@ -89,8 +89,6 @@ func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
 		return step, badRequest("%w", err)
 	case began.IsZero():
 		return step, err
-	case errors.Is(err, replay.ErrWhichPartitioner):
-		step.Problem = err.Error() + "; keep the partitions, or choose the partitioner of the client that writes to the target"
 	case errors.Is(err, replay.ErrKeyOrder):
 		step.Problem = err.Error() + "; keep the partitions, or allow any order"
 	default:

@@ -2,7 +2,6 @@ package replay
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,19 +11,15 @@ import (
 	"sluice/internal/client/schemas"
 )
 
-// ErrTargetSchema means that the target's consumers could not read a record. A copy keeps the bytes, so it
-// does not encode them.
-var ErrTargetSchema = errors.New("does not fit the schema that is attached to the target")
-
-// An attachedSchema is one that a part of each copied record must fit.
+// An attachedSchema is one that a part of each copied record should fit.
 type attachedSchema struct {
 	part   schemas.Part
 	schema *schemas.Local
 }
 
-// schemasToFit returns the schemas in the target's configs. It omits one that the source has too, so that
-// a topic can be copied whatever it holds.
-func (j Job) schemasToFit(ctx context.Context, configs map[string]string) (list []attachedSchema, _ error) {
+// schemasToFit returns the schemas in the target's configs. It omits one that the source has too, because the
+// copy then makes nothing worse.
+func (j Job) schemasToFit(ctx context.Context, configs map[string]string) (list []attachedSchema) {
 	ctx, cancel := context.WithTimeout(ctx, j.Patience)
 	defer cancel()
 	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
@@ -34,18 +29,22 @@ func (j Job) schemasToFit(ctx context.Context, configs map[string]string) (list 
 		}
 		schema, err := schemas.Attached(configs, part)
 		if err != nil {
-			return nil, err
+			j.Note(fmt.Sprintf("cannot check the records for %s: %v", j.Target.Name, err))
+			continue
 		}
 		list = append(list, attachedSchema{part, schema})
 	}
-	return list, nil
+	return list
 }
 
-func checkSchemas(list []attachedSchema, r *kgo.Record) error {
-	for _, attached := range list {
-		if err := pipeline.CheckAttached(attached.schema, r, attached.part); err != nil {
-			return fmt.Errorf("the %s %w: %w", attached.part, ErrTargetSchema, err)
+// noteUnfit warns once that the target's consumers may fail on a record. The text names no record, so that
+// the console can merge the notes of its steps.
+func (c *copying) noteUnfit(r *kgo.Record) {
+	for _, attached := range c.schemas {
+		if pipeline.CheckAttached(attached.schema, r, attached.part) != nil {
+			c.Note(fmt.Sprintf("a %s does not fit the schema that is attached to %s, and is copied as it is", attached.part, c.Target.Name))
+			c.schemas = nil
+			return
 		}
 	}
-	return nil
 }

@@ -40,7 +40,7 @@ type Job struct {
 	Partitioner pipeline.Partitioner
 	// AnyOrder lets the records of a key from several source partitions meet in one of the target.
 	AnyOrder bool
-	// IgnoreSchema also copies the records that do not fit a schema which is attached to the target.
+	// IgnoreSchema omits the Note on records that do not fit a schema which is attached to the target.
 	IgnoreSchema bool
 	// Max ends the copy once the state counts that many records. 0 is no limit.
 	Max int64
@@ -82,10 +82,7 @@ func (j Job) Run(ctx context.Context, s *State) error {
 		return &TargetError{err}
 	}
 	c := &copying{Job: j, state: s, writer: w, lists: make([][]*kgo.Record, len(w.sequences))}
-	c.schemas, err = j.schemasToFit(ctx, w.configs)
-	if err != nil {
-		return &TargetError{err}
-	}
+	c.schemas = j.schemasToFit(ctx, w.configs)
 	passed := s.passed()
 	c.router, err = newRouter(j, s, source.Partitions(), len(c.lists), func(visit func(*kgo.Record)) error {
 		return readAll(ctx, source, passed, visit)
@@ -139,11 +136,11 @@ type copying struct {
 	writer  *writer
 	limiter *rate.Limiter // nil without a Rate
 	router  *router
-	schemas []attachedSchema
+	schemas []attachedSchema // nil after their Note
 
 	lists [][]*kgo.Record // the records of the current step, by target partition
 
-	notedExpiry, notedWait, notedHashing bool // each is set with its Note
+	notedExpiry, notedWait, notedHashing, notedOtherClient bool // each is set with its Note
 }
 
 func (c *copying) noteWait(reason error) {
@@ -218,9 +215,6 @@ func (c *copying) gather(records []*kgo.Record, from *Range) (taken, selected, s
 		}
 		storedKey := r.Key
 		wanted, err := c.Select(r)
-		if err == nil && wanted {
-			err = checkSchemas(c.schemas, r)
-		}
 		if err == nil && wanted && c.DryRun {
 			err = c.writer.predictRefusal(r)
 		}
@@ -232,6 +226,7 @@ func (c *copying) gather(records []*kgo.Record, from *Range) (taken, selected, s
 			continue
 		}
 		selected++
+		c.noteUnfit(r)
 		if c.NewTimestamps || r.Timestamp.IsZero() { // message format v0 has none
 			r.Timestamp = now
 		}
@@ -256,6 +251,11 @@ func (c *copying) place(r *kgo.Record, storedKey []byte) (int32, error) {
 	if err == nil && r.Key != nil && !c.notedHashing && c.router.assumesJava() {
 		c.notedHashing = true
 		c.Note("the topics have different numbers of partitions, so keys are hashed as by the Java client")
+	}
+	if err == nil && !c.notedOtherClient && c.router.doubtsJava() {
+		c.notedOtherClient = true
+		c.Note("the source's keys are not where the Java client puts them, but the copy hashes them as it does: " +
+			"if another client will write to the target, make the copy with that client's partitioner")
 	}
 	return partition, err
 }

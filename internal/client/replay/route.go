@@ -2,8 +2,8 @@ package replay
 
 // A key's records must stay in order, and in the partition where its producer writes next: otherwise a
 // later update or tombstone misses them. Keeping each record's partition does both, whatever has placed
-// the keys. If keys must be hashed instead, the router stops before the first record for which it
-// cannot promise both.
+// the keys. If keys must be hashed instead, the router stops before the first record whose order it
+// cannot promise. Only the user knows who will write to the target, so a doubtful partition gets a Note.
 
 import (
 	"bytes"
@@ -26,7 +26,6 @@ const severalHomes = -1
 
 // The reasons for which a copy cannot place a key.
 var (
-	ErrWhichPartitioner = errors.New("its key is not where the Java client puts it, so its partition in the target is unknown")
 	ErrKeyOrder         = errors.New("an older record of its key could land behind a newer one")
 	ErrOtherPartitioner = errors.New("the copy has begun to place keys in another way")
 )
@@ -72,6 +71,11 @@ func (r *router) assumesJava() bool {
 	return !r.alwaysKeep && !r.state.KeepsPartitions && r.state.Partitioner == "" && r.target > 1
 }
 
+// doubtsJava reports whether a key that another client has placed was hashed as by Java's, by default.
+func (r *router) doubtsJava() bool {
+	return r.state.Partitioner == "" && r.target > 1 && slices.Contains(r.state.RuledOut, pipeline.Java)
+}
+
 // route returns a record's target partition. storedKey is its key in the source, which a new schema ID
 // may have changed.
 func (r *router) route(record *kgo.Record, storedKey []byte) (int32, error) {
@@ -83,9 +87,6 @@ func (r *router) route(record *kgo.Record, storedKey []byte) (int32, error) {
 		if !slices.Contains(s.RuledOut, p) && p.Of(storedKey, r.source) != record.Partition {
 			s.RuledOut = append(s.RuledOut, p)
 		}
-	}
-	if s.Partitioner == "" && r.target > 1 && slices.Contains(s.RuledOut, pipeline.Java) {
-		return 0, ErrWhichPartitioner
 	}
 	if r.guardsOrder {
 		if err := r.checkOrder(storedKey, record.Partition); err != nil {

@@ -13,10 +13,11 @@ import (
 )
 
 // A copy, resumed at any point, either stops or leaves each key's records in order, and the newest where
-// the key's producer writes next. It never stops if it can keep the partitions.
+// the key's producer writes next unless it warns. It never stops if it can keep the partitions, or if no
+// key is in two.
 func TestRouterKeepsKeysOrRefuses(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 8))
-	outcomes := map[error]int{}
+	outcomes, warnings := map[error]int{}, 0
 	for range 1000 {
 		producer := pipeline.Partitioners()[random.IntN(3)]
 		source, target, growth := 2+random.IntN(3), 1+random.IntN(4), random.IntN(2)
@@ -65,18 +66,24 @@ func TestRouterKeepsKeysOrRefuses(t *testing.T) {
 			}
 		}
 		for key, age := range newest {
-			if home := producer.Of([]byte(key), target); err == nil && last[fmt.Sprint(key, " ", home)] != age {
+			if home := producer.Of([]byte(key), target); err == nil && !r.doubtsJava() && last[fmt.Sprint(key, " ", home)] != age {
 				t.Fatalf("%s by %s from %d to %d partitions: its newest record is not in %d", key, producer, source, target, home)
 			}
 		}
 		known := growth == 0 && (cmp.Or(job.Partitioner, pipeline.Java) == producer || target == 1)
-		if err != nil && (known || source == target && job.Partitioner == "") {
+		if r.doubtsJava() {
+			warnings++
+		}
+		if known && r.doubtsJava() {
+			t.Fatalf("%s from %d to %d partitions: a needless warning", producer, source, target)
+		}
+		if err != nil && (growth == 0 || source == target && job.Partitioner == "") {
 			t.Fatalf("%s from %d to %d partitions: %v", producer, source, target, err)
 		}
 		outcomes[cmp.Or(errors.Unwrap(err), err)]++
 	}
-	if min(outcomes[nil], outcomes[ErrKeyOrder], outcomes[ErrWhichPartitioner]) < 50 {
-		t.Errorf("too few copies or refusals: %v", outcomes)
+	if min(outcomes[nil], outcomes[ErrKeyOrder], warnings) < 50 {
+		t.Errorf("too few copies, refusals or warnings: %v, %d", outcomes, warnings)
 	}
 }
 

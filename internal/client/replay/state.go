@@ -23,7 +23,7 @@ type State struct {
 	Deleted int64 `json:"deleted"` // offsets that the source deleted before they were read
 
 	// How keys are placed. Each Run sets these again until a record is copied. With neither of the first
-	// two, keys are hashed as by the Java client, for as long as the source agrees with that.
+	// two, keys are hashed as by the Java client.
 	KeepsPartitions bool                   `json:"keepsPartitions,omitempty"`
 	Partitioner     pipeline.Partitioner   `json:"partitioner,omitempty"`
 	RuledOut        []pipeline.Partitioner `json:"ruledOut,omitempty"` // those that put a key elsewhere than the source has it

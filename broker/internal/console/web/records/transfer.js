@@ -56,16 +56,14 @@ export function copyMatches(page, search) {
       { name: 'keep', label: 'Keep the partitions', type: 'checkbox' },
       !keep && { name: 'partitioner', label: 'Partitioner', options: PARTITIONERS },
       !keep && { name: 'anyOrder', label: 'Allow any order for a key that is in several partitions', type: 'checkbox' },
-      { name: 'ignoreSchema', label: 'Ignore the schema file of the target', type: 'checkbox' },
       { name: 'restamp', label: 'Give new timestamps', type: 'checkbox' },
     ],
-    async submit({ target, keep, partitioner, anyOrder, ignoreSchema, restamp }) {
+    async submit({ target, keep, partitioner, anyOrder, restamp }) {
       const body = {
         target,
         keep_partition: Boolean(keep),
         partitioner: keep ? undefined : partitioner,
         any_order: Boolean(anyOrder),
-        ignore_schema: Boolean(ignoreSchema),
         new_timestamps: Boolean(restamp),
         within: covered,
       }

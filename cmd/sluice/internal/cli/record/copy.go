@@ -59,9 +59,9 @@ meanwhile, a copy to its end may go on once, to the new end. POSITION is:
 ` + connect.PositionHelp + `
 
 If the topics have equally many partitions, each record keeps its own. Otherwise keys are hashed as by
-the Java client, and the copy stops at a key that another client has placed: --partitioner or
---keep-partition then decides. It also stops before it mixes the records that a key has in two
-partitions, as after SOURCE has grown, unless you give --any-order. --dry-run finds both.
+the Java client, and the copy warns if another client has placed them: give --partitioner or
+--keep-partition then. It stops before it mixes the records that a key has in two partitions, as
+after SOURCE has grown, unless you give --any-order. --dry-run finds both.
 
 --filter is that of "sluice consume"; with --decode it sees JSON, while the copy keeps the stored
 bytes. If either fails on a record, the command exits 1 at the end, or with --resume at that record.
@@ -91,7 +91,7 @@ After a crash or a lost response it may repeat the last second's records.`,
 	flags.BoolVar(&o.KeepPartition, "keep-partition", false, "write each record to the partition of the same number")
 	flags.Var(&o.partitioner, "partitioner", "hash keys as `CLIENT` does: java, librdkafka or sarama")
 	flags.BoolVar(&o.anyOrder, "any-order", false, "let the records that a key has in several partitions meet in any order")
-	flags.BoolVar(&o.ignoreSchema, "ignore-schema", false, "also copy records that do not fit the schema attached to TARGET")
+	flags.BoolVar(&o.ignoreSchema, "ignore-schema", false, "do not warn of records that do not fit the schema attached to TARGET")
 	flags.Int64VarP(&o.max, "max", "n", 0, "stop after `N` records; 0 is no limit")
 	o.dryRun.AddFlag(cmd)
 	flags.BoolVar(&o.newTimestamps, "new-timestamps", false, "give each record the time of its copy")
@@ -319,10 +319,8 @@ func (c *copyRun) explain(err error) error {
 		{replay.ErrOpenTransaction, "`sluice transaction list --open` shows it, and --timeout waits longer"},
 		{client.ErrRecreated, "start again without the --resume file"},
 		{replay.ErrTooFewPartitions, "add partitions, or leave out --keep-partition"},
-		{replay.ErrWhichPartitioner, "give --partitioner with the client that writes to the target, or --keep-partition"},
 		{replay.ErrKeyOrder, "give --keep-partition or --any-order, or copy the times before and after the source grew one after the other"},
 		{replay.ErrOtherPartitioner, "leave out --partitioner, or start again with an empty target"},
-		{replay.ErrTargetSchema, "`sluice consume -o json | sluice produce --input json` encodes JSON, and --ignore-schema copies the bytes as they are"},
 		{kerr.InvalidTimestamp, "--new-timestamps replaces it"},
 		{kerr.MessageTooLarge, "`sluice config set topic` can raise the target's max.message.bytes"},
 	} {
