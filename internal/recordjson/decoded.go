@@ -2,6 +2,7 @@ package recordjson
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,8 @@ type Decoded struct {
 	FromTable bool
 	// DropsPartition means that the input names a partition other than 0, and the record lacks it.
 	DropsPartition bool
+	// Warning is the first that Decode has got for a part, or "".
+	Warning string
 
 	// Decode sets these if it decodes a part.
 	stored     *kgo.Record
@@ -53,6 +56,7 @@ func Decode(ctx context.Context, codec *schemas.Codec, r *kgo.Record, parts ...s
 		default:
 			d.value, d.ValueSchema = &result, &result.Origin
 		}
+		d.Warning = cmp.Or(d.Warning, result.Warning)
 		d.stored = r
 		d.Record = new(*d.Record) // the original is left for its consumer to commit or acknowledge
 		part.Replace(d.Record, result.JSON)

@@ -36,7 +36,9 @@ func (c *call) produce(q production) (kafkaRecord, error) {
 	for _, h := range q.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value.bytes()})
 	}
-	if err := cmp.Or(c.encode(r, schemas.Key, q.KeySchema), c.encode(r, schemas.Value, q.ValueSchema)); err != nil {
+	keyWarning, keyErr := c.encode(r, schemas.Key, q.KeySchema)
+	valueWarning, valueErr := c.encode(r, schemas.Value, q.ValueSchema)
+	if err := cmp.Or(keyErr, valueErr); err != nil {
 		return kafkaRecord{}, err
 	}
 	if q.Queue != "" { // after encoding, because the mark covers the bytes
@@ -61,7 +63,10 @@ func (c *call) produce(q production) (kafkaRecord, error) {
 		if r.Key == nil && errors.Is(err, kerr.InvalidRecord) {
 			err = explain(err, "The broker rejected the record. On a compacted topic, a record needs a key.")
 		}
-		return preview(c.decoder(q.Topic).View(r)), err
+		written := preview(c.decoder(q.Topic).View(r))
+		written.Key.warn(keyWarning)
+		written.Value.warn(valueWarning)
+		return written, err
 	case <-c.Done(): // an idempotent producer does not abandon a batch in flight
 		return kafkaRecord{}, c.Err()
 	}

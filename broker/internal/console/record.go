@@ -27,6 +27,13 @@ type payload struct {
 	SchemaID int32  `json:"schema_id,omitempty"`
 	Message  string `json:"message,omitempty" doc:"The Protobuf message."`
 	Problem  string `json:"problem,omitempty" doc:"Why they could not be decoded."`
+	Warning  string `json:"warning,omitempty" doc:"Why the topic's schema file may not suit them."`
+}
+
+func (p *payload) warn(text string) {
+	if p != nil && text != "" {
+		p.Warning = text
+	}
 }
 
 func newPayload(b []byte, limit int) *payload {
@@ -44,6 +51,7 @@ func (p *payload) setDecoded(d *readable.Decoded) {
 	p.Format = d.Format
 	p.SchemaID = d.SchemaID
 	p.Message = d.Message
+	p.Warning = shorten([]byte(d.Warning))
 	if d.Err != nil {
 		p.Problem = shorten([]byte(d.Err.Error()))
 	}

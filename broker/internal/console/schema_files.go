@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,16 +34,17 @@ func (c *call) codec(topic string) (*schemas.Codec, error) {
 	return codec, nil
 }
 
-// encodeAttached treats a part of a record as `sluice produce` does without a schema flag.
-func (c *call) encodeAttached(r *kgo.Record, part schemas.Part) error {
+// encodeAttached treats a part of a record as `sluice produce` does without a schema flag. It returns
+// a warning if the part does not fit, and so stays as it is.
+func (c *call) encodeAttached(r *kgo.Record, part schemas.Part) (warning string) {
 	attached, err := schemas.Attached(c.topicOverrides(r.Topic), part)
 	if attached != nil {
 		err = pipeline.EncodeAttached(attached, recordjson.Decoded{Record: r}, part, false)
 	}
 	if err != nil {
-		return badRequest("The topic has a schema file: %w. The format Hex writes bytes as they are.", err)
+		return shorten(fmt.Appendf(nil, "Written as it is, although the topic has a schema file: %v", err))
 	}
-	return nil
+	return ""
 }
 
 // schemaFiles says which parts of a topic's records have a schema without a registry.

@@ -226,26 +226,26 @@ type schemaChoice struct {
 }
 
 // encode replaces a part of a record by its encoding. Without a choice, the topic's schema file applies.
-func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) error {
+func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) (warning string, _ error) {
 	if choice == nil {
-		return c.encodeAttached(r, part)
+		return c.encodeAttached(r, part), nil
 	}
 	if choice.None {
-		return nil
+		return "", nil
 	}
 	encoder, err := c.encoder(r.Topic, part, *choice)
 	if err == errNoRegistry || errors.As(err, new(*schemas.Error)) {
-		return err
+		return "", err
 	}
 	var data []byte
 	if err == nil {
 		data, err = encoder.Encode(*part.Of(r))
 	}
 	if err != nil {
-		return badRequest("Cannot encode the %s: %w", part, err)
+		return "", badRequest("Cannot encode the %s: %w", part, err)
 	}
 	part.Replace(r, data)
-	return nil
+	return "", nil
 }
 
 func (c *call) encoder(topic string, part schemas.Part, choice schemaChoice) (*schemas.Encoder, error) {

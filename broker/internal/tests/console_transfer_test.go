@@ -248,14 +248,19 @@ func TestASchemaFileAppliesToEveryWrite(t *testing.T) {
 			return fmt.Sprintf(`POST record?topic=t {"value":{"base64":%q}}`, base64.StdEncoding.EncodeToString([]byte(value)))
 		}
 		c.expect(0, plain(`{"id":1}`), 200, `"base64":"CAE="`)
-		c.expect(0, plain("\x08\x02"), 200, `"base64":"CAI="`)
-		c.expect(0, plain("hello"), 400, "The topic has a schema file")
+		c.expect(0, plain("\x08\x02"), 200, `"base64":"CAI="`, "!warning")
+		c.expect(0, plain("hello"), 200, `"base64":"aGVsbG8="`, `"warning":"Written as it is`)
+		c.expect(0, encoded("t", "hello", ""), 400, "Cannot encode the value")
 		c.expect(0, encoded("t", "hello", `"none":true`), 200, `"base64":"aGVsbG8="`)
 
 		c.CreateTopic("text", 1)
 		c.SendTo("text", 0, "k:hello")
-		c.expect(0, `POST records/copy?topic=text {"target":"t"}`, 200, `"copied":"0"`, "does not fit the schema")
-		c.expect(0, `POST records/copy?topic=text {"target":"t","ignore_schema":true}`, 200, `"copied":"1"`)
+		c.expect(0, `POST records/copy?topic=text {"target":"t"}`, 200, `"copied":"1"`, "does not fit the schema")
+		c.expect(0, `POST records/copy?topic=text {"target":"t","ignore_schema":true}`, 200, `"copied":"1"`, "!does not fit")
+
+		// Without a registry, the file also reads Avro that names a schema.
+		c.expect(0, upload("n.avsc", []byte(`"long"`), ""), 200)
+		c.expect(0, plain("\x00\x00\x00\x00\x01\x04"), 200, `"text":"2"`, "may be another version")
 	})
 }
 

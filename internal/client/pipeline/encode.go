@@ -26,8 +26,9 @@ func CheckAttached(attached *schemas.Local, r *kgo.Record, part schemas.Part) er
 }
 
 // EncodeAttached gives a part of a record the format of the schema that is attached to its topic: it
-// encodes JSON, keeps bytes that are encoded already, and refuses all else, which would stop the topic's
-// consumers. With isJSON, the caller knows that data which is valid JSON is meant as JSON.
+// encodes JSON, and keeps bytes that are encoded already. It leaves anything else as it is too, and
+// returns why the topic's consumers may fail on it. With isJSON, the caller knows that data which is
+// valid JSON is meant as JSON.
 func EncodeAttached(attached *schemas.Local, r recordjson.Decoded, part schemas.Part, isJSON bool) error {
 	data, from := *part.Of(r.Record), r.Schema(part)
 	if data == nil {
@@ -42,5 +43,9 @@ func EncodeAttached(attached *schemas.Local, r recordjson.Decoded, part schemas.
 		}
 		return fmt.Errorf("the %s: %w", part, ErrJSONOrEncoded)
 	}
-	return attached.Encoder().Apply(r.Record, part, from)
+	err := attached.Encoder().Apply(r.Record, part, from)
+	if err != nil && from == nil && !isJSON && !json.Valid(data) { // a syntax error would not explain binary data
+		return fmt.Errorf("the %s does not fit the schema: it is not JSON, and as encoded data: %w", part, attached.Validate(data))
+	}
+	return err
 }

@@ -41,7 +41,7 @@ func TestSelectorCountsEveryFailure(t *testing.T) {
 	reports := 0
 	s := Selector{Filter: filter, Report: func(*Failure) { reports++ }}
 	for range maxReports {
-		for value, want := range map[string]string{`{"email":"a.com"}`: "true false", `{"email":"a.test"}`: "false false", `{}`: "false true", `x`: "false true"} {
+		for value, want := range map[string]string{`{"email":"a.com"}`: "true false", `{"email":"a.test"}`: "false false", `{}`: "true false", `{"email":1}`: "false true", `x`: "false true"} {
 			c, err := s.Select(t.Context(), &kgo.Record{Value: []byte(value)})
 			if got := fmt.Sprint(c.Chosen, c.Failure != nil); got != want || err != nil {
 				t.Fatalf("%s: chosen and failed are %s (%v), want %s", value, got, err, want)
@@ -72,38 +72,28 @@ func TestEncodeAttached(t *testing.T) {
 		{order, false, `{"id":1}`, "\x08\x01"},
 		{order, false, "\x08\x01", "\x08\x01"},
 		{order, false, "\x00\x00\x00\x00\x07\x00\x08\x01", "\x00\x00\x00\x00\x07\x00\x08\x01"},
-		{order, false, `{"name":1}`, "refused"},
-		{order, false, "hello", "refused"},
+		{order, false, `{"name":1}`, "unfit"},
+		{order, false, "hello", "unfit"},
 		{long, false, "2", "ambiguous"},
 		{long, true, "2", "\x04"},
 		{long, false, "20", "("},
 		{object, false, `{ "a": 1 }`, `{ "a": 1 }`},
-		{object, false, `[]`, "refused"},
+		{object, false, `[]`, "unfit"},
 	} {
 		r := recordjson.Decoded{Record: &kgo.Record{Value: []byte(test.data)}}
 		err := EncodeAttached(test.attached, r, schemas.Value, test.isJSON)
 		got := string(r.Value)
+		if err != nil && got != test.data {
+			t.Errorf("%q does not fit, but became %q", test.data, got)
+		}
 		if errors.Is(err, ErrJSONOrEncoded) {
 			got = "ambiguous"
 		} else if err != nil {
-			got = "refused"
+			got = "unfit"
 		}
 		if got != test.want {
 			t.Errorf("%q for %s: got %q (%v), want %q", test.data, test.attached.Type(), got, err, test.want)
 		}
-	}
-}
-
-func TestAvroFileDoesNotReadAnotherWritersRecord(t *testing.T) {
-	codec := schemas.NewCodec(nil)
-	codec.Use(schemas.Value, local(t, schema.Avro, `"long"`))
-	framed := &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x04")}
-	if _, fault, _ := DecodeWith(codec)(t.Context(), framed); !errors.Is(fault, schemas.ErrOtherWriter) {
-		t.Errorf("got %v", fault)
-	}
-	codec.TrustFiles()
-	if d, fault, _ := DecodeWith(codec)(t.Context(), framed); fault != nil || string(d.Value) != "2" {
-		t.Errorf("got %q, %v", d.Value, fault)
 	}
 }
 

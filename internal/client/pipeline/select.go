@@ -3,8 +3,8 @@
 // from offsets.Span and passes each record to a Selector. A writer encodes with EncodeAttached, and
 // places keys with a Partitioner.
 //
-// No step guesses: where the input has two meanings, it fails. A record on which a step fails is
-// counted, so that its caller can neither commit it nor report success.
+// A record on which a Selector fails is counted, so that its caller can neither commit it nor report
+// success.
 //
 // A Selector is not safe for concurrent use. A Partitioner has no state.
 package pipeline

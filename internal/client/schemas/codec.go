@@ -100,8 +100,8 @@ type Codec struct {
 	// UseContext sets it.
 	contexts map[string]string
 
-	trustsFiles    bool        // set by TrustFiles
-	registryFailed atomic.Bool // set by tryWriter
+	trusted        map[Part]bool // set by TrustFile
+	registryFailed atomic.Bool   // set by tryWriter
 }
 
 // A place is a part of one topic's records, or with an empty topic of all.
@@ -112,7 +112,7 @@ type place struct {
 
 // NewCodec returns a codec with an empty cache. Without a client it decodes only with Local schemas.
 func NewCodec(client *Client) *Codec {
-	return &Codec{client: client, locals: map[place]*Local{}, contexts: map[string]string{}}
+	return &Codec{client: client, locals: map[place]*Local{}, contexts: map[string]string{}, trusted: map[Part]bool{}}
 }
 
 // Use makes the codec decode a part with a schema, unless a record names its own. It must not run at the
@@ -134,6 +134,8 @@ type Origin struct {
 type Decoded struct {
 	JSON []byte
 	Origin
+	// Warning is set if an Avro file has stood in for the schema that the record names.
+	Warning string
 
 	schema  schema.Schema
 	payload []byte // as it is stored, after the schema's id

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/schema"
 	"sluice/internal/schema/wire"
 )
 
@@ -91,6 +92,32 @@ func TestDecode(t *testing.T) {
 			t.Errorf("%q: got %+v, %v", test.record.Value, got, err)
 		}
 	}
+}
+
+func TestAvroFileStandsInForTheWritersSchema(t *testing.T) {
+	c, registry := connect(t, map[string]string{"GET /schemas/ids/1": `{"schema":"\"boolean\""}`})
+	file, err := NewLocal(schema.Source{Type: schema.Avro, Text: `"long"`}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	codec := NewCodec(c)
+	codec.Use(Value, file)
+	check := func(id int32, want string, warns bool, requests int) {
+		t.Helper()
+		registry.requests = 0
+		got, err := codec.Decode(t.Context(), &kgo.Record{Value: append(wire.Ref{ID: id}.Append(nil), 0)}, Value)
+		if err != nil || string(got.JSON) != want || (got.Warning != "") != warns || registry.requests != requests {
+			t.Errorf("id %d: got %s, %q, %v after %d requests", id, got.JSON, got.Warning, err, registry.requests)
+		}
+	}
+	check(2, "0", true, 1)
+	check(1, "false", false, 1)
+	registry.down = true
+	check(3, "0", true, 1)
+	check(4, "0", true, 0)
+	check(1, "false", false, 0)
+	codec.TrustFile(Value)
+	check(1, "0", false, 0)
 }
 
 func TestCacheRemembersSchemasForGoodAndUnknownIDsBriefly(t *testing.T) {

@@ -14,12 +14,9 @@ import (
 	"sluice/internal/schema/wire"
 )
 
-// ErrOtherWriter means that a record names a schema which the codec cannot get, and has only a file for.
-var ErrOtherWriter = errors.New("the schema file may be another version than the one that wrote it")
-
-// TrustFiles makes the codec read with its Local schemas whatever schema a record names. It must not run
-// at the same time as other methods.
-func (c *Codec) TrustFiles() { c.trustsFiles = true }
+// TrustFile makes the codec read a part with its Local schema whatever schema a record names. It must not
+// run at the same time as other methods.
+func (c *Codec) TrustFile(part Part) { c.trusted[part] = true }
 
 // NamesSchema reports whether the part of a record has the ID of a schema, before it or in a header.
 func (p Part) NamesSchema(r *kgo.Record) bool {
@@ -27,47 +24,39 @@ func (p Part) NamesSchema(r *kgo.Record) bool {
 	return framed
 }
 
-// decodeLocal decodes a part for which the codec has a Local, unless another schema has written it.
+// decodeLocal decodes a part for which the codec has a Local. It prefers the registry's schema if the part
+// names one.
 func (c *Codec) decodeLocal(ctx context.Context, r *kgo.Record, part Part, l *Local) (Decoded, error) {
 	data := *part.Of(r)
 	ref, _, framed := part.split(r)
+	var warning string
 	// Avro data without an ID can begin with the bytes of one.
-	if framed && !c.trustsFiles && (part.header(r) != nil || !l.readsWhole(data)) {
-		if l.Type() == schema.Avro {
-			return c.decodeWithWriter(ctx, r, part, ref)
-		}
-		// The other formats name or number their fields, so the file will do if the registry cannot.
-		if decoded, ok := c.tryWriter(ctx, r, part); ok {
+	if framed && !c.trusted[part] && (part.header(r) != nil || !l.readsWhole(data)) {
+		if decoded, ok := c.tryWriter(ctx, r, part, ref); ok {
 			return decoded, nil
+		}
+		if l.Type() == schema.Avro { // the other formats name or number their fields
+			warning = fmt.Sprintf("no registry has supplied the %s's schema with %s, and the schema file may be another version", part, ref)
 		}
 	}
 	decoded, err := decode(l, data)
 	if err != nil {
 		return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema file: %w", err)}
 	}
+	decoded.Warning = warning
 	return decoded, nil
 }
 
-func (c *Codec) decodeWithWriter(ctx context.Context, r *kgo.Record, part Part, ref wire.Ref) (Decoded, error) {
-	decoded, err := c.decodeFramed(ctx, r, part)
-	switch {
-	case err == nil:
-		return decoded, nil
-	case errors.Is(err, ErrNotFramed): // the codec has no registry
-		return Decoded{}, &RecordError{fmt.Errorf("it names the schema with %s, and %w", ref, ErrOtherWriter)}
-	case errors.As(err, new(*RecordError)):
-		return Decoded{}, &RecordError{fmt.Errorf("%w, and %w", err, ErrOtherWriter)}
-	}
-	return Decoded{}, fmt.Errorf("%w; %w", err, ErrOtherWriter)
-}
-
-// tryWriter asks a registry that has failed no more, because each record would wait for it.
-func (c *Codec) tryWriter(ctx context.Context, r *kgo.Record, part Part) (Decoded, bool) {
+// tryWriter asks a registry that has failed no more, because each record would wait for it. The schemas
+// that it has supplied stay in use.
+func (c *Codec) tryWriter(ctx context.Context, r *kgo.Record, part Part, ref wire.Ref) (Decoded, bool) {
 	if c.registryFailed.Load() {
-		return Decoded{}, false
+		if _, cached := c.cache.get(c.nameIn(r.Topic, part, ref)); !cached {
+			return Decoded{}, false
+		}
 	}
 	decoded, err := c.decodeFramed(ctx, r, part)
-	if err != nil && !errors.As(err, new(*RecordError)) {
+	if err != nil && !errors.As(err, new(*RecordError)) && !errors.Is(err, ErrNotFramed) {
 		c.registryFailed.Store(true)
 	}
 	return decoded, err == nil

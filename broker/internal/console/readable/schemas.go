@@ -48,7 +48,7 @@ func (d *partDecoder) decode(ctx context.Context, r *kgo.Record) *Decoded {
 	switch {
 	case err == nil:
 		d.succeeded = true
-		return &Decoded{Format: formatName(decoded.Type), SchemaID: decoded.ID, Message: decoded.Message, JSON: decoded.JSON, ForFilter: decoded.ForFilter}
+		return &Decoded{Format: formatName(decoded.Type), SchemaID: decoded.ID, Message: decoded.Message, JSON: decoded.JSON, Warning: decoded.Warning, ForFilter: decoded.ForFilter}
 	case errors.Is(err, schemas.ErrNotFramed):
 		return nil
 	case mayBeLong && errors.Is(err, schemas.ErrUnknownSchema):

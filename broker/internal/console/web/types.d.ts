@@ -564,6 +564,7 @@ export type Payload = {
   schema_id?: number
   size?: number
   text?: string
+  warning?: string
 }
 
 export type PlannedLoad = {

@@ -2,7 +2,7 @@
 
 import { api, messageOf } from '../lib/api.js'
 import { h } from '../lib/dom.js'
-import { bytes, integer, timestamp } from '../lib/format.js'
+import { bytes, integer, sentence, timestamp } from '../lib/format.js'
 import { copyButton, iconButton } from '../ui/copy.js'
 import { drawer } from '../ui/dialog.js'
 import { actions, table } from '../ui/table.js'
@@ -127,6 +127,7 @@ function payloadView(title, payload, scope, treeActions) {
         h('div.row.push', {}, Object.keys(views).map((name) => toggle(name, name === chosen, () => choose(name), 'small')),
           copyButton(`Copy ${title.toLowerCase()}`, copied))),
       ...payload.problem ? [notice('warn', `Not decoded: ${payload.problem}`)] : [],
+      ...payload.warning ? [notice('warn', sentence(payload.warning))] : [],
       view())
   }
   const binaryView = number && title === 'Key' ? `Int${8 * data.length}` : 'Hex'

@@ -176,6 +176,9 @@ export async function produce(page, topic, produced, { original, letter } = {}) 
         headers: parseHeaders(values.headers, original?.headers ?? []),
       }
       const sent = await api('POST /console/record', { query: { topic: values.topic }, body })
+      for (const part of [sent.key, sent.value]) {
+        if (part?.warning) toast('warn', part.warning)
+      }
       // After producing, so that a failure loses nothing. It must not keep the dialog open for a second copy.
       if (letter && values.discard) {
         await api('DELETE /console/queue/letter', { query: letter })

@@ -68,7 +68,7 @@ func newWork() *cobra.Command {
 		if err := handler.Check(); err != nil {
 			return exit.With(exit.Usage, err)
 		}
-		decoder, err := decoding.Open(&flags)
+		decoder, err := decoding.Open(&flags, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}

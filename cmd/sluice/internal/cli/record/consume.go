@@ -80,8 +80,9 @@ the bytes, says why, and exits 1 at the end. If the registry fails, it stops bef
 
 --filter takes a jq expression on {key, value, headers, partition, offset, timestamp}, as the console
 does. --max counts the printed records, and a group also commits those that are filtered out. A
-record on which the filter fails is skipped, and the command exits 1 at the end. A group commits
-nothing from such a record on in its partition, nor from one that cannot be decoded.`,
+missing field is null. A record on which the filter fails, as on a field of the wrong type, is
+skipped, and the command exits 1 at the end. A group commits nothing from such a record on in its
+partition, nor from one that cannot be decoded.`,
 		Example: `  sluice consume orders
   sluice consume orders --from beginning --until-end
   sluice consume orders --from 15m --format '%p %o %k %v\n'

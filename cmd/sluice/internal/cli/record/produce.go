@@ -222,9 +222,12 @@ func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	configs, limit := describeTarget(cmd.Context(), c, topic)
 	largest.Store(limit)
 	encoder.UseConfigs(configs)
+	number := 0 // of the record being prepared
+	encoder.Warn = func(text string) { warn(cmd.ErrOrStderr(), fmt.Sprintf("record %d: %s", number, text)) }
 	keyed, timestamps := cmd.Flags().Changed("key"), &timestampCheck{cmd.ErrOrStderr(), configs}
 	placed := o.keys != "" || o.partition >= 0 // or the user has been warned
 	prepare := func(record recordjson.Decoded) error {
+		number++
 		record.Topic = topic
 		if keyed && record.Key == nil {
 			record.Key = []byte(o.key)

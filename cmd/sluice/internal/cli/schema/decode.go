@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 
@@ -14,6 +15,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client/schemas"
 	"sluice/internal/recordjson"
+	"sluice/internal/schema"
 )
 
 // DecodeFlags are --decode and the flags of the registry.
@@ -44,46 +46,36 @@ func (f *DecodeFlags) Registry(cluster *connect.Flags) (_ *Registry, err error) 
 
 // Decoder decodes the records of one command. It is safe for concurrent use.
 type Decoder struct {
-	parts    []schemas.Part // that --decode or a schema file selects
-	registry *Registry      // nil without --decode
-	cluster  *connect.Flags
+	parts     []schemas.Part // that --decode or a schema file selects
+	onlyFiles bool           // there is no --decode
+	registry  *Registry      // may be nil with onlyFiles
+	cluster   *connect.Flags
+	warnings  io.Writer
 
-	mu       sync.Mutex // guards codec and attached
+	mu       sync.Mutex // guards the rest
 	codec    *schemas.Codec
-	attached map[string]bool // the topics whose schemas codec has; set by the first record of each
+	attached map[string]bool // the topics whose configs codec has; set by attachLocked
+	warned   bool            // set by the first record that has a warning
 }
 
 // Open returns a decoder. Without --decode or a schema file it leaves every record as it is. With
 // --decode it also uses the schemas that are attached to the records' topics.
-func (f *DecodeFlags) Open(cluster *connect.Flags) (*Decoder, error) {
+func (f *DecodeFlags) Open(cluster *connect.Flags, warnings io.Writer) (*Decoder, error) {
 	parts, known := map[string][]schemas.Part{
 		"": nil, "key": {schemas.Key}, "value": {schemas.Value}, "both": {schemas.Key, schemas.Value},
 	}[f.parts]
-	switch {
-	case !known:
+	if !known {
 		return nil, exit.Usagef("--decode=%s: want key, value or both", f.parts)
-	case parts == nil && f.opened == nil && f.registry != Flags{}:
-		return nil, exit.Usagef("the --schema-registry flags need --decode")
 	}
-	d := &Decoder{cluster: cluster, codec: schemas.NewCodec(nil), attached: map[string]bool{}}
-	if parts != nil {
-		var err error
-		d.registry, err = f.Registry(cluster)
-		if err != nil {
-			return nil, err
-		}
-		d.codec = schemas.NewCodec(d.registry.Client)
-	}
-	if f.trust {
-		d.codec.TrustFiles()
-	}
+	d := &Decoder{onlyFiles: parts == nil, cluster: cluster, warnings: warnings, attached: map[string]bool{}}
+	files := map[schemas.Part]*schemas.Local{}
 	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
 		local, err := f.files.read(part)
 		switch {
 		case err != nil:
 			return nil, err
 		case local != nil:
-			d.codec.Use(part, local)
+			files[part] = local
 		case f.files.of(part).message != "":
 			return nil, exit.Usagef("--%s-message needs --%[1]s-schema-file", part)
 		case !slices.Contains(parts, part):
@@ -91,7 +83,39 @@ func (f *DecodeFlags) Open(cluster *connect.Flags) (*Decoder, error) {
 		}
 		d.parts = append(d.parts, part)
 	}
+	if err := f.openCodec(d, files); err != nil {
+		return nil, err
+	}
 	return d, nil
+}
+
+// openCodec gives a decoder its registry and its codec. Without --decode, only a part with an Avro file
+// uses the registry, because only that format needs the very schema that wrote a record.
+func (f *DecodeFlags) openCodec(d *Decoder, files map[schemas.Part]*schemas.Local) (err error) {
+	usesRegistry := func(part schemas.Part) bool { return !d.onlyFiles || !f.trust && files[part].Type() == schema.Avro }
+	wanted, named := slices.ContainsFunc(d.parts, usesRegistry), f.registry != Flags{}
+	switch {
+	case wanted && d.onlyFiles && !named:
+		d.registry, _ = f.Registry(d.cluster) // the file will do if the saved settings are unusable
+	case wanted:
+		d.registry, err = f.Registry(d.cluster)
+	case named && f.opened == nil:
+		err = exit.Usagef("the --schema-registry flags need --decode")
+	}
+	if err != nil {
+		return err
+	}
+	d.codec = schemas.NewCodec(nil)
+	if d.registry != nil {
+		d.codec = schemas.NewCodec(d.registry.Client)
+	}
+	for _, part := range d.parts {
+		d.codec.Use(part, files[part])
+		if f.trust || !usesRegistry(part) {
+			d.codec.TrustFile(part)
+		}
+	}
+	return nil
 }
 
 // Decode returns a record with JSON in the place of each part that names a schema. A part that
@@ -99,25 +123,32 @@ func (f *DecodeFlags) Open(cluster *connect.Flags) (*Decoder, error) {
 func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) (decoded recordjson.Decoded, fault, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.attachLocked(ctx, r.Topic); err != nil {
+	if err := d.attachLocked(ctx, r); err != nil {
 		return recordjson.Decoded{Record: r}, nil, err
 	}
 	decoded, fault, err = recordjson.Decode(ctx, d.codec, r, d.parts...)
-	if errors.Is(err, schemas.ErrOtherWriter) {
-		return decoded, nil, fmt.Errorf("%w; --trust-schema-file reads the records with the schema file", d.registry.Explain(err))
+	if decoded.Warning != "" && !d.warned {
+		d.warned = true
+		fmt.Fprintf(d.warnings, "sluice: %s; give --schema-registry, or --trust-schema-file if the file is that schema\n", decoded.Warning) //nolint:errcheck // a warning
 	}
 	return decoded, advise(r, fault), d.registry.Explain(err)
 }
 
-func (d *Decoder) attachLocked(ctx context.Context, topic string) error {
-	if d.registry == nil || d.attached[topic] {
+// attachLocked gives the codec the configs of a record's topic, once it needs them.
+func (d *Decoder) attachLocked(ctx context.Context, r *kgo.Record) error {
+	if d.registry == nil || d.attached[r.Topic] || d.onlyFiles && !schemas.NamesSchema(r) {
 		return nil
 	}
-	configs, err := topicConfigs(ctx, d.cluster, topic)
-	if err == nil {
-		err = cleaned(d.codec.Attach(topic, configs))
+	configs, err := topicConfigs(ctx, d.cluster, r.Topic)
+	if err != nil {
+		return err
 	}
-	d.attached[topic] = err == nil
+	if d.onlyFiles {
+		d.codec.UseContext(r.Topic, configs)
+	} else {
+		err = cleaned(d.codec.Attach(r.Topic, configs))
+	}
+	d.attached[r.Topic] = err == nil
 	return err
 }
 
@@ -125,8 +156,6 @@ func (d *Decoder) attachLocked(ctx context.Context, topic string) error {
 func advise(r *kgo.Record, err error) error {
 	const longBytes = 8
 	switch {
-	case errors.Is(err, schemas.ErrOtherWriter):
-		return fmt.Errorf("%w; --decode reads it with the registry's schema, and --trust-schema-file with the file", err)
 	case errors.Is(err, recordjson.ErrKey) && len(r.Key) == longBytes:
 		return fmt.Errorf("%w; if the keys are numbers, give --decode=value, and print them with %%k{unpack[>q]}", err)
 	case errors.Is(err, recordjson.ErrKey):

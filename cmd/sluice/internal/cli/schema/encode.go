@@ -22,7 +22,7 @@ SCHEMA is a schema id, SUBJECT, SUBJECT@VERSION, or "latest": the schema that is
 topic, or else the latest version of TOPIC-value or TOPIC-key. A null key or value stays null. A
 record from "consume --decode" is encoded with the schema that it names, unless SCHEMA is another,
 or "none" to write the JSON itself. Without SCHEMA, the schema that is attached to the topic applies:
-JSON is encoded, and bytes in that schema's format stay as they are.`
+JSON that fits it is encoded. Other data stays as it is, with a warning if it does not fit.`
 
 // noSchema is the SCHEMA that leaves JSON as it is.
 const noSchema = "none"
@@ -86,6 +86,11 @@ func (e *Encoder) choice(part schemas.Part, topic string) (schemas.Choice, error
 
 // Encoder encodes the records of one command. It is not safe for concurrent use.
 type Encoder struct {
+	// Warn receives the first key and the first value that do not fit an attached schema. It must be set
+	// before Encode.
+	Warn   func(string)
+	warned map[schemas.Part]bool // set with each warning
+
 	flags    *EncodeFlags
 	chosen   map[schemas.Part]*schemas.Encoder
 	registry func() (*Registry, error)         // opens it on first use
@@ -101,6 +106,7 @@ func (f *EncodeFlags) Open(ctx context.Context, cluster *connect.Flags, topic st
 		return nil, exit.Usagef("the --schema-registry flags need --value-schema or --key-schema")
 	}
 	e = &Encoder{flags: f, chosen: map[schemas.Part]*schemas.Encoder{}, attached: map[schemas.Part]*schemas.Local{}, isJSON: map[schemas.Part]bool{}}
+	e.warned = map[schemas.Part]bool{}
 	e.configs = sync.OnceValues(func() (map[string]string, error) { return topicConfigs(ctx, cluster, topic) })
 	e.registry = sync.OnceValues(func() (*Registry, error) { return f.registry.Open(cluster) })
 	for _, part := range []schemas.Part{schemas.Value, schemas.Key} { // an optional key follows the value
@@ -168,9 +174,12 @@ func (e *Encoder) encoderOf(part schemas.Part) (*schemas.Encoder, error) {
 	if e.chosen[part] != nil || *e.flags.of(part) == noSchema {
 		return e.chosen[part], nil
 	}
-	local, err := e.attachedTo(part)
-	if local == nil {
+	if _, err := e.configs(); err != nil {
 		return nil, err
+	}
+	local, _ := e.attachedTo(part) // encodeAttached warns of an unusable schema
+	if local == nil {
+		return nil, nil
 	}
 	return local.Encoder(), nil
 }
@@ -220,15 +229,17 @@ func (e *Encoder) Encode(ctx context.Context, r recordjson.Decoded) error {
 	return nil
 }
 
-func (e *Encoder) encodeAttached(r recordjson.Decoded, part schemas.Part) error {
+// encodeAttached refuses nothing: no flag has asked for the schema, and any other client may write any bytes.
+func (e *Encoder) encodeAttached(r recordjson.Decoded, part schemas.Part) {
 	local, err := e.attachedTo(part)
 	if local != nil {
 		err = cleaned(pipeline.EncodeAttached(local, r, part, e.isJSON[part] || r.FromTable))
 	}
-	if err != nil {
-		return fmt.Errorf("%w; the topic has a schema attached: --%s-schema latest encodes JSON, and --%[2]s-schema none writes the bytes as they are", err, part)
+	if err != nil && !e.warned[part] {
+		e.warned[part] = true
+		e.Warn(fmt.Sprintf("the topic has a schema attached, but every %s like this one is written as it is: %v; "+
+			"--%[1]s-schema latest accepts only JSON that fits, and --%[1]s-schema none checks nothing", part, err))
 	}
-	return nil
 }
 
 func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part schemas.Part) error {
@@ -241,7 +252,8 @@ func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part sch
 	case from == nil && *e.flags.of(part) == noSchema:
 		return nil
 	case from == nil:
-		return e.encodeAttached(r, part)
+		e.encodeAttached(r, part)
+		return nil
 	case *e.flags.of(part) == noSchema:
 		part.Replace(r.Record, *part.Of(r.Record)) // drops a header that names the schema
 		return nil

@@ -28,7 +28,7 @@ func (f *DecodeFlags) Selector(cmd *cobra.Command, cluster *connect.Flags, filte
 			return nil, exit.Usagef("--filter: %w", err)
 		}
 	}
-	decoder, err := f.Open(cluster)
+	decoder, err := f.Open(cluster, cmd.ErrOrStderr())
 	if err != nil {
 		return nil, err
 	}
