@@ -12,7 +12,7 @@ func TestFilters(t *testing.T) {
 	u := newUser(t)
 	u.startBroker(page.Block(t, "Write some orders 1"))
 	u.run(page.Block(t, "Write some orders 2"))
-	for _, section := range []string{"Filter by a field", "Allow for a missing field", "Choose a layout", "Show the current value of a key", "Copy what matches"} {
+	for _, section := range []string{"Filter by a field", "Filter by an optional field", "Choose a layout", "Show the current value of a key", "Copy what matches"} {
 		page.WantOutput(t, section+" 2", u.run(page.Block(t, section+" 1")))
 	}
 	page.WantAllUsed(t)
