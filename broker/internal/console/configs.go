@@ -2,13 +2,10 @@ package console
 
 import (
 	"cmp"
-	"net/http"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/web"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/retention"
 	"sluice/internal/units"
@@ -73,7 +70,7 @@ type configChange struct {
 	configResource
 	Key        string  `json:"key"`
 	Value      *string `json:"value" doc:"Null removes the override."`
-	AcceptLoss bool    `json:"accept_loss,omitempty" doc:"Go on although a shorter retention deletes records for good."`
+	AcceptLoss bool    `json:"accept_loss,omitempty" doc:"Has no effect."`
 }
 
 func (q configChange) parse() (kafkaclient.ConfigChange, error) {
@@ -112,11 +109,6 @@ func (c *call) alterConfig(q configChange) (empty, error) {
 	change, err := q.parse()
 	if err != nil {
 		return empty{}, err
-	}
-	if !q.AcceptLoss {
-		if f := c.forecast(q.configResource, change); f.NeedsConsent() {
-			return empty{}, web.Errorf(http.StatusConflict, "%s; to delete those records, set accept_loss", strings.Join(f.Warnings(), "; "))
-		}
 	}
 	return empty{}, refusal(kafkaclient.AlterConfigs(c, c.client, configKinds[q.Kind].resource, q.Name, change))
 }

@@ -9,19 +9,19 @@ import (
 	"sluice/broker"
 )
 
-func TestAShorterRetentionNeedsConsent(t *testing.T) {
+func TestAShorterRetentionIsForecastAndTakesEffect(t *testing.T) {
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		const loss, shorter = "retention deletes 1 offset of topic t", `configs?kind=topic&name=t {"key":"retention.ms","value":"1h"`
 		c.CreateTopic("t", 1)
 		c.Must(c.kafka().ProduceSync(c.Context(), &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-2 * time.Hour)}).FirstErr())
 		c.expect(0, `POST configs/losses?kind=topic&name=t {"key":"retention.ms","value":"1h"}`, 200, loss)
-		c.expect(0, `PUT configs?kind=broker {"key":"log.retention.ms","value":"1h"}`, 409, loss)
-		c.expect(0, "PUT "+shorter+"}", 409, loss)
+		c.expect(0, `POST configs/losses?kind=broker {"key":"log.retention.ms","value":"1h"}`, 200, loss)
 		c.expect(0, "GET configs?kind=topic&name=t", 200, `!"key":"retention.ms","value":"3600000"`)
 
 		c.expect(0, `POST configs/losses?kind=topic&name=t {"key":"retention.ms","value":"3h"}`, 200, "[]")
 		c.expect(0, `PUT configs?kind=topic&name=t {"key":"retention.ms","value":"3h"}`, 200)
-		c.expect(0, "PUT "+shorter+`,"accept_loss":true}`, 200)
+		c.expect(0, "PUT "+shorter+"}", 200)
 		c.expect(0, "GET configs?kind=topic&name=t", 200, `"key":"retention.ms","value":"3600000"`)
+		c.expect(0, "PUT "+shorter+`,"accept_loss":true}`, 200) // as for release 0.5
 	})
 }

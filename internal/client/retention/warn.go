@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -38,11 +37,6 @@ func Check(ctx context.Context, kafka *kgo.Client, c Change) Forecast {
 		return Forecast{}
 	}
 	return Forecast{losses, err}
-}
-
-// NeedsConsent reports whether a loss is certain and cannot be undone.
-func (f Forecast) NeedsConsent() bool {
-	return slices.ContainsFunc(f.Losses, func(l Loss) bool { return l.Offsets > 0 && l.Grace == 0 })
 }
 
 // Warnings returns one line for each loss. The lines can contain text from the cluster.

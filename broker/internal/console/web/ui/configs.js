@@ -14,16 +14,15 @@ import { badge, button, emptyState, muted, notice } from './widgets.js'
 export function configList(page, resource, configs) {
   /** @param {string} key @param {string | null} value */
   async function alter(key, value) {
-    /** @param {boolean} accept */
-    const save = (accept) => api('PUT /console/configs', { query: resource, body: { key, value, accept_loss: accept } })
+    const save = () => api('PUT /console/configs', { query: resource, body: { key, value } })
     const losses = await api('POST /console/configs/losses', { query: resource, body: { key, value } })
-    if (losses.length === 0) return save(false)
+    if (losses.length === 0) return save()
     const dialog = ask(page, {
       title: 'Delete records?',
       details: losses.map((loss) => notice('warn', loss)),
       verb: 'Accept the loss',
       danger: true,
-      submit: () => save(true),
+      submit: save,
     })
     await new Promise((resolve) => dialog.addEventListener('close', resolve))
   }

@@ -81,7 +81,6 @@ func NewApplyCommand() *cobra.Command {
 	var flags targetFlags
 	var format output.Format
 	var dryRun bool
-	var consent config.Consent
 	options := provision.Options{}
 	cmd := &cobra.Command{
 		Use:   "apply FILE",
@@ -89,9 +88,9 @@ func NewApplyCommand() *cobra.Command {
 		Long: `Create what a set-up file declares and the cluster lacks. FILE is - for the standard input.
 
 The command removes nothing, writes a topic's first records only once, and changes nothing if the
-file has a mistake. It first names the records that a shorter retention deletes. It works with any
+file has a mistake. A warning names the records that a shorter retention deletes. It works with any
 Kafka cluster, except that queues need Sluice.
-It exits 1 if it leaves out a part of the file.
+It exits 1 if the file has configs for a broker that is not running.
 "sluice docs setup" prints the file's JSON Schema.`,
 		Example: "  sluice apply setup.yaml --dry-run\n  sluice export --context old | sluice apply - --context new",
 		Args:    exit.Args(cobra.ExactArgs(1)),
@@ -106,9 +105,6 @@ It exits 1 if it leaves out a part of the file.
 				if err != nil {
 					return err
 				}
-				if err := consent.Confirm(cmd, plan.Retention, dryRun); err != nil {
-					return err
-				}
 				return run(cmd, result{plan, !dryRun}, format)
 			})
 		},
@@ -116,7 +112,7 @@ It exits 1 if it leaves out a part of the file.
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the changes")
 	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "also set the passwords of users that exist")
 	cmd.Flags().BoolVar(&options.NewSchemaIDs, "new-schema-ids", false, "let the registry choose the IDs of schemas, which needs no IMPORT mode")
-	consent.AddFlag(cmd)
+	config.AddAcceptLossFlag(cmd)
 	format.AddFlag(cmd)
 	flags.add(cmd)
 	return cmd
@@ -140,7 +136,7 @@ func run(cmd *cobra.Command, r result, format output.Format) error {
 			fmt.Fprintln(cmd.OutOrStdout(), output.Clean(s.String()))
 		}
 	}
-	for _, note := range r.Notes {
+	for _, note := range append(r.Retention.Warnings(), r.Notes...) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", output.Clean(note))
 	}
 	if !r.Applied {

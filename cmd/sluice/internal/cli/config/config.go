@@ -95,8 +95,7 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
 // alterFlags are the flags of `sluice config set` and `delete`.
 type alterFlags struct {
 	connect.Options
-	dryRun     output.DryRun
-	acceptLoss Consent
+	dryRun output.DryRun
 }
 
 func newSetCommand() *cobra.Command {
@@ -106,8 +105,8 @@ func newSetCommand() *cobra.Command {
 		Short: "Set configs, leaving the others unchanged",
 		Long: `Set configs, leaving the others unchanged. NAME is a topic, a group, or a broker's id; "default"
 stands for all brokers.
-The change is atomic. If a shorter retention deletes records, the command names them first, and needs
---accept-loss unless tiered storage can bring them back.`,
+The change is atomic. If a shorter retention deletes records, a warning names them; --dry-run shows it
+without changing anything.`,
 		Example: `  sluice config set topic orders retention.ms=1d segment.bytes=100MiB
   sluice config set group readers consumer.session.timeout.ms=60000
   sluice config set broker default log.retention.ms=7d`,
@@ -125,7 +124,7 @@ The change is atomic. If a shorter retention deletes records, the command names 
 			return runAlter(cmd, &f, args[0], args[1], changes, f.dryRun.Verb("set", "set"))
 		},
 	}
-	f.acceptLoss.AddFlag(cmd)
+	AddAcceptLossFlag(cmd)
 	f.dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }
@@ -147,7 +146,7 @@ func newDeleteCommand() *cobra.Command {
 			return runAlter(cmd, &f, args[0], args[1], changes, f.dryRun.Verb("deleted", "delete"))
 		},
 	}
-	f.acceptLoss.AddFlag(cmd)
+	AddAcceptLossFlag(cmd)
 	f.dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }
@@ -161,9 +160,7 @@ func runAlter(cmd *cobra.Command, f *alterFlags, kind, name string, changes []ka
 		return err
 	}
 	defer closeClient()
-	if err := f.acceptLoss.Check(ctx, cmd, c, kind, name, changes, f.dryRun); err != nil {
-		return err
-	}
+	WarnOfLoss(ctx, cmd, c, kind, name, changes)
 	if err := Alter(ctx, c, kind, name, changes, f.dryRun); err != nil {
 		return err
 	}

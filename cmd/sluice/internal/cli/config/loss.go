@@ -4,7 +4,6 @@ package config
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -16,37 +15,26 @@ import (
 	"sluice/internal/client/retention"
 )
 
-// Consent is the flag --accept-loss of a command that changes configs.
-type Consent bool
-
-// AddFlag adds it.
-func (a *Consent) AddFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar((*bool)(a), "accept-loss", false, "go on although a shorter retention deletes records for good")
+// AddAcceptLossFlag adds --accept-loss, which has no effect. Scripts for release 0.5 pass it.
+func AddAcceptLossFlag(cmd *cobra.Command) {
+	cmd.Flags().Bool("accept-loss", false, "has no effect")
+	_ = cmd.Flags().MarkHidden("accept-loss") // the flag exists
 }
 
-// Check names on standard error the records that changes of a topic's or a broker's configs would delete. It
-// fails if their loss is certain and final, unless the operator has accepted it or only asks for a dry run.
-func (a Consent) Check(ctx context.Context, cmd *cobra.Command, c *connect.Client, kind, name string, changes []kadm.AlterConfig, dryRun output.DryRun) error {
+// WarnOfLoss names on standard error the records that changes of a topic's or a broker's configs
+// would delete.
+func WarnOfLoss(ctx context.Context, cmd *cobra.Command, c *connect.Client, kind, name string, changes []kadm.AlterConfig) {
 	change := retention.Change{Source: kmsg.ConfigSourceDynamicBrokerConfig, Configs: changes}
 	switch {
 	case kind == "group":
-		return nil
+		return
 	case kind == "topic":
 		change.Source = kmsg.ConfigSourceDynamicTopicConfig
 		change.Topic = name
 	case name == defaultBroker:
 		change.Source = kmsg.ConfigSourceDynamicDefaultBrokerConfig
 	}
-	return a.Confirm(cmd, retention.Check(ctx, c.Client, change), bool(dryRun))
-}
-
-// Confirm is Check for a forecast that has been made.
-func (a Consent) Confirm(cmd *cobra.Command, f retention.Forecast, dryRun bool) error {
-	for _, warning := range f.Warnings() {
+	for _, warning := range retention.Check(ctx, c.Client, change).Warnings() {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", output.Clean(warning))
 	}
-	if f.NeedsConsent() && !bool(a) && !dryRun {
-		return errors.New("nothing has changed; check the value and its unit or, to delete those records, add --accept-loss")
-	}
-	return nil
 }

@@ -30,7 +30,6 @@ func newAlterCommand() *cobra.Command {
 	var partitions int
 	var set, unset []string
 	var dryRun output.DryRun
-	var acceptLoss config.Consent
 	cmd := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Add partitions to a topic, or change its configs",
@@ -59,9 +58,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 			}
 			result := alteredTopic{Topic: topic, Partitions: partitions, Deleted: unset, DryRun: dryRun}
 			if len(changes) > 0 {
-				if err := acceptLoss.Check(ctx, cmd, c, "topic", topic, changes, dryRun); err != nil {
-					return err
-				}
+				config.WarnOfLoss(ctx, cmd, c, "topic", topic, changes)
 				if err := config.Alter(ctx, c, "topic", topic, changes, dryRun); err != nil {
 					return err
 				}
@@ -98,7 +95,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 	flags.IntVarP(&partitions, "partitions", "p", 0, "increase the partition count to `N`")
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config, `KEY=VALUE`; may be given several times")
 	flags.StringArrayVar(&unset, "unset", nil, "revert config `KEY` to the broker's default; may be given several times")
-	acceptLoss.AddFlag(cmd)
+	config.AddAcceptLossFlag(cmd)
 	dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }
