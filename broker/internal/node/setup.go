@@ -126,11 +126,6 @@ func (n *Node) applySetup(ctx context.Context, f *setup.File, seedRound string) 
 	cluster := provision.Cluster{Kafka: kafka, Registry: registry, Timeout: setupTimeout}
 	options := provision.Options{Environ: n.options.Environ, SetPasswords: true, SeedRound: seedRound}
 	plan, err := cluster.Plan(ctx, f, options)
-	if errors.Is(err, schemas.ErrIDTaken) { // a refusal would stop every start, since the IDs stay taken
-		n.log.Warn("the schemas of the set-up file cannot keep their IDs, so the registry chooses them", zap.Error(err))
-		options.NewSchemaIDs = true
-		plan, err = cluster.Plan(ctx, f, options)
-	}
 	if errors.Is(err, provision.ErrNoRegistry) {
 		return fmt.Errorf("%w: add --schema-registry HOST:PORT, or set SLUICE_SCHEMA_REGISTRY", err)
 	}

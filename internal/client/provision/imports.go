@@ -54,15 +54,17 @@ func (p *planner) splitSchemas(ctx context.Context) (split schemaSplit, err erro
 	if len(wanted) == 0 {
 		return split, nil
 	}
-	if p.NewSchemaIDs {
-		return schemaSplit{history: p.withoutDeleted(split.kept), others: split.others}, nil
+	if !p.NewSchemaIDs {
+		split.lacking, err = p.Registry.Lacking(ctx, wanted)
+		if !errors.Is(err, schemas.ErrIDTaken) {
+			return split, split.kept[0].Wrap(err)
+		}
+		// The IDs stay taken, so a refusal would fail every deployment, and every start with --init.
+		p.note(split.kept[0].Place, "%v. So the registry chooses all IDs. Copied records must get the new IDs, "+
+			"as from `sluice copy --target-schema-registry`, or they will decode wrongly. "+
+			"`sluice apply --new-schema-ids` does the same without this warning", err)
 	}
-	split.lacking, err = p.Registry.Lacking(ctx, wanted)
-	if errors.Is(err, schemas.ErrIDTaken) { // copied records would decode with the schemas that have their IDs here
-		err = fmt.Errorf("%w. `sluice apply --new-schema-ids` lets the registry choose all IDs; "+
-			"copied records must then get the new ones, as from `sluice copy --target-schema-registry`", err)
-	}
-	return split, split.kept[0].Wrap(err)
+	return schemaSplit{history: p.withoutDeleted(split.kept), others: split.others}, nil
 }
 
 // withoutDeleted leaves out the deleted entries, which a file has only so that they keep their IDs.

@@ -71,8 +71,7 @@ type Plan struct {
 	Steps []Step `json:"steps"`
 	// Notes name the differences that no step can remove.
 	Notes []string `json:"notes"`
-	// Skipped names what the file declares and no step brings about. Notes has those that
-	// were known before Apply.
+	// Skipped has those of the notes that make the result partial.
 	Skipped []string `json:"skipped,omitempty"`
 	// Retention has the records that the steps' configs make the cluster delete.
 	Retention retention.Forecast `json:"-"`
@@ -173,13 +172,13 @@ func (p *planner) skip(place setup.Place, format string, args ...any) {
 	p.plan.Skipped = append(p.plan.Skipped, p.plan.Notes[len(p.plan.Notes)-1])
 }
 
-// Apply runs the steps in order, and calls done after each. It adds a step that it skips to Skipped.
+// Apply runs the steps in order, and calls done after each. It adds a step that it skips to Notes.
 func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
 	for _, s := range p.Steps {
 		switch err := s.run(ctx); {
-		case errors.Is(err, errOvertaken):
+		case errors.Is(err, errOvertaken): // no failure: a later run would not seed the topic either
 			s.Action, s.Detail = "skip", err.Error()
-			p.Skipped = append(p.Skipped, s.place.Wrap(errors.New(s.String())).Error())
+			p.Notes = append(p.Notes, s.place.Wrap(errors.New(s.String())).Error())
 		case err != nil:
 			return s.place.Wrap(err)
 		}

@@ -111,7 +111,7 @@ func (p *planner) register(ctx context.Context, s setup.Schema, v *version, impo
 	isHistory := s.ID != 0
 	if isHistory && p.hasLaterEntry(s, stored) {
 		v.skipped = true
-		p.skip(s.Place, "version %d of subject %s is left out, because the registry has a later one, which it would replace as the latest", s.Version, s.Subject)
+		p.note(s.Place, "version %d of subject %s is left out, because the registry has a later one, which it would replace as the latest", s.Version, s.Subject)
 		return nil
 	}
 	step := Step{Action: "register", Kind: "schema", Name: s.Subject, Detail: s.File}

@@ -331,6 +331,8 @@ func TestSeeds_AreSkippedIfAClientWritesFirst(t *testing.T) {
 		var done []string
 		w.Must(plan.Apply(t.Context(), func(s provision.Step) { done = append(done, s.String()) }))
 		w.equal(strings.Join(done, "\n"), "skip topic a: another writer has put records there first")
+		w.Contains(plan.Notes, "skip topic a")
+		w.Equal(plan.Skipped, "[]")
 	})
 }
 

@@ -36,13 +36,25 @@ func (w *provisioned) texts(subject string) (texts []string) {
 	return texts
 }
 
-func TestApply_RefusesOrKeepsEveryVersion(t *testing.T) {
+func TestApply_WarnsIfTheFilesSchemaIDsAreTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.apply(`schemas: [{subject: other, schema: '"int"'}]`)
-		_, err := w.plan(numbered)
-		w.Contains(fmt.Sprint(err), "f:2: version 1 of price cannot keep its ID 1: the registry has another schema with that ID, as version 1 of other")
-		w.Contains(fmt.Sprint(err), "--new-schema-ids")
+		output := w.apply(numbered)
+		w.Contains(output, "f:2: version 1 of price cannot keep its ID 1: the registry has another schema with that ID, as version 1 of other")
+		w.Contains(output, "--target-schema-registry")
+		w.equal(fmt.Sprint(len(w.texts("cur")), len(w.texts("price")), w.texts("other")), `4 1 ["int"]`)
+
+		again, err := w.plan(numbered + "\ntopics: [{name: added}]")
+		w.Must(err)
+		w.equal(fmt.Sprint(again.Steps, again.Skipped), "[create topic added] []")
+	})
+}
+
+func TestApply_KeepsEveryVersionUnderNewIDs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startServing(t)
+		w.apply(`schemas: [{subject: other, schema: '"int"'}]`)
 
 		// The history has an incompatible change, and returns to an earlier schema.
 		const history = `schemas:
@@ -59,7 +71,9 @@ func TestApply_RefusesOrKeepsEveryVersion(t *testing.T) {
 
 		// A history may neither replace the registry's latest, nor break its own versions.
 		const evolved = `schemas: [{subject: %s, id: 1, schema: '"null"'}, {subject: %[1]s, id: 2, schema: '"int"'}]`
-		w.Contains(fmt.Sprint(w.applyWithNewIDs(fmt.Sprintf(evolved, "other")).Skipped), "version 1 of subject other is left out")
+		superseded := w.applyWithNewIDs(fmt.Sprintf(evolved, "other"))
+		w.Contains(superseded.Notes, "version 1 of subject other is left out")
+		w.Equal(superseded.Skipped, "[]")
 		w.equal(fmt.Sprint(w.texts("other")), `["int"]`)
 		w.apply(`schemas: [{subject: own, schema: '"long"'}]`)
 		f, err := setup.ReadFrom(strings.NewReader(fmt.Sprintf(evolved, "own")), "f")
