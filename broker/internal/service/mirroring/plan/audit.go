@@ -124,15 +124,15 @@ func (c Copy) findings(subject string) (found []mirror.Finding) {
 	if c.Original.Err == nil && c.Original.Start < c.Begin {
 		found = append(found, mirror.LeftOut.Found(subject, "lacks offsets %s, from before the start time", mirror.Range{From: c.Original.Start, To: c.Begin}))
 	}
-	// The clusters delete expired records at different times, which loses nothing.
+	// Only a retention or a purge that the operator has asked for deletes records here, so no stop waits
+	// for them. Those that have expired on both clusters are not even a difference.
 	switch deleted := c.Deleted(); {
 	case deleted.From >= deleted.To:
 	case c.Unexpired < 0:
 		found = append(found, mirror.Different.Found(subject, "has deleted offsets %s, which the source still has", deleted))
 	case c.Unexpired < deleted.To:
 		deleted.From = max(deleted.From, c.Unexpired)
-		found = append(found, mirror.Missing.Found(subject, "has deleted offsets %s, which the source retains: to copy them again, "+
-			"delete the topic here", deleted).Losing("deleted"))
+		found = append(found, mirror.Different.Found(subject, "has deleted offsets %s, which the source retains", deleted))
 	}
 	return found
 }
