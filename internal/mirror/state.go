@@ -69,6 +69,9 @@ func (s State) Failed() bool {
 // Passes reports whether a failed state usually ends by itself.
 func (s State) Passes() bool { return failures[s].passes }
 
+// NeedsOperator reports whether a state is a failed one that lasts until the operator acts.
+func (s State) NeedsOperator() bool { return s.Failed() && !s.Passes() }
+
 // NextStep tells the operator what to do about a failed state.
 func (s State) NextStep(mirror string) string {
 	return strings.ReplaceAll(failures[s].nextStep, "NAME", mirror)

@@ -168,7 +168,7 @@ func TestMirrorAudit_HiddenIsNotDeleted(t *testing.T) {
 		l.resume()
 		l.stopWaitsFor("topic fenced is in state denied")
 		l.stopWaitsFor("group fenced is now hidden")
-		l.Equal(committedOffset(l.Cluster, "g", "t"), "1") // its output may be in the hidden topic
+		l.Eventually("the offset beside the hidden topic", func() bool { return committedOffset(l.Cluster, "g", "t") == 2 })
 		l.Equal(l.acceptAndStop().Switch.Accepted, "2")
 		l.Equal(committedOffset(l.Cluster, "g", "t"), "2")
 	}, func(source, _ *broker.Config) {

@@ -21,7 +21,7 @@ import (
 	"sluice/internal/mirror/definition"
 )
 
-func TestMirrorDrill_OffsetsWaitForATopicWithoutACopy(t *testing.T) {
+func TestMirrorDrill_AForcedStopNamesATopicWithoutACopy(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)
 		l.source.CreateTopic("out", 1)
@@ -38,9 +38,8 @@ func TestMirrorDrill_OffsetsWaitForATopicWithoutACopy(t *testing.T) {
 		commitOffset(l.source, "g", "in", 3)
 		l.Pass(20 * time.Second)
 		m := l.switchOver(mirrors.Stop{Force: true})
-		l.Equal(committedOffset(l.Cluster, "g", "in"), "1")
-		l.Equal(m.Audit.Findings, "[topic out was not being copied, so it may lack any of the source's records "+
-			"group g is at offset 1 of in-0 here, and had reached 3 on the source, so it may repeat records]")
+		l.Equal(committedOffset(l.Cluster, "g", "in"), "3")
+		l.Equal(m.Audit.Findings, "[topic out was not being copied, so it may lack any of the source's records]")
 		l.Equal([]int64{m.Partitions[0].SourceEnd, m.Partitions[1].SourceEnd}, "[3 -1]")
 	})
 }
@@ -117,7 +116,7 @@ func TestMirrorDrill_GoingBackFollowsTheStandby(t *testing.T) {
 		l.Equal(committedValues(l.source, "t"), "2:kept")
 		l.Equal(queue.SpecOf(l.source.Counts("jobs", "")).MaxDeliveries, "9")
 		audit := back.verify(false)
-		l.Contains(mirrors.Acceptable(audit), "t-0 has deleted offsets 0 to 0, which the source retains")
+		l.Contains(audit.Findings, "t-0 has deleted offsets 0 to 0, which the source retains")
 		l.Contains(audit.Findings, "TOPIC:LITERAL:t exists only here")
 		l.Contains(audit.Findings, "topic gone exists only here")
 	}, withAuthorizers, func(source, _ *broker.Config) { source.Overrides["log.retention.check.interval.ms"] = "10000" })

@@ -32,6 +32,63 @@ func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
 	})
 }
 
+func TestMirrorForced_AHaltedTopicHoldsNoOffsetsAndIsNamed(t *testing.T) {
+	for state, halt := range map[mirror.State]func(mirrorLink){
+		mirror.Occupied: func(l mirrorLink) {
+			l.Must(l.Admin.DeleteTopic(l.Context(), "other"))
+			l.CreateTopic("other", 1)
+			l.Send("other", "ours")
+		},
+		mirror.Recreated: func(l mirrorLink) {
+			l.Must(l.source.Admin.DeleteTopic(l.Context(), "other"))
+			l.source.CreateTopic("other", 1)
+		},
+		mirror.Gap: skipARecord,
+	} {
+		t.Run(string(state), func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				l.commitBesideHalted(state, halt)
+				l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
+				l.Equal(committedOffset(l.Cluster, "g", "in"), "2")
+			})
+		})
+	}
+}
+
+func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.commitBesideHalted(mirror.Gap, skipARecord)
+		l.accept(l.awaitState(mirror.Gap))
+		l.awaitCopy("other")
+		openTransaction(l.source, "tx", "other", "x")
+		commitOffset(l.source, "g", "in", 3)
+		l.Pass(20 * time.Second)
+		l.Equal(l.switchOver(mirrors.Stop{Force: true}).Audit.Findings,
+			"[group g is at offset 2 of in-0 here, and had reached 3 on the source, so it may repeat records]")
+	})
+}
+
+func skipARecord(l mirrorLink) {
+	sendEach(l.source, "other", "purged", "kept")
+	purgeBefore(l.source, "other", 2)
+}
+
+// commitBesideHalted halts the topic "other", and waits for a later offset of group g in topic "in".
+func (l mirrorLink) commitBesideHalted(state mirror.State, halt func(mirrorLink)) {
+	l.source.CreateTopic("in", 1)
+	l.source.CreateTopic("other", 1)
+	sendEach(l.source, "in", "a", "b", "c")
+	l.source.Send("other", "theirs")
+	l.create(".*")
+	l.awaitCopy("in", "other")
+	l.pause()
+	halt(l)
+	l.resume()
+	l.awaitState(state)
+	commitOffset(l.source, "g", "in", 2)
+	l.Eventually("the offset", func() bool { return committedOffset(l.Cluster, "g", "in") == 2 })
+}
+
 func TestMirrorForced_NamesAGroupWithoutOffsets(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)

@@ -32,7 +32,7 @@ import (
 //   - It has only one, unless a stop was forced or a broker has restarted.
 //   - It finds the schema that each record was written with.
 //   - An application that has moved keeps its ACLs, and its fence stays on the source.
-//   - Its offsets do not advance while its output is not copied.
+//   - Its offsets advance while another application's topic waits for the operator.
 func TestMirrorMigrationModel(t *testing.T) {
 	for seed := *mirrorFirstSeed; seed < *mirrorFirstSeed+*mirrorSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -276,7 +276,6 @@ func (m *migration) drill(a *application, whole bool) {
 		topics = nil
 	}
 	m.switchOver(mirrors.Stop{Topics: topics, Force: true})
-	copied := committedOffset(m.Cluster, a.name, a.input())
 	m.Send(a.output(), "drill")
 	if m.rng.IntN(2) == 0 {
 		m.Send(a.input(), "drill") // the application could not decode it
@@ -284,14 +283,17 @@ func (m *migration) drill(a *application, whole bool) {
 	commitOffset(m.Cluster, a.name, a.input(), logRanges(m.Cluster, a.input())[a.input()][0].End)
 	m.rejoin(topics...)
 	m.Pass(20 * time.Second)
-	if now := committedOffset(m.Cluster, a.name, a.input()); now > copied && m.inputIsCopied(a) {
-		m.Fatalf("%s has gone from offset %d to %d while its output is not copied", a.name, copied, now)
+	for _, other := range m.waiting() {
+		if other != a {
+			reached := committedOffset(m.source, other.name, other.input())
+			m.Eventually("the offset of "+other.name, func() bool { return committedOffset(m.Cluster, other.name, other.input()) >= reached })
+		}
 	}
 	m.settle(true)
-}
-
-func (m *migration) inputIsCopied(a *application) bool {
-	return slices.ContainsFunc(m.supervised().Partitions, func(p mirror.Partition) bool { return p.Topic == a.input() && p.State == mirror.Running })
+	// The offsets have not waited for the halted output, so the drill ends once that has caught up.
+	end := func(c *brokertest.Cluster) int64 { return logRanges(c, a.output())[a.output()][0].End }
+	written := end(m.source)
+	m.Eventually("the output", func() bool { return end(m.Cluster) >= written })
 }
 
 func (m *migration) throttle(on bool) {

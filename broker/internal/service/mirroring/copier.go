@@ -156,7 +156,7 @@ func (c *copier) fail(err error, copies ...*partitionCopy) {
 }
 
 func (c *copier) showLocked(p *partitionCopy, now mirror.Condition) {
-	if now.State != p.condition.State && now.State.Failed() && !now.State.Passes() { // the supervisor logs the others, once
+	if now.State != p.condition.State && now.State.NeedsOperator() { // the supervisor logs the others, once
 		c.o.Log.Error("mirror has halted a partition", zap.String("mirror", c.name), zap.String("topic", p.name), zap.Int32("partition", p.index),
 			zap.String("state", string(now.State)), zap.String("reason", now.Detail), zap.String("next_step", now.State.NextStep(c.name)))
 	}

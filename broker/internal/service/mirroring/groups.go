@@ -156,7 +156,7 @@ func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]
 	return logs
 }
 
-// sourceEnds returns the ends of all partitions that the mirror is to copy, or -1 where they are unknown.
+// sourceEnds returns the ends of the partitions that group offsets wait for, or -1 where they are unknown.
 func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
 	ends := map[plan.Partition]int64{}
 	var shown []string
@@ -174,7 +174,7 @@ func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
 			ends[plan.Partition{Topic: t.Name, Index: index}] = -1
 		}
 	}
-	for _, name := range p.memory.uncopied { // an occupied topic may have output too
+	for _, name := range p.memory.uncopied { // a topic that is about to be copied may have output too
 		ends[plan.Partition{Topic: name}] = -1
 	}
 	listed, _ := kadm.NewClient(p.source).ListEndOffsets(ctx, shown...) // the partitions report a failure
@@ -183,6 +183,9 @@ func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
 			ends[plan.Partition{Topic: o.Topic, Index: o.Partition}] = o.Offset
 		}
 	})
+	// A halted topic would freeze the offsets of all groups until the operator acts.
+	halted := sortedSet(p.memory.halted)
+	maps.DeleteFunc(ends, func(at plan.Partition, _ int64) bool { return halted(at.Topic) })
 	return ends
 }
 

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/service/mirroring/plan"
+	"sluice/internal/client/mirrors"
 	"sluice/internal/mirror"
 	"sluice/protocol/uuid"
 )
@@ -53,6 +54,17 @@ func (p *pass) copyTopics(ctx context.Context) {
 	p.createAll(ctx, missing)
 	p.repairDiverged(ctx)
 	p.noteOmissions()
+}
+
+// findHalted follows copyTopics, whose problems it reads.
+func (p *pass) findHalted(ctx context.Context) {
+	if !p.memory.checkpoints.Waiting() && len(p.memory.halted) == 0 { // spares every broker a report
+		return
+	}
+	status, err := mirrors.Describe(ctx, p.local, p.name)
+	if p.check(localSubject, err) {
+		p.memory.halted = plan.Halted(p.found.problems, status.Partitions)
+	}
 }
 
 // noteOmissions names what the operator probably expects, and the definition does not ask for.

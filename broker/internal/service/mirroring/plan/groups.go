@@ -118,6 +118,9 @@ func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) (advanced bool) {
 	return advanced
 }
 
+// Waiting reports whether the copies have yet to reach a checkpoint.
+func (c *Checkpoints) Waiting() bool { return c.pending != nil }
+
 // Forget drops the positions in a topic whose offsets other records will take.
 func (c *Checkpoints) Forget(topic string) {
 	forgetTopic(c.Safe, topic)

@@ -63,6 +63,32 @@ func TestBehind(t *testing.T) {
 	}
 }
 
+func TestHalted(t *testing.T) {
+	problems := []mirror.Problem{
+		{Subject: "topic occupied", Condition: mirror.Occupied.Because("why")},
+		{Subject: "topic blocked", Condition: mirror.Blocked.Because("why")},
+		{Subject: "ACLs", Condition: mirror.Denied.Because("why")},
+	}
+	var partitions []mirror.Partition
+	for _, state := range []mirror.State{mirror.Running, mirror.Unreachable, mirror.Deleted, mirror.Gap, mirror.Gap} {
+		partitions = append(partitions, mirror.Partition{Topic: string(state), Condition: state.Because("why")})
+	}
+	if got := Halted(problems, partitions); !slices.Equal(got, []string{"gap", "occupied"}) {
+		t.Error(got)
+	}
+}
+
+func TestCheckpoints_Waiting(t *testing.T) {
+	var c Checkpoints
+	out := Partition{Topic: "out"}
+	for copied, want := range []bool{true, false} {
+		c.Advance(Checkpoint{Ends: map[Partition]int64{out: 1}}, Logs{out: {Stable: int64(copied)}})
+		if c.Waiting() != want {
+			t.Errorf("with %d of 1 records: want %v", copied, want)
+		}
+	}
+}
+
 func TestACLView_Limit(t *testing.T) {
 	var v ACLView
 	for i := range maxACLs {

@@ -68,6 +68,23 @@ func (v TopicView) Uncopied() bool {
 	return step == Report || step == Adopt || step == Create
 }
 
+// Halted returns the sorted names of the topics that wait for the operator, in whole or in part. It
+// leaves out those that the source has deleted, because they have nothing left to copy.
+func Halted(problems []mirror.Problem, partitions []mirror.Partition) []string {
+	halted := map[string]bool{}
+	for _, p := range problems {
+		if name, isTopic := strings.CutPrefix(p.Subject, "topic "); isTopic && p.State.NeedsOperator() {
+			halted[name] = true
+		}
+	}
+	for _, p := range partitions {
+		if p.State.NeedsOperator() && p.State != mirror.Deleted {
+			halted[p.Topic] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(halted))
+}
+
 // copiedConfigs lists the topic configs that describe the data. Those about replicas, disks and tiering
 // are each cluster's own. The ones marked true are copied even where they have Kafka's default, so that no
 // default of this cluster deletes what the source keeps.
