@@ -76,6 +76,16 @@ func (g Goal) Contacts() bool { return g == Run || g.Drains() }
 // Drains reports whether the brokers watch for the source to be quiet.
 func (g Goal) Drains() bool { return g == Drain || g == Stop }
 
+// Purges says which copies delete the records that the source purges.
+type Purges string
+
+// The choices. A spec without one has ConsumedPurges.
+const (
+	ConsumedPurges Purges = "consumed" // those of topics whose consumers delete what they have finished
+	AllPurges      Purges = "all"
+	NoPurges       Purges = "none"
+)
+
 // Spec says what a mirror copies.
 type Spec struct {
 	// Topics and Exclude are regular expressions, each for a whole name.
@@ -89,6 +99,8 @@ type Spec struct {
 	ACLs           bool  `json:"acls,omitempty"`
 	// ExcludeGroups are regular expressions for the groups whose offsets and settings stay as they are here.
 	ExcludeGroups []string `json:"excludeGroups,omitempty"`
+	// FollowPurges may be empty. A broker of release 0.5 ignores it, and acts as with AllPurges.
+	FollowPurges Purges `json:"followPurges,omitempty"`
 	// Stage is no Goal, because a supervisor of an earlier release would apply that to the whole mirror.
 	Stage *Stage `json:"stage,omitempty"`
 	// LiftFences lets the planned stop that is waiting delete the recent DENYs that look like fences of the
@@ -115,6 +127,8 @@ func (s Spec) Check() error {
 		return errors.New("a mirror needs a pattern for its topics")
 	case s.StartMs < 0 || s.BytesPerSecond < 0:
 		return errors.New("the start time and the rate must not be negative")
+	case !slices.Contains([]Purges{"", ConsumedPurges, AllPurges, NoPurges}, s.FollowPurges):
+		return fmt.Errorf("%q does not say which purges to follow: want consumed, all or none", s.FollowPurges)
 	case s.Stage != nil && !slices.Contains([]Goal{Run, Drain, Stop, Force}, s.Stage.Goal):
 		return fmt.Errorf("%q is not the goal of a stage", s.Stage.Goal)
 	}

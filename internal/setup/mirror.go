@@ -29,6 +29,8 @@ type Mirror struct {
 
 	ExcludeGroups List `yaml:"exclude-groups,omitempty,flow" doc:"Regular expressions for the groups to leave alone, such as those that have moved here. Without the key, a mirror keeps those that it has."`
 
+	FollowPurges string `yaml:"follow-purges,omitempty" enum:"consumed,all,none" doc:"The topics whose copies delete what the source purges. Without the key, a mirror keeps its choice, which is consumed at first."`
+
 	Login string `yaml:"login,omitempty" doc:"The name of a login file in each broker's sluice.mirror.login.dir, instead of the tls and sasl fields."`
 
 	TLS           bool   `yaml:"tls,omitempty" doc:"Connect with TLS. The other tls fields imply it."`
@@ -86,7 +88,10 @@ func (m *Mirror) mechanism() string {
 func (m *Mirror) Spec(now time.Time) (mirror.Spec, error) {
 	startMs, badStart := mirrors.ParseStart(m.Start, now)
 	limit, badLimit := units.ParseSize(cmp.Or(m.Throttle, "0"))
-	spec := mirror.Spec{Topics: m.Topics, Exclude: m.Exclude, ExcludeGroups: m.ExcludeGroups, StartMs: startMs, BytesPerSecond: limit, ACLs: m.ACLs}
+	spec := mirror.Spec{
+		Topics: m.Topics, Exclude: m.Exclude, ExcludeGroups: m.ExcludeGroups, StartMs: startMs,
+		BytesPerSecond: limit, ACLs: m.ACLs, FollowPurges: mirror.Purges(m.FollowPurges),
+	}
 	return spec, cmp.Or(badStart, badLimit, spec.Check())
 }
 

@@ -131,7 +131,6 @@ func TestMirror_FollowsPurges(t *testing.T) {
 		}
 		l.create(".*")
 		l.awaitCopy(topics...)
-		l.Set(kmsg.ConfigResourceTypeTopic, "archive", "retention.ms", "-1")
 		l.Pass(time.Second)
 		for _, topic := range topics {
 			purgeBefore(l.source, topic, 2)
@@ -147,6 +146,61 @@ func TestMirror_FollowsPurges(t *testing.T) {
 		l.stop(mirror.Stop)
 		l.Equal(committedValues(l.Cluster, topics[0]), "4:open")
 		l.Equal(committedValues(l.Cluster, "archive"), "0:a 1:b 2:c")
+	})
+}
+
+func TestMirror_FollowsThePurgesThatTheOperatorChooses(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		topics := []string{"app-repartition", "plain"}
+		for _, topic := range topics {
+			l.source.CreateTopic(topic, 1)
+			sendEach(l.source, topic, "a", "b")
+		}
+		spec := mirror.Spec{Topics: topics, FollowPurges: mirror.NoPurges}
+		l.createWith(definition.Source{}, spec)
+		l.awaitCopy(topics...)
+		for _, topic := range topics {
+			purgeBefore(l.source, topic, 1)
+			l.Pass(time.Minute)
+			l.Equal(committedValues(l.Cluster, topic), "0:a 1:b")
+		}
+		spec.FollowPurges = mirror.AllPurges
+		l.change(mirrors.Change{Spec: &spec})
+		l.Pass(time.Minute)
+		for _, topic := range topics {
+			l.Equal(committedValues(l.Cluster, topic), "1:b")
+		}
+	})
+}
+
+func TestMirror_GoesBackToASourceThatHasPurged(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		sendEach(l.source, "t", "purged", "kept")
+		l.create("t")
+		l.awaitCopy("t")
+		purgeBefore(l.source, "t", 1)
+		l.switchOver(mirrors.Stop{})
+		back := l.back()
+		back.create("t")
+		back.awaitCopy("t")
+		l.Contains(back.switchOver(mirrors.Stop{}).Audit, "t-0 has deleted offsets 0 to 0")
+		l.Equal(committedValues(l.source, "t"), "1:kept")
+	})
+}
+
+func TestMirror_StopsACopyWithAShorterRetention(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		l.source.Send("t", "expired here")
+		l.create("t")
+		l.awaitCopy("t")
+		l.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "1000")
+		l.Pass(time.Minute)
+		l.Equal(l.verify(false).Loses, "false")
+		l.Contains(l.switchOver(mirrors.Stop{}).Audit, "t-0 has deleted offsets 0 to 0")
+	}, func(_, destination *broker.Config) {
+		destination.Overrides["log.retention.check.interval.ms"] = "10000"
 	})
 }
 

@@ -161,7 +161,6 @@ func TestMirror_RetentionOutrunsIt(t *testing.T) {
 		open := openTransaction(l.source, "x", "t", "cut")
 		l.create("t")
 		l.awaitCopy("t")
-		l.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "-1") // so the copy follows no purge
 		l.pause()
 		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
 		sendEach(l.source, "t", "gone", "kept")

@@ -39,6 +39,9 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 	if m.ExcludeGroups == nil { // otherwise the mirror would set back a group that a command has excluded
 		spec.ExcludeGroups = existing.Spec.ExcludeGroups
 	}
+	if m.FollowPurges == "" { // otherwise the copies would delete records that a command has told them to keep
+		spec.FollowPurges = existing.Spec.FollowPurges
+	}
 	change := mirrors.Change{Spec: &spec}
 	var changed []string
 	if !change.Shows(existing) {

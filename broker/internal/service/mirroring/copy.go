@@ -98,7 +98,10 @@ func (c *partitionCopy) prepare(d *definition.Definition, now time.Duration, now
 	if err != nil {
 		return err
 	}
-	rules := cursor.Rules{Partition: fmt.Sprint(c.partitionID), StartMs: d.Spec.StartMs, Accepted: d.Accepted, Checksums: c.sawDamage}
+	rules := cursor.Rules{
+		Partition: fmt.Sprint(c.partitionID), StartMs: d.Spec.StartMs, Accepted: d.Accepted,
+		FollowPurges: d.Spec.FollowPurges, Checksums: c.sawDamage,
+	}
 	c.cursor = cursor.New(c.stored.Progress, log, rules)
 	c.answeredAt = now
 	return nil
@@ -155,7 +158,7 @@ func (c *partitionCopy) append(batches []byte, nowMs int64) error {
 	return nil
 }
 
-// advanceStart deletes the empty batches before the first copied record, and what the source has purged.
+// advanceStart deletes the empty batches before the first copied record, and follows purges.
 func (c *partitionCopy) advanceStart(now time.Duration) error {
 	var start int64
 	if c.stored.Begun {

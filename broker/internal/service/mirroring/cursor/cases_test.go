@@ -178,7 +178,9 @@ func (s *scene) copy(t *testing.T, d *datadriven.TestData) string {
 	}
 	s.log = s.log[:number(t, d, "keep", int64(len(s.log)))]
 	nowMs, fetches, each, local := number(t, d, "now", 1), number(t, d, "fetches", 30), number(t, d, "each", 100), retention(t, d)
-	c := New(s.stored, s.describeLog(), Rules{Accepted: s.accepted, Checksums: true})
+	var purges string
+	d.MaybeScanArgs(t, "follow", &purges)
+	c := New(s.stored, s.describeLog(), Rules{Accepted: s.accepted, FollowPurges: mirror.Purges(purges), Checksums: true})
 	var words []string
 	for fetches > 0 && c.Next().Kind != Halted {
 		var out []byte

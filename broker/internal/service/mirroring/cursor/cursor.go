@@ -35,9 +35,10 @@ type Log struct {
 
 // Rules are what the operator and the driver ask of a cursor.
 type Rules struct {
-	Partition string   // distinguishes its losses from those of all other partitions
-	StartMs   int64    // as in mirror.Spec
-	Accepted  []string // IDs of losses
+	Partition    string        // distinguishes its losses from those of all other partitions
+	StartMs      int64         // as in mirror.Spec
+	Accepted     []string      // IDs of losses
+	FollowPurges mirror.Purges // as in mirror.Spec
 	// Checksums makes the cursor verify each batch. The log does so anyway, so the driver sets it only after
 	// the log has refused one.
 	Checksums bool

@@ -1,7 +1,10 @@
 package cursor
 
-// A copy follows the source's log start offset. Queues and Kafka Streams delete what they have finished, and
-// set no retention, so their copies would otherwise grow without limit.
+// When a copy follows the source's log start offset. Queues and Kafka Streams delete what they have
+// finished, and set no retention, so their copies would otherwise grow without limit. Any other copy may
+// be the only place that keeps the purged records, so it follows only if the operator asks for that.
+
+import "sluice/internal/mirror"
 
 // Retention says which records a topic keeps. The zero value stands for configs that the source does not show.
 type Retention struct {
@@ -17,6 +20,13 @@ func (r Retention) keepsNoMoreThan(source Retention) bool {
 	within := func(ours, theirs int64) bool { return theirs < 0 || 0 <= ours && ours <= theirs }
 	samePolicy := r.Delete && source.Delete && r.Compact == source.Compact
 	return samePolicy && within(r.Ms, source.Ms) && within(r.Bytes, source.Bytes)
+}
+
+func (c *Cursor) followsPurges(local, source Retention) bool {
+	if c.rules.FollowPurges == mirror.NoPurges || !local.keepsNoMoreThan(source) {
+		return false
+	}
+	return source.Consumed || c.rules.FollowPurges == mirror.AllPurges
 }
 
 // noteStart follows each response of the copy.
@@ -39,7 +49,7 @@ func (c *Cursor) Purged() int64 {
 
 // PurgeTo returns the offset before which the log is to delete its records, or 0.
 func (c *Cursor) PurgeTo(local, source Retention) int64 {
-	if !local.keepsNoMoreThan(source) {
+	if !c.followsPurges(local, source) {
 		return 0
 	}
 	return c.Purged()
@@ -49,7 +59,7 @@ func (c *Cursor) PurgeTo(local, source Retention) int64 {
 func (c *Cursor) Described(local, source Retention, nowMs int64) {
 	// Retention deletes records that no group has finished, so it must not be a possible cause.
 	mayHaveExpired := source.Bytes >= 0 || source.Ms >= 0 && nowMs-c.CaughtUpMs >= source.Ms
-	if !source.Consumed || mayHaveExpired || !local.keepsNoMoreThan(source) {
+	if !source.Consumed || mayHaveExpired || !c.followsPurges(local, source) {
 		c.skip(c.gap)
 		return
 	}

@@ -27,6 +27,7 @@ type definitionFlags struct {
 	topics, exclude []string
 	excludeGroups   []string
 	start, throttle string
+	followPurges    string
 	acls            bool
 }
 
@@ -39,6 +40,8 @@ func (f *definitionFlags) addTo(cmd *cobra.Command) *cobra.Command {
 	flags.StringVar(&f.start, "start", "beginning", "copy only the records from `TIME` on, such as 2026-01-31T15:04:05Z or 2h for two hours ago")
 	flags.StringVar(&f.throttle, "throttle", "0", "copy at most `SIZE` per second, such as 50MB, over all brokers; 0 is no limit")
 	flags.BoolVar(&f.acls, "acls", false, "also copy the ACLs of topics, groups and transactional IDs")
+	flags.StringVar(&f.followPurges, "follow-purges", string(mirror.ConsumedPurges),
+		"delete what the source purges in `WHICH` topics: all, none, or consumed for delete-on-ack queues and repartition topics")
 	f.Add(cmd)
 	return cmd
 }
@@ -56,6 +59,9 @@ func (f *definitionFlags) spec(flags *pflag.FlagSet, spec mirror.Spec) (_ mirror
 	}
 	if flags.Changed("acls") {
 		spec.ACLs = f.acls
+	}
+	if flags.Changed("follow-purges") {
+		spec.FollowPurges = mirror.Purges(f.followPurges)
 	}
 	if flags.Changed("throttle") {
 		spec.BytesPerSecond, err = units.ParseSize(f.throttle)

@@ -150,6 +150,9 @@ func describeSpec(m mirrors.Mirror) string {
 	if m.Spec.StartMs > 0 {
 		text += "; from " + time.UnixMilli(m.Spec.StartMs).Format(time.RFC3339)
 	}
+	if m.Spec.FollowPurges != "" {
+		text += "; purges: " + string(m.Spec.FollowPurges)
+	}
 	if m.Spec.ACLs {
 		text += "; ACLs"
 	}
