@@ -21,8 +21,28 @@ var releaseSource = flag.String("release", "", "run the command scripts of the r
 
 // liftedRefusals has, for each script, the commands that the last release refuses and this build
 // carries out. They are left out, because the rest of the script expects them to have had no effect.
-// Empty it after a release.
-var liftedRefusals = map[string][]string{}
+// So are the listed checks, which depend on such a failure. Empty it after a release.
+var liftedRefusals = map[string][]string{
+	"cli/apply-loss.txtar": {"exits 1 apply topic.yaml", "exits 1 apply default.yaml"},
+	"cli/config-loss.txtar": {
+		"exits 1 config set topic t retention.ms=1d",
+		"exits 1 config delete topic t retention.ms",
+		"exits 1 topic alter t --set retention.ms=1d",
+		"exits 1 config set broker default log.retention.ms=1d",
+		"exits 1 config delete broker default log.retention.ms",
+	},
+	"cli/record-steps.txtar": {
+		"exits 1 copy skus wide --dry-run",
+		`exits 1 consume users -e --group g --filter '.value.email | endswith("example")'`,
+		`stdout '\A1 2 \z'`, // what that failure has left uncommitted
+		`exits 1 copy users real --filter '.value.email | endswith("example")'`,
+		`exits 1 copy users resumed --filter '.value.email | endswith("example")' --resume progress.json`,
+		`exits 1 consume users -e -o csv --column '.value.email | ascii_upcase'`,
+		"exits 1 produce orders hello",
+		"exits 1 copy users same --dry-run",
+		"exits 1 consume pay -e --value-schema-file 2.avsc",
+	},
+}
 
 var (
 	runsCommand  = regexp.MustCompile(`^(\[\S+\] )*(! )?(exec|exits|eventually|dump) `)
@@ -52,9 +72,9 @@ func scriptsIn(t *testing.T, name string) string {
 		}
 		lines := strings.Split(string(script.Comment), "\n")
 		lifted := liftedRefusals[path.Join(name, filepath.Base(file))]
-		for _, command := range lifted {
-			if !mustFail.MatchString(command) || !slices.Contains(lines, command) {
-				t.Fatalf("%s has no refusal %q", file, command)
+		for _, line := range lifted {
+			if !slices.Contains(lines, line) {
+				t.Fatalf("%s has no line %q", file, line)
 			}
 		}
 		script.Comment = []byte(strings.Join(stableLines(lines, lifted), "\n"))
@@ -72,12 +92,12 @@ func stableLines(lines, lifted []string) []string {
 	keepsStdout := false // of the last command
 	for i, line := range lines {
 		switch {
-		case slices.Contains(lifted, line):
+		case mustFail.MatchString(line) && slices.Contains(lifted, line):
 			stable[i] = "exec sluice version" // takes the standard input that was meant for the command
 			keepsStdout = false
 		case runsCommand.MatchString(line):
 			keepsStdout = printsData.MatchString(line) && !printsHelp.MatchString(line)
-		case checksStderr.MatchString(line), checksOutput.MatchString(line) && !keepsStdout:
+		case checksStderr.MatchString(line), checksOutput.MatchString(line) && (!keepsStdout || slices.Contains(lifted, line)):
 			stable[i] = ""
 		}
 	}
@@ -102,7 +122,8 @@ func TestStableLines(t *testing.T) {
 	} {
 		lines, want = append(lines, row[0]), append(want, row[1])
 	}
-	if got := stableLines(lines, []string{"exits 1 consume lifted"}); !slices.Equal(got, want) {
+	// A command that has succeeded stays, even if it is listed.
+	if got := stableLines(lines, []string{"exits 1 consume lifted", "exec sluice topic list"}); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
