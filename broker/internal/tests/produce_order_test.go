@@ -111,7 +111,7 @@ func TestProducerIDs_DifferAfterAStartWithoutData(t *testing.T) {
 }
 
 func TestProducerIDs_StartAtZeroWithKafkasDefaults(t *testing.T) {
-	brokertest.RunWith(t, 1, broker.Config{AutoFormat: true}, func(c *brokertest.Cluster) {
+	brokertest.RunWith(t, 1, broker.Config{AutoFormat: true, Listen: "localhost:9092"}, func(c *brokertest.Cluster) {
 		c.Equal(newSequencer(c).id, "0")
 	})
 }
