@@ -45,6 +45,9 @@ func injectFault(c *Context, in inbound) (Reply, bool) {
 	if rule.DelayMs > 0 {
 		c.delay(rule)
 	}
+	if produce, ok := in.request.(*kmsg.ProduceRequest); ok && (rule.Code != 0 || rule.Drop == fault.DropBefore) {
+		c.noteInjectedRefusals(produce)
+	}
 	if rule.Drop == fault.DropBefore {
 		return c.injection.hangup(), true
 	}
@@ -52,6 +55,21 @@ func injectFault(c *Context, in inbound) (Reply, bool) {
 		return c.throttle(Respond(c.injection.failures), rule.ThrottleMs), true
 	}
 	return Reply{}, false
+}
+
+// noteInjectedRefusals treats the batches that a fault keeps from the handler like those that it refuses.
+// Otherwise the next batch in flight would overtake a producer's first one; see produce_order.go.
+func (c *Context) noteInjectedRefusals(request *kmsg.ProduceRequest) {
+	p := produceCall{handlers: c.handlers, context: c}
+	for i := range request.Topics {
+		t := &request.Topics[i]
+		name := c.handlers.topicLabel(t.Topic, t.TopicID)
+		for _, part := range t.Partitions {
+			if c.injection.Drop == fault.DropBefore || c.injection.Matches(target.Target{Topic: name, Partition: part.Partition}) {
+				p.noteRefusal(t, part.Partition, part.Records, nil)
+			}
+		}
+	}
 }
 
 func (c *Context) delay(rule *fault.Rule) {

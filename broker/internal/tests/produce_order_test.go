@@ -148,6 +148,18 @@ func TestFirstBatch_IsNotOvertakenInARecreatedTopic(t *testing.T) {
 	})
 }
 
+func TestFirstBatch_IsNotOvertakenAfterAnInjectedError(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		s := newSequencer(c)
+		c.CreateTopic("t", 1)
+		c.Must(c.Controls.AddFault(broker.Fault{API: "Produce", Topic: "t", Error: "KAFKA_STORAGE_ERROR", Count: 1}))
+		s.send(1, 0, kerr.KafkaStorageError)
+		s.send(1, 1, kerr.NotEnoughReplicas)
+		s.send(1, 0, nil)
+		s.send(1, 1, nil)
+	})
+}
+
 func TestFirstBatch_AnAbandonedOneCostsOneRetry(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := newSequencer(c)
