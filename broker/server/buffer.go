@@ -3,6 +3,8 @@ package server
 import (
 	"math/bits"
 	"sync"
+	"sync/atomic"
+	"weak"
 )
 
 // Buffer is a byte slice from a pool of size classes.
@@ -15,7 +17,24 @@ const (
 	largestClass  = 27 // 128 MiB, for the largest frame; larger buffers are left to the garbage collector
 )
 
-var pools [largestClass - smallestClass + 1]sync.Pool
+var pools [largestClass - smallestClass]sync.Pool // for all classes but the largest
+
+// lastLargest is the free buffer of the largest class, unless the garbage collector has taken it. A
+// sync.Pool can miss a buffer that it keeps alive, and a node of 256 MiB cannot hold two of these.
+var lastLargest atomic.Pointer[weak.Pointer[Buffer]]
+
+// takeFree returns a free buffer of a class, or nil.
+func takeFree(class int) *Buffer {
+	if class < largestClass {
+		b, _ := pools[class-smallestClass].Get().(*Buffer)
+		return b
+	}
+	last := lastLargest.Swap(nil)
+	if last == nil {
+		return nil
+	}
+	return last.Value()
+}
 
 // NewBuffer returns an empty buffer with room for at least size bytes. It may be grown with append.
 func NewBuffer(size int) *Buffer {
@@ -23,7 +42,8 @@ func NewBuffer(size int) *Buffer {
 	if class > largestClass {
 		return &Buffer{B: make([]byte, 0, size)}
 	}
-	if b, ok := pools[class-smallestClass].Get().(*Buffer); ok {
+	b := takeFree(class)
+	if b != nil {
 		return b
 	}
 	return &Buffer{B: make([]byte, 0, 1<<class)}
@@ -47,5 +67,9 @@ func (b *Buffer) Free() {
 		return
 	}
 	b.B = b.B[: 0 : 1<<class]
+	if class == largestClass {
+		lastLargest.Store(new(weak.Make(b)))
+		return
+	}
 	pools[class-smallestClass].Put(b)
 }

@@ -86,12 +86,12 @@ func (r *Request) releaseMemory() {
 // recycle frees the frame. The caller is the reader before the request is dispatched, and holds
 // Conn.queue afterwards.
 func (r *Request) recycle() {
-	r.releaseMemory()
 	if r.frame != nil {
 		r.frame.Free()
 		r.Body = nil
 	}
 	r.frame = nil
+	r.releaseMemory() // last, or the request that it admits would allocate a second buffer
 }
 
 // Pending returns the handle that completes this request asynchronously.
