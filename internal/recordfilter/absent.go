@@ -2,7 +2,10 @@ package recordfilter
 
 // Most of jq's operations fail on null, but a missing field, a missing key and a tombstone are ordinary
 // data. The lenient form of a query gives null for such an operation, and takes text that spells a
-// number wherever only a number will do. It differs from the strict form only where that fails.
+// number wherever only a number will do. It runs only where the strict form has failed.
+//
+// Such a null stays null through the later functions, sums and comparisons. By jq's rules,
+// `(.date | fromdate) + 60 < now` would match a record without a date.
 
 import (
 	"fmt"
@@ -15,6 +18,7 @@ import (
 const (
 	inputVariable = "$%input"
 	rightVariable = "$%right"
+	otherVariable = "$%other"
 )
 
 // catching runs visit on a part of the query. If try or ? catches its failures, the part stays strict,
@@ -42,11 +46,35 @@ func eachOrNull(left, right, operation *gojq.Query) *gojq.Query {
 	return bind(right, rightVariable, pipe(left, orNull(operation, call(rightVariable))))
 }
 
+// unlessNull returns `if VALUE == null then null else OPERATION end`.
+func unlessNull(value, operation *gojq.Query) *gojq.Query {
+	null := queryOf(&gojq.Term{Type: gojq.TermTypeNull})
+	isNull := &gojq.Query{Left: value, Op: gojq.OpEq, Right: null}
+	return queryOf(&gojq.Term{Type: gojq.TermTypeIf, If: &gojq.If{Cond: isNull, Then: null, Else: operation}})
+}
+
+// hidesNull reports whether an operator would make a value of a null operand, other than by testing for it.
+func hidesNull(q *gojq.Query) bool {
+	testsNull := isLiteral(q.Left, gojq.TermTypeNull) || isLiteral(q.Right, gojq.TermTypeNull)
+	return !testsNull && slices.Contains([]gojq.Operator{gojq.OpAdd, gojq.OpEq, gojq.OpNe, gojq.OpLe, gojq.OpGe}, q.Op)
+}
+
+// operatorOrNull meters an operator so that it gives null if one of the marked operands is null.
+func (m *meterer) operatorOrNull(q *gojq.Query, left, right bool) {
+	operation := &gojq.Query{Left: identity(), Op: q.Op, Right: call(otherVariable)}
+	m.operator(operation)
+	if left {
+		operation = unlessNull(identity(), operation)
+	}
+	if right {
+		operation = unlessNull(call(otherVariable), operation)
+	}
+	*q = *bind(q.Right, otherVariable, pipe(q.Left, operation))
+}
+
 // lenientCall returns the lenient form of q, which is the metered call f.
 func lenientCall(q *gojq.Query, f *gojq.Func, c cost) *gojq.Query {
 	switch {
-	case c == cost{}: // such as select, which accepts null
-		return q
 	case c.numeric:
 		return pipe(call(numericFunction), orNull(q))
 	case (c.values || c.pairs) && len(f.Args) == 1:

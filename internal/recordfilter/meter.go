@@ -22,8 +22,10 @@ func meter(q *gojq.Query, lenient bool) error {
 
 type meterer struct {
 	functions map[string]cost
-	lenient   bool  // the current part of the query gets the rules of absent.go; catching suspends it
-	err       error // the first reason to reject the query
+	lenient   bool // the current part of the query gets the rules of absent.go; catching suspends it
+	// absent means that the part that was metered last may give the null of a lenient operation.
+	absent bool
+	err    error // the first reason to reject the query
 }
 
 func (m *meterer) reject(what string) {
@@ -43,14 +45,29 @@ func (m *meterer) query(q *gojq.Query) {
 	case q.Term != nil:
 		m.term(q.Term)
 	default:
-		byValue := ordersKeyByValue(q) // before the metering hides the path
-		m.query(q.Left)
-		m.query(q.Right)
-		if byValue {
-			q.Left = pipe(q.Left, call(numericFunction))
-		}
-		m.operator(q)
+		m.binary(q)
 	}
+}
+
+func (m *meterer) binary(q *gojq.Query) {
+	byValue := ordersKeyByValue(q) // before the metering hides the path
+	input := m.absent
+	m.query(q.Left)
+	left := m.absent
+	if q.Op != gojq.OpPipe {
+		m.absent = input
+	}
+	m.query(q.Right)
+	right := m.absent
+	if byValue {
+		q.Left = pipe(q.Left, call(numericFunction))
+	}
+	m.absent = right || left && q.Op != gojq.OpPipe && q.Op != gojq.OpAlt
+	if m.absent && hidesNull(q) {
+		m.operatorOrNull(q, left, right)
+		return
+	}
+	m.operator(q)
 }
 
 func (m *meterer) operator(q *gojq.Query) {
@@ -69,6 +86,7 @@ func (m *meterer) operator(q *gojq.Query) {
 	case gojq.OpSub, gojq.OpMul, gojq.OpDiv, gojq.OpMod:
 		if m.lenient {
 			*q = *eachOrNull(q.Left, q.Right, arithmetic(identity(), q.Op, call(rightVariable)))
+			m.absent = true
 		} else {
 			*q = *arithmetic(q.Left, q.Op, q.Right)
 		}
@@ -134,6 +152,7 @@ func (m *meterer) suffix(t *gojq.Term, s *gojq.Suffix) {
 	if m.lenient && computed && !s.Index.IsSlice {
 		element := &gojq.Term{Type: gojq.TermTypeIndex, Index: &gojq.Index{Start: call(rightVariable)}}
 		replace(t, eachOrNull(queryOf(t), s.Index.Start, queryOf(element)))
+		m.absent = true
 		return
 	}
 	if m.lenient && s.Iter { // a missing list has no elements
@@ -189,6 +208,7 @@ func (m *meterer) head(t *gojq.Term) {
 			operand := queryOf(t.Unary.Term)
 			t.Unary.Term = call(numericFunction).Term
 			replace(t, pipe(operand, orNull(queryOf(t))))
+			m.absent = true
 		}
 	case gojq.TermTypeIf:
 		for _, branch := range t.If.Elif {
@@ -236,6 +256,7 @@ func (m *meterer) function(t *gojq.Term) {
 	case len(f.Args) > 1 && f.Name != "any" && f.Name != "all", len(f.Args) > 0 && f.Name == "add":
 		m.reject(fmt.Sprintf("%s/%d", f.Name, len(f.Args)))
 	}
+	input := m.absent
 	for i, arg := range f.Args {
 		m.query(arg)
 		// A function runs once for each value of its argument, so each of them pays for the input.
@@ -251,9 +272,15 @@ func (m *meterer) function(t *gojq.Term) {
 	if c.weight > 0 && !c.values {
 		replace(t, pipe(pay(c.weight), queryOf(t)))
 	}
-	if m.lenient {
-		replace(t, lenientCall(queryOf(t), f, c))
+	if !m.lenient || c == (cost{}) { // such as select and not, which accept null
+		m.absent = input
+		return
 	}
+	replace(t, lenientCall(queryOf(t), f, c))
+	if input && f.Name != "now" { // length would make it 0, and tostring "null"
+		replace(t, unlessNull(identity(), queryOf(t)))
+	}
+	m.absent = true
 }
 
 // patternWeight returns the cost of a regular expression for each byte, which in the worst case is

@@ -33,8 +33,7 @@ var ErrTooExpensive = errors.New("the expression needs too much time or memory")
 
 // Expression is a compiled expression.
 type Expression struct {
-	// lenient defines the results. strict gives the same ones or fails, and runs first because it takes
-	// far fewer instructions, and so can afford larger records.
+	// strict runs first, and lenient only if that fails. It takes far more instructions.
 	strict, lenient *gojq.Code
 
 	direct condition   // equivalent to strict where it decides; nil for most of the language
@@ -81,7 +80,7 @@ func Compile(text string) (*Expression, error) {
 	return e, nil
 }
 
-// compile parses the text anew, because meter rewrites a query in place.
+// compile parses the text again, because meter rewrites a query in place.
 func (e *Expression) compile(text string, lenient bool) (*gojq.Code, error) {
 	query, err := gojq.Parse(text)
 	if err != nil {
