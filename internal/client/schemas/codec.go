@@ -101,6 +101,7 @@ type Codec struct {
 	contexts map[string]string
 
 	trusted        map[Part]bool // set by TrustFile
+	needsRegistry  bool          // set by RequireRegistry
 	registryFailed atomic.Bool   // set by tryWriter
 }
 

@@ -18,6 +18,10 @@ import (
 // run at the same time as other methods.
 func (c *Codec) TrustFile(part Part) { c.trusted[part] = true }
 
+// RequireRegistry makes a failure of the registry an error, instead of reading Avro with a Local that may
+// be another version. It must not run at the same time as other methods.
+func (c *Codec) RequireRegistry() { c.needsRegistry = true }
+
 // NamesSchema reports whether the part of a record has the ID of a schema, before it or in a header.
 func (p Part) NamesSchema(r *kgo.Record) bool {
 	_, _, framed := p.split(r)
@@ -32,7 +36,11 @@ func (c *Codec) decodeLocal(ctx context.Context, r *kgo.Record, part Part, l *Lo
 	var warning string
 	// Avro data without an ID can begin with the bytes of one.
 	if framed && !c.trusted[part] && (part.header(r) != nil || !l.readsWhole(data)) {
-		if decoded, ok := c.tryWriter(ctx, r, part, ref); ok {
+		if c.needsRegistry && l.Type() == schema.Avro {
+			if decoded, err := c.decodeFramed(ctx, r, part); !errors.As(err, new(*RecordError)) {
+				return decoded, err
+			}
+		} else if decoded, ok := c.tryWriter(ctx, r, part, ref); ok {
 			return decoded, nil
 		}
 		if l.Type() == schema.Avro { // the other formats name or number their fields

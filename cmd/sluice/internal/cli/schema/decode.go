@@ -96,7 +96,7 @@ func (f *DecodeFlags) openCodec(d *Decoder, files map[schemas.Part]*schemas.Loca
 	wanted, named := slices.ContainsFunc(d.parts, usesRegistry), f.registry != Flags{}
 	switch {
 	case wanted && d.onlyFiles && !named:
-		d.registry, _ = f.Registry(d.cluster) // the file will do if the saved settings are unusable
+		d.registry = f.registry.openUnasked(d.cluster)
 	case wanted:
 		d.registry, err = f.Registry(d.cluster)
 	case named && f.opened == nil:
@@ -108,6 +108,9 @@ func (f *DecodeFlags) openCodec(d *Decoder, files map[schemas.Part]*schemas.Loca
 	d.codec = schemas.NewCodec(nil)
 	if d.registry != nil {
 		d.codec = schemas.NewCodec(d.registry.Client)
+	}
+	if wanted && (named || !d.onlyFiles && f.registry.isConfigured(d.cluster)) {
+		d.codec.RequireRegistry()
 	}
 	for _, part := range d.parts {
 		d.codec.Use(part, files[part])

@@ -143,6 +143,23 @@ func (f *Flags) Open(cluster *connect.Flags) (*Registry, error) {
 	return open(registry, source, cluster.Timeout, os.Getenv, paired)
 }
 
+// openUnasked is Open for a command that can do without a registry, and returns nil if the settings are
+// unusable. They may be meant for another cluster, whose IDs stand for other schemas, so it always compares.
+func (f *Flags) openUnasked(cluster *connect.Flags) *Registry {
+	registry, source, err := f.target(cluster)
+	if err != nil {
+		return nil
+	}
+	opened, _ := open(registry, source, cluster.Timeout, os.Getenv, cluster)
+	return opened
+}
+
+// isConfigured reports whether a flag, the environment or the context names the registry.
+func (f *Flags) isConfigured(cluster *connect.Flags) bool {
+	_, source, _ := f.target(cluster) // Open reports an error
+	return source != connect.DefaultSource
+}
+
 // OpenOther returns a client of a command's second registry. It takes nothing from the environment,
 // whose secrets are meant for the first. source says what has named it.
 func OpenOther(registry connect.Registry, source string, timeout time.Duration) (*Registry, error) {
