@@ -55,6 +55,15 @@ func TestMirrorForced_AHaltedTopicHoldsNoOffsetsAndIsNamed(t *testing.T) {
 	}
 }
 
+func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.commitBesideHalted(mirror.Gap, skipARecord)
+		l.source.Stop()
+		l.Restart(1)
+		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
+	})
+}
+
 func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.commitBesideHalted(mirror.Gap, skipARecord)

@@ -204,6 +204,22 @@ func TestMirror_StopsACopyWithAShorterRetention(t *testing.T) {
 	})
 }
 
+func TestMirror_StopWaitsForRecordsThatAnInheritedRetentionHasDeleted(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1, "retention.ms=60000")
+		l.source.Send("t", "expired here")
+		l.create("t")
+		l.awaitCopy("t")
+		l.pause()
+		l.source.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "-1")
+		l.Pass(2 * time.Minute)
+		l.resume()
+		l.stopWaitsFor("t-0 has deleted offsets 0 to 0")
+	}, func(_, destination *broker.Config) {
+		destination.Overrides["log.retention.check.interval.ms"] = "10000"
+	})
+}
+
 func TestMirror_BatchAboveSegmentBytes(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "max.message.bytes=9000000")

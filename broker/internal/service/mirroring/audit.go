@@ -136,6 +136,8 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 			continue
 		}
 		topic.SourceReplicas = replicasOf(original)
+		entry := p.entry(t.Topic)
+		own := entry.Rewind != nil || plan.HasOwnRetention(p.localConfigs(t.Name), entry.Configs)
 		for index := range int32(len(original.Partitions)) {
 			log, hasLog := originals[t.Name].Partitions[index]
 			last, hasStable := stable.Lookup(t.Name, index)
@@ -144,7 +146,7 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 				o.Err = cmp.Or(originals[t.Name].Err, unlisted, errUnanswered)
 			}
 			at := plan.Partition{Topic: t.Name, Index: index}
-			topic.Copies = append(topic.Copies, plan.Copy{Original: o, Report: reports[at], Begin: p.entry(t.Topic).Partitions[index].Start, Start: logs[at].Start})
+			topic.Copies = append(topic.Copies, plan.Copy{Original: o, Report: reports[at], Begin: entry.Partitions[index].Start, Start: logs[at].Start, OwnDeletions: own})
 		}
 		if err := p.readUnexpired(ctx, topic); err != nil {
 			topic.Failure = conditionOf(atSource(err))

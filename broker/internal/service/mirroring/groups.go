@@ -184,7 +184,7 @@ func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
 		}
 	})
 	// A halted topic would freeze the offsets of all groups until the operator acts.
-	halted := sortedSet(p.memory.halted)
+	halted := sortedSet(p.stored.Halted)
 	maps.DeleteFunc(ends, func(at plan.Partition, _ int64) bool { return halted(at.Topic) })
 	return ends
 }

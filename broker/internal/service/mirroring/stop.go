@@ -115,7 +115,7 @@ func (p *pass) leftBehind(ctx context.Context) (found []mirror.Finding, _ error)
 		selects = func(string) bool { return true }
 	}
 	due := func(name string) bool { return selects(name) && p.scope.Has(name) && !p.stored.hasMoved(name) }
-	names := slices.Concat(p.memory.uncopied, p.memory.halted)
+	names := slices.Concat(p.memory.uncopied, p.stored.Halted)
 	for key, entry := range p.entries {
 		id, _ := uuid.Parse(key) // only updateTopic makes keys
 		t, exists := p.image.TopicByID(id)

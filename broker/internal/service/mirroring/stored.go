@@ -32,6 +32,9 @@ type storedMirror struct {
 	Fences map[string]int64 `json:"fences,omitempty"`
 	// ACLLook is a recent copy of the ACLs, which tells whether a DENY that the next one meets is new.
 	ACLLook plan.ACLLook `json:"aclLook,omitzero"`
+	// Halted are the topics that waited for the operator when findHalted last looked, sorted. Group
+	// offsets may be ahead of the output in them, so a forced stop names them.
+	Halted []string `json:"halted,omitempty"`
 	// Rejoined means that a switch-over has been undone, so a drill may have left something behind.
 	Rejoined bool `json:"rejoined,omitempty"`
 	// Audit is the last one before the latest switch-over. A forced one has only what the mirror knew to be amiss.
@@ -79,7 +82,8 @@ type storedTopic struct {
 	SourceID uuid.UUID `json:"sourceId"`
 	// Configs are the source's values that the supervisor has last applied.
 	Configs map[string]string `json:"configs,omitempty"`
-	// Rewind is set before the topic is marked as rewinding, and means nothing in other phases.
+	// Rewind is set before the topic is marked as rewinding. In other phases it only shows that the log
+	// has had a history of its own.
 	Rewind *rewindPlan `json:"rewind,omitempty"`
 	// Each partition is its leader's.
 	Partitions map[int32]storedPartition `json:"partitions,omitempty"`

@@ -88,7 +88,6 @@ func (s *Supervisors) replace(name string, next *supervisor) {
 		next.memory.written = old.memory.written
 		next.memory.seen = old.memory.seen
 		next.memory.uncopied = old.memory.uncopied
-		next.memory.halted = old.memory.halted
 		next.memory.logged = old.memory.logged
 	}
 	s.mu.Lock()

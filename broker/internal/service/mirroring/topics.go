@@ -58,12 +58,21 @@ func (p *pass) copyTopics(ctx context.Context) {
 
 // findHalted follows copyTopics, whose problems it reads.
 func (p *pass) findHalted(ctx context.Context) {
-	if !p.memory.checkpoints.Waiting() && len(p.memory.halted) == 0 { // spares every broker a report
+	if !p.memory.checkpoints.Waiting() && len(p.stored.Halted) == 0 { // spares every broker a report
 		return
 	}
 	status, err := mirrors.Describe(ctx, p.local, p.name)
+	if !p.check(localSubject, err) {
+		return
+	}
+	halted := plan.Halted(p.found.problems, status.Partitions)
+	if slices.Equal(halted, p.stored.Halted) {
+		return
+	}
+	// After a restart without the source, no pass could find these topics again.
+	stored, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.Halted = halted })
 	if p.check(localSubject, err) {
-		p.memory.halted = plan.Halted(p.found.problems, status.Partitions)
+		p.stored = stored
 	}
 }
 

@@ -29,6 +29,15 @@ type Copy struct {
 	// Unexpired is the source's first offset that its retention still covers, or -1 if that is unknown. It is
 	// set only if the copy has Deleted any.
 	Unexpired int64
+	// OwnDeletions means that the operator accounts for what the copy has Deleted: it has a retention of its
+	// own, or was once an ordinary topic, which clients could purge.
+	OwnDeletions bool
+}
+
+// HasOwnRetention reports whether the operator has changed what a copy keeps. applied are the source's
+// configs, as the mirror has last set them.
+func HasOwnRetention(local, applied map[string]string) bool {
+	return slices.ContainsFunc([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, func(key string) bool { return local[key] != applied[key] })
 }
 
 // Deleted returns the offsets that the source has, and that this cluster has deleted. It may be empty.
@@ -124,12 +133,15 @@ func (c Copy) findings(subject string) (found []mirror.Finding) {
 	if c.Original.Err == nil && c.Original.Start < c.Begin {
 		found = append(found, mirror.LeftOut.Found(subject, "lacks offsets %s, from before the start time", mirror.Range{From: c.Original.Start, To: c.Begin}))
 	}
-	// Only a retention or a purge that the operator has asked for deletes records here, so no stop waits
-	// for them. Those that have expired on both clusters are not even a difference.
+	// The clusters delete expired records at different times, which loses nothing.
 	switch deleted := c.Deleted(); {
 	case deleted.From >= deleted.To:
 	case c.Unexpired < 0:
 		found = append(found, mirror.Different.Found(subject, "has deleted offsets %s, which the source still has", deleted))
+	case c.Unexpired < deleted.To && !c.OwnDeletions: // as by a retention that the source has raised since
+		deleted.From = max(deleted.From, c.Unexpired)
+		found = append(found, mirror.Missing.Found(subject, "has deleted offsets %s, which the source retains: to copy them again, "+
+			"delete the topic here", deleted).Losing("deleted"))
 	case c.Unexpired < deleted.To:
 		deleted.From = max(deleted.From, c.Unexpired)
 		found = append(found, mirror.Different.Found(subject, "has deleted offsets %s, which the source retains", deleted))

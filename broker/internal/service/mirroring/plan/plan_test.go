@@ -412,6 +412,7 @@ func (s *script) records() []string {
 // auditTopic has a source that ends at offset 10.
 func (s *script) auditTopic() []string {
 	c := Copy{Original: Original{Stable: 10, End: 10}, Begin: number(s.arg("begin")), Start: number(s.arg("start")), Unexpired: number(s.arg("unexpired"))}
+	c.OwnDeletions = s.HasArg("own-deletions")
 	c.Report = mirror.Partition{Condition: mirror.State(s.arg("state")).Because("why"), End: number(s.arg("end"))}
 	if s.HasArg("open") {
 		c.Original.Stable = 9
@@ -477,5 +478,15 @@ func TestOnlyHere_NamesTheLongestCommandWhole(t *testing.T) {
 func TestFewOf_CountsNothingIfAllAreListed(t *testing.T) {
 	if found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers)); len(found) != listedLeftovers {
 		t.Error(found)
+	}
+}
+
+func TestHasOwnRetention(t *testing.T) {
+	for key, want := range map[string]bool{"retention.ms": true, "retention.bytes": true, "cleanup.policy": true, "segment.ms": false} {
+		local := KeepEverything()
+		local[key] = "1"
+		if got := HasOwnRetention(local, KeepEverything()); got != want {
+			t.Errorf("with another %s: %t", key, got)
+		}
 	}
 }
