@@ -25,6 +25,8 @@ type Broker interface {
 	// Pause stops the process from running, and Resume lets it go on.
 	Pause()
 	Resume()
+	// Erase removes the data of a broker that has ended.
+	Erase()
 }
 
 // Kafka is Apache Kafka in one process, broker and controller, with a directory that outlives it.
@@ -32,6 +34,9 @@ type Kafka struct {
 	*Program
 	// Config is its server.properties, and Address where WaitReady connects to it.
 	Config, Address string
+
+	dataDir       string
+	formatCommand []string
 }
 
 // NewKafka formats a single node of Apache Kafka on free loopback ports, as the script at the path given assembles it. properties are lines added to
@@ -61,20 +66,36 @@ func NewKafkaCluster(t testing.TB, script string, l Layout) []*Kafka {
 	var nodes []*Kafka
 	for i, host := range l.Hosts {
 		dir := t.TempDir()
-		config := filepath.Join(dir, "server.properties")
-		if err := os.WriteFile(config, []byte(l.properties(i+1, filepath.Join(dir, "data"))), 0o644); err != nil {
+		config, dataDir := filepath.Join(dir, "server.properties"), filepath.Join(dir, "data")
+		if err := os.WriteFile(config, []byte(l.properties(i+1, dataDir)), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		format := StartProgram(t, Program{Name: "format", Command: append([]string{script, "tool", "storage", "format"}, l.format(i+1, config)...)})
-		if code := format.Wait(5 * time.Minute); code != 0 {
-			t.Fatalf("format for Apache Kafka: exit code %d\n%s", code, format.Output())
-		}
-		nodes = append(nodes, &Kafka{
+		k := &Kafka{
 			Address: host.Broker(), Config: config,
 			Program: NewProgram(t, Program{Name: fmt.Sprintf("Apache Kafka %d", i+1), Command: []string{script, "tool", "server", config}}),
-		})
+			dataDir: dataDir, formatCommand: append([]string{script, "tool", "storage", "format"}, l.format(i+1, config)...),
+		}
+		k.format()
+		nodes = append(nodes, k)
 	}
 	return nodes
+}
+
+func (k *Kafka) format() {
+	k.t.Helper()
+	format := StartProgram(k.t, Program{Name: "format", Command: k.formatCommand})
+	if code := format.Wait(5 * time.Minute); code != 0 {
+		k.t.Fatalf("format for Apache Kafka: exit code %d\n%s", code, format.Output())
+	}
+}
+
+// Erase implements Broker. It formats the directory again, with the same cluster ID.
+func (k *Kafka) Erase() {
+	k.t.Helper()
+	if err := os.RemoveAll(k.dataDir); err != nil {
+		k.t.Fatal(err)
+	}
+	k.format()
 }
 
 // Stop asks the broker to end, and waits until it has.
@@ -100,5 +121,13 @@ func (k *Kafka) WaitReady() {
 
 // Bootstrap implements Broker.
 func (p *Process) Bootstrap() string { return p.Address }
+
+// Erase implements Broker. A broker without a server.properties formats the directory at its next start.
+func (p *Process) Erase() {
+	p.t.Helper()
+	if err := os.RemoveAll(p.DataDir); err != nil {
+		p.t.Fatal(err)
+	}
+}
 
 var _, _ Broker = (*Kafka)(nil), (*Process)(nil)

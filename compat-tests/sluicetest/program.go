@@ -16,6 +16,8 @@ type Program struct {
 	Dir     string
 	Command []string
 	Env     []string
+	// Stdin and Stdout, if set, connect the process to the test. Output then has only its standard error.
+	Stdin, Stdout *os.File
 
 	t      testing.TB
 	cmd    *exec.Cmd
@@ -53,6 +55,12 @@ func (p *Program) Launch() {
 	p.cmd = exec.Command(p.Command[0], p.Command[1:]...)
 	p.cmd.Dir, p.cmd.Env = p.Dir, append(os.Environ(), p.Env...)
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.out
+	if p.Stdin != nil {
+		p.cmd.Stdin = p.Stdin
+	}
+	if p.Stdout != nil {
+		p.cmd.Stdout = p.Stdout
+	}
 	p.cmd.WaitDelay = time.Second // a child of it may keep the output open
 	if err := p.cmd.Start(); err != nil {
 		p.t.Fatalf("start %s: %v", p.Name, err)
