@@ -56,10 +56,15 @@ func java(version, slf4j, codecs string) client {
 
 // javaTransactions is the exactly-once job of Transactions.java, which begins after the smoke job of that version has installed the client.
 func javaTransactions(version, slf4j string) client {
+	return javaProgram("java-transactions-"+version, "Transactions", version, slf4j)
+}
+
+// javaProgram runs another class than Smoke.
+func javaProgram(name, class, version, slf4j string) client {
 	c := java(version, slf4j, "")
-	c.name = "java-transactions-" + version
-	c.install[2] += `; [ "$out/Transactions.class" -nt Transactions.java ] || javac -nowarn -cp "$out/*" -d "$out" Transactions.java 2>&1`
-	c.command[len(c.command)-1] = "Transactions"
+	c.name = name
+	c.install[2] += strings.ReplaceAll(`; [ "$out/CLASS.class" -nt CLASS.java ] || javac -nowarn -cp "$out/*" -d "$out" CLASS.java 2>&1`, "CLASS", class)
+	c.command[len(c.command)-1] = class
 	return c
 }
 
@@ -133,7 +138,7 @@ func reference() string {
 func TestSmoke(t *testing.T) {
 	at := bootstrap(t)
 	for _, name := range asked() {
-		if !slices.ContainsFunc(matrix, func(c client) bool { return c.name == name }) {
+		if name != "events" && !slices.ContainsFunc(matrix, func(c client) bool { return c.name == name }) {
 			t.Errorf("SMOKE_ONLY names %s, which is not in the matrix", name)
 		}
 	}

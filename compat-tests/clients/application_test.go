@@ -1,0 +1,249 @@
+package clients
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+// libraries are the programs of TestEvents. Each has an idempotent producer and a read_committed
+// group consumer of one topic, and never replaces them. Timeouts and retries are the library's defaults.
+//
+// A program gets BOOTSTRAP, TOPIC, PARTITIONS and optionally TRANSACTIONAL_ID in its environment.
+// It prints "read KEY" for each record that it consumes. It reads these commands from its standard
+// input, and prints "ok" or "failed REASON" when one has completed:
+//
+//	send FIRST COUNT BYTES   random values with the keys from FIRST on, each to partition KEY % PARTITIONS
+//	begin, commit, abort     a transaction
+var libraries = []client{
+	javaProgram("java", "Events", "4.4.0", "1.7.36"),
+	installedAs("confluent-kafka", "librdkafka", "confluent_events.py"),
+	goProgram("franz-go"),
+	goProgram("sarama"),
+	installedAs("kafkajs", "kafkajs", "events.js"),
+	installedAs("aiokafka", "aiokafka", "aiokafka_events.py"),
+}
+
+// installedAs returns a client that runs a script with the installation of a row of the matrix.
+func installedAs(row, name, script string) client {
+	c := matrix[slices.IndexFunc(matrix, func(c client) bool { return c.name == row })]
+	c.name, c.command = name, []string{c.command[0], script}
+	return c
+}
+
+func goProgram(name string) client {
+	return client{name: name, install: []string{"go", "build", "-buildvcs=false", "-o", "out/", "./golang"}, command: []string{"out/golang", name}}
+}
+
+// patience is how long a client may take before it counts as stopped. It exceeds the libraries'
+// request and session timeouts.
+const patience = 2 * time.Minute
+
+var errNoReply = errors.New("no reply")
+
+// An application is a running program of libraries. Its name is also that of its topic and group.
+// One goroutine at a time may use it.
+type application struct {
+	*sluicetest.Program
+	t       *testing.T
+	input   *os.File
+	replies chan error // holds the reply to the last command
+	read    sync.Map   // the keys that the consumer has printed
+
+	transactional bool
+	// allowed is the outcome on Kafka. It is empty before the event, and while recording.
+	allowed outcome
+	// hung is set once a command gets no reply. A late reply would be taken for the next command's.
+	hung    bool
+	nextKey int
+	// The log must have each key of acknowledged, and no key of withdrawn, which were rejected or
+	// aborted. The keys of other failed writes are in neither.
+	acknowledged, withdrawn []string
+	outcome                 outcome // the symptoms so far
+}
+
+func startApplication(t *testing.T, c client, bootstrap []string, e event) *application {
+	stdin, input, err := os.Pipe()
+	check(t, err)
+	defer stdin.Close()
+	output, stdout, err := os.Pipe()
+	check(t, err)
+	defer stdout.Close()
+	t.Cleanup(func() { input.Close() })
+
+	env := []string{"BOOTSTRAP=" + strings.Join(bootstrap, ","), "TOPIC=" + c.name, fmt.Sprint("PARTITIONS=", e.partitions)}
+	if e.transactional {
+		env = append(env, "TRANSACTIONAL_ID="+c.name)
+	}
+	a := &application{t: t, input: input, replies: make(chan error, 1), transactional: e.transactional}
+	a.Program = sluicetest.StartProgram(t, sluicetest.Program{Name: c.name, Dir: c.dir, Command: c.command, Env: env, Stdin: stdin, Stdout: stdout})
+	go a.listen(output)
+	return a
+}
+
+func (a *application) listen(output *os.File) {
+	defer output.Close()
+	for lines := bufio.NewScanner(output); lines.Scan(); {
+		switch word, rest, _ := strings.Cut(lines.Text(), " "); word {
+		case "read":
+			a.read.Store(rest, true)
+		case "ok":
+			a.replies <- nil
+		case "failed":
+			a.replies <- errors.New(rest)
+		}
+	}
+}
+
+// limit returns how long the test waits before it notes a stop. An allowed stop needs no certainty.
+func (a *application) limit(stop symptom) time.Duration {
+	if slices.Contains(a.allowed, stop) {
+		return 3 * time.Second
+	}
+	return patience
+}
+
+// do runs commands until one fails.
+func (a *application) do(commands ...string) error {
+	if a.hung {
+		return errNoReply
+	}
+	for _, command := range commands {
+		if _, err := fmt.Fprintln(a.input, command); err != nil {
+			return err
+		}
+		select {
+		case err := <-a.replies:
+			if err != nil {
+				return fmt.Errorf("%s: %w", command, err)
+			}
+		case <-time.After(a.limit(producerStops)):
+			a.hung = true
+			return fmt.Errorf("%s: %w", command, errNoReply)
+		}
+	}
+	return nil
+}
+
+// newRecords returns unused keys, and the command that sends them.
+func (a *application) newRecords(count, bytes int) (keys []string, send string) {
+	send = fmt.Sprintf("send %d %d %d", a.nextKey, count, bytes)
+	for range count {
+		keys = append(keys, fmt.Sprint(a.nextKey))
+		a.nextKey++
+	}
+	return keys, send
+}
+
+// write produces valid records, and reports whether all were acknowledged.
+func (a *application) write(count, bytes int) bool {
+	keys, send := a.newRecords(count, bytes)
+	commands := []string{send}
+	if a.transactional {
+		commands = []string{"begin", send, "commit"}
+	}
+	if err := a.do(commands...); err != nil {
+		a.note(writeFails, err)
+		return false
+	}
+	a.acknowledged = append(a.acknowledged, keys...)
+	return true
+}
+
+// keepWriting notes a stop unless three more writes succeed.
+func (a *application) keepWriting(count int) {
+	deadline := time.Now().Add(a.limit(producerStops))
+	backoff := 100 * time.Millisecond
+	for successes := 0; successes < 3; {
+		switch ok := a.write(count, smallValue); {
+		case ok:
+			successes++
+		case a.hung || time.Now().Add(backoff).After(deadline):
+			a.note(producerStops, fmt.Sprint(successes, " writes have succeeded"))
+			return
+		default:
+			time.Sleep(backoff)
+			backoff *= 2
+		}
+	}
+}
+
+// awaitRead notes a stop unless the consumer reads the keys.
+func (a *application) awaitRead(keys []string) {
+	deadline := time.Now().Add(a.limit(consumerStops))
+	for _, key := range keys {
+		for !a.hasRead(key) {
+			if time.Now().After(deadline) {
+				a.note(consumerStops, "it has not read key "+key)
+				return
+			}
+			time.Sleep(20 * time.Millisecond)
+		}
+	}
+}
+
+func (a *application) hasRead(key string) bool {
+	_, ok := a.read.Load(key)
+	return ok
+}
+
+// audit compares what the application has reported with how often the log has each key.
+func (a *application) audit(log map[string]int) {
+	for _, key := range a.acknowledged {
+		if log[key] == 0 {
+			a.note(recordLost, key)
+		}
+	}
+	for _, key := range a.withdrawn {
+		if log[key] > 0 || a.hasRead(key) {
+			a.note(withdrawnVisible, key)
+		}
+	}
+	for key, copies := range log {
+		if copies > 1 {
+			a.note(recordDuplicated, key)
+		}
+		if !a.hasRead(key) {
+			a.note(recordUnread, key)
+		}
+	}
+}
+
+func TestAudit(t *testing.T) {
+	for want, log := range map[symptom]map[string]int{
+		recordLost:       {},
+		recordDuplicated: {"acknowledged": 2},
+		recordUnread:     {"acknowledged": 1, "failed": 1},
+		withdrawnVisible: {"acknowledged": 1, "aborted": 1},
+	} {
+		a := &application{Program: &sluicetest.Program{}, t: t, acknowledged: []string{"acknowledged"}, withdrawn: []string{"aborted"}}
+		a.read.Store("acknowledged", true)
+		a.audit(log)
+		if !slices.Contains(a.outcome, want) {
+			t.Errorf("the log %v gives %v, want %s", log, a.outcome, want)
+		}
+	}
+}
+
+// note adds a symptom to the outcome, and logs its first occurrence.
+func (a *application) note(s symptom, detail any) {
+	if !slices.Contains(a.outcome, s) {
+		a.outcome = append(a.outcome, s)
+		a.t.Logf("%s: %s: %v", a.Name, s, detail)
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

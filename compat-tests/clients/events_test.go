@@ -1,0 +1,186 @@
+package clients
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var (
+	allEvents = flag.Bool("all-events", false, "TestEvents also runs the long events")
+	record    = flag.Bool("record", false, "TestEvents runs against Kafka, and adds the outcomes to "+outcomesFile)
+)
+
+// An event is something ordinary that happens while applications run.
+type event struct {
+	name          string
+	happen        func(*deployment)
+	long          bool               // it runs only with -all-events
+	cluster       bool               // three nodes, in place of one development broker
+	under         []string           // the command that runs the development broker, if any
+	transactional bool               // the producers write in transactions
+	partitions    int                // of each topic; 3 by default
+	configs       map[string]*string // of each topic
+}
+
+var events = []event{
+	{name: "restart", happen: restart},
+	{name: "restart-without-data", happen: restartWithoutData},
+	{name: "recreated-topic", happen: recreateTopics},
+	{name: "emptied-topic", happen: emptyTopics},
+	{name: "rejected-record", happen: sendLargeRecord, configs: map[string]*string{"max.message.bytes": new("100000")}},
+	{name: "abort", happen: abort, transactional: true},
+	{name: "crash", happen: crash, long: true},
+	{name: "all-nodes-stop", happen: restart, long: true, cluster: true},
+	{name: "broker-pause", happen: pauseBroker, long: true},
+	{name: "client-pause", happen: pauseClients, long: true},
+	{name: "backlog", happen: backlog, long: true, partitions: 100, under: smallContainer},
+}
+
+const smallValue = 100 // bytes
+
+// TestEvents checks that no event gives a long-lived client a symptom that it does not have on Kafka.
+func TestEvents(t *testing.T) {
+	skipUnasked(t, "events")
+	for _, c := range libraries {
+		install(t, c)
+	}
+	kafka := loadOutcomes(t)
+	for _, e := range events {
+		if e.long && !*allEvents {
+			continue
+		}
+		e.partitions = cmp.Or(e.partitions, 3)
+		t.Run(e.name, func(t *testing.T) {
+			t.Parallel()
+			d := deploy(t, e)
+			if !*record {
+				for _, a := range d.applications {
+					a.allowed = kafka.get(t, e.name, a.Name)
+				}
+			}
+			e.happen(d)
+			d.examine()
+			for _, a := range d.applications {
+				if *record {
+					kafka.add(t, e.name, a.Name, a.outcome)
+				} else if slices.ContainsFunc(a.outcome, func(s symptom) bool { return !slices.Contains(a.allowed, s) }) {
+					t.Errorf("%s has %v, but on Kafka only %v", a.Name, a.outcome, a.allowed)
+				}
+			}
+		})
+	}
+}
+
+func restart(d *deployment) {
+	d.stopBrokers()
+	d.startBrokers()
+}
+
+func restartWithoutData(d *deployment) {
+	d.stopBrokers()
+	d.replaceTopics(func() {
+		d.brokers[0].Erase()
+		d.startBrokers()
+		d.createTopics()
+		// Other producers come first. If the broker counts from 0 again, they get the applications' IDs.
+		for range 3 * len(libraries) {
+			d.markEnd(otherTopic)
+		}
+	})
+}
+
+func recreateTopics(d *deployment) {
+	d.replaceTopics(func() {
+		d.withClient(func(ctx context.Context, cl *kgo.Client) error {
+			deleted, err := kadm.NewClient(cl).DeleteTopics(ctx, d.topics...)
+			return errors.Join(err, deleted.Error())
+		})
+		d.createTopics()
+	})
+}
+
+func emptyTopics(d *deployment) {
+	ends := d.awaitLeaders()
+	d.withClient(func(ctx context.Context, cl *kgo.Client) error {
+		deleted, err := kadm.NewClient(cl).DeleteRecords(ctx, ends.Offsets())
+		return errors.Join(err, deleted.Error())
+	})
+	d.each(func(a *application) { a.acknowledged = nil })
+}
+
+// sendLargeRecord sends a record that is within the limit of each library, but not of the topic.
+func sendLargeRecord(d *deployment) {
+	d.each(func(a *application) {
+		keys, send := a.newRecords(1, 200_000)
+		a.withdrawn = keys
+		if err := a.do(send); err == nil {
+			d.t.Errorf("%s got no error for the large record", a.Name)
+		}
+	})
+}
+
+func abort(d *deployment) {
+	d.each(func(a *application) {
+		keys, send := a.newRecords(d.partitions, smallValue)
+		a.withdrawn = keys
+		if err := a.do("begin", send, "abort"); err != nil {
+			a.note(writeFails, err)
+		}
+	})
+}
+
+// crash kills the broker while the producers wait for its responses.
+func crash(d *deployment) {
+	d.stallWrites(d.partitions, smallValue, time.Second, func() {
+		d.brokers[0].Kill()
+		d.startBrokers()
+	})
+}
+
+// pauseBroker outlasts the request timeout of most libraries, so the broker gets their batches twice.
+func pauseBroker(d *deployment) {
+	d.stallWrites(d.partitions, smallValue, 35*time.Second, d.brokers[0].Resume)
+}
+
+// pauseClients outlasts the session timeout of every library.
+func pauseClients(d *deployment) {
+	d.each((*application).Pause)
+	time.Sleep(50 * time.Second)
+	d.each((*application).Resume)
+}
+
+// backlog gives each producer nearly a megabyte for each partition. With so few records, franz-go
+// buffers them all before it sends any, and then sends one request of 90 MB.
+func backlog(d *deployment) {
+	d.stallWrites(d.partitions, 900_000, 5*time.Second, d.brokers[0].Resume)
+}
+
+// stallWrites has each application write to a paused broker, and calls end after the duration.
+func (d *deployment) stallWrites(count, bytes int, duration time.Duration, end func()) {
+	d.brokers[0].Pause()
+	var writes sync.WaitGroup
+	defer writes.Wait()
+	for _, a := range d.applications {
+		writes.Go(func() { a.write(count, bytes) })
+	}
+	time.Sleep(duration)
+	end()
+}
+
+// replaceTopics pauses the applications during replace. Otherwise, a race would decide whether a
+// client sees its topic missing, and some then wait minutes for their next metadata refresh.
+func (d *deployment) replaceTopics(replace func()) {
+	d.each((*application).Pause)
+	replace()
+	d.each((*application).Resume)
+	d.each(func(a *application) { a.acknowledged = nil })
+}

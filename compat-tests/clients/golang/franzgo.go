@@ -1,0 +1,37 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func startFranzGo() commands {
+	ctx := context.Background()
+	consumer := must(kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+	go func() {
+		for {
+			fetches := consumer.PollFetches(ctx)
+			fetches.EachError(func(_ string, _ int32, err error) { log.Print(err) })
+			fetches.EachRecord(func(r *kgo.Record) { fmt.Println("read", string(r.Key)) })
+		}
+	}()
+
+	options := []kgo.Opt{kgo.SeedBrokers(bootstrap...), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	if transactionalID != "" {
+		options = append(options, kgo.TransactionalID(transactionalID))
+	}
+	producer := must(kgo.NewClient(options...))
+	newRecord := func(partition int32, key, value []byte) *kgo.Record {
+		return &kgo.Record{Topic: topic, Partition: partition, Key: key, Value: value}
+	}
+	return commands{
+		"send":   func() error { return producer.ProduceSync(ctx, scanRecords(newRecord)...).FirstErr() },
+		"begin":  producer.BeginTransaction,
+		"commit": func() error { return producer.EndTransaction(ctx, kgo.TryCommit) },
+		"abort":  func() error { return producer.EndTransaction(ctx, kgo.TryAbort) },
+	}
+}

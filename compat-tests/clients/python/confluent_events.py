@@ -1,0 +1,57 @@
+"""The librdkafka application of TestEvents. application_test.go describes its input and output."""
+import os
+import sys
+import threading
+
+from confluent_kafka import Consumer, KafkaException, Producer
+
+BOOTSTRAP, TOPIC = os.environ["BOOTSTRAP"], os.environ["TOPIC"]
+TRANSACTIONAL_ID = os.environ.get("TRANSACTIONAL_ID")
+PARTITIONS = int(os.environ["PARTITIONS"])
+
+
+def report(line):
+    os.write(1, f"{line}\n".encode())  # print would mix the lines of the two threads
+
+
+def consume():
+    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": TOPIC, "auto.offset.reset": "earliest"})
+    consumer.subscribe([TOPIC])
+    while True:
+        message = consumer.poll(1)
+        if message is None:
+            continue
+        if message.error():
+            print(message.error(), file=sys.stderr)
+        else:
+            report(f"read {message.key().decode()}")
+
+
+def send(first, count, size):
+    results = []
+    for key in range(first, first + count):
+        producer.produce(TOPIC, os.urandom(size), str(key), key % PARTITIONS, lambda error, _: results.append(error))
+    while len(results) < count:
+        producer.poll(1)
+    for error in results:
+        if error:
+            raise KafkaException(error)
+
+
+producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "transactional.id": TRANSACTIONAL_ID})
+if TRANSACTIONAL_ID:
+    producer.init_transactions()
+threading.Thread(target=consume, daemon=True).start()
+commands = {
+    "send": send,
+    "begin": producer.begin_transaction,
+    "commit": producer.commit_transaction,
+    "abort": producer.abort_transaction,
+}
+for line in sys.stdin:
+    name, *arguments = line.split()
+    try:
+        commands[name](*map(int, arguments))
+        report("ok")
+    except Exception as error:
+        report(f"failed {error!r}")
