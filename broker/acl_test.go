@@ -16,9 +16,9 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/broker/internal/wire/apitest"
-	"sluice/broker/internal/wire/codec"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/broker/wire/codec"
 	"sluice/internal/brokertest"
 )
 

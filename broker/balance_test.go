@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/balance"
+	"sluice/internal/addon/doctor/health"
+	queues "sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
-	queues "sluice/internal/client/queue"
+	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/adminport"
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/testctl"
-	"sluice/broker/internal/web/adminport"
+	"sluice/internal/broker/node/feature"
 	"sluice/replication/metadata"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	queueclient "sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	queueclient "sluice/internal/client/queue"
 	"sluice/protocol/record"
 )
 

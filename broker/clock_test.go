@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/memnet"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
 )
 
 // TestClock_DrivesDataTimers advances only the injected clock. Retention, offset expiry and the

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/health"
+	"sluice/internal/addon/doctor/health"
 	"sluice/storage/checkpoint"
 )
 

@@ -13,14 +13,14 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/console/demo"
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/node/listener"
-	"sluice/broker/internal/security/authn"
 	"sluice/broker/memnet"
 	"sluice/broker/ssl"
-	"sluice/internal/clock"
+	"sluice/internal/addon/console/demo"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/node/listener"
+	"sluice/internal/broker/security/authn"
 	"sluice/storage/vfs"
 )
 

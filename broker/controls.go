@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"sluice/broker/internal/testctl"
-	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/snapshot"
-	"sluice/broker/internal/testctl/trace"
+	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/trace"
 )
 
 // Controls lets a test inject faults, stop and isolate nodes, advance the clock, save and restore

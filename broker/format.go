@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/node/datadir"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/node/datadir"
 	"sluice/storage/vfs"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 	"sluice/storage/vfs"
 )
 

@@ -18,11 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/wire/apitest"
-	"sluice/internal/acl"
+	"sluice/internal/addon/doctor/health"
+	queues "sluice/internal/addon/queue"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
-	queues "sluice/internal/client/queue"
 	"sluice/internal/client/quorum"
 )
 

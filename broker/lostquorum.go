@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/node/rescue"
+	"sluice/internal/addon/recovery/rescue"
+	"sluice/internal/broker/node"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )

@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/node/datadir"
 	"sluice/broker/internal/testctl/links"
 	"sluice/broker/ssl"
+	"sluice/internal/broker/node/datadir"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/checkpoint"

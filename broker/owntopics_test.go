@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 // changeConfigs returns the error and the message for an incremental or a replacing change.

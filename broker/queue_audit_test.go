@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 	"sluice/storage/vfs"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/addon/queue"
+	"sluice/internal/contract/queuewire"
 	"sluice/storage/vfs"
 )
 

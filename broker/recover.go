@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/broker/internal/node/rescue"
-	"sluice/internal/client/recovery/plan"
+	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/addon/recovery/rescue"
 )
 
 // NodeRecovery is the part of `sluice recover` that reads and changes one node's disks. Programs should run

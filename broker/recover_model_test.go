@@ -23,9 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/recovery"
-	"sluice/internal/client/recovery/plan"
-	"sluice/internal/owntopic"
+	"sluice/internal/addon/recovery"
+	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/contract/owntopic"
 )
 
 var (

@@ -15,9 +15,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/bucket/backup"
-	"sluice/internal/client/recovery"
-	"sluice/internal/client/recovery/plan"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/recovery"
+	"sluice/internal/addon/recovery/plan"
 	"sluice/storage/checkpoint"
 )
 

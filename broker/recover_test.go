@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/recovery"
+	"sluice/internal/addon/recovery/plan"
 	"sluice/internal/client/quorum"
-	"sluice/internal/client/recovery"
-	"sluice/internal/client/recovery/plan"
-	"sluice/internal/idepoch"
+	"sluice/internal/contract/idepoch"
 	"sluice/storage/checkpoint"
 )
 

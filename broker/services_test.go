@@ -10,8 +10,8 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
 )
 
 // runners returns the brokers, among those given, on which each background service works.

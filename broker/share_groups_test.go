@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/broker/internal/share/delivery"
+	"sluice/internal/broker/share/delivery"
 	"sluice/internal/brokertest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share/delivery"
+	"sluice/internal/broker/share/delivery"
 	"sluice/internal/brokertest"
 )
 

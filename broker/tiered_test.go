@@ -23,8 +23,8 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
 )
 
 // tierLab is a lab whose topic "t" has one tiered partition with tiny segments.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/broker"
+	"sluice/internal/auth/oauth"
 	"sluice/internal/brokertest"
-	"sluice/internal/oauth"
 )
 
 func startWithLogins(t *testing.T, overrides map[string]string) *brokertest.Cluster {

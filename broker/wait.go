@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/records/await"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/recordfilter"
+	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/client"
-	"sluice/internal/client/await"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/schemas"
-	"sluice/internal/recordfilter"
 )
 
 // WaitForGroup returns once a group has committed every record of its topics. If ctx ends first, the

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/web"
+	"sluice/internal/broker/web"
 )
 
 // bodyBytes limits the bodies outside Options.API. A login may carry an access token of 64 KiB.

@@ -10,7 +10,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/broker/internal/backend"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"

@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/backend"
-	"sluice/internal/electwire"
+	"sluice/internal/broker/backend"
+	"sluice/internal/contract/electwire"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -8,7 +8,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // OffsetCommit, versions 0 to 10.

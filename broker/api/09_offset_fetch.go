@@ -8,7 +8,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // OffsetFetch, versions 0 to 10. Version 0, which read ZooKeeper, is served like version 1.

@@ -9,9 +9,9 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/broker/internal/sharestate"
-	"sluice/internal/acl"
-	"sluice/internal/owntopic"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/sharestate"
+	"sluice/internal/contract/owntopic"
 )
 
 // FindCoordinator, versions 0 to 6.

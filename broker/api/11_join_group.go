@@ -10,7 +10,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/wire/codec"
+	"sluice/internal/broker/wire/codec"
 )
 
 // JoinGroup, versions 0 to 9.

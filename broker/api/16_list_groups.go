@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
-	"sluice/internal/acl"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
 )
 

@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/server"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/replication/metadata"
 )
 

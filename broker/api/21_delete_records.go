@@ -5,9 +5,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/delayed"
-	"sluice/broker/internal/backend"
-	"sluice/internal/acl"
-	"sluice/internal/owntopic"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/backend"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

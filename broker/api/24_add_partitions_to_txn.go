@@ -9,9 +9,9 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/broker/internal/backend"
-	"sluice/internal/acl"
-	"sluice/internal/owntopic"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/backend"
+	"sluice/internal/contract/owntopic"
 )
 
 // AddPartitionsToTxn, versions 0 to 5.

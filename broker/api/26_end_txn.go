@@ -6,7 +6,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/record"
 )
 

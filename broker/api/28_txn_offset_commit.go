@@ -9,9 +9,9 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/backend"
-	"sluice/broker/internal/txnflow"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/txnflow"
 	"sluice/protocol/record"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 func (h *Handlers) describeACLs(c *Context, request *kmsg.DescribeACLsRequest) Reply {

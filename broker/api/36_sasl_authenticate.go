@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/security/authn"
+	"sluice/internal/broker/security/authn"
 )
 
 func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRequest) Reply {

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/security/authn"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/security/authn"
 	"sluice/protocol/logrecord"
 )
 

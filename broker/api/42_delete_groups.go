@@ -7,7 +7,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // DeleteGroups, versions 0 to 3.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/electwire"
+	"sluice/internal/contract/electwire"
 	"sluice/replication/metadata"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // OffsetDelete, version 0 (KIP-496).

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/scram"
+	"sluice/internal/auth/scram"
 )
 
 func (h *Handlers) describeUserScramCredentials(_ *Context, request *kmsg.DescribeUserSCRAMCredentialsRequest) Reply {

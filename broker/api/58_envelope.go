@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/codec"
+	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/frame"
 )
 

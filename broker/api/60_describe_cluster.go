@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // Kinds of endpoints that DescribeCluster can ask for.

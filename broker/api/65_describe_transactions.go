@@ -8,7 +8,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // DescribeTransactions, version 0 (KIP-664).

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // ListTransactions, versions 0 to 2 (KIP-664).

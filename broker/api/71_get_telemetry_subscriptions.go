@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/telemetry"
+	"sluice/internal/broker/telemetry"
 	"sluice/protocol/uuid"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/kafkaerr"
 )
 
 // ShareGroupHeartbeat, version 1: joins, stays in or leaves a share group (KIP-932).

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share"
-	"sluice/broker/internal/share/delivery"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/delivery"
 )
 
 // ShareFetch, versions 1 to 2: acknowledges records and acquires more (KIP-932).

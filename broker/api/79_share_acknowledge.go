@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/broker/share"
+	"sluice/internal/contract/kafkaerr"
 )
 
 // ShareAcknowledge, versions 1 to 2: acknowledges records, and may close the share session.

@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/sharestate"
+	"sluice/internal/broker/sharestate"
 )
 
 // InitializeShareGroupState, version 0: the group coordinator creates or resets share partitions.

@@ -10,8 +10,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
-	"sluice/internal/owntopic"
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/sharestate"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/share/persister"
+	"sluice/internal/broker/sharestate"
 	"sluice/protocol/logrecord"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/kafkaerr"
 )
 
 // DeleteShareGroupOffsets, version 0: deletes the state that a share group without members has for

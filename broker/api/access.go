@@ -3,8 +3,8 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/peer/noderpc"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/peer/noderpc"
 )
 
 // accessRules declares the rights that each API requires, as in Kafka. docs/reference/apis.md is generated

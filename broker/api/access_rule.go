@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/kafkaerr"
 	"sluice/replication/metadata"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/security/authz"
-	"sluice/broker/internal/wire/apitest"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/security/authz"
+	"sluice/internal/broker/wire/apitest"
 )
 
 func TestRows_DeclareTheirAccessRule(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/backend"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/autocreate"
+	"sluice/internal/broker/backend"
 	"sluice/replication/metadata"
 )
 

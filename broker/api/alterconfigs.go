@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/internal/acl"
-	"sluice/internal/mirror"
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/mirror"
 	"sluice/replication/metadata"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/security/authn"
 	"sluice/broker/server"
+	"sluice/internal/broker/security/authn"
 )
 
 // peer is the authentication state of a connection.

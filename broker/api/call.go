@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/codec"
+	"sluice/internal/broker/wire/codec"
 )
 
 // Call runs an in-process request against the controller APIs and waits for the response. Version

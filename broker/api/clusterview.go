@@ -1,8 +1,8 @@
 package api
 
 import (
-	"sluice/broker/internal/backend"
-	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )

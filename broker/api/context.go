@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/backend"
-	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/server"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/testhook/trace"
 )
 
 // Context describes one request. As a context.Context it ends with the connection. A handler may

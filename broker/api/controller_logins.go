@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/replication/metadata"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

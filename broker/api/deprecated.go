@@ -3,10 +3,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/backend"
-	"sluice/broker/internal/txnflow"
-	"sluice/broker/internal/wire/codec"
+	"sluice/internal/broker/autocreate"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/txnflow"
+	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/record"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
+	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/frame"
 )
 

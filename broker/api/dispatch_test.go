@@ -20,9 +20,9 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/broker/internal/wire/codec"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
+	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/frame"
 	"sluice/replication/metadata"
 )

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/fetchsession"
-	"sluice/broker/internal/backend"
 	"sluice/broker/server"
+	"sluice/internal/broker/backend"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )

@@ -3,7 +3,7 @@ package api
 import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/broker/internal/backend"
+	"sluice/internal/broker/backend"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api"
-	"sluice/broker/internal/security/quota"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/security/quota"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"

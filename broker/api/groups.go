@@ -11,7 +11,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/backend"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/uuid"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // hiddenAssignment is Kafka's message for a group with topics that the client may not describe.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share"
-	"sluice/broker/internal/testctl/fault"
-	"sluice/broker/internal/testctl/target"
+	"sluice/internal/broker/share"
+	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/target"
 	"sluice/replication/metadata"
 )
 

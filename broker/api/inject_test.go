@@ -3,8 +3,8 @@ package api
 import (
 	"testing"
 
-	"sluice/broker/internal/testctl/fault"
-	"sluice/broker/internal/testctl/trace"
+	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/trace"
 )
 
 // idleControlStages returns a function that passes a request through only the controls' stages.

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/client"
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 	"sluice/replication/metadata"
 )
 

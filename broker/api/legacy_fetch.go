@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/wire/messageset"
+	"sluice/internal/broker/wire/messageset"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
+	"sluice/internal/broker/wire/codec"
 )
 
 // A member id contains the client id, which can have the maximum string length. A member whose id

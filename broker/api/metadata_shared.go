@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/codec"
 	"sluice/replication/metadata"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/peer/noderpc"
-	"sluice/broker/internal/share/shareadmin"
-	"sluice/broker/internal/wire/codec"
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/broker/share/shareadmin"
+	"sluice/internal/broker/wire/codec"
+	"sluice/internal/contract/kafkaerr"
 	"sluice/protocol/frame"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/backend"
-	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -1,7 +1,7 @@
 package api
 
 // COMPATIBILITY. Release 0.2 sends its node calls inside two Kafka requests, whose formats are in
-// broker/internal/peer/noderpc/compat.go. Both need CLUSTER_ACTION, as a NodeCall does. They carry no
+// internal/broker/peer/noderpc/compat.go. Both need CLUSTER_ACTION, as a NodeCall does. They carry no
 // proof, so a broker serves them only while such a release may be in the cluster.
 
 import (
@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/peer/noderpc"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/peer/noderpc"
 )
 
 // consoleEnvelopeRow serves Envelopes on the inter-broker listener. ApiVersions does not list it.

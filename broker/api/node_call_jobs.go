@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/security/quota"
-	"sluice/broker/internal/share"
-	"sluice/broker/internal/share/jobcall"
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/security/quota"
+	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/jobcall"
+	"sluice/internal/contract/kafkaerr"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 )
 

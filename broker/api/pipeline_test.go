@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/backend"
-	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/wire/codec"
 )
 
 // insertStage adds a stage after decoding, and before forwarding and authorization.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"sluice/broker/delayed"
-	"sluice/broker/internal/backend"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"

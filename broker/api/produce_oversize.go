@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker/internal/share"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/broker/share"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/record"
 )
 

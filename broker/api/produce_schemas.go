@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/registry/validate"
+	"sluice/internal/addon/registry/validate"
 	"sluice/protocol/record"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/txnflow"
-	"sluice/internal/owntopic"
+	"sluice/internal/broker/txnflow"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
 )
 

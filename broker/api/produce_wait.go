@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sluice/broker/delayed"
-	"sluice/broker/internal/backend"
 	"sluice/broker/metrics"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

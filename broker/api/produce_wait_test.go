@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/metrics"
+	"sluice/internal/broker/testhook/fault"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/refusal"
 	"sluice/broker/server"
-	"sluice/internal/client/health"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/broker/refusal"
 	"sluice/protocol/frame"
 	"sluice/replication/partition"
 )

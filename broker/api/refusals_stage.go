@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/refusal"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/broker/refusal"
 	"sluice/internal/client"
-	"sluice/internal/client/health"
 )
 
 // unattended describes a request that a client sends in the background, where no caller sees its errors.

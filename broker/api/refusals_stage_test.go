@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/refusal"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/refusal"
 )
 
 // A new API must be in unattendedOf, or have a reason here.

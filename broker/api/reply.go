@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
+	"sluice/internal/broker/wire/codec"
 )
 
 // Reply is the outcome of a request: a response, the promise of one, no response, or a closed

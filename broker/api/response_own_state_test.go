@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 func TestResponses_WithOwnStateWaitForMemoryBeforeTheyAreEncoded(t *testing.T) {

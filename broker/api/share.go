@@ -11,11 +11,11 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
-	"sluice/broker/internal/share"
-	"sluice/broker/internal/share/delivery"
-	"sluice/broker/internal/share/persister"
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/delivery"
+	"sluice/internal/broker/share/persister"
+	"sluice/internal/contract/kafkaerr"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )

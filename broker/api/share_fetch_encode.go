@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/kafkaerr"
+	"sluice/internal/contract/kafkaerr"
 )
 
 // shareFetchBody encodes a ShareFetch response by hand, because kmsg would copy the records.

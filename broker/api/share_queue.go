@@ -10,10 +10,10 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/sharestate"
-	"sluice/internal/acl"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/share/persister"
+	"sluice/internal/broker/sharestate"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/uuid"
 )
 

@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/sharestate"
-	"sluice/internal/acl"
-	"sluice/internal/kafkaerr"
-	"sluice/internal/owntopic"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/share/persister"
+	"sluice/internal/broker/sharestate"
+	"sluice/internal/contract/kafkaerr"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/peer/noderpc"
-	"sluice/broker/internal/wire/codec"
+	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/broker/wire/codec"
 )
 
 // logRequest writes the request log, at debug level.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/testctl/trace"
+	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/client"
 )
 

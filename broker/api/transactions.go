@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/record"
 )
 

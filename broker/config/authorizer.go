@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // StandardAuthorizer is the only supported value of authorizer.class.name.

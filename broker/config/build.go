@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 )
 
 // LongestWaitMs caps durations at a hundred years. Kafka accepts MaxInt64 for "never", which would

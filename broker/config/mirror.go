@@ -1,8 +1,8 @@
 package config
 
 import (
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 var mirrorTopicRows = []Row{

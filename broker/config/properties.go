@@ -3,7 +3,7 @@ package config
 import (
 	"io"
 
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 )
 
 // PropertiesBytesMax is the size limit of a properties file.

@@ -3,8 +3,8 @@ package config
 import (
 	"fmt"
 
-	"sluice/internal/memory"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/base/memory"
+	"sluice/internal/contract/queuewire"
 )
 
 // Queue holds the queue features of one share group. A zero duration or an empty name turns its

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 )
 
 func loadRelease(t *testing.T, pairs ...string) (*Broker, string) {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/bucket"
+	"sluice/internal/contract/bucket"
 )
 
 // TieredStorageKey is the config that names the object store.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/internal/bucket"
+	"sluice/internal/contract/bucket"
 )
 
 func aivenSettings(changes map[string]string) map[string]string {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 )
 
 // Type is a config's value type, numbered as in DescribeConfigs.

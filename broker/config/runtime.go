@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/memory"
-	"sluice/internal/mirror"
+	"sluice/internal/base/memory"
+	"sluice/internal/contract/mirror"
 )
 
 // Names under which DescribeConfigs reports facts about a running broker. They cannot be set, and

@@ -3,7 +3,7 @@ package config
 import (
 	"cmp"
 
-	"sluice/internal/schema/wire"
+	"sluice/internal/contract/schemawire"
 )
 
 // SchemaRegistryAddress returns sluice.schema.registry.address.
@@ -31,7 +31,7 @@ type SchemaValidation struct {
 type SchemaRule struct {
 	ID       bool // the schema must be registered under the subject that Strategy gives
 	Payload  bool // the data must also match the schema; implies ID
-	Strategy wire.Strategy
+	Strategy schemawire.Strategy
 }
 
 // schemaValidation returns nil if the topic checks neither keys nor values.
@@ -39,11 +39,11 @@ func schemaValidation(v values) *SchemaValidation {
 	rule := func(part string) (r SchemaRule) {
 		r.Payload = v.bool("sluice." + part + ".schema.payload.validation")
 		r.ID = r.Payload || v.bool("confluent."+part+".schema.validation") || v.bool("redpanda."+part+".schema.id.validation")
-		class := cmp.Or(v.text("confluent."+part+".subject.name.strategy"), v.text("redpanda."+part+".subject.name.strategy"), wire.TopicName.String())
-		r.Strategy, _ = wire.ParseStrategy(class) // the rows allow no other
+		class := cmp.Or(v.text("confluent."+part+".subject.name.strategy"), v.text("redpanda."+part+".subject.name.strategy"), schemawire.TopicName.String())
+		r.Strategy, _ = schemawire.ParseStrategy(class) // the rows allow no other
 		return r
 	}
-	rules := &SchemaValidation{Key: rule("key"), Value: rule("value"), Context: v.text(wire.ContextConfig)}
+	rules := &SchemaValidation{Key: rule("key"), Value: rule("value"), Context: v.text(schemawire.ContextConfig)}
 	if !rules.Key.ID && !rules.Value.ID {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 // ShareGroup is the effective membership configuration of one share group (KIP-932).

@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 // SQSAddress returns sluice.sqs.address.

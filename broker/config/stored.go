@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 )
 
 // TopicWithoutEffect returns those of a topic's stored overrides that the release has removed or finds invalid.

@@ -1,8 +1,8 @@
 package config
 
 import (
-	"sluice/broker/internal/share/route"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/broker/share/route"
+	"sluice/internal/contract/queuewire"
 )
 
 // Apache Kafka has none of these configs. They are Internal, so DescribeConfigs lists them only when

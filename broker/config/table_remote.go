@@ -3,7 +3,7 @@ package config
 import (
 	"strconv"
 
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 // Reasons why a config of tiered storage is ignored.

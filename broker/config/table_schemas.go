@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"sluice/internal/schema/wire"
+	"sluice/internal/contract/schemawire"
 )
 
 // Apache Kafka has none of these configs. They are Internal, like those of queues.
@@ -20,15 +20,15 @@ var schemaBrokerRows = []Row{
 }
 
 var schemaTopicRows = slices.Concat(schemaRuleRows("key"), schemaRuleRows("value"), []Row{
-	{Name: wire.ContextConfig, Type: String, Default: "default", Internal: true,
+	{Name: schemawire.ContextConfig, Type: String, Default: "default", Internal: true,
 		Doc: "The schema context, such as `.prod`, in which validation and decoding look for the topic's subjects and IDs."},
 })
 
 // schemaRuleRows returns the configs that validate a topic's keys or its values.
 func schemaRuleRows(part string) []Row {
 	var classes []string
-	for _, s := range []wire.Strategy{wire.TopicName, wire.RecordName, wire.TopicRecordName} {
-		classes = append(classes, s.String(), wire.StrategyPackage+s.String())
+	for _, s := range []schemawire.Strategy{schemawire.TopicName, schemawire.RecordName, schemawire.TopicRecordName} {
+		classes = append(classes, s.String(), schemawire.StrategyPackage+s.String())
 	}
 	return []Row{
 		{Name: "confluent." + part + ".schema.validation", Type: Boolean, Default: "false", Internal: true,

@@ -1,6 +1,6 @@
 package config
 
-import "sluice/internal/queue/queuewire"
+import "sluice/internal/contract/queuewire"
 
 // Apache Kafka has none of these configs. They are Internal, like those of queues.
 

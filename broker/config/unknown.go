@@ -3,8 +3,8 @@ package config
 import (
 	"strings"
 
-	"sluice/internal/kafkaversion"
-	"sluice/internal/spelling"
+	"sluice/internal/base/spelling"
+	"sluice/internal/contract/kafkaversion"
 )
 
 // unknownKey returns advice for an unknown broker key.

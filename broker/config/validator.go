@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
 )
 

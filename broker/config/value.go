@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 )
 
 // value is a parsed config value.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"sluice/broker/internal/golden"
+	"sluice/internal/broker/golden"
 )
 
 // Batches are those that Apache Kafka 4.4.0 writes for the same records, byte for byte, header and all.

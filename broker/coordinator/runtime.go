@@ -23,7 +23,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
 	"sluice/protocol/record"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
 )
 
 // Key identifies a piece of state that operations can watch. Keys are never reused.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 // Errors of Begin and Enter, each with one Kafka code.

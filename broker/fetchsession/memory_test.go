@@ -3,7 +3,7 @@ package fetchsession
 import (
 	"testing"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 func TestCache_ConsumersStayWithinTheirMemory(t *testing.T) {

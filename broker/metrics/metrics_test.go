@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/memory"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/base/memory"
+	"sluice/internal/contract/queuewire"
 )
 
 // populated is a broker with something in each metric.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 )
 
 // A page receives the series of one scrape, and writes them when it is flushed.

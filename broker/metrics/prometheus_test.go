@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 func scrape(h http.Handler) *httptest.ResponseRecorder {

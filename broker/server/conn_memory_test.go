@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 // On a node with one listener, the newcomer may be a follower or the operator.

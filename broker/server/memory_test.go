@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 // startPiped serves one listener in a synctest bubble, with a single turn for logins.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 	"sluice/protocol/frame"
 )
 

@@ -3,7 +3,7 @@ package server
 import (
 	"io"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 // Response is an encoded response: Head, then Segments.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 	"sluice/protocol/frame"
 )
 

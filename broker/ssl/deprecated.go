@@ -3,7 +3,7 @@ package ssl
 import (
 	"context"
 
-	"sluice/internal/retry"
+	"sluice/internal/base/retry"
 )
 
 // Watch calls Refresh until ctx ends.

@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"sluice/broker/config"
-	"sluice/internal/textfile"
+	"sluice/internal/base/textfile"
 )
 
 // typePEM is the only textual store type.

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/base/properties"
 	"sluice/internal/client"
-	"sluice/internal/properties"
 	"sluice/protocol/record"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/setup"
+	"sluice/internal/addon/setup"
 )
 
 // references are the pages of docs/ that are computed from the program's tables.

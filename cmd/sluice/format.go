@@ -10,7 +10,7 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 	"sluice/protocol/uuid"
 )
 

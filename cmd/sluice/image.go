@@ -17,7 +17,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/imageenv"
-	"sluice/internal/retry"
+	"sluice/internal/base/retry"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sluice/broker"
-	"sluice/internal/oauth/oauthtest"
+	"sluice/internal/auth/oauth/oauthtest"
 )
 
 // Each script has a SASL_SSL broker with ACLs, the super user admin, and an identity provider.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
 )
 
 // tuning is how serve adjusts the Go runtime. docs/reference/limits.md describes each part.

@@ -11,7 +11,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 )
 
 func newRecoverQuorumCommand() *cobra.Command {

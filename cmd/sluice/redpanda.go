@@ -18,7 +18,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/redpanda"
-	"sluice/internal/textfile"
+	"sluice/internal/base/textfile"
 	"sluice/protocol/uuid"
 )
 

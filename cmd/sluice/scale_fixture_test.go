@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sluice/broker"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
+	"sluice/internal/base/retry"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
-	"sluice/internal/retry"
 )
 
 // scaleConfig keeps members and transactions alive without heartbeats. bucket may be empty.

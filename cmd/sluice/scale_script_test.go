@@ -126,7 +126,7 @@ func TestScaleScript_IsComplete(t *testing.T) {
 	}
 
 	// The table of services belongs to a running node, which knows only those that are on.
-	table, err := os.ReadFile("../../broker/internal/node/services.go")
+	table, err := os.ReadFile("../../internal/broker/node/services.go")
 	if err != nil {
 		t.Fatal(err)
 	}

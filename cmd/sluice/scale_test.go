@@ -23,10 +23,10 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
+	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 var scaleN = flag.Int("scale.n", 0, "run TestScale with `N` and 10 N of each thing")

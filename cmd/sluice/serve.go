@@ -24,9 +24,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/restore"
 	"sluice/cmd/sluice/internal/redpanda"
-	"sluice/internal/memory"
-	"sluice/internal/properties"
-	"sluice/internal/units"
+	"sluice/internal/base/memory"
+	"sluice/internal/base/properties"
+	"sluice/internal/base/units"
 )
 
 // stopTimeout limits the wait for in-flight requests on SIGTERM. It leaves time to finish shutting

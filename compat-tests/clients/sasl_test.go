@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/oauth/oauthtest"
+	"sluice/internal/auth/oauth/oauthtest"
 )
 
 const tokenKey = "token-key"

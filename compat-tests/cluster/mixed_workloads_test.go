@@ -20,8 +20,8 @@ import (
 	txnhistory "sluice/compat-tests/eos/history"
 	"sluice/compat-tests/eos/txnclient"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/addon/queue"
+	"sluice/internal/contract/queuewire"
 )
 
 // tieredConfigs leave only the active segment on the disks.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/addon/bucket/objstore"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/addon/queue"
+	"sluice/internal/contract/queuewire"
 )
 
 const (

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { ROUTES } from '../../broker/internal/console/web/routes.js'
+import { ROUTES } from '../../internal/addon/console/web/routes.js'
 import { withSluice } from './fixture.mjs'
 import { PAGES, until } from './harness.mjs'
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // A role is a user with fixed ACLs: one column of the matrix.

@@ -39,7 +39,7 @@ func startRelease(t *testing.T, version string) [2]string {
 	return addresses
 }
 
-// TestReleases_Table checks every row of internal/kafkaversion against a running broker: the APIs, the
+// TestReleases_Table checks every row of internal/contract/kafkaversion against a running broker: the APIs, the
 // features, and the names and defaults of the configs.
 func TestReleases_Table(t *testing.T) {
 	for _, version := range strings.Fields("2.8.2 3.0.2 3.1.2 3.2.3 3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.0 4.1.0 4.2.0 4.3.1 4.4.0") {

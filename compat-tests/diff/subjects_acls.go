@@ -3,7 +3,7 @@ package diff
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // nthACL shares neither its resource nor its principal with another request.

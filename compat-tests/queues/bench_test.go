@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 // Run the benchmarks with -benchtime 1x. docs/develop/testing.md has the method.

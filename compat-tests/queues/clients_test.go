@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 )
 
 const patience = time.Minute

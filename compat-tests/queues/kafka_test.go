@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 )
 
 // take polls at least n records, and acknowledges them unless status is 0.

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 // rabbitPrefix returns $RABBITMQ_PREFIX, which is /usr for Debian's package, or else installs

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 )
 
 // gatedJob runs until the file $0/open exists, and then exits with the code in its job's header. It

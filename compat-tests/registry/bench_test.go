@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/schema"
-	"sluice/internal/schema/format"
-	"sluice/internal/schema/wire"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schema/format"
+	"sluice/internal/contract/schemawire"
 )
 
 const rounds = 7
@@ -157,7 +157,7 @@ func (w world) produce(payloads [][]byte, config, value string) float64 {
 	w.must(err)
 	values := make([][]byte, len(payloads))
 	for i, payload := range payloads {
-		values[i] = append(wire.Ref{ID: int32(id)}.Append(nil), payload...)
+		values[i] = append(schemawire.Ref{ID: int32(id)}.Append(nil), payload...)
 	}
 
 	before := sluicetest.CPUSeconds(w, w.broker.PID())

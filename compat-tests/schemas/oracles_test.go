@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/avro"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/schema"
-	"sluice/internal/schema/format"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schema/format"
 )
 
 func mustParse(t *testing.T, typ schema.Type, text string) schema.Schema {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/bucket"
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/contract/bucket"
 	"sluice/storage/vfs"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/addon/bucket/objstore"
 )
 
 func keys(t testing.TB, store objstore.Store, prefix string) (all []string) {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/record"
 )
 

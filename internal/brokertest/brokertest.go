@@ -29,8 +29,8 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/memnet"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 )
 
 // Cluster is one node or several, with clients. Its methods fail the test on an error, and all that

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/clock"
-	"sluice/internal/retry"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/retry"
 )
 
 // Must fails the test if the last of a call's results is an error.

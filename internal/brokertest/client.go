@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"sluice/broker"
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 // connect sets the standing clients once there is a broker. They send nothing until a test uses them.

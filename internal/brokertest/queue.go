@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 )
 
 // CreateQueue creates a queue with additional group configs.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/queue/jobtext"
+	"sluice/internal/addon/queue/jobtext"
 )
 
 // CreateTopic creates a topic with the default replication factor and configs of the form KEY=VALUE.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/retry"
+	"sluice/internal/base/retry"
 )
 
 // ErrRecreated means that a topic is not the one that was opened first.

@@ -57,14 +57,14 @@ func TestImports(t *testing.T) {
 
 func TestImports_Refused(t *testing.T) {
 	for from, path := range map[string]string{
-		"internal/client/groups":       "sluice/broker/config",
-		"internal/clock":               "sluice/protocol/record",
-		"replication/replica":          "sluice/internal/bucket/layout",
-		"broker/internal/service/tier": "sluice/broker/internal/node",
-		"cmd/sluice":                   "sluice/internal/brokertest",
-		"storage/partlog":              "net/http",
-		"broker/config":                "github.com/minio/minio-go/v7",
-		"broker":                       "example.com/unknown",
+		"internal/client/groups":     "sluice/broker/config",
+		"internal/base/clock":        "sluice/protocol/record",
+		"replication/replica":        "sluice/internal/addon/bucket/layout",
+		"internal/addon/bucket/tier": "sluice/internal/broker/node",
+		"cmd/sluice":                 "sluice/internal/brokertest",
+		"storage/partlog":            "net/http",
+		"broker/config":              "github.com/minio/minio-go/v7",
+		"broker":                     "example.com/unknown",
 	} {
 		if refusal(from, path) == "" {
 			t.Errorf("%s may import %s", from, path)

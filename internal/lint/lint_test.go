@@ -152,7 +152,7 @@ var kafkaNames = []string{"AppendInfo", "OffsetAndMetadata"}
 // assert is for internal invariants.
 func TestPanics(t *testing.T) {
 	for _, p := range listPackages(t) {
-		if !strings.HasPrefix(p.name(), "protocol/") && !strings.HasPrefix(p.name(), "storage/") && !strings.HasPrefix(p.name(), "replication/") && !strings.HasPrefix(p.name(), "broker") {
+		if !slices.Contains([]string{"assembly", "broker", "replication", "storage", "protocol"}, layers[max(layerOf(p.name()), 0)].name) {
 			continue
 		}
 		eachFile(t, p, func(file string, fset *token.FileSet, tree *ast.File) {

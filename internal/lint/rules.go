@@ -15,15 +15,26 @@ type layer struct {
 // layers go from top to bottom. A package belongs to the first layer that lists it, and imports only
 // from that layer and those below.
 var layers = []layer{
-	{"test support", []string{"internal/brokertest", "broker/internal/golden"}},
+	{"test support", []string{"internal/brokertest", "internal/broker/golden"}},
 	{"programs", []string{"cmd/...", "examples/..."}},
-	{"broker", []string{"broker/..."}},
+	{"assembly", []string{"broker", "broker/internal/..."}},
+	{"broker", []string{
+		"broker/...", "internal/broker/...",
+		// The parts of the add-ons that run in a node.
+		"internal/addon/balancer/...", "internal/addon/bucket/restore/...", "internal/addon/bucket/tier/...",
+		"internal/addon/console/...", "internal/addon/doctor/findings", "internal/addon/recovery/rescue", "internal/addon/sqs/...",
+		"internal/addon/mirror/mirroring", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
+		"internal/addon/mirror/login", "internal/addon/mirror/plan", "internal/addon/mirror/schemagate",
+		"internal/addon/registry", "internal/addon/registry/catalog", "internal/addon/registry/requestjson",
+		"internal/addon/registry/store", "internal/addon/registry/validate",
+	}},
 	// Client-side code works with any cluster, or with a bucket alone.
-	{"client side", []string{"internal/client/...", "internal/setup", "internal/recordjson", "internal/recordcsv", "internal/bucket/..."}},
+	{"client side", []string{"internal/client/...", "internal/addon/..."}},
 	{"replication", []string{"replication/..."}},
 	{"storage", []string{"storage/..."}},
-	{"protocol", []string{"protocol/...", "internal/batchscan", "internal/mirror/..."}},
-	{"basics", []string{"internal/..."}},
+	{"protocol", []string{"protocol/...", "internal/contract/..."}},
+	{"security", []string{"internal/auth/..."}},
+	{"basics", []string{"internal/base/...", "internal/lint"}},
 }
 
 // A ban forbids imports that the layers would allow.
@@ -34,12 +45,14 @@ type ban struct {
 
 var bans = []ban{
 	{
-		from: []string{"broker/internal/service/..."}, to: []string{"broker/internal/node/...", "broker/api"},
+		from: []string{"internal/broker/service", "internal/broker/share/...", "internal/addon/balancer/...", "internal/addon/bucket/...",
+			"internal/addon/doctor/...", "internal/addon/mirror/..."},
+		to:  []string{"internal/broker/node/...", "broker/api"},
 		why: "a service gets what it needs from its options",
 	},
 	{
-		from: []string{"broker/api"}, to: []string{"broker/internal/node/...", "replication/replica", "replication/controller"},
-		why: "handlers use the interfaces of broker/internal/backend",
+		from: []string{"broker/api"}, to: []string{"internal/broker/node/...", "replication/replica", "replication/controller"},
+		why: "handlers use the interfaces of internal/broker/backend",
 	},
 	{
 		from: []string{"storage/...", "protocol/..."}, to: []string{"net/..."},
@@ -53,44 +66,42 @@ var commonModules = []string{"github.com/twmb/franz-go/...", "go.uber.org/zap/..
 // moduleOwners gives the packages that may import each other module, so that replacing one is a
 // local change and few test binaries link it.
 var moduleOwners = map[string][]string{
-	"github.com/KimMachineGun/automemlimit/...":   {"internal/memory"},
-	"github.com/brianvoe/gofakeit/v7/data":        {"internal/sample"},
-	"github.com/bufbuild/protocompile/...":        {"internal/schema/protobuf"},
-	"github.com/go-jose/go-jose/...":              {"broker/internal/security/authn/bearer", "internal/oauth/oauthtest"},
-	"github.com/go-json-experiment/json/...":      {"broker/internal/console/readable", "internal/recordfilter", "internal/recordjson"},
-	"github.com/itchyny/gojq/...":                 {"internal/recordfilter"},
-	"github.com/jcmturner/...":                    {"internal/kerberos/..."},
+	"github.com/KimMachineGun/automemlimit/...":   {"internal/base/memory"},
+	"github.com/brianvoe/gofakeit/v7/data":        {"internal/addon/records/sample"},
+	"github.com/bufbuild/protocompile/...":        {"internal/addon/registry/schema/protobuf"},
+	"github.com/go-jose/go-jose/...":              {"internal/broker/security/authn/bearer", "internal/auth/oauth/oauthtest"},
+	"github.com/go-json-experiment/json/...":      {"internal/addon/console/readable", "internal/addon/records/recordfilter", "internal/addon/records/recordjson"},
+	"github.com/itchyny/gojq/...":                 {"internal/addon/records/recordfilter"},
+	"github.com/jcmturner/...":                    {"internal/auth/kerberos/..."},
 	"github.com/klauspost/compress/...":           {"protocol/compress"},
-	"github.com/minio/minio-go/...":               {"internal/bucket/objstore"},
+	"github.com/minio/minio-go/...":               {"internal/addon/bucket/objstore"},
 	"github.com/pavlo-v-chernykh/keystore-go/...": {"broker/ssl"},
 	"github.com/pierrec/lz4/...":                  {"protocol/compress"},
 	"github.com/prometheus/...":                   {"broker/metrics"},
 	"github.com/spf13/...":                        {"cmd/..."},
 	"github.com/youmark/pkcs8/...":                {"broker/ssl"},
-	"go.yaml.in/yaml/...":                         {"cmd/sluice/internal/redpanda", "internal/setup"},
-	"golang.org/x/crypto/...":                     {"internal/kerberos"},
-	"golang.org/x/oauth2/...":                     {"internal/oauth"},
+	"go.yaml.in/yaml/...":                         {"cmd/sluice/internal/redpanda", "internal/addon/setup"},
+	"golang.org/x/crypto/...":                     {"internal/auth/kerberos"},
+	"golang.org/x/oauth2/...":                     {"internal/auth/oauth"},
 	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice", "storage/vfs"},
-	"golang.org/x/time/...":                       {"cmd/sluice/internal/cli/record", "internal/client/replay"},
-	"google.golang.org/protobuf/...":              {"broker/internal/telemetry", "internal/schema/protobuf"},
-	"gopkg.in/ini.v1/...":                         {"internal/bucket/objstore"},
+	"golang.org/x/time/...":                       {"cmd/sluice/internal/cli/record", "internal/addon/records/replay"},
+	"google.golang.org/protobuf/...":              {"internal/broker/telemetry", "internal/addon/registry/schema/protobuf"},
+	"gopkg.in/ini.v1/...":                         {"internal/addon/bucket/objstore"},
 	"software.sslmate.com/src/go-pkcs12/...":      {"broker/ssl"},
 }
 
 // pure lists the deterministic packages: no I/O, goroutines, clocks, locks or randomness.
 var pure = []string{
 	"broker/coordinator/group", "broker/coordinator/internal/...", "broker/coordinator/machine", "broker/coordinator/txn",
-	"broker/internal/node/liveness", "broker/internal/registry/catalog",
-	"broker/internal/service/balancer/auto", "broker/internal/service/mirroring/cursor", "broker/internal/service/tier/policy",
-	"broker/internal/service/tier/ownership",
-	"broker/internal/service/mirroring/plan",
-	"broker/internal/service/mirroring/fetchplan", "broker/internal/service/mirroring/schemagate",
-	"broker/internal/service/restore/plan",
-	"broker/internal/service/restore/logplan",
-	"broker/internal/share/delivery", "broker/internal/share/route", "broker/internal/sharestate",
-	"internal/acl", "internal/balance", "internal/batchscan", "internal/bucket/catalog", "internal/client/recovery/plan", "internal/bucket/grace", "internal/hocon", "internal/idepoch", "internal/kafkaerr", "internal/mirror", "internal/owntopic",
-	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
-	"replication/internal/compare", "replication/internal/recovery", "replication/internal/removal",
+	"internal/addon/balancer/auto", "internal/addon/bucket/catalog", "internal/addon/bucket/grace",
+	"internal/addon/bucket/restore/logplan", "internal/addon/bucket/restore/plan", "internal/addon/bucket/tier/ownership",
+	"internal/addon/bucket/tier/policy", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
+	"internal/addon/mirror/plan", "internal/addon/mirror/schemagate", "internal/addon/recovery/plan",
+	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/node/liveness",
+	"internal/broker/share/delivery", "internal/broker/share/route", "internal/broker/sharestate",
+	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",
+	"internal/contract/mirror", "internal/contract/owntopic", "protocol/frame", "protocol/logrecord", "protocol/record",
+	"protocol/uuid", "replication/internal/compare", "replication/internal/recovery", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
 }
 
@@ -99,15 +110,18 @@ var pure = []string{
 var systemTime = []string{
 	// Programs and clients.
 	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest",
+	"internal/addon/doctor/health", "internal/addon/doctor/stopcheck", "internal/addon/mirror/mirrors", "internal/addon/queue",
+	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
+	"internal/addon/registry/schemas", "internal/addon/setup/provision",
 	// Other systems keep real time.
-	"internal/bucket/objstore", "internal/kerberos/...", "internal/oauth/...", "storage/vfs", "broker/ssl",
+	"internal/addon/bucket/objstore", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server",
-	"broker/internal/node/...", "broker/internal/peer/localclient", "broker/internal/topiclog",
-	"broker/internal/service", "broker/internal/service/balancer", "broker/internal/service/restore",
+	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/topiclog",
+	"internal/broker/service", "internal/addon/balancer", "internal/addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.
-	"broker/internal/activity", "broker/internal/console/...", "broker/internal/testctl/...",
-	"broker/internal/registry", "broker/internal/web/login", "broker/internal/web/route",
-	"internal/clock", "protocol/compress",
+	"internal/broker/activity", "internal/addon/console/...", "broker/internal/testctl/...", "internal/broker/testhook/...",
+	"internal/addon/registry", "internal/broker/web/login", "internal/broker/web/route",
+	"internal/base/clock", "protocol/compress",
 }

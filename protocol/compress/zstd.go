@@ -8,7 +8,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/uuid"
 )
 

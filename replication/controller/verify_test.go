@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/idepoch"
+	"sluice/internal/contract/idepoch"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"

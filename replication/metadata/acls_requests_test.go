@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/logrecord"
 )
 

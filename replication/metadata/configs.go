@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/owntopic"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
 )
 

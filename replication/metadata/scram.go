@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/scram"
+	"sluice/internal/auth/scram"
 	"sluice/protocol/logrecord"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )

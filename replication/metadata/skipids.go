@@ -5,8 +5,8 @@ package metadata
 import (
 	"slices"
 
-	"sluice/internal/idepoch"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/idepoch"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
 )
 

@@ -1,7 +1,7 @@
 package partition
 
 import (
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/record"
 )
 

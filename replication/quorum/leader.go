@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/record"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/record"
 )
 

@@ -3,7 +3,7 @@ package quorum
 import (
 	"math"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/record"
 )
 

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"sluice/internal/rate"
+	"sluice/internal/base/rate"
 )
 
 // Throttle is a byte rate limit that throttled replicas share.

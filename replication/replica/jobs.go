@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
 	"sluice/storage/partlog"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/wake"
+	"sluice/internal/base/wake"
 	"sluice/protocol/record"
 	"sluice/replication/internal/removal"
 	"sluice/replication/partition"

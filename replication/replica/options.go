@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/clock"
-	"sluice/internal/memory"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/memory"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"
 	"sluice/storage/logdir"

@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/clock"
-	"sluice/internal/wake"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"

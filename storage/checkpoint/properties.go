@@ -3,7 +3,7 @@ package checkpoint
 import (
 	"errors"
 
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 )
 
 // Property is one key and its value.

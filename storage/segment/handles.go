@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/storage/vfs"
 )
 

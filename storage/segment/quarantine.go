@@ -3,7 +3,7 @@ package segment
 import (
 	"fmt"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 )
 

@@ -11,7 +11,7 @@ import (
 	"path"
 	"sync/atomic"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/record"
 	"sluice/storage/vfs"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/storage/vfs"
 )
 

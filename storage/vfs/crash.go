@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 )
 
 // CrashConfig selects the crash that CrashClone simulates.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 )
 
 // consumerProtocolType is the protocol type of consumers, whose metadata the coordinator can read.

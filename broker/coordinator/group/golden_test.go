@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/golden"
+	"sluice/internal/broker/golden"
 	"sluice/protocol/record"
 )
 

@@ -15,7 +15,7 @@ package group
 import (
 	"sluice/broker/coordinator/internal/timerheap"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 // Topic is the internal topic that holds groups and offsets.

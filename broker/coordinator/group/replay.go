@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/assert"
+	"sluice/internal/base/assert"
 	"sluice/protocol/logrecord"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"sluice/broker/coordinator/internal/timerheap"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 // Topic is the internal topic that holds the state of transactional ids.

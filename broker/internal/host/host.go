@@ -14,7 +14,7 @@ import (
 	"slices"
 	"sync"
 
-	"sluice/broker/internal/node"
+	"sluice/internal/broker/node"
 )
 
 // Host is the nodes of one cluster that run in this process.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/node/datadir"
-	"sluice/internal/memory"
+	"sluice/internal/base/memory"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/node/datadir"
 	"sluice/storage/vfs"
 )
 

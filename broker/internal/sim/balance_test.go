@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/service/balancer/auto"
-	"sluice/internal/balance"
+	"sluice/internal/addon/balancer/auto"
+	"sluice/internal/client/balance"
 	"sluice/replication/metadata"
 )
 
@@ -22,7 +22,7 @@ var (
 
 const balanceTickMs = 100
 
-// balancers runs an auto.Machine on every broker. It mirrors broker/internal/service/balancer without blocking.
+// balancers runs an auto.Machine on every broker. It mirrors internal/addon/balancer without blocking.
 type balancers struct {
 	*world
 	settings auto.Settings

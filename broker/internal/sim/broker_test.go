@@ -16,7 +16,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/broker/internal/service/tier"
+	"sluice/internal/addon/bucket/tier"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -29,7 +29,7 @@ import (
 )
 
 // broker is a node's broker role: replicas, fetchers and request handlers. Its registration and
-// shutdown mirror broker/internal/node/lifecycle without blocking.
+// shutdown mirror internal/broker/node/lifecycle without blocking.
 type broker struct {
 	*node
 	set         *replica.Set

@@ -7,7 +7,7 @@ import (
 	"io"
 	"iter"
 
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/addon/bucket/objstore"
 	"sluice/storage/vfs"
 )
 

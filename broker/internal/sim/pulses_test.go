@@ -3,7 +3,7 @@ package sim
 import (
 	"math"
 
-	"sluice/broker/internal/node/liveness"
+	"sluice/internal/broker/node/liveness"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )

@@ -12,9 +12,9 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/testctl/cleared"
-	"sluice/internal/owntopic"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/testhook/cleared"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"

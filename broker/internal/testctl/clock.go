@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/backend"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/backend"
 	"sluice/replication/replica"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/node"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/node"
 	"sluice/replication/fetcher"
 	"sluice/replication/transport"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/wire/codec"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/wire/codec"
 	"sluice/replication/metadata"
 )
 

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/testctl/fault"
+	"sluice/internal/broker/testhook/fault"
 	"sluice/replication/metadata"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/testctl/fault"
-	"sluice/broker/internal/testctl/trace"
+	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/trace"
 )
 
 // AddFault implements broker.Controls.

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 )
 

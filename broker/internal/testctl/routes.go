@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/snapshot"
-	"sluice/broker/internal/testctl/trace"
-	"sluice/broker/internal/web/guard"
-	"sluice/broker/internal/web/route"
+	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/trace"
+	"sluice/internal/broker/web/guard"
+	"sluice/internal/broker/web/route"
 )
 
 // The requests and responses of the test controls' routes.

@@ -7,11 +7,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/node/datadir"
 	"sluice/broker/internal/testctl/snapshot"
-	"sluice/internal/bucket/catalog"
-	"sluice/internal/bucket/term"
-	"sluice/internal/clock"
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/term"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/node/datadir"
 )
 
 // SaveSnapshot implements broker.Controls.

@@ -18,15 +18,15 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/node"
-	"sluice/broker/internal/node/kraft"
-	"sluice/broker/internal/testctl/cleared"
-	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/links"
-	"sluice/broker/internal/testctl/trace"
-	"sluice/broker/internal/web"
-	"sluice/internal/clock"
-	"sluice/internal/retry"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/retry"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/node/kraft"
+	"sluice/internal/broker/testhook/cleared"
+	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/trace"
+	"sluice/internal/broker/web"
 )
 
 // ErrDisabled is returned by the methods of Controls unless they are enabled.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"sluice/broker/internal/service/tier"
-	"sluice/broker/internal/service/tier/ownership"
-	"sluice/internal/bucket/catalog"
-	"sluice/internal/bucket/term"
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/term"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/addon/bucket/tier/ownership"
 )
 
 // A snapshot copies the disks but not the object store. While one exists, tiered storage therefore

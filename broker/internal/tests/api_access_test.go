@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api"
-	"sluice/broker/internal/wire/apitest"
-	"sluice/broker/internal/wire/codec"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/broker/wire/codec"
 	"sluice/internal/brokertest"
 	"sluice/protocol/frame"
 	"sluice/protocol/record"

@@ -19,10 +19,10 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"sluice/broker"
-	"sluice/internal/client/schemas"
-	"sluice/internal/recordcsv"
-	"sluice/internal/recordjson"
-	"sluice/internal/textfile"
+	"sluice/internal/addon/records/recordcsv"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/textfile"
 )
 
 // fetch returns the body of a successful response of node 0.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 // smallBatches make ordinary operations exceed a batch.

@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
-	"sluice/internal/client/health"
-	"sluice/internal/client/queue"
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 	"sluice/protocol/frame"
 )
 

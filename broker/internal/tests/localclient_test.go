@@ -20,9 +20,9 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/broker/internal/peer/localclient"
-	"sluice/broker/internal/peer/noderpc"
-	"sluice/broker/internal/wire/apitest"
+	"sluice/internal/broker/peer/localclient"
+	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 	"sluice/replication/transport"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/client/mirrors"
+	"sluice/internal/addon/mirror/mirrors"
 )
 
 func TestRestore_ManyTopics(t *testing.T) {

@@ -17,17 +17,17 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/broker/internal/service/mirroring"
-	"sluice/internal/acl"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/mirror/mirroring"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/queue"
+	"sluice/internal/auth/acl"
+	"sluice/internal/auth/credentials"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
-	"sluice/internal/client/health"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/client/queue"
-	"sluice/internal/credentials"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
+	"sluice/internal/contract/queuewire"
 )
 
 func (l mirrorLink) verify(records bool) mirror.Audit {

@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/acl"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/client/queue"
-	"sluice/internal/client/schemas"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 func TestMirrorDrill_AForcedStopNamesATopicWithoutACopy(t *testing.T) {

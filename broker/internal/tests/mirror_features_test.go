@@ -18,17 +18,17 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/internal/acl"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup/provision"
+	"sluice/internal/auth/acl"
+	"sluice/internal/auth/credentials"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
-	"sluice/internal/client/health"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/client/provision"
-	"sluice/internal/client/schemas"
-	"sluice/internal/credentials"
-	"sluice/internal/idepoch"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/idepoch"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 func TestMirror_LeastRights(t *testing.T) {

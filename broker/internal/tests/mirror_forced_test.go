@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sluice/broker"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/contract/mirror"
 )
 
 func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {

@@ -15,14 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/broker/internal/service/mirroring"
-	"sluice/internal/acl"
+	"sluice/internal/addon/mirror/mirroring"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/client/schemas"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 // TestMirrorMigrationModel moves three live applications to another cluster, back, and over again. Stages,

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/broker/internal/service/mirroring"
+	"sluice/internal/addon/mirror/mirroring"
+	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
+	"sluice/internal/contract/mirror"
 )
 
 var (

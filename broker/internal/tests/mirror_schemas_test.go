@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/client"
-	"sluice/internal/client/schemas"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 // runRegistries gives a test the registries of both clusters, before the mirror exists.

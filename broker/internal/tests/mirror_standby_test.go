@@ -21,13 +21,13 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/memnet"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/client/schemas"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
-	"sluice/internal/schema/wire"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
+	"sluice/internal/contract/schemawire"
 )
 
 func withAdminPorts(source, destination *broker.Config) {
@@ -319,11 +319,11 @@ func TestMirror_SchemaBeforeItsRecord(t *testing.T) {
 		l.Must(theirs.Register(l.Context(), "in-header", schemas.Definition{Text: `"double"`}, false))
 		v, err := theirs.Version(l.Context(), "in-header", 1)
 		l.Must(err)
-		guid, err := wire.ParseGUID(v.GUID)
+		guid, err := schemawire.ParseGUID(v.GUID)
 		l.Must(err)
-		ref := wire.Ref{GUID: guid, HasGUID: true}
+		ref := schemawire.Ref{GUID: guid, HasGUID: true}
 		inHeader := func() {
-			r := &kgo.Record{Topic: "plain", Value: []byte("bare"), Headers: []kgo.RecordHeader{{Key: wire.ValueHeader, Value: ref.Append(nil)}}}
+			r := &kgo.Record{Topic: "plain", Value: []byte("bare"), Headers: []kgo.RecordHeader{{Key: schemawire.ValueHeader, Value: ref.Append(nil)}}}
 			l.Must(l.source.Kafka.ProduceSync(l.Context(), r).FirstErr())
 			l.awaitCopy("plain")
 		}

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/client"
-	"sluice/internal/client/health"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 func (l mirrorLink) refused(err, want error) {

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/broker/internal/wire/apitest"
 	"sluice/broker/memnet"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 )
 
 // withoutReports is a broker of an earlier release, to a client that asks for its mirrors.

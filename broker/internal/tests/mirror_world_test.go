@@ -18,11 +18,11 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/memnet"
+	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/mirrors"
 	"sluice/internal/client/offsets"
-	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 	"sluice/protocol/record"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/brokertest"
-	"sluice/internal/mirror"
+	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 )
 

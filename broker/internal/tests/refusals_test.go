@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"sluice/broker"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
 )
 
 const refusalLine = "refused a client's request"

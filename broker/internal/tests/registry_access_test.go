@@ -13,7 +13,7 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
 	batches "sluice/protocol/record"
 )
 

@@ -11,11 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/schema/wire"
+	"sluice/internal/contract/schemawire"
 	batches "sluice/protocol/record"
 )
 
-func framed(id int32, payload string) []byte { return append(wire.Ref{ID: id}.Append(nil), payload...) }
+func framed(id int32, payload string) []byte {
+	return append(schemawire.Ref{ID: id}.Append(nil), payload...)
+}
 
 // produce sends one batch to each broker, and returns the response of the partition's leader.
 func (w *registryWorld) produce(topic string, records ...batches.Record) (outcome kmsg.ProduceResponseTopicPartition) {
@@ -37,17 +39,17 @@ func TestValidation(t *testing.T) {
 		w.CreateTopic("ids", 1, "confluent.value.schema.validation=true")
 		w.CreateTopic("keys", 1, "redpanda.key.schema.id.validation=true")
 		w.CreateTopic("payloads", 1, "sluice.value.schema.payload.validation=true")
-		w.CreateTopic("names", 1, "confluent.value.schema.validation=true", "confluent.value.subject.name.strategy="+wire.StrategyPackage+"RecordNameStrategy")
+		w.CreateTopic("names", 1, "confluent.value.schema.validation=true", "confluent.value.subject.name.strategy="+schemawire.StrategyPackage+"RecordNameStrategy")
 		for _, subject := range []string{"ids-value", "keys-key", "payloads-value"} {
 			w.expect("POST /subjects/"+subject+"/versions", proposal("", `"string"`), `"id":1,`)
 		}
 		w.expect("POST /subjects/shop.A/versions", proposal("PROTOBUF", `syntax="proto3"; package shop; message A{} message B{}`), `"id":2,`)
-		w.CreateTopic("prod", 1, "sluice.value.schema.payload.validation=true", wire.ContextConfig+"=.prod")
+		w.CreateTopic("prod", 1, "sluice.value.schema.payload.validation=true", schemawire.ContextConfig+"=.prod")
 		w.CreateTopic("aliased", 1, "confluent.value.schema.validation=true")
 		w.expect("POST /subjects/:.prod:prod-value/versions", proposal("", `"long"`), `"id":1,`)
 		w.expect("PUT /config/aliased-value", `{"alias":":.prod:prod-value"}`, "200")
-		guid, _ := wire.ParseGUID("095d71cf-1255-6b9d-5e33-0ad575b3df5d")
-		inHeader := []batches.Header{{Key: wire.ValueHeader, Value: wire.Ref{GUID: guid, HasGUID: true}.Append(nil)}}
+		guid, _ := schemawire.ParseGUID("095d71cf-1255-6b9d-5e33-0ad575b3df5d")
+		inHeader := []batches.Header{{Key: schemawire.ValueHeader, Value: schemawire.Ref{GUID: guid, HasGUID: true}.Append(nil)}}
 
 		for _, test := range []struct {
 			topic   string
@@ -85,7 +87,7 @@ func TestValidation(t *testing.T) {
 		}
 
 		// A record that passes vouches for no later one with another id, payload, name or header.
-		unknown := []batches.Header{{Key: wire.ValueHeader, Value: framed(9, "")}}
+		unknown := []batches.Header{{Key: schemawire.ValueHeader, Value: framed(9, "")}}
 		for _, test := range []struct {
 			topic     string
 			good, bad batches.Record

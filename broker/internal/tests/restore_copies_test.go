@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/bucket/objstore"
-	"sluice/internal/client/queue"
-	"sluice/internal/clock"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/addon/queue"
+	"sluice/internal/base/clock"
 	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 // A tool empties a bucket object by object, and the brokers see each stage. Depending on the order, they

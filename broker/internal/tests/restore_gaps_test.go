@@ -15,9 +15,9 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/memnet"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/client/health"
 )
 
 func TestPurgedRecords_AreNotReportedAsRestored(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/client/retention"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/broker"
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 func TestWrongClock_HidesNoSuccessor(t *testing.T) {

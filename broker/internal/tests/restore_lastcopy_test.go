@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 var forEver = map[string]string{"log.retention.ms": "-1"}

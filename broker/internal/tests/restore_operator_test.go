@@ -26,7 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 var (

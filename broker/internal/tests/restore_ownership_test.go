@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"sluice/broker/config"
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 func TestNewClusterOnAnOldBucket_ServesAndWritesNothing(t *testing.T) {

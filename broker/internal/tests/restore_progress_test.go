@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/service/balancer/auto"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/clock"
-	"sluice/internal/owntopic"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/addon/balancer/auto"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/clock"
+	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/bucket/backup"
-	"sluice/internal/client/schemas"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/registry/schemas"
 )
 
 // missing returns the kinds of what a repair would bring back.

@@ -18,9 +18,9 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/client/health"
 )
 
 const (

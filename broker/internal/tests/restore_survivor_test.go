@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 // leaveSurvivor returns once the only live replica of t-0 has offset 0, and the bucket has offsets 0 to 2.

@@ -23,13 +23,13 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/broker/internal/service/restore"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/restore"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup"
+	"sluice/internal/addon/setup/provision"
 	"sluice/internal/brokertest"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/client/provision"
-	"sluice/internal/client/queue"
-	"sluice/internal/client/schemas"
-	"sluice/internal/setup"
 )
 
 const tiered = "remote.storage.enable: true, sluice.remote.upload.max.age.ms: 1000, retention.ms: -1"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/bucket/backup"
+	"sluice/internal/addon/bucket/backup"
 )
 
 var noGrace = map[string]string{"sluice.tiered.delete.grace.ms": "0"}

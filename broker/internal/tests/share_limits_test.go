@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestQueue_LockOfTwelveHours(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestStatus_OpenTransaction(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/broker/internal/sqs/sqswire"
+	"sluice/internal/addon/sqs/sqswire"
 	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 )

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share/jobcall"
+	"sluice/internal/addon/queue"
+	"sluice/internal/broker/share/jobcall"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
 )
 
 func TestStandardQueue(t *testing.T) {

@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/wire/apitest"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/brokertest"
-	"sluice/internal/owntopic"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/queuewire"
 )
 
 // slowMove moves one message a second.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestAttributesAndTags(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
 )
 
 func TestReceiveAttempt_ReturnsTheSameMessages(t *testing.T) {

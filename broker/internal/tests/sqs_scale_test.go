@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/brokertest"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 var manyQueues = flag.Int("sqs.queues", 200, "the queues beside which TestQueueOperations_CostTheSameBesideManyQueues counts")

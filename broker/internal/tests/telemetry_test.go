@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/broker/internal/telemetry"
-	"sluice/broker/internal/wire/apitest"
+	"sluice/internal/broker/telemetry"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/brokertest"
 	"sluice/protocol/compress"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // Resource is a resource that a user has named.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/auth/scram"
 	"sluice/internal/client"
-	"sluice/internal/scram"
 )
 
 // A request may name a user only once, so each change covers one mechanism.

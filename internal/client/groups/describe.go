@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/base/retry"
 	"sluice/internal/client"
-	"sluice/internal/retry"
 )
 
 // protocol holds the requests that describe one type of group.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/timespan"
+	"sluice/internal/base/timespan"
 )
 
 // ErrSyntax is the error of Parse for text in none of its notations.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/base/retry"
 	"sluice/internal/client"
-	"sluice/internal/retry"
 )
 
 // electionBackoff is the delay between lookups while a partition has no leader.

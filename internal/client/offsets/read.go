@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"sluice/internal/base/retry"
 	"sluice/internal/client"
-	"sluice/internal/retry"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
-	"sluice/internal/electwire"
+	"sluice/internal/contract/electwire"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

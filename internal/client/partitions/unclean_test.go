@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/electwire"
+	"sluice/internal/contract/electwire"
 )
 
 func TestChoose(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/base/retry"
 	"sluice/internal/client"
-	"sluice/internal/retry"
 )
 
 const (

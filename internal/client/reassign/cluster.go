@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/balance"
 	"sluice/internal/client"
+	"sluice/internal/client/balance"
 )
 
 // logDirsTimeout keeps one silent broker from using up the time for reading the whole cluster.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/balance"
+	"sluice/internal/client/balance"
 )
 
 // AnyDir stands in a plan for a log directory that the broker chooses.

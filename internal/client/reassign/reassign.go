@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/balance"
 	"sluice/internal/client"
+	"sluice/internal/client/balance"
 )
 
 // List returns the reassignments in progress.

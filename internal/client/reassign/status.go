@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/balance"
 	"sluice/internal/client"
+	"sluice/internal/client/balance"
 )
 
 // ReadBalancer returns the status of the broker in charge of balancing, and marks the brokers in c

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/balance"
 	"sluice/internal/client"
+	"sluice/internal/client/balance"
 )
 
 // The throttle configs: rates per broker (KIP-73, KIP-113), and the throttled replicas per topic.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/units"
+	"sluice/internal/base/units"
 )
 
 // predictTimeout keeps a partition without a leader from using up the caller's time.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
 )

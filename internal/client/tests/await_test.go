@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/broker"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/records/await"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/await"
-	"sluice/internal/client/queue"
 )
 
 // within returns the text of a wait that times out after a second, or "" if it succeeds.

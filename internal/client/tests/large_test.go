@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/acl"
+	"sluice/internal/addon/queue"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
 	"sluice/internal/client/offsets"
-	"sluice/internal/client/queue"
 )
 
 // Only the controller knows the default number of partitions, and so how many topics fit a request.

@@ -20,14 +20,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/acl"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup"
+	"sluice/internal/addon/setup/provision"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
-	"sluice/internal/client/provision"
-	"sluice/internal/client/queue"
-	"sluice/internal/client/schemas"
-	"sluice/internal/setup"
 )
 
 var exportSeeds = flag.Uint64("export-seeds", 3, "how many random clusters to export and apply")

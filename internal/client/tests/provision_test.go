@@ -23,15 +23,15 @@ import (
 	"sluice/broker"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup"
+	"sluice/internal/addon/setup/provision"
+	"sluice/internal/base/clock"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/provision"
-	"sluice/internal/client/queue"
-	"sluice/internal/client/schemas"
-	"sluice/internal/clock"
-	"sluice/internal/setup"
 )
 
-const shop = "../../setup/testdata/shop.yaml"
+const shop = "../../addon/setup/testdata/shop.yaml"
 
 var environ = []string{"ALICE_PASSWORD=alice-secret", "PASSWORD_ALICE=a", "PASSWORD_BOB=b",
 	"PASSWORD_APP_1=1", "PASSWORD_APP_1__2=2", "PASSWORD_APP_1__3=3", "PASSWORD_APP_1_2=4"}

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
 )
 
 func TestPeekLimitsWhatItDecodes(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
 )
 
 // wantLeft checks the topics that exist, and that no group or config of queue q does.

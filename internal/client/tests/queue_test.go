@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
 )
 
 func wantError(w *brokertest.Cluster, want error) func(any, error) {

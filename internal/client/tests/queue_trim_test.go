@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
-	"sluice/internal/client/queue"
 )
 
 func TestRedrive_NamesRefusedLettersAlsoIfItCannotTrim(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/config"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/jobtext"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/jobtext"
 )
 
 // crew is a call of Work on queue q. A job named bad is rejected, and one named flaky fails once.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/replay"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/offsets"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/replay"
 )
 
 // updateKeys writes values and tombstones to t in transactions, and aborts some.

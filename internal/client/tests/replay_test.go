@@ -17,11 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/replay"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/replay"
 	"sluice/protocol/record"
 )
 

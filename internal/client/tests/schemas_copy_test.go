@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/provision"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema/wire"
-	"sluice/internal/setup"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup"
+	"sluice/internal/addon/setup/provision"
+	"sluice/internal/contract/schemawire"
 )
 
 func (w *provisioned) applyWithNewIDs(file string) *provision.Plan {
@@ -116,10 +116,10 @@ func TestMapper_KeepsTheLatestSchema(t *testing.T) {
 			for range 2 {
 				mapper := schemas.NewMapper(source.registry, topic, target.registry, topic)
 				for _, i := range r.Perm(len(written)) {
-					ref := wire.Ref{ID: written[i].ID}
+					ref := schemawire.Ref{ID: written[i].ID}
 					record := &kgo.Record{Value: append(ref.Append(nil), 2)}
 					target.Must(mapper.Map(t.Context(), record))
-					ref, _, _ = wire.Split(record.Value, nil)
+					ref, _, _ = schemawire.Split(record.Value, nil)
 					named, err := target.registry.ByRef(t.Context(), ref, subject)
 					target.Must(err)
 					target.equal(named.Text, written[i].Text)
@@ -134,9 +134,9 @@ func TestMapper_KeepsTheLatestSchema(t *testing.T) {
 
 // copied returns what the target has for the ID that a mapper gives a value.
 func (w *provisioned) copied(m *schemas.Mapper, id int32, payload, context string) schemas.Version {
-	record := &kgo.Record{Value: append(wire.Ref{ID: id}.Append(nil), payload...)}
+	record := &kgo.Record{Value: append(schemawire.Ref{ID: id}.Append(nil), payload...)}
 	w.Must(m.Map(w.Context(), record))
-	ref, _, _ := wire.Split(record.Value, nil)
+	ref, _, _ := schemawire.Split(record.Value, nil)
 	v, err := w.registry.ByRef(w.Context(), ref, context)
 	w.Must(err)
 	return v
@@ -166,7 +166,7 @@ func TestMapper_MapsPayloadsThatDoNotStrictlyFit(t *testing.T) {
 			{"a Long that begins like the topic's ID", 11, "\x02\x02\x02", false, false},
 			{"a Long that ends like an unknown field", 12, "\x00\x10\x01", false, false},
 		} {
-			prefix := wire.Ref{ID: test.id}.Append(nil)
+			prefix := schemawire.Ref{ID: test.id}.Append(nil)
 			record := &kgo.Record{Value: slices.Concat(prefix, []byte(test.payload))}
 			named := &record.Value
 			if test.inHeader {
@@ -185,7 +185,7 @@ func TestMapper_NamesTheLevelThatRefusesTheLatestVersion(t *testing.T) {
 		source, target := startServing(t), startServing(t)
 		source.apply(`schemas: [{subject: t-value, id: 1, schema: '"boolean"'}, {subject: t-value, id: 2, schema: '"int"'}]`)
 		mapper := schemas.NewMapper(source.registry, "t", target.registry, "t")
-		err := mapper.Map(t.Context(), &kgo.Record{Value: append(wire.Ref{ID: 1}.Append(nil), 1)})
+		err := mapper.Map(t.Context(), &kgo.Record{Value: append(schemawire.Ref{ID: 1}.Append(nil), 1)})
 		target.Contains(fmt.Sprint(err), "set the compatibility of t-value to NONE")
 		target.Must(target.registry.SetCompatibility(t.Context(), "t-value", "NONE"))
 		nextRun := schemas.NewMapper(source.registry, "t", target.registry, "t")
@@ -242,10 +242,10 @@ func TestMapper_UsesTheContextsOfBothTopics(t *testing.T) {
 		for _, test := range []struct{ from, toTopic, to, want string }{
 			{"prod", "pay", "prod", `"CENT"`}, {"prod", "new", "", `"CENT"`}, {"", "pay", "test", `"METRE"`},
 		} {
-			configs := map[string]string{wire.ContextConfig: test.to}
+			configs := map[string]string{schemawire.ContextConfig: test.to}
 			mapper := schemas.NewMapper(source.registry, "pay", target.registry, test.toTopic)
-			mapper.UseConfigs(map[string]string{wire.ContextConfig: test.from}, configs)
-			record := &kgo.Record{Topic: test.toTopic, Value: append(wire.Ref{ID: 1}.Append(nil), 0, 0)}
+			mapper.UseConfigs(map[string]string{schemawire.ContextConfig: test.from}, configs)
+			record := &kgo.Record{Topic: test.toTopic, Value: append(schemawire.Ref{ID: 1}.Append(nil), 0, 0)}
 			target.Must(mapper.Map(t.Context(), record))
 			codec := schemas.NewCodec(target.registry)
 			target.Must(codec.Attach(test.toTopic, configs))
@@ -262,7 +262,7 @@ func TestMapper_NamesTheLevelThatRefusesADeletedVersion(t *testing.T) {
 		source, target := startServing(t), startServing(t)
 		source.apply(`schemas: [{subject: t-value, id: 1, schema: '"boolean"', deleted: true}, {subject: t-value, id: 2, schema: '"int"'}]`)
 		mapper := schemas.NewMapper(source.registry, "t", target.registry, "t")
-		err := mapper.Map(t.Context(), &kgo.Record{Value: append(wire.Ref{ID: 1}.Append(nil), 1)})
+		err := mapper.Map(t.Context(), &kgo.Record{Value: append(schemawire.Ref{ID: 1}.Append(nil), 1)})
 		target.Contains(fmt.Sprint(err), "set the compatibility of t-value to NONE")
 		target.Must(target.registry.SetCompatibility(t.Context(), "t-value", "NONE"))
 		target.equal(target.copied(mapper, 1, "\x01", "").Text, `"boolean"`)
@@ -282,7 +282,7 @@ acls: [{user: alice, allow: [produce], topics: [t]}]`)
 		address := strings.Replace(target.Nodes[0].SchemaRegistryURL(), "//", "//alice:alice-secret@", 1)
 		producer, err := schemas.New(schemas.Options{URL: address, HTTP: target.HTTP()})
 		target.Must(err)
-		err = schemas.NewMapper(source.registry, "t", producer, "t").Map(t.Context(), &kgo.Record{Value: append(wire.Ref{ID: 1}.Append(nil), 2)})
+		err = schemas.NewMapper(source.registry, "t", producer, "t").Map(t.Context(), &kgo.Record{Value: append(schemawire.Ref{ID: 1}.Append(nil), 2)})
 		target.Contains(fmt.Sprint(err), "needs the right to delete")
 		target.equal(fmt.Sprint(target.texts("t-value")), `["int"]`)
 	})
@@ -297,9 +297,9 @@ func TestDecode_UsesTheContextOfTheTopicsSubject(t *testing.T) {
   - {subject: ":.prod:pay-value", id: 1, schema: [Unit], references: [{name: Unit, subject: unit}]}
   - {subject: unit, schema: {type: enum, name: Unit, symbols: [METRE]}}`)
 		codec := schemas.NewCodec(w.registry)
-		w.Must(codec.Attach("named", map[string]string{wire.ContextConfig: "prod"}))
+		w.Must(codec.Attach("named", map[string]string{schemawire.ContextConfig: "prod"}))
 		for _, test := range [][3]string{{"users", "\x01", "true"}, {"pay", "\x00\x00", `"CENT"`}, {"named", "\x00\x00", `"CENT"`}} {
-			decoded, err := codec.Decode(t.Context(), &kgo.Record{Topic: test[0], Value: append(wire.Ref{ID: 1}.Append(nil), test[1]...)}, schemas.Value)
+			decoded, err := codec.Decode(t.Context(), &kgo.Record{Topic: test[0], Value: append(schemawire.Ref{ID: 1}.Append(nil), test[1]...)}, schemas.Value)
 			w.Must(err)
 			w.equal(string(decoded.JSON), test[2])
 		}

@@ -17,8 +17,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/clock"
-	"sluice/internal/memory"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/memory"
 	"sluice/storage/compact"
 	"sluice/storage/partlog"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"hash/crc64"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 )
 

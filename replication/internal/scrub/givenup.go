@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/checkpoint"

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/replication/internal/compare"
 	"sluice/replication/partition"

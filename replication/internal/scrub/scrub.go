@@ -22,9 +22,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/batchscan"
-	"sluice/internal/clock"
-	"sluice/internal/wake"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/wake"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
 )

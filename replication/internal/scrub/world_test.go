@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/internal/clock"
+	"sluice/internal/base/clock"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"

@@ -8,8 +8,8 @@ import (
 	"path"
 	"strings"
 
-	"sluice/internal/properties"
-	"sluice/internal/textfile"
+	"sluice/internal/base/properties"
+	"sluice/internal/base/textfile"
 )
 
 // maxFileBytes limits the password, PEM and mount-table files that this package reads.

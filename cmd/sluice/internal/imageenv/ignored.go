@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/java"
-	"sluice/internal/spelling"
+	"sluice/internal/base/java"
+	"sluice/internal/base/spelling"
 )
 
 // warnWithoutEffect names each variable that is ignored, with its replacement. The broker does so for

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/internal/client/health"
-	"sluice/internal/kafkaversion"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/contract/kafkaversion"
 )
 
 // singleBrokerConfigs are the dev profile's settings without which groups and transactions on a

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 )
 
 // samples are the files that image/layout puts where Kafka has its own. Their values must not

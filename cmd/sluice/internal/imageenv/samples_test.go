@@ -7,7 +7,7 @@ import (
 	"testing/fstest"
 
 	"sluice/broker/config"
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 )
 
 func sample(t *testing.T, name string) string {

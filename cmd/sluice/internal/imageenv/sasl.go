@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/scram"
+	"sluice/internal/auth/scram"
 )
 
 type account struct{ user, password string }

@@ -12,8 +12,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/base/retry"
 	"sluice/internal/client"
-	"sluice/internal/retry"
 )
 
 const watchInterval = 200 * time.Millisecond

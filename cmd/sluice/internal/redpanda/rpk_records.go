@@ -15,9 +15,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/registry/schemas"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/offsets"
-	"sluice/internal/client/schemas"
 )
 
 var codecs = map[string]kgo.CompressionCodec{

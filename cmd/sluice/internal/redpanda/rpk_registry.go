@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
-	"sluice/internal/textfile"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/textfile"
 )
 
 // registry returns a client. As in rpk, the address defaults to the host of the first broker, and the

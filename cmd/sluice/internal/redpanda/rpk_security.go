@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
+	"sluice/internal/auth/scram"
 	"sluice/internal/client/access"
-	"sluice/internal/scram"
 )
 
 // userCreate replaces the password of an existing user, so that an init step can run twice.

@@ -12,7 +12,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
 	"sluice/internal/client/partitions"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 func topicDelete(ctx context.Context, in *invocation) error {

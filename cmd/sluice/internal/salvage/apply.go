@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/partlog"

@@ -8,7 +8,7 @@ import (
 	"path"
 	"strings"
 
-	"sluice/internal/batchscan"
+	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/epoch"

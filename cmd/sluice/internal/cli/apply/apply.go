@@ -19,10 +19,10 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
-	"sluice/internal/client/provision"
-	"sluice/internal/client/schemas"
-	"sluice/internal/setup"
-	"sluice/internal/units"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup"
+	"sluice/internal/addon/setup/provision"
+	"sluice/internal/base/units"
 )
 
 // targetFlags select a cluster and its registry.

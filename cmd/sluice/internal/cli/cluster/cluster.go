@@ -16,8 +16,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/probe"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/units"
 )
 
 // NewCommand is `sluice cluster`.

@@ -20,9 +20,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/balance"
+	"sluice/internal/base/units"
+	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
-	"sluice/internal/units"
 )
 
 const (

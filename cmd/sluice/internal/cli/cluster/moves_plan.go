@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/balance"
-	"sluice/internal/units"
+	"sluice/internal/base/units"
+	"sluice/internal/client/balance"
 )
 
 // printPlan is the output of --dry-run.

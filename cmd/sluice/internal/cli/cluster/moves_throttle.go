@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/balance"
+	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
 )
 

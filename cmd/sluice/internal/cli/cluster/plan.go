@@ -6,9 +6,9 @@ import (
 	"os"
 	"slices"
 
+	"sluice/internal/base/strictjson"
+	"sluice/internal/base/textfile"
 	"sluice/internal/client/reassign"
-	"sluice/internal/strictjson"
-	"sluice/internal/textfile"
 )
 
 // maxPlanBytes leaves room for several hundred thousand partitions.

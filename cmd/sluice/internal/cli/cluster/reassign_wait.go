@@ -13,8 +13,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/retry"
-	"sluice/internal/units"
+	"sluice/internal/base/retry"
+	"sluice/internal/base/units"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/units"
 )
 
 func newUnregisterCommand() *cobra.Command {

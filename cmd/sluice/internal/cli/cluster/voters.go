@@ -15,8 +15,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/base/units"
 	"sluice/internal/client/quorum"
-	"sluice/internal/units"
 )
 
 func newQuorumAddCommand() *cobra.Command {

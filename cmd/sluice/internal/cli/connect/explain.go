@@ -18,11 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/auth/credentials"
+	"sluice/internal/auth/oauth"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
-	"sluice/internal/credentials"
-	"sluice/internal/oauth"
-	"sluice/internal/units"
 )
 
 // errTimeout is the cause of an expired Bound context.

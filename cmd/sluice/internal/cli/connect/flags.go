@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/credentials"
+	"sluice/internal/auth/credentials"
 )
 
 // DefaultAddress is the bootstrap server if the user names none.

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/credentials"
-	"sluice/internal/kerberos"
-	"sluice/internal/oauth"
-	"sluice/internal/textfile"
+	"sluice/internal/auth/credentials"
+	"sluice/internal/auth/kerberos"
+	"sluice/internal/auth/oauth"
+	"sluice/internal/base/textfile"
 )
 
 // defaultMechanism returns the mechanism that the other settings imply, or "" for no login.

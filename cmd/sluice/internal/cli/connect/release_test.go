@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/kafkaversion"
+	"sluice/internal/contract/kafkaversion"
 )
 
 func TestReleaseOf_NamesEveryRelease(t *testing.T) {

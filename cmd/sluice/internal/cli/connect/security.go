@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/credentials"
-	"sluice/internal/textfile"
+	"sluice/internal/auth/credentials"
+	"sluice/internal/base/textfile"
 )
 
 // maxCredentialBytes limits a certificate, key or password file.

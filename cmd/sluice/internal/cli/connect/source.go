@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/credentials"
-	"sluice/internal/mirror/definition"
+	"sluice/internal/auth/credentials"
+	"sluice/internal/contract/mirror/definition"
 )
 
 // asSource turns the names of the connection's flags and variables into those of the source's.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"sluice/internal/timespan"
+	"sluice/internal/base/timespan"
 )
 
 // defaultTimeout is the default of --timeout.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
-	"sluice/internal/timespan"
+	"sluice/internal/base/timespan"
 )
 
 func newClockCommand() *cobra.Command {

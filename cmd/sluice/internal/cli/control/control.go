@@ -20,7 +20,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/strictjson"
+	"sluice/internal/base/strictjson"
 )
 
 const (

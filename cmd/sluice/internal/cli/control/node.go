@@ -9,7 +9,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/timespan"
+	"sluice/internal/base/timespan"
 )
 
 type nodeList struct {

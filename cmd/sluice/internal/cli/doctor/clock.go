@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/health"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client/quorum"
 )
 

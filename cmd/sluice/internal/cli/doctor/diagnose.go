@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/client/health"
+	"sluice/internal/addon/doctor/health"
 )
 
 // diagnose derives findings from a report. It does no I/O.

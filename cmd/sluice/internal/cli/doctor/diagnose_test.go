@@ -25,8 +25,8 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/health"
 )
 
 // step is long: whatever answers does so before it is over, on a busy machine too.

@@ -10,7 +10,7 @@ import (
 	"sluice/broker"
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/client/health"
-	"sluice/internal/kerberos"
-	"sluice/internal/oauth"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/auth/kerberos"
+	"sluice/internal/auth/oauth"
 )
 
 // trouble names the step at which an address failed.

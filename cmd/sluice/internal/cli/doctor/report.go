@@ -8,7 +8,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/health"
+	"sluice/internal/addon/doctor/health"
 )
 
 // report holds the probe results and the findings.

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client"
-	"sluice/internal/client/health"
 	"sluice/internal/client/quorum"
 )
 

@@ -12,10 +12,10 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
-	"sluice/internal/clock"
-	"sluice/internal/units"
 )
 
 // describedGroup is the output of `sluice group describe` for one group.

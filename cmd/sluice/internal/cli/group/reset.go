@@ -12,9 +12,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/units"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
-	"sluice/internal/units"
 )
 
 // resetPartition is a row of what `sluice group reset` did, or would do.

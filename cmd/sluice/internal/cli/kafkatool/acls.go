@@ -11,7 +11,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/security"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
 )
 

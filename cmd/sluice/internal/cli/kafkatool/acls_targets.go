@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/security"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 )
 
 // aclTarget is one resource pattern of a kafka-acls command line, with its ACLs.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/base/java"
 	"sluice/internal/client/access"
-	"sluice/internal/java"
 )
 
 // quotaTypes maps the tool's entity types to the protocol's.

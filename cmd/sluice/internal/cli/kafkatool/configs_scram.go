@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/auth/scram"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
-	"sluice/internal/scram"
 )
 
 var scramValue = regexp.MustCompile(`^(?:iterations=(?:-1|(\d{1,9})),)?password=(.+)$`)

@@ -14,9 +14,9 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/kerberos"
-	"sluice/internal/oauth"
-	"sluice/internal/retry"
+	"sluice/internal/auth/kerberos"
+	"sluice/internal/auth/oauth"
+	"sluice/internal/base/retry"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/strictjson"
-	"sluice/internal/textfile"
+	"sluice/internal/base/strictjson"
+	"sluice/internal/base/textfile"
 )
 
 // maxFileBytes limits a JSON, CSV or payload file. It leaves room for a million partitions.

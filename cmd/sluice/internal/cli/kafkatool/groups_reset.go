@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/base/textfile"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
-	"sluice/internal/textfile"
 )
 
 func (t *groupsTool) resetTargets() []string {

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/textfile"
+	"sluice/internal/base/textfile"
 )
 
 // workload generates the records of kafka-producer-perf-test.

@@ -11,7 +11,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/textfile"
+	"sluice/internal/base/textfile"
 )
 
 // producerFlags maps the console producer's numeric flags to the properties that they set. A later

@@ -12,7 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/balance"
+	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
 )
 

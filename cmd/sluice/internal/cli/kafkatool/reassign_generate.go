@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/balance"
+	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
 )
 

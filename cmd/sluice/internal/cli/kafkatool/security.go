@@ -16,9 +16,9 @@ import (
 
 	"sluice/broker/ssl"
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/java"
-	"sluice/internal/kerberos"
-	"sluice/internal/oauth"
+	"sluice/internal/auth/kerberos"
+	"sluice/internal/auth/oauth"
+	"sluice/internal/base/java"
 )
 
 // takeSecurity consumes the Java client's security properties. It stores the SASL account in login

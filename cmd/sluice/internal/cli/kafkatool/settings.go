@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/properties"
+	"sluice/internal/base/properties"
 )
 
 // parsePairs parses KEY=VALUE arguments. The last value of a key counts, as in Kafka.

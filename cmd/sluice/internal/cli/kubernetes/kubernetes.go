@@ -14,7 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/probe"
-	"sluice/internal/client/stopcheck"
+	"sluice/internal/addon/doctor/stopcheck"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/stopcheck"
+	"sluice/internal/addon/doctor/stopcheck"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/stopcheck"
+	"sluice/internal/addon/doctor/stopcheck"
 )
 
 // server is an API server with the StatefulSet "kafka", its Lease and three terminating pods. The

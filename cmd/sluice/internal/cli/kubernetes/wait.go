@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"sluice/internal/retry"
+	"sluice/internal/base/retry"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/internal/java"
-	"sluice/internal/kerberos"
-	"sluice/internal/scram"
-	"sluice/internal/username"
+	"sluice/internal/auth/kerberos"
+	"sluice/internal/auth/scram"
+	"sluice/internal/auth/username"
+	"sluice/internal/base/java"
 )
 
 // safeguardPlugins are the configs whose Java classes decide what a client may do. A key may have a

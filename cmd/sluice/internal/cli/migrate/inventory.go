@@ -15,7 +15,7 @@ import (
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client/quorum"
-	"sluice/internal/mirror"
+	"sluice/internal/contract/mirror"
 	"sluice/replication/metadata"
 )
 

@@ -16,9 +16,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
-	"sluice/internal/units"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/base/units"
+	"sluice/internal/contract/mirror"
 )
 
 // definitionFlags are shared by create and alter.

@@ -13,8 +13,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/contract/mirror"
 )
 
 func newPauseCommand() *cobra.Command {

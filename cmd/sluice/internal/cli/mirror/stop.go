@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/mirrors"
-	"sluice/internal/mirror"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/contract/mirror"
 )
 
 const defaultWait = 10 * time.Minute

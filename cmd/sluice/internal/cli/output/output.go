@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/units"
+	"sluice/internal/base/units"
 )
 
 // Format is the value of -o. The zero value is text.

@@ -16,10 +16,10 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/health"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/doctor/stopcheck"
+	"sluice/internal/base/retry"
 	"sluice/internal/client/quorum"
-	"sluice/internal/client/stopcheck"
-	"sluice/internal/retry"
 )
 
 // betweenStopChecks is the pause between two checks.

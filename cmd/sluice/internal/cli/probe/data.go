@@ -16,10 +16,10 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/addon/records/await"
+	"sluice/internal/addon/records/recordfilter"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/client/await"
-	"sluice/internal/recordfilter"
-	"sluice/internal/units"
 )
 
 type dataFlags struct {

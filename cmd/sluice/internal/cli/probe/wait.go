@@ -19,8 +19,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/retry"
 	"sluice/internal/client/quorum"
-	"sluice/internal/retry"
 )
 
 // between is the pause between two attempts.

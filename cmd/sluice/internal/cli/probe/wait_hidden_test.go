@@ -6,7 +6,7 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
 )

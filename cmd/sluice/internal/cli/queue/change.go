@@ -12,11 +12,11 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/timespan"
+	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
-	"sluice/internal/client/queue"
-	"sluice/internal/clock"
-	"sluice/internal/timespan"
-	"sluice/internal/units"
 )
 
 type created struct {

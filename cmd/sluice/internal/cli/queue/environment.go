@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 const variablePrefix = "SLUICE_JOB_"

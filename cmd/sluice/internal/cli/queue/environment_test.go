@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 func TestEnvironment(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/queue"
-	"sluice/internal/recordjson"
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/recordjson"
 )
 
 var countColumns = []string{"READY", "IN-FLIGHT", "DELAYED", "BLOCKED", "DYING", "UNSCANNED", "OLDEST"}

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/addon/queue"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestDescribe_ShowsTroubleOnlyIfThereIsAny(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 // `sluice queue work` runs a program for each job. No shell is involved, and a job reaches the program

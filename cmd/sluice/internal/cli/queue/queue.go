@@ -1,4 +1,4 @@
-// Package queue is `sluice queue`, the command line of sluice/internal/client/queue.
+// Package queue is `sluice queue`, the command line of sluice/internal/addon/queue.
 package queue
 
 import (
@@ -11,7 +11,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 // NewCommand is `sluice queue`.

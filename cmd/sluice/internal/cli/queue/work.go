@@ -15,7 +15,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
-	"sluice/internal/client/queue"
+	"sluice/internal/addon/queue"
 )
 
 var workHelp = fmt.Sprintf(`Run a command for each job of a queue, without a shell. The job's value is on standard input, and its lock

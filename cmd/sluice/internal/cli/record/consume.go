@@ -20,7 +20,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/schema"
-	"sluice/internal/client/pipeline"
+	"sluice/internal/addon/records/pipeline"
 )
 
 // consumeFlags holds the flags of consume.

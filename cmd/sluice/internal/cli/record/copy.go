@@ -18,11 +18,11 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/replay"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/replay"
-	"sluice/internal/client/schemas"
-	"sluice/internal/units"
 )
 
 type copyFlags struct {

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/replay"
-	"sluice/internal/client/schemas"
-	"sluice/internal/strictjson"
-	"sluice/internal/textfile"
+	"sluice/internal/addon/records/replay"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/strictjson"
+	"sluice/internal/base/textfile"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/recordcsv"
-	"sluice/internal/recordjson"
-	"sluice/internal/textfile"
+	"sluice/internal/addon/records/recordcsv"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/base/textfile"
 )
 
 // lineBytesMax bounds one record of the input, in bytes.

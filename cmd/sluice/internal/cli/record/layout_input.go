@@ -12,7 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/recordjson"
+	"sluice/internal/addon/records/recordjson"
 )
 
 var errRecordTooLong = fmt.Errorf("the record is longer than %d bytes", lineBytesMax)

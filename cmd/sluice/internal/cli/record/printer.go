@@ -13,12 +13,12 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/recordcsv"
+	"sluice/internal/addon/records/recordfilter"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/recordcsv"
-	"sluice/internal/recordfilter"
-	"sluice/internal/recordjson"
-	"sluice/internal/units"
 )
 
 // recordFormat is the value of consume's -o, which has one format more than that of other commands.

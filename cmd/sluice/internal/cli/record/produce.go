@@ -22,11 +22,11 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/schemas"
-	"sluice/internal/recordjson"
-	"sluice/internal/units"
 )
 
 // producing are the flags that produce and perf produce share.

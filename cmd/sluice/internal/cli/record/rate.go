@@ -4,7 +4,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/recordjson"
+	"sluice/internal/addon/records/recordjson"
 )
 
 const rateUsage = "at most `N` records a second; 0 is no limit"

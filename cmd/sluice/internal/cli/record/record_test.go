@@ -18,8 +18,8 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/brokertest"
-	"sluice/internal/recordjson"
 )
 
 // TestLatencies holds percentiles against a sorted list.

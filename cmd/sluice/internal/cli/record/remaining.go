@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/units"
+	"sluice/internal/base/units"
 )
 
 // remaining tracks the unread offsets for --until-end. End offsets are fixed at startup, so

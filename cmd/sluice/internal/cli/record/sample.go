@@ -13,10 +13,10 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/schema"
-	"sluice/internal/client/schemas"
-	"sluice/internal/recordjson"
-	"sluice/internal/sample"
-	"sluice/internal/textfile"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/records/sample"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/textfile"
 )
 
 const sampleHelp = `--sample generates records from the topic's schemas, or from a --template. Its strings and --key may

@@ -12,8 +12,8 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/recovery/plan"
-	"sluice/internal/properties"
+	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/base/properties"
 )
 
 // nodeFlags select the node whose disks the command looks at.

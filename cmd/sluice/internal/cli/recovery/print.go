@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/recovery"
-	"sluice/internal/client/recovery/plan"
+	"sluice/internal/addon/recovery"
+	"sluice/internal/addon/recovery/plan"
 )
 
 // shownCopies limits the list of best copies. Losses are never left out, because the operator accepts them.

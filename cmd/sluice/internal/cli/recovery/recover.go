@@ -1,4 +1,4 @@
-// Package recovery is `sluice recover`. Package internal/client/recovery does the work.
+// Package recovery is `sluice recover`. Package internal/addon/recovery does the work.
 package recovery
 
 import (
@@ -18,9 +18,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/restore"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/client/recovery"
-	"sluice/internal/client/recovery/plan"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/recovery"
+	"sluice/internal/addon/recovery/plan"
 )
 
 const slowLook = 10 * time.Second

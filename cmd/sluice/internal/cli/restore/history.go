@@ -10,8 +10,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/timespan"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/timespan"
 )
 
 // ParseAt reads the value of --at. It returns the zero time for "".

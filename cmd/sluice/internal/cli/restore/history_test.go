@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/bucket/backup"
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/objstore"
 	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
 )

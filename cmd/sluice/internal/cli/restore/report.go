@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/bucket/backup"
-	"sluice/internal/units"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/units"
 )
 
 func write(w io.Writer, r *backup.Report, request backup.Request) error {

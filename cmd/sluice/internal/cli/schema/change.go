@@ -12,9 +12,9 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
-	"sluice/internal/units"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/units"
 )
 
 func newRegister() *cobra.Command {

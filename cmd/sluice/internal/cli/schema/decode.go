@@ -13,9 +13,9 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/schemas"
-	"sluice/internal/recordjson"
-	"sluice/internal/schema"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
 )
 
 // DecodeFlags are --decode and the flags of the registry.

@@ -10,10 +10,10 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/client/schemas"
-	"sluice/internal/recordjson"
-	"sluice/internal/schema"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
 )
 
 // EncodeHelp explains the flags of EncodeFlags.

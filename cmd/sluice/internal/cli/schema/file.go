@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
-	"sluice/internal/schema/format"
-	"sluice/internal/textfile"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schema/format"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/textfile"
 )
 
 const fileHelp = `FILE is - for the standard input. Its type follows from its name: .avsc is Avro, .proto is Protobuf,

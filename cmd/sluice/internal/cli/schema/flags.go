@@ -16,8 +16,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
 )
 
 const (

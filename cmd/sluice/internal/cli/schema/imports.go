@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
 )
 
 // A placer returns the version of a subject that has an imported file.

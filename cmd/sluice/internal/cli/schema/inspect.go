@@ -14,9 +14,9 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
-	"sluice/internal/schema/wire"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/contract/schemawire"
 )
 
 // listedVersion is a version without its text.
@@ -94,14 +94,14 @@ Each context has its own IDs. With --id, a SUBJECT or a context such as :.prod: 
 		case *id == "" || version != 0:
 			return schemas.Version{}, exit.Usagef("give either a subject, with or without --version, or --id")
 		}
-		if guid, err := wire.ParseGUID(*id); err == nil {
-			return c.ByRef(ctx, wire.Ref{GUID: guid, HasGUID: true}, "")
+		if guid, err := schemawire.ParseGUID(*id); err == nil {
+			return c.ByRef(ctx, schemawire.Ref{GUID: guid, HasGUID: true}, "")
 		}
 		number, err := strconv.ParseInt(*id, 10, 32)
 		if err != nil || number < 0 {
 			return schemas.Version{}, exit.Usagef("--id %s: want a number or a guid", *id)
 		}
-		return c.ByRef(ctx, wire.Ref{ID: int32(number)}, cmd.Flags().Arg(0))
+		return c.ByRef(ctx, schemawire.Ref{ID: int32(number)}, cmd.Flags().Arg(0))
 	}}.bind(cmd)
 }
 

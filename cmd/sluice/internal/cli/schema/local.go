@@ -9,8 +9,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/client"
-	"sluice/internal/client/schemas"
 )
 
 // localFlags name schema files, which need no registry.

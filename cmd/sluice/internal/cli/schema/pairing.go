@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/client/schemas"
+	"sluice/internal/addon/registry/schemas"
 )
 
 // ErrOtherCluster is the error of a request to the default registry, if that belongs to another cluster

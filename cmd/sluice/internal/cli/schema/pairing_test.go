@@ -8,8 +8,8 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/brokertest"
-	"sluice/internal/client/schemas"
 )
 
 func TestPairing_RefusesAnotherClustersRegistry(t *testing.T) {

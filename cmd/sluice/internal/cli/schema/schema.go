@@ -14,7 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/schemas"
+	"sluice/internal/addon/registry/schemas"
 )
 
 // NewCommand is `sluice schema`.

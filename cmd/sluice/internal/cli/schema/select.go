@@ -8,8 +8,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/client/pipeline"
-	"sluice/internal/recordfilter"
+	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/addon/records/recordfilter"
 )
 
 // Selector returns the steps of these flags and of a --filter, which may be empty. It warns of the first

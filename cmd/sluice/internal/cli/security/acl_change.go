@@ -13,7 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/acl"
+	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
 )
 

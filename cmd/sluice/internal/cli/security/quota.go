@@ -16,8 +16,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/units"
 	"sluice/internal/client/access"
-	"sluice/internal/units"
 )
 
 // NewQuotaCommand returns `sluice quota`.

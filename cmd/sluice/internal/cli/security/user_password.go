@@ -13,8 +13,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/auth/scram"
 	"sluice/internal/client/access"
-	"sluice/internal/scram"
 )
 
 const passwordHelp = " Without --password-file, a random password is printed on standard output."

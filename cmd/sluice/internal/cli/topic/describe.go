@@ -18,8 +18,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
-	"sluice/internal/units"
 )
 
 // describedTopic is the output of `sluice topic describe` for one topic.

@@ -17,7 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/offsets"
 	"sluice/internal/client/partitions"
-	"sluice/internal/owntopic"
+	"sluice/internal/contract/owntopic"
 )
 
 // purgedPartition is a row of `sluice topic purge`.

@@ -1,0 +1,180 @@
+// Package adminport assembles a node's admin port from the HTTP base, the guard, the test controls
+// and the console (docs/operate/admin-port.md).
+//
+// The port outlives a node that the test controls stop or restart. A handler therefore asks the slot
+// for the node on each request, and keeps none of its components.
+package adminport
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/admin"
+	"sluice/broker/config"
+	"sluice/broker/internal/host"
+	"sluice/broker/internal/testctl"
+	"sluice/broker/server"
+	"sluice/internal/addon/console/demo"
+	"sluice/internal/base/memory"
+	"sluice/internal/broker/node"
+	"sluice/internal/broker/web/guard"
+	"sluice/internal/broker/web/route"
+	"sluice/replication/metadata"
+	"sluice/storage/vfs"
+)
+
+// kafkaRelease is the release of Apache Kafka whose protocol, configs and formats these are.
+const kafkaRelease = "4.4"
+
+// shutdownTimeout is how long Close waits for the requests in progress.
+const shutdownTimeout = time.Second
+
+// Options configure a Port.
+type Options struct {
+	Address  string     // HOST:PORT; empty or "off" disables the port
+	Fallback bool       // select a free port if that of Address is in use
+	Demo     *demo.Demo // serves the guided tour; may be nil
+}
+
+// Port is the admin port of one node. It implements host.Admin.
+type Port struct {
+	options  Options
+	slot     *host.Slot
+	controls *testctl.Controls
+
+	// Both are set by Open, and stay nil if the port is off.
+	server *admin.Server
+	api    *route.API
+	// scrape caches the metrics handler of the node's latest run.
+	scrape atomic.Pointer[scrapeHandler]
+	// checkingStop has an element while /can-stop runs. The route needs no login, so its callers take
+	// turns, which bounds their load on the controller.
+	checkingStop chan struct{}
+}
+
+// New returns a port that is not open yet.
+func New(slot *host.Slot, controls *testctl.Controls, o Options) *Port {
+	return &Port{options: o, slot: slot, controls: controls, checkingStop: make(chan struct{}, 1)}
+}
+
+// Open implements host.Admin.
+func (p *Port) Open(first *node.Node) error {
+	if p.options.Address == "" || p.options.Address == "off" {
+		return nil
+	}
+	o := p.slot.Options()
+	if err := checkExternalRegistry(o.Static.ConsoleSchemaRegistry()); err != nil {
+		return err
+	}
+	// The guard comes first, because an error in its configuration must not leave the port bound.
+	g, err := guard.New(o.Static, guard.Options{
+		Address:  p.options.Address,
+		Config:   func() *config.Broker { return p.slot.Node().Settings() },
+		Security: p.security,
+	})
+	if err != nil {
+		return err
+	}
+	listener, err := p.listen()
+	if err != nil {
+		return err
+	}
+	p.api = route.New(Dialect, g, p.Routes())
+	p.api.Memory = func() *memory.Pool { return p.slot.Node().Memory().Pool(memory.HTTP) }
+	p.server = admin.New(admin.Options{
+		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.hideConsole(next)) },
+		MaxConnections: vfs.FilesOfAdmin(), API: p.api,
+		Listener: listener, Metrics: http.HandlerFunc(p.serveMetrics), Log: o.Log,
+		Ready:     p.ready,
+		TLS:       first.TLS().Admin(o.Static, g.Listener()),
+		Version:   admin.Version{Version: o.Version, Kafka: kafkaRelease},
+		Responded: func(status int) { p.slot.Node().Metrics().HTTPResponded("admin", status) },
+	})
+	p.mountRoutes(g)
+	p.server.Serve()
+	return nil
+}
+
+// Address implements host.Admin.
+func (p *Port) Address() string {
+	if p.server == nil {
+		return ""
+	}
+	address := p.server.Addr().String()
+	if host, port, err := net.SplitHostPort(address); err == nil && net.ParseIP(host).IsUnspecified() {
+		return net.JoinHostPort("localhost", port)
+	}
+	return address
+}
+
+// Interrupt implements host.Admin.
+func (p *Port) Interrupt() {
+	if p.api != nil {
+		p.api.Close()
+	}
+}
+
+// Close implements host.Admin.
+func (p *Port) Close() error {
+	if p.server == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	return p.server.Shutdown(ctx)
+}
+
+func (p *Port) listen() (net.Listener, error) {
+	o := p.slot.Options()
+	listener, err := o.Listen(p.options.Address)
+	if server.IsAddressInUse(err) && p.options.Fallback {
+		host, _, _ := net.SplitHostPort(p.options.Address) // listen has parsed it
+		listener, err = o.Listen(net.JoinHostPort(host, "0"))
+		if err == nil {
+			o.Log.Warn("admin port in use; using a free port; select this broker with `sluice reset -b HOST:PORT`",
+				zap.String("in_use", p.options.Address), zap.Stringer("admin", listener.Addr()))
+		}
+	}
+	switch {
+	case server.IsAddressInUse(err):
+		return nil, fmt.Errorf("the admin address %s is in use by another program: stop that one, choose another address by --admin HOST:PORT, or none by --admin off", p.options.Address)
+	case err != nil:
+		return nil, fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
+	}
+	return listener, nil
+}
+
+// security prefers a serving node, because a stopped one misses revocations.
+func (p *Port) security() guard.Security {
+	n, err := p.slot.ServingNode()
+	if err != nil {
+		n = p.slot.Node()
+	}
+	security := guard.Security{Started: n.Started()}
+	security.Authenticator, security.Authorizer, security.Audit = n.Security()
+	if !n.IsBroker() {
+		// Before the start the brokers are unknown, so assume that they authenticate.
+		security.BrokersAuthenticate = !security.Started || hasSecuredListener(n.Image())
+	}
+	return security
+}
+
+// hasSecuredListener reports whether a registered broker has a listener other than PLAINTEXT. A
+// registration does not say whether an SSL listener requires certificates.
+func hasSecuredListener(image *metadata.Image) bool {
+	const plaintext = 0
+	for broker := range image.Brokers() {
+		for _, endpoint := range broker.Endpoints {
+			if endpoint.SecurityProtocol != plaintext {
+				return true
+			}
+		}
+	}
+	return false
+}

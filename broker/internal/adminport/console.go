@@ -1,0 +1,31 @@
+package adminport
+
+import (
+	"sluice/internal/addon/console"
+)
+
+func (p *Port) newConsole() console.Console {
+	o := p.slot.Options()
+	return console.Console{
+		Level: o.ConsoleLevel(), Version: o.Version,
+		Node: p.consoleNode, Registry: p.consoleRegistry, Controls: p.controls.Enabled() == nil, Tour: p.options.Demo != nil,
+	}
+}
+
+// consoleNode picks the node of this process with the newest metadata, since others may be isolated.
+func (p *Port) consoleNode() (console.Node, error) {
+	best, err := p.slot.ServingNode()
+	if err != nil {
+		return console.Node{}, err
+	}
+	for _, n := range p.slot.Options().Neighbours() {
+		if n.Serving() == nil && n.Image().Offset() > best.Image().Offset() {
+			best = n
+		}
+	}
+	node := console.Node{ID: best.ID(), Image: best.Image(), Brokers: best.LocalClients(), Restore: best.Restore, ClockOffsetMs: p.controls.Clock().OffsetMs}
+	if tiered := best.Tiered(); tiered != nil {
+		node.Store = tiered.Store()
+	}
+	return node, nil
+}

@@ -1,0 +1,23 @@
+package adminport
+
+import (
+	"context"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/broker/web/guard"
+	"sluice/internal/broker/web/route"
+)
+
+// restoreRoute has the highest access level, because a restore creates users and ACLs.
+func (p *Port) restoreRoute() route.Route {
+	return route.Stream("POST /restore", guard.Destroy, "Restore topics or the cluster from tiered storage",
+		func(ctx context.Context, request backup.Request, events *route.Events[backup.RestoreEvent]) error {
+			report, err := p.slot.Node().Restore(ctx, request, func(step string) {
+				_ = events.Send(backup.RestoreEvent{Progress: step}) // a caller that has gone also ends ctx
+			})
+			if err != nil {
+				return err
+			}
+			return events.Send(backup.RestoreEvent{Report: report})
+		})
+}

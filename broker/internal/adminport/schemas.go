@@ -1,0 +1,63 @@
+package adminport
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"sluice/internal/addon/console"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/security/audit"
+	"sluice/internal/broker/web/guard"
+)
+
+// externalRegistryTimeout limits one request to an external schema registry.
+const externalRegistryTimeout = 5 * time.Second
+
+// consoleRegistry returns the external registry if one is configured, and otherwise the built-in
+// one of a node in this process, or nil.
+func (p *Port) consoleRegistry(caller guard.Caller) (*console.Registry, error) {
+	if address, userInfo := p.slot.Options().Static.ConsoleSchemaRegistry(); address != "" {
+		return externalRegistry(address, userInfo)
+	}
+	for _, n := range p.slot.Options().Neighbours() {
+		if server := n.SchemaRegistry(); server != nil && n.Serving() == nil {
+			transport := server.Transport(audit.Actor{Principal: acl.UserNamed(caller.User), Host: caller.Addr, Listener: "console"})
+			client, err := schemas.New(schemas.Options{URL: "http://registry", HTTP: &http.Client{Transport: transport}})
+			return &console.Registry{Client: client}, err
+		}
+	}
+	return nil, nil
+}
+
+// checkExternalRegistry finds mistakes in the configs at the start. Its errors do not quote them,
+// since they may hold a password.
+func checkExternalRegistry(address, userInfo string) error {
+	parsed, err := url.Parse(address)
+	switch {
+	case address == "":
+		return nil
+	case err != nil || parsed.Host == "" || parsed.Scheme != "http" && parsed.Scheme != "https":
+		return errors.New("sluice.console.schema.registry.url must be a URL such as http://registry:8081")
+	case parsed.User != nil:
+		return errors.New("sluice.console.schema.registry.url must not hold a login, which DescribeConfigs would reveal: set sluice.console.schema.registry.user.info")
+	case userInfo != "" && !strings.Contains(userInfo, ":"):
+		return errors.New("sluice.console.schema.registry.user.info must be USER:PASSWORD")
+	}
+	return nil
+}
+
+func externalRegistry(address, userInfo string) (*console.Registry, error) {
+	options := schemas.Options{URL: address, HTTP: &http.Client{Timeout: externalRegistryTimeout}}
+	if user, password, given := strings.Cut(userInfo, ":"); given {
+		options.Authorize = func(r *http.Request) error {
+			r.SetBasicAuth(user, password)
+			return nil
+		}
+	}
+	client, err := schemas.New(options)
+	return &console.Registry{Client: client, External: true}, err
+}

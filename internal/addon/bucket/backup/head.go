@@ -1,0 +1,149 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/grace"
+	"sluice/internal/addon/bucket/layout"
+	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/addon/bucket/objstore"
+	"sluice/protocol/record"
+	"sluice/storage/partlog"
+	"sluice/storage/producer"
+)
+
+// firstPrivateProducerID is above every ID that a cluster allocates. Some tools make up such IDs.
+const firstPrivateProducerID = 1 << 60
+
+// Head is the log of one partition, as far as the store has it.
+type Head struct {
+	Topic *Recoverable
+	Index int32
+	// Head has an EndOffset of 0 if no segment is usable. Its producers are only those of Open: a new
+	// cluster's producers may have got the IDs of the others, and would be taken for their retries.
+	partlog.Head
+	Segments []*catalog.Segment // oldest first, including those of a history that an election replaced; none if the log is empty
+	// Copy has the records of a partition that is not tiered. It is nil if there are none.
+	Copy *logcopy.Copy
+	// Open lists the transactions whose markers were not uploaded.
+	Open              []producer.State
+	HighestProducerID record.ProducerID
+	Bytes, Missing    int64 // of the records that are there, and the offsets in holes
+	OldestMs          int64 // the lowest MaxTimestampMs of a segment
+	NewestMs          int64
+
+	losses, damage []string           // as in Survey
+	unusable       []string           // as in Survey
+	grace          grace.Record       // zero unless the store has one of this history
+	deletionLoss   string             // see DeletionLoss
+	retired        []*catalog.Segment // the segments of an empty log
+}
+
+func (h *Head) lose(format string, args ...any) {
+	h.losses = append(h.losses, fmt.Sprintf("%s-%d: ", h.Topic.Name, h.Index)+fmt.Sprintf(format, args...))
+}
+
+func (h *Head) harm(format string, args ...any) {
+	h.lose(format, args...)
+	h.damage = append(h.damage, h.losses[len(h.losses)-1])
+}
+
+// find chooses the history of the last leader, which after an unclean election need not be the longest.
+func (h *Head) find(ctx context.Context, store objstore.Store) error {
+	if err := h.dropReplaced(ctx, store); err != nil {
+		return err
+	}
+	byRecency := slices.Clone(h.Segments)
+	slices.SortStableFunc(byRecency, func(a, b *catalog.Segment) int {
+		return cmp.Or(cmp.Compare(b.LastEpoch(), a.LastEpoch()), cmp.Compare(b.EndOffset, a.EndOffset))
+	})
+	for _, last := range byRecency {
+		_, state, err := layout.Load(ctx, store, last)
+		if err == nil {
+			err = h.continueAfter(last, state)
+		}
+		if !permanent(err) {
+			return err
+		}
+		h.lose("the last segment is skipped: %v", err)
+		h.unusable = append(h.unusable, layout.ObjectKey(last, ""))
+		h.Segments = slices.DeleteFunc(h.Segments, func(c *catalog.Segment) bool { return c == last })
+	}
+	return nil
+}
+
+func (h *Head) continueAfter(last *catalog.Segment, state layout.State) error {
+	var producers producer.Table
+	if err := producers.Load(state.Producers, last.EndOffset, 0, math.MaxInt64); err != nil || len(state.History) == 0 {
+		return fmt.Errorf("the producers or leader epochs in %s are %w", layout.ObjectKey(last, layout.IndexesSuffix), ErrDamaged)
+	}
+	for _, p := range producers.Active() {
+		if p.ProducerID < firstPrivateProducerID {
+			h.HighestProducerID = max(h.HighestProducerID, p.ProducerID)
+		}
+	}
+	producers.Expire(math.MaxInt64/2, 0)
+	h.Open = producers.Active()
+	h.Head = partlog.Head{EndOffset: last.EndOffset, Epochs: state.History, Producers: producers.Append(nil)}
+	return h.measure(last)
+}
+
+// measure finds the log's start and its holes.
+func (h *Head) measure(last *catalog.Segment) error {
+	var copies catalog.Catalog
+	for i, c := range h.Segments {
+		if err := cmp.Or(copies.Apply(int64(i), c.Announcement()), copies.Apply(int64(i), c.Transition(catalog.Copied, c.BrokerID, c.StartedMs))); err != nil {
+			return err
+		}
+	}
+	lineage := catalog.Lineage{History: h.Epochs, LogEndOffset: h.EndOffset}
+	copies.Publish(func(_ catalog.Key, p *catalog.Partition) { lineage.Remote = p })
+	h.applyGrace(lineage)
+	h.StartOffset, h.OldestMs = h.EndOffset, math.MaxInt64
+	for span := range lineage.Spans(max(h.Topic.StartOffsets[h.Index], h.grace.LogStartOffset), h.EndOffset) {
+		switch {
+		case span.Segment != nil && h.StartOffset == h.EndOffset:
+			h.StartOffset = span.From
+			// The history begins at the log start offset, which DeleteRecords may have moved into the segment.
+			if start := h.Epochs[0].StartOffset; start < span.To {
+				h.StartOffset = max(span.From, start)
+			}
+		case span.Segment == nil && h.StartOffset < h.EndOffset:
+			h.Missing += span.To - span.From
+			h.harm("offsets %d to %d have no segment; consumers stop there until you seek past them or delete the records before %d", span.From, span.To-1, span.To)
+		}
+		if span.Segment != nil {
+			h.Bytes += int64(span.Bytes)
+			h.OldestMs, h.NewestMs = min(h.OldestMs, span.MaxTimestampMs), max(h.NewestMs, span.MaxTimestampMs)
+		}
+	}
+	h.reportMissingStart()
+	h.reportLeftOut(last, lineage)
+	if len(h.Open) > 0 {
+		h.lose("transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", len(h.Open))
+	}
+	return nil
+}
+
+// reportMissingStart compares the log's start with those that the state, the last upload and the start mark
+// have recorded. Earlier releases and lifecycle rules delete without a mark, so the rest of the gap counts as
+// damage only in a topic that deletes nothing by itself.
+func (h *Head) reportMissingStart() {
+	recorded := max(h.Topic.StartOffsets[h.Index], h.Epochs[0].StartOffset)
+	if deleted := min(max(h.Topic.deletedBefore[h.Index], h.grace.LogStartOffset), h.StartOffset); deleted > recorded {
+		h.loseDeleted(recorded, deleted)
+		recorded = deleted
+	}
+	switch {
+	case h.StartOffset <= recorded:
+	case h.Topic.expires():
+		h.lose("offsets %d to %d have no segment, probably because they have expired since the state", recorded, h.StartOffset-1)
+	default:
+		h.harm("offsets %d to %d have no segment, although the topic keeps its records for ever", recorded, h.StartOffset-1)
+	}
+}

@@ -1,0 +1,66 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/layout"
+	"sluice/internal/addon/bucket/objstore"
+)
+
+// Verify reads and checks every object that a restore would use, and adds what is wrong to Damage. It only
+// reads, and the store's cluster may be running. An error means that the check is incomplete.
+func (s *Survey) Verify(ctx context.Context, store objstore.Store) error {
+	ctx = objstore.Patient(ctx)
+	var segments []*catalog.Segment
+	for _, t := range s.Topics {
+		for _, index := range slices.Sorted(maps.Keys(t.Heads)) {
+			segments = append(segments, t.Heads[index].Segments...)
+		}
+	}
+	failures := make([]error, len(segments))
+	err := each(ctx, len(segments), func(ctx context.Context, i int) error {
+		failures[i] = verifySegment(ctx, store, segments[i])
+		return failures[i]
+	})
+	if err != nil {
+		return err
+	}
+	for i, c := range segments {
+		if failures[i] != nil {
+			s.harm("%s-%d: offsets %d to %d cannot be read: %v", c.Topic, c.Index, c.StartOffset, c.EndOffset-1, failures[i])
+		}
+	}
+	err = s.CheckCopies(ctx, store)
+	s.verified = err == nil
+	return err
+}
+
+// CheckCopies is Verify for only the topics that are not tiered.
+func (s *Survey) CheckCopies(ctx context.Context, store objstore.Store) error {
+	problems, err := s.VerifyCopies(ctx, store)
+	for _, problem := range problems {
+		if !slices.Contains(s.Damage, problem) {
+			s.harm("%s", problem)
+		}
+	}
+	return err
+}
+
+func verifySegment(ctx context.Context, store objstore.Store, c *catalog.Segment) error {
+	x, _, err := layout.Load(ctx, store, c)
+	for i := 0; err == nil && i < x.Blocks(); i++ {
+		_, err = x.ReadBlock(ctx, store, i)
+	}
+	if !errors.Is(err, objstore.ErrNotFound) {
+		return err
+	}
+	// The survey has just read the manifest, which a deletion removes first.
+	if _, now := layout.Describe(ctx, store, layout.ObjectKey(c, layout.ManifestSuffix)); errors.Is(now, objstore.ErrNotFound) {
+		return nil
+	}
+	return err
+}

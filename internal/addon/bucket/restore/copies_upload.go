@@ -1,0 +1,177 @@
+package restore
+
+// The backup of topics that are not tiered: compacted ones, dead letters, and those that ask for it.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/config"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/contract/owntopic"
+	"sluice/replication/metadata"
+)
+
+// copyTimeout leaves a round the time to store its state.
+const copyTimeout = uploadTimeout / 2
+
+// PruneDelay outlasts any round. Only tests change it.
+var PruneDelay = 3 * uploadTimeout
+
+// copying is what a broker keeps from one round to the next. The token guards it.
+type copying struct {
+	logcopy.Copier
+	bytes atomic.Int64 // of all uploads that have begun
+	// withheldSinceMs is when copies first fell behind, or when a state with such copies was last stored.
+	// It is 0 after a round in which none was behind.
+	withheldSinceMs int64
+}
+
+func topicConfigs(image *metadata.Image, name string) map[string]string {
+	return image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})
+}
+
+// startIfNeeded lets a cluster that has tiered nothing begin its backups, once it has something that a
+// restore would bring back besides empty topics.
+func (s *Service) startIfNeeded(ctx context.Context, image *metadata.Image) error {
+	if !s.needsBackup(image) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookInterval)
+	defer cancel()
+	return s.CreateCatalog(ctx)
+}
+
+func (s *Service) needsBackup(image *metadata.Image) bool {
+	for t := range image.Topics() {
+		if t.Name == owntopic.Schemas || !owntopic.Is(t.Name) && s.Config().CopiesToBackup(topicConfigs(image, t.Name)) {
+			return true
+		}
+	}
+	for range image.ScramCredentials() {
+		return true
+	}
+	for range image.AccessControlEntries() {
+		return true
+	}
+	return false
+}
+
+// addCopies brings the copies of a state's topics up to date, and puts them in the state. It follows the
+// reading of the groups, so that no group is ahead of a copy. The caller holds the token.
+//
+// A partition that cannot be copied keeps its last copy, and behind says why. The round has then failed,
+// but its state may be worth storing. After err, it must not be stored.
+func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *metadata.Image, stored backup.Stored, state *backup.State) (behind, err error) {
+	own, store := tier.Generation(image), s.Tiered.Store()
+	round := &logcopy.Round{Store: store, Prefix: backup.CopiesPrefix(own), PruneDelay: PruneDelay, Pace: s.pace, Clock: s.Clock, ReplaceLost: s.uploads.settled.copies}
+	if stored.Latest.History == state.History { // the copies of another history may have other records
+		round.Stored = stored.Latest.Copies()
+	}
+	sources := s.sources(ctx, admin, image, state.Topics)
+	present, err := logcopy.List(ctx, store, round.Prefix)
+	if err != nil || len(sources)+len(present) == 0 {
+		return nil, err
+	}
+	states := stored.Keys()
+	named := func(key string) (map[logcopy.ID]logcopy.Copy, error) { return backup.ReadCopies(ctx, store, key) }
+	pruneErr := s.copying.Prune(ctx, round, present, states, named) // a failure must not stop the copying
+	limited, cancel := context.WithTimeout(ctx, copyTimeout)
+	defer cancel()
+	copies, behind := s.copying.Renew(limited, round, present, sources)
+	for i, t := range state.Topics {
+		for index := range t.Partitions {
+			if c, has := copies[logcopy.ID{Topic: t.ID, Index: index}]; has {
+				state.Topics[i].Copies = append(state.Topics[i].Copies, c)
+			}
+		}
+	}
+	if behind == nil {
+		s.copying.withheldSinceMs = 0
+	} else {
+		behind = explain(behind)
+		if s.withhold() {
+			return behind, behind
+		}
+		s.copying.withheldSinceMs = s.Clock.NowMs()
+	}
+	return cmp.Or(behind, pruneErr), s.Tiered.CheckOwner(ctx) // again, since copying may take minutes
+}
+
+// withhold reports whether a state with a copy that is behind is better not stored. One is stored after
+// each interval of failures, or an offline partition would stop the backup of everything. Most failures
+// end sooner, like an election.
+func (s *Service) withhold() bool {
+	nowMs := s.Clock.NowMs()
+	s.copying.withheldSinceMs = cmp.Or(s.copying.withheldSinceMs, nowMs)
+	return nowMs-s.copying.withheldSinceMs < s.Config().StateUploadIntervalMs()
+}
+
+func anyBehind(state *backup.State) bool {
+	return slices.ContainsFunc(state.Topics, func(t backup.Topic) bool {
+		return slices.ContainsFunc(t.Copies, func(c logcopy.Copy) bool { return c.Behind })
+	})
+}
+
+func explain(behind error) error {
+	switch {
+	case errors.Is(behind, logcopy.ErrLost):
+		return fmt.Errorf("copy %w, so the backup stays as it is: run `sluice restore TOPIC` before any write or, to give those records up, "+
+			"set %s=false on the topic until this error has gone", behind, config.BackupKey)
+	case errors.Is(behind, context.DeadlineExceeded):
+		return fmt.Errorf("copy %w; the next round continues", behind)
+	}
+	return fmt.Errorf("copy %w", behind)
+}
+
+func (s *Service) pace(ctx context.Context, bytes int64) error {
+	err := s.Tiered.Pace(ctx, bytes)
+	if err == nil {
+		s.copying.bytes.Add(bytes)
+	}
+	return err
+}
+
+// sources returns the partitions to copy.
+func (s *Service) sources(ctx context.Context, admin *kadm.Client, image *metadata.Image, topics []backup.Topic) (sources []logcopy.Source) {
+	var all kadm.TopicsSet
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t backup.Topic) bool { return !s.Config().CopiesToBackup(topicConfigs(image, t.Name)) })
+	for _, t := range topics {
+		for index := range t.Partitions {
+			all.Add(t.Name, index)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookInterval)
+	defer cancel()
+	dirs, _ := admin.DescribeAllLogDirs(ctx, all) // without its log's size, a copy only shrinks later
+	for _, t := range topics {
+		registered, _ := image.TopicByID(t.ID)
+		for index, p := range registered.Partitions {
+			source := logcopy.Source{ID: logcopy.ID{Topic: t.ID, Index: int32(index)}, Name: t.Name, LeaderEpoch: p.LeaderEpoch, LogBytes: -1}
+			if log, described := dirs[int32(p.Leader)].LookupPartition(t.Name, int32(index)); described {
+				source.LogBytes = log.Size
+			}
+			source.Request = func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+				if p.Leader == metadata.NoBroker {
+					return nil, kerr.LeaderNotAvailable
+				}
+				return s.Brokers.Request(ctx, p.Leader, request)
+			}
+			sources = append(sources, source)
+		}
+	}
+	return sources
+}

@@ -1,0 +1,80 @@
+package logplan
+
+// Taking back a purge or an expiry, whose segments are still in the store.
+
+import (
+	"slices"
+
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/storage/epoch"
+)
+
+// Retention is a topic's total retention. A negative limit is none.
+type Retention struct{ Ms, Bytes, NowMs int64 }
+
+// Undeletion is how a log's start moves back.
+type Undeletion struct {
+	// Spans cover the offsets from the new log start offset to the present one, and the first has a segment.
+	// One without a segment stands for records that were deleted before their upload.
+	Spans []catalog.Span
+	// Expired counts the earlier offsets that stay deleted, because retention would delete them again.
+	Expired int64
+}
+
+// Undelete plans how a log returns to an earlier start offset, as far as its copies allow.
+func Undelete(l *Log, remote *catalog.Partition, from int64, keep Retention) (u Undeletion) {
+	lineage := catalog.Lineage{Remote: remote, History: l.Epochs, LogEndOffset: l.EndOffset}
+	// Below RetiredTo, a missing segment has been erased, and its offsets must not come back as a gap.
+	from = max(from, remote.RetiredTo)
+	var bytes int64
+	for span := range lineage.Spans(from, l.EndOffset) {
+		if span.Segment != nil {
+			bytes += int64(span.Bytes)
+		}
+		if span.From < l.StartOffset {
+			span.To = min(span.To, l.StartOffset)
+			u.Spans = append(u.Spans, span)
+		}
+	}
+	for ; len(u.Spans) > 0; u.Spans = u.Spans[1:] {
+		first := u.Spans[0]
+		if first.Segment == nil {
+			continue
+		}
+		bytes -= int64(first.Bytes)
+		tooOld := keep.Ms >= 0 && keep.NowMs-first.NewestMs() > keep.Ms
+		tooLarge := keep.Bytes >= 0 && bytes >= keep.Bytes
+		if !tooOld && !tooLarge {
+			break
+		}
+		u.Expired += first.To - first.From
+	}
+	return u
+}
+
+// OffsetsBelow counts the offsets below one that come back with their records.
+func (u Undeletion) OffsetsBelow(offset int64) (n int64) {
+	for _, span := range u.Spans {
+		if span.Segment != nil {
+			n += max(min(span.To, offset)-span.From, 0)
+		}
+	}
+	return n
+}
+
+// History returns the leader epochs of the offsets below one. A gap continues the epoch before it.
+func (u Undeletion) History(to int64) (history []epoch.Entry) {
+	for _, span := range u.Spans {
+		if span.Segment == nil || span.From >= to {
+			continue
+		}
+		entries := []epoch.Entry{{Epoch: epochAt(span.Epochs, span.From), StartOffset: span.From}}
+		for _, e := range span.Epochs {
+			if span.From < e.StartOffset && e.StartOffset < min(span.To, to) {
+				entries = append(entries, e)
+			}
+		}
+		history = append(history, entries...)
+	}
+	return slices.CompactFunc(history, func(a, b epoch.Entry) bool { return a.Epoch == b.Epoch })
+}

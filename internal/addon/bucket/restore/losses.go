@@ -1,0 +1,137 @@
+package restore
+
+// What a state keeps of the previous one, because an internal topic has lost records. Without that, the
+// backup would follow the loss within one round.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/restore/plan"
+	"sluice/internal/broker/topiclog"
+	"sluice/internal/contract/owntopic"
+)
+
+// settled is what a restore has brought back as far as it can, or given up. The next state follows the
+// cluster there.
+type settled struct {
+	groups  map[string]bool
+	schemas bool
+	copies  bool // of the partitions that have been written to since they lost records
+}
+
+// compareGroups describes the state's groups and the live ones to the planner.
+func (l internalLogs) compareGroups(live []backup.Group) plan.GroupView {
+	same := map[string]bool{}
+	for _, t := range l.state.Topics {
+		_, same[t.Name] = l.image.TopicByID(t.ID)
+	}
+	return plan.GroupView{
+		Stored: l.state.Groups, Lost: l.state.LostGroups(), Live: live,
+		Truncated: func(g backup.Group, o backup.Offset) bool { return l.ofOffset(g, o) == logTruncated },
+		SameTopic: func(name string) bool { return same[name] },
+	}
+}
+
+// keepLostGroups must follow the reading of the state's groups, or it would miss a loss in between.
+func keepLostGroups(state *backup.State, logs internalLogs, done settled) error {
+	previous := logs.state
+	if i := slices.IndexFunc(previous.Groups, func(g backup.Group) bool { return logs.ofGroup(g) == logUnknown }); i >= 0 {
+		return fmt.Errorf("the partition with the offsets of group %s does not respond", previous.Groups[i].Name)
+	}
+	groups := logs.compareGroups(state.Groups)
+	groups.Stored = slices.DeleteFunc(slices.Clone(groups.Stored), func(g backup.Group) bool { return done.groups[g.Name] })
+	var lost []backup.LostGroup
+	state.Groups, lost = groups.Merge()
+	if len(lost) > 0 {
+		state.Lost = &backup.Lost{Groups: lost, Ends: previous.EndsOfGroups()}
+	}
+	return nil
+}
+
+// A schemaLoss says which stored schemas the cluster may lack. The zero value stands for none.
+type schemaLoss struct {
+	key  string
+	from int64 // the records of _schemas from this offset on are newer than the stored ones
+}
+
+// schemaLoss compares _schemas with the state. known is false if the topic does not respond.
+func (l internalLogs) schemaLoss() (loss schemaLoss, known bool) {
+	t, exists := l.image.Topic(owntopic.Schemas)
+	same := exists && t.ID == l.state.SchemasAt.Topic
+	switch status, from := l.status(owntopic.Schemas, ""); {
+	case status == logUnknown:
+		return schemaLoss{}, false
+	case status == logTruncated && l.state.Schemas != "":
+		return schemaLoss{l.state.Schemas, from}, true
+	case l.state.Lost != nil && same: // the deletion of the topic gives the schemas up
+		return schemaLoss{l.state.Lost.Schemas, l.state.Lost.SchemasFrom}, true
+	}
+	return schemaLoss{}, true
+}
+
+// mergeSchemas returns the schemas as they would be without the loss, and the records that _schemas needs
+// for that.
+func (s *Service) mergeSchemas(ctx context.Context, head topiclog.Head, loss schemaLoss) (plan.Merged, []backup.SchemaRecord, error) {
+	stored, err := backup.ReadSchemas(ctx, s.Tiered.Store(), loss.key)
+	if err != nil {
+		return plan.Merged{}, nil, err
+	}
+	newer, err := topiclog.Since(ctx, s.Schemas, head, loss.from)
+	if err != nil {
+		return plan.Merged{}, nil, err
+	}
+	live, err := readSchemas(ctx, s.Schemas, head)
+	merged := plan.MergeSchemas(stored, schemaRecords(newer))
+	return merged, merged.Appends(live), err
+}
+
+// keepLostSchemas returns the merged schemas, or nil if the cluster lacks none.
+func (s *Service) keepLostSchemas(ctx context.Context, state *backup.State, logs internalLogs, head topiclog.Head) (*plan.Merged, error) {
+	loss, known := logs.schemaLoss()
+	if !known {
+		return nil, fmt.Errorf("%s does not respond", owntopic.Schemas)
+	}
+	if loss.key == "" {
+		return nil, nil
+	}
+	merged, appends, err := s.mergeSchemas(ctx, head, loss)
+	if errors.Is(err, backup.ErrDamaged) { // nothing is left to keep
+		return nil, nil
+	}
+	if err != nil || len(appends)+len(merged.Conflicts) == 0 {
+		return nil, err
+	}
+	if state.Lost == nil {
+		state.Lost = &backup.Lost{}
+	}
+	state.Lost.Schemas, state.Lost.SchemasFrom = loss.key, loss.from
+	return &merged, nil
+}
+
+// lossError tells the operator what a state keeps. It is nil if the cluster has lost nothing.
+func lossError(state *backup.State) error {
+	if state.Lost == nil {
+		return nil
+	}
+	var parts []string
+	if len(state.Lost.Groups) > 0 {
+		parts = append(parts, "the offsets of the groups "+backup.Some(groupNames(state.Lost.Groups)))
+	}
+	if state.Lost.Schemas != "" {
+		parts = append(parts, "schemas")
+	}
+	return fmt.Errorf("the cluster has lost %s, which the backup keeps: run `sluice recover`", strings.Join(parts, ", and "))
+}
+
+func groupNames(groups []backup.LostGroup) []string {
+	names := make([]string, len(groups))
+	for i, g := range groups {
+		names[i] = g.Name
+	}
+	return names
+}

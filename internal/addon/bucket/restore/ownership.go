@@ -1,0 +1,178 @@
+package restore
+
+// The part of a repair that makes the cluster the store's writer again. Unlike takeOver, it keeps the other
+// writer's segments wherever they continue the cluster's logs. Package ownership decides.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/layout"
+	"sluice/internal/addon/bucket/term"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/addon/bucket/tier/ownership"
+	"sluice/protocol/uuid"
+)
+
+// catalogPatience is how long a dry run waits for a leader of the catalog that does not answer.
+const catalogPatience = 3 * time.Second
+
+// lostOwnership describes a store to which the cluster may not write.
+type lostOwnership struct {
+	newest   term.Term // on which the report is based
+	takeOver ownership.TakeOver
+}
+
+// diverged reports whether the store's later segments of a partition are set aside.
+func (l *lostOwnership) diverged(topic string, id uuid.UUID, index int32) bool {
+	if l == nil {
+		return false
+	}
+	_, is := l.takeOver.DivergedFrom[ownership.Partition{TopicPrefix: layout.TopicPrefix(topic, id), Index: index}]
+	return is
+}
+
+// inspectOwnership returns nil if the cluster may write to the store, or never does. Otherwise it adds the
+// loss to the report, with the damage of a take-over or else the live writer. It changes nothing, and works
+// while partitions are offline. Survey the store afterwards, because it may wait for half a minute.
+func (s *Service) inspectOwnership(ctx context.Context, request backup.Request, report *backup.Report) (*lostOwnership, error) {
+	if s.Tiered.ReadOnly() {
+		return nil, nil
+	}
+	own, err := s.ownSegments(ctx, request.DryRun)
+	if err != nil {
+		return nil, err
+	}
+	cause := s.Tiered.Inspect(ctx)
+	if !mayNotWrite(cause) {
+		return nil, cause
+	}
+	newest, alive, err := s.Tiered.WatchWriter(ctx, request.DryRun)
+	if err != nil {
+		return nil, err
+	}
+	// The term may be this cluster's, from a repair on another broker.
+	if cause = s.Tiered.Inspect(ctx); !mayNotWrite(cause) {
+		return nil, cause
+	}
+	writer, err := s.describeWriter(ctx, newest, cause)
+	if err != nil {
+		return nil, err
+	}
+	store := s.Tiered.Store()
+	report.Missing = append(report.Missing, backup.Missing{Kind: backup.MissingOwnership, Detail: "the right to write to " + store.URL("")})
+	lost := &lostOwnership{newest: newest, takeOver: ownership.TakeOver{Catalog: own, KeepUnlisted: true}}
+	if alive {
+		report.LiveWriter = writer.String()
+		return lost, nil
+	}
+	// The term precedes the listing, so that a later upload of the other writer stops the take-over.
+	lost.takeOver.Inventory, err = backup.TakeInventory(ctx, store, newest.History)
+	if err != nil {
+		return nil, err
+	}
+	lost.takeOver.DivergedFrom, err = s.findDivergence(ctx, lost.takeOver)
+	if err != nil {
+		return nil, err
+	}
+	_, damage := lost.takeOver.Plan(newest.History)
+	report.Harm(writer.Unproven()...)
+	report.Harm(damage...)
+	return lost, nil
+}
+
+// mayNotWrite reports whether only a take-over ends an error of a check of the owner.
+func mayNotWrite(err error) bool {
+	return tier.IsFenced(err) || errors.Is(err, tier.ErrCopiesElsewhere)
+}
+
+// ownSegments returns the cluster's catalog. A dry run makes do with the parts that can be read.
+func (s *Service) ownSegments(ctx context.Context, dryRun bool) (own []*catalog.Segment, err error) {
+	if tier.Generation(s.Image()).IsZero() {
+		return nil, nil
+	}
+	if dryRun {
+		ctx, cancel := context.WithTimeout(ctx, catalogPatience)
+		defer cancel()
+		_, _ = s.Tiered.AllSegments(ctx) // only to catch up
+		return s.Tiered.Segments(), nil
+	}
+	if err := s.createCatalog(ctx); err != nil { // it exists, so this only refuses if a partition is offline
+		return nil, err
+	}
+	err = retryStep(ctx, func(ctx context.Context) (err error) {
+		own, err = s.Tiered.AllSegments(ctx)
+		return err
+	})
+	return own, err
+}
+
+func (s *Service) describeWriter(ctx context.Context, newest term.Term, cause error) (ownership.Writer, error) {
+	states, err := backup.Generations(ctx, s.Tiered.Store())
+	delete(states, tier.Generation(s.Image()))
+	writer := ownership.Writer{Newest: newest, OtherStates: len(states) > 0}
+	if foreign, is := errors.AsType[*layout.ForeignError](cause); is {
+		writer.Owner = foreign.Owner
+	}
+	return writer, err
+}
+
+// regainOwnership takes the store over, in place of takeStore. The cluster then deletes nothing there until
+// the operator confirms. survey is nil if the store has nothing to restore.
+func (s *Service) regainOwnership(ctx context.Context, lost *lostOwnership, survey *backup.Survey) error {
+	if err := s.createCatalog(ctx); err != nil {
+		return err
+	}
+	// follow checks this too, but by then sluice-owner would have fenced the other cluster.
+	newest, err := term.Newest(ctx, s.Tiered.Store())
+	if err != nil {
+		return err
+	}
+	if !ownership.Follow(lost.newest.ID, "", true).Succeeds(newest) {
+		return refusal{errStillWriting}
+	}
+	if err := s.takePrefix(ctx); err != nil {
+		return err
+	}
+	takeOver := lost.takeOver
+	if survey != nil {
+		restored, _ := survey.Fork(s.hasTopicPrefix())
+		takeOver.Restored = &restored
+	}
+	fork, _ := takeOver.Plan(newest.History)
+	if survey == nil {
+		return s.followWithOwnState(ctx, newest, fork)
+	}
+	if err := s.skipIDs(ctx, highestProducerID(survey)); err != nil {
+		return err
+	}
+	return s.follow(ctx, newest, &fork, true)
+}
+
+// followWithOwnState takes the store over for a cluster that restores nothing from it.
+func (s *Service) followWithOwnState(ctx context.Context, seen term.Term, fork backup.Fork) error {
+	// This cluster's states are whole, although it is about to be held like one whose restore has only begun.
+	if err := backup.Restored.Set(ctx, s.Tiered.Store(), tier.Generation(s.Image()), ""); err != nil {
+		return err
+	}
+	if err := s.follow(ctx, seen, &fork, true); err != nil {
+		return err
+	}
+	if err := s.uploadWhole(ctx); err != nil {
+		return fmt.Errorf("the cluster has taken the store over, but its state could not be uploaded: %w", err)
+	}
+	return nil
+}
+
+// hasTopicPrefix returns a function that reports whether the cluster has the topic with a layout.TopicPrefix.
+func (s *Service) hasTopicPrefix() func(string) bool {
+	prefixes := map[string]bool{}
+	for t := range s.Image().Topics() {
+		prefixes[layout.TopicPrefix(t.Name, t.ID)] = true
+	}
+	return func(prefix string) bool { return prefixes[prefix] }
+}

@@ -1,0 +1,311 @@
+package restore
+
+// The restore of the groups and schemas whose internal topics have lost records, in a cluster that has the rest.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/restore/plan"
+	"sluice/internal/contract/owntopic"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+// internalLosses is what the state has, and the internal topics lack.
+type internalLosses struct {
+	// groups has the offsets that each lacks or has lower. unchecked names the groups whose logs do not respond.
+	groups    []backup.Group
+	unchecked []string
+	schemas   schemaLoss
+	// schemasUnchecked means that _schemas does not respond.
+	schemasUnchecked bool
+}
+
+// findLosses changes nothing, and waits for no leader.
+func (r *run) findLosses(ctx context.Context) error {
+	logs := r.checkInternalLogs(ctx, r.Image(), r.survey.State)
+	logs.behind = r.repair != nil && r.repair.age == plan.Behind
+	if r.view.Repair != plan.Fresh { // a new cluster gets its groups with their topics
+		if err := r.findLostGroups(ctx, logs); err != nil {
+			return fmt.Errorf("compare the groups with the store: %w", err)
+		}
+	}
+	if err := r.findLostSchemas(ctx, logs); err != nil {
+		return fmt.Errorf("compare the schemas with the store: %w", err)
+	}
+	return nil
+}
+
+func (r *run) miss(kind backup.MissingKind, detail string) {
+	if r.repair != nil {
+		r.report.Missing = append(r.report.Missing, backup.Missing{Kind: kind, Detail: detail})
+	}
+}
+
+func (r *run) findLostGroups(ctx context.Context, logs internalLogs) error {
+	view := logs.compareGroups(nil)
+	view.Stored = nil
+	live := map[string]backup.Group{}
+	for _, g := range logs.state.Groups {
+		switch status := logs.ofGroup(g); {
+		case status == logUnknown:
+			r.lost.unchecked = append(r.lost.unchecked, g.Name)
+		case status == logTruncated || logs.state.Lost.HasGroup(g.Name):
+			found, err := r.liveGroup(ctx, g)
+			if err != nil {
+				return fmt.Errorf("group %s: %w", g.Name, err)
+			}
+			view.Stored = append(view.Stored, g)
+			if len(found.Offsets) > 0 {
+				live[g.Name] = found
+			}
+		}
+	}
+	view.Live = slices.Collect(maps.Values(live))
+	merged, lost := view.Merge()
+	for _, g := range merged {
+		g.Offsets = plan.Ahead(g.Offsets, live[g.Name].Offsets)
+		if len(g.Offsets) > 0 {
+			r.lost.groups = append(r.lost.groups, g)
+		}
+	}
+	if len(lost) > 0 {
+		r.miss(backup.MissingGroups, "the offsets of the groups "+backup.Some(groupNames(lost)))
+	}
+	if len(r.lost.unchecked) > 0 {
+		r.miss(backup.MissingGroups, "any offsets that a partition without a leader has lost of the groups "+backup.Some(r.lost.unchecked))
+	}
+	return nil
+}
+
+func (r *run) liveGroup(ctx context.Context, g backup.Group) (found backup.Group, _ error) {
+	if _, exists := r.Image().Topic(owntopic.Offsets); !exists { // a request would create it
+		return found, nil
+	}
+	err := retryStep(ctx, func(ctx context.Context) (err error) {
+		found, err = readGroup(ctx, kadm.NewClient(r.kafka), g)
+		return refuseIfFinal(err)
+	})
+	return found, err
+}
+
+func (r *run) findLostSchemas(ctx context.Context, logs internalLogs) error {
+	state := logs.state
+	if len(r.survey.Schemas) == 0 { // it has none, or has reported their object as damaged
+		return nil
+	}
+	loss, known := logs.schemaLoss()
+	if r.repair != nil && r.repair.age != plan.Current {
+		loss = logs.schemasAfter(r.repair.states.Base)
+	}
+	if t, exists := logs.image.Topic(owntopic.Schemas); !known || exists && t.Partitions[0].Leader == metadata.NoBroker {
+		r.lost.schemasUnchecked = true
+		r.miss(backup.MissingSchemas, "any schemas that "+owntopic.Schemas+" has lost, which has no leader")
+		return nil
+	}
+	if loss.key == "" {
+		return nil
+	}
+	var merged plan.Merged
+	var appends []backup.SchemaRecord
+	err := retryStep(ctx, func(ctx context.Context) error {
+		head, err := r.Schemas.Head(ctx)
+		if err == nil {
+			merged, appends, err = r.mergeSchemas(ctx, head, loss)
+		}
+		if errors.Is(err, backup.ErrDamaged) && loss.key != state.Schemas { // the state's own have them too
+			loss.key = state.Schemas
+		}
+		return err
+	})
+	if err != nil || len(appends)+len(merged.Conflicts) == 0 {
+		return err
+	}
+	r.lost.schemas = loss
+	r.miss(backup.MissingSchemas, fmt.Sprintf("records of %s: %d", owntopic.Schemas, len(appends)))
+	r.report.Harm(merged.Conflicts...)
+	r.report.Notes = append(r.report.Notes, merged.Notes...)
+	return nil
+}
+
+// schemasAfter is schemaLoss for a cluster with older metadata, or a new one. Such a cluster gives the leader
+// epochs of the lost records to new ones, so only the base says which records are certainly old.
+func (l internalLogs) schemasAfter(base *backup.State) schemaLoss {
+	loss := schemaLoss{key: l.state.Schemas}
+	if t, exists := l.image.Topic(owntopic.Schemas); exists && t.ID == base.SchemasAt.Topic {
+		loss.from = base.SchemasAt.End
+	}
+	if status, from := l.status(owntopic.Schemas, ""); status == logTruncated {
+		loss.from = min(loss.from, from)
+	}
+	return loss
+}
+
+// lostSchemas appends what _schemas has lost. Whatever has been registered or deleted since stays so.
+func (r *run) lostSchemas(ctx context.Context) error {
+	if r.lost.schemasUnchecked && r.repair != nil {
+		r.fail("schemas: %s has no leader", owntopic.Schemas)
+	}
+	if r.lost.schemas.key == "" {
+		return nil
+	}
+	r.progress("restoring the schemas")
+	// The controller does not see every loss of the log, and the state lacks its last IDs.
+	if err := r.skipIDs(ctx, highestProducerID(r.survey)); err != nil {
+		return err
+	}
+	err := retryStep(ctx, func(ctx context.Context) error {
+		if err := r.Schemas.Prepare(ctx); err != nil {
+			return err
+		}
+		head, err := r.Schemas.Head(ctx)
+		if err != nil {
+			return err
+		}
+		_, appends, err := r.mergeSchemas(ctx, head, r.lost.schemas)
+		if err != nil {
+			return err
+		}
+		return r.appendAt(ctx, head, appends)
+	})
+	if err != nil {
+		r.fail("schemas: %v", err)
+	}
+	r.settled.schemas = err == nil
+	return ctx.Err()
+}
+
+// lostGroups follows the topics, because how far a group may go depends on the records that have come back.
+func (r *run) lostGroups(ctx context.Context) error {
+	if len(r.lost.unchecked) > 0 && r.repair != nil {
+		r.fail("the groups %s: a partition of %s or %s has no leader", backup.Some(r.lost.unchecked), owntopic.Offsets, owntopic.ShareState)
+	}
+	if len(r.lost.groups) == 0 {
+		return nil
+	}
+	r.progress("restoring the offsets of groups")
+	var limits groupLimits
+	if err := retryStep(ctx, func(ctx context.Context) (err error) {
+		limits, err = r.readGroupLimits(ctx)
+		return err
+	}); err != nil {
+		r.fail("groups: %v", err)
+		return ctx.Err()
+	}
+	r.settled.groups = map[string]bool{}
+	for _, g := range r.lost.groups {
+		switch err := retryStep(ctx, func(ctx context.Context) error { return r.raise(ctx, g, limits) }); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			r.fail("group %s: %v", g.Name, err)
+		default:
+			r.settled.groups[g.Name] = true
+		}
+	}
+	said := backup.NewReport() // a dry run cannot know these, so they are no losses
+	limits.rewound.Describe(said, func(group string) bool { return r.settled.groups[group] })
+	r.report.Notes = slices.Concat(r.report.Notes, said.Notes, said.Losses)
+	return nil
+}
+
+// groupLimits is where the restored groups may stand.
+type groupLimits struct {
+	rewound backup.Rewound
+	// starts and ends bound the records that are still those which the groups have read.
+	starts, ends partitionOffsets
+}
+
+var errUnanswered = errors.New("the leader of a partition does not respond")
+
+func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
+	image, state := r.Image(), r.survey.State
+	var names []string
+	for _, t := range state.Topics {
+		names = append(names, t.Name)
+	}
+	topics := existing(image, names...)
+	led := ledPartitions(topics)
+	l.starts, l.ends = r.listOffsets(ctx, led, earliest), r.listOffsets(ctx, led, latest)
+	answered := len(l.starts) == len(led) && len(l.ends) == len(led)
+	surviving := func(ends map[uuid.UUID][]backup.LogEnd) partitionOffsets {
+		offsets := r.surviving(ctx, topics, ends)
+		answered = answered && !slices.ContainsFunc(led, func(p ledPartition) bool {
+			_, known := offsets[p.key()]
+			return !known && int(p.index) < len(ends[p.topic.ID])
+		})
+		return offsets
+	}
+	// New records may have taken the offsets of lost ones, and a group must not skip them.
+	for k, offset := range surviving(state.EndsOfGroups()) {
+		if offset < state.EndsOfGroups()[k.TopicID][k.Index].Offset {
+			l.ends[k] = offset
+		}
+	}
+	heads := map[catalog.Key]*backup.Head{}
+	for _, h := range allHeads(r.survey.Topics...) {
+		heads[catalog.Key{TopicID: h.Topic.ID, Index: h.Index}] = h
+	}
+	l.rewound, err = r.survey.Rewind(ctx, r.Tiered.Store(), func(earlier *backup.State) backup.Reach {
+		offsets := surviving(earlier.Ends)
+		return func(t *backup.Topic, index int32) (int64, bool) {
+			k := catalog.Key{TopicID: t.ID, Index: index}
+			offset, known := offsets[k]
+			if h := heads[k]; h != nil && !r.intact[h] {
+				offset = min(offset, h.StableEnd())
+			}
+			return offset, known
+		}
+	})
+	if err == nil && !answered {
+		err = errUnanswered
+	}
+	return l, err
+}
+
+// fit returns a group's offsets within the limits.
+func (l groupLimits) fit(image *metadata.Image, g backup.Group) (offsets []backup.Offset, _ error) {
+	rewound := l.rewound.Groups[slices.IndexFunc(l.rewound.Groups, func(other backup.Group) bool { return other.Name == g.Name })]
+	for _, o := range rewound.Offsets {
+		t, exists := image.Topic(o.Topic)
+		if _, wanted := slices.BinarySearchFunc(g.Offsets, o, backup.Offset.Compare); !wanted || !exists {
+			continue
+		}
+		k := catalog.Key{TopicID: t.ID, Index: o.Partition}
+		start, known := l.starts[k]
+		if !known {
+			return nil, refusal{fmt.Errorf("%s-%d has no leader", o.Topic, o.Partition)}
+		}
+		o.Offset = max(min(o.Offset, l.ends[k]), start)
+		offsets = append(offsets, o)
+	}
+	return offsets, nil
+}
+
+// raise gives a group the offsets that it lacks or has lower.
+func (r *run) raise(ctx context.Context, g backup.Group, limits groupLimits) error {
+	admin := kadm.NewClient(r.kafka)
+	wanted, err := limits.fit(r.Image(), g)
+	if err != nil {
+		return err
+	}
+	live, err := readGroup(ctx, admin, g)
+	if err != nil {
+		return err
+	}
+	g.Offsets = plan.Ahead(wanted, live.Offsets)
+	err = refuseIfActive(setOffsets(ctx, admin, g))
+	if errors.Is(err, errHasMembers) && len(plan.Lacking(wanted, live.Offsets)) == 0 {
+		r.report.Notes = append(r.report.Notes, fmt.Sprintf("group %s has members, and continues from earlier offsets than the store has", g.Name))
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,110 @@
+package restore
+
+// A topic inherits from its brokers how long it keeps records, and a new cluster's brokers may have other
+// defaults. A state therefore has the inherited values too, and a restore sets those that would change.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/broker/config"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/protocol/logrecord"
+	"sluice/replication/metadata"
+)
+
+// lifetimeKeys are the topic configs that decide when a record is deleted, or backed up.
+var lifetimeKeys = []string{
+	"cleanup.policy", "retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes",
+	"delete.retention.ms", "min.compaction.lag.ms", uploadMaxAgeKey,
+}
+
+const uploadMaxAgeKey = "sluice.remote.upload.max.age.ms"
+
+// topicDefaults returns the values of lifetimeKeys in a topic without overrides.
+func topicDefaults(b *config.Broker) map[string]string {
+	defaults := map[string]string{}
+	for _, e := range b.DescribeTopic(nil, lifetimeKeys) {
+		if e.Value != nil {
+			defaults[e.Name] = *e.Value
+		}
+	}
+	return defaults
+}
+
+// defaultsAfter returns topicDefaults once a restore has added its cluster-wide configs. A topic keeps following
+// those, and needs no override of its own.
+func defaultsAfter(survey *backup.Survey, b *config.Broker, image *metadata.Image) map[string]string {
+	cluster := map[string]string{}
+	for _, record := range survey.Records() {
+		c, isConfig := record.(*logrecord.ConfigRecord)
+		if isConfig && c.ResourceType == int8(metadata.BrokerResource) && c.ResourceName == "" && c.Value != nil {
+			cluster[c.Name] = *c.Value
+		}
+	}
+	if len(cluster) == 0 {
+		return topicDefaults(b)
+	}
+	maps.Copy(cluster, image.Configs(metadata.ConfigResource{Type: metadata.BrokerResource})) // what the cluster has set itself stays
+	after, _ := b.WithDynamic(cluster, nil)
+	return topicDefaults(after)
+}
+
+// weakensBackup reports whether an old default would lift the new brokers' bound on the age of records without
+// a copy. Earlier releases had none.
+func weakensBackup(key, old string) bool { return key == uploadMaxAgeKey && old == "-1" }
+
+// keepRetention gives each topic that the cluster lacks the lifetime that its records had. It precedes the
+// report, which then describes the result.
+func keepRetention(survey *backup.Survey, defaults map[string]string, image *metadata.Image, nowMs int64) (notes []string) {
+	changed := map[string][]string{} // the topics, by KEY=VALUE
+	for _, t := range survey.Topics {
+		if _, exists := image.TopicByID(t.ID); exists {
+			continue
+		}
+		old := survey.State.Defaults
+		if old == nil {
+			old = assumeDefaults(t, defaults, nowMs)
+		}
+		configs := map[string]string{}
+		maps.Copy(configs, t.Configs)
+		for key, value := range old {
+			if _, own := configs[key]; !own && value != defaults[key] && !weakensBackup(key, value) {
+				configs[key] = value
+				changed[key+"="+value] = append(changed[key+"="+value], t.Name)
+			}
+		}
+		t.Configs = configs
+	}
+	reason := "as the old brokers' default differs from the new ones'"
+	if survey.State.Defaults == nil {
+		reason = "as the old brokers' default is unknown, and the new ones' would delete records"
+	}
+	for _, setting := range slices.Sorted(maps.Keys(changed)) {
+		notes = append(notes, fmt.Sprintf("%s is set on %s, %s", setting, strings.Join(changed[setting], ", "), reason))
+	}
+	return notes
+}
+
+// assumeDefaults stands in for the defaults that a state of an earlier release lacks. It lifts each limit
+// of the new brokers that would delete restored records at once.
+func assumeDefaults(t *backup.Recoverable, defaults map[string]string, nowMs int64) map[string]string {
+	assumed := map[string]string{}
+	retentionMs, _ := strconv.ParseInt(defaults["retention.ms"], 10, 64)
+	retentionBytes, _ := strconv.ParseInt(defaults["retention.bytes"], 10, 64)
+	for _, h := range t.Heads {
+		if retentionMs >= 0 && h.OldestMs < nowMs-retentionMs {
+			assumed["retention.ms"] = "-1"
+		}
+		if retentionBytes >= 0 && h.Bytes > retentionBytes {
+			assumed["retention.bytes"] = "-1"
+		}
+	}
+	if t.Tiered() { // it cannot have been compacted
+		assumed["cleanup.policy"] = "delete"
+	}
+	return assumed
+}

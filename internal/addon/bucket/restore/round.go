@@ -1,0 +1,211 @@
+package restore
+
+// One upload of the cluster's state. A round reads the previous state from the store, so it sees what another
+// broker has uploaded or pruned, and what has been lost.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/restore/plan"
+	"sluice/internal/addon/bucket/term"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/broker/topiclog"
+	"sluice/protocol/uuid"
+)
+
+// errOvertaken fails a round that has not seen the newest state. The next one keeps its copies.
+var errOvertaken = errors.New("another broker has stored a state during this round")
+
+// uploads is what a broker keeps from one round to the next. The token guards it.
+type uploads struct {
+	backup.Pruner
+	// latest is the key of the newest state that this broker knows, and seenAt when it first did, on Options.Clock.
+	latest string
+	seenAt time.Duration
+	// settled is set by a restore, for its own uploads.
+	settled settled
+	// predecessor is the state of another generation that such a restore has used, or nil.
+	predecessor *backup.State
+	loss        error // as in schedule, of the last round that got that far
+}
+
+// since returns how long the broker has known a state.
+func (u *uploads) since(key string, now time.Duration) time.Duration {
+	if key != u.latest || key == "" {
+		u.latest, u.seenAt = key, now
+	}
+	return now - u.seenAt
+}
+
+// upload stores the state, unless the store has it. The caller holds the token. A part that cannot be read
+// fails the whole, because a restore would take its absence for a deletion.
+func (s *Service) upload(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
+	defer cancel()
+	// The time precedes the metadata, so that a topic which the state lacks has only later uploads.
+	nowMs := s.Clock.NowMs()
+	// A broker that is cut off from the controller stops here, and does not store its old metadata as new.
+	if err := s.Tiered.Renew(ctx); err != nil {
+		return err
+	}
+	own, claim, store := tier.Generation(s.Image()), s.Tiered.Claim(), s.Tiered.Store()
+	stored, err := backup.ReadStored(ctx, store, own)
+	if err != nil {
+		return err
+	}
+	withSegments, err := s.storedTopics(ctx, stored.Latest, claim.History)
+	if err != nil {
+		return err
+	}
+	image := s.Image()
+	state, stampedAt := stateOf(image), s.Clock.Elapsed()
+	if withSegments != nil {
+		state.NoteStrays(withSegments)
+	}
+	state.Stamp(stored, claim.Number, nowMs, s.uploads.since(stored.Key, stampedAt).Milliseconds())
+	if stored.Latest.Term == 0 {
+		highest, err := backup.HighestTerm(ctx, store)
+		if err != nil {
+			return err
+		}
+		state.Term = max(state.Term, highest+1) // or a predecessor's states would hide this cluster's
+	}
+	state.History = claim.History
+	state.MetadataOffset = image.Offset()
+	state.Defaults = topicDefaults(s.Config())
+	state.NoteDeletions(stored.Latest, stored.Key, time.UnixMilli(nowMs), time.Duration(s.Config().Remote().DeleteGraceMs)*time.Millisecond)
+	if predecessor := s.uploads.predecessor; predecessor != nil {
+		state.InheritDeletions(predecessor)
+	}
+	kafka, err := s.Client(ctx)
+	if err != nil {
+		return err
+	}
+	defer kafka.Close()
+	admin := kadm.NewClient(kafka)
+	truncated, err := s.addContents(ctx, admin, &state, stored.Latest)
+	if err != nil {
+		return err
+	}
+	s.uploads.loss = lossError(&state)
+	behind, err := s.addCopies(ctx, admin, image, stored, &state)
+	if anyBehind(&state) {
+		state.CompleteMs = cmp.Or(stored.Latest.LastCompleteMs(), state.DateMs())
+	}
+	// After a truncation the state needs new ends, or every later deletion would count as a loss.
+	if err != nil || stored.Has(state) && !truncated {
+		return cmp.Or(err, behind)
+	}
+	if err := s.put(ctx, own, claim, stored, state); err != nil {
+		return err
+	}
+	s.uploads.since(backup.StateKey(own, state.TakenMs), stampedAt)
+	return cmp.Or(s.prune(ctx, own, claim, &state), behind)
+}
+
+// storedTopics returns nil if the catalog cannot be read, which must not stop the backup of everything else.
+func (s *Service) storedTopics(ctx context.Context, previous *backup.State, history string) (map[string]bool, error) {
+	bounded, cancel := context.WithTimeout(ctx, lookInterval)
+	defer cancel()
+	known, unreadable := s.Tiered.AllSegments(bounded)
+	if unreadable != nil {
+		return nil, ctx.Err()
+	}
+	return backup.StoredTopics(ctx, s.Tiered.Store(), previous, history, known)
+}
+
+func (s *Service) put(ctx context.Context, own uuid.UUID, claim term.Claim, stored backup.Stored, state backup.State) error {
+	store := s.Tiered.Store()
+	// A state that another broker has stored meanwhile may be newer, whichever has the higher key.
+	current, err := backup.ReadStored(ctx, store, own)
+	if err != nil {
+		return err
+	}
+	if current.TakenMs() > stored.TakenMs() {
+		return errOvertaken
+	}
+	if claim.Held { // first, or a successor could take this state for a whole one
+		if err := backup.Restoring.Set(ctx, store, own, ""); err != nil {
+			return err
+		}
+	}
+	return backup.PutState(ctx, store, own, state)
+}
+
+func (s *Service) prune(ctx context.Context, own uuid.UUID, claim term.Claim, newest *backup.State) error {
+	if !claim.Held { // the confirmation has given up what an unfinished repair lacks
+		if err := backup.EndRepair(ctx, s.Tiered.Store(), own); err != nil {
+			return err
+		}
+	}
+	return s.uploads.Prune(ctx, s.Tiered.Store(), own, newest, time.Duration(s.Config().StateHistoryMs())*time.Millisecond)
+}
+
+// addContents adds the offsets, groups and schemas. truncated means that an internal topic has lost records
+// since the latest state.
+func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, latest *backup.State) (truncated bool, err error) {
+	previous := latest
+	if latest.History != state.History { // the cluster continues with its own records
+		previous = &backup.State{}
+	}
+	addOffsets(ctx, admin, state.Topics, previous.Topics)
+	if latest.Lost != nil { // a fork brings back nothing of that
+		previous = latest
+	}
+	state.Groups, err = readGroups(ctx, admin, previous.Groups)
+	if err != nil {
+		return false, fmt.Errorf("read the offsets of groups: %w", err)
+	}
+	head, err := s.Schemas.Head(ctx)
+	if err != nil {
+		return false, fmt.Errorf("copy the schemas: %w", err)
+	}
+	// The ends follow the groups, so that they include each group's output, and the check follows both.
+	image := s.Image()
+	state.Ends = s.readEnds(ctx, image, state, previous)
+	logs := s.checkInternalLogs(ctx, image, previous)
+	if err := keepLostGroups(state, logs, s.uploads.settled); err != nil {
+		return false, err
+	}
+	if err := s.addSchemas(ctx, state, logs, head); err != nil {
+		return false, fmt.Errorf("copy the schemas: %w", err)
+	}
+	return logs.anyTruncated(), nil
+}
+
+// addSchemas names the schemas of the previous state if they are current and still in the store, and
+// otherwise stores them.
+func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs internalLogs, head topiclog.Head) (err error) {
+	var merged *plan.Merged
+	if !s.uploads.settled.schemas {
+		merged, err = s.keepLostSchemas(ctx, state, logs, head)
+	}
+	if err != nil || merged == nil && head.End == 0 {
+		return err
+	}
+	previous := logs.state
+	state.SchemasAt = backup.SchemasVersion{Topic: head.Topic, End: head.End}
+	if state.SchemasAt == previous.SchemasAt && lostSchemas(state) == lostSchemas(previous) && !logs.anyTruncated() {
+		state.Schemas = previous.Schemas
+		if exists, err := backup.Exists(ctx, s.Tiered.Store(), previous.Schemas); exists || err != nil {
+			return err
+		}
+	}
+	if merged == nil {
+		merged = &plan.Merged{}
+		merged.Records, err = readSchemas(ctx, s.Schemas, head)
+	}
+	if err == nil {
+		state.Schemas, err = backup.PutSchemas(ctx, s.Tiered.Store(), tier.Generation(logs.image), state.TakenMs, merged.Records)
+	}
+	return err
+}
+
+func lostSchemas(state *backup.State) string { return cmp.Or(state.Lost, &backup.Lost{}).Schemas }

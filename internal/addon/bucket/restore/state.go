@@ -1,0 +1,176 @@
+package restore
+
+// The parts of a restore other than the topics.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/restore/plan"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/broker/topiclog"
+	"sluice/internal/contract/owntopic"
+	"sluice/protocol/logrecord"
+	"sluice/protocol/record"
+)
+
+const (
+	recordsPerCall   = 1000
+	schemaBatchBytes = 512 << 10
+)
+
+func (r *run) security(ctx context.Context) error {
+	// A cluster that restores from its own state knows every ID that it has issued, or has skipped some when
+	// it took the store over.
+	if !r.view.OwnState {
+		if err := r.skipIDs(ctx, highestProducerID(r.survey)); err != nil {
+			return err
+		}
+	}
+	return r.addRecords(ctx, r.survey.Records())
+}
+
+func (r *run) addRecords(ctx context.Context, records []logrecord.ClusterRecord) error {
+	records = slices.DeleteFunc(records, isProgress) // a state of release 0.3 has them
+	for part := range slices.Chunk(records, recordsPerCall) {
+		var c call
+		for _, one := range part {
+			c.Records = append(c.Records, encodeRecord(one))
+		}
+		if err := retryStep(ctx, func(ctx context.Context) error { return r.toController(ctx, c) }); err != nil {
+			return fmt.Errorf("cannot restore the users, ACLs, quotas and configs: %w", err)
+		}
+	}
+	return nil
+}
+
+// schemas appends the records that _schemas lacks. It must not have others, whose IDs could collide.
+func (r *run) schemas(ctx context.Context) error {
+	if len(r.survey.Schemas) == 0 || r.lost.schemas.key != "" {
+		return nil
+	}
+	r.progress("restoring the schemas")
+	if err := retryStep(ctx, r.appendSchemas); err != nil {
+		r.fail("schemas: %v", err)
+	}
+	return ctx.Err()
+}
+
+func (r *run) appendSchemas(ctx context.Context) error {
+	if err := r.Schemas.Prepare(ctx); err != nil {
+		return err
+	}
+	head, err := r.Schemas.Head(ctx)
+	if err != nil {
+		return err
+	}
+	present, err := readSchemas(ctx, r.Schemas, head)
+	if err != nil {
+		return err
+	}
+	wanted := r.survey.Schemas
+	common := min(len(present), len(wanted))
+	if !slices.EqualFunc(present[:common], wanted[:common], backup.SchemaRecord.Equal) {
+		if r.survey.Source.Generation == tier.Generation(r.Image()) { // they have only changed since
+			return nil
+		}
+		return refusal{fmt.Errorf("the cluster has other schemas, whose IDs could collide: set %s=false on the topic %s, delete it, and restore again", owntopic.ProtectionKey, owntopic.Schemas)}
+	}
+	return r.appendAt(ctx, head, wanted[common:])
+}
+
+// appendAt fails if _schemas no longer ends at the head.
+func (r *run) appendAt(ctx context.Context, head topiclog.Head, wanted []backup.SchemaRecord) error {
+	for len(wanted) > 0 {
+		batch, err := schemaBatch(wanted, r.Clock.NowMs())
+		if err == nil {
+			_, err = r.Schemas.Append(ctx, head, batch)
+		}
+		if err != nil {
+			return err
+		}
+		head.End += int64(batch.Count())
+		wanted = wanted[batch.Count():]
+	}
+	return nil
+}
+
+// schemaBatch returns a batch of at least the first record.
+func schemaBatch(records []backup.SchemaRecord, nowMs int64) (record.Batch, error) {
+	builder := record.NewBuilder(record.Unattributed())
+	for i, r := range records {
+		if i > 0 && builder.SizeBytes()+len(r.Key)+len(r.Value) > schemaBatchBytes {
+			break
+		}
+		builder.Add(record.Record{TimestampMs: nowMs, Key: r.Key, Value: r.Value})
+	}
+	return builder.Build()
+}
+
+func readSchemas(ctx context.Context, log topiclog.Log, head topiclog.Head) ([]backup.SchemaRecord, error) {
+	compacted, err := topiclog.Compacted(ctx, log, head)
+	return schemaRecords(compacted), err
+}
+
+func schemaRecords(records []topiclog.Record) []backup.SchemaRecord {
+	converted := make([]backup.SchemaRecord, len(records))
+	for i, r := range records {
+		converted[i] = backup.SchemaRecord(r)
+	}
+	return converted
+}
+
+// groups sets the offsets that the groups lack.
+func (r *run) groups(ctx context.Context) error {
+	admin := kadm.NewClient(r.kafka)
+	r.progress("restoring the offsets of groups")
+	for _, g := range r.survey.Groups() {
+		switch err := retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) }); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			r.fail("group %s: %v", g.Name, err)
+		}
+	}
+	return nil
+}
+
+var errHasMembers = errors.New("it has members: stop them, and restore again")
+
+func refuseIfActive(err error) error {
+	if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.NonEmptyGroup) {
+		return refusal{errHasMembers}
+	}
+	return err
+}
+
+func addLacking(ctx context.Context, admin *kadm.Client, g backup.Group) error {
+	live, err := readGroup(ctx, admin, g)
+	if err != nil {
+		return err
+	}
+	g.Offsets = plan.Lacking(g.Offsets, live.Offsets)
+	return setOffsets(ctx, admin, g)
+}
+
+func setOffsets(ctx context.Context, admin *kadm.Client, g backup.Group) error {
+	var offsets kadm.Offsets
+	for _, o := range g.Offsets {
+		offsets.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata})
+	}
+	switch {
+	case len(offsets) == 0:
+		return nil
+	case g.Share:
+		altered, err := admin.AlterShareGroupOffsets(ctx, g.Name, offsets)
+		return cmp.Or(err, altered.Error())
+	}
+	return admin.CommitAllOffsets(ctx, g.Name, offsets)
+}

@@ -1,0 +1,224 @@
+package restore
+
+// The steps that change who writes to the store, and whether it may delete there.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/layout"
+	"sluice/internal/addon/bucket/term"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/addon/bucket/tier/ownership"
+)
+
+var errStillWriting = errors.New("another cluster has written to the store during this command: stop its brokers, and run the command again. " +
+	"To try a restore while it runs, use `sluice serve --drill URL`")
+
+// checkOwner returns nil if the cluster may write to the store, or else why not. It waits for the catalog.
+func (s *Service) checkOwner(ctx context.Context) error {
+	return retryStep(ctx, func(ctx context.Context) error {
+		err := s.Tiered.CheckOwner(ctx)
+		if mayNotWrite(err) {
+			return refusal{err}
+		}
+		return err
+	})
+}
+
+// follow begins a term after the one that the command has based its report on, unless that has ended. The
+// fork, if not nil, is stored first, because the term names it.
+func (s *Service) follow(ctx context.Context, seen term.Term, fork *backup.Fork, hold bool) (err error) {
+	history := seen.History
+	if fork != nil {
+		history, err = backup.PutFork(ctx, s.Tiered.Store(), tier.Generation(s.Image()), s.Clock.NowMs(), *fork)
+	}
+	if err != nil {
+		return err
+	}
+	return s.amend(ctx, ownership.Follow(seen.ID, history, hold))
+}
+
+func (s *Service) amend(ctx context.Context, r ownership.Request) error {
+	return retryStep(ctx, func(ctx context.Context) error {
+		switch err := s.Tiered.Amend(ctx, r); {
+		case tier.IsFenced(err) && r.Succeeds != nil:
+			return refusal{errStillWriting}
+		case tier.IsFenced(err), errors.Is(err, tier.ErrNoClaims):
+			return refusal{err}
+		default:
+			return err
+		}
+	})
+}
+
+// takeStore makes the cluster the store's writer before the restore adds anything. If it restores another
+// cluster's records, it deletes none until the operator confirms.
+func (r *run) takeStore(ctx context.Context) error {
+	if r.Tiered.ReadOnly() {
+		return nil
+	}
+	err := r.checkOwner(ctx)
+	fenced, _ := errors.AsType[*tier.FencedError](err)
+	if err != nil && fenced == nil {
+		return err
+	}
+	image := r.Image()
+	var fork *backup.Fork
+	if f, needed := r.survey.Fork(r.hasTopicPrefix()); needed {
+		fork = &f
+	}
+	plan := ownership.Restore{
+		Fenced: fenced != nil, Empty: fenced != nil && fenced.Empty, Forks: fork != nil,
+		StateFromOther: r.survey.Source != nil && r.survey.Source.Generation != tier.Generation(image),
+	}.Plan()
+	if plan.Refuse {
+		return err
+	}
+	if !plan.BeginTerm {
+		return nil
+	}
+	if last := r.survey.Newest; fenced != nil && last.Number > 0 {
+		r.report.Notes = append(r.report.Notes, fmt.Sprintf("the cluster that last used the store, at %s, can no longer write there. If it still runs and should, "+
+			"stop this one and run `sluice restore --take-over` on it", time.UnixMilli(last.BeganMs).UTC().Format(time.RFC3339)))
+	}
+	return r.follow(ctx, r.survey.Newest, fork, plan.Hold)
+}
+
+// takeOver lets a fenced cluster, or one whose store was emptied, write again with its own records. The
+// segments that it does not know stay in the store, where only a restore of an earlier state finds them.
+func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup.Report, error) {
+	report, store := backup.NewReport(), s.Tiered.Store()
+	if err := s.createCatalog(ctx); err != nil {
+		return nil, err
+	}
+	switch err := s.checkOwner(ctx); {
+	case err == nil:
+		report.Notes = append(report.Notes, "this cluster already writes to the store")
+		if request.DryRun {
+			return report, nil
+		}
+		return report, s.uploadWhole(ctx) // an earlier run may have ended before that
+	case !mayNotWrite(err):
+		return nil, err
+	}
+	// The term precedes the listing, so that a later upload of the other writer stops the take-over.
+	newest, err := term.Newest(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	inventory, err := backup.TakeInventory(ctx, store, newest.History)
+	if err != nil {
+		return nil, err
+	}
+	own, err := s.ownSegments(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	fork, damage := ownership.TakeOver{Inventory: inventory, Catalog: own}.Plan(newest.History)
+	report.Harm(damage...)
+	other, err := s.reportOtherState(ctx, report, newest)
+	if err != nil {
+		return nil, err
+	}
+	if report.Refuse(request) || request.DryRun {
+		return report, nil
+	}
+	if other != nil {
+		if err := s.skipIDs(ctx, other.NextProducerID); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.takePrefix(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.followWithOwnState(ctx, newest, fork); err != nil {
+		return nil, err
+	}
+	report.Unconfirmed = true
+	return report, nil
+}
+
+// takePrefix makes sluice-owner name this cluster.
+func (s *Service) takePrefix(ctx context.Context) error {
+	store, id := s.Tiered.Store(), s.Image().ClusterID()
+	err := layout.Claim(ctx, store, id)
+	if foreign, is := errors.AsType[*layout.ForeignError](err); is {
+		return layout.TakeOver(ctx, store, foreign.Owner, id)
+	}
+	return err
+}
+
+// reportOtherState names the state that later restores will no longer use by default, and returns it.
+// That is nil if the store has no term that can be read.
+func (s *Service) reportOtherState(ctx context.Context, report *backup.Report, newest term.Term) (other *backup.State, _ error) {
+	if newest.Generation.IsZero() {
+		return other, nil
+	}
+	stored, err := backup.ReadStored(ctx, s.Tiered.Store(), newest.Generation)
+	if stored.Key != "" {
+		report.Harm(fmt.Sprintf("what the other writer has changed in topics, users, schemas and offsets. "+
+			"A restore with --state %s brings back its history", stored.Key))
+	}
+	return stored.Latest, err
+}
+
+// confirm ends the hold. From then on the cluster applies retention to the store, and a later restore
+// prefers its states to those of its predecessors.
+func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.Report, error) {
+	report, store, own := backup.NewReport(), s.Tiered.Store(), tier.Generation(s.Image())
+	if own.IsZero() {
+		return nil, errors.New("this cluster has neither been restored nor used the store: run `sluice restore` first")
+	}
+	if err := s.checkOwner(ctx); err != nil {
+		return nil, err
+	}
+	if !s.Tiered.Claim().Held {
+		report.Notes = append(report.Notes, "no restore waits for a confirmation")
+		return report, nil
+	}
+	survey, err := backup.Take(ctx, store, own, backup.Selection{})
+	if err != nil && !errors.Is(err, backup.ErrEmpty) {
+		return nil, err
+	}
+	if err == nil {
+		s.reportConfirmation(report, survey)
+	}
+	report.Unconfirmed = true
+	if report.Refuse(request) || request.DryRun {
+		return report, nil
+	}
+	// The mark makes a later restore use this cluster's own state, so there must be one.
+	if err := s.uploadWhole(ctx); err != nil {
+		return nil, fmt.Errorf("the cluster's state could not be uploaded: %w", err)
+	}
+	if err := backup.Restored.Set(ctx, store, own, ""); err != nil {
+		return nil, err
+	}
+	report.Unconfirmed = false
+	return report, s.amend(ctx, ownership.Confirm())
+}
+
+// reportConfirmation lists what retention will delete, and what an unfinished restore leaves behind.
+func (s *Service) reportConfirmation(report *backup.Report, survey *backup.Survey) {
+	image := s.Image()
+	var absent []string
+	for _, t := range survey.Topics {
+		if _, exists := image.TopicByID(t.ID); !exists {
+			absent = append(absent, t.Name)
+		} else if t.Expired(s.Config().Topic(topicConfigs(image, t.Name)).RetentionMs, s.Clock.NowMs()) {
+			report.Losses = append(report.Losses, fmt.Sprintf("the segments of topic %s that are older than its retention.ms", t.Name))
+		}
+	}
+	if survey.Source == nil || survey.Source.Generation == tier.Generation(image) {
+		return
+	}
+	report.Harm(fmt.Sprintf("no restore of the whole cluster has finished, and a later one will find what this cluster lacks only with --state %s", survey.Source.Key))
+	if len(absent) > 0 {
+		report.Harm("the topics that were not restored: " + strings.Join(absent, ", "))
+	}
+}

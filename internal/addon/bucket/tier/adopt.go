@@ -1,0 +1,149 @@
+package tier
+
+import (
+	"context"
+	"slices"
+
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/layout"
+	"sluice/protocol/logrecord"
+	"sluice/replication/replica"
+)
+
+// adoptedPerBatch keeps a batch of the metadata topic far below max.message.bytes.
+const adoptedPerBatch = 200
+
+// Adopt records those segments of one partition that the catalog lacks as finished copies. It is for a
+// restore, which has found them in the store. The partition must be in this broker's metadata, or the
+// copies would be deleted as orphans. Retry it after an error.
+func (s *Service) Adopt(ctx context.Context, segments []*catalog.Segment) error {
+	if len(segments) == 0 {
+		return nil
+	}
+	key := segments[0].Key
+	image := s.o.Image()
+	r, err := s.journal.routeOf(image, key)
+	if err == nil {
+		err = s.journal.catchUp(ctx, r)
+	}
+	if err != nil {
+		return err
+	}
+	remote, loaded := s.journal.lookup(key)
+	if !loaded {
+		return errNotLoaded
+	}
+	unknown := slices.DeleteFunc(slices.Clone(segments), func(c *catalog.Segment) bool { return remote.Find(c) != nil })
+	for part := range slices.Chunk(unknown, adoptedPerBatch) {
+		// A segment's two records share a batch, or a leader could take it for an abandoned upload.
+		var records []logrecord.RemoteRecord
+		for _, c := range part {
+			adopted := *c
+			adopted.MetadataOffset = image.Offset()
+			records = append(records, adopted.Announcement(), adopted.Transition(catalog.Copied, int32(s.o.NodeID), s.o.Clock.NowMs()))
+		}
+		if err := s.journal.append(ctx, key, records...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Deleting reports whether the deletion has begun of a finished copy among the segments of one partition.
+func (s *Service) Deleting(segments []*catalog.Segment) bool {
+	return slices.ContainsFunc(segments, func(c *catalog.Segment) bool {
+		remote, _ := s.journal.lookup(c.Key)
+		now := remote.Find(c)
+		return now != nil && now.State == catalog.Deleting && !now.Abandoned
+	})
+}
+
+// Lists reports whether this broker's catalog has those segments of one partition that end at an offset.
+func (s *Service) Lists(segments []*catalog.Segment, endOffset int64) bool {
+	return !slices.ContainsFunc(segments, func(c *catalog.Segment) bool {
+		remote, _ := s.journal.lookup(c.Key)
+		return c.EndOffset == endOffset && remote.Find(c) == nil
+	})
+}
+
+// Catalog is the catalog as far as it could be read.
+type Catalog struct {
+	journal *journal
+	current map[*shard]bool // the shards that have been read to their end
+}
+
+// ReadCatalog reads the partitions of the catalog that have a leader, and waits for no other.
+func (s *Service) ReadCatalog(ctx context.Context) Catalog {
+	c := Catalog{&s.journal, map[*shard]bool{}}
+	for _, r := range s.journal.routes(s.o.Image()) {
+		err := s.journal.catchUp(ctx, r)
+		for _, read := range r.shards {
+			c.current[read] = err == nil
+		}
+	}
+	return c
+}
+
+// Lacks reports whether Adopt would make an offset in a range readable, given the segments that the store has
+// of one partition. A part of the catalog that could not be read counts as lost.
+func (c Catalog) Lacks(segments []*catalog.Segment, from, to int64) bool {
+	if len(segments) == 0 {
+		return false
+	}
+	key := segments[0].Key
+	c.journal.mu.RLock()
+	current := c.current[c.journal.shardLocked(key)]
+	c.journal.mu.RUnlock()
+	remote, _ := c.journal.lookup(key)
+	if !current {
+		remote = noSegments
+	}
+	for span := range (catalog.Lineage{Remote: remote, LogEndOffset: to}).Spans(from, to) {
+		fills := func(s *catalog.Segment) bool {
+			return s.StartOffset < span.To && span.From < s.EndOffset && remote.Find(s) == nil
+		}
+		if span.Segment == nil && slices.ContainsFunc(segments, fills) {
+			return true
+		}
+	}
+	return false
+}
+
+// Remote returns a partition's segments, as far as this broker has read the catalog.
+func (s *Service) Remote(k catalog.Key) *catalog.Partition {
+	remote, _ := s.journal.lookup(k)
+	return remote
+}
+
+// TopicConfig returns the settings of a topic's replicas.
+func (s *Service) TopicConfig(name string) *replica.TopicConfig { return s.o.Topic(name) }
+
+// FillGap adds a segment without records from the end of a span to an offset, so that readers can pass records
+// that were deleted before their upload. history has the leader epochs up to there.
+func (s *Service) FillGap(ctx context.Context, before catalog.Span, to int64, history []catalog.Epoch) error {
+	if err := s.CheckOwner(ctx); err != nil {
+		return err
+	}
+	_, state, err := layout.Load(ctx, s.o.Store, before.Segment)
+	if err != nil {
+		return err
+	}
+	state.History = history
+	source, err := layout.GapSource(before.To, to, state, before.NewestMs())
+	if err != nil {
+		return err
+	}
+	u, err := layout.Prepare(ctx, source)
+	if err != nil {
+		return err
+	}
+	if err := s.identify(&u.Segment, before.Key, before.Topic); err != nil {
+		return err
+	}
+	// The objects precede the announcement, or a new leader could take it for an abandoned upload.
+	if err := u.Put(ctx, s.o.Store); err != nil {
+		s.discard(&u.Segment)
+		return err
+	}
+	return s.Adopt(ctx, []*catalog.Segment{&u.Segment})
+}

@@ -1,0 +1,86 @@
+package tier
+
+// The heartbeats of the store's writer, and the watch that a fenced broker keeps on them.
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"sluice/internal/addon/bucket/term"
+	"sluice/internal/addon/bucket/tier/ownership"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/service"
+	"sluice/protocol/uuid"
+)
+
+const (
+	// heartbeatBrokers is how many brokers store heartbeats. With one, its failure would look like the
+	// cluster's until the controller fences it.
+	heartbeatBrokers = 3
+	samplePause      = 500 * time.Millisecond
+)
+
+func (s *Service) heartbeatPeriod() time.Duration {
+	return ownership.HeartbeatPeriod(time.Duration(s.o.Config().StateIntervalMs) * time.Millisecond)
+}
+
+// Heartbeat is the step of a service that every broker runs. It needs no quorum, because a cluster without
+// one can still change the store.
+func (s *Service) Heartbeat(ctx context.Context) (service.Due, error) {
+	ctx, cancel := s.withTimeout(ctx)
+	defer cancel()
+	period, image := s.heartbeatPeriod(), s.o.Image()
+	var err error
+	switch generation := Generation(image); {
+	case generation.IsZero() && s.OwnershipError() != nil:
+		_ = s.CheckUnused(ctx) // OwnershipError has the result
+	case !generation.IsZero() && slices.Contains(service.FirstBrokers(image, heartbeatBrokers, MayWrite), s.o.NodeID):
+		err = s.beat(ctx, term.Heartbeat{Generation: generation, PeriodMs: period.Milliseconds()})
+	}
+	if IsFenced(s.OwnershipError()) { // so that a repair need not begin its watch with the command
+		_, err = s.sample(ctx)
+	}
+	return service.After(period), err
+}
+
+func (s *Service) beat(ctx context.Context, h term.Heartbeat) (err error) {
+	// A cluster that has been replaced would keep every other from taking the store over.
+	if mayWrite := s.verifyOwner(ctx) == nil; !mayWrite {
+		return nil // OwnershipError reports why
+	}
+	h.Token, err = uuid.New(s.o.Random)
+	if err != nil {
+		return err
+	}
+	return term.PutHeartbeat(ctx, s.o.Store, int32(s.o.NodeID), h)
+}
+
+// sample reads the writer's term and heartbeats, and returns all that this broker has seen of them.
+func (s *Service) sample(ctx context.Context) (ownership.Observation, error) {
+	ctx, cancel := s.withTimeout(ctx)
+	defer cancel()
+	s.sampling.Lock()
+	defer s.sampling.Unlock()
+	began := s.o.Clock.Elapsed()
+	newest, termErr := term.Newest(ctx, s.o.Store)
+	heartbeats, err := term.Heartbeats(ctx, s.o.Store)
+	if err := errors.Join(termErr, err); err != nil {
+		return ownership.Observation{}, err
+	}
+	s.observed = s.observed.With(ownership.Sample{Newest: newest, Heartbeats: heartbeats, Began: began, Ended: s.o.Clock.Elapsed()})
+	return s.observed, nil
+}
+
+// WatchWriter waits until it is clear whether the store's writer is alive, and returns its newest term.
+func (s *Service) WatchWriter(ctx context.Context, dryRun bool) (newest term.Term, alive bool, err error) {
+	o, err := s.sample(ctx)
+	before := o.Changes
+	for err == nil && o.Judge(before, dryRun) == ownership.Undecided {
+		if err = clock.Sleep(ctx, s.o.Clock, samplePause); err == nil {
+			o, err = s.sample(ctx)
+		}
+	}
+	return o.Last.Newest, o.Judge(before, dryRun) == ownership.Alive, err
+}

@@ -1,0 +1,72 @@
+package policy
+
+import "sluice/internal/addon/bucket/catalog"
+
+// unknownUploaderMs is how long a broker leaves a segment alone whose uploader did not record its
+// metadata offset, as Kafka does not. No broker that still serves is that far behind.
+const unknownUploaderMs = 3600_000
+
+// slowestBytesPerMs is the upload rate, including the read-back, below which an upload times out.
+const slowestBytesPerMs = 512
+
+// UploadTimeoutMs returns how long the upload of a segment may take from its StartedMs on.
+func (m Moment) UploadTimeoutMs(s *catalog.Segment) int64 {
+	return m.TimeoutMs + int64(s.Bytes)/slowestBytesPerMs
+}
+
+// informed reports whether this broker knows all that the uploader of s knew about the cluster. If not,
+// s may belong to a topic, a setting or a leader that it has yet to hear of.
+func (m Moment) informed(s *catalog.Segment) bool {
+	if s.MetadataOffset == 0 {
+		return m.NowMs-m.AheadMs-s.StartedMs > unknownUploaderMs
+	}
+	return m.MetadataOffset >= s.MetadataOffset
+}
+
+// Erasable reports whether the objects of s can be deleted for good. Those of an abandoned upload wait
+// until none of its requests can arrive any more.
+func (m Moment) Erasable(s *catalog.Segment) bool {
+	return s.State == catalog.Deleting && (!s.Abandoned || m.NowMs-s.StartedMs > 2*m.UploadTimeoutMs(s))
+}
+
+// Orphans returns the obsolete segments of a partition that the metadata lacks.
+func (m Moment) Orphans(p *catalog.Partition) []*catalog.Segment {
+	return m.selected(p, func(*catalog.Segment) bool { return true })
+}
+
+// Unnoted returns a finished copy if the catalog must be told that the partition is orphaned, or that it
+// no longer is. Otherwise it returns nil. A broker of release 0.4 measures the grace period from that note.
+func (v *View) Unnoted(orphaned bool) *catalog.Segment {
+	if noted := v.Remote.OrphanedMs > 0; orphaned == noted || orphaned && v.GraceMs <= 0 {
+		return nil
+	}
+	for _, s := range v.Remote.Segments {
+		if s.State == catalog.Copied && v.informed(s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// Obsolete returns the segments that the partition no longer needs. Package grace says when their deletion begins.
+func (v *View) Obsolete() []*catalog.Segment {
+	return v.selected(v.Remote, func(s *catalog.Segment) bool {
+		switch {
+		case s.State == catalog.Copying:
+			return s.ID != v.Uploading
+		case s.EndOffset <= v.LogStartOffset, !v.Log.Tiered && v.DeleteOnDisable:
+			return true
+		}
+		// The log start offset may never reach a copy of records that an unclean election replaced.
+		return v.expired(s.NewestMs(), s.EndOffset) && v.ValidTo(s) <= max(s.StartOffset, v.LogStartOffset)
+	})
+}
+
+func (m Moment) selected(p *catalog.Partition, obsolete func(*catalog.Segment) bool) (segments []*catalog.Segment) {
+	for _, s := range p.Segments {
+		if s.State < catalog.Deleting && m.informed(s) && obsolete(s) {
+			segments = append(segments, s)
+		}
+	}
+	return segments
+}

@@ -1,0 +1,127 @@
+package console
+
+import (
+	"mime"
+	"net/http"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/addon/records/recordcsv"
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/registry/schemas"
+)
+
+const (
+	// exportStallTimeout ends a download whose reader has stopped.
+	exportStallTimeout = time.Minute
+	// exportHeldBytes are held back at first, so that an early failure still has its status and its message.
+	exportHeldBytes = 4 << 10
+)
+
+type exportQuery struct {
+	recordQuery
+	Format string `query:"format" json:"-" doc:"json (the default) or csv, which also has the columns."`
+	Decode bool   `query:"decode" json:"-" doc:"Write a key or a value that has a schema as JSON."`
+	// Without SkipFailures, a file would lack records and not say so.
+	SkipFailures bool `query:"skip_failures" json:"-" doc:"Omit the records on which the filter fails, or that the query needs to decode and cannot. Otherwise the first one breaks the download."`
+}
+
+// exporter turns the matches of a search into lines.
+type exporter struct {
+	*call
+	search
+	codec *schemas.Codec
+	parts []schemas.Part // to decode
+	csv   bool
+
+	skipFailures bool
+}
+
+// export writes every match as `sluice consume` does, one partition after another.
+func (c *call) export(q exportQuery, w http.ResponseWriter) (err error) {
+	e := exporter{call: c, csv: q.Format == "csv", skipFailures: q.SkipFailures}
+	if !e.csv && q.Format != "" && q.Format != "json" {
+		return badRequest("format must be json or csv")
+	}
+	q.Everywhere = true // a key's older records are in another partition once the topic has grown
+	e.search, err = c.newSearch(q.recordQuery, false)
+	if err != nil {
+		return err
+	}
+	e.fetch = c.completeFetcher(e.topic, q.visibility())
+	if q.Decode {
+		e.parts = []schemas.Part{schemas.Key, schemas.Value}
+		e.codec, err = c.codec(q.Topic)
+		if err != nil {
+			return err
+		}
+	}
+	var pending []byte // not yet written
+	name := q.Topic + ".jsonl"
+	if e.csv {
+		name = q.Topic + ".csv"
+		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+		pending, err = recordcsv.Writer{Spreadsheet: true}.AppendHeader(nil, q.Columns...)
+		if err != nil {
+			return err
+		}
+	}
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	response, begun := http.NewResponseController(w), false
+	write := func(r *kgo.Record) error {
+		_ = response.SetWriteDeadline(time.Now().Add(exportStallTimeout)) // otherwise the server's applies
+		lines, err := e.appendIfMatches(pending, r)
+		if err != nil || !begun && len(lines) < exportHeldBytes || len(lines) == 0 {
+			pending = lines
+			return err
+		}
+		begun = true
+		pending = lines[:0]
+		_, err = w.Write(lines)
+		return err
+	}
+	for _, r := range e.search.ranges {
+		if err := e.fetch.Each(c, r, write); err != nil && begun {
+			return response.SetWriteDeadline(time.Unix(1, 0)) // breaks the download, which must not look complete
+		} else if err != nil {
+			return err
+		}
+	}
+	_, err = w.Write(pending)
+	return err
+}
+
+// appendIfMatches takes a turn for each record, so that a stalled download holds none. A part that cannot
+// be decoded appears as its bytes.
+func (e exporter) appendIfMatches(to []byte, r *kgo.Record) ([]byte, error) {
+	endTurn, err := e.takeTurn(e.matcher)
+	if err != nil {
+		return nil, err
+	}
+	defer endTurn()
+	if !e.matches(r) {
+		if failure := e.filter.Unfiltered.First; failure != nil && !e.skipFailures {
+			return nil, badRequest("%.300v; skip_failures omits such records", failure)
+		}
+		if e.undecided != nil && !e.skipFailures {
+			return nil, badRequest("%.300v; skip_failures omits such records", e.undecided)
+		}
+		return to, e.err()
+	}
+	decoded, _, err := recordjson.Decode(e.call, e.codec, r, e.parts...)
+	switch {
+	case err != nil:
+		return nil, err
+	case !e.csv:
+		return recordjson.AppendDecoded(to, decoded)
+	}
+	var cells []string
+	if len(e.columns) > 0 {
+		cells = e.cells(e.matcher.decoder.View(r))
+	}
+	if err := e.err(); err != nil {
+		return nil, err
+	}
+	return recordcsv.Writer{Spreadsheet: true}.Append(to, decoded, cells...)
+}

@@ -1,0 +1,70 @@
+package console
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"sluice/internal/addon/queue"
+)
+
+// queueCreation has the options of `sluice queue create`.
+type queueCreation struct {
+	queueName
+	Topic           string            `json:"topic,omitempty"`
+	FromBeginning   bool              `json:"from_beginning,omitempty"`
+	Partitions      int32             `json:"partitions,omitempty"`
+	Replicas        int16             `json:"replicas,omitempty"`
+	DeleteOnAck     bool              `json:"delete_on_ack,omitempty"`
+	FIFO            bool              `json:"fifo,omitempty"`
+	MaxDeliveries   int               `json:"max_deliveries,omitempty"`
+	DelayMs         int64             `json:"delay_ms,omitempty"`
+	BackoffMs       int64             `json:"backoff_ms,omitempty"`
+	MaxBackoffMs    int64             `json:"max_backoff_ms,omitempty"`
+	TTLMs           int64             `json:"ttl_ms,omitempty"`
+	LockMs          int64             `json:"lock_ms,omitempty"`
+	Bind            []string          `json:"bind,omitempty"`
+	BindHeaders     []string          `json:"bind_headers,omitempty"`
+	MatchAny        bool              `json:"match_any,omitempty"`
+	DeadLetterTopic string            `json:"dead_letter_topic,omitempty"`
+	NoDeadLetters   bool              `json:"no_dead_letters,omitempty"`
+	Configs         map[string]string `json:"configs,omitempty"`
+}
+
+func (q queueCreation) validate() error {
+	durations := []int64{q.DelayMs, q.BackoffMs, q.MaxBackoffMs, q.TTLMs, q.LockMs}
+	switch {
+	case slices.Min(durations) < 0 || slices.Max(durations) > time.Duration(math.MaxInt64).Milliseconds():
+		return badRequest("a duration is out of range")
+	case q.NoDeadLetters && q.DeadLetterTopic != "":
+		return badRequest("dead_letter_topic and no_dead_letters exclude each other")
+	case q.MatchAny && len(q.BindHeaders) == 0:
+		return badRequest("Matching any header needs header conditions.")
+	case q.MaxBackoffMs != 0 && q.BackoffMs == 0:
+		return badRequest("A maximum back-off needs a back-off.")
+	}
+	return cmp.Or(refuseManaged(cmp.Or(q.Topic, q.Queue)), refuseManaged(q.DeadLetterTopic))
+}
+
+func (c *call) createQueue(q queueCreation) (empty, error) {
+	if err := q.validate(); err != nil {
+		return empty{}, err
+	}
+	for key, text := range q.Configs {
+		value, err := configValue(key, text)
+		if err != nil {
+			return empty{}, err
+		}
+		q.Configs[key] = value
+	}
+	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+	_, err := c.queues().Create(c, queue.Spec{
+		Name: q.Queue, Topic: q.Topic, FromBeginning: q.FromBeginning, Partitions: q.Partitions, Replicas: q.Replicas,
+		DeleteOnAck: q.DeleteOnAck, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
+		Delay: ms(q.DelayMs), Backoff: ms(q.BackoffMs), MaxBackoff: ms(q.MaxBackoffMs), TTL: ms(q.TTLMs), Lock: ms(q.LockMs),
+		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
+		DeadLetterTopic: q.DeadLetterTopic, NoDeadLetters: q.NoDeadLetters, Configs: q.Configs,
+	})
+	return empty{}, err
+}

@@ -1,0 +1,195 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+	"sluice/internal/client/balance"
+	"sluice/internal/contract/mirror"
+)
+
+// check is a row of the table.
+type check struct {
+	configs []string // the broker configs that run reads; ReadBroker requests them
+	run     func(Cluster, *findings)
+}
+
+// checks is the table of checks, with causes before their symptoms.
+func checks() []check {
+	return []check{
+		{configs: []string{NodeConfig, ContactsConfig}, run: checkOneQuorum},
+		{run: checkNodes},
+		{configs: []string{NodeConfig, ContactsConfig}, run: checkCertificates},
+		{configs: []string{NodeConfig, ContactsConfig}, run: checkRestarts},
+		{configs: []string{NodeConfig, ContactsConfig}, run: checkClocks},
+		{run: checkVoters},
+		{configs: []string{NodeConfig, ContactsConfig}, run: checkQuorumSize},
+		{configs: []string{ContactsConfig}, run: checkVoterAddresses},
+		{configs: []string{ContactsConfig}, run: checkBootstrapServers},
+		{run: checkControllers},
+		{configs: []string{instanceID, version}, run: checkReleases},
+		{configs: []string{tieredFenced, tieredUnconfirmed}, run: checkWriter},
+		{configs: []string{tieredLost}, run: checkObjects},
+		{configs: []string{tieredError, tieredDeleteError}, run: checkStore},
+		{configs: []string{backupAgeMs, backupError}, run: checkBackup},
+		{configs: []string{NodeConfig}, run: checkStoreSetting},
+		{configs: []string{NodeConfig, services, backupAgeMs, backupError, tieredFenced}, run: checkBackupRuns},
+		{configs: []string{tieredLagBytes, tieredStalledMs}, run: checkUploads},
+		{configs: []string{NodeConfig, tieredPendingAgeMs, tieredPendingPartition}, run: checkWaitingRecords},
+		{configs: []string{NodeConfig}, run: checkCoverage},
+		{configs: []string{tieredRestorable}, run: checkRestorable},
+		{run: checkDirectories},
+		{configs: []string{ZooKeeperBrokersConfig}, run: checkZooKeeper},
+		{configs: []string{capConfig}, run: checkCap},
+		replicaCount{
+			config: "offsets.topic.replication.factor", topic: "__consumer_offsets", severity: Error, code: "offsets-replication",
+			effect: "__consumer_offsets cannot be created, and consumer groups do not work",
+		}.check(),
+		replicaCount{
+			config: "transaction.state.log.replication.factor", topic: "__transaction_state", severity: Warning, code: "transactions-replication",
+			effect: "transactions do not work", minISRConfig: "transaction.state.log.min.isr",
+		}.check(),
+		replicaCount{
+			config: "share.coordinator.state.topic.replication.factor", topic: "__share_group_state", severity: Warning, code: "share-replication",
+			effect: "queues and share groups do not work", minISRConfig: "share.coordinator.state.topic.min.isr",
+		}.check(),
+		replicaCount{
+			config: "default.replication.factor", severity: Error, code: "default-replication",
+			effect: "topics cannot be created without an explicit replication factor",
+		}.check(),
+		replicaCount{
+			config: "min.insync.replicas", severity: Error, code: "min-insync-replicas",
+			effect: "writes with acks=all (most clients' default) are rejected",
+		}.check(),
+		{run: checkPartitions},
+		{run: checkRacks},
+		{configs: []string{NodeConfig}, run: checkSingleReplicas},
+		{configs: []string{scrubReport}, run: checkDamaged},
+		{configs: []string{scrubReport}, run: checkDiverged},
+		{configs: []string{queueFailures}, run: checkQueues},
+		{configs: []string{balance.StatusConfig}, run: checkBalancer},
+		{run: checkDrains},
+		{configs: []string{mirror.ReportKey}, run: checkMirrors},
+		{configs: []string{oversizeOperations}, run: checkCoordinators},
+		{configs: []string{NodeConfig}, run: checkProducers},
+		{configs: []string{NodeConfig}, run: checkSkippedConfigs},
+		{configs: []string{services}, run: checkServices},
+		{configs: []string{RefusalsConfig}, run: checkRefusals},
+	}
+}
+
+func checkNodes(c Cluster, f *findings) {
+	if len(c.Brokers) == 0 {
+		f.add(Error, "no-brokers", "the cluster has no live brokers", "check the controller's log: the brokers have not registered, or are fenced")
+	}
+	if !c.HasController {
+		f.add(Error, "no-controller", "the cluster has no controller, so it cannot create topics or elect leaders",
+			"start the controllers: a majority of controller.quorum.voters must run and reach each other; if they are lost, "+runRecover)
+	}
+	for _, id := range c.Fenced {
+		f.add(Warning, "broker-fenced", fmt.Sprintf("broker %d is stopped, or cannot reach the controller", id),
+			"start it and check its log, or unregister it if it is gone for good")
+	}
+}
+
+// minFreeBytes is the free space needed for one batch of the default maximum size.
+const minFreeBytes = 1 << 20
+
+// checkDirectories finds log directories whose partitions cannot be written to.
+func checkDirectories(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		for _, dir := range b.Directories {
+			where := fmt.Sprintf("%s of broker %d", dir.Path, b.ID)
+			switch {
+			case errors.Is(dir.Err, kerr.KafkaStorageError):
+				f.add(Error, "directory-offline", fmt.Sprintf("the log directory %s is offline, so its partitions cannot be used there", where),
+					"find the cause in the broker's log, repair the disk, and restart the broker")
+			case dir.Err == nil && dir.FreeBytes >= 0 && dir.FreeBytes < minFreeBytes:
+				f.add(Error, "disk-full", fmt.Sprintf("the disk under the log directory %s is full, so its partitions cannot be written to", where), roomOn(b))
+			}
+		}
+	}
+}
+
+// replicaCount is the check that a config asks for no more replicas than there are brokers.
+type replicaCount struct {
+	config       string
+	topic        string // if set, the config matters only until this topic exists
+	minISRConfig string // if set, it must be lowered together with config
+	severity     Severity
+	code, effect string
+}
+
+func (r replicaCount) check() check { return check{configs: []string{r.config}, run: r.run} }
+
+func (r replicaCount) run(c Cluster, f *findings) {
+	if r.topic != "" && slices.ContainsFunc(c.Topics, func(t kmsg.MetadataResponseTopic) bool { return client.Text(t.Topic) == r.topic }) {
+		return
+	}
+	also := ""
+	if r.minISRConfig != "" {
+		also = fmt.Sprintf(" (and %s no higher)", r.minISRConfig)
+	}
+	orCap := ""
+	if len(c.Brokers) == 1 {
+		orCap = "; for development, Sluice also has " + capConfig + "=true"
+	}
+	for _, b := range c.Brokers {
+		if wanted, _ := strconv.Atoi(b.Configs[r.config]); wanted > len(c.Brokers) && !b.capsReplicas() { // 0 if unknown
+			change := fmt.Sprintf("set %s=%d%s, or start more brokers%s", r.config, len(c.Brokers), also, orCap)
+			if wanted <= c.knownBrokers() {
+				change = "start the brokers that are down"
+			}
+			f.add(r.severity, r.code, fmt.Sprintf("%s is %d and the cluster has %d, so %s", r.config, wanted, len(c.Brokers), r.effect), change)
+			return // the same config on other brokers is the same finding
+		}
+	}
+}
+
+// knownBrokers counts the brokers that are live, are fenced or have a replica.
+func (c Cluster) knownBrokers() int {
+	ids := slices.Clone(c.Fenced)
+	for _, b := range c.Brokers {
+		ids = append(ids, b.ID)
+	}
+	for _, t := range c.Topics {
+		for _, p := range t.Partitions {
+			ids = append(ids, p.Replicas...)
+		}
+	}
+	slices.Sort(ids)
+	return len(slices.Compact(ids))
+}
+
+// checkPartitions finds partitions that cannot be used, or that have lost a replica.
+func checkPartitions(c Cluster, f *findings) {
+	var leaderless, behind []string
+	down := func(id int32) bool { return !slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == id }) }
+	change := "the brokers that should have their replicas are running, so they have lost files: " + runRecover
+	for _, t := range c.Topics {
+		for _, p := range t.Partitions {
+			switch {
+			case p.Leader < 0:
+				if slices.ContainsFunc(p.Replicas, down) {
+					change = "start the brokers that have their replicas; if those are lost, " + runRecover
+				}
+				leaderless = append(leaderless, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
+			case len(p.ISR) < len(p.Replicas):
+				behind = append(behind, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
+			}
+		}
+	}
+	if len(leaderless) > 0 {
+		f.add(Error, "no-leader", counted(len(leaderless), "has", "have")+" no leader and can be neither written nor read: "+some(leaderless), change)
+	}
+	if len(behind) > 0 {
+		f.add(Warning, "out-of-sync", counted(len(behind), "is", "are")+" under-replicated: "+some(behind),
+			"start the missing brokers, or find out why they lag; the copies of a reassignment count too until they complete")
+	}
+}

@@ -1,0 +1,40 @@
+package health
+
+import (
+	"fmt"
+
+	"sluice/internal/base/units"
+)
+
+// SkippedConfigs are the stored configs that a broker's release of Kafka has removed or finds invalid.
+type SkippedConfigs struct {
+	First []SkippedConfig `json:"first"`
+	More  int             `json:"more,omitempty"` // left out of First
+}
+
+// SkippedConfig is one of them.
+type SkippedConfig struct {
+	Resource string `json:"resource"` // as `sluice config` takes it, such as "topic orders"
+	Key      string `json:"key"`
+	Problem  string `json:"problem"`
+}
+
+// checkSkippedConfigs finds the configs that an upgrade has left without effect. Brokers share the stored
+// configs, so the first report stands for all.
+func checkSkippedConfigs(c Cluster, f *findings) {
+	const code = "config-without-effect"
+	for _, b := range c.Brokers {
+		n := b.Node()
+		if n == nil || n.SkippedConfigs == nil {
+			continue
+		}
+		for _, s := range n.SkippedConfigs.First {
+			f.add(Warning, code, fmt.Sprintf("the stored config %s of %s has no effect (%s)", s.Key, s.Resource, s.Problem),
+				fmt.Sprintf("set a valid value or the config that replaces it; `sluice config delete %s %s` removes it", s.Resource, s.Key))
+		}
+		if more := n.SkippedConfigs.More; more > 0 {
+			f.add(Warning, code, fmt.Sprintf("broker %d has %s without effect", b.ID, units.Count(more, "more stored config")), "read the warnings of its start")
+		}
+		return
+	}
+}

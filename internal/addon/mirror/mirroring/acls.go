@@ -1,0 +1,155 @@
+package mirroring
+
+// The ACLs, which a mirror copies only on request.
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/auth/acl"
+	"sluice/internal/client/access"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
+)
+
+var errNoAuthorizer = errors.New("the source has no ACLs to copy, because it has no authorizer")
+
+// planACLs also returns the view that it has planned for.
+func (p *pass) planACLs(ctx context.Context) (_ plan.ACLPlan, v plan.ACLView, err error) {
+	v.Scope, v.NowMs = p.scope, p.o.Clock.NowMs()
+	v.LiftFences = p.definition.Spec.LiftFences
+	user, err := p.o.logins().User(p.definition.Source)
+	if err != nil {
+		return plan.ACLPlan{}, v, err
+	}
+	v.Login, v.AllowIfNoACL = acl.UserNamed(user).String(), p.o.AllowIfNoACL
+	v.Selects, _ = p.definition.Spec.Selector() // the definition is valid
+	v.Source, err = access.DescribeACLs(ctx, p.source, acl.Everything())
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return plan.ACLPlan{}, v, errNoAuthorizer
+	}
+	if err != nil {
+		return plan.ACLPlan{}, v, atSource(err)
+	}
+	v.Local, err = access.DescribeACLs(ctx, p.local, acl.Everything())
+	if err != nil {
+		return plan.ACLPlan{}, v, err
+	}
+	// This follows the source's ACLs, so it has every switch-over that has preceded a revocation there.
+	stored, err := p.store.readMirror(ctx)
+	if err != nil {
+		return plan.ACLPlan{}, v, err
+	}
+	v.Owned, v.Fences = stored.ACLs, stored.Fences
+	v.Undated = !stored.ACLLook.Dates(plan.LookAt(v.NowMs, p.definition.Spec))
+	image := p.o.Image()
+	v.Switched = slices.DeleteFunc(stored.Switched, func(name string) bool {
+		t, exists := image.Topic(name)
+		return !exists || markOf(image, t).Phase == mirror.Copying && !stored.hasMoved(name) // as after a rejoin
+	})
+	planned, err := v.Plan()
+	return planned, v, err
+}
+
+// copyACLs keeps every ACL of the mirror's making in the stored list, whichever step fails.
+func (p *pass) copyACLs(ctx context.Context, notes *findings) error {
+	if !p.definition.Spec.ACLs {
+		return nil
+	}
+	planned, before, err := p.planACLs(ctx)
+	if errors.Is(err, errNoAuthorizer) {
+		notes.note("%v", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if len(planned.Kept) > 0 {
+		notes.note("ACLs that the source has revoked stay here for what has switched over: %d, such as %s", len(planned.Kept), planned.Kept[0])
+	}
+	if denials := planned.Unenforced()[len(planned.Lifted):]; len(denials) > 0 {
+		notes.note("DENYs of the source do not hold here for what has switched over: %d, such as %s", len(denials), denials[0])
+	}
+	for _, b := range planned.Restored {
+		p.o.Log.Warn("an ACL of the source is missing here; the mirror creates it again", zap.String("mirror", p.name), zap.Stringer("acl", b))
+	}
+	if err := p.deleteACLs(ctx, planned.Delete); err != nil {
+		return err
+	}
+	look := plan.LookAt(before.NowMs, p.definition.Spec)
+	if p.stored.ACLLook.Outdated(look) || !slices.Equal(planned.Owned, before.Owned) || !maps.Equal(planned.Fences, before.Fences) {
+		_, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.ACLs, m.Fences, m.ACLLook = planned.Owned, planned.Fences, look })
+		if err != nil {
+			return err
+		}
+	}
+	if len(planned.Create) > 0 {
+		_, err = access.CreateACLs(ctx, p.local, planned.Create)
+	}
+	return err
+}
+
+func (p *pass) deleteACLs(ctx context.Context, bindings []acl.Binding) error {
+	if len(bindings) == 0 {
+		return nil
+	}
+	var filters []acl.Filter
+	for _, b := range bindings {
+		filters = append(filters, b.Filter())
+	}
+	_, err := access.DeleteACLs(ctx, p.local, filters)
+	return err
+}
+
+// liftFences deletes exactly the DENYs that the stop's audit has listed as lifted. They remain in the stored
+// list, so the next pass creates them again if the decision is not stored.
+func (p *pass) liftFences(ctx context.Context) error {
+	for _, b := range p.auditedACLs.Unenforced() {
+		p.o.Log.Warn("a DENY of the source does not hold here after the stop", zap.String("mirror", p.name), zap.Stringer("acl", b))
+	}
+	if len(p.auditedACLs.Lifted) > 0 {
+		p.memory.slowDue = 0
+	}
+	return p.deleteACLs(ctx, p.auditedACLs.Lifted)
+}
+
+// meetsNewTopic reports whether the source has a selected topic that is absent here, and new to the mirror.
+func (p *pass) meetsNewTopic() bool {
+	selects, _ := p.definition.Spec.Selector() // the definition is valid
+	known := sortedSet(p.memory.uncopied)
+	for name, original := range p.view.topics {
+		_, exists := p.image.Topic(name)
+		if !exists && !original.IsInternal && !known(name) && !p.stored.hasMoved(name) && selects(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// protectACLs tells the mirrors that go on copying ACLs which topics switch over. Each of them has copied all
+// group and transaction ACLs, and would revoke those of the applications that move.
+func (p *pass) protectACLs(ctx context.Context, topics []string) error {
+	configs := clusterConfigs(p.image)
+	for _, name := range mirror.Names(configs) {
+		d, _ := definition.Read(configs, name) // an invalid one copies nothing
+		if !d.Spec.ACLs || len(topics) == 0 || name == p.name && p.scope.Topics == nil {
+			continue
+		}
+		err := p.store.mirrors.Update(ctx, name, func(m *storedMirror) (*storedMirror, error) {
+			if m != nil && m.Switch == nil {
+				m.Switched = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Switched, topics))))
+			}
+			return m, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+package mirroring
+
+// The repair of a diverged copy. With the operator's consent, it discards the records from where the logs part,
+// by the steps of rewind.go, and the copy goes on from there.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/client/offsets"
+	"sluice/internal/contract/mirror"
+)
+
+// The search for the last common record looks back this many offsets at first, and at most.
+const firstLookBack, maxLookBack = 1 << 10, 1 << 22
+
+func (p *pass) repairDiverged(ctx context.Context) {
+	forks := map[string]*rewindPlan{}
+	for _, t := range p.copying() {
+		causes := map[int32]string{}
+		for index, s := range p.entry(t.Topic).Partitions {
+			if s.Diverged != "" {
+				causes[index] = s.Diverged
+			}
+		}
+		if len(causes) == 0 {
+			continue
+		}
+		key := mirror.Digest(fmt.Sprint(t.ID, causes))
+		repair, searched := p.memory.forks[key]
+		if !searched {
+			var err error
+			repair, err = p.planRepair(ctx, t, causes)
+			if !p.check("topic "+t.Name, err) {
+				continue
+			}
+		}
+		forks[key] = repair
+		if repair != nil { // otherwise the partitions say what to do
+			p.began("topic "+t.Name, p.beginRepair(ctx, t, repair))
+		}
+	}
+	p.memory.forks = forks
+}
+
+// planRepair returns nil if a partition has no common record within reach.
+func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]string) (*rewindPlan, error) {
+	theirs, ours := offsets.Read(ctx, p.source, []string{t.Name})[t.Name], offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
+	repair := &rewindPlan{Repair: true, Discard: map[int32]mirror.Range{}}
+	for index := range int32(len(t.Partitions)) {
+		if causes[index] == "" { // it may still grow, and keeps everything
+			repair.Discard[index] = mirror.Range{From: math.MaxInt64, To: math.MaxInt64}
+			continue
+		}
+		original, local := theirs.Partitions[index], ours.Partitions[index]
+		if err := cmp.Or(atSource(cmp.Or(theirs.Err, original.Err)), ours.Err, local.Err); err != nil {
+			return nil, err
+		}
+		end, found, err := p.findFork(ctx, t, index, original.Range, local.Range)
+		if err != nil || !found {
+			return nil, err
+		}
+		// Only a partition that discards something gets the new leader epoch that ends its halt.
+		repair.Discard[index] = mirror.Range{From: min(end, local.End-1), To: local.End}
+	}
+	return repair, nil
+}
+
+// findFork returns the offset after the last record that both logs have before their first difference. The
+// epochs alone do not show it for a source that has returned to a copy of its disks.
+func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, original, local offsets.Range) (end int64, found bool, _ error) {
+	end, err := commonEnd(ctx, p.source, t.Name, index, mirror.Partition{End: local.End, SourceEpochs: p.entry(t.Topic).Partitions[index].Epochs})
+	if isDenial(err) || errors.Is(err, kerr.UnsupportedVersion) {
+		end, err = local.End, nil
+	}
+	if err != nil || local.End == local.Start {
+		return 0, false, atSource(err)
+	}
+	first, end := max(original.Start, local.Start), min(end, original.End)
+	var known leadersOfTopic
+	for back := int64(firstLookBack); back <= maxLookBack; back *= 8 {
+		span := mirror.Range{From: max(first, end-back), To: end}
+		compared, err := p.compareRecords(ctx, plan.Partition{Topic: t.Name, Index: index}, span, &known)
+		switch {
+		case err != nil:
+			return 0, false, err
+		case compared.Equal > 0:
+			return compared.EqualEnd, true, nil
+		case span.From == first: // nothing is left to keep, unless the copy has records that cannot be compared
+			return first, first == 0, nil
+		}
+	}
+	return 0, false, nil
+}
+
+func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *rewindPlan) error {
+	loss := mirror.Diverged.Because("the source no longer has what this cluster has at %s", strings.Join(firstOf(repair.losses(), 10), ", ")).Losing(t.ID, repair.Discard)
+	if !slices.Contains(p.definition.Accepted, loss.Loss) {
+		return loss
+	}
+	if err := p.checkCuts(ctx, t.Topic, repair, nil); err != nil {
+		return err
+	}
+	// With old metadata, this would replace the plan of a rewind that has begun to discard.
+	if err := p.o.CatchUp(ctx); err != nil || markOf(p.o.Image(), t.Topic) != t.mark {
+		return err
+	}
+	err := p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
+		entry.Rewind = repair
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return p.o.swapMark(ctx, t, t.mark.In(mirror.Rewinding))
+}

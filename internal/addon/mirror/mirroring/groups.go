@@ -1,0 +1,301 @@
+package mirroring
+
+// The offsets of consumer, streams and share groups.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/client/offsets"
+	"sluice/internal/contract/mirror"
+)
+
+// longHold is the time after which the mirror reports that group offsets wait for a partition.
+const longHold = time.Minute
+
+// copyGroups gives the groups the offsets that they had on the source when it had no more records than the
+// copies have now. last means that the stop follows.
+func (p *pass) copyGroups(ctx context.Context, last bool) error {
+	topics := p.copying()
+	if len(topics) == 0 {
+		return nil
+	}
+	there, unread := p.sourceGroups(ctx)
+	theirs := p.wantedPositions(there, topics)
+	groups := slices.SortedFunc(maps.Keys(theirs), plan.Group.Compare)
+	p.rememberGroups(ctx, there, groups)
+	p.rememberOffsets(theirs, topics, unread == nil)
+	if len(groups) == 0 {
+		return atSource(unread)
+	}
+	p.addFinished(ctx, theirs)
+	logs := p.advanceCheckpoints(ctx, theirs, topics)
+	here := newClusterGroups()
+	if err := here.read(ctx, p.local, groups); err != nil {
+		return err
+	}
+	// A supervisor that has been replaced must not move the groups of clients that have switched over.
+	stored, err := p.store.readMirror(ctx)
+	if err != nil || stored.Switch != nil || len(stored.Moved) != len(p.stored.Moved) {
+		return err
+	}
+	moved := stored.movedGroups()
+	if err := p.copyQueueSettings(ctx, slices.DeleteFunc(slices.Clone(groups), func(g plan.Group) bool { return moved[g.Name] })); err != nil {
+		return err
+	}
+	began := p.o.Clock.Elapsed()
+	for _, g := range groups {
+		v := plan.GroupView{Group: g, Source: theirs[g], Local: here.positions[g], Moved: moved[g.Name]}
+		v.Safe, v.Last = p.memory.checkpoints.Safe[g], p.memory.written[g].Positions
+		if p.scope.Goal.Drains() && p.memory.complete && !p.memory.activeThere[g.Name] {
+			// A partition outside the stage, or one whose loss is accepted, may hold the checkpoints up for ever.
+			v.Safe = within(v.Safe, func(topic string) bool { return !p.scope.Has(topic) })
+			maps.Copy(v.Safe, within(v.Source, p.scope.Has))
+		}
+		if last {
+			v.Final = p.scope.Has
+		}
+		p.copyGroup(ctx, v, logs)
+	}
+	p.committing = p.o.Clock.Elapsed() - began
+	return atSource(unread)
+}
+
+// sourceGroups is readGroups for the source. A group that it lists but denies has offsets that may be needed.
+func (p *pass) sourceGroups(ctx context.Context) (clusterGroups, error) {
+	there, err := readGroups(ctx, p.source)
+	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
+	moved := p.stored.movedGroups()
+	var denied []string
+	for _, g := range slices.SortedFunc(maps.Keys(there.denied), plan.Group.Compare) {
+		if !excluded(g.Name) && !moved[g.Name] {
+			denied = append(denied, g.Name)
+		}
+	}
+	if err == nil && len(denied) > 0 {
+		err = fmt.Errorf("group %s: %w (--exclude-groups leaves out a group that does not move)", strings.Join(firstOf(denied, 5), ", "), kerr.GroupAuthorizationFailed)
+	}
+	return there, err
+}
+
+// wantedPositions returns the positions in the topics, of the groups that have any and are not excluded.
+func (p *pass) wantedPositions(there clusterGroups, topics []markedTopic) map[plan.Group]plan.Positions {
+	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
+	names := namesOf(topics)
+	wanted := map[plan.Group]plan.Positions{}
+	for g, all := range there.positions {
+		if found := within(all, sortedSet(names)); len(found) > 0 && !excluded(g.Name) {
+			wanted[g] = found
+		}
+	}
+	return wanted
+}
+
+// sortedSet returns the test for the members of a sorted list.
+func sortedSet(names []string) func(string) bool {
+	return func(name string) bool {
+		_, found := slices.BinarySearch(names, name)
+		return found
+	}
+}
+
+// rememberGroups keeps a group that the source no longer lists until the source, asked by name, shows that it
+// is deleted. The source also leaves out the groups that the login may no longer describe.
+func (p *pass) rememberGroups(ctx context.Context, there clusterGroups, groups []plan.Group) {
+	copied := map[plan.Group]bool{}
+	var unlisted []plan.Group
+	for g := range p.memory.copied {
+		if _, shown := there.positions[g]; !shown {
+			unlisted = append(unlisted, g)
+		}
+	}
+	named := newClusterGroups()
+	_ = named.read(ctx, p.source, unlisted) // a group that fails stays
+	for _, g := range unlisted {
+		if _, shown := named.positions[g]; !shown {
+			copied[g] = true
+		}
+	}
+	for _, g := range groups {
+		copied[g] = true
+	}
+	maps.DeleteFunc(p.memory.written, func(g plan.Group, _ plan.LastCopy) bool {
+		_, shown := there.positions[g] // its topics may have switched over for a drill
+		return !copied[g] && !shown
+	})
+	p.memory.groups, p.memory.copied = len(groups), copied
+}
+
+// advanceCheckpoints takes a checkpoint of positions that have just been read, and returns the local logs.
+func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]plan.Positions, topics []markedTopic) plan.Logs {
+	now := p.o.Clock.Elapsed()
+	if maps.EqualFunc(positions, p.memory.checkpoints.Safe, maps.Equal) { // spares the source a request
+		p.memory.advancedAt = now
+		return p.localLogs(ctx, topics)
+	}
+	newest := plan.Checkpoint{Positions: positions, Ends: p.sourceEnds(ctx)}
+	logs := p.localLogs(ctx, topics)
+	// A topic that this pass has created may have output, and is not among the ends.
+	if !p.hurried && p.memory.checkpoints.Advance(newest, logs) {
+		p.memory.advancedAt = now
+	}
+	// Before the first checkpoint, a group may have none of the source's progress although the mirror counts it.
+	if !p.hurried && (p.memory.checkpoints.Safe == nil || now-p.memory.advancedAt > longHold) {
+		p.note("group offsets wait for the records and the open transactions of %s, which may hold the groups' output", p.memory.checkpoints.Awaited)
+	}
+	return logs
+}
+
+// sourceEnds returns the ends of the partitions that group offsets wait for, or -1 where they are unknown.
+func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
+	ends := map[plan.Partition]int64{}
+	var shown []string
+	for _, t := range p.topics {
+		original, err := p.view.original(t.Name, t.mark)
+		if p.stored.hasMoved(t.Name) || err != nil && conditionOf(err).State == mirror.Deleted {
+			continue
+		}
+		count := len(t.Partitions)
+		if err == nil {
+			shown = append(shown, t.Name)
+			count = len(original.Partitions)
+		}
+		for index := range int32(count) {
+			ends[plan.Partition{Topic: t.Name, Index: index}] = -1
+		}
+	}
+	for _, name := range p.memory.uncopied { // a topic that is about to be copied may have output too
+		ends[plan.Partition{Topic: name}] = -1
+	}
+	listed, _ := kadm.NewClient(p.source).ListEndOffsets(ctx, shown...) // the partitions report a failure
+	listed.Each(func(o kadm.ListedOffset) {
+		if o.Err == nil {
+			ends[plan.Partition{Topic: o.Topic, Index: o.Partition}] = o.Offset
+		}
+	})
+	// A halted topic would freeze the offsets of all groups until the operator acts.
+	halted := sortedSet(p.stored.Halted)
+	maps.DeleteFunc(ends, func(at plan.Partition, _ int64) bool { return halted(at.Topic) })
+	return ends
+}
+
+// localLogs leaves out the partitions that fail. Those report it, and a later pass makes up for it.
+func (p *pass) localLogs(ctx context.Context, topics []markedTopic) plan.Logs {
+	logs := plan.Logs{}
+	if len(topics) == 0 {
+		return logs
+	}
+	stable, _ := kadm.NewClient(p.local).ListCommittedOffsets(ctx, namesOf(topics)...)
+	read := offsets.Read(ctx, p.local, namesOf(topics))
+	for _, t := range topics {
+		for index, log := range read[t.Name].Partitions {
+			if s, found := stable.Lookup(t.Name, index); log.Err == nil && found && s.Err == nil {
+				diverged := p.entry(t.Topic).Partitions[index].Diverged != ""
+				logs[plan.Partition{Topic: t.Name, Index: index}] = plan.Log{Start: log.Start, End: log.End, Stable: s.Offset, Diverged: diverged}
+			}
+		}
+	}
+	return logs
+}
+
+func (p *pass) copyGroup(ctx context.Context, v plan.GroupView, logs plan.Logs) {
+	admin := kadm.NewClient(p.local)
+	for at, now := range v.Local { // the request for offsets does not show finished records
+		if last := v.Last[at]; last.Offset == now.Offset {
+			now.Finished = last.Finished
+			v.Local[at] = now
+		}
+	}
+	write, remove := v.Changes(logs)
+	err := removePositions(ctx, admin, v.Group, remove)
+	if err == nil && v.Share && len(remove) > 0 { // it has lost its other offsets in those topics too
+		v.Local = within(v.Local, func(topic string) bool {
+			return !slices.ContainsFunc(remove, func(at plan.Partition) bool { return at.Topic == topic })
+		})
+		write, _ = v.Changes(logs)
+	}
+	if err == nil {
+		err = p.writeGroup(ctx, v.Group, write)
+	}
+	if err == nil {
+		p.memory.written[v.Group] = v.After(write, logs)
+	}
+	if errors.Is(err, errActive) {
+		p.note("group %s has members here, so it keeps its own offsets until they leave; if it has moved here for good, add it to --exclude-groups", v.Name)
+		return
+	}
+	if !p.check("group "+v.Name, err) {
+		return
+	}
+	for at, written := range write {
+		if before := v.Local[at].Offset; before > written.Offset {
+			p.memory.setBack[v.Name] = fmt.Sprintf("from offset %d of %s to %d", before, at, written.Offset)
+			p.o.Log.Warn("a group is ahead of the source's; the mirror has set it back, unless you add it to --exclude-groups", zap.String("mirror", p.name),
+				zap.String("group", v.Name), zap.Stringer("partition", at), zap.Int64("from_offset", before), zap.Int64("to_offset", written.Offset))
+		}
+	}
+}
+
+func (p *pass) writeGroup(ctx context.Context, g plan.Group, write plan.Positions) error {
+	if err := writePositions(ctx, kadm.NewClient(p.local), g, write); err != nil {
+		return err
+	}
+	return p.writeFinished(ctx, g, write)
+}
+
+// noteGroups names the groups whose offsets the operator may not expect.
+func (p *pass) noteGroups() {
+	if moved := slices.Sorted(maps.Keys(p.stored.movedGroups())); len(moved) > 0 {
+		p.note("these groups have moved with their topics, and are never set back: %s", strings.Join(firstOf(moved, 20), ", "))
+	}
+	maps.DeleteFunc(p.memory.setBack, func(name, _ string) bool {
+		return !p.memory.copied[plan.Group{Name: name}] && !p.memory.copied[plan.Group{Name: name, Share: true}]
+	})
+	for _, name := range slices.Sorted(maps.Keys(p.memory.setBack)) {
+		p.note("group %s was set back %s, as after a rehearsal; if it has moved here for good, add it to --exclude-groups", name, p.memory.setBack[name])
+	}
+}
+
+// forgetPositions precedes the copy of other records to a topic's offsets, which must not pass for finished.
+func (p *pass) forgetPositions(topic string) {
+	p.memory.checkpoints.Forget(topic)
+	for _, last := range p.memory.written {
+		maps.DeleteFunc(last.Positions, func(at plan.Partition, _ plan.Position) bool { return at.Topic == topic })
+	}
+}
+
+// lowerGroups moves this cluster's groups back to where a rewound topic ends.
+func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *rewindPlan) error {
+	p.memory.checkpoints.Forget(topic)
+	for g, last := range p.memory.written { // the groups of a drill return to these
+		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, rewound.Discard))
+	}
+	if p.readers == nil { // a rejoin would otherwise read every group for each topic
+		here, err := readGroups(ctx, p.local)
+		if err != nil {
+			return err
+		}
+		p.readers = here.byTopic()
+	}
+	readers := p.readers[topic]
+	for _, g := range slices.SortedFunc(maps.Keys(readers), plan.Group.Compare) {
+		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, readers[g], topic, rewound.Discard))
+		if errors.Is(err, errActive) {
+			return mirror.Conflict.Because("group %s has read discarded records, and has members here: stop them", g.Name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,205 @@
+package mirroring
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
+	"sluice/replication/metadata"
+)
+
+// pass is one look at a mirror. Each step reads a view of both clusters, has package plan decide, and
+// carries out the result.
+type pass struct {
+	o          *Options
+	name       string
+	definition definition.Definition
+	store      store
+	local      *kgo.Client
+	source     *kgo.Client     // nil if it is not to be contacted
+	registry   *schemas.Client // this node's, or nil
+	memory     *memory
+
+	image   *metadata.Image
+	topics  []markedTopic // the mirror's, in image
+	stored  storedMirror
+	entries map[string]*storedTopic // by topic ID; nil until load has read them
+	scope   plan.Scope              // what the operator has asked to switch over
+	view    sourceView
+	origins []mirrors.Mirror // the source's own mirrors; nil until a step needs them
+	// groupsHere has the local groups' positions. It is nil until a topic goes back.
+	groupsHere map[plan.Group]plan.Positions
+	// readers has the same by topic, as they were after this pass's cuts. It is nil until lowerGroups needs it.
+	readers map[string]map[plan.Group]plan.Positions
+	// committing is how long the pass has written the offsets of groups here, which costs the source nothing.
+	committing time.Duration
+
+	found findings
+	slow  *findings // of the steps that run every slowInterval; the passes in between repeat them
+	// hurried means that the pass has changed something whose effect the next one must see.
+	hurried bool
+	drained bool          // as in mirror.Overview
+	audit   *mirror.Audit // nil unless a stop is waiting
+	// auditedACLs is the plan behind this pass's audit of the ACLs. It is empty in a forced stop.
+	auditedACLs plan.ACLPlan
+}
+
+// findings are what steps have to tell the operator.
+type findings struct {
+	fewerReplicas  []string // as in mirror.Overview
+	problems       []mirror.Problem
+	notes, waiting []string
+}
+
+// check notes a failure, and reports whether there was none.
+func (f *findings) check(subject string, err error) bool {
+	if err != nil {
+		f.problems = append(f.problems, mirror.Problem{Subject: subject, Condition: conditionOf(err)})
+	}
+	return err == nil
+}
+
+func (f *findings) note(format string, args ...any) {
+	f.notes = append(f.notes, fmt.Sprintf(format, args...))
+}
+
+func (p *pass) check(subject string, err error) bool { return p.found.check(subject, err) }
+
+func (p *pass) note(format string, args ...any) { p.found.note(format, args...) }
+
+func (p *pass) wait(format string, args ...any) {
+	p.found.waiting = append(p.found.waiting, fmt.Sprintf(format, args...))
+}
+
+// began is check for a step whose effect the next pass must see.
+func (p *pass) began(subject string, err error) {
+	if p.check(subject, err) {
+		p.hurried = true
+	}
+}
+
+func (p *pass) pause(took time.Duration) time.Duration {
+	switch {
+	case p.hurried:
+		return hurriedPause
+	case len(p.found.problems) > 0:
+		return usualPause
+	case p.source == nil || p.stored.Switch != nil:
+		return restingPause
+	case p.scope.Goal.Drains():
+		return stoppingPause
+	}
+	return max(usualPause, restFactor*(took-p.committing))
+}
+
+func (p *pass) run(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
+	defer cancel()
+	if !p.check(localSubject, p.load(ctx)) || !p.check(localSubject, p.prune(ctx)) || !p.check(localSubject, p.rejoin(ctx)) {
+		return
+	}
+	p.scope = plan.ScopeOf(p.definition.Goal, p.definition.Spec.Stage, p.stored.hasMoved)
+	p.rewindAll(ctx) // even without the source: the partitions may be offline
+	switch {
+	case p.stored.Switch != nil:
+	case p.scope.Goal == mirror.Force:
+		p.began(localSubject, p.decide(ctx))
+	case p.source != nil:
+		p.follow(ctx)
+	}
+	p.check(localSubject, p.finish(ctx))
+}
+
+// load reads this cluster's state of the mirror.
+func (p *pass) load(ctx context.Context) (err error) {
+	p.topics = markedTopics(p.image, p.name)
+	p.stored, err = p.store.readMirror(ctx)
+	if err != nil {
+		return err
+	}
+	p.entries, err = p.store.topics.All(ctx)
+	return err
+}
+
+// entry returns what is stored about a topic, which may be nothing.
+func (p *pass) entry(t *metadata.Topic) *storedTopic {
+	return cmp.Or(p.entries[t.ID.String()], &storedTopic{})
+}
+
+// readSource sets view.
+func (p *pass) readSource(ctx context.Context) (err error) {
+	// The client's retries against a frozen source would outlast the minute that a command waits for a report.
+	const patience = dialTimeout + requestTimeout
+	bounded, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	p.view, err = describeSource(bounded, p.source, nil)
+	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
+		return mirror.Unreachable.Because("the source has not responded within %s", patience)
+	}
+	if err != nil {
+		return atSource(err)
+	}
+	var names []string
+	for _, t := range p.topics {
+		names = append(names, t.Name)
+	}
+	return atSource(p.view.askByName(ctx, p.source, names))
+}
+
+// follow copies everything but the records. ACLs and schemas come first, because records need them.
+func (p *pass) follow(ctx context.Context) {
+	if !p.check(mirror.SourceSubject, p.readSource(ctx)) || !p.check(mirror.SourceSubject, p.identify(ctx)) {
+		p.memory.quiet = plan.Quiet{}
+		return
+	}
+	final := p.memory.quiet.Elapsed(p.scope.Goal, p.o.Clock.Elapsed())
+	last := final && p.scope.Goal == mirror.Stop
+	retry := len(p.slow.problems) > 0 || slices.ContainsFunc(p.memory.settings, mirror.Finding.Blocks)
+	slowDue := last || retry || p.o.Clock.Elapsed() >= p.memory.slowDue
+	if slowDue {
+		*p.slow = findings{}
+		p.slow.check("ACLs", p.copyACLs(ctx, p.slow))
+		p.slow.check("schemas", p.copySchemas(ctx))
+		p.copyConfigs(ctx)
+		clear(p.memory.configured)
+		p.memory.stateDenied = false
+		p.memory.slowDue = p.o.Clock.Elapsed() + slowInterval
+	} else if p.definition.Spec.ACLs && p.meetsNewTopic() {
+		// A wide right that is here already would open the copy until its DENY arrives.
+		p.check("ACLs", p.copyACLs(ctx, &findings{}))
+	}
+	p.copyTopics(ctx)
+	p.findHalted(ctx)
+	p.check("group offsets", p.copyGroups(ctx, last))
+	p.found.problems = append(p.found.problems, p.slow.problems...)
+	p.found.notes = append(p.found.notes, p.slow.notes...)
+	p.noteGroups()
+	p.drained = p.scope.Goal.Drains() && p.stayedQuiet(ctx, slowDue) && final
+	if p.drained && last {
+		p.began(localSubject, p.decide(ctx))
+	}
+}
+
+// identify ties the mirror to the cluster that it reaches first.
+func (p *pass) identify(ctx context.Context) (err error) {
+	if p.stored.Cluster == "" {
+		p.stored, err = p.store.updateMirror(ctx, func(m *storedMirror) {
+			if m.Cluster == "" {
+				m.Cluster = p.view.cluster
+			}
+		})
+	}
+	if err == nil && p.stored.Cluster != p.view.cluster {
+		return otherCluster(p.view.cluster, p.stored.Cluster)
+	}
+	return err
+}

@@ -1,0 +1,155 @@
+package mirroring
+
+// Comparisons of the records themselves.
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/base/clock"
+	"sluice/internal/client"
+	"sluice/internal/client/offsets"
+	"sluice/internal/contract/mirror"
+)
+
+// auditRecords compares the offsets that both clusters have.
+func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []plan.Topic) mirror.Audit {
+	var found []mirror.Finding
+	for _, t := range topics {
+		logs := offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
+		var known leadersOfTopic
+		for index, c := range t.Copies {
+			at := plan.Partition{Topic: t.Name, Index: int32(index)}
+			log := logs.Partitions[at.Index]
+			span := mirror.Range{From: max(c.Original.Start, log.Start, c.Begin), To: min(c.Original.End, c.Report.End)}
+			var compared plan.Comparison
+			err := cmp.Or(logs.Err, log.Err, atSource(c.Original.Err))
+			if err == nil {
+				compared, err = p.compareRecords(ctx, at, span, &known)
+			}
+			audit.Records += compared.Equal
+			switch {
+			case err != nil:
+				found = append(found, uncompared("the content of "+at.String(), err))
+			case compared.Difference != "":
+				found = append(found, mirror.Missing.Found(at.String(), "%s at offset %d", compared.Difference, compared.Offset))
+			}
+		}
+	}
+	return audit.With(found...)
+}
+
+// leadersOfTopic has a topic's metadata on each side, or nil where it is not known. The comparisons of a
+// topic's partitions share it, or their cost would grow with the square of their number.
+type leadersOfTopic struct{ theirs, ours *kmsg.MetadataResponseTopic }
+
+// compareRecords begins again where retention has overtaken it on either side.
+func (p *pass) compareRecords(ctx context.Context, at plan.Partition, span mirror.Range, known *leadersOfTopic) (plan.Comparison, error) {
+	t, _ := p.image.Topic(at.Topic) // the callers have it from that image
+	entry := p.entry(t)
+	policies := entry.Configs["cleanup.policy"] + client.VisibleConfigs(ctx, p.local, at.Topic)["cleanup.policy"]
+	content := plan.Content{Compacted: strings.Contains(policies, "compact"), Skipped: entry.Partitions[at.Index].Skipped}
+	for {
+		theirs := &logReader{cluster: p.source, clock: p.o.Clock, at: at, bytesPerSecond: p.definition.Spec.BytesPerSecond, topic: known.theirs}
+		ours := &logReader{cluster: p.local, clock: p.o.Clock, at: at, topic: known.ours}
+		compared := content.Compare(theirs.records(ctx, span), ours.records(ctx, span))
+		known.theirs = theirs.topic
+		known.ours = ours.topic
+		start := max(theirs.start, ours.start)
+		if start <= span.From {
+			return compared, cmp.Or(atSource(theirs.err), ours.err)
+		}
+		span.From = start
+	}
+}
+
+// logReader reads a range of one partition, with its markers and aborted records.
+type logReader struct {
+	cluster        *kgo.Client
+	clock          clock.Clock
+	at             plan.Partition
+	bytesPerSecond int64 // 0 is no limit
+
+	topic *kmsg.MetadataResponseTopic // nil until it is known, and after a failure
+	err   error                       // why the records have ended early
+	start int64                       // the log's, if it has passed the reader
+}
+
+func (r *logReader) records(ctx context.Context, span mirror.Range) iter.Seq[plan.Record] {
+	const attempts = 30 // outlast an election, or a quota's pause
+	return func(yield func(plan.Record) bool) {
+		for offset, failures := span.From, 0; offset < span.To; {
+			records, next, err := r.fetch(ctx, offset)
+			if errors.Is(err, kerr.OffsetOutOfRange) {
+				r.start = offsets.Read(ctx, r.cluster, []string{r.at.Topic})[r.at.Topic].Partitions[r.at.Index].Start
+			}
+			if next <= offset {
+				r.topic = nil
+				failures++
+				if failures == attempts || r.start > offset || isDenial(err) || clock.Sleep(ctx, r.clock, time.Second) != nil {
+					r.err = cmp.Or(err, errUnanswered)
+					return
+				}
+				continue
+			}
+			for _, record := range records {
+				if record.Offset >= span.To || !yield(plan.Record{Offset: record.Offset, Digest: digestOf(record)}) {
+					return
+				}
+			}
+			offset, failures = next, 0
+		}
+	}
+}
+
+func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, next int64, _ error) {
+	const fetchBytes = 1 << 20
+	if r.topic == nil {
+		view, err := describeSource(ctx, r.cluster, []string{r.at.Topic})
+		if err != nil {
+			return nil, 0, err
+		}
+		r.topic = cmp.Or(view.topics[r.at.Topic], &kmsg.MetadataResponseTopic{})
+	}
+	i := slices.IndexFunc(r.topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == r.at.Index })
+	if i < 0 || r.topic.Partitions[i].Leader < 0 {
+		return nil, 0, cmp.Or(kerr.ErrorForCode(r.topic.ErrorCode), error(kerr.LeaderNotAvailable))
+	}
+	request, wanted := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = r.at.Index, offset, fetchBytes
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.at.Topic, TopicID: r.topic.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	response, err := request.RequestWith(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
+	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 { // a throttled response is empty
+		return nil, 0, err
+	}
+	fetched := &response.Topics[0].Partitions[0]
+	if r.bytesPerSecond > 0 {
+		pause := time.Duration(float64(len(fetched.RecordBatches)) / float64(r.bytesPerSecond) * float64(time.Second))
+		if err := clock.Sleep(ctx, r.clock, pause); err != nil {
+			return nil, 0, err
+		}
+	}
+	return client.DecodeBatches(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset, Topic: r.at.Topic, Partition: r.at.Index}, fetched)
+}
+
+func digestOf(r *kgo.Record) [sha256.Size]byte {
+	text := kbin.AppendInt64(kbin.AppendInt64(nil, r.Timestamp.UnixMilli()), r.ProducerID)
+	text = kbin.AppendBool(kbin.AppendBool(text, r.Attrs.IsControl()), r.Attrs.IsTransactional())
+	text = kbin.AppendNullableBytes(kbin.AppendNullableBytes(text, r.Key), r.Value)
+	for _, h := range r.Headers {
+		text = kbin.AppendNullableBytes(kbin.AppendBytes(text, []byte(h.Key)), h.Value)
+	}
+	return sha256.Sum256(text)
+}

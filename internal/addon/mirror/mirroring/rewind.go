@@ -1,0 +1,433 @@
+package mirroring
+
+// How a mirror takes over a topic that exists here: an empty one, the former source of its original, or
+// its own stopped copy. A diverged copy takes the same steps (diverged.go).
+//
+//  1. adopt plans what to discard, gets the operator's consent, stores the plan and marks the topic as
+//     rewinding. That makes it read-only.
+//  2. rewind asks every replica whether the plan still holds. If not, it removes the mark, and step 1 repeats.
+//  3. It takes each partition offline and has every replica discard. Without a leader, none can fetch the
+//     records again from another.
+//  4. It lowers the groups that had read those records, and marks the topic as copying. The leaders then
+//     compare their last batch with the source's, like any others.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
+
+	"sluice/internal/addon/mirror/cursor"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/client/offsets"
+	"sluice/internal/contract/mirror"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+)
+
+const finishedHere = "workers here have finished jobs, which the queue has deleted (--delete-on-ack)"
+
+// rewindPlan is what the operator has agreed to.
+type rewindPlan struct {
+	// Discard reaches to the end of each partition's log, and may be empty.
+	Discard map[int32]mirror.Range `json:"discard"`
+	// Checked means that step 2 has passed, so a replica may have discarded records.
+	Checked bool `json:"checked,omitempty"`
+	// Repair means that the topic is a diverged copy, which must stay read-only if the plan is given up.
+	Repair bool `json:"repair,omitempty"`
+}
+
+// origin is what the source knows about having copied a topic of this cluster.
+type origin struct {
+	atMs       int64
+	partitions map[int32]mirror.Partition
+}
+
+// ownCopy returns the plan to continue a copy that this mirror has stopped, or nil. harmless means that the
+// plan discards only the markers of the stop.
+func (p *pass) ownCopy(t *metadata.Topic, original *kmsg.MetadataResponseTopic, logs map[int32]offsets.Range) (_ *rewindPlan, harmless bool) {
+	entry := p.entry(t)
+	if !entry.Partitions[0].Sealed || entry.SourceID != original.TopicID {
+		return nil, false
+	}
+	plan := &rewindPlan{Discard: map[int32]mirror.Range{}}
+	harmless = true
+	for index, log := range logs {
+		var stop stopPoint
+		if s := entry.Partitions[index]; s.Stop != nil { // otherwise the partition was added here
+			stop = *s.Stop
+		}
+		plan.Discard[index] = mirror.Range{From: min(stop.End, log.End), To: log.End}
+		harmless = harmless && log.End <= stop.End+stop.Markers
+	}
+	return plan, harmless
+}
+
+// kept counts the offsets that a plan keeps.
+func (plan *rewindPlan) kept() (sum int64) {
+	for _, r := range plan.Discard {
+		sum += r.From
+	}
+	return sum
+}
+
+func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) error {
+	switch other := markOf(p.image, t).Mirror; {
+	case other != "":
+		return mirror.Claimed.Because("mirror %s copies the topic", other)
+	case t.ID == original.TopicID:
+		return mirror.Claimed.Because("the topic has the same ID on the source, which is this cluster or was restored from it")
+	case len(t.Partitions) > len(original.Partitions):
+		return mirror.Occupied.Because("the topic exists here with %d partitions, and the source's has %d", len(t.Partitions), len(original.Partitions))
+	}
+	from, err := p.originOf(ctx, t, original)
+	if err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	ranges, err := offsets.Select(bounded, p.local, offsets.Selection{t.Name: nil}, offsets.HighWatermark)
+	if err != nil {
+		return err
+	}
+	plan, err := p.planRewind(bounded, t, from, ranges[t.Name])
+	own, harmless := p.ownCopy(t, original, ranges[t.Name])
+	// If each side has copied the other, the later copy has more in common.
+	continues := own != nil && (from.partitions == nil || err == nil && own.kept() >= plan.kept())
+	if continues {
+		plan, err = own, nil
+	}
+	if err != nil {
+		return err
+	}
+	if continues {
+		if err := p.checkJobs(bounded, t, ranges[t.Name]); err != nil {
+			return err
+		}
+	}
+	if err := p.checkCuts(bounded, t, plan, replica.ErrNotMirrored); err != nil {
+		return err
+	}
+	if lost := plan.losses(); len(lost) > 0 && (!continues || !harmless) {
+		loss := mirror.Discards.Because("the source lacks what this cluster has at %s", strings.Join(firstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
+		if !slices.Contains(p.definition.Accepted, loss.Loss) {
+			return loss
+		}
+	}
+	before := p.entry(t).Configs
+	if from.partitions != nil && !continues {
+		before, err = p.inheritSettings(bounded, t.Name)
+		if err != nil {
+			return err
+		}
+	}
+	err = p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
+		if entry.Rewind != nil && entry.Rewind.Checked && !entry.Partitions[0].Sealed {
+			return errors.New("this broker's metadata lacks the topic's mark")
+		}
+		if continues { // the stop points go only with the records, because the plan may be given up
+			entry.Rewind = plan
+			return nil
+		}
+		*entry = storedTopic{Rewind: plan, Configs: before, Partitions: map[int32]storedPartition{}}
+		for index := range from.partitions {
+			entry.Partitions[index] = storedPartition{Progress: cursor.Progress{Begun: true, CaughtUpMs: from.atMs}}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return p.o.swapMark(ctx, markedTopic{Topic: t}, p.markFor(original, mirror.Rewinding))
+}
+
+// checkJobs refuses to continue a queue's copy from which a drill has deleted jobs that the source still has.
+// Only the records after the copy's end would follow.
+func (p *pass) checkJobs(ctx context.Context, t *metadata.Topic, logs map[int32]offsets.Range) error {
+	if !p.deletesOnAck(t.Name) {
+		return nil
+	}
+	originals, err := offsets.Select(ctx, p.source, offsets.Selection{t.Name: nil}, offsets.HighWatermark)
+	if err != nil {
+		return atSource(err)
+	}
+	for _, index := range slices.Sorted(maps.Keys(logs)) {
+		deleted := mirror.Range{From: max(originals[t.Name][index].Start, p.entry(t).Partitions[index].Start), To: logs[index].Start}
+		if deleted.From < deleted.To {
+			return mirror.Occupied.Because("partition %d lacks offsets %s: %s", index, deleted, finishedHere)
+		}
+	}
+	return nil
+}
+
+// originOf returns the source's last stopped copy of a topic, or none.
+func (p *pass) originOf(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) (last origin, _ error) {
+	if p.origins == nil {
+		listed, err := mirrors.List(ctx, p.source)
+		if err != nil && !isDenial(err) && !errors.Is(err, mirrors.ErrUnsupported) {
+			return last, atSource(err)
+		}
+		p.origins = append([]mirrors.Mirror{}, listed...)
+	}
+	for _, m := range p.origins {
+		i := slices.IndexFunc(m.Topics, func(c mirror.Topic) bool { return c.ID == original.TopicID && c.SourceID == t.ID })
+		if i < 0 {
+			continue
+		}
+		if !m.HasStopped(t.Name) {
+			return last, mirror.Claimed.Because("the source's mirror %s copies this topic: stop that one first", m.Name)
+		}
+		if m.Registry != "" && p.definition.Source.Registry == nil {
+			p.memory.originSchemas = m.Name
+		}
+		if atMs := cmp.Or(m.Topics[i].Switch, m.Switch).AtMs; atMs > last.atMs {
+			last = origin{atMs, map[int32]mirror.Partition{}}
+			for _, c := range m.Partitions {
+				if c.Topic == t.Name {
+					last.partitions[c.Index] = c
+				}
+			}
+		}
+	}
+	return last, nil
+}
+
+func (p *pass) planRewind(ctx context.Context, t *metadata.Topic, from origin, logs map[int32]offsets.Range) (*rewindPlan, error) {
+	plan := &rewindPlan{Discard: map[int32]mirror.Range{}}
+	for index, log := range logs {
+		if from.partitions == nil && log.End > 0 {
+			return nil, mirror.Occupied.Because("the topic exists here with records, and the source has no stopped mirror that has copied it")
+		}
+		common, err := commonEnd(ctx, p.local, t.Name, index, from.partitions[index])
+		if err != nil {
+			return nil, err
+		}
+		plan.Discard[index] = mirror.Range{From: min(common, log.End), To: log.End}
+	}
+	return plan, nil
+}
+
+// commonEnd returns the end of what a copy and its original in a cluster both have. As between a follower and
+// its leader, that is where the last epoch that both know ends first.
+func commonEnd(ctx context.Context, cluster *kgo.Client, topic string, index int32, copied mirror.Partition) (int64, error) {
+	end := copied.End
+	for _, e := range slices.Backward(copied.SourceEpochs) {
+		if e.Offset >= end {
+			continue
+		}
+		if e.Epoch < 0 { // the copy has no records there
+			break
+		}
+		responses, err := kadm.NewClient(cluster).OffsetForLeaderEpoch(ctx, kadm.OffsetForLeaderEpochRequest{topic: {index: e.Epoch}})
+		ours := responses[topic][index]
+		if err := cmp.Or(err, ours.Err); err != nil {
+			return 0, err
+		}
+		if ours.LeaderEpoch == e.Epoch && ours.EndOffset >= 0 {
+			return min(end, ours.EndOffset), nil
+		}
+		end = e.Offset
+	}
+	return end, nil
+}
+
+func (plan *rewindPlan) losses() (lost []string) {
+	for _, index := range slices.Sorted(maps.Keys(plan.Discard)) {
+		if r := plan.Discard[index]; r.From < r.To {
+			lost = append(lost, fmt.Sprintf("offsets %s of partition %d", r, index))
+		}
+	}
+	return lost
+}
+
+// checkCuts asks the replicas whether they could follow a plan. It passes over the expected error.
+func (p *pass) checkCuts(ctx context.Context, t *metadata.Topic, plan *rewindPlan, expected error) error {
+	for index := range t.Partitions {
+		if err := p.cutAll(ctx, t, int32(index), plan, true, expected); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cutAll needs every replica of a partition that discards records, because one that kept them could be elected.
+func (p *pass) cutAll(ctx context.Context, t *metadata.Topic, index int32, plan *rewindPlan, check bool, expected error) error {
+	partition, discard := &t.Partitions[index], plan.Discard[index]
+	brokers := partition.Replicas
+	if discard.From == discard.To {
+		brokers = partition.ISR
+	}
+	for _, broker := range brokers {
+		err := p.o.cut(ctx, broker, cutCall{t.ID, index, partition.LeaderEpoch, discard, check})
+		switch {
+		case errors.Is(err, replica.ErrRewritten) && p.deletesOnAck(t.Name):
+			return mirror.Occupied.Because("partition %d cannot go back to offset %d: %s", index, discard.From, finishedHere)
+		case errors.Is(err, replica.ErrRewritten):
+			return mirror.Occupied.Because("partition %d cannot go back to offset %d: %v", index, discard.From, replica.ErrRewritten)
+		case err != nil && !errors.Is(err, expected):
+			return fmt.Errorf("partition %d on broker %d: %w", index, broker, err)
+		}
+	}
+	return nil
+}
+
+// parallelRewinds is how many partitions take step 3 at a time. The controller commits their changes together,
+// so the brokers also apply them together.
+const parallelRewinds = 32
+
+// rewinding is the outcome of step 3 for the partitions of a topic, in one pass.
+type rewinding struct {
+	mu      sync.Mutex
+	pending bool  // a partition needs another pass
+	err     error // the first failure
+}
+
+func (r *rewinding) add(done bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pending = r.pending || !done
+	r.err = cmp.Or(r.err, err)
+}
+
+func (r *rewinding) failed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err != nil
+}
+
+// rewindAll takes the next step for each topic that is marked as rewinding.
+func (p *pass) rewindAll(ctx context.Context) {
+	outcomes := p.rewindPartitions(ctx)
+	for _, t := range p.topics {
+		plan, outcome := p.entry(t.Topic).Rewind, outcomes[t.Name]
+		switch {
+		case t.mark.Phase != mirror.Rewinding:
+		case outcome == nil:
+			p.began("topic "+t.Name, p.confirm(ctx, t, plan))
+		case outcome.pending:
+			p.began("topic "+t.Name, outcome.err)
+		default:
+			p.began("topic "+t.Name, p.endRewind(ctx, t, plan))
+		}
+	}
+}
+
+// rewindPartitions takes step 3 for the topics that have passed step 2, and returns their outcomes by name.
+func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
+	outcomes := map[string]*rewinding{}
+	var all errgroup.Group
+	all.SetLimit(parallelRewinds)
+	for _, t := range p.topics {
+		plan := p.entry(t.Topic).Rewind
+		if t.mark.Phase != mirror.Rewinding || plan == nil || !plan.Checked {
+			continue
+		}
+		outcome := &rewinding{}
+		outcomes[t.Name] = outcome
+		for index, partition := range t.Partitions {
+			// The others would wait for the same failure, but one that is offline must get its leader back.
+			if outcome.failed() && partition.Leader != metadata.NoBroker {
+				continue
+			}
+			all.Go(func() error {
+				outcome.add(p.rewindPartition(ctx, t.Topic, int32(index), plan))
+				return nil
+			})
+		}
+	}
+	_ = all.Wait() // the outcomes have the errors
+	return outcomes
+}
+
+// endRewind is step 4.
+func (p *pass) endRewind(ctx context.Context, t markedTopic, plan *rewindPlan) error {
+	if lost := plan.losses(); len(lost) > 0 {
+		if err := p.lowerGroups(ctx, t.Name, plan); err != nil {
+			return err
+		}
+		p.o.Log.Warn("mirror has discarded the records that its source lacks", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
+	}
+	return p.resume(ctx, t, plan)
+}
+
+// resume ends step 4. The configs precede the first record, as for a new topic.
+func (p *pass) resume(ctx context.Context, t markedTopic, plan *rewindPlan) error {
+	if p.source != nil && p.stored.switchOf(t.Name) == nil && p.scope.Goal != mirror.Force {
+		described := p.sourceConfigs(ctx, kmsg.ConfigResourceTypeTopic, []string{t.Name})[t.Name]
+		err := atSource(described.err)
+		if err == nil {
+			err = p.applyTopicConfigs(ctx, t, described.configs)
+		}
+		if err != nil && !hidesConfigs(described.err) {
+			return err
+		}
+	}
+	err := p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
+		for index, s := range entry.Partitions {
+			s.Stop, s.Sealed = nil, false
+			if discard := plan.Discard[index]; discard.From < discard.To {
+				s.Diverged = "" // the leader finds a remaining divergence again
+			}
+			entry.Partitions[index] = s
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return p.o.swapMark(ctx, t, t.mark.In(mirror.Copying))
+}
+
+// confirm is step 2. A mirror that is stopping discards nothing.
+func (p *pass) confirm(ctx context.Context, t markedTopic, plan *rewindPlan) error {
+	var former mirror.Mark
+	if plan != nil && plan.Repair {
+		former = t.mark.In(mirror.Copying)
+	}
+	if plan == nil || !p.definition.Goal.Contacts() || p.stored.switchOf(t.Name) != nil {
+		return p.o.swapMark(ctx, t, former)
+	}
+	switch err := p.checkCuts(ctx, t.Topic, plan, nil); {
+	case errors.Is(err, replica.ErrNotMirrored): // a broker has yet to see the mark
+		return nil
+	case errors.Is(err, replica.ErrGrown), errors.Is(err, replica.ErrRewritten):
+		return p.o.swapMark(ctx, t, former)
+	case err != nil:
+		return err
+	}
+	return p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
+		if entry.Rewind != nil && maps.Equal(entry.Rewind.Discard, plan.Discard) {
+			entry.Rewind.Checked = true
+		}
+		return nil
+	})
+}
+
+// rewindPartition is step 3. An ordinary election may interrupt it, so only the leader's log shows that it is
+// done. The followers of that leader then truncate by themselves.
+func (p *pass) rewindPartition(ctx context.Context, t *metadata.Topic, index int32, plan *rewindPlan) (done bool, _ error) {
+	partition, keep := &t.Partitions[index], plan.Discard[index].From
+	setOnline := func(online bool) error { return p.o.toController(ctx, call{Leader: &leaderCall{t.ID, index, online}}) }
+	if partition.Leader == metadata.NoBroker {
+		err := p.cutAll(ctx, t, index, plan, false, nil)
+		return false, errors.Join(err, setOnline(true))
+	}
+	err := p.o.cut(ctx, partition.Leader, cutCall{t.ID, index, partition.LeaderEpoch, mirror.Range{From: keep, To: keep}, true})
+	if !errors.Is(err, replica.ErrGrown) {
+		return err == nil, err
+	}
+	if err := p.cutAll(ctx, t, index, plan, true, nil); err != nil {
+		return false, err
+	}
+	return false, setOnline(false)
+}

@@ -1,0 +1,77 @@
+package mirrors
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+	"sluice/internal/contract/mirror"
+)
+
+// ErrNoAudits means that the broker that supervises the mirror runs an earlier release.
+var ErrNoAudits = errors.New("the brokers cannot verify a mirror: finish the upgrade first")
+
+// Verify has the brokers compare the two clusters, and with records their content too. It changes nothing, and
+// needs DESCRIBE_CONFIGS on the cluster. It waits for the result until ctx ends.
+func Verify(ctx context.Context, cl *kgo.Client, name string, records bool) (mirror.Audit, error) {
+	request := mirror.AuditRequest{Mirror: name, ID: rand.Text(), Records: records}
+	var failed error
+	for range polling.Loop(ctx) {
+		answers, err := askAll(ctx, cl)
+		failed = err
+		for _, a := range answers {
+			if !a.supervises(name) {
+				continue
+			}
+			response, err := askAudit(ctx, cl, a.broker, request)
+			switch {
+			case errors.Is(err, ErrNoAudits):
+				return mirror.Audit{}, err
+			case response.Audit != nil:
+				return *response.Audit, nil
+			}
+			failed = err
+		}
+	}
+	return mirror.Audit{}, errors.Join(failed, ctx.Err())
+}
+
+func (a answer) supervises(name string) bool {
+	for _, r := range a.reports {
+		if r.Name == name && r.Overview != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request mirror.AuditRequest) (response mirror.AuditResponse, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	configs, err := askFor(ctx, cl, broker, request.Key())
+	if err != nil {
+		return response, err
+	}
+	text := joinPieces(configs)
+	if text == nil {
+		return response, fmt.Errorf("%w, with broker %d", ErrNoAudits, broker)
+	}
+	err = json.Unmarshal(text, &response)
+	return response, client.Failed("verify the mirror", err, "")
+}
+
+// Acceptable returns the findings of an audit that keep a stop waiting until the operator accepts them.
+func Acceptable(audit mirror.Audit) (losses []mirror.Finding) {
+	for _, f := range audit.Findings {
+		if f.Loss != "" {
+			losses = append(losses, f)
+		}
+	}
+	return losses
+}

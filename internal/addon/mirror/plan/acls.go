@@ -1,0 +1,189 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/mirror"
+)
+
+// These keep the digests within one record.
+const maxACLs, maxFences = 50_000, 1000
+
+// ACLView has the ACLs of both clusters.
+type ACLView struct {
+	Source, Local []acl.Binding
+	Owned         []string // digests of those that the mirror has created, and may therefore delete
+	Selects       func(topic string) bool
+	Switched      []string // the topics that any mirror has made writable, sorted
+	Login         string   // the mirror's principal on the source, if it is known
+	Scope         Scope
+	LiftFences    bool // the operator has asked the Scope's stop to lift them
+	// AllowIfNoACL means that a resource without ACLs is open to everyone here.
+	AllowIfNoACL bool
+	// Fences are those of the last plan. Undated means that no other DENY is known to be new.
+	Fences  map[string]int64
+	Undated bool
+	NowMs   int64
+}
+
+// ACLPlan says how to follow the source. Its lists are sorted.
+type ACLPlan struct {
+	Create, Delete []acl.Binding
+	Owned          []string
+	// Restored are those in Create that someone has deleted here.
+	Restored []acl.Binding
+	// Kept are revoked on the source, and Withheld exist only there. Both concern what has switched over.
+	Kept, Withheld []acl.Binding
+	LeftOut        []acl.Binding
+	Copied         []acl.Binding // the source's that are here already
+	// OnlyHere concern what is copied, and are neither the source's nor of the mirror's making.
+	OnlyHere []acl.Binding
+	// OfLogin are the rights that the mirror's login has only to do its work. They are not copied.
+	OfLogin []acl.Binding
+	// Fences has the digest of each recent DENY that shuts clients out, and the time at which it was first seen.
+	// Such a DENY may block an intruder, so it is copied, and a planned stop lifts it only on request.
+	Fences map[string]int64
+	// Lifted are the fences of the stop that is waiting. They hold here until its decision, which may never come.
+	Lifted []acl.Binding
+
+	login    string
+	liftable map[acl.Binding]bool // the fences that a planned stop of the whole mirror can lift
+}
+
+// Plan creates the source's ACLs, and deletes those of the mirror's making that the source has dropped.
+func (v ACLView) Plan() (p ACLPlan, _ error) {
+	wanted, present, moved := map[string]acl.Binding{}, map[string]bool{}, v.moved()
+	wasOwned, owned := map[string]bool{}, map[string]bool{}
+	for _, digest := range v.Owned {
+		wasOwned[digest] = true
+	}
+	for _, b := range v.Local {
+		present[digestOf(b)] = true
+	}
+	p.login, p.Fences, p.liftable = v.Login, map[string]int64{}, map[acl.Binding]bool{}
+	onlyMirrors, mayFence, stopping := v.onlyMirrors(), shutsOut(v.Source), v.stopping()
+	withholds := v.withholds(present)
+	for _, b := range slices.SortedFunc(slices.Values(v.Source), acl.Binding.Compare) {
+		digest := digestOf(b)
+		if v.leavesOut(b) {
+			p.LeftOut = append(p.LeftOut, b)
+			continue
+		}
+		// The login's right may be the only ACL of its resource, and so the one that keeps everyone else out.
+		if b.Principal == v.Login && b.Permission == acl.Allow && onlyMirrors && !v.AllowIfNoACL && !present[digest] {
+			p.OfLogin = append(p.OfLogin, b)
+			continue
+		}
+		seenMs, isFence := v.Fences[digest]
+		if !isFence && !v.Undated && !present[digest] && !wasOwned[digest] && !moved(b) {
+			seenMs, isFence = v.NowMs, mayFence(b)
+		}
+		if isFence && v.NowMs-seenMs < fenceMs && len(p.Fences) < maxFences {
+			p.Fences[digest] = seenMs
+			// If an earlier stage has lifted it and it is here again, the operator wants it to stay.
+			p.liftable[b] = !moved(b) && (wasOwned[digest] || !present[digest])
+		}
+		if v.LiftFences && p.liftable[b] && stopping(b) {
+			p.Lifted = append(p.Lifted, b)
+		}
+		wanted[digest] = b
+		if wasOwned[digest] {
+			owned[digest] = true
+		}
+		switch {
+		case present[digest]:
+			p.Copied = append(p.Copied, b)
+		// An ACL that is gone here was revoked by this cluster's operator, who now decides.
+		case withholds(b) || moved(b) && wasOwned[digest]:
+			p.Withheld = append(p.Withheld, b)
+		default:
+			p.Create = append(p.Create, b)
+			owned[digest] = true
+			if wasOwned[digest] {
+				p.Restored = append(p.Restored, b)
+			}
+		}
+	}
+	if len(wanted) > maxACLs {
+		return ACLPlan{}, mirror.Blocked.Because("the source has %d ACLs, and a mirror copies at most %d", len(wanted), maxACLs)
+	}
+	for _, b := range slices.SortedFunc(slices.Values(v.Local), acl.Binding.Compare) {
+		digest := digestOf(b)
+		_, isWanted := wanted[digest]
+		switch {
+		case isWanted:
+		case !wasOwned[digest]:
+			if !v.leavesOut(b) && !moved(b) {
+				p.OnlyHere = append(p.OnlyHere, b)
+			}
+		case moved(b): // the operator revokes a moved application's rights on the source
+			p.Kept = append(p.Kept, b)
+			owned[digest] = true
+		default:
+			p.Delete = append(p.Delete, b)
+		}
+	}
+	p.Owned = slices.Sorted(maps.Keys(owned))
+	return p, nil
+}
+
+func digestOf(b acl.Binding) string { return mirror.Digest(b.String()) }
+
+// leavesOut reports whether an ACL would give the source's users rights over this cluster, or over a topic
+// that it names and the mirror does not copy.
+func (v ACLView) leavesOut(b acl.Binding) bool {
+	if b.Type == acl.Topic {
+		return b.Pattern == acl.Literal && b.Name != acl.Wildcard && !v.Selects(b.Name)
+	}
+	return b.Type != acl.Group && b.Type != acl.TransactionalID
+}
+
+// onlyMirrors reports whether the login has no right that an application needs and a mirror does not. Otherwise
+// an application may share the login, and would be locked out here.
+func (v ACLView) onlyMirrors() bool {
+	return !slices.ContainsFunc(v.Source, func(b acl.Binding) bool {
+		mirrors := b.Operation == acl.Describe || b.Operation == acl.DescribeConfigs || b.Operation == acl.Read && b.Type == acl.Topic
+		return b.Principal == v.Login && b.Permission == acl.Allow && b.Type != acl.Cluster && !mirrors
+	})
+}
+
+// withholds returns the test for the source's ACLs that must not be created here. One is a DENY that may fence
+// a moved application on the source. The other is a right that such a DENY limits, which would be wider here.
+func (v ACLView) withholds(present map[string]bool) func(acl.Binding) bool {
+	moved, mayFence := v.moved(), shutsOut(slices.Concat(v.Source, v.Local))
+	staysBehind := func(b acl.Binding) bool {
+		// Without this, a principal that may read all topics would escape every DENY after the first stage.
+		guardsCopy := b.Type == acl.Topic && !v.coversSwitched(b) && !mayFence(b)
+		return b.Permission == acl.Deny && moved(b) && !guardsCopy
+	}
+	absent := slices.DeleteFunc(slices.Clone(v.Source), func(b acl.Binding) bool { return !staysBehind(b) || present[digestOf(b)] })
+	return func(b acl.Binding) bool {
+		if b.Permission == acl.Deny {
+			return staysBehind(b)
+		}
+		return slices.ContainsFunc(absent, func(deny acl.Binding) bool { return limits(deny, b) })
+	}
+}
+
+// moved returns the test for the ACLs of a topic that has switched over, and for all ACLs of the principals
+// that may use one.
+func (v ACLView) moved() func(acl.Binding) bool {
+	principals := map[string]bool{}
+	for _, b := range v.Local {
+		if b.Type == acl.Topic && b.Permission == acl.Allow && v.coversSwitched(b) {
+			principals[b.Principal] = true
+		}
+	}
+	return func(b acl.Binding) bool { return principals[b.Principal] || b.Type == acl.Topic && v.coversSwitched(b) }
+}
+
+func (v ACLView) coversSwitched(b acl.Binding) bool {
+	i, found := slices.BinarySearch(v.Switched, b.Name)
+	if b.Pattern == acl.Literal {
+		return found || b.Name == acl.Wildcard && len(v.Switched) > 0
+	}
+	return i < len(v.Switched) && strings.HasPrefix(v.Switched[i], b.Name)
+}

@@ -1,0 +1,283 @@
+// Package plan decides what a mirror's supervisor does about topics, configs, group offsets, ACLs and the
+// stop, and what an audit finds (docs/operate/mirror.md). It is deterministic: the supervisor reads a view of
+// the two clusters, and carries out what a function here returns. testdata has a case for each guard.
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+
+	"sluice/internal/contract/mirror"
+)
+
+// Partition names a partition on both clusters.
+type Partition struct {
+	Topic string
+	Index int32
+}
+
+func (p Partition) String() string { return p.Topic + "-" + strconv.Itoa(int(p.Index)) }
+
+// Compare orders partitions by topic and index.
+func (p Partition) Compare(other Partition) int {
+	return cmp.Or(cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Index, other.Index))
+}
+
+// Group names a consumer, streams or share group.
+type Group struct {
+	Name  string
+	Share bool
+}
+
+// Compare orders groups by name.
+func (g Group) Compare(other Group) int { return cmp.Compare(g.Name, other.Name) }
+
+// Position is a committed offset, or a share group's start offset.
+type Position struct {
+	Offset   int64
+	Metadata string
+	Finished Ranges // by a share group, after Offset
+}
+
+// Positions are those of one group.
+type Positions map[Partition]Position
+
+// Log is a copy. Its records are from Start, inclusive, to End, exclusive.
+type Log struct {
+	Start, End int64
+	Stable     int64 // the last stable offset
+	Diverged   bool
+}
+
+// Logs has the copies whose topic is the source's, and whose offsets are known.
+type Logs map[Partition]Log
+
+// comparable reports whether an offset of a partition means here what it means on the source. A group that
+// took its offset in a diverged partition would resume at unrelated records.
+func (l Logs) comparable(at Partition) bool {
+	log, known := l[at]
+	return known && !log.Diverged
+}
+
+// clamp limits an offset to a copy. A group beyond the end would skip the first records after a forced stop.
+func (l Logs) clamp(at Partition, offset int64) int64 {
+	return max(min(offset, l[at].End), l[at].Start)
+}
+
+// Checkpoint has the source's group offsets at one time, and where its partitions ended just afterwards.
+// Whatever the groups had produced for the records before those offsets is before those ends.
+type Checkpoint struct {
+	Positions map[Group]Positions
+	Ends      map[Partition]int64 // -1 where the source has not told
+}
+
+// lacking returns a partition whose copy lacks some of that output. An open transaction counts as lacking,
+// because a forced stop would abort it.
+func (c *Checkpoint) lacking(logs Logs) (_ Partition, found bool) {
+	for _, at := range slices.SortedFunc(maps.Keys(c.Ends), Partition.Compare) {
+		if end := c.Ends[at]; end < 0 || !logs.comparable(at) || logs[at].Stable < end {
+			return at, true
+		}
+	}
+	return Partition{}, false
+}
+
+// Checkpoints keeps group offsets from getting ahead of the copied output. Otherwise, after a forced stop,
+// input would count as processed although its results were never copied.
+type Checkpoints struct {
+	// Safe has the offsets of the latest checkpoint that the copies have reached, and is nil before the first.
+	Safe map[Group]Positions
+	// Awaited is the partition that the oldest checkpoint waits for, if pending is set.
+	Awaited Partition
+	pending *Checkpoint
+}
+
+// Advance takes the newest checkpoint, and reports whether Safe has moved. It keeps waiting for an older one
+// that the copies can reach, because under a steady load they never reach the newest.
+func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) (advanced bool) {
+	awaited, behind := newest.lacking(logs)
+	if !behind {
+		*c = Checkpoints{Safe: newest.Positions}
+		return true
+	}
+	if c.pending != nil {
+		at, behind := c.pending.lacking(logs)
+		_, exists := newest.Ends[at]
+		switch {
+		case !behind:
+			c.Safe = c.pending.Positions
+			advanced = true
+		case exists && 0 <= c.pending.Ends[at] && c.pending.Ends[at] <= newest.Ends[at]:
+			c.Awaited = at
+			return false
+		}
+	}
+	c.pending, c.Awaited = &newest, awaited
+	return advanced
+}
+
+// Waiting reports whether the copies have yet to reach a checkpoint.
+func (c *Checkpoints) Waiting() bool { return c.pending != nil }
+
+// Forget drops the positions in a topic whose offsets other records will take.
+func (c *Checkpoints) Forget(topic string) {
+	forgetTopic(c.Safe, topic)
+	if c.pending != nil {
+		forgetTopic(c.pending.Positions, topic)
+	}
+}
+
+func forgetTopic(groups map[Group]Positions, topic string) {
+	for _, positions := range groups {
+		maps.DeleteFunc(positions, func(at Partition, _ Position) bool { return at.Topic == topic })
+	}
+}
+
+// GroupView is one group that has offsets in copied topics on the source.
+type GroupView struct {
+	Group
+	Source, Local Positions
+	Safe          Positions // as in Checkpoints
+	Last          Positions // as in LastCopy; nil if they are unknown
+	// Moved means that it has switched over with a topic, so that its members here are the real ones.
+	Moved bool
+	// Final reports whether a stop is about to take the group's last offset in a topic. It may be nil.
+	Final func(topic string) bool
+}
+
+// Changes returns the positions to write, and the offsets to delete. They also move back: a rehearsal on the
+// copy must not make the real consumers skip records.
+func (v GroupView) Changes(logs Logs) (write Positions, remove []Partition) {
+	write = Positions{}
+	for at := range v.Source {
+		if !logs.comparable(at) {
+			continue
+		}
+		wanted := v.wanted(at, logs)
+		now, has := v.Local[at]
+		switch {
+		case v.Moved && has && now.Offset >= wanted.Offset:
+		case !has || now != wanted:
+			write[at] = wanted
+		case v.Share && v.Final != nil && v.Final(at.Topic):
+			write[at] = wanted // forgets what a rehearsal has acknowledged after the start offset
+		}
+	}
+	for _, at := range slices.SortedFunc(maps.Keys(v.Local), Partition.Compare) {
+		if _, has := v.Source[at]; !has && !v.Moved && logs.comparable(at) {
+			remove = append(remove, at)
+		}
+	}
+	return write, remove
+}
+
+// LastCopy is what the mirror has last given a group. A forced stop returns to it.
+type LastCopy struct {
+	Positions Positions
+	// Logs are those of that time. Where one is comparable and Positions lacks it, the source had no offset.
+	Logs Logs
+}
+
+// After returns what the group has of the source after a write.
+func (v GroupView) After(write Positions, logs Logs) LastCopy {
+	after := Positions{}
+	for at, now := range v.Local {
+		switch theirs, copied := v.Source[at]; {
+		case !copied:
+		case v.Moved && theirs.Offset < now.Offset: // the group has got there by itself
+			after[at] = theirs
+		default:
+			after[at] = now
+		}
+	}
+	for at, last := range v.Last {
+		if !logs.comparable(at) { // as during a drill, after which they are needed
+			after[at] = last
+		}
+	}
+	maps.Copy(after, write)
+	return LastCopy{after, logs}
+}
+
+func (v GroupView) wanted(at Partition, logs Logs) Position {
+	limit, known := v.Safe[at]
+	if !known {
+		// Without any offset, auto.offset.reset=latest would skip the whole copy.
+		limit = v.Local[at]
+		if last, known := v.Last[at]; known && last.Offset < limit.Offset { // a drill's output may be discarded
+			limit = last
+		}
+	}
+	wanted := v.Source[at]
+	if limit.Offset < wanted.Offset {
+		wanted = limit
+	}
+	// Finished records follow the checkpoint too. Beyond the copy's end, other records may take their offsets.
+	wanted.Finished = ""
+	if limit.Offset == wanted.Offset {
+		wanted.Finished = limit.Finished.within(logs.clamp(at, wanted.Offset), logs[at].End)
+	}
+	wanted.Offset = logs.clamp(at, wanted.Offset)
+	return wanted
+}
+
+// Unrehearsed returns the positions to write for a local group at a forced stop, and the offsets to delete
+// first. last is zero if it is unknown. It moves nothing forwards.
+func Unrehearsed(g Group, local Positions, last LastCopy) (write Positions, remove []Partition) {
+	write = Positions{}
+	for _, at := range slices.SortedFunc(maps.Keys(local), Partition.Compare) {
+		now := local[at]
+		switch copied, known := last.Positions[at]; {
+		case !known && last.Logs.comparable(at):
+			remove = append(remove, at)
+		case known && copied.Offset < now.Offset, known && g.Share && copied.Offset == now.Offset:
+			write[at] = copied
+		case g.Share: // forgets what a rehearsal has acknowledged after the start offset
+			write[at] = now
+		}
+	}
+	return write, remove
+}
+
+// Ahead returns the first partition in which a group has read more here than there.
+func Ahead(here, there Positions) (_ Partition, found bool) {
+	for _, at := range slices.SortedFunc(maps.Keys(here), Partition.Compare) {
+		if here[at].Offset > there[at].Offset {
+			return at, true
+		}
+	}
+	return Partition{}, false
+}
+
+// Behind returns a finding if a group lacks progress that it had on the source. An absent offset comes first,
+// because auto.offset.reset=latest then skips records.
+func Behind(g Group, here, there Positions) []mirror.Finding {
+	for _, at := range slices.SortedFunc(maps.Keys(there), Partition.Compare) {
+		if _, has := here[at]; !has {
+			return []mirror.Finding{mirror.Missing.Found("group "+g.Name,
+				"has no offset of %s here, and had reached %d on the source: set its offsets before it starts, or it may skip records", at, there[at].Offset)}
+		}
+	}
+	if at, behind := Ahead(there, here); behind {
+		return []mirror.Finding{mirror.Different.Found("group "+g.Name,
+			"is at offset %d of %s here, and had reached %d on the source, so it may repeat records", here[at].Offset, at, there[at].Offset)}
+	}
+	return nil
+}
+
+// Lowered returns the positions to write for a local group when a topic has discarded records.
+func Lowered(g Group, local Positions, topic string, discarded map[int32]mirror.Range) Positions {
+	write := Positions{}
+	for index, r := range discarded {
+		at := Partition{topic, index}
+		now, has := local[at]
+		// A share group may have acknowledged discarded records beyond its start offset. Other records will
+		// take their offsets, and only a write makes it forget.
+		if has && (now.Offset > r.From || g.Share && r.From < r.To) {
+			write[at] = Position{Offset: min(now.Offset, r.From)}
+		}
+	}
+	return write
+}

@@ -1,0 +1,65 @@
+package plan
+
+// What exists only on this cluster: a drill has created it, or it was deleted on the standby before going back.
+
+import (
+	"fmt"
+	"strings"
+
+	"sluice/internal/contract/mirror"
+)
+
+const (
+	// listedLeftovers of each sort are named, so that those of a cluster in use do not crowd out other findings.
+	listedLeftovers = 20
+	// maxCommandBytes keeps a command whole in a finding. One that is cut could name something else.
+	maxCommandBytes = 320
+)
+
+// TopicOnlyHere returns the finding for a topic that the source lacks.
+func TopicOnlyHere(name string) mirror.Finding {
+	return onlyHere("topic "+name, "exists only here", "sluice topic delete", name)
+}
+
+// GroupOnlyHere returns the finding for a group that has no offsets on the source.
+func GroupOnlyHere(name string) mirror.Finding {
+	return onlyHere("group "+name, "has offsets only here", "sluice group delete", name)
+}
+
+// SchemaOnlyHere returns the finding for a version that the source's registry lacks.
+func SchemaOnlyHere(subject string, version int) mirror.Finding {
+	detail := fmt.Sprintf("has a version %d only here, which halts the mirror if the source uses its number or ID", version)
+	return onlyHere("subject "+subject, detail, fmt.Sprintf("sluice schema delete --permanent --version %d", version), subject)
+}
+
+func onlyHere(subject, detail, command, name string) mirror.Finding {
+	if whole := command + " " + argument(name); len(whole) <= maxCommandBytes {
+		command = whole
+	}
+	f := mirror.Different.Found(subject, "%s; if it is left over, run `%s`", detail, command)
+	f.OnlyHere = true
+	return f
+}
+
+// argument returns a name as a shell and the command take it literally.
+func argument(name string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	word := name
+	if name == "" || strings.Trim(name, plain) != "" {
+		word = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+	}
+	if strings.HasPrefix(name, "-") {
+		return "-- " + word
+	}
+	return word
+}
+
+// FewOf returns the first findings about things of one sort that exist only here, and counts the others.
+func FewOf(sort string, found []mirror.Finding) []mirror.Finding {
+	if len(found) <= listedLeftovers {
+		return found
+	}
+	rest := mirror.Different.Found(sort, "that exist only here, and are not listed: %d", len(found)-listedLeftovers)
+	rest.OnlyHere = true
+	return append(found[:listedLeftovers:listedLeftovers], rest)
+}

@@ -1,0 +1,492 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/mirror"
+)
+
+// script is one file of testdata. Each line of a case's input is a name and its words.
+type script struct {
+	*datadriven.TestData
+	checkpoints Checkpoints
+	quiet       Quiet
+}
+
+var commands = map[string]func(*script) []string{
+	"group": (*script).group, "checkpoint": (*script).checkpoint, "lower": (*script).lower, "force": (*script).force,
+	"topic": (*script).topic, "configs": (*script).configs, "acls": (*script).acls,
+	"scope": (*script).scope, "undo": (*script).undo, "quiet": (*script).observe, "records": (*script).records,
+	"audit-topic": (*script).auditTopic, "audit-group": (*script).auditGroup, "uncopied": (*script).uncopied,
+	"retained": (*script).retained,
+}
+
+func TestPlans(t *testing.T) {
+	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		var s script
+		datadriven.RunTest(t, path, func(_ *testing.T, d *datadriven.TestData) string {
+			s.TestData = d
+			lines := commands[d.Cmd](&s)
+			if len(lines) == 0 {
+				return "nothing"
+			}
+			return strings.Join(lines, "\n")
+		})
+	})
+}
+
+func TestBehind(t *testing.T) {
+	a, b := Partition{Topic: "a"}, Partition{Topic: "b"}
+	there := Positions{a: {Offset: 5}, b: {Offset: 7}}
+	for _, c := range []struct {
+		here Positions
+		want string
+	}{
+		{there, "[]"},
+		{Positions{a: {Offset: 9}, b: {Offset: 7}}, "[]"},
+		{Positions{a: {Offset: 5}, b: {Offset: 6}}, "is at offset 6 of b-0 here, and had reached 7"},
+		{Positions{a: {Offset: 1}}, "has no offset of b-0"},
+	} {
+		if got := fmt.Sprint(Behind(Group{Name: "g"}, c.here, there)); !strings.Contains(got, c.want) {
+			t.Errorf("with %v: got %s, want %s", c.here, got, c.want)
+		}
+	}
+}
+
+func TestHalted(t *testing.T) {
+	problems := []mirror.Problem{
+		{Subject: "topic occupied", Condition: mirror.Occupied.Because("why")},
+		{Subject: "topic blocked", Condition: mirror.Blocked.Because("why")},
+		{Subject: "ACLs", Condition: mirror.Denied.Because("why")},
+	}
+	var partitions []mirror.Partition
+	for _, state := range []mirror.State{mirror.Running, mirror.Unreachable, mirror.Deleted, mirror.Gap, mirror.Gap} {
+		partitions = append(partitions, mirror.Partition{Topic: string(state), Condition: state.Because("why")})
+	}
+	if got := Halted(problems, partitions); !slices.Equal(got, []string{"gap", "occupied"}) {
+		t.Error(got)
+	}
+}
+
+func TestCheckpoints_Waiting(t *testing.T) {
+	var c Checkpoints
+	out := Partition{Topic: "out"}
+	for copied, want := range []bool{true, false} {
+		c.Advance(Checkpoint{Ends: map[Partition]int64{out: 1}}, Logs{out: {Stable: int64(copied)}})
+		if c.Waiting() != want {
+			t.Errorf("with %d of 1 records: want %v", copied, want)
+		}
+	}
+}
+
+func TestACLView_Limit(t *testing.T) {
+	var v ACLView
+	for i := range maxACLs {
+		v.Source = append(v.Source, acl.Binding{Type: acl.Group, Name: strconv.Itoa(i)})
+	}
+	if _, err := v.Plan(); err != nil {
+		t.Error(err)
+	}
+	v.Source = append(v.Source, acl.Binding{Type: acl.Group})
+	if _, err := v.Plan(); err == nil {
+		t.Error("the digests of so many ACLs would not fit into a record")
+	}
+}
+
+func TestACLPlan_AShortAuditNamesWhatIsLifted(t *testing.T) {
+	var p ACLPlan
+	for i := range pinnedDenials + 10 {
+		p.Lifted = append(p.Lifted, acl.Binding{Name: strconv.Itoa(i), Permission: acl.Deny})
+	}
+	var others []mirror.Finding
+	for i := range 7 {
+		others = append(others, TopicOnlyHere(strconv.Itoa(i)))
+	}
+	audit := mirror.Audit{}.With(others...).With(p.Findings()...).Limited(5)
+	if len(audit.Findings) != 5+1+pinnedDenials || audit.Omitted != 2+10 || !strings.Contains(audit.Findings[5].Detail, "after the stop: 60") {
+		t.Errorf("%d omitted from %v", audit.Omitted, audit.Findings)
+	}
+}
+
+func TestACLLook(t *testing.T) {
+	spec := mirror.Spec{Topics: []string{"a.*"}, Exclude: []string{"ab"}}
+	for _, c := range []struct {
+		last            ACLLook
+		dates, outdated bool
+	}{
+		{ACLLook{}, false, true},
+		{LookAt(-1, spec), true, false},
+		{LookAt(-renewLookMs, spec), true, true},
+		{LookAt(-fenceMs, spec), false, true},
+		{LookAt(-1, mirror.Spec{Topics: spec.Topics}), false, true},
+		{LookAt(-1, mirror.Spec{Topics: []string{"a"}, Exclude: spec.Exclude}), false, true},
+	} {
+		if now := LookAt(0, spec); c.last.Dates(now) != c.dates || c.last.Outdated(now) != c.outdated {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+func (s *script) arg(key string) string {
+	if a, found := s.Arg(key); found && len(a.Vals) > 0 {
+		return a.Vals[0]
+	}
+	return ""
+}
+
+func (s *script) list(key string) []string {
+	a, _ := s.Arg(key)
+	return a.Vals
+}
+
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+func (s *script) words(name string) (words []string) {
+	for line := range strings.Lines(s.Input) {
+		if fields := strings.Fields(line); fields[0] == name {
+			words = append(words, fields[1:]...)
+		}
+	}
+	return words
+}
+
+func (s *script) pairs(name string) map[string]string {
+	pairs := map[string]string{}
+	for _, word := range s.words(name) {
+		key, value, _ := strings.Cut(word, "=")
+		pairs[key] = value
+	}
+	return pairs
+}
+
+// offsets reads TOPIC=OFFSET, each for the topic's first partition.
+func (s *script) offsets(name string) map[Partition]int64 {
+	all := map[Partition]int64{}
+	for topic, text := range s.pairs(name) {
+		all[Partition{Topic: topic}] = number(text)
+	}
+	return all
+}
+
+func (s *script) positions(name string) Positions {
+	all := Positions{}
+	for at, offset := range s.offsets(name) {
+		var finished []mirror.Range
+		for _, word := range s.words(name + "-finished") {
+			finished = append(finished, span(word))
+		}
+		all[at] = Position{Offset: offset, Metadata: strings.Join(s.words(name+"-metadata"), ""), Finished: NewRanges(finished)}
+	}
+	return all
+}
+
+// span reads FROM..TO.
+func span(text string) mirror.Range {
+	from, to, _ := strings.Cut(text, "..")
+	return mirror.Range{From: number(from), To: number(to)}
+}
+
+// logs reads TOPIC=START..END, and the lines "stable" and "diverged".
+func (s *script) logs() Logs {
+	logs := Logs{}
+	for topic, text := range s.pairs("logs") {
+		at, r := Partition{Topic: topic}, span(text)
+		log := Log{Start: r.From, End: r.To, Stable: r.To, Diverged: slices.Contains(s.words("diverged"), topic)}
+		if stable, set := s.offsets("stable")[at]; set {
+			log.Stable = stable
+		}
+		logs[at] = log
+	}
+	return logs
+}
+
+func show(verb string, positions Positions) (lines []string) {
+	for _, at := range slices.SortedFunc(maps.Keys(positions), Partition.Compare) {
+		line := strings.TrimSpace(fmt.Sprintf("%s %s=%d %s", verb, at.Topic, positions[at].Offset, positions[at].Metadata))
+		if finished := positions[at].Finished; finished != "" {
+			line += fmt.Sprint(" finished ", finished.List())
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func (s *script) findings(found []mirror.Finding) (lines []string) {
+	found = Accept(found, []string{"another loss"})
+	if s.HasArg("accept") {
+		ids := []string{""}
+		for _, f := range found {
+			ids = append(ids, f.Loss)
+		}
+		found = Accept(found, ids)
+	}
+	for _, f := range found {
+		line := fmt.Sprintf("%s: %s", f.Kind, f)
+		if f.Loss != "" && f.Blocks() {
+			line += " [blocks until accepted]"
+		} else if f.Blocks() {
+			line += " [blocks]"
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func (s *script) group() []string {
+	v := GroupView{Group: Group{Share: s.HasArg("share")}, Source: s.positions("source"), Local: s.positions("local"), Safe: s.positions("safe"), Moved: s.HasArg("moved")}
+	if s.HasArg("final") {
+		v.Final = func(topic string) bool { return topic == s.arg("final") }
+	}
+	v.Last = s.positions("last")
+	write, remove := v.Changes(s.logs())
+	lines := show("write", write)
+	if s.HasArg("after") {
+		lines = show("after", v.After(write, s.logs()).Positions)
+	}
+	for _, at := range remove {
+		lines = append(lines, "remove "+at.Topic)
+	}
+	return lines
+}
+
+func (s *script) checkpoint() []string {
+	s.checkpoints.Forget(s.arg("forget"))
+	advanced := s.checkpoints.Advance(Checkpoint{Positions: map[Group]Positions{{}: s.positions("source")}, Ends: s.offsets("ends")}, s.logs())
+	return append(show("safe", s.checkpoints.Safe[Group{}]), fmt.Sprintf("advanced=%v awaits=%q", advanced, s.checkpoints.Awaited.Topic))
+}
+
+func (s *script) lower() []string {
+	return show("write", Lowered(Group{Share: s.HasArg("share")}, s.positions("local"), "t", map[int32]mirror.Range{0: span(s.arg("discard"))}))
+}
+
+func (s *script) force() []string {
+	write, remove := Unrehearsed(Group{Share: s.HasArg("share")}, s.positions("local"), LastCopy{s.positions("last"), s.logs()})
+	lines := show("write", write)
+	for _, at := range remove {
+		lines = append(lines, "remove "+at.Topic)
+	}
+	return lines
+}
+
+func (s *script) topic() []string {
+	v := TopicView{
+		Selected: !s.HasArg("unselected"), Internal: s.HasArg("internal"), Moved: s.HasArg("moved"), Exists: s.HasArg("exists"),
+		Phase: mirror.Phase(s.arg("phase")), Failed: s.HasArg("failed"), Partitions: 2, SourcePartitions: int(max(2, number(s.arg("source-partitions")))),
+	}
+	if v.Uncopied() {
+		return []string{string(v.Step()) + ", and hold the groups"}
+	}
+	return []string{string(v.Step())}
+}
+
+func (s *script) configs() []string {
+	source := s.pairs("source")
+	maps.Copy(source, s.pairs("default"))
+	maps.DeleteFunc(source, func(key, _ string) bool { return !Copied(key, s.pairs("default")[key] != "") })
+	v := ConfigView{Source: source, Before: s.pairs("before"), Local: s.pairs("local")}
+	if s.HasArg("back") {
+		v.Before = Inherited(source, v.Local)
+	}
+	p := v.Plan()
+	if s.HasArg("back") {
+		return []string{fmt.Sprintf("set %v, unset %v, kept %v", p.Set, p.Unset, p.Kept)}
+	}
+	return append([]string{fmt.Sprintf("set %v, unset %v, kept %v", p.Set, p.Unset, p.Kept)}, s.findings(ConfigFindings("t", source, s.pairs("local")))...)
+}
+
+// bindings reads [!]USER:TYPE:NAME[:OPERATION[:HOST]], where ! denies and a name that ends in ... is a prefix.
+func (s *script) bindings(name string) (all []acl.Binding) {
+	types := map[string]acl.ResourceType{"topic": acl.Topic, "group": acl.Group, "txn": acl.TransactionalID, "cluster": acl.Cluster}
+	for _, word := range s.words(name) {
+		word, denies := strings.CutPrefix(word, "!")
+		word, prefixed := strings.CutSuffix(word, "...")
+		parts := strings.Split(word, ":")
+		b := acl.Binding{Type: types[parts[1]], Pattern: acl.Literal, Name: parts[2], Principal: "User:" + parts[0], Host: "*", Operation: acl.Read, Permission: acl.Allow}
+		if len(parts) > 3 {
+			b.Operation, _ = acl.ParseOperation(parts[3])
+		}
+		if len(parts) > 4 {
+			b.Host = parts[4]
+		}
+		if denies {
+			b.Permission = acl.Deny
+		}
+		if prefixed {
+			b.Pattern = acl.Prefixed
+		}
+		all = append(all, b)
+	}
+	return all
+}
+
+func (s *script) acls() []string {
+	v := ACLView{
+		Source: s.bindings("source"), Local: append(s.bindings("local"), s.bindings("copied")...), Switched: s.words("switched"),
+		Selects: func(topic string) bool { return topic == "t" || topic == "orders" },
+		Login:   "User:mirror", Undated: !s.HasArg("later"), NowMs: number(s.arg("minute")) * 60_000,
+		Scope: Scope{Goal: mirror.Goal(s.arg("goal")), Topics: s.list("topics")}, Fences: map[string]int64{},
+		AllowIfNoACL: s.HasArg("allow-if-no-acl"), LiftFences: s.HasArg("lift-fences"),
+	}
+	for _, b := range s.bindings("fences") {
+		v.Fences[digestOf(b)] = 0
+	}
+	for _, b := range append(s.bindings("copied"), s.bindings("removed")...) {
+		v.Owned = append(v.Owned, digestOf(b))
+	}
+	p, err := v.Plan()
+	if err != nil {
+		return []string{err.Error()}
+	}
+	lines := append(s.findings(p.Findings()), fmt.Sprintf("owns %d, restores %d", len(p.Owned), len(p.Restored)))
+	if s.HasArg("count-fences") {
+		lines = append(lines, fmt.Sprintf("remembers %d fences", len(p.Fences)))
+	}
+	return lines
+}
+
+func (s *script) stage() *mirror.Stage {
+	if !s.HasArg("stage") {
+		return nil
+	}
+	return &mirror.Stage{Goal: mirror.Goal(s.arg("stage")), Topics: s.list("topics"), UndoMs: []int64{number(s.arg("undo-ms"))}}
+}
+
+func (s *script) scope() []string {
+	scope := ScopeOf(mirror.Goal(s.arg("goal")), s.stage(), func(topic string) bool { return slices.Contains(s.list("moved"), topic) })
+	if scope.Goal == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s a=%v b=%v c=%v", scope.Goal, scope.Has("a"), scope.Has("b"), scope.Has("c"))}
+}
+
+func (s *script) undo() []string {
+	undoes := func(topic string) bool {
+		return Undoes(mirror.Goal(s.arg("goal")), s.stage(), topic, mirror.Switch{AtMs: 7})
+	}
+	return []string{fmt.Sprintf("whole=%v a=%v", undoes(""), undoes("a"))}
+}
+
+func (s *script) observe() []string {
+	now := time.Duration(number(s.arg("at"))) * time.Second
+	elapsed := s.quiet.Elapsed(mirror.Drain, now)
+	ends := map[Partition]int64{}
+	if s.HasArg("end") {
+		ends[Partition{}] = number(s.arg("end"))
+	}
+	steady, grown := s.quiet.Observe(ends, s.HasArg("blocked"), now)
+	return []string{fmt.Sprintf("elapsed=%v steady=%v grown=%v", elapsed, steady, grown)}
+}
+
+// records reads one letter for each offset, and a dot for none.
+func (s *script) records() []string {
+	log := func(name string) (all []Record) {
+		for offset, letter := range s.arg(name) {
+			if letter != '.' {
+				all = append(all, Record{Offset: int64(offset), Digest: [32]byte{byte(letter)}})
+			}
+		}
+		return all
+	}
+	content := Content{Compacted: s.HasArg("compacted"), Skipped: []mirror.Range{span(s.arg("skipped"))}}
+	c := content.Compare(slices.Values(log("source")), slices.Values(log("local")))
+	lines := []string{fmt.Sprintf("%d equal before offset %d", c.Equal, c.EqualEnd)}
+	if c.Difference != "" {
+		lines = append(lines, fmt.Sprintf("%s at %d", c.Difference, c.Offset))
+	}
+	return lines
+}
+
+// auditTopic has a source that ends at offset 10.
+func (s *script) auditTopic() []string {
+	c := Copy{Original: Original{Stable: 10, End: 10}, Begin: number(s.arg("begin")), Start: number(s.arg("start")), Unexpired: number(s.arg("unexpired"))}
+	c.OwnDeletions = s.HasArg("own-deletions")
+	c.Report = mirror.Partition{Condition: mirror.State(s.arg("state")).Because("why"), End: number(s.arg("end"))}
+	if s.HasArg("open") {
+		c.Original.Stable = 9
+	}
+	if s.HasArg("leaderless") {
+		c.Original = Original{Err: errors.New("no leader")}
+	}
+	if s.HasArg("partly-listed") {
+		c.Original.Err = errors.New("no last stable offset")
+	}
+	if s.HasArg("skipped") {
+		c.Report.Skipped = []mirror.Range{span(s.arg("skipped"))}
+	}
+	return s.findings(Topic{
+		Name: "t", Failure: mirror.State(s.arg("source")).Because("why"), Switched: s.HasArg("switched"),
+		Replicas: 1, SourceReplicas: int(number(s.arg("source-replicas"))), Copies: []Copy{c},
+	}.Findings())
+}
+
+func (s *script) auditGroup() []string {
+	return s.findings(GroupAudit{
+		Group: Group{"g", s.HasArg("share")}, Source: s.positions("source"), Local: s.positions("local"), Finished: number(s.arg("finished")),
+		ActiveThere: s.HasArg("active-there"), ActiveHere: s.HasArg("active-here"), Excluded: s.HasArg("excluded"), Moved: s.HasArg("moved"),
+		Denied: s.HasArg("denied"), WasCopied: s.HasArg("was-copied"), RunsHere: s.HasArg("runs-here"),
+	}.Findings(s.logs(), s.offsets("firsts")))
+}
+
+func (s *script) uncopied() []string {
+	return s.findings(Uncopied(s.words("source"), mirror.Spec{Topics: s.words("topics"), Exclude: s.words("exclude")}))
+}
+
+func (s *script) retained() []string {
+	return []string{fmt.Sprint(RetainedSince(s.pairs("source"), 1000))}
+}
+
+func TestOnlyHere_NamesStayText(t *testing.T) {
+	for name, want := range map[string]string{
+		"a.b": "a.b`", "a $(b) c": "'a $(b) c'`", "it's": `'it'\''s'` + "`", "-x": "-- -x`", "": "''`", strings.Repeat("a", 600): "`",
+	} {
+		if f := GroupOnlyHere(name); !f.OnlyHere || !strings.HasSuffix(f.Detail, strings.Replace("sluice group delete "+want, " `", "`", 1)) {
+			t.Errorf("%q: %s", name, f.Detail)
+		}
+	}
+}
+
+func TestFewOf(t *testing.T) {
+	found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers+3))
+	if last := found[len(found)-1]; len(found) != listedLeftovers+1 || !last.OnlyHere || !strings.HasSuffix(last.Detail, ": 3") {
+		t.Error(found)
+	}
+}
+
+func TestOnlyHere_NamesTheLongestCommandWhole(t *testing.T) {
+	const command = "sluice group delete"
+	longest := strings.Repeat("a", maxCommandBytes-len(command+" "))
+	for name, want := range map[string]string{longest: command + " " + longest, longest + "a": command} {
+		if f := GroupOnlyHere(name); !strings.HasSuffix(f.Detail, "`"+want+"`") {
+			t.Errorf("a name of %d bytes: %s", len(name), f.Detail)
+		}
+	}
+}
+
+func TestFewOf_CountsNothingIfAllAreListed(t *testing.T) {
+	if found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers)); len(found) != listedLeftovers {
+		t.Error(found)
+	}
+}
+
+func TestHasOwnRetention(t *testing.T) {
+	for key, want := range map[string]bool{"retention.ms": true, "retention.bytes": true, "cleanup.policy": true, "segment.ms": false} {
+		local := KeepEverything()
+		local[key] = "1"
+		if got := HasOwnRetention(local, KeepEverything()); got != want {
+			t.Errorf("with another %s: %t", key, got)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package plan
+
+import (
+	"iter"
+	"slices"
+
+	"sluice/internal/contract/mirror"
+)
+
+// Record stands for a record or a transaction marker.
+type Record struct {
+	Offset int64
+	Digest [32]byte // of all that a consumer sees
+}
+
+// Content says how to compare the records of a partition.
+type Content struct {
+	Compacted bool           // each cluster removes records at its own time
+	Skipped   []mirror.Range // accepted gaps
+}
+
+// Comparison is the result of Compare.
+type Comparison struct {
+	Equal    int64 // records that both have before the first difference
+	EqualEnd int64 // the offset after the last of them
+	// Difference describes the first difference, at Offset. It is empty if there is none.
+	Difference string
+	Offset     int64
+}
+
+// Compare reads the same range of both logs up to their first difference.
+func (c Content) Compare(source, local iter.Seq[Record]) (result Comparison) {
+	nextTheirs, stopTheirs := iter.Pull(source)
+	defer stopTheirs()
+	nextOurs, stopOurs := iter.Pull(local)
+	defer stopOurs()
+	theirs, hasTheirs := nextTheirs()
+	ours, hasOurs := nextOurs()
+	for hasTheirs || hasOurs {
+		offset, difference, lacks := ours.Offset, "", true
+		switch {
+		case !hasOurs || hasTheirs && theirs.Offset < ours.Offset:
+			offset, difference = theirs.Offset, "lacks the source's record"
+			theirs, hasTheirs = nextTheirs()
+		case !hasTheirs || ours.Offset < theirs.Offset:
+			difference = "has a record that the source lacks"
+			ours, hasOurs = nextOurs()
+		default:
+			lacks = false
+			if theirs.Digest != ours.Digest {
+				difference = "has another record than the source"
+			}
+			theirs, hasTheirs = nextTheirs()
+			ours, hasOurs = nextOurs()
+		}
+		switch {
+		case difference == "":
+			result.Equal++
+			result.EqualEnd = offset + 1
+		case lacks && c.Compacted:
+		case slices.ContainsFunc(c.Skipped, func(r mirror.Range) bool { return r.From <= offset && offset < r.To }):
+		default:
+			result.Difference, result.Offset = difference, offset
+			return result
+		}
+	}
+	return result
+}

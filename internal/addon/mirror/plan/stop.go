@@ -1,0 +1,86 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"sluice/internal/contract/mirror"
+)
+
+// quietTimes say how long nothing may change on the source. A stop follows a drain, and only confirms it.
+var quietTimes = map[mirror.Goal]time.Duration{mirror.Drain: 5 * time.Second, mirror.Stop: time.Second}
+
+// Scope is what the operator has asked to switch over.
+type Scope struct {
+	Goal   mirror.Goal // Drain, Stop or Force; empty if nothing
+	Topics []string    // sorted; nil for the whole mirror
+}
+
+// ScopeOf returns the scope of a definition. moved reports whether a topic has switched over alone.
+func ScopeOf(goal mirror.Goal, stage *mirror.Stage, moved func(topic string) bool) Scope {
+	switch {
+	case goal == mirror.Force || goal == mirror.Delete:
+		return Scope{Goal: mirror.Force}
+	case goal.Drains():
+		return Scope{Goal: goal}
+	case stage == nil || stage.Goal == mirror.Run:
+		return Scope{}
+	}
+	topics := slices.DeleteFunc(slices.Sorted(slices.Values(stage.Topics)), moved)
+	if len(topics) == 0 { // nil would stand for the whole mirror
+		return Scope{}
+	}
+	return Scope{Goal: stage.Goal, Topics: topics}
+}
+
+// Has reports whether a topic is in the scope.
+func (s Scope) Has(topic string) bool {
+	_, found := slices.BinarySearch(s.Topics, topic)
+	return found || s.Topics == nil
+}
+
+// Undoes reports whether the operator has asked to copy again after a switch-over: that of one topic, or
+// with an empty name that of the whole mirror.
+func Undoes(goal mirror.Goal, stage *mirror.Stage, topic string, s mirror.Switch) bool {
+	// The request stays in the definition, and must not undo a later switch-over.
+	if goal != mirror.Run || stage == nil || stage.Goal != mirror.Run || !slices.Contains(stage.UndoMs, s.AtMs) {
+		return false
+	}
+	return topic == "" && len(stage.Topics) == 0 || slices.Contains(stage.Topics, topic)
+}
+
+// Quiet measures how long the source has been quiet and fully copied.
+type Quiet struct {
+	ends  map[Partition]int64 // the source's; nil while anything keeps a stop waiting
+	since time.Duration       // when ends were first seen
+}
+
+// Elapsed reports whether the next observation can end the wait.
+func (q *Quiet) Elapsed(goal mirror.Goal, now time.Duration) bool {
+	return q.ends != nil && now-q.since >= quietTimes[goal]
+}
+
+// Observe takes the result of an audit. steady means that the previous one had the same ends, and neither was
+// blocked. grown means that the source has received records in between.
+func (q *Quiet) Observe(ends map[Partition]int64, blocked bool, now time.Duration) (steady, grown bool) {
+	switch {
+	case blocked:
+		*q = Quiet{}
+		return false, false
+	case q.ends != nil && maps.Equal(ends, q.ends):
+		return true, false
+	}
+	grown = q.ends != nil
+	*q = Quiet{ends: ends, since: now}
+	return false, grown
+}
+
+// Accept marks the findings whose loss the operator has accepted.
+func Accept(findings []mirror.Finding, accepted []string) []mirror.Finding {
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		findings[i].Accepted = f.Loss != "" && slices.Contains(accepted, f.Loss)
+	}
+	return findings
+}

@@ -1,0 +1,84 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/base/retry"
+)
+
+const (
+	offsetsReplicasKey    = "offsets.topic.replication.factor"
+	shareStateReplicasKey = "share.coordinator.state.topic.replication.factor"
+
+	// noCoordinator explains the failure that checkCoordinators could not foresee.
+	noCoordinator = "a coordinator did not respond; check that the brokers are up, and that neither " +
+		offsetsReplicasKey + " nor " + shareStateReplicasKey + " exceeds their number"
+)
+
+// coordinatorTopics are the internal topics that a queue needs, with the broker config that can
+// keep each from being created.
+var coordinatorTopics = []struct{ topic, replicasKey string }{
+	{"__consumer_offsets", offsetsReplicasKey},
+	{"__share_group_state", shareStateReplicasKey},
+}
+
+// brokerGrace is how long a cluster that is starting gets to gain the brokers that it needs.
+const brokerGrace = 10 * time.Second
+
+// awaitCoordinators repeats checkCoordinators until it passes, or brokerGrace or ctx ends.
+func (c *Client) awaitCoordinators(ctx context.Context) (err error) {
+	for attempt := range (retry.Policy{First: 5 * retryBackoff, Patience: brokerGrace}).Loop(ctx) {
+		found := c.checkCoordinators(ctx)
+		if attempt == 1 || ctx.Err() == nil { // an interrupted check saw nothing
+			err = found
+		}
+		if err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// checkCoordinators fails if a coordinator's topic is missing and needs more brokers than there
+// are. Requests would only report that the coordinator is not available. It checks as much as the
+// caller may see.
+func (c *Client) checkCoordinators(ctx context.Context) error {
+	brokers, configs := c.brokerConfigs(ctx)
+	for _, needed := range coordinatorTopics {
+		replicas, _ := strconv.Atoi(configs[needed.replicasKey]) // 0 if unknown
+		if replicas <= brokers {
+			continue
+		}
+		if _, err := c.layout(ctx, needed.topic); errors.Is(err, kerr.UnknownTopicOrPartition) {
+			message := fmt.Sprintf("%s is %d and the cluster has %d; lower it, or start more brokers", needed.replicasKey, replicas, brokers)
+			return refusal("create topic "+needed.topic+", which queues need", kerr.InvalidReplicationFactor, &message)
+		}
+	}
+	return nil
+}
+
+// brokerConfigs returns the number of brokers and the configs of one, or none if the caller may
+// not read them. It asks for the caller's rights first, which keeps a denial out of the audit log.
+func (c *Client) brokerConfigs(ctx context.Context) (brokers int, configs map[string]string) {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeClusterAuthorizedOperations = true
+	listed, err := request.RequestWith(ctx, c.kafka)
+	if err != nil || len(listed.Brokers) == 0 || listed.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) == 0 {
+		return 0, nil
+	}
+	configs = map[string]string{}
+	described, _ := c.admin.DescribeBrokerConfigs(ctx, listed.Brokers[0].NodeID)
+	for _, broker := range described {
+		for _, config := range broker.Configs {
+			configs[config.Key] = config.MaybeValue()
+		}
+	}
+	return len(listed.Brokers), configs
+}

@@ -1,0 +1,181 @@
+package queue
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/base/clock"
+	"sluice/internal/base/wake"
+)
+
+// maxRenewalInterval keeps the connection from being closed as idle, which would end the locks.
+const maxRenewalInterval = 5 * time.Second
+
+// held is a job whose handler has been started and whose verdict has not been sent.
+type held struct {
+	Job
+	source source
+	// lost says why the session no longer has the lock. It is nil until then, and is never cleared:
+	// a later lock on the record belongs to another delivery.
+	lost error
+	// outcome is written by the handler's goroutine before it sends the job to session.ended.
+	outcome Outcome
+}
+
+// session is a worker's share session with one leader. Its requests are numbered, so one goroutine
+// sends them all, and only that goroutine uses the fields after the channels.
+type session struct {
+	worker *worker
+	member string
+	leader int32
+
+	assignments chan []source // holds the newest assignment that run has not seen
+	ended       chan *held    // jobs whose handler has returned; has room for every slot
+	renewalDue  wake.Signal   // signalled by renewal
+
+	sources []source // to fetch from
+	known   []source // in the broker's session, as of the last fetch; empty while epoch is 0
+	epoch   int32    // of the next request; 0 if there is no session, and then every job is lost
+	jobs    []*held  // each has one slot
+
+	lock    time.Duration // the length of a lock, from the last fetch that acquired a record
+	renewal clock.Timer   // nil unless a renewal is scheduled, which it is while there are jobs
+}
+
+func newSession(w *worker, member string, leader int32) *session {
+	return &session{
+		worker: w, member: member, leader: leader,
+		assignments: make(chan []source, 1), ended: make(chan *held, w.Concurrency), renewalDue: wake.NewSignal(),
+	}
+}
+
+// assign replaces the partitions to fetch from. Only the member calls it.
+func (s *session) assign(sources []source) {
+	select {
+	case <-s.assignments:
+	default:
+	}
+	s.assignments <- sources
+}
+
+// run returns when the worker has stopped and the session's last job has ended.
+func (s *session) run(ctx context.Context) {
+	w := s.worker
+	for w.stopping.Err() == nil || len(s.jobs) > 0 {
+		// Verdicts and renewals have deadlines, so no fetch starts while one is waiting.
+		var slots, stop <-chan struct{}
+		if w.stopping.Err() == nil {
+			stop = w.stopping.Done()
+			if len(s.sources) > 0 && len(s.ended) == 0 && len(s.renewalDue) == 0 {
+				slots = w.slots
+			}
+		}
+		select {
+		case <-stop:
+		case sources := <-s.assignments:
+			s.sources = sources
+		case job := <-s.ended:
+			s.settle(ctx, job)
+		case <-s.renewalDue:
+			s.renew(ctx)
+		case <-slots:
+			s.fill(ctx, 1+w.takeFreeSlots())
+		}
+	}
+	if s.renewal != nil {
+		s.renewal.Stop()
+	}
+	s.close(ctx)
+}
+
+// fill fetches jobs for slots that the caller has taken, starts them, and returns the other slots.
+func (s *session) fill(ctx context.Context, slots int) {
+	jobs, err := s.fetch(ctx, slots)
+	s.worker.returnSlots(slots - len(jobs))
+	for _, job := range jobs {
+		s.start(job)
+	}
+	s.scheduleRenewal()
+	if err != nil {
+		s.worker.trouble(err)
+		s.worker.stale.Notify()
+		_ = clock.Sleep(s.worker.stopping, clock.System(), workBackoff) // run checks for a stop
+	}
+}
+
+func (s *session) start(job *held) {
+	for _, earlier := range s.jobs {
+		if earlier.source == job.source && earlier.Offset == job.Offset {
+			earlier.lose(kerr.InvalidRecordState) // its verdict would be taken for this delivery's
+		}
+	}
+	s.jobs = append(s.jobs, job)
+	go func() {
+		outcome, err := s.worker.Handle(job.Job)
+		if err == nil && (outcome.Verdict < Accept || outcome.Verdict > Reject) {
+			err = fmt.Errorf("the handler returned the unknown verdict %d", outcome.Verdict)
+		}
+		if err != nil {
+			// The stop comes before the release, so that this worker does not fetch the job again.
+			s.worker.fail(err)
+			outcome = Outcome{Retry, err.Error()}
+		}
+		if outcome.Verdict == Reject {
+			outcome = s.worker.keepUnlessDeadLettered(job.source, outcome)
+		}
+		job.outcome = outcome
+		s.ended <- job
+	}()
+}
+
+// settle sends a job's verdict and gives up its slot.
+func (s *session) settle(ctx context.Context, job *held) {
+	s.report(ctx, job, int8(job.outcome.Verdict))
+	s.jobs = slices.DeleteFunc(s.jobs, func(h *held) bool { return h == job })
+	s.worker.finish(job.Job, job.outcome, job.lost)
+}
+
+func (s *session) renew(ctx context.Context) {
+	s.renewal = nil
+	s.scheduleRenewal() // first, so that the time of the requests counts towards the interval
+	for _, job := range s.jobs {
+		s.report(ctx, job, ackRenew)
+	}
+}
+
+// scheduleRenewal renews after a third of a lock, which leaves the rest for slow requests.
+func (s *session) scheduleRenewal() {
+	if s.renewal == nil && len(s.jobs) > 0 {
+		s.renewal = clock.System().AfterFunc(min(s.lock/3, maxRenewalInterval), func() { s.renewalDue.Notify() })
+	}
+}
+
+// report acknowledges a job that is not lost. Each job gets its own request, because one expired
+// lock fails all acknowledgements of its partition.
+func (s *session) report(ctx context.Context, job *held, kind int8) {
+	if job.lost != nil {
+		return
+	}
+	if err := s.acknowledge(ctx, job.source, span{job.Offset, job.Offset + 1}, kind); err != nil {
+		job.lose(err)
+	}
+}
+
+// reset forgets the broker's session after a request whose effect on it is unknown.
+func (s *session) reset(cause error) {
+	s.epoch = 0
+	s.known = nil
+	for _, job := range s.jobs {
+		job.lose(cause)
+	}
+}
+
+func (h *held) lose(cause error) {
+	if h.lost == nil {
+		h.lost = fmt.Errorf("%w: %w", ErrLockLost, cause)
+	}
+}

@@ -1,0 +1,161 @@
+package recordcsv
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"pgregory.net/rapid"
+
+	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schema/avro"
+	"sluice/internal/base/textfile"
+)
+
+// A record that is written and read is the same record. No cell is a formula, whichever delimiter a
+// spreadsheet expects.
+func TestRoundTrip(t *testing.T) {
+	pieces := rapid.SampledFrom([]string{"=", "+", "-", "@", "＝", "'", `"`, " ", ";", ",", "\t", "\r", "\n", "\x00", "\xff", "\ufeff", "1", "0", ".", "true", "a", "😀"})
+	data := rapid.OneOf(rapid.Just([]byte(nil)), rapid.Map(rapid.SliceOfN(pieces, 0, 5), func(s []string) []byte { return []byte(strings.Join(s, "")) }))
+	formula := regexp.MustCompile(`^ *[=+\-@＝]`)
+	rapid.Check(t, func(t *rapid.T) {
+		r := &kgo.Record{Topic: "-t", Partition: 3, Key: data.Draw(t, "key"), Value: data.Draw(t, "value"), Timestamp: time.UnixMilli(1767225600123).UTC()}
+		for range rapid.IntRange(0, 2).Draw(t, "headers") {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(data.Draw(t, "name")), Value: data.Draw(t, "header")})
+		}
+		w := Writer{Spreadsheet: rapid.Bool().Draw(t, "spreadsheet")}
+		file, _ := w.AppendHeader(nil, "-.value.n", ".key")
+		file, err := w.Append(file, recordjson.Decoded{Record: r}, "=1+1", string(data.Draw(t, "column")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		back, err := NewReader(textfile.NewReader(bytes.NewReader(file)), Options{KeepPartition: true}).Read()
+		r.Topic = ""
+		if err != nil || !reflect.DeepEqual(back.Record, r) {
+			t.Fatalf("%q became %+v (%v)", file, back.Record, err)
+		}
+		for _, delimiter := range ",;\t" {
+			sheet := csv.NewReader(bytes.NewReader(file))
+			sheet.Comma, sheet.LazyQuotes, sheet.FieldsPerRecord = delimiter, true, -1
+			rows, _ := sheet.ReadAll()
+			for _, row := range rows {
+				for _, cell := range row {
+					if formula.MatchString(cell) && !plainNumber.MatchString(cell) {
+						t.Fatalf("with %q, %q has the cell %q", delimiter, file, cell)
+					}
+				}
+			}
+		}
+	})
+}
+
+func readAll(file string, o Options) string {
+	var lines []string
+	for reader := NewReader(strings.NewReader(file), o); ; {
+		r, err := reader.Read()
+		switch {
+		case errors.Is(err, io.EOF):
+			return strings.Join(lines, " ")
+		case err != nil:
+			return err.Error()
+		}
+		lines = append(lines, fmt.Sprintf("%s:%s", r.Key, r.Value))
+	}
+}
+
+func TestRead(t *testing.T) {
+	order, err := avro.Parse(schema.Source{Text: `{"type":"record","name":"O","fields":[{"name":"zip","type":"string"},{"name":"n","type":["null","int"]},
+		{"name":"ok","type":"boolean"},{"name":"at","type":{"type":"int","logicalType":"date"}}]}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	outline, _ := order.Outline("")
+	typed := Options{ValueSchema: &outline, KeySchema: &schema.Outline{Kind: schema.KindString}, KeyColumn: "zip"}
+	for _, test := range []struct {
+		file    string
+		options Options
+		want    string
+	}{
+		{"", Options{}, ""},
+		{"\n;;\n Key ;VALUE;\na,b;'=1;\n;;\n;2;", Options{}, "a,b:'=1 :2"},
+		{"key, value\na, \"b, c\"", Options{}, "a:b, c"},
+		{"key,value\na, b", Options{}, "a: b"},
+		{"sep=|\nkey|value\na|1,2", Options{}, "a:1,2"},
+		{"id\t\"a,b,c\"\n007\t1", Options{KeyColumn: "id"}, `007:{"id":"007","a,b,c":"1"}`},
+		{"a,b,c\n1,,TRUE", Options{JSONColumns: []string{"a", "b", "c"}}, `:{"a":1,"b":null,"c":true}`},
+		{"zip,N,ok,at\n01,,,2026-01-31\n2, 5 ,False,20000", typed, `"01":{"zip":"01","n":null,"at":"2026-01-31"} "2":{"zip":"2","n":5,"ok":false,"at":"20000"}`},
+		{"zip;n\n1;1,5", typed, `line 2: column "n": "1,5" is not JSON, such as 1234.5, true or [1]`},
+		{"id\n1", typed, `line 1: no column is called "zip"; the first row has "id"`},
+		{"\nOrders\nid,n\n1,2", Options{}, "line 3 has 2 cells, but the first row names 1 columns"},
+		{"a,b\n1", Options{}, "line 2 has 1 cells, but the first row names 2 columns"},
+		{"1,tea\n2,coffee", Options{}, `line 1: the first row must name the columns, but cell 1 is "1"`},
+		{"a,a\n1,2", Options{}, `line 1: two columns are called "a"`},
+		{"key,value,note\n", Options{}, `line 1: a record has no "note": give --rows records to ignore that column, or --rows objects to write whole rows as JSON`},
+		{"key,value,note\na,1,x", Options{Rows: Records}, "a:1"},
+		{"Topic,Value\nhall,19", Options{}, ":19"},
+		{"offset,timestamp,value\n0,2026-01-31T15:04:05Z,a", Options{}, ":a"},
+		{"Topic,Value\nhall,19", Options{Rows: Objects}, `:{"Topic":"hall","Value":"19"}`},
+		{"Topic,Value\nhall,19", Options{Rows: Records}, ":19"},
+		{"topic,offset,key,value\nt,0,a,1", Options{}, "a:1"},
+		{"Item;Price, net\nTea;1,50", Options{}, `line 1: both ',' and ';' could separate the cells: give --delimiter`},
+		{"Item;Price, net\nTea;1,50", Options{Delimiter: ';'}, `:{"Item":"Tea","Price, net":"1,50"}`},
+		{"Item;Price, net\nTea;1,50\nIce;2", Options{}, `:{"Item":"Tea","Price, net":"1,50"} :{"Item":"Ice","Price, net":"2"}`},
+		{"a,b|c\n1,2", Options{}, `:{"a":"1","b|c":"2"}`},
+		{"value\nZo\xeb", Options{}, "line 2 is not text in UTF-8: save the file as CSV UTF-8"},
+		{"value\n\"a\nb", Options{}, `line 2: extraneous or missing " in quoted-field; put a cell that has quotes inside quotes, and double its own`},
+		{"value,valueFormat\na,null", Options{}, `line 2: valueFormat "null": the cell must be empty`},
+		{"a,b\n" + strings.Repeat(",", 2*maxCells) + "\n1,2", Options{}, errTooManyCells.Error()},
+	} {
+		if got := readAll(test.file, test.options); got != test.want {
+			t.Errorf("%.80q:\ngot  %s\nwant %s", test.file, got, test.want)
+		}
+	}
+}
+
+func TestSpreadsheetMarksWhatItWouldConvert(t *testing.T) {
+	for want, cells := range map[bool]string{
+		true:  "00123 1234567890123456789 1.50 1,5 1e5 1-2 12:30 2026-01-31 SEPT2 TRUE 50% $5 .5 (5) -0 １２ ١٢٣",
+		false: `0 -7 12345678901 user1 a {"n":1} [1] "1" =1+1`,
+	} {
+		for cell := range strings.FieldsSeq(cells) {
+			if marked, _ := mark(cell, ""); (marked != cell) != want {
+				t.Errorf("%s is written as %s", cell, marked)
+			}
+		}
+	}
+}
+
+func TestReadWarnsOfWhatItIgnores(t *testing.T) {
+	for file, want := range map[string]string{
+		"key,value,valueFormat,.value.n\na,1,,2":                      "nothing from the columns .value.n",
+		"Topic,Value\nhall,19":                                        "columns Topic: --rows objects",
+		"topic,key,value\nt,a,1":                                      "nothing from the columns topic",
+		"key,value,valueFormat\n1.23456789012346E+018,1,\n1.2E+18,2,": "rounded keys",
+	} {
+		var warnings []string
+		readAll(file, Options{Warn: func(text string) { warnings = append(warnings, text) }})
+		if len(warnings) != 1 || !strings.Contains(warnings[0], want) {
+			t.Errorf("%q: %q, want %q", file, warnings, want)
+		}
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add("key,value,headers,valueFormat\na,YQ==,{},base64\n")
+	f.Add("sep=;\nid;n\n1;2")
+	f.Fuzz(func(t *testing.T, file string) {
+		readAll(file, Options{})
+		if back := unguard(guard(file)); back != file {
+			t.Fatalf("%q became %q", file, back)
+		}
+	})
+}

@@ -1,0 +1,162 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/base/clock"
+	"sluice/internal/client"
+	"sluice/internal/client/offsets"
+)
+
+const (
+	fetchBytes = 1 << 20
+	fetchWait  = 250 * time.Millisecond
+)
+
+// ErrOpenTransaction means that the rest of a range may still be committed or aborted.
+var ErrOpenTransaction = errors.New("a transaction there is still open")
+
+var errNoRecords = errors.New("the leader returns no records")
+
+// A chunk is the committed records of a range from its last chunk up to an offset, or else a wait or a
+// failure.
+type chunk struct {
+	index   int // of the range
+	records []*kgo.Record
+	next    int64
+	deleted int64 // offsets before next that the source no longer has
+	// waiting says why next has not advanced. A later fetch may do better.
+	waiting error
+	err     error
+}
+
+// readAhead yields the chunks of the ranges, and fetches each while the caller works on the last. It
+// stops silently when ctx ends.
+func readAhead(ctx context.Context, source *client.Leaders, ranges []Range) iter.Seq[chunk] {
+	return func(yield func(chunk) bool) {
+		var reading sync.WaitGroup
+		defer reading.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		chunks, unread := make(chan chunk), slices.Clone(ranges)
+		reading.Go(func() {
+			defer close(chunks)
+			read(ctx, source, unread, func(ch chunk) bool {
+				select {
+				case chunks <- ch:
+					return ch.err == nil
+				case <-ctx.Done():
+					return false
+				}
+			})
+		})
+		for ch := range chunks {
+			if ctx.Err() != nil || !yield(ch) {
+				return
+			}
+		}
+	}
+}
+
+// readAll visits the records that the source still has in the ranges.
+func readAll(ctx context.Context, source *client.Leaders, ranges []Range, visit func(*kgo.Record)) error {
+	for ch := range readAhead(ctx, source, ranges) {
+		if ch.err != nil {
+			return ch.err
+		}
+		for _, r := range ch.records {
+			visit(r)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// read takes the partitions in turn, so that none falls far behind its retention, and one with an open
+// transaction holds up no other.
+func read(ctx context.Context, source *client.Leaders, unread []Range, yield func(chunk) bool) {
+	progressAt := time.Now()
+	for {
+		var waiting error
+		progressed := false
+		for i := range unread {
+			r := &unread[i]
+			if r.Next >= r.End {
+				continue
+			}
+			ch, err := fetch(ctx, source, *r)
+			attempt := fmt.Sprintf("read offset %d of %s-%d", r.Next, source.Name, r.Partition)
+			if ch.waiting != nil {
+				waiting = client.Failed(attempt, ch.waiting, "")
+				continue
+			}
+			ch.index = i
+			ch.err = client.Failed(attempt, err, "")
+			if !yield(ch) {
+				return
+			}
+			r.Next = ch.next
+			progressed = true
+		}
+		switch {
+		case progressed:
+			progressAt = time.Now()
+		case waiting == nil:
+			return
+		case !yield(chunk{waiting: waiting}):
+			return
+		case time.Since(progressAt) > source.Patience || clock.Sleep(ctx, clock.System(), fetchWait) != nil:
+			yield(chunk{err: waiting})
+			return
+		}
+	}
+}
+
+// fetch never takes an empty response for a gap: a leader also sends one while it waits for tiered
+// storage.
+func fetch(ctx context.Context, source *client.Leaders, r Range) (ch chunk, err error) {
+	f := client.Fetch{Topic: source.Name, Partition: r.Partition, Offset: r.Next, MaxBytes: fetchBytes, Committed: true, Wait: fetchWait}
+	p, err := source.Fetch(ctx, f)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		return skipDeleted(ctx, source, r)
+	}
+	if err != nil {
+		return ch, err
+	}
+	records, next, err := client.DecodeBatches(f.Options(), p)
+	switch {
+	case err != nil:
+		return ch, err
+	case next <= r.Next && p.LastStableOffset <= r.Next && r.Next < p.HighWatermark:
+		return chunk{waiting: ErrOpenTransaction}, nil
+	case next <= r.Next:
+		return chunk{waiting: errNoRecords}, nil
+	}
+	for len(records) > 0 && records[len(records)-1].Offset >= r.End {
+		records = records[:len(records)-1]
+	}
+	return chunk{records: records, next: min(next, r.End)}, nil
+}
+
+// skipDeleted continues at the start of the log. It fails if the log has instead lost its end.
+func skipDeleted(ctx context.Context, source *client.Leaders, r Range) (chunk, error) {
+	ctx, cancel := context.WithTimeout(ctx, source.Patience)
+	defer cancel()
+	logs, err := offsets.Select(ctx, source.Kafka, offsets.Selection{source.Name: {r.Partition}}, offsets.HighWatermark)
+	if err != nil {
+		return chunk{}, err
+	}
+	next := min(logs[source.Name][r.Partition].Start, r.End)
+	if next <= r.Next {
+		return chunk{}, kerr.OffsetOutOfRange
+	}
+	return chunk{next: next, deleted: next - r.Next}, nil
+}

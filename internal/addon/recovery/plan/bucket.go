@@ -1,0 +1,166 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/units"
+)
+
+// Bucket is what the cluster's tiered storage can contribute. The zero value stands for a cluster without one.
+type Bucket struct {
+	// Unreadable says why the dry run of a repair has failed. The reports are then nil.
+	Unreadable string
+	Repair     *backup.Report // the dry run of a repair
+	// Confirmation is the dry run of a confirmation. It is nil unless one is due and nothing is missing.
+	Confirmation *backup.Report
+
+	// Damage is what a reading of every object has found. It is empty without one.
+	Damage []string
+
+	// Named are the topics that the operator has asked for. If there are none, Whole may be the dry run of a restore
+	// of everything. Both are empty while the cluster has losses to repair.
+	Named []Named
+	Whole *backup.Report
+}
+
+// ofBucket is the subject of the losses that a restore only reports: they have happened already.
+const ofBucket = "what the bucket lacks"
+
+// continues reports whether a repair brings an offline partition online, with records that no replica has.
+func (b *Bucket) continues(e Election) bool {
+	return b.Repair != nil && slices.ContainsFunc(b.Repair.Missing, func(m backup.Missing) bool {
+		return m.Kind == backup.MissingRecords && m.Topic == e.Topic && m.Partition == e.Partition
+	})
+}
+
+// checkBucket stops the plan before the elections if the bucket cannot be compared with the replicas. A
+// leader with a shorter log would reuse the offsets of the bucket's records.
+func (p *clusterPlanner) checkBucket() {
+	c := p.cluster
+	switch {
+	case c.Stored != nil:
+		p.describeStored(c.Stored)
+		p.happened("the brokers do not use the bucket that --from names")
+		p.add(Step{Action: Fix, Text: "restart every broker with the bucket's URL as sluice.tiered.storage"})
+	case c.Bucket.Unreadable != "":
+		p.happened("the bucket cannot be compared with the cluster: %s", c.Bucket.Unreadable)
+		text := "remove that cause"
+		if len(c.Offline) > 0 {
+			text += "; to give a partition a leader without the bucket, run `sluice cluster elect TOPIC --unclean`"
+		}
+		p.add(Step{Action: Fix, Text: text})
+	}
+}
+
+func (p *clusterPlanner) describeStored(r *backup.Report) {
+	if r.State == nil {
+		p.happened("the bucket has no state of a cluster")
+	} else {
+		p.best("the configs, users, ACLs, offsets and schemas", "the bucket: "+DescribeState(r))
+	}
+	for _, t := range r.Topics {
+		if t.Offsets > 0 {
+			p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
+		}
+	}
+	for _, loss := range r.Losses {
+		p.note("a restore from the bucket would lose: %s", loss)
+	}
+}
+
+// DescribeState names the state of a report, which must have one.
+func DescribeState(r *backup.Report) string {
+	return fmt.Sprintf("the state of cluster %s at %s", r.ClusterID, r.State.Taken.UTC().Format(time.RFC3339))
+}
+
+func (p *clusterPlanner) fromBucket() {
+	b := &p.cluster.Bucket
+	if b.Repair == nil {
+		return
+	}
+	if b.Repair.LiveWriter != "" {
+		p.happened("another cluster writes to the bucket: %s", b.Repair.LiveWriter)
+		p.add(Step{Action: Fix, Text: "stop the other cluster or, if it should go on, give this one another bucket"})
+		return
+	}
+	p.repair(b.Repair)
+	for _, named := range b.Named {
+		p.restoreNamed(named)
+	}
+	if b.Whole != nil {
+		p.offerUndeletions(b.Whole)
+	}
+	if b.Confirmation != nil {
+		p.happened("the cluster has been restored, and deletes nothing from the bucket yet")
+		p.add(Step{Action: Confirm, Text: "let the cluster apply its retention to the bucket", Losses: lossesOf(b.Confirmation, nil)})
+	}
+	for _, partition := range b.Repair.Unreadable {
+		p.happened("the bucket cannot supply segments of %s, where consumers stop", partition)
+	}
+	if len(b.Damage)+len(b.Repair.Unreadable) > 0 && len(p.Steps) == 0 {
+		p.add(Step{Action: Fix, Text: "put the objects back or restore them from the archive, delete a damaged copy of a compacted topic, or purge a tiered topic past its damage"})
+	}
+}
+
+func (p *clusterPlanner) repair(r *backup.Report) {
+	if len(r.Missing) == 0 {
+		for _, loss := range r.Losses {
+			p.note("the bucket cannot bring back: %s", loss)
+		}
+		for _, damage := range p.cluster.Bucket.Damage {
+			p.happened("the bucket is damaged: %s", damage)
+		}
+		return
+	}
+	restores := false
+	for _, m := range r.Missing {
+		if m.Kind == backup.MissingOwnership || m.Kind == backup.MissingObjects {
+			p.happened("the cluster lacks %s", m.Detail)
+			continue
+		}
+		p.best(m.Detail, "the bucket")
+		restores = true
+	}
+	text := "let the cluster go on with what the bucket has"
+	if restores {
+		text = "restore from the bucket what the cluster has lost"
+		p.happened("the cluster lacks what the bucket has")
+	}
+	losses := lossesOf(r, p.cluster.Bucket.Damage)
+	if slices.ContainsFunc(r.Missing, func(m backup.Missing) bool { return m.Kind == backup.MissingTopic }) {
+		losses = append(losses, Loss{ofBucket, "the records that had not been uploaded, and the changes since the bucket's state"})
+	}
+	for _, e := range p.cluster.Offline {
+		if e.Leader != Unknown && e.Risk != "" && p.cluster.Bucket.continues(e) {
+			losses = append(losses, Loss{e.name(), fmt.Sprintf("the records of %s that had not been uploaded (%s)", e.name(), e.Risk)})
+		}
+	}
+	for _, note := range r.Notes {
+		p.note("%s", note)
+	}
+	for _, failure := range r.Failures { // the repair would meet them too
+		p.add(Step{Action: Fix, Text: failure})
+	}
+	p.add(Step{Action: Repair, Text: text, Losses: losses})
+}
+
+// lossesOf gives each piece of damage a subject of its own, so that consent to one report does not cover
+// damage that only a later one finds.
+func lossesOf(r *backup.Report, verified []string) (losses []Loss) {
+	for _, text := range verified {
+		if !slices.Contains(r.Damage, text) {
+			losses = append(losses, Loss{text, text})
+		}
+	}
+	for _, text := range r.Losses {
+		loss := Loss{ofBucket, text}
+		if slices.Contains(r.Damage, text) {
+			loss.Of = text
+		}
+		losses = append(losses, loss)
+	}
+	return losses
+}

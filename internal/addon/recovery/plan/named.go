@@ -1,0 +1,92 @@
+package plan
+
+// This file plans for the deletions that the operator wants to undo.
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/units"
+)
+
+// Named is a topic that the operator has asked for.
+type Named struct {
+	Topic  string
+	Absent bool // the cluster does not have it
+	// Trimmed means that a partition's log does not start at offset 0.
+	Trimmed bool
+	// Restored means that this run has already restored it.
+	Restored bool
+	// Report is the dry run of its restore. It is nil if that has failed, and Refusal says why.
+	Report  *backup.Report
+	Refusal string
+}
+
+// offerUndeletions notes what the bucket could bring back by name.
+func (p *clusterPlanner) offerUndeletions(r *backup.Report) {
+	const text = "%s can be brought back until about %s: sluice recover %s"
+	for i, d := range r.Deleted {
+		arguments := d.Name
+		// The name alone selects the latest topic that has had it.
+		if slices.ContainsFunc(r.Deleted[i+1:], func(later backup.Deletion) bool { return later.Name == d.Name }) {
+			arguments += " --state " + d.State
+		}
+		p.note(text, fmt.Sprintf("the deleted topic %s (%s)", d.Name, units.Count(d.Offsets, "offset")), d.Until.UTC().Format(time.RFC3339), arguments)
+	}
+	for _, d := range r.DeletedRecords {
+		p.note(text, fmt.Sprintf("%s of topic %s", units.Count(d.Offsets, "deleted offset"), d.Topic), d.Until.UTC().Format(time.RFC3339), d.Topic)
+	}
+}
+
+// restoreNamed never ends without a step while the topic lacks what the operator may have meant.
+func (p *clusterPlanner) restoreNamed(n Named) {
+	r := n.Report
+	switch {
+	case r == nil:
+		p.happened("topic %s cannot be restored: %s", n.Topic, n.Refusal)
+		p.add(Step{Action: Fix, Text: "check the topic's name and any time or state; `sluice recover --history` lists the states"})
+	case n.Restored:
+	case len(r.Failures) > 0:
+		for _, failure := range r.Failures {
+			p.add(Step{Action: Fix, Text: failure})
+		}
+	case n.Absent:
+		p.happened("topic %s has been deleted", n.Topic)
+		p.undelete(n, Loss{"topic " + n.Topic, fmt.Sprintf("the records of topic %s that had not been uploaded; new records reuse their offsets, "+
+			"and an application that has produced them does not go back", n.Topic)})
+	case r.ExpiredAgain > 0 && r.Undeleted == 0:
+		p.happened("the retention of topic %s would delete its %s again", n.Topic, units.Count(r.ExpiredAgain, "deleted offset"))
+		p.add(Step{Action: Fix, Text: "raise the retention of topic " + n.Topic})
+	case r.Undeleted > 0:
+		p.happened("retention or a purge has deleted %s of topic %s", units.Count(r.Undeleted, "offset"), n.Topic)
+		p.undelete(n)
+	case slices.ContainsFunc(r.Deleted, func(d backup.Deletion) bool { return d.Name == n.Topic }):
+		p.happened("topic %s has been deleted, and created again", n.Topic)
+		p.offerUndeletions(r)
+		p.add(Step{Action: Fix, Text: fmt.Sprintf("delete the present topic %s, and look again", n.Topic)})
+	case n.Trimmed:
+		p.happened("the bucket has none of the deleted records of topic %s in a form that can return to it", n.Topic)
+		p.add(Step{Action: Fix, Text: "if tiering was turned off, turn it on again; for a topic that is not tiered, delete it and add --at with an earlier time; " +
+			"records that were never uploaded, or whose grace period has ended, are gone"})
+	}
+}
+
+func (p *clusterPlanner) undelete(n Named, losses ...Loss) {
+	for _, t := range n.Report.Topics {
+		p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
+	}
+	for _, note := range n.Report.Notes {
+		p.note("%s", note)
+	}
+	// What the report only states has happened already, so of those losses only damage needs consent.
+	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {
+		if loss.Of == ofBucket {
+			p.note("the bucket cannot bring back: %s", loss.Text)
+			continue
+		}
+		losses = append(losses, loss)
+	}
+	p.add(Step{Action: RestoreTopic, Topic: n.Topic, Text: "restore topic " + n.Topic + " from the bucket", Losses: losses})
+}

@@ -1,0 +1,300 @@
+package avro
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schema/jsontree"
+)
+
+// Encode implements schema.Schema. A field that the document omits gets its default, and a member
+// that is no field is an error.
+func (s *Schema) Encode(document []byte, _ string) ([]byte, error) {
+	v, err := jsontree.ParseDocument(document)
+	if err != nil {
+		return nil, err
+	}
+	// Defaults come from the schema, so its size counts too.
+	e := encoder{budget: schema.PayloadBudget(len(document) + len(s.canonical)), out: []byte{}}
+	if err := e.value(s.root, v, 0); err != nil {
+		return nil, err
+	}
+	return e.out, nil
+}
+
+type encoder struct {
+	budget schema.Budget
+	// inDefault is set while a field's default is encoded. There a union's value has no wrapper.
+	inDefault bool
+	out       []byte
+}
+
+func mismatch(n *node, v *jsontree.Value) error {
+	return fmt.Errorf("expected %s, got %s", n, v.Describe())
+}
+
+func (e *encoder) varint(number int) { e.out = binary.AppendVarint(e.out, int64(number)) }
+
+func (e *encoder) text(text string) {
+	e.varint(len(text))
+	e.out = append(e.out, text...)
+}
+
+func (e *encoder) value(n *node, v *jsontree.Value, depth int) error {
+	switch {
+	case !e.budget.Spend(1 + len(v.Text)/schema.StepsPerByte):
+		return schema.ErrPayloadSteps
+	case depth > schema.MaxPayloadNesting:
+		return schema.ErrPayloadNesting
+	case len(e.out) > schema.MaxDocumentBytes:
+		return schema.ErrDocumentBytes
+	}
+	switch {
+	case n.kind == kindNull && v.Kind == jsontree.Null:
+	case n.kind == kindBoolean && v.IsTrue():
+		e.out = append(e.out, 1)
+	case n.kind == kindBoolean && v.Kind == jsontree.Bool:
+		e.out = append(e.out, 0)
+	case n.kind == kindString && v.Kind == jsontree.String:
+		e.text(v.Text)
+	case n.kind == kindInt || n.kind == kindLong:
+		return e.integer(n, v)
+	case n.kind == kindFloat || n.kind == kindDouble:
+		return e.float(n, v)
+	case n.kind == kindBytes || n.kind == kindFixed:
+		return e.binary(n, v)
+	case n.kind == kindEnum && v.Kind == jsontree.String:
+		return e.enum(n, v)
+	case n.kind == kindUnion:
+		return e.union(n, v, depth)
+	case n.kind == kindRecord && v.Kind == jsontree.Object:
+		return e.record(n, v, depth+1)
+	case n.kind == kindArray && v.Kind == jsontree.Array, n.kind == kindMap && v.Kind == jsontree.Object:
+		return e.collection(n, v, depth+1)
+	default:
+		return mismatch(n, v)
+	}
+	return nil
+}
+
+func (e *encoder) integer(n *node, v *jsontree.Value) error {
+	var number int64
+	var err error
+	switch {
+	case v.Kind == jsontree.String && n.logical.layout != "":
+		number, err = n.logical.parseTime(v)
+	case v.Kind == jsontree.Number:
+		number, err = strconv.ParseInt(v.Text, 10, n.bits())
+		if err != nil {
+			err = fmt.Errorf("expected a whole number of %d bits, got %s", n.bits(), v.Describe())
+		}
+	default:
+		err = mismatch(n, v)
+	}
+	e.out = binary.AppendVarint(e.out, number)
+	return err
+}
+
+// specialFloat returns the value of a string that stands for a number that JSON lacks.
+func specialFloat(v *jsontree.Value) (float64, bool) {
+	switch v.Text {
+	case "NaN":
+		return math.NaN(), true
+	case "Infinity":
+		return math.Inf(1), true
+	case "-Infinity":
+		return math.Inf(-1), true
+	}
+	return 0, false
+}
+
+func (e *encoder) float(n *node, v *jsontree.Value) error {
+	number, special := specialFloat(v)
+	if !special {
+		var err error
+		number, err = strconv.ParseFloat(v.Text, n.bits())
+		if err != nil || v.Kind != jsontree.Number {
+			return mismatch(n, v)
+		}
+	}
+	if n.kind == kindFloat {
+		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(number)))
+	} else {
+		e.out = binary.LittleEndian.AppendUint64(e.out, math.Float64bits(number))
+	}
+	return nil
+}
+
+func (e *encoder) binary(n *node, v *jsontree.Value) error {
+	data, err := bytesOf(n, v)
+	switch {
+	case err != nil:
+		return err
+	case n.kind == kindBytes:
+		e.varint(len(data))
+	case len(data) != n.size:
+		return fmt.Errorf("%s has %d bytes, not %d", n, n.size, len(data))
+	}
+	e.out = append(e.out, data...)
+	return nil
+}
+
+func bytesOf(n *node, v *jsontree.Value) ([]byte, error) {
+	if v.Kind == jsontree.Number && n.logical.precision > 0 {
+		if n.kind == kindFixed {
+			return n.logical.parseDecimal(v, n.size)
+		}
+		return n.logical.parseDecimal(v, -1)
+	}
+	if v.Kind != jsontree.String {
+		return nil, mismatch(n, v)
+	}
+	// Read as bytes, "12.50" would silently become another number.
+	if _, err := strconv.ParseFloat(v.Text, 64); err == nil && n.logical.precision > 0 && strings.Contains(v.Text, ".") {
+		return nil, fmt.Errorf("write the decimal %s without quotes", v.Describe())
+	}
+	if n.logical.isUUID {
+		if data, ok := parseUUID(v.Text); ok {
+			return data, nil
+		}
+	}
+	data := make([]byte, 0, len(v.Text))
+	for _, c := range v.Text {
+		if c > 0xff {
+			return nil, fmt.Errorf(`bytes are written as the characters \u0000 to \u00ff, and %q is not one`, c)
+		}
+		data = append(data, byte(c))
+	}
+	return data, nil
+}
+
+func (e *encoder) enum(n *node, v *jsontree.Value) error {
+	index, known := n.positions[v.Text]
+	if !known {
+		return fmt.Errorf("%s is not a symbol of %s (%s)", v.Describe(), n, listOf(n.symbols, strings.Clone))
+	}
+	e.varint(index)
+	return nil
+}
+
+// listOf names the first few elements, for a message.
+func listOf[T any](elements []T, name func(T) string) string {
+	const shown = 10
+	var names []string
+	for _, element := range elements[:min(len(elements), shown)] {
+		names = append(names, name(element))
+	}
+	if len(elements) > shown {
+		names = append(names, "...")
+	}
+	return strings.Join(names, ", ")
+}
+
+// A reading is one way to take a JSON value as a union's: a branch, and the value for it.
+type reading struct {
+	branch int
+	value  *jsontree.Value
+}
+
+// readings returns the ways to take v, with the one that Decode prints first.
+func (e *encoder) readings(union *node, v *jsontree.Value) (all []reading, wrapped bool) {
+	for i, branch := range union.branches {
+		if (branch.kind == kindNull) == (v.Kind == jsontree.Null) {
+			all = append(all, reading{i, v})
+		}
+	}
+	if e.inDefault || v.Kind != jsontree.Object || len(v.Items) != 1 {
+		return all, false
+	}
+	branch, wrapped := union.positions[v.Items[0].Key]
+	switch {
+	case !wrapped:
+		return all, false
+	case union.isOptional():
+		return append(all, reading{branch, &v.Items[0]}), true
+	default:
+		return slices.Insert(all, 0, reading{branch, &v.Items[0]}), true
+	}
+}
+
+func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
+	if !e.budget.Spend(len(n.branches)) {
+		return schema.ErrPayloadSteps
+	}
+	readings, wrapped := e.readings(n, v)
+	start := len(e.out)
+	var cause error // of the reading that the user most likely meant
+	for _, r := range readings {
+		e.varint(r.branch)
+		err := e.value(n.branches[r.branch], r.value, depth)
+		if err == nil || errors.Is(err, schema.ErrTooComplex) {
+			return err
+		}
+		e.out = e.out[:start]
+		if len(readings) == 1 || wrapped && r.value != v {
+			cause = err
+		}
+	}
+	if cause != nil {
+		return cause
+	}
+	return fmt.Errorf("%s fits no branch of the union (%s)", v.Describe(), listOf(n.branches, (*node).label))
+}
+
+func (e *encoder) record(n *node, v *jsontree.Value, depth int) error {
+	if !e.budget.Spend(len(n.fields) + len(v.Items)) {
+		return schema.ErrPayloadSteps
+	}
+	values, unknown := n.fieldValues(v)
+	if unknown != nil && !e.inDefault {
+		return schema.InField(unknown.Key, fmt.Errorf("%s has no such field", n))
+	}
+	for i, f := range n.fields {
+		if err := e.field(f, values[i], depth); err != nil {
+			return schema.InField(f.name, err)
+		}
+	}
+	return nil
+}
+
+// field encodes v, or the field's default if v is nil.
+func (e *encoder) field(f *field, v *jsontree.Value, depth int) error {
+	if v != nil {
+		return e.value(f.typ, v, depth)
+	}
+	if f.defaultValue == nil {
+		return errors.New("the field is missing and has no default")
+	}
+	outer := e.inDefault
+	e.inDefault = true
+	err := e.value(f.typ, f.defaultValue, depth)
+	e.inDefault = outer
+	return err
+}
+
+func (e *encoder) collection(n *node, v *jsontree.Value, depth int) error {
+	if len(v.Items) > 0 {
+		e.varint(len(v.Items))
+	}
+	for i := range v.Items {
+		item := &v.Items[i]
+		if n.kind == kindMap {
+			e.text(item.Key)
+		}
+		err := e.value(n.element, item, depth)
+		if err != nil && n.kind == kindMap {
+			return schema.InField(item.Key, err)
+		}
+		if err != nil {
+			return schema.InElement(i, err)
+		}
+	}
+	e.varint(0)
+	return nil
+}

@@ -1,0 +1,218 @@
+// Package provision makes a cluster match a set-up file, and describes a cluster as one.
+//
+// Applying has two phases. Plan only reads, and has the cluster validate each change that it can, so
+// that a mistake anywhere in the file changes nothing. Apply then runs the steps. No step removes
+// anything, and a file that has been applied gives an empty plan, so a failed run can be repeated.
+//
+// The package keeps no state between calls. A Plan is not safe for concurrent use.
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/addon/setup"
+	"sluice/internal/base/retry"
+	"sluice/internal/client"
+	"sluice/internal/client/retention"
+)
+
+const retryBackoff = 50 * time.Millisecond
+
+// Cluster is where a file is applied.
+type Cluster struct {
+	Kafka    *kgo.Client
+	Registry *schemas.Client // nil if there is none
+	// Timeout limits the work on one entry of the file, or on one batch of records.
+	Timeout time.Duration
+}
+
+// Options adjust a plan.
+type Options struct {
+	Environ []string // has the passwords, in the form of os.Environ
+	// SetPasswords also sets the passwords of existing users. A cluster does not reveal enough to tell
+	// whether they have changed.
+	SetPasswords bool
+	// NewSchemaIDs lets the registry choose the IDs and versions that the file states.
+	NewSchemaIDs bool
+	// SeedRound, unless empty, has the records written also to topics that have had records. Each value
+	// writes them once more.
+	SeedRound string
+}
+
+// Step is one change.
+type Step struct {
+	Action string `json:"action"` // create, update, register or seed; after Apply, also skip
+	Kind   string `json:"kind"`   // such as topic
+	Name   string `json:"name"`
+	Detail string `json:"detail,omitempty"`
+
+	place setup.Place
+	run   func(context.Context) error
+}
+
+func (s Step) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("%s %s %s: %s", s.Action, s.Kind, s.Name, s.Detail), ": ")
+}
+
+// Plan lists what a cluster lacks.
+type Plan struct {
+	Steps []Step `json:"steps"`
+	// Notes name the differences that no step can remove.
+	Notes []string `json:"notes"`
+	// Skipped has those of the notes that make the result partial.
+	Skipped []string `json:"skipped,omitempty"`
+	// Retention has the records that the steps' configs make the cluster delete.
+	Retention retention.Forecast `json:"-"`
+}
+
+// planner builds one plan.
+type planner struct {
+	Cluster
+	Options
+	plan     Plan
+	admin    *kadm.Client
+	queues   *queue.Client
+	known    prefetched
+	file     *setup.File
+	subjects map[string][]*version // the file's schemas that have been planned, in order
+}
+
+// Plan compares the cluster with a file. Errors name the line of the entry.
+func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, error) {
+	p := &planner{
+		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}},
+		file: f, admin: kadm.NewClient(c.Kafka), queues: queue.NewClient(c.Kafka), subjects: map[string][]*version{},
+	}
+	if p.Registry == nil && len(f.Registry) > 0 {
+		return nil, f.Registry[0].Wrap(ErrNoRegistry)
+	}
+	imports, err := p.splitSchemas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p.prefetch(ctx)
+	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
+	// precede its modes. Brokers' defaults precede the topics that they shape. Records follow their
+	// schemas, and the queues that start at a topic's end. Quotas and ACLs come last, because they could
+	// hold back the user who applies the file.
+	var work []func() error
+	work = planEach(ctx, p, work, imports.kept, p.importSchema(imports))
+	work = planEach(ctx, p, work, imports.deletions(), p.deleteSchema)
+	early, late := f.Registry, []setup.Scope(nil)
+	if len(imports.history) > 0 {
+		early, late = splitAdditions(f.Registry)
+	}
+	work = planEach(ctx, p, work, early, p.registryConfig)
+	work = planEach(ctx, p, work, imports.history, p.schema)
+	work = planEach(ctx, p, work, late, p.registryConfig)
+	work = planEach(ctx, p, work, imports.others, p.schema)
+	work = planEach(ctx, p, work, f.Schemas, p.noteOutdated)
+	work = planEach(ctx, p, work, f.Registry, p.registryMode)
+	work = planEach(ctx, p, work, f.Brokers, p.broker)
+	work = planEach(ctx, p, work, f.Groups, p.resource(groupKind))
+	work = planEach(ctx, p, work, f.ClientMetrics, p.resource(clientMetricsKind))
+	work = planEach(ctx, p, work, f.Topics, p.topic)
+	work = planEach(ctx, p, work, f.Queues, p.queue)
+	work = planEach(ctx, p, work, f.Queues, p.deadLetterQueue(f.Queues))
+	work = planEach(ctx, p, work, f.Topics, p.topicSeeds)
+	work = planEach(ctx, p, work, f.Queues, p.queueSeeds)
+	work = planEach(ctx, p, work, f.Mirrors, p.mirror)
+	work = planEach(ctx, p, work, f.Users, p.user)
+	work = planEach(ctx, p, work, f.Quotas, p.quota)
+	work = planEach(ctx, p, work, f.ACLs, p.acl)
+	for _, plan := range work {
+		if err := plan(); err != nil {
+			return nil, err
+		}
+	}
+	return &p.plan, nil
+}
+
+// planEach appends the planning of each entry to work.
+func planEach[E interface{ Wrap(error) error }](ctx context.Context, p *planner, work []func() error, entries []E, plan func(context.Context, E) error) []func() error {
+	for _, e := range entries {
+		work = append(work, func() error {
+			steps, notes, skipped := len(p.plan.Steps), len(p.plan.Notes), len(p.plan.Skipped)
+			return e.Wrap(p.retry(ctx, func(ctx context.Context) error {
+				p.plan.Steps, p.plan.Notes = p.plan.Steps[:steps], p.plan.Notes[:notes] // without a failed attempt's
+				p.plan.Skipped = p.plan.Skipped[:skipped]
+				return plan(ctx, e)
+			}))
+		})
+	}
+	return work
+}
+
+// add adds a step that needs no more than one timeout.
+func (p *planner) add(place setup.Place, s Step, run func(context.Context) error) {
+	s.place = place
+	s.run = func(ctx context.Context) error { return p.retry(ctx, run) }
+	p.plan.Steps = append(p.plan.Steps, s)
+}
+
+func (p *planner) note(place setup.Place, format string, args ...any) {
+	p.plan.Notes = append(p.plan.Notes, place.Wrap(fmt.Errorf(format, args...)).Error())
+}
+
+// skip notes an entry that the plan leaves out.
+func (p *planner) skip(place setup.Place, format string, args ...any) {
+	p.note(place, format, args...)
+	p.plan.Skipped = append(p.plan.Skipped, p.plan.Notes[len(p.plan.Notes)-1])
+}
+
+// Apply runs the steps in order, and calls done after each. It adds a step that it skips to Notes.
+func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
+	for _, s := range p.Steps {
+		switch err := s.run(ctx); {
+		case errors.Is(err, errOvertaken): // no failure: a later run would not seed the topic either
+			s.Action, s.Detail = "skip", err.Error()
+			p.Notes = append(p.Notes, s.place.Wrap(errors.New(s.String())).Error())
+		case err != nil:
+			return s.place.Wrap(err)
+		}
+		done(s)
+	}
+	return nil
+}
+
+// retry repeats an idempotent operation while metadata propagates or a leader moves, within the timeout.
+func (c Cluster) retry(ctx context.Context, operation func(context.Context) error) error {
+	ctx, cancel := client.WithProgressTimeout(ctx, c.Timeout, context.DeadlineExceeded)
+	defer cancel()
+	return retry.Every(retryBackoff).Do(ctx, kerr.IsRetriable, func() error { return operation(ctx) })
+}
+
+func ignore(err, harmless error) error {
+	if errors.Is(err, harmless) {
+		return nil
+	}
+	return err
+}
+
+// pairs returns a map as "a=1, b=2".
+func pairs[V any](m map[string]V) string {
+	var texts []string
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		texts = append(texts, fmt.Sprintf("%s=%v", key, m[key]))
+	}
+	return strings.Join(texts, ", ")
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"sluice/internal/auth/acl"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/node/lifecycle"
+	"sluice/internal/broker/security/audit"
+	"sluice/internal/broker/security/authz"
+	"sluice/replication/metadata"
+)
+
+// openAuthorizer creates the audit log and the authorizer, if they are configured.
+func (n *Node) openAuthorizer() {
+	if n.static.AuditEnabled() {
+		n.audit = audit.New(n.log, clock.System())
+		n.closers = append(n.closers, n.audit.Close)
+	}
+	if n.static.AuthorizerClassName != "" {
+		n.authorizer = authz.New(n.static.ACLPolicy(), n.audit)
+	}
+}
+
+func (n *Node) currentACLs() *acl.Index { return n.controller.Image().ACLIndex() }
+
+// loadACLsWhenCaughtUp keeps a controller from enforcing the stale ACLs that it read from disk.
+func (n *Node) loadACLsWhenCaughtUp(registration *lifecycle.Controller) {
+	if n.authorizer == nil {
+		return
+	}
+	n.controller.Subscribe(func(d *metadata.Delta) {
+		if !n.authorizer.Loaded() && registration.CaughtUp(d.Next) {
+			n.authorizer.Load(n.currentACLs)
+		}
+	})
+}

@@ -1,0 +1,289 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	cryptorand "crypto/rand"
+	"math/rand/v2"
+	"time"
+
+	"sluice/broker/api"
+	"sluice/broker/delayed"
+	"sluice/broker/fetchsession"
+	"sluice/internal/addon/balancer"
+	"sluice/internal/addon/bucket/restore"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/addon/console/history"
+	"sluice/internal/addon/doctor/findings"
+	"sluice/internal/addon/mirror/mirroring"
+	"sluice/internal/addon/registry/validate"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/memory"
+	"sluice/internal/base/wake"
+	"sluice/internal/broker/autocreate"
+	"sluice/internal/broker/node/advertise"
+	"sluice/internal/broker/node/coordhost"
+	"sluice/internal/broker/node/feature"
+	"sluice/internal/broker/node/inspect"
+	"sluice/internal/broker/node/lifecycle"
+	"sluice/internal/broker/refusal"
+	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/persister"
+	"sluice/internal/broker/share/shareadmin"
+	"sluice/internal/broker/telemetry"
+	"sluice/internal/broker/topiclog"
+	"sluice/internal/broker/txnflow"
+	"sluice/internal/contract/kafkaversion"
+	"sluice/internal/contract/owntopic"
+	"sluice/protocol/uuid"
+	"sluice/replication/fetcher"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+)
+
+// role is the part of a node that serves clients and holds partitions.
+type role struct {
+	clients      listenerGroup
+	registration *lifecycle.Broker
+	replicas     *replica.Set
+	fetchers     *fetcher.Set
+	scrubber     *replica.Scrubber
+	tiered       *tier.Service // nil without tiered storage
+	groups       *coordhost.Groups
+	transactions *coordhost.Transactions
+	shareStates  *coordhost.ShareStates
+	shares       *share.Leader
+	shareOffsets *shareadmin.Offsets
+	schemas      *validate.Validator
+	schemaLog    topiclog.Log
+	idSkip       *restore.IDSkip
+	state        *topiclog.Table  // of the services
+	stateChanged wake.Signal      // notified when this broker, as its leader, has updated state
+	restore      *restore.Service // nil without tiered storage
+	balancer     *balancer.Balancer
+	findings     *findings.Evaluator
+	refusals     *refusal.Log
+	mirrors      *mirroring.Mirrors
+	producerIDs  *txnflow.ProducerIDs
+	deleted      autocreate.DeletedTopics
+	replication  autocreate.ReplicationCheck
+	waiting      *delayed.Purgatory
+	history      history.Store // behind the console's charts; stays empty if the console is off
+	telemetry    *telemetry.Service
+	forwarder    *telemetry.Forwarder // nil without a collector
+}
+
+// openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
+// background the goroutines that it leaves running.
+func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
+	n.waiting = delayed.NewWithClock(n.clock)
+	n.idSkip = restore.NewIDSkip(n.channel.Request, n.controller.Image, n.log)
+	n.running.Go(func() { n.idSkip.Run(background) })
+	n.openPartitions()
+	n.balancer = n.newBalancer()
+	n.findings = n.newFindings()
+	n.refusals = refusal.NewLog(n.log, n.clock)
+	n.openState()
+	n.mirrors = n.newMirrors()
+	if err := n.openTiered(); err != nil {
+		return err
+	}
+	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
+	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, cryptorand.Reader); err != nil {
+		return err
+	}
+	n.checkStoreOwner(ctx)
+	n.authorizer.Load(n.currentACLs)
+	// Open the logs only now that the metadata includes this broker's registration. With older
+	// metadata, newer partitions on disk would be marked as strays.
+	n.controller.Subscribe(n.apply)
+	if err := n.registration.Unfence(ctx); err != nil {
+		return err
+	}
+	n.goRun(background, "broker heartbeats", n.registration.Run)
+	n.goRun(background, "log maintenance", n.replicas.Run)
+	upgrade := n.upgradeFeatures(ctx) // before the first client reads them
+	n.openSchemas()
+	n.openRestore()
+	n.openTelemetry()
+	if err := n.openRegistry(); err != nil {
+		return err
+	}
+	inspected := n.inspect(quorum)
+	if err := n.serveClients(inspected); err != nil {
+		return err
+	}
+	n.startServices(n.brokerServices(inspected, upgrade))
+	// Unfencing has made the broker a leader, but the heartbeat's response does not wait for the replicas to
+	// learn that. The wait comes last, because the controller fences a broker that refuses connections.
+	if err := n.AwaitMetadata(ctx, n.controller.Image().Offset()); err != nil {
+		return err
+	}
+	return n.options.Failure.Err()
+}
+
+// upgradeFeatures gives a dev broker the features of a new cluster. It returns nil unless some remain.
+func (n *Node) upgradeFeatures(ctx context.Context) *lifecycle.FeatureUpgrade {
+	upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: n.controller.Image, Controller: n.channel, Log: n.log}
+	if !n.options.Dev || upgrade.Try(ctx) {
+		return nil
+	}
+	return upgrade
+}
+
+// ownEpoch returns the broker epoch, unless the controller of another history may have assigned it. With
+// that epoch in its clean shutdown marker, the broker would count as crashed in its own history.
+func (n *Node) ownEpoch() metadata.BrokerEpoch {
+	if n.diverged.Load() && !n.hasStarted.Load() {
+		return metadata.NoBrokerEpoch
+	}
+	return n.registration.Epoch()
+}
+
+// openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
+// the logs.
+func (n *Node) openPartitions() {
+	n.registration = lifecycle.NewBroker(n.static, n.channel, n.controller.Image, n.controller.AppliedOffset, func() []uuid.UUID { return n.replicas.CordonedDirectories() }, n.dirs, n.log)
+	n.replicas = replica.NewSet(replica.Options{
+		NodeID: n.nodeID(), FS: n.disk, Dirs: n.dirs, Log: n.log, NowMs: n.clock.NowMs,
+		Clock: n.clock, MonotonicMs: monotonicMs(), Memory: n.memory,
+		BrokerEpoch:       n.ownEpoch,
+		Controller:        isrController{n.channel},
+		AssignDirectories: isrController{n.channel}.assignDirectories,
+		Broker:            n.settings.ReplicaBroker,
+		Topic:             n.settings.ReplicaTopic,
+		Changed:           func(serial uint64) { n.waiting.Changed(delayed.Key(serial)) },
+		Progress:          n.recoveryProgress(),
+		Opened:            n.followOpened,
+		Failed:            n.directoryFailed,
+		Internal:          usesReserve,
+		Producers:         n.producers,
+		BeforeLoss:        map[string]func() bool{owntopic.Schemas: n.idSkip.Done},
+	})
+	n.closers = append(n.closers, n.replicas.Close)
+	n.scrubber = n.newScrubber()
+	n.fetchers = n.newFetchers()
+	n.closers = append(n.closers, func() error {
+		n.fetchers.Close()
+		return nil
+	})
+	n.openCoordinators()
+}
+
+func (n *Node) newScrubber() *replica.Scrubber {
+	return replica.AttachScrubber(n.replicas, replica.ScrubOptions{
+		Request: n.newPeers("repair").Request,
+		Config: func() replica.ScrubConfig {
+			c := n.settings.Broker()
+			return replica.ScrubConfig{IntervalMs: c.ScrubIntervalMs, BytesPerSecond: c.ScrubBytesPerSecond}
+		},
+		FS: n.fs, Dir: n.dirs[0].Path(), Log: n.log.Named("scrubber"),
+	})
+}
+
+// openCoordinators creates the coordinators in dependency order: the marker writer needs the
+// group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
+func (n *Node) openCoordinators() {
+	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: cmp.Or(n.options.Test.ExpiryClock, n.clock), Log: n.log}
+	forGroups := node
+	forGroups.Clock = sessionClock{n.clock, node.Clock}
+	n.groups = coordhost.NewGroups(forGroups, n.recordRebalance)
+	n.producerIDs = &txnflow.ProducerIDs{NodeID: n.nodeID(), Image: node.Image, Channel: n.channel, Log: n.log, Unused: n.options.Test.NextProducerID}
+	markers := &txnflow.MarkerWriter{
+		NodeID: n.nodeID(), Peers: n.newPeers("transaction-markers"), Replicas: replicaTable{n.replicas},
+		Groups: n.groups, Waiting: n.waiting, Image: node.Image, NowMs: n.clock.NowMs, Log: n.log,
+	}
+	n.transactions = coordhost.NewTransactions(node, markers, n.producerIDs)
+	n.openShares(node)
+	n.closers = append(n.closers, n.closeCoordinators)
+}
+
+// sessionClock is the group coordinator's clock. TestHooks.ExpiryClock moves only its wall-clock
+// time, so offsets age while the members, whose heartbeats follow real time, keep their sessions.
+type sessionClock struct {
+	clock.Clock
+	wall clock.Clock
+}
+
+func (c sessionClock) NowMs() int64 { return c.wall.NowMs() }
+
+// openShares creates the share coordinator and the components that serve share groups.
+func (n *Node) openShares(node coordhost.Node) {
+	n.shareStates = coordhost.NewShareStates(node)
+	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: n.topicCreator().CreateInternal, Clock: n.clock}
+	n.shares = share.NewLeader(share.Options{
+		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Replicas: replicaTable{n.replicas},
+		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
+		Clock: node.Clock, LogTime: n.options.Test.LogTime, Cleared: n.options.Test.Cleared, Log: n.log,
+	})
+	n.shares.UseMemory(n.memory)
+	queues := &shareadmin.Queues{Leader: n.shares, Groups: n.groups, Brokers: n.newBrokers("queues")}
+	n.shareOffsets = &shareadmin.Offsets{Lifetime: n.shares.Lifetime(), Groups: n.groups, State: state, Queues: queues, Log: n.log}
+}
+
+func (r *role) closeCoordinators() error {
+	r.shares.Close()
+	r.shareStates.Close()
+	r.transactions.Close()
+	r.groups.Close()
+	return nil
+}
+
+func (n *Node) inspect(quorum inspect.Quorum) *inspect.Node {
+	return &inspect.Node{
+		ID: n.nodeID(), Ready: n.Ready, Config: n.settings.Broker, Image: n.controller.Image,
+		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber, Producers: n.producers,
+		Quorum: quorum, Peers: n.newPeers("metrics"),
+		Groups: n.groups.Runtime, Rebalances: n.groups.Rebalances, Transactions: n.transactions.Runtime,
+		Cleared: n.options.Test.Cleared, Clock: n.clock, Log: n.log,
+	}
+}
+
+// serveClients creates the client handlers and starts accepting connections.
+func (n *Node) serveClients(inspected *inspect.Node) error {
+	deps := n.sharedDeps()
+	deps.Channel = n.channel
+	deps.Telemetry = n.telemetry
+	deps.Faults = n.options.Test.Faults
+	deps.Cleared = n.options.Test.Cleared
+	deps.TopicPeers = n.newPeers("topic-propagation")
+	deps.Peers = n.newPeers("transaction-partitions")
+	deps.Replicas = replicaTable{n.replicas}
+	deps.Waiting = n.waiting
+	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
+	deps.Sessions.UseMemory(n.memory.Pool(memory.FetchSessions))
+	n.trackTieredCache()
+	deps.Listeners = advertise.NewResolver(n.liveAdvertised(), n.options.PublishedPort, n.options.ForwardedPort)
+	deps.Deleted = &n.deleted
+	deps.Groups, deps.Transactions, deps.ProducerIDs = n.groups, n.transactions, n.producerIDs
+	deps.Shares, deps.ShareStates, deps.ShareOffsets = n.shares, n.shareStates, n.shareOffsets
+	started := n.clock.Elapsed()
+	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
+	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
+	deps.Refusals = n.refusals
+	deps.SetupDone = n.options.SetupDone
+	deps.SchemaValidator = n.schemas
+	deps.AppendedAt = n.appendedAt
+	deps.Unread = inspected.ServeUnread
+	deps.CheckSSL = n.tls.Check
+	n.clients.handlers.Handlers = api.New(deps)
+	n.closers = append(n.closers, func() error {
+		n.waiting.Close()
+		return nil
+	})
+	state := inspected.Metrics()
+	state.Share = n.shares.Metrics
+	state.Balancer = n.balancer.Metrics
+	state.Tiered = inspect.TieredMetrics(n.tiered, n.restore)
+	state.Services = n.serviceMetrics
+	state.Findings, state.Certificates = n.findings.Metrics, n.tls.Metrics
+	state.Refusals = n.refusals.Metrics
+	state.Mirrors = n.mirrors.Metrics
+	n.metrics.SetState(state)
+	if err := n.clients.listen(); err != nil {
+		return err
+	}
+	n.clients.server.Serve()
+	return nil
+}

@@ -1,0 +1,172 @@
+// Package node is the composition root of one running node: a broker, a controller, or both. It opens
+// storage, the metadata quorum, replicas, coordinators and listeners in that order, and closes them
+// in reverse. A Node runs once; package host starts another to restart it.
+//
+// Start assigns the components on one goroutine and never replaces them. Other goroutines may use
+// those that exist when Options.Bound is called, and the rest once Started is true.
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/metrics"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/registry"
+	"sluice/internal/addon/sqs"
+	"sluice/internal/base/clock"
+	"sluice/internal/base/memory"
+	"sluice/internal/broker/activity"
+	"sluice/internal/broker/node/datadir"
+	"sluice/internal/broker/node/lifecycle"
+	"sluice/internal/broker/node/listener"
+	"sluice/internal/broker/node/liveconfig"
+	"sluice/internal/broker/peer/localclient"
+	"sluice/internal/broker/security/audit"
+	"sluice/internal/broker/security/authn"
+	"sluice/internal/broker/security/authz"
+	"sluice/internal/broker/security/quota"
+	"sluice/internal/broker/service"
+	"sluice/replication/controller"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+	"sluice/storage/logdir"
+	"sluice/storage/partlog"
+	"sluice/storage/vfs"
+)
+
+// Node is one run of a node. Its methods are safe for concurrent use.
+type Node struct {
+	options   Options
+	fs        vfs.FS
+	static    *config.Broker
+	settings  *liveconfig.Settings
+	log       *zap.Logger
+	tls       listener.TLS
+	sasl      *authn.Authenticator
+	quotas    *quota.Enforcer
+	clock     clock.Clock
+	memory    *memory.Accountant
+	producers *partlog.ProducerBudget
+
+	authorizer *authz.Authorizer // nil without authorizer.class.name
+	audit      *audit.Log        // nil if disabled
+
+	disk             *datadir.Disk // fs with the reserves of dirs
+	dirs             logdir.Dirs
+	clusterID        string
+	controller       *controller.Controller // an observer on nodes without the controller role
+	channel          *lifecycle.Channel
+	metrics          *metrics.Broker
+	activity         activity.Monitor // records only while a console shows its live view
+	localClients     *localclient.Brokers
+	peerClients      peerClients
+	sqs              *sqs.Server      // nil unless sluice.sqs.address is set
+	registryListener net.Listener     // nil unless sluice.schema.registry.address is set
+	registry         *registry.Server // serves registryListener
+	peers            listenerGroup    // controller listeners; server is nil if there are none
+	*role                             // nil on a controller-only node
+
+	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
+	hasStarted atomic.Bool                     // set with ready, and never cleared
+	diverged   atomic.Bool                     // the metadata log has stopped, because the leader has another history
+	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
+
+	lastReport   recent[health.Node]
+	lastBackup   recent[*health.Backup]
+	lastSkipped  recent[*health.SkippedConfigs]
+	lastContacts recent[string]
+
+	services       *service.Frame
+	cancel         context.CancelFunc // stops the goroutines in running
+	running        sync.WaitGroup
+	closers        []func() error // appended to by Start, and run in reverse order
+	servingStopped sync.Once
+	closed         sync.Once
+
+	applied struct { // the last applied metadata
+		sync.Mutex
+		image *metadata.Image
+	}
+}
+
+// Start runs a node. It returns when clients can produce or, on a controller-only node, when the
+// node takes part in the quorum. ctx bounds only the start. Errors are written for the operator.
+func Start(ctx context.Context, o Options) (*Node, error) {
+	began := time.Now()
+	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
+	n.memory = memory.NewAccountant(n.static.MemoryBytes())
+	n.settings = liveconfig.New(n.static, o.Log)
+	n.resizeShares()
+	n.services = service.New(service.Options{Self: n.nodeID(), CatchUp: n.catchUp, Clock: n.clock, Log: n.log})
+	n.warnAboutProfile()
+	n.openAuthorizer()
+	var err error
+	n.tls, err = listener.OpenTLS(n.settings.Broker, o.Environ, clock.System().NowMs, n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.sasl, err = n.newAuthenticator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	n.quotas, err = quota.New(n.static.Quotas(), clock.System())
+	if err != nil {
+		return nil, err
+	}
+	if err := n.openUnlessFailed(ctx); err != nil {
+		return nil, errors.Join(err, n.close())
+	}
+	n.hasStarted.Store(true)
+	n.ready.Store(true) // the local clients of the next steps reach only a broker that is serving
+	for _, step := range []func(context.Context) error{n.runDrill, n.applyFirstSetup} {
+		if err := step(ctx); err != nil {
+			return nil, errors.Join(err, n.StopServing(ctx, false), n.close())
+		}
+	}
+	if o.Drill || o.Setup != nil {
+		close(o.SetupDone)
+	}
+	if n.sqs != nil {
+		n.sqs.Serve()
+	}
+	if n.registry != nil {
+		n.registry.Serve()
+	}
+	n.announce(time.Since(began))
+	return n, nil
+}
+
+// goRun runs a part of failure detection or replication until the node closes. An error from it fails
+// the node. Other background work belongs in services.go.
+func (n *Node) goRun(ctx context.Context, name string, run func(context.Context) error) {
+	n.running.Go(func() {
+		if err := run(ctx); err != nil && ctx.Err() == nil {
+			n.fail(fmt.Errorf("%s: %w", name, err))
+		}
+	})
+}
+
+func (n *Node) fail(err error) {
+	n.options.Failure.record(err, func() {
+		n.log.Error("fatal broker error", zap.Error(err))
+		n.ready.Store(false)
+	})
+}
+
+func (n *Node) directoryFailed(dir string, err error, online int) {
+	n.log.Error("log directory is offline", zap.String("dir", dir), zap.Error(err), zap.Int("online", online))
+	n.registration.HeartbeatNow()
+	datadir.ReleaseFailed(n.static, n.dirs, dir)
+	if online == 0 {
+		n.fail(fmt.Errorf("no log directory is left: %w", err))
+	}
+}

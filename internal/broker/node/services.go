@@ -1,0 +1,140 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/metrics"
+	"sluice/internal/addon/bucket/restore"
+	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/addon/console"
+	"sluice/internal/addon/doctor/findings"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/mirror/mirroring"
+	"sluice/internal/addon/sqs"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/node/inspect"
+	"sluice/internal/broker/node/lifecycle"
+	"sluice/internal/broker/service"
+	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/sweep"
+	"sluice/replication/replica"
+)
+
+// serviceRow is a service, and whether the node's static settings call for it. The frame never sees one
+// that is off, so its functions may belong to a nil component.
+type serviceRow struct {
+	on bool
+	service.Service
+}
+
+// nodeServices start once the node has its metadata log, before any listener serves.
+func (n *Node) nodeServices() []serviceRow {
+	system, tokens := clock.System(), n.static.DelegationTokens()
+	rows := []serviceRow{
+		{true, service.Service{Name: "disk-reserve", Clock: system, Step: n.disk.Step}},
+		{n.tls.InUse(), service.Service{Name: "certificates", Clock: system, Step: n.tls.Step}},
+		{n.static.IsBroker, service.Service{Name: "quota-hosts", Clock: system, Step: n.quotas.Step}},
+		{n.static.IsController && tokens.Secret != "", service.Service{Name: "token-expiry", Delay: n.tokenCheckInterval(), Step: n.removeExpiredTokens}},
+	}
+	for listener, keys := range n.sasl.KeySets() {
+		rows = append(rows, serviceRow{true, service.Service{Name: "jwks-" + listener, Clock: system, Delay: keys.Interval(), Step: keys.Step}})
+	}
+	return rows
+}
+
+// brokerServices start once the broker serves clients, because they send it requests.
+func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.FeatureUpgrade) []serviceRow {
+	system := clock.System()
+	writesStore := n.tiered != nil && !n.tiered.ReadOnly()
+	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
+	sweeper.Lull = n.newLull()
+	movers := sqs.NewMovers(n.sqsOptions(), n.stateChanged)
+	return []serviceRow{
+		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},
+		// The scrubber's rate limit protects a real disk.
+		{true, service.Service{Name: "scrubber", Clock: system, Step: n.scrub, End: n.scrubber.SaveCursor}},
+		{true, service.Service{Name: "queue-sweep", Clock: n.shares.Clock, Step: sweeper.Step}},
+		{n.options.ConsoleLevel() != console.Off, service.Service{Name: "console-history", Clock: system, Step: n.newRecorder(inspected).Step}},
+		{n.forwarder != nil, service.Service{Name: "client-telemetry", Step: n.forwarder.Step, End: n.forwarder.Close}},
+		{n.tiered != nil, service.Service{Name: health.TieringService, Step: n.tiered.Step, Failures: n.tiered.Failures}},
+		{writesStore, service.Service{Name: "bucket-heartbeat", Step: n.tiered.Heartbeat}},
+		// A probe would create a directory that is not mounted.
+		{writesStore && n.static.Remote().Store.Bucket != "", service.Service{Name: "bucket-probe", Step: n.probeStore}},
+		{writesStore, service.Service{
+			Name: health.BackupService, Where: service.OneBrokerThat(tier.MayWrite),
+			Delay: restore.StepInterval(n.settings.Broker()), Step: n.restore.Step, End: n.restore.EndTurn,
+		}},
+		// Advancing a test's clock must not make a broker gone.
+		{true, service.Service{
+			Name: health.BalancerService, Where: service.OneBroker, If: n.balancer.Needed, Clock: system, Step: n.balancer.Step, End: n.balancer.EndTurn,
+		}},
+		{true, service.Service{
+			Name: "mirror-copier", If: mirroring.Needed, Clock: system, Step: n.mirrors.Copier.Step, End: n.mirrors.Copier.End, Failures: n.mirrors.Copier.Failures,
+		}},
+		{true, service.Service{
+			Name: "mirror-supervisor", Where: service.OneBroker, If: mirroring.Needed, Clock: system,
+			Step: n.mirrors.Supervisor.Step, End: n.mirrors.Supervisor.End, Failures: n.mirrors.Supervisor.Failures,
+		}},
+		{true, service.Service{Name: "findings", Where: service.OneBroker, Clock: system, Delay: findings.Delay, Step: n.findings.Step, End: n.findings.End}},
+		// It stops before tiering, from which its last batch may have to read.
+		{true, service.Service{Name: "sqs-moves", Where: sqs.MoversPlacement, Step: movers.Step, End: movers.End}},
+	}
+}
+
+func (n *Node) newLull() *share.Lull {
+	var watch replica.Watch
+	return &share.Lull{Leader: n.shares, LogsIdle: func() bool { return watch.Idle(n.replicas) }}
+}
+
+func (n *Node) startServices(rows []serviceRow) {
+	for _, r := range rows {
+		if r.on {
+			n.services.Start(r.Service)
+		}
+	}
+}
+
+func (n *Node) scrub(ctx context.Context) (service.Due, error) {
+	return service.After(n.scrubber.Step(ctx)).OrOn(n.scrubber.Suspected()), nil
+}
+
+const catchUpTimeout = 30 * time.Second
+
+// catchUp implements service.Options.CatchUp.
+func (n *Node) catchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	highWatermark, err := n.channel.HighWatermark(ctx)
+	switch {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		// A Kafka controller wants a right that brokers need not have. A turn on old metadata is then an
+		// overlap of two nodes, which every service tolerates.
+		return nil
+	case err != nil:
+		return err
+	}
+	return n.controller.AwaitApplied(ctx, highWatermark-1)
+}
+
+// ServiceStatuses returns the value of config.ServicesKey.
+func (n *Node) ServiceStatuses() string {
+	all := []health.Service{}
+	for _, s := range n.services.Statuses() {
+		all = append(all, health.Service(s))
+	}
+	text, _ := json.Marshal(all) // it has only strings and numbers
+	return string(text)
+}
+
+func (n *Node) serviceMetrics(yield func(metrics.Service) bool) {
+	for _, s := range n.services.Statuses() {
+		if !yield(metrics.Service{Name: s.Name, FailingMs: s.FailingMs}) {
+			return
+		}
+	}
+}

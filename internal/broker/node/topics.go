@@ -1,0 +1,22 @@
+package node
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/broker/autocreate"
+)
+
+// CreateTopics sends the request to the active controller. As for a client's request, a broker then
+// waits until the cluster serves the new topics.
+func (n *Node) CreateTopics(ctx context.Context, request *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
+	response, err := request.RequestWith(ctx, n.channel)
+	if err != nil || n.role == nil {
+		return response, err
+	}
+	deps := &n.clients.handlers.Deps
+	creator := autocreate.Creator{Controller: deps.Controller, Replicas: deps.Replicas}
+	creator.AwaitPropagation(ctx, n.nodeID(), deps.TopicPeers, request, response)
+	return response, nil
+}

@@ -1,0 +1,170 @@
+// Package delivery is the deterministic core of a share partition: which records a member may
+// acquire, who holds them until when, and what must be saved. A Window implements Kafka's rules
+// and sees only offsets. A Queue on top of it chooses among records by their keys, headers and
+// timestamps.
+//
+//	available ──acquire──▶ acquired ──accept──▶ acknowledged
+//	    ▲                   │   │
+//	    └─release, timeout──┘   └─reject, delivery limit──▶ (archiving ──dead letter──▶) archived
+//
+// Invariants: a record has at most one holder. Acknowledged and archived are final. Locks are not
+// saved; every other change is, and a record is neither delivered again nor dead-lettered until
+// its last change has been saved.
+//
+// Concurrency: the caller serializes all calls on a Window and its Queue.
+package delivery
+
+import "sluice/internal/contract/queuewire"
+
+// Unlimited is a Rules.DeliveryLimit that no record reaches, because counts stop at maxCount.
+const (
+	maxCount  = queuewire.MaxDeliveryCount
+	Unlimited = maxCount + 1
+)
+
+// state has the values that the share coordinator stores.
+type state int8
+
+const (
+	available state = iota
+	acquired
+	acknowledged
+	archiving
+	archived
+)
+
+// Rules are a group's settings. They may differ from call to call.
+type Rules struct {
+	LockMs        int64
+	DeliveryLimit int16
+	Window        int64 // first deliveries stop this many offsets after the start offset
+	Renew         bool
+	DeadLetters   bool
+	HoldExpired   bool // a Queue does not dead-letter expired records for now
+	Receiving     bool // a consumer asks a Queue for records, so the spent ones become dead letters
+}
+
+// Range is a run of offsets.
+type Range struct{ First, Last int64 }
+
+// Len returns the number of offsets.
+func (r Range) Len() int64 { return r.Last - r.First + 1 }
+
+func (r Range) clip(to Range) Range { return Range{max(r.First, to.First), min(r.Last, to.Last)} }
+
+// status is what the window knows about a record. The zero value has never been delivered.
+type status struct {
+	state state
+	// deliveries includes the current one. Only Revoke lowers it, and only before it is saved: the
+	// coordinator lets the higher count win.
+	deliveries int16
+	cause      Cause // why it is archiving; meaningless in other states
+	// cohort is how many records it was first delivered with, for the isolation of poison records.
+	// It is 0 before that delivery and once the record cannot be delivered again.
+	cohort int64
+	// holder, leased and expiresMs are set while the record is acquired, and zero otherwise, so that
+	// equal neighbours join.
+	holder    string
+	leased    bool // the lock is a lease
+	expiresMs int64
+	unsaved   Revision // of its last change; move sets it and Saved clears it
+}
+
+func (s *status) finished() bool { return s.state == acknowledged || s.state == archived }
+
+func (s *status) acquirable() bool { return s.state == available && s.unsaved == 0 }
+
+// nextCount returns the count of the next delivery.
+func (s *status) nextCount() int16 { return min(s.deliveries, maxCount-1) + 1 }
+
+func (s *status) unlock() {
+	s.holder = ""
+	s.leased = false
+	s.expiresMs = 0
+}
+
+// Window is the delivery state of one share partition.
+type Window struct {
+	spanList
+	// No offset from end on has been offered to a member. It only grows, but a restored window
+	// knows only the offers whose outcome was saved.
+	end int64
+
+	// revision counts the changes that must be saved, and saved is the last durable one.
+	revision, saved Revision
+	// provisional means that the start offset comes from share.auto.offset.reset and was never
+	// saved. New sets it, and pinStart clears it.
+	provisional bool
+	// givenUp outlasts the start offset. Restore fills it, and move adds each record that is archiving.
+	givenUp givenUp
+
+	// Watch resets the next three fields.
+	watched bool // by a Queue
+	// The saved state of a watched window has no gap below covered. Saved advances it.
+	covered int64
+	// journal holds the changes that the Queue has yet to apply, by ascending revision. move
+	// appends to it, and Queue.Advance removes those that are saved.
+	journal []change
+}
+
+// change is a transition other than an acquisition.
+type change struct {
+	Range
+	to         state
+	deliveries int16
+	revision   Revision
+}
+
+// New returns the window of a share partition that has no saved start offset.
+func New(startOffset int64) *Window {
+	return &Window{spanList: newSpanList(startOffset), provisional: true}
+}
+
+// StartOffset returns the first offset that is not finished.
+func (w *Window) StartOffset() int64 { return w.pages[0].list[0].First }
+
+// pinStart has a provisional start offset saved, or the next leader would reset it again.
+func (w *Window) pinStart() {
+	if w.provisional {
+		w.provisional = false
+		w.revision++
+	}
+}
+
+// Truncate gives up the records below an offset, whatever their state.
+func (w *Window) Truncate(offset int64) {
+	if offset > w.StartOffset() {
+		w.edit(Range{0, offset - 1}, func(s *span) { w.move(s, archived) })
+		w.tidy()
+	}
+}
+
+// Counts returns how many offsets from the start offset on are locked, and how many are finished.
+func (w *Window) Counts() (locked, finished int64) { return w.total.locked, w.total.finished }
+
+// maxExactSpans is the size of a queue's window from which it forgets how records were finished.
+const maxExactSpans = 1024
+
+// move changes a record's state and marks it as unsaved.
+func (w *Window) move(s *span, to state) {
+	w.revision++
+	s.state = to
+	s.unsaved = w.revision
+	s.unlock()
+	if to != available {
+		s.cohort = 0
+	}
+	if to == archiving {
+		w.givenUp = w.givenUp.with(s.Range)
+	}
+	if w.watched && s.finished() && w.total.spans >= maxExactSpans {
+		// Any number of records can finish behind one that waits. Saved with their own states and
+		// counts, they would use up the coordinator's ranges; saved alike, they form one. These two
+		// values override whatever the coordinator holds.
+		s.state = archived
+		s.deliveries = maxCount
+	}
+	if w.watched {
+		w.journal = append(w.journal, change{s.Range, to, s.deliveries, w.revision})
+	}
+}
