@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -56,4 +57,28 @@ func (c *Cluster) SendTo(topic string, partition int32, jobs ...string) {
 	producer := c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer producer.Close()
 	c.Must(producer.ProduceSync(c.Context(), records...).FirstErr())
+}
+
+// CommittedRecords reads a topic with kgo's consumer.
+func (c *Cluster) CommittedRecords(topic string) (records []*kgo.Record) {
+	// A partition that joins late waits for the fetch in flight, so that must end before the poll does.
+	consumer := c.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
+	defer consumer.Close()
+	for {
+		ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
+		polled := consumer.PollFetches(ctx).Records()
+		cancel()
+		if len(polled) == 0 {
+			return records
+		}
+		records = append(records, polled...)
+	}
+}
+
+// Begin leaves a transaction open in partition 0 of a topic.
+func (c *Cluster) Begin(id, topic string) *kgo.Client {
+	producer := c.Client(kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c.Must(producer.BeginTransaction())
+	c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: topic}).FirstErr())
+	return producer
 }

@@ -14,47 +14,10 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/brokertest"
-	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 )
 
-// A sequencer is an idempotent producer whose sequence numbers a test chooses. It writes to t-0.
-type sequencer struct {
-	*brokertest.Cluster
-	client *kgo.Client
-	id     record.ProducerID
-	epoch  record.ProducerEpoch
-}
-
-func newSequencer(c *brokertest.Cluster) *sequencer {
-	c.Pass(time.Second) // every broker then lists all others
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // with topic names
-	s := &sequencer{Cluster: c, client: c.Client(kgo.MaxVersions(versions))}
-	response, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(c.Context(), s.client.Broker(1))
-	c.Must(err)
-	c.Must(kerr.ErrorForCode(response.ErrorCode))
-	s.id = record.ProducerID(response.ProducerID)
-	return s
-}
-
-// send produces one record through a broker, and checks the error, which may be nil.
-func (s *sequencer) send(node int, sequence int32, want *kerr.Error) {
-	s.Helper()
-	options := record.BuilderOptions{ProducerID: s.id, ProducerEpoch: s.epoch, BaseSequence: sequence, LeaderEpoch: record.NoLeaderEpoch}
-	batch, err := record.NewBuilder(options).Add(record.Record{TimestampMs: time.Now().UnixMilli()}).Build()
-	s.Must(err)
-	request := kmsg.ProduceRequest{
-		TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}},
-	}
-	response, err := request.RequestWith(s.Context(), s.client.Broker(node))
-	s.Must(err)
-	if got := kerr.TypedErrorForCode(response.Topics[0].Partitions[0].ErrorCode); got != want { //nolint:errorlint // either may be a nil pointer
-		s.Fatalf("sequence %d on broker %d: %v, want %v", sequence, node, got, want)
-	}
-}
-
-func (s *sequencer) recreate() {
+func recreateTopic(s *brokertest.Sequencer) {
 	s.Must(s.Admin.DeleteTopic(s.Context(), "t"))
 	s.CreateTopic("t", 1)
 }
@@ -69,13 +32,13 @@ func leadOn(c *brokertest.Cluster, node int32) {
 func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		for range 2 { // the second producer is newer than a deletion
-			s := newSequencer(c)
-			s.send(1, 0, kerr.UnknownTopicOrPartition)
+			s := brokertest.NewSequencer(c)
+			s.SendSequence(1, 0, kerr.UnknownTopicOrPartition)
 			c.CreateTopic("t", 1)
-			s.send(1, 1, kerr.NotEnoughReplicas)
-			s.send(1, 2, kerr.NotEnoughReplicas)
-			s.send(1, 0, nil)
-			s.send(1, 1, nil)
+			s.SendSequence(1, 1, kerr.NotEnoughReplicas)
+			s.SendSequence(1, 2, kerr.NotEnoughReplicas)
+			s.SendSequence(1, 0, nil)
+			s.SendSequence(1, 1, nil)
 			c.Must(c.Admin.DeleteTopic(c.Context(), "t"))
 		}
 	})
@@ -85,24 +48,24 @@ func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {
 // not show that its producer is new. OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal to librdkafka.
 func TestFirstBatch_AnEmptyLogAcceptsAnySequence(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
-		s := newSequencer(c)
+		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
-		s.send(1, 7, nil)
-		s.send(1, 8, nil)
+		s.SendSequence(1, 7, nil)
+		s.SendSequence(1, 8, nil)
 	})
 }
 
 func TestProducerIDs_DifferAfterAStartWithoutData(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		var earlier record.ProducerID
-		brokertest.Run(t, nodes, func(c *brokertest.Cluster) { earlier = newSequencer(c).id })
+		brokertest.Run(t, nodes, func(c *brokertest.Cluster) { earlier = brokertest.NewSequencer(c).ID })
 		brokertest.Run(t, nodes, func(c *brokertest.Cluster) {
 			c.CreateTopic("t", 1)
 			leadOn(c, 1)
-			s := newSequencer(c)
-			s.send(1, 0, nil)
-			s.id = earlier
-			s.send(1, 0, nil) // with one ID for both producers, this would count as a duplicate
+			s := brokertest.NewSequencer(c)
+			s.SendSequence(1, 0, nil)
+			s.ID = earlier
+			s.SendSequence(1, 0, nil) // with one ID for both producers, this would count as a duplicate
 			ends, err := c.Admin.ListEndOffsets(c.Context(), "t")
 			c.Must(err)
 			c.Equal(ends["t"][0].Offset, "2")
@@ -112,99 +75,99 @@ func TestProducerIDs_DifferAfterAStartWithoutData(t *testing.T) {
 
 func TestProducerIDs_StartAtZeroWithKafkasDefaults(t *testing.T) {
 	brokertest.RunWith(t, 1, broker.Config{AutoFormat: true, Listen: "localhost:9092"}, func(c *brokertest.Cluster) {
-		c.Equal(newSequencer(c).id, "0")
+		c.Equal(brokertest.NewSequencer(c).ID, "0")
 	})
 }
 
 func TestFirstBatch_IsNotOvertakenInALogWithRecords(t *testing.T) {
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
-		s := newSequencer(c)
+		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
 		c.Send("t", "of another producer")
 		leadOn(c, 2)
-		s.send(3, 0, kerr.NotLeaderForPartition)
+		s.SendSequence(3, 0, kerr.NotLeaderForPartition)
 		leadOn(c, 3)
-		s.send(3, 1, kerr.NotEnoughReplicas)
-		s.send(3, 2, kerr.NotEnoughReplicas)
+		s.SendSequence(3, 1, kerr.NotEnoughReplicas)
+		s.SendSequence(3, 2, kerr.NotEnoughReplicas)
 		for sequence := range int32(3) {
-			s.send(3, sequence, nil)
+			s.SendSequence(3, sequence, nil)
 		}
 	}, "default.replication.factor=3")
 }
 
 func TestFirstBatch_IsNotOvertakenInARecreatedTopic(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
-		s := newSequencer(c)
+		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
-		s.send(1, 0, nil)
+		s.SendSequence(1, 0, nil)
 		c.Must(c.Admin.DeleteTopic(c.Context(), "t"))
-		s.send(1, 1, kerr.UnknownTopicOrPartition)
+		s.SendSequence(1, 1, kerr.UnknownTopicOrPartition)
 		c.CreateTopic("t", 1)
-		s.send(1, 2, kerr.NotEnoughReplicas)
-		s.send(1, 1, nil)
-		s.send(1, 2, nil)
-		s.recreate()
-		s.send(1, 3, nil) // the refusal is forgotten
+		s.SendSequence(1, 2, kerr.NotEnoughReplicas)
+		s.SendSequence(1, 1, nil)
+		s.SendSequence(1, 2, nil)
+		recreateTopic(s)
+		s.SendSequence(1, 3, nil) // the refusal is forgotten
 	})
 }
 
 func TestFirstBatch_IsNotOvertakenAfterAnInjectedError(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
-		s := newSequencer(c)
+		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
 		c.Must(c.Controls.AddFault(broker.Fault{API: "Produce", Topic: "t", Error: "KAFKA_STORAGE_ERROR", Count: 1}))
-		s.send(1, 0, kerr.KafkaStorageError)
-		s.send(1, 1, kerr.NotEnoughReplicas)
-		s.send(1, 0, nil)
-		s.send(1, 1, nil)
+		s.SendSequence(1, 0, kerr.KafkaStorageError)
+		s.SendSequence(1, 1, kerr.NotEnoughReplicas)
+		s.SendSequence(1, 0, nil)
+		s.SendSequence(1, 1, nil)
 	})
 }
 
 func TestFirstBatch_AnAbandonedOneCostsOneRetry(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
-		s := newSequencer(c)
-		s.send(1, 0, kerr.UnknownTopicOrPartition)
+		s := brokertest.NewSequencer(c)
+		s.SendSequence(1, 0, kerr.UnknownTopicOrPartition)
 		c.CreateTopic("t", 1)
 		c.Send("t", "of another producer")
-		s.send(1, 1, kerr.NotEnoughReplicas)
-		s.send(1, 2, kerr.NotEnoughReplicas)
-		s.send(1, 1, nil)
-		s.send(1, 2, nil)
+		s.SendSequence(1, 1, kerr.NotEnoughReplicas)
+		s.SendSequence(1, 2, kerr.NotEnoughReplicas)
+		s.SendSequence(1, 1, nil)
+		s.SendSequence(1, 2, nil)
 	})
 }
 
 // The Java producer does this if its first batch has failed for good.
 func TestFirstBatch_IsNotOvertakenInTheNextEpoch(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
-		s := newSequencer(c)
-		s.send(1, 0, kerr.UnknownTopicOrPartition)
+		s := brokertest.NewSequencer(c)
+		s.SendSequence(1, 0, kerr.UnknownTopicOrPartition)
 		c.CreateTopic("t", 1)
 		c.Send("t", "of another producer")
-		s.send(1, 1, kerr.NotEnoughReplicas)
-		s.epoch++ // the batch that was held back now has sequence 0, and waits for its retry
-		s.send(1, 1, kerr.NotEnoughReplicas)
-		s.send(1, 2, kerr.NotEnoughReplicas)
+		s.SendSequence(1, 1, kerr.NotEnoughReplicas)
+		s.Epoch++ // the batch that was held back now has sequence 0, and waits for its retry
+		s.SendSequence(1, 1, kerr.NotEnoughReplicas)
+		s.SendSequence(1, 2, kerr.NotEnoughReplicas)
 		for sequence := range int32(3) {
-			s.send(1, sequence, nil)
+			s.SendSequence(1, sequence, nil)
 		}
 	})
 }
 
 // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal to librdkafka here. A follower takes the batch too.
 func TestFirstBatch_ALiveProducerContinuesInAnEmptyLog(t *testing.T) {
-	for name, empty := range map[string]func(*sequencer){
-		"deletion": (*sequencer).recreate,
-		"reset": func(s *sequencer) {
+	for name, empty := range map[string]func(*brokertest.Sequencer){
+		"deletion": recreateTopic,
+		"reset": func(s *brokertest.Sequencer) {
 			s.Must(s.Nodes[0].Reset(s.Context()))
 			s.CreateTopic("t", 1)
 		},
-		"snapshot": func(s *sequencer) {
+		"snapshot": func(s *brokertest.Sequencer) {
 			s.Must(s.Controls.RestoreSnapshot(s.Context(), "empty"))
-			s.client = newSequencer(s.Cluster).client
+			s.Via = brokertest.NewSequencer(s.Cluster).Via
 		},
-		"another cluster": func(s *sequencer) {
-			s.recreate()
-			s.id += 500 // allocated, but not issued
+		"another cluster": func(s *brokertest.Sequencer) {
+			recreateTopic(s)
+			s.ID += 500 // allocated, but not issued
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -212,15 +175,15 @@ func TestFirstBatch_ALiveProducerContinuesInAnEmptyLog(t *testing.T) {
 			brokertest.RunWith(t, 3, config, func(c *brokertest.Cluster) {
 				c.CreateTopic("t", 1)
 				c.Must(c.Controls.SaveSnapshot(c.Context(), "empty"))
-				s := newSequencer(c)
+				s := brokertest.NewSequencer(c)
 				leadOn(c, 1)
-				s.send(1, 0, nil)
+				s.SendSequence(1, 0, nil)
 				empty(s)
 				leadOn(c, 1)
-				s.send(1, 1, nil)
+				s.SendSequence(1, 1, nil)
 				leadOn(c, 2)
-				s.send(2, 3, kerr.OutOfOrderSequenceNumber)
-				s.send(2, 2, nil)
+				s.SendSequence(2, 3, kerr.OutOfOrderSequenceNumber)
+				s.SendSequence(2, 2, nil)
 			})
 		})
 	}
@@ -233,13 +196,13 @@ func TestFirstBatch_ALiveProducerContinuesAfterARestart(t *testing.T) {
 		c.UseDisks()
 		c.StartNodes()
 		c.CreateTopic("t", 1)
-		s := newSequencer(c.Cluster)
-		s.send(1, 0, nil)
-		s.recreate()
+		s := brokertest.NewSequencer(c.Cluster)
+		s.SendSequence(1, 0, nil)
+		recreateTopic(s)
 		c.StopNode(1)
 		c.StartNodes(1)
-		s.client = newSequencer(c.Cluster).client
-		s.send(1, 1, nil)
+		s.Via = brokertest.NewSequencer(c.Cluster).Via
+		s.SendSequence(1, 1, nil)
 	})
 }
 
@@ -248,21 +211,21 @@ func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		c.Must(c.Controls.IsolateNode(c.Context(), 3))
 		c.Pass(30 * time.Second)
-		s := newSequencer(c)
+		s := brokertest.NewSequencer(c)
 		create := func(topic string, leader int32) {
 			request := kmsg.CreateTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{{
 				Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
 				ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{leader}}},
 			}}}
-			response, err := request.RequestWith(c.Context(), s.client.Broker(1))
+			response, err := request.RequestWith(c.Context(), s.Via.Broker(1))
 			c.Must(err)
 			c.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
 			c.Pass(2 * time.Second)
 		}
 		create("t", 1)
-		s.send(1, 0, nil)
+		s.SendSequence(1, 0, nil)
 		deletion := kmsg.DeleteTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}}
-		_, err := deletion.RequestWith(c.Context(), s.client.Broker(1))
+		_, err := deletion.RequestWith(c.Context(), s.Via.Broker(1))
 		c.Must(err)
 		for i := range 40 {
 			create(fmt.Sprint("other-", i), 1)
@@ -270,23 +233,9 @@ func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
 		c.Must(c.Controls.HealNode(c.Context(), 3))
 		c.Pass(30 * time.Second)
 		create("t", 3)
-		s.client = newSequencer(c).client
-		s.send(3, 1, nil)
+		s.Via = brokertest.NewSequencer(c).Via
+		s.SendSequence(3, 1, nil)
 	}, "metadata.log.max.record.bytes.between.snapshots=2000", "metadata.max.retention.bytes=1", "metadata.log.segment.ms=1000")
-}
-
-func TestFirstBatch_ALiveProducerContinuesAfterAMirror(t *testing.T) {
-	runMirror(t, 1, func(l mirrorLink) {
-		l.source.CreateTopic("t", 1)
-		before, after := newSequencer(l.source), newSequencer(l.Cluster)
-		after.id = before.id
-		before.send(1, 0, nil)
-		l.create("t")
-		l.awaitCopy("t")
-		l.stop(mirror.Stop)
-		after.send(1, 1, nil)
-		after.send(1, 2, nil)
-	})
 }
 
 func TestFirstBatch_RealProducersContinueAfterAReset(t *testing.T) {

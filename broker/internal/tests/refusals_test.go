@@ -57,16 +57,6 @@ func TestRefusedRecords_NameTheDecidingConfig(t *testing.T) {
 	})
 }
 
-func TestRefusedRecords_WithoutAcksAreInTheConsole(t *testing.T) {
-	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
-		c.CreateTopic("profiles", 1, "cleanup.policy=compact")
-		producer := c.Client(kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
-		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "profiles"}).FirstErr())
-		pass(1)
-		c.expect(0, "GET overview", 200, `"code":"records-refused"`, "profiles", "without a key; cleanup.policy decides; with acks=0")
-	})
-}
-
 func TestRefusedRecords_RetriesCountOnceTheyPersist(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		ctx, cancel := context.WithCancel(c.Context())

@@ -14,7 +14,7 @@ import (
 	"sluice/internal/brokertest"
 )
 
-var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers and TestReceiptHandleModel")
+var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers")
 
 // The properties of the core's model test, with real logs, clients and node restarts.
 func TestQueue_Failovers(t *testing.T) {

@@ -5,15 +5,12 @@ package tests
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/addon/queue"
 	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
@@ -53,41 +50,6 @@ func TestDeleteACLs_AFilterMatchesMoreThanARequestMayRemove(t *testing.T) {
 		w.Pass(time.Second)
 		w.Equal(fmt.Sprint(access.DescribeACLs(w.Context(), w.Kafka, acl.Everything())), fmt.Sprint([]acl.Binding{other}, nil))
 	}, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
-}
-
-func TestPlan_ATopicLargerThanOneRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := startProvisioned(t, 1, "")
-		w.CreateTopic("old", 1)
-		plan, err := w.plan("topics:\n- {name: new, partitions: 25000}\n- {name: old, partitions: 25000}")
-		w.Must(err)
-		w.equal(fmt.Sprint(plan.Steps), "[create topic new: 25000 partitions update topic old: add 24999 partitions]")
-		_, err = w.plan("topics:\n- {name: slip, partitions: 2500000}")
-		w.Equal(errors.Is(err, kerr.PolicyViolation), "true")
-	})
-}
-
-func TestList_OfManyQueuesEqualsTheirDescriptions(t *testing.T) {
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
-		killAll(w, kgo.NoCompression(), []byte("first"), []byte("second"))
-		for i := range client.Many {
-			name := fmt.Sprint("q", i)
-			w.CreateQueue(queue.Spec{Name: name, Partitions: 1, NoDeadLetters: i%2 == 0})
-			w.Send(name, slices.Repeat([]string{"job"}, i+1)...)
-		}
-		w.Pass(time.Minute)
-		listed, err := w.Queues.List(w.Context())
-		w.Must(err)
-		w.Equal(len(listed), fmt.Sprint(client.Many+1))
-		w.Equal(listed[0].Dead, "2")
-		for _, d := range listed {
-			alone, err := w.Queues.Describe(w.Context(), d.Name)
-			w.Must(err)
-			alone.OldestAgeMs, alone.Partitions[0].OldestAgeMs = d.OldestAgeMs, d.Partitions[0].OldestAgeMs
-			w.Equal(fmt.Sprintf("%+v", d), fmt.Sprintf("%+v", alone))
-		}
-	})
 }
 
 // One fetch covers many partitions, and must not take a transaction's marker for a record.

@@ -16,14 +16,6 @@ import (
 	"sluice/internal/client/transactions"
 )
 
-// begin leaves a transaction open in partition 0 of the topic t.
-func begin(w *brokertest.Cluster, id string) *kgo.Client {
-	producer := w.Client(kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	w.Must(producer.BeginTransaction())
-	w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr())
-	return producer
-}
-
 func lastStableOffset(w *brokertest.Cluster) int64 {
 	listed, err := w.Admin.ListCommittedOffsets(w.Context(), "t")
 	w.Must(err)
@@ -34,9 +26,9 @@ func TestAbortEndsOnlyAnOpenTransaction(t *testing.T) {
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 3, nil, "t"))
-		idle := begin(w, "idle")
+		idle := w.Begin("idle", "t")
 		w.Must(idle.EndTransaction(ctx, kgo.TryCommit))
-		crashed := begin(w, "crashed")
+		crashed := w.Begin("crashed", "t")
 		w.Pass(time.Second)
 		w.Equal(lastStableOffset(w), "2")
 
@@ -85,7 +77,7 @@ func TestOnlyATransactionWithoutACoordinatorHangs(t *testing.T) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 1, nil, "t"))
 		hang(w, 4711)
-		begin(w, "live")
+		w.Begin("live", "t")
 		now := time.Now().UnixMilli()
 		w.Equal(fmt.Sprint(transactions.FindHanging(ctx, w.Kafka, transactions.Search{IdleSinceMs: now - 60_000})), "[] <nil>")
 		hanging, err := transactions.FindHanging(ctx, w.Kafka, transactions.Search{IdleSinceMs: now})

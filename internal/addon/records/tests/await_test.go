@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/broker"
 	"sluice/internal/addon/queue"
@@ -110,16 +107,5 @@ func TestAwait_SaysWhatItSaw(t *testing.T) {
 		c.Equal(within(c, jobs), "queue q has 1 record (1 waiting) and 0 consumers")
 		c.Take(c.Worker("q", "q"), "job", kgo.AckAccept)
 		c.Equal(within(c, jobs), "")
-	})
-}
-
-func TestAwait_DecodesAndStopsAtARefusal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := startProvisioned(t, 1, shop)
-		w.Must(w.Nodes[0].WaitForRecords(t.Context(), "orders", 1, `.key == "max" and .value.total.cents == 990`))
-		bob := w.BareClient(kgo.SASL(scram.Auth{User: "bob", Pass: "bob-secret"}.AsSha512Mechanism()))
-		if err := await.Topic(t.Context(), bob, await.Records{Topic: "orders"}); !errors.Is(err, kerr.TopicAuthorizationFailed) {
-			t.Error(err)
-		}
 	})
 }

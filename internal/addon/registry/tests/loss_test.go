@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -31,7 +32,7 @@ func TestTopic_ASingleBrokerSkipsTheIDsOfLostRecords(t *testing.T) {
 				start := func() {
 					s.StartNodes()
 					w.urls = []string{s.Nodes[0].SchemaRegistryURL()}
-					settle()
+					s.Pass(time.Second)
 				}
 				dir := s.Configs[0].Properties["log.dirs"]
 				segment := filepath.Join(dir, "_schemas-0", "00000000000000000000.log")

@@ -22,9 +22,9 @@ func TestRedrive_NamesRefusedLettersAlsoIfItCannotTrim(t *testing.T) {
 		w.Counts("q", "dead=1")
 		needsKeys := client.ConfigChange{Name: "cleanup.policy", Value: new("compact,delete")}
 		w.Must(client.AlterConfigs(w.Context(), w.Kafka, kmsg.ConfigResourceTypeTopic, "q", needsKeys))
-		deny(w, kadm.NewACLs().Topics("dlq.q").Operations(kadm.OpDescribeConfigs, kadm.OpAlterConfigs))
+		w.Deny(kadm.NewACLs().Topics("dlq.q").Operations(kadm.OpDescribeConfigs, kadm.OpAlterConfigs))
 		_, err := w.Queues.Redrive(w.Context(), "q", queue.RedriveOptions{})
 		w.Contains(fmt.Sprint(err), "TOPIC_AUTHORIZATION_FAILED")
 		w.Contains(fmt.Sprint(err), "1 of the dead letters stay in dlq.q")
-	}, withAuthorizer...)
+	}, brokertest.WithAuthorizer...)
 }

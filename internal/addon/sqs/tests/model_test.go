@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -11,6 +12,8 @@ import (
 
 	"sluice/internal/brokertest"
 )
+
+var seeds = flag.Uint64("seeds", 6, "runs of TestReceiptHandleModel")
 
 // handleModel is what the clients of a queue and of its dead-letter queue have been told.
 type handleModel struct {
@@ -112,7 +115,7 @@ func (m *handleModel) recentHandle() sqsMessage {
 // final, a receipt handle never acts on another message, and no message overtakes one of its group.
 // A handle that showed another message fails a poll, and one that deleted it fails the last check.
 func TestReceiptHandleModel(t *testing.T) {
-	for seed := range max(*seeds, 6) {
+	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 				suffix := []string{"", ".fifo"}[seed%2]

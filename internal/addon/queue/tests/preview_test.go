@@ -20,7 +20,7 @@ func TestPreviewRedrive_PredictsTheRedrive(t *testing.T) {
 		var total queue.Progress
 		for range 8 {
 			for range 1 + r.IntN(4) {
-				c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: pick(r, "q", "q", "dlq.q"), Value: []byte("v")}).FirstErr())
+				c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: []string{"q", "q", "dlq.q"}[r.IntN(3)], Value: []byte("v")}).FirstErr())
 			}
 			c.Pass(time.Minute)
 			most := r.Int64N(3)

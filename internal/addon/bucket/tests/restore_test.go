@@ -451,3 +451,31 @@ func TestUploads_SkipWhatIsUnchangedAndArePruned(t *testing.T) {
 		w.Equal(w.objects("sluice-state/*/*"), fmt.Sprint(kept))
 	})
 }
+
+// A restore works on fewer topics at a time.
+func TestRestore_ManyTopics(t *testing.T) {
+	const topics = 20
+	runRestore(t, 1, func(w *restoreWorld) {
+		for i := range topics {
+			name := fmt.Sprint("t", i)
+			w.CreateTopic(name, 2, "remote.storage.enable=true", "sluice.remote.upload.max.age.ms=1000", "retention.ms=-1")
+			w.produce(name, 1, name)
+		}
+		w.settle()
+		before := map[string]string{}
+		for i := range topics {
+			name := fmt.Sprint("t", i)
+			before[name] = fmt.Sprint(w.committed(name, 1))
+		}
+		w.loseDisks(1)
+		w.CreateTopic("t7", 1)
+		failures := w.restore().Failures
+		w.Equal(len(failures), "1")
+		w.Contains(failures, "t7")
+		delete(before, "t7")
+		for name, records := range before {
+			w.Contains(records, name)
+			w.Equal(w.committed(name, 1), records)
+		}
+	})
+}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -24,6 +25,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/memnet"
 	"sluice/internal/addon/queue"
+	"sluice/internal/addon/records/await"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup"
 	"sluice/internal/addon/setup/provision"
@@ -31,7 +33,7 @@ import (
 	"sluice/internal/brokertest"
 )
 
-const shop = "../../addon/setup/testdata/shop.yaml"
+const shop = "../testdata/shop.yaml"
 
 var environ = []string{"ALICE_PASSWORD=alice-secret", "PASSWORD_ALICE=a", "PASSWORD_BOB=b",
 	"PASSWORD_APP_1=1", "PASSWORD_APP_1__2=2", "PASSWORD_APP_1__3=3", "PASSWORD_APP_1_2=4"}
@@ -394,4 +396,27 @@ func TestInit_AMistakeStopsTheStart(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPlan_ATopicLargerThanOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.CreateTopic("old", 1)
+		plan, err := w.plan("topics:\n- {name: new, partitions: 25000}\n- {name: old, partitions: 25000}")
+		w.Must(err)
+		w.equal(fmt.Sprint(plan.Steps), "[create topic new: 25000 partitions update topic old: add 24999 partitions]")
+		_, err = w.plan("topics:\n- {name: slip, partitions: 2500000}")
+		w.Equal(errors.Is(err, kerr.PolicyViolation), "true")
+	})
+}
+
+func TestAwait_DecodesAndStopsAtARefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, shop)
+		w.Must(w.Nodes[0].WaitForRecords(t.Context(), "orders", 1, `.key == "max" and .value.total.cents == 990`))
+		bob := w.BareClient(kgo.SASL(scram.Auth{User: "bob", Pass: "bob-secret"}.AsSha512Mechanism()))
+		if err := await.Topic(t.Context(), bob, await.Records{Topic: "orders"}); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+			t.Error(err)
+		}
+	})
 }

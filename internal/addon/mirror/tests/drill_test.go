@@ -170,3 +170,31 @@ func TestMirrorDrill_AStopLiftsTheFenceOnlyOnRequest(t *testing.T) {
 		}, withAuthorizers)
 	}
 }
+
+// A rejoin works on fewer partitions at a time.
+func TestMirrorRejoin_ManyTopics(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		topics := []string{"a", "b", "c"}
+		for _, topic := range topics {
+			l.source.CreateTopic(topic, 15)
+			l.source.SendTo(topic, 0, "copied")
+		}
+		l.create(".*")
+		l.awaitCopy(topics...)
+		l.switchOver(mirrors.Stop{})
+		for _, topic := range topics {
+			l.SendTo(topic, 0, "drill")
+			commitOffset(l.Cluster, "all", topic, 3)
+			commitOffset(l.Cluster, "only "+topic, topic, 3)
+			l.source.SendTo(topic, 0, "later")
+			l.source.SendTo(topic, 14, "later")
+		}
+		l.accept(l.rejoin())
+		l.awaitCopy(topics...)
+		l.Pass(10 * time.Second)
+		l.sameRecords(topics...)
+		for _, topic := range topics {
+			l.Equal([]int64{committedOffset(l.Cluster, "all", topic), committedOffset(l.Cluster, "only "+topic, topic)}, "[1 1]")
+		}
+	})
+}

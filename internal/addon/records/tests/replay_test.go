@@ -37,22 +37,6 @@ func copyJob(w *brokertest.Cluster) (replay.Job, *replay.State) {
 	return job, state
 }
 
-// committedRecords reads a topic with kgo's consumer.
-func committedRecords(w *brokertest.Cluster, topic string) (records []*kgo.Record) {
-	// A partition that joins late waits for the fetch in flight, so that must end before the poll does.
-	consumer := w.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(500*time.Millisecond))
-	defer consumer.Close()
-	for {
-		ctx, cancel := context.WithTimeout(w.Context(), 3*time.Second)
-		polled := consumer.PollFetches(ctx).Records()
-		cancel()
-		if len(polled) == 0 {
-			return records
-		}
-		records = append(records, polled...)
-	}
-}
-
 // fillAtRandom writes transactions to the three partitions of t, and aborts some. The first header of
 // a record is its partition.
 func fillAtRandom(w *brokertest.Cluster, random *rand.Rand) {
@@ -106,7 +90,7 @@ func copyWithInterruptions(w *brokertest.Cluster, seed uint64) {
 	describe := func(r *kgo.Record) string {
 		return fmt.Sprintf("%#v %#v %#v %d", r.Key, r.Value, r.Headers, r.Timestamp.UnixMilli())
 	}
-	for _, r := range committedRecords(w, "t") {
+	for _, r := range w.CommittedRecords("t") {
 		route := [2]int{int(r.Partition), int(r.Partition)}
 		if r.Key != nil && !job.KeepPartition {
 			route[1] = kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(r, partitions)
@@ -153,7 +137,7 @@ func copyWithInterruptions(w *brokertest.Cluster, seed uint64) {
 	w.Log(runs, "runs")
 
 	got := map[[2]int][]string{}
-	for _, r := range committedRecords(w, "u") {
+	for _, r := range w.CommittedRecords("u") {
 		route := [2]int{int(r.Headers[0].Value[0]), int(r.Partition)}
 		got[route] = append(got[route], describe(r))
 	}
@@ -165,7 +149,7 @@ func TestCopyReportsWhatItCannotCopy(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", 1)
 		w.Send("t", "a:1", "b:2")
-		open := begin(w, "open")
+		open := w.Begin("open", "t")
 		job, state := copyJob(w)
 		w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 1}}}))
 		w.Equal(errors.Is(job.Run(w.Context(), state), replay.ErrOpenTransaction), "true")
@@ -209,7 +193,7 @@ func TestCopyKeepsAnyTimestamp(t *testing.T) {
 			w.Must(err)
 			w.Equal([]int64{listed["u"][0].Offset, listed["u"][0].Timestamp}, fmt.Sprint([]int64{int64(i), ms}))
 		}
-		for i, r := range committedRecords(w, "u")[:3] {
+		for i, r := range w.CommittedRecords("u")[:3] {
 			client.RepairTimestamp(r)
 			w.Equal(r.Timestamp.UnixMilli(), fmt.Sprint(timestamps[i]))
 		}

@@ -84,23 +84,6 @@ func TestACLs(t *testing.T) {
 	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
 }
 
-// deny takes rights away from the cluster's client, and leaves it all others.
-func deny(w *brokertest.Cluster, rights ...*kadm.ACLBuilder) {
-	const user = "User:ANONYMOUS"
-	all := []*kadm.ACLBuilder{kadm.NewACLs().Topics("*").Groups("*").Clusters().Allow(user).Operations(kadm.OpAll)}
-	for _, right := range rights {
-		all = append(all, right.Deny(user))
-	}
-	for _, acls := range all {
-		results, err := w.Admin.CreateACLs(w.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral))
-		w.Must(err)
-		w.Must(results[0].Err)
-	}
-	w.Pass(time.Second)
-}
-
-var withAuthorizer = []string{"authorizer.class.name=" + config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true"}
-
 func TestDelete_KeepsTheTopicsOfHiddenGroups(t *testing.T) {
 	group := func(op kadm.ACLOperation) *kadm.ACLBuilder { return kadm.NewACLs().Groups("other").Operations(op) }
 	cluster := func() *kadm.ACLBuilder { return kadm.NewACLs().Clusters().Operations(kadm.OpDescribe) }
@@ -127,12 +110,12 @@ func TestDelete_KeepsTheTopicsOfHiddenGroups(t *testing.T) {
 			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 				w.CreateQueue(queue.Spec{Name: "q"})
 				c.other(w)
-				deny(w, c.denied...)
+				w.Deny(c.denied...)
 				// A new client has to look for the other group's coordinator, which ACLs refuse too.
 				d, err := queue.NewClient(w.Client()).Delete(w.Context(), "q")
 				w.Must(err)
 				w.Equal(fmt.Sprint(d.Deleted, d.Kept), c.want)
-			}, withAuthorizer...)
+			}, brokertest.WithAuthorizer...)
 		})
 	}
 }
@@ -143,10 +126,10 @@ func TestPurgeDead_KeepsTheRecordsOfAHiddenGroup(t *testing.T) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("dlq.q", "letter")
 		w.Must(w.Admin.CommitAllOffsets(ctx, "audit", kadm.Offsets{"dlq.q": {0: {Topic: "dlq.q", LeaderEpoch: -1}}}))
-		deny(w, kadm.NewACLs().Groups("audit").Operations(kadm.OpAll))
+		w.Deny(kadm.NewACLs().Groups("audit").Operations(kadm.OpAll))
 		w.Must(w.Queues.PurgeDead(ctx, "q"))
 		starts, err := w.Admin.ListStartOffsets(ctx, "dlq.q")
 		w.Must(err)
 		w.Equal(starts["dlq.q"][0].Offset, "0")
-	}, withAuthorizer...)
+	}, brokertest.WithAuthorizer...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"sluice/internal/addon/queue"
 	"sluice/internal/brokertest"
+	"sluice/internal/client"
 )
 
 func wantError(w *brokertest.Cluster, want error) func(any, error) {
@@ -122,5 +124,28 @@ func TestPurge_DoesNotCountWhatAnOpenTransactionHolds(t *testing.T) {
 		w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "q"}).FirstErr())
 		w.Equal(fmt.Sprint(w.Queues.Purge(w.Context(), "q")), "1 <nil>")
 		w.Counts("q", "uncommitted=1")
+	})
+}
+
+func TestList_OfManyQueuesEqualsTheirDescriptions(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		killAll(w, kgo.NoCompression(), []byte("first"), []byte("second"))
+		for i := range client.Many {
+			name := fmt.Sprint("q", i)
+			w.CreateQueue(queue.Spec{Name: name, Partitions: 1, NoDeadLetters: i%2 == 0})
+			w.Send(name, slices.Repeat([]string{"job"}, i+1)...)
+		}
+		w.Pass(time.Minute)
+		listed, err := w.Queues.List(w.Context())
+		w.Must(err)
+		w.Equal(len(listed), fmt.Sprint(client.Many+1))
+		w.Equal(listed[0].Dead, "2")
+		for _, d := range listed {
+			alone, err := w.Queues.Describe(w.Context(), d.Name)
+			w.Must(err)
+			alone.OldestAgeMs, alone.Partitions[0].OldestAgeMs = d.OldestAgeMs, d.Partitions[0].OldestAgeMs
+			w.Equal(fmt.Sprintf("%+v", d), fmt.Sprintf("%+v", alone))
+		}
 	})
 }

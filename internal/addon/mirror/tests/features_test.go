@@ -280,3 +280,17 @@ func TestMirror_FullDisk(t *testing.T) {
 		l.Equal(len(storedBatches(l.Cluster, "t", 0)), fmt.Sprint(51-m.Partitions[0].End))
 	}, func(_, destination *broker.Config) { destination.Overrides["sluice.ephemeral.max.bytes"] = "20000000" })
 }
+
+func TestFirstBatch_ALiveProducerContinuesAfterAMirror(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		before, after := brokertest.NewSequencer(l.source), brokertest.NewSequencer(l.Cluster)
+		after.ID = before.ID
+		before.SendSequence(1, 0, nil)
+		l.create("t")
+		l.awaitCopy("t")
+		l.stop(mirror.Stop)
+		after.SendSequence(1, 1, nil)
+		after.SendSequence(1, 2, nil)
+	})
+}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestElasticMQ_QueuesAreDeclared(t *testing.T) {
-	config := broker.Config{SQS: "localhost:9324", Init: "../../../internal/addon/sqs/elasticmq/testdata/elasticmq.conf", Environment: []string{"ORDERS_DELAY=0s"}}
+	config := broker.Config{SQS: "localhost:9324", Init: "../elasticmq/testdata/elasticmq.conf", Environment: []string{"ORDERS_DELAY=0s"}}
 	brokertest.RunWith(t, 1, config, func(w *brokertest.Cluster) {
 		c := sqsClientOf(w, 1)
 		c.Equal(len(c.do("ListQueues", "", nil).QueueURLs), "5")

@@ -3,6 +3,8 @@ package tests
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"sluice/broker"
 )
 
@@ -18,5 +20,15 @@ func TestOverviewReportsFailingDeadLetters(t *testing.T) {
 		c.expect(0, enable+`"true"}`, 200)
 		pass(15)
 		c.expect(0, "GET overview", 200, `"problems":[]`)
+	})
+}
+
+func TestRefusedRecords_WithoutAcksAreInTheConsole(t *testing.T) {
+	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
+		c.CreateTopic("profiles", 1, "cleanup.policy=compact")
+		producer := c.Client(kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "profiles"}).FirstErr())
+		pass(1)
+		c.expect(0, "GET overview", 200, `"code":"records-refused"`, "profiles", "without a key; cleanup.policy decides; with acks=0")
 	})
 }

@@ -28,7 +28,7 @@ func TestFreePort_IsKeptAcrossARestart(t *testing.T) {
 
 // The open listener beside the one that requires certificates must not open the endpoint.
 func TestClientCertificates(t *testing.T) {
-	const keys = "../../ssl/testdata/"
+	const keys = "../../../../broker/ssl/testdata/"
 	s := brokertest.Start(t, 1, broker.Config{SQS: "localhost:0", Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT", "controller.listener.names": "CONTROLLER",

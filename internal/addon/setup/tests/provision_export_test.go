@@ -312,7 +312,7 @@ func TestSeeds_UseTheContextOfTheirTopic(t *testing.T) {
   topics: [{name: t, configs: {confluent.schema.validation.context.name: .c}, values: [1]}]}`)
 		registered, err := w.registry.Version(w.Context(), ":.c:t-value", 1)
 		w.Must(err)
-		w.Equal(committedRecords(w.Cluster, "t")[0].Value, fmt.Sprint([]byte{0, 0, 0, 0, byte(registered.ID), 2}))
+		w.Equal(w.CommittedRecords("t")[0].Value, fmt.Sprint([]byte{0, 0, 0, 0, byte(registered.ID), 2}))
 	})
 }
 
@@ -354,11 +354,11 @@ func TestExport_NamesHiddenTopics(t *testing.T) {
 		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 			w.CreateTopic("open", 1)
 			w.CreateTopic("secret", 1)
-			deny(w, denied...)
+			w.Deny(denied...)
 			f, omitted, err := provision.Cluster{Kafka: w.Kafka, Timeout: time.Minute}.Export(w.Context())
 			w.Must(err)
 			w.Equal(len(f.Topics), "1")
 			w.Contains(fmt.Sprint(omitted), want)
-		}, withAuthorizer...)
+		}, brokertest.WithAuthorizer...)
 	}
 }

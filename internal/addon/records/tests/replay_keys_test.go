@@ -51,13 +51,13 @@ func TestCopyOfAGrownAndCompactedTopic(t *testing.T) {
 				w.AddPartitions("t", 3)
 				updateKeys(w, random, keys)
 				w.Pass(time.Minute)
-				source := committedRecords(w, "t")
+				source := w.CommittedRecords("t")
 				w.Equal(len(source) < 120, "true") // of the 120 that were committed
 
 				job, state := copyJob(w)
 				w.Must(job.Run(w.Context(), state))
 				want := byPartition(source)
-				w.Equal(byPartition(committedRecords(w, "u")), fmt.Sprint(want))
+				w.Equal(byPartition(w.CommittedRecords("u")), fmt.Sprint(want))
 
 				job.Target.Name = "last"
 				state, err := replay.Plan(w.Context(), job.Source, nil, offsets.BeforeEnd(3), offsets.End)
@@ -66,7 +66,7 @@ func TestCopyOfAGrownAndCompactedTopic(t *testing.T) {
 				for p, list := range want {
 					want[p] = list[max(len(list)-3, 0):]
 				}
-				w.Equal(byPartition(committedRecords(w, "last")), fmt.Sprint(want))
+				w.Equal(byPartition(w.CommittedRecords("last")), fmt.Sprint(want))
 			})
 		})
 	}
@@ -89,7 +89,7 @@ func TestACopyThatCompactionOvertakesMissesNoKeySilently(t *testing.T) {
 
 		job.Max = 0
 		w.Must(job.Run(w.Context(), state))
-		w.Equal(byPartition(committedRecords(w, "u")), fmt.Sprint(byPartition(committedRecords(w, "t"))))
+		w.Equal(byPartition(w.CommittedRecords("u")), fmt.Sprint(byPartition(w.CommittedRecords("t"))))
 		w.Send("t", "e:1")
 		w.Must(job.Run(w.Context(), state))
 		w.Equal(state.Copied, "4") // a finished copy stays finished
@@ -128,7 +128,7 @@ func TestAnOpenTransactionIsReportedAndNotCounted(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", 1)
 		w.Send("t", "a:1", "b:2")
-		begin(w, "open")
+		w.Begin("open", "t")
 		job, state := copyJob(w)
 		for view, want := range map[offsets.View]string{offsets.Decided: "{1 3}", offsets.Committed: "{1 2}", offsets.Uncommitted: "{2 3}"} {
 			ranges, err := offsets.Span{From: offsets.BeforeEnd(1), View: view}.Resolve(w.Context(), w.Kafka, offsets.Selection{"t": nil})

@@ -164,7 +164,7 @@ func TestAccess_WebPagesAreRefused(t *testing.T) {
 
 // The open listener beside the one that requires certificates must not open the registry.
 func TestAccess_ClientCertificates(t *testing.T) {
-	const keys = "../../ssl/testdata/"
+	const keys = "../../../../broker/ssl/testdata/"
 	w := brokertest.Start(t, 1, broker.Config{SchemaRegistry: "localhost:0", Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT", "controller.listener.names": "CONTROLLER",

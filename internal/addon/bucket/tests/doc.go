@@ -1,0 +1,2 @@
+// Package tests tests backups and restores on clusters from internal/brokertest.
+package tests

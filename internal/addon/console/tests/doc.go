@@ -1,0 +1,2 @@
+// Package tests tests the console on clusters from internal/brokertest.
+package tests

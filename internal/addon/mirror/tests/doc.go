@@ -1,0 +1,2 @@
+// Package tests tests mirrors on clusters from internal/brokertest.
+package tests
