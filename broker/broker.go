@@ -1,6 +1,9 @@
 // Package broker runs Sluice inside a Go program. Start runs one node and StartCluster runs
 // several; `sluice serve` uses the same calls. The methods of Broker and Cluster are safe for
 // concurrent use.
+//
+// To follow a request, begin with server/read.go, which reads it, and api/table.go, which names its
+// handler, such as api/00_produce.go. docs/develop/architecture.md has the map.
 package broker
 
 import (

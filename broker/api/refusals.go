@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/broker/refusal"
+	"sluice/internal/contract/report"
 	"sluice/protocol/frame"
 	"sluice/replication/partition"
 )
@@ -42,12 +42,12 @@ func isOwnClientID(id string) bool {
 
 // reportRefusedRecords reports one partition of a Produce request.
 func (p *produceCall) reportRefusedRecords(topic string, err error) {
-	p.context.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Topic: topic, Err: err, Unanswered: p.request.Acks == 0})
+	p.context.reportRefusal(refusal.Event{Kind: report.RefusedRecords, Topic: topic, Err: err, Unanswered: p.request.Acks == 0})
 }
 
 // reportRefusedProducer reports a producer that gets no ID, and so never sends its records.
 func (c *Context) reportRefusedProducer(err error) {
-	c.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Err: err})
+	c.reportRefusal(refusal.Event{Kind: report.RefusedRecords, Err: err})
 }
 
 // longPause is the clients' default request timeout. A shorter pause is a quota's ordinary effect.
@@ -57,7 +57,7 @@ const longPause = 30 * time.Second
 func (c *Context) reportLongPause(pause time.Duration) {
 	if pause >= longPause {
 		reason := fmt.Sprintf("its quota has paused the producer for %v, in which its records may time out", pause.Round(time.Second))
-		c.reportRefusal(refusal.Event{Kind: health.RefusedRecords, Err: &messageError{kerr.ThrottlingQuotaExceeded, reason}})
+		c.reportRefusal(refusal.Event{Kind: report.RefusedRecords, Err: &messageError{kerr.ThrottlingQuotaExceeded, reason}})
 	}
 }
 
@@ -78,7 +78,7 @@ func (m *metadataBuilder) reportRefusedTopic(request *kmsg.MetadataRequest, topi
 	if code == kerr.UnknownTopicOrPartition.Code && allowsCreation(request) {
 		err = refusal.NotCreated{Enabled: m.autoCreate}
 	}
-	m.context.reportRefusal(refusal.Event{Kind: health.RefusedTopic, Topic: topic, Err: err})
+	m.context.reportRefusal(refusal.Event{Kind: report.RefusedTopic, Topic: topic, Err: err})
 }
 
 // reportRefusedOffsets reports the errors of a commit. An automatic or asynchronous one has no caller
@@ -89,7 +89,7 @@ func (c *Context) reportRefusedOffsets(group string, response *kmsg.OffsetCommit
 		for j := range t.Partitions {
 			if code := t.Partitions[j].ErrorCode; code != 0 {
 				topic := c.handlers.topicLabel(t.Topic, t.TopicID)
-				c.reportRefusal(refusal.Event{Kind: health.RefusedOffsets, Topic: topic, Group: group, Err: kerr.ErrorForCode(code)})
+				c.reportRefusal(refusal.Event{Kind: report.RefusedOffsets, Topic: topic, Group: group, Err: kerr.ErrorForCode(code)})
 			}
 		}
 	}
@@ -102,7 +102,7 @@ func (c *Context) reportRefusedTxnOffsets(group string, response *kmsg.TxnOffset
 		for j := range t.Partitions {
 			if code := t.Partitions[j].ErrorCode; code != 0 {
 				topic := c.handlers.topicLabel(t.Topic, t.TopicID)
-				c.reportRefusal(refusal.Event{Kind: health.RefusedOffsets, Topic: topic, Group: group, Err: kerr.ErrorForCode(code)})
+				c.reportRefusal(refusal.Event{Kind: report.RefusedOffsets, Topic: topic, Group: group, Err: kerr.ErrorForCode(code)})
 			}
 		}
 	}
@@ -111,7 +111,7 @@ func (c *Context) reportRefusedTxnOffsets(group string, response *kmsg.TxnOffset
 // reportUnreadable reports a request that is malformed or of an unsupported version. Its client sees
 // only that the connection closes.
 func (c *Context) reportUnreadable(reason string) {
-	c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.InvalidRequest, reason}})
+	c.reportRefusal(refusal.Event{Kind: report.RefusedRequest, Err: &messageError{kerr.InvalidRequest, reason}})
 }
 
 // reportHangup reports a close that nothing else has explained, and returns its reason. The client
@@ -122,7 +122,7 @@ func (c *Context) reportHangup(r Reply) (reason string) {
 		return reason
 	}
 	if !c.reported.Load() && c.injection == nil && !c.isOwnClient() {
-		c.reportRefusal(refusal.Event{Kind: health.RefusedRequest, Err: &messageError{kerr.NetworkException, reason}})
+		c.reportRefusal(refusal.Event{Kind: report.RefusedRequest, Err: &messageError{kerr.NetworkException, reason}})
 	}
 	return reason
 }
@@ -130,7 +130,7 @@ func (c *Context) reportHangup(r Reply) (reason string) {
 // reportRefusedLogin reports a failed login, which librdkafka retries until its records time out.
 func (c *Context) reportRefusedLogin(err *kerr.Error) {
 	if !c.isOwnClient() {
-		c.reportRefusal(refusal.Event{Kind: health.RefusedLogin, Err: err})
+		c.reportRefusal(refusal.Event{Kind: report.RefusedLogin, Err: err})
 	}
 }
 
@@ -148,7 +148,7 @@ func (h *Handlers) Dropped(remote net.Addr, principalName, clientID string, reas
 }
 
 func (h *Handlers) reportClosed(remote net.Addr, principalName, clientID string, err error) {
-	e := refusal.Event{Kind: health.RefusedRequest, ClientID: clientID, Host: hostAddress(remote).String(), Err: err}
+	e := refusal.Event{Kind: report.RefusedRequest, ClientID: clientID, Host: hostAddress(remote).String(), Err: err}
 	if principalName != Anonymous.Name {
 		e.User = principalName
 	}
@@ -157,14 +157,14 @@ func (h *Handlers) reportClosed(remote net.Addr, principalName, clientID string,
 
 // Rejected implements server.RejectionWatcher.
 func (h *Handlers) Rejected(remote net.Addr, why server.Rejection) {
-	h.Refusals.Note(refusal.Event{Kind: health.RefusedConnection, Host: hostAddress(remote).String(), Err: refusal.Rejected{Why: why}})
+	h.Refusals.Note(refusal.Event{Kind: report.RefusedConnection, Host: hostAddress(remote).String(), Err: refusal.Rejected{Why: why}})
 }
 
 // reportRefusedAcks reports the errors of acknowledgements, which a consumer sees only in a callback.
 func (c *Context) reportRefusedAcks(group string, parts *shareParts) {
 	for id, p := range parts.byID {
 		if p.ackErr != nil && p.hadAcks {
-			c.reportRefusal(refusal.Event{Kind: health.RefusedAcknowledgements, Topic: c.handlers.topicName(id.Topic), Group: group, Err: p.ackErr})
+			c.reportRefusal(refusal.Event{Kind: report.RefusedAcknowledgements, Topic: c.handlers.topicName(id.Topic), Group: group, Err: p.ackErr})
 		}
 	}
 }

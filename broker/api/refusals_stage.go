@@ -7,14 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/broker/refusal"
 	"sluice/internal/client"
+	"sluice/internal/contract/report"
 )
 
 // unattended describes a request that a client sends in the background, where no caller sees its errors.
 type unattended struct {
-	kind  health.RefusalKind // empty for any other request
+	kind  report.RefusalKind // empty for any other request
 	group string             // empty if the request names none, or several
 }
 
@@ -22,44 +22,44 @@ type unattended struct {
 func unattendedOf(request kmsg.Request) unattended {
 	switch r := request.(type) {
 	case *kmsg.ProduceRequest, *kmsg.InitProducerIDRequest, *kmsg.AddPartitionsToTxnRequest, *kmsg.EndTxnRequest:
-		return unattended{kind: health.RefusedRecords}
+		return unattended{kind: report.RefusedRecords}
 	case *kmsg.FetchRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest:
-		return unattended{kind: health.RefusedFetch}
+		return unattended{kind: report.RefusedFetch}
 	case *kmsg.ShareFetchRequest:
-		return unattended{health.RefusedFetch, client.Text(r.GroupID)}
+		return unattended{report.RefusedFetch, client.Text(r.GroupID)}
 	case *kmsg.ShareAcknowledgeRequest:
-		return unattended{health.RefusedAcknowledgements, client.Text(r.GroupID)}
+		return unattended{report.RefusedAcknowledgements, client.Text(r.GroupID)}
 	case *kmsg.OffsetCommitRequest:
-		return unattended{health.RefusedOffsets, r.Group}
+		return unattended{report.RefusedOffsets, r.Group}
 	case *kmsg.AddOffsetsToTxnRequest:
-		return unattended{health.RefusedOffsets, r.Group}
+		return unattended{report.RefusedOffsets, r.Group}
 	case *kmsg.TxnOffsetCommitRequest:
-		return unattended{health.RefusedOffsets, r.Group}
+		return unattended{report.RefusedOffsets, r.Group}
 	case *kmsg.JoinGroupRequest:
-		return unattended{health.RefusedGroup, r.Group}
+		return unattended{report.RefusedGroup, r.Group}
 	case *kmsg.SyncGroupRequest:
-		return unattended{health.RefusedGroup, r.Group}
+		return unattended{report.RefusedGroup, r.Group}
 	case *kmsg.HeartbeatRequest:
-		return unattended{health.RefusedGroup, r.Group}
+		return unattended{report.RefusedGroup, r.Group}
 	case *kmsg.ConsumerGroupHeartbeatRequest:
-		return unattended{health.RefusedGroup, r.Group}
+		return unattended{report.RefusedGroup, r.Group}
 	case *kmsg.ShareGroupHeartbeatRequest:
-		return unattended{health.RefusedGroup, r.GroupID}
+		return unattended{report.RefusedGroup, r.GroupID}
 	case *kmsg.StreamsGroupHeartbeatRequest:
-		return unattended{health.RefusedGroup, r.Group}
+		return unattended{report.RefusedGroup, r.Group}
 	case *kmsg.OffsetFetchRequest:
 		if len(r.Groups) == 1 {
-			return unattended{health.RefusedGroup, r.Groups[0].Group}
+			return unattended{report.RefusedGroup, r.Groups[0].Group}
 		}
-		return unattended{health.RefusedGroup, r.Group}
+		return unattended{report.RefusedGroup, r.Group}
 	case *kmsg.FindCoordinatorRequest:
 		switch {
 		case r.CoordinatorType == coordinatorOfTransaction:
-			return unattended{kind: health.RefusedRecords}
+			return unattended{kind: report.RefusedRecords}
 		case len(r.CoordinatorKeys) == 1:
-			return unattended{health.RefusedGroup, r.CoordinatorKeys[0]}
+			return unattended{report.RefusedGroup, r.CoordinatorKeys[0]}
 		}
-		return unattended{health.RefusedGroup, r.CoordinatorKey}
+		return unattended{report.RefusedGroup, r.CoordinatorKey}
 	}
 	return unattended{}
 }

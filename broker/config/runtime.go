@@ -52,7 +52,7 @@ const (
 	QueueFailuresKey = "sluice.queue.failures"
 	// OversizeOperationsKey lists, as JSON, each coordinator's latest operation that was too large to store.
 	OversizeOperationsKey = "sluice.coordinator.oversize.operations"
-	// RefusalsKey is the JSON of this broker's health.Refusals.
+	// RefusalsKey is the JSON of this broker's report.Refusals.
 	RefusalsKey = "sluice.refusals"
 	// ScrubReportKey is the JSON of this broker's health.ScrubReport.
 	ScrubReportKey = "sluice.scrub.report"

@@ -19,6 +19,25 @@ func layerOf(name string) int {
 	return slices.IndexFunc(layers, func(l layer) bool { return matches(l.packages, name) })
 }
 
+// addonOf returns the add-on to which a package belongs, or "".
+func addonOf(name string) string {
+	rest, isAddon := strings.CutPrefix(strings.TrimPrefix(name, module+"/"), "internal/addon/")
+	if !isAddon {
+		return ""
+	}
+	addon, _, _ := strings.Cut(rest, "/")
+	return addon
+}
+
+func mayImportAddon(from, addon string) bool {
+	for pattern, addons := range addonImports {
+		if matches([]string{pattern}, from) && slices.Contains(addons, addon) {
+			return true
+		}
+	}
+	return addonOf(from) == addon || layerOf(from) <= layerOf("broker")
+}
+
 // refusal returns why a package may not import a path, or "".
 func refusal(from, path string) string {
 	to, ours := strings.CutPrefix(path, module+"/")
@@ -29,6 +48,9 @@ func refusal(from, path string) string {
 	}
 	if ours && layerOf(to) < layerOf(from) {
 		return "the layer " + layers[layerOf(to)].name + " is above the layer " + layers[layerOf(from)].name
+	}
+	if addon := addonOf(to); addon != "" && !mayImportAddon(from, addon) {
+		return "addonImports does not give it the add-on " + addon
 	}
 	if host, _, _ := strings.Cut(path, "/"); !strings.Contains(host, ".") || matches(commonModules, path) {
 		return ""
@@ -62,6 +84,9 @@ func TestImports_Refused(t *testing.T) {
 		"replication/replica":        "sluice/internal/addon/bucket/layout",
 		"internal/addon/bucket/tier": "sluice/internal/broker/node",
 		"cmd/sluice":                 "sluice/internal/brokertest",
+		"broker/coordinator":         "sluice/internal/addon/queue",
+		"internal/addon/registry":    "sluice/internal/addon/sqs",
+		"internal/broker/share":      "sluice/broker",
 		"storage/partlog":            "net/http",
 		"broker/config":              "github.com/minio/minio-go/v7",
 		"broker":                     "example.com/unknown",
@@ -82,6 +107,21 @@ func TestRules(t *testing.T) {
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(packages, func(p goPackage) bool { return matches([]string{pattern}, p.name()) }) {
 			t.Errorf("internal/lint/rules.go names %s, which does not exist", pattern)
+		}
+	}
+}
+
+// An entry that is no longer used would let its import come back unnoticed.
+func TestAddonImports_AreUsed(t *testing.T) {
+	packages := listPackages(t)
+	for pattern, addons := range addonImports {
+		for _, addon := range addons {
+			uses := func(p goPackage) bool {
+				return matches([]string{pattern}, p.name()) && slices.ContainsFunc(p.Imports, func(path string) bool { return addonOf(path) == addon })
+			}
+			if !slices.ContainsFunc(packages, uses) {
+				t.Errorf("%s does not import the add-on %s: remove that from internal/lint/rules.go", pattern, addon)
+			}
 		}
 	}
 }

@@ -37,6 +37,28 @@ var layers = []layer{
 	{"basics", []string{"internal/base/...", "internal/lint"}},
 }
 
+// addonImports gives the add-ons, which are the folders of internal/addon, that a package may import. The
+// layers down to "assembly" may import any, and an add-on its own packages.
+var addonImports = map[string][]string{
+	"internal/addon/bucket/...":   {"balancer", "registry"},
+	"internal/addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry"},
+	"internal/addon/doctor/...":   {"mirror"},
+	"internal/addon/mirror/...":   {"bucket", "registry"},
+	"internal/addon/records/...":  {"queue", "registry"},
+	"internal/addon/recovery/...": {"bucket", "doctor"},
+	"internal/addon/setup/...":    {"mirror", "queue", "records", "registry"},
+	"internal/addon/sqs/...":      {"queue", "setup"},
+
+	// The broker's own packages must import no further one. The released field Deps.SchemaValidator has
+	// a type of the registry, and the node creates the add-ons' services.
+	"broker/api":                      {"registry"},
+	"internal/broker/node":            {"balancer", "bucket", "console", "doctor", "mirror", "recovery", "registry", "setup", "sqs"},
+	"internal/broker/node/inspect":    {"bucket", "doctor"},
+	"internal/broker/node/lifecycle":  {"bucket"},
+	"internal/broker/node/listener":   {"doctor"},
+	"internal/broker/node/liveconfig": {"balancer", "bucket"},
+}
+
 // A ban forbids imports that the layers would allow.
 type ban struct {
 	from, to []string
@@ -53,6 +75,10 @@ var bans = []ban{
 	{
 		from: []string{"broker/api"}, to: []string{"internal/broker/node/...", "replication/replica", "replication/controller"},
 		why: "handlers use the interfaces of internal/broker/backend",
+	},
+	{
+		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"internal/broker/node/...", "broker/api"},
+		why: "those packages link add-ons",
 	},
 	{
 		from: []string{"storage/...", "protocol/..."}, to: []string{"net/..."},

@@ -16,6 +16,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
+	"sluice/internal/contract/report"
 )
 
 const refusalLine = "refused a client's request"
@@ -24,7 +25,7 @@ const refusalLine = "refused a client's request"
 func refusalFindings(c *brokertest.Cluster) []health.Finding {
 	b, err := health.ReadBroker(c.Context(), c.Kafka.Broker(1), 1, health.Reading{Configs: true})
 	c.Must(err)
-	return health.Check(health.Cluster{HasController: true, Brokers: []health.Broker{{ID: 1, Configs: map[string]string{health.RefusalsConfig: b.Configs[health.RefusalsConfig]}}}})
+	return health.Check(health.Cluster{HasController: true, Brokers: []health.Broker{{ID: 1, Configs: map[string]string{report.RefusalsConfig: b.Configs[report.RefusalsConfig]}}}})
 }
 
 func TestRefusedRecords_NameTheDecidingConfig(t *testing.T) {

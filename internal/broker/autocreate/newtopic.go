@@ -9,7 +9,6 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -72,7 +71,7 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		set("min.insync.replicas", strconv.Itoa(b.ShareCoordinatorStateTopicMinISR))
 		set("segment.bytes", strconv.Itoa(b.ShareCoordinatorStateTopicSegmentBytes))
 		set("retention.ms", "-1")
-	case name == catalog.Topic:
+	case name == owntopic.Catalog:
 		remote := b.Remote()
 		t.NumPartitions = remote.MetadataPartitions
 		t.ReplicationFactor = cmp.Or(remote.MetadataReplicationFactor, b.OffsetsTopicReplicationFactor)

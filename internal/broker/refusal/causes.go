@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/server"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/report"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/producer"
@@ -34,7 +34,7 @@ const (
 )
 
 // causeOf explains err, which has the Kafka error code.
-func causeOf(kind health.RefusalKind, code int16, err error) cause {
+func causeOf(kind report.RefusalKind, code int16, err error) cause {
 	if invalid, ok := errors.AsType[*record.Invalid](err); ok {
 		return causeOfInvalid(invalid)
 	}
@@ -84,7 +84,7 @@ func (n NotCreated) cause() cause {
 	if n.Enabled {
 		return cause{reason: "the topic does not exist, and the broker has not created it", change: "run `sluice topic create`, which creates it or says why not", retried: true}
 	}
-	c := causeOfCode(health.RefusedTopic, kerr.UnknownTopicOrPartition)
+	c := causeOfCode(report.RefusedTopic, kerr.UnknownTopicOrPartition)
 	c.setting = "auto.create.topics.enable"
 	return c
 }
@@ -160,7 +160,7 @@ func causeOfInvalid(invalid *record.Invalid) cause {
 }
 
 // causeOfCode is the table of the errors that need no more than their code.
-func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
+func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 	switch code {
 	case kerr.SaslAuthenticationFailed:
 		return cause{
@@ -184,7 +184,7 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the topic's name is invalid, or that of an internal topic", change: "correct the name in the client"}
 
 	case kerr.MessageTooLarge:
-		if kind == health.RefusedRequest {
+		if kind == report.RefusedRequest {
 			return cause{reason: "the request is too large", setting: "socket.request.max.bytes", change: "lower max.request.size in the client, or raise that config of the broker"}
 		}
 		return cause{reason: "the batch is too large", setting: "max.message.bytes", change: "send smaller records, or raise that config of the topic"}
@@ -243,7 +243,7 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the offset's metadata is too long", setting: "offset.metadata.max.bytes", change: "commit less metadata, or raise that config of the broker"}
 	case kerr.UnknownMemberID:
 		// A consumer joins again, but does not repeat a commit.
-		return cause{reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", change: checkTimeout, retried: kind == health.RefusedGroup}
+		return cause{reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", change: checkTimeout, retried: kind == report.RefusedGroup}
 	case kerr.FencedInstanceID, kerr.UnreleasedInstanceID:
 		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value"}
 	case kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.FencedMemberEpoch:
@@ -263,11 +263,11 @@ func causeOfCode(kind health.RefusalKind, code *kerr.Error) cause {
 	return c
 }
 
-func topicRight(kind health.RefusalKind) string {
+func topicRight(kind report.RefusalKind) string {
 	switch kind {
-	case health.RefusedRecords:
+	case report.RefusedRecords:
 		return "WRITE"
-	case health.RefusedTopic:
+	case report.RefusedTopic:
 		return "DESCRIBE or CREATE"
 	}
 	return "READ"

@@ -9,16 +9,16 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/server"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/base/clock"
+	"sluice/internal/contract/report"
 )
 
 func TestLogins_DisplaceNoOtherRefusal(t *testing.T) {
 	core, lines := observer.New(zap.WarnLevel)
 	l := NewLog(zap.New(core), clock.System())
-	l.Note(Event{Kind: health.RefusedOffsets, ClientID: "app", Err: kerr.OffsetMetadataTooLarge})
+	l.Note(Event{Kind: report.RefusedOffsets, ClientID: "app", Err: kerr.OffsetMetadataTooLarge})
 	for i := range 2 * maxKept {
-		l.Note(Event{Kind: health.RefusedLogin, ClientID: fmt.Sprint(i), Err: kerr.SaslAuthenticationFailed})
+		l.Note(Event{Kind: report.RefusedLogin, ClientID: fmt.Sprint(i), Err: kerr.SaslAuthenticationFailed})
 	}
 	if latest := l.Recent().Latest; len(latest) != maxReported || latest[0].ClientID != "app" || lines.Len() != 1 {
 		t.Errorf("got %d lines and %v", lines.Len(), latest)
@@ -28,7 +28,7 @@ func TestLogins_DisplaceNoOtherRefusal(t *testing.T) {
 func TestThrottledConnections_CountOnlyIfTheyPersist(t *testing.T) {
 	l := NewLog(zap.NewNop(), clock.System())
 	for _, why := range []server.Rejection{server.RejectedForCount, server.RejectedForRate} {
-		l.Note(Event{Kind: health.RefusedConnection, Err: Rejected{Why: why}})
+		l.Note(Event{Kind: report.RefusedConnection, Err: Rejected{Why: why}})
 	}
 	if latest := l.Recent().Latest; len(latest) != 1 || latest[0].Setting != "max.connections.per.ip" {
 		t.Errorf("got %v", latest)

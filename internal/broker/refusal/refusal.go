@@ -19,9 +19,9 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/metrics"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/backend"
+	"sluice/internal/contract/report"
 )
 
 const (
@@ -46,7 +46,7 @@ const (
 
 // Event is one refusal. Its strings may alias a request's buffer.
 type Event struct {
-	Kind                 health.RefusalKind
+	Kind                 report.RefusalKind
 	ClientID, User, Host string
 	Topic, Group         string // empty if the request has none
 	Err                  error
@@ -56,7 +56,7 @@ type Event struct {
 
 // key is what the occurrences of one refusal have in common.
 type key struct {
-	kind                         health.RefusalKind
+	kind                         report.RefusalKind
 	clientID, user, topic, group string
 	code                         int16
 	setting, change              string // two causes may have one code and one setting
@@ -65,7 +65,7 @@ type key struct {
 
 // kept is a refusal that counts. Its times are those of clock.Elapsed.
 type kept struct {
-	health.Refusal               // AgeMs is set only in a report
+	report.Refusal               // AgeMs is set only in a report
 	lastAt         time.Duration // of the latest occurrence
 	logAt          time.Duration // from when an occurrence is logged again
 }
@@ -106,20 +106,20 @@ func (l *Log) Note(e Event) {
 }
 
 // add counts an occurrence, and reports whether it is to be logged.
-func (l *Log) add(k key, host string, c cause) (_ health.Refusal, due bool) {
+func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed()
 	if c.retried && !k.unanswered && !l.persistsLocked(k, now) {
-		return health.Refusal{}, false
+		return report.Refusal{}, false
 	}
 	list := &l.recent
-	if k.kind == health.RefusedLogin {
+	if k.kind == report.RefusedLogin {
 		list = &l.logins
 	}
 	r, known := list.touch(k)
 	if !known || now-r.lastAt >= keepFor {
-		*r = kept{logAt: now, Refusal: health.Refusal{
+		*r = kept{logAt: now, Refusal: report.Refusal{
 			Kind: k.kind, ClientID: strings.Clone(k.clientID), User: strings.Clone(k.user), Topic: strings.Clone(k.topic), Group: strings.Clone(k.group),
 			Error: kerr.TypedErrorForCode(k.code).Message, Setting: c.setting, Change: c.change, Unanswered: k.unanswered,
 		}}
@@ -128,10 +128,10 @@ func (l *Log) add(k key, host string, c cause) (_ health.Refusal, due bool) {
 	r.Count++
 	r.lastAt = now
 	if k.code == kerr.SaslAuthenticationFailed.Code { // the audit log has a line with the cause
-		return health.Refusal{}, false
+		return report.Refusal{}, false
 	}
 	if now < r.logAt || !l.takeLineLocked(now) {
-		return health.Refusal{}, false
+		return report.Refusal{}, false
 	}
 	r.logAt = now + logInterval
 	return r.Refusal, true
@@ -160,13 +160,13 @@ func (l *Log) takeLineLocked(now time.Duration) bool {
 }
 
 // Recent returns the latest refusals, lost records first and logins last.
-func (l *Log) Recent() health.Refusals {
+func (l *Log) Recent() report.Refusals {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed()
-	var records, others []health.Refusal
+	var records, others []report.Refusal
 	for _, shown := range unexpired(&l.recent, now) {
-		if shown.Kind == health.RefusedRecords {
+		if shown.Kind == report.RefusedRecords {
 			records = append(records, shown)
 		} else {
 			others = append(others, shown)
@@ -174,11 +174,11 @@ func (l *Log) Recent() health.Refusals {
 	}
 	all := slices.Concat(records, others, unexpired(&l.logins, now))
 	n := min(len(all), maxReported)
-	return health.Refusals{Latest: all[:n], More: len(all) - n}
+	return report.Refusals{Latest: all[:n], More: len(all) - n}
 }
 
 // unexpired returns the refusals of a list that are still reported, newest first.
-func unexpired(list *lru[kept], now time.Duration) (all []health.Refusal) {
+func unexpired(list *lru[kept], now time.Duration) (all []report.Refusal) {
 	for r := range list.newestFirst {
 		if now-r.lastAt >= keepFor {
 			break
@@ -190,17 +190,17 @@ func unexpired(list *lru[kept], now time.Duration) (all []health.Refusal) {
 	return all
 }
 
-// Report returns the value of health.RefusalsConfig.
+// Report returns the value of report.RefusalsConfig.
 func (l *Log) Report() string {
-	report := l.Recent()
+	reported := l.Recent()
 	for {
-		text, _ := json.Marshal(report) // it has only strings and numbers
+		text, _ := json.Marshal(reported) // it has only strings and numbers
 		// A longer value would fail the whole request for configs.
 		if len(text) <= maxReportBytes {
 			return string(text)
 		}
-		report.Latest = report.Latest[:len(report.Latest)-1]
-		report.More++
+		reported.Latest = reported.Latest[:len(reported.Latest)-1]
+		reported.More++
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/metrics"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/base/clock"
+	"sluice/internal/contract/report"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -44,7 +44,7 @@ func (w *world) expect(t *testing.T, refusals, lines int) {
 }
 
 func records(client string, err error) Event {
-	return Event{Kind: health.RefusedRecords, ClientID: client, Topic: "t", Err: err}
+	return Event{Kind: report.RefusedRecords, ClientID: client, Topic: "t", Err: err}
 }
 
 func TestRefusal_IsLoggedOnceAMinuteAndExpires(t *testing.T) {
@@ -94,7 +94,7 @@ func TestFlood_IsBounded(t *testing.T) {
 	w.expect(t, 1, 1)
 	long := strings.Repeat("<\x1b\xff", 10_000)
 	for i := range 3 * maxKept {
-		w.Note(Event{Kind: health.RefusedOffsets, ClientID: fmt.Sprint(i, long), User: long, Topic: long, Group: long, Err: kerr.UnknownMemberID})
+		w.Note(Event{Kind: report.RefusedOffsets, ClientID: fmt.Sprint(i, long), User: long, Topic: long, Group: long, Err: kerr.UnknownMemberID})
 	}
 	w.expect(t, maxKept, maxLines)
 	if len(w.retried.byKey) != maxKept {
@@ -102,23 +102,23 @@ func TestFlood_IsBounded(t *testing.T) {
 	}
 	w.now += logInterval
 	w.Note(records("app", kerr.MessageTooLarge))
-	w.Note(Event{Kind: health.RefusedTopic, Err: kerr.InvalidTopicException})
+	w.Note(Event{Kind: report.RefusedTopic, Err: kerr.InvalidTopicException})
 	w.expect(t, maxKept, maxLines+2)
 
 	text := w.Report()
-	var report health.Refusals
-	if err := json.Unmarshal([]byte(text), &report); err != nil || len(text) > maxReportBytes || len(report.Latest)+report.More != maxKept {
-		t.Fatalf("a report of %d bytes with %d and %d refusals: %v", len(text), len(report.Latest), report.More, err)
+	var reported report.Refusals
+	if err := json.Unmarshal([]byte(text), &reported); err != nil || len(text) > maxReportBytes || len(reported.Latest)+reported.More != maxKept {
+		t.Fatalf("a report of %d bytes with %d and %d refusals: %v", len(text), len(reported.Latest), reported.More, err)
 	}
-	if report.Latest[0].ClientID != "app" || report.Latest[2].Group != strings.Repeat("<??", maxTextBytes/3) {
-		t.Errorf("got %+v", report.Latest[:3])
+	if reported.Latest[0].ClientID != "app" || reported.Latest[2].Group != strings.Repeat("<??", maxTextBytes/3) {
+		t.Errorf("got %+v", reported.Latest[:3])
 	}
 }
 
 func TestMetrics_HaveNoRepeatedSeries(t *testing.T) {
 	w := newWorld()
 	for _, user := range []string{"alice", "bob"} {
-		w.Note(Event{Kind: health.RefusedRecords, User: user, Err: kerr.MessageTooLarge})
+		w.Note(Event{Kind: report.RefusedRecords, User: user, Err: kerr.MessageTooLarge})
 	}
 	var got []string
 	for r, count := range w.Metrics {
@@ -133,7 +133,7 @@ func TestMetrics_HaveNoRepeatedSeries(t *testing.T) {
 func TestEveryError_IsExplained(t *testing.T) {
 	for code := int16(-1); code < 200; code++ {
 		if err := kerr.ErrorForCode(code); err != nil {
-			if c := causeOf(health.RefusedRecords, code, err); c.reason == "" || c.change == "" {
+			if c := causeOf(report.RefusedRecords, code, err); c.reason == "" || c.change == "" {
 				t.Errorf("%v: %+v", err, c)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/balance"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/report"
 )
 
 // check is a row of the table.
@@ -80,7 +81,7 @@ func checks() []check {
 		{configs: []string{NodeConfig}, run: checkProducers},
 		{configs: []string{NodeConfig}, run: checkSkippedConfigs},
 		{configs: []string{services}, run: checkServices},
-		{configs: []string{RefusalsConfig}, run: checkRefusals},
+		{configs: []string{report.RefusalsConfig}, run: checkRefusals},
 	}
 }
 

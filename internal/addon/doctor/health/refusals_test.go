@@ -4,24 +4,26 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+
+	"sluice/internal/contract/report"
 )
 
-func reporting(report Refusals) Broker {
-	text, _ := json.Marshal(report)
-	return Broker{Configs: map[string]string{RefusalsConfig: string(text)}}
+func reporting(reported report.Refusals) Broker {
+	text, _ := json.Marshal(reported)
+	return Broker{Configs: map[string]string{report.RefusalsConfig: string(text)}}
 }
 
 func TestRefusals_AreMergedAndLimited(t *testing.T) {
-	lost := Refusal{
-		Kind: RefusedRecords, ClientID: "app", User: "alice", Host: "127.0.0.1", Topic: "t", Error: "MESSAGE_TOO_LARGE",
+	lost := report.Refusal{
+		Kind: report.RefusedRecords, ClientID: "app", User: "alice", Host: "127.0.0.1", Topic: "t", Error: "MESSAGE_TOO_LARGE",
 		Reason: "too large", Setting: "max.message.bytes", Unanswered: true, Count: 1, AgeMs: 61_500,
 	}
-	busy := Refusals{More: 3}
+	busy := report.Refusals{More: 3}
 	for i := range maxRefusalFindings {
-		busy.Latest = append(busy.Latest, Refusal{Kind: RefusedOffsets, Group: fmt.Sprint(i), Count: 100})
+		busy.Latest = append(busy.Latest, report.Refusal{Kind: report.RefusedOffsets, Group: fmt.Sprint(i), Count: 100})
 	}
 	var got findings
-	one := reporting(Refusals{Latest: []Refusal{lost}})
+	one := reporting(report.Refusals{Latest: []report.Refusal{lost}})
 	checkRefusals(Cluster{Brokers: []Broker{reporting(busy), one, one, {}}}, &got)
 	if len(got) != maxRefusalFindings+1 {
 		t.Fatalf("got %v", got)

@@ -1,0 +1,45 @@
+// Package report defines what a broker reports about itself, and `sluice doctor` reads.
+package report
+
+// RefusalsConfig is the config in which a broker reports its Refusals, as JSON.
+const RefusalsConfig = "sluice.refusals"
+
+// RefusalKind says what a broker has refused.
+type RefusalKind string
+
+// The kinds. Each is also the first word of its finding's code.
+const (
+	RefusedRecords          RefusalKind = "records"          // Produce, or a producer's request for an ID or about its transaction
+	RefusedOffsets          RefusalKind = "offsets"          // OffsetCommit or TxnOffsetCommit
+	RefusedAcknowledgements RefusalKind = "acknowledgements" // of a share consumer
+	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client names
+	RefusedFetch            RefusalKind = "fetch"            // a consumer's request for records or for a partition's offsets
+	RefusedGroup            RefusalKind = "group"            // a consumer's request for its coordinator, its membership or its committed offsets
+	RefusedRequest          RefusalKind = "request"          // the broker has closed the connection, as it does for a request that is too large
+	RefusedLogin            RefusalKind = "login"            // by SASL or a certificate, or a request without one
+	RefusedConnection       RefusalKind = "connection"       // before its first request, so that the client has no ID
+)
+
+// Refusals is what a broker has recently refused. The fields of this file may be added to but not changed.
+type Refusals struct {
+	Latest []Refusal `json:"latest,omitempty"`
+	More   int       `json:"more,omitempty"` // left out of Latest
+}
+
+// Refusal sums up the requests of one client that failed for one reason.
+type Refusal struct {
+	Kind     RefusalKind `json:"kind"`
+	ClientID string      `json:"clientId"`
+	User     string      `json:"user,omitempty"` // empty without a login
+	Host     string      `json:"host,omitempty"`
+	Topic    string      `json:"topic,omitempty"`
+	Group    string      `json:"group,omitempty"`
+	Error    string      `json:"error"` // Kafka's name for the code
+	Reason   string      `json:"reason"`
+	Setting  string      `json:"setting,omitempty"` // the config or the ACL that decides
+	Change   string      `json:"change"`
+	// Unanswered means that the producer uses acks=0, and so was not told.
+	Unanswered bool  `json:"unanswered,omitempty"`
+	Count      int64 `json:"count"` // once for each partition of a request
+	AgeMs      int64 `json:"ageMs"` // of the last occurrence
+}
