@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/adminport"
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/base/retry"
 	"sluice/internal/client"
@@ -74,7 +75,7 @@ func clusterInfo(ctx context.Context, in *invocation) error {
 	if err != nil {
 		return err
 	}
-	if len(m.Brokers) == 0 || m.ControllerID < 0 { // a fenced broker lists itself if no other is alive
+	if len(connect.LiveBrokers(m.Brokers, m.ControllerID)) == 0 {
 		return errors.New("the cluster has no live broker")
 	}
 	return nil

@@ -85,7 +85,7 @@ but not serving.`,
 				}
 			}
 			d.Leaderless = leads[-1]
-			for _, b := range m.Brokers {
+			for _, b := range connect.LiveBrokers(m.Brokers, m.Controller) {
 				row := describedBroker{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: client.Text(b.Rack), Leads: leads[b.NodeID], Holds: holds[b.NodeID]}
 				if v, ok := versions[b.NodeID]; ok && v.Err == nil {
 					row.Release = connect.ReleaseOf(v.Raw())

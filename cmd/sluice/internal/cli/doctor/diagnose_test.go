@@ -250,7 +250,7 @@ func TestDoctor_Cluster(t *testing.T) {
 	}{
 		{"healthy", []member{self}, 1, []kmsg.MetadataResponseTopic{topic("t", 1, []int32{1}, []int32{1})}, nil},
 		{"no brokers", nil, 1, nil, []string{"no-brokers"}},
-		{"no controller", []member{self}, -1, nil, []string{"no-controller"}},
+		{"all brokers fenced", []member{self}, -1, nil, []string{"no-brokers", "no-controller"}},
 		{"wildcard", []member{{1, "0.0.0.0", port}}, 1, nil, []string{"advertised-wildcard"}},
 		{"port zero", []member{{1, host, 0}}, 1, nil, []string{"advertised-malformed"}},
 		{"two brokers with one address", []member{self, {2, host, port}}, 1, nil, []string{"advertised-other-broker", "advertised-twice"}},

@@ -116,7 +116,7 @@ func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 		return nil, err
 	}
 	a := &answer{clusterID: client.Text(m.ClusterID), controller: m.ControllerID, topics: m.Topics, racks: map[int32]string{}}
-	for _, b := range m.Brokers {
+	for _, b := range connect.LiveBrokers(m.Brokers, m.ControllerID) {
 		a.brokers = append(a.brokers, member{b.NodeID, b.Host, b.Port})
 		a.racks[b.NodeID] = client.Text(b.Rack)
 	}

@@ -104,9 +104,7 @@ func cub(ctx context.Context, in *invocation) error {
 	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
 		return untilAnswered(ctx, func(ctx context.Context) error {
 			metadata, err := c.Admin.BrokerMetadata(ctx)
-			if metadata.Controller < 0 {
-				metadata.Brokers = nil // a fenced broker lists itself if no other is alive
-			}
+			metadata.Brokers = connect.LiveBrokers(metadata.Brokers, metadata.Controller)
 			if err == nil && len(metadata.Brokers) < expected {
 				err = fmt.Errorf("expected %d brokers but found only %d", expected, len(metadata.Brokers))
 			}
@@ -132,7 +130,7 @@ func (in *invocation) printAPIVersions(ctx context.Context, c *connect.Client) e
 	if err != nil {
 		return err
 	}
-	for _, b := range metadata.Brokers {
+	for _, b := range connect.LiveBrokers(metadata.Brokers, metadata.Controller) {
 		in.printf("%s (id: %d rack: %s isFenced: false) -> %s\n", address(b), b.NodeID, orNull(b.Rack), formatVersions(versions[b.NodeID]))
 	}
 	return nil

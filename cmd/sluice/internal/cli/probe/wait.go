@@ -148,7 +148,7 @@ func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin, inSync
 	if err != nil {
 		return c.Explain(err)
 	}
-	if len(m.Brokers) == 0 {
+	if len(connect.LiveBrokers(m.Brokers, m.Controller)) == 0 {
 		return errors.New("the cluster has no broker yet")
 	}
 	if m.Controller < 0 {
