@@ -53,16 +53,20 @@ func TestAMissingFieldMatchesOnlyIfTheFilterSaysSo(t *testing.T) {
 		`(.value.x | fromdate) + 86400 < now`:                        false,
 		`(.value.x | fromdate) as $t | 60 + $t < now`:                false,
 		`.value.x * 2 + 1 < 5`:                                       false,
+		`(if true then .value.x * 2 else 9 end) + 1 < 5`:             false,
 		`.value.x % 2 != 0`:                                          false,
 		`.value.x | split(".") | length < 2`:                         false,
 		`.value.x | floor | tostring | contains("l")`:                false,
 		`(.value.x | ascii_downcase) == (.value.y | ascii_downcase)`: false,
 
-		`(.value.x | floor) == null`:                             true,
-		`((.value.x | floor) // 0) + 1 == 1`:                     true,
-		`.value.items[].n * 2 + 1 == 7`:                          true,
-		`(.value.x | endswith("a")) or .value.y != 1`:            true,
-		`select(.value.x | endswith("a") | not) | .value.y != 1`: true,
+		`if .value.x | endswith("a") then false else .value.y != 1 end`:  true,
+		`(.value.x | fromdate) as $t | .value.y != 1`:                    true,
+		`(.value.x | test("a")) or (.value.items | sort | any(.n != 3))`: true,
+		`(.value.x | floor) == null`:                                     true,
+		`((.value.x | floor) // 0) + 1 == 1`:                             true,
+		`.value.items[].n * 2 + 1 == 7`:                                  true,
+		`(.value.x | endswith("a")) or .value.y != 1`:                    true,
+		`select(.value.x | endswith("a") | not) | .value.y != 1`:         true,
 	} {
 		if got, err := compile(t, text).Match(t.Context(), r); got != want || err != nil {
 			t.Errorf("%s: %t, %v", text, got, err)

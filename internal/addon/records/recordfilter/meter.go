@@ -15,7 +15,7 @@ import (
 // its operands. For example, `keys` becomes `_pay(8) | keys`. It rejects whatever it
 // has no rule for, so a new feature of gojq stays unavailable until it gets one.
 func meter(q *gojq.Query, lenient bool) error {
-	m := meterer{functions: functions(), lenient: lenient}
+	m := meterer{functions: functions(), lenient: lenient, absentIn: map[string]bool{}}
 	m.query(q)
 	return m.err
 }
@@ -24,8 +24,9 @@ type meterer struct {
 	functions map[string]cost
 	lenient   bool // the current part of the query gets the rules of absent.go; catching suspends it
 	// absent means that the part that was metered last may give the null of a lenient operation.
-	absent bool
-	err    error // the first reason to reject the query
+	absent   bool
+	absentIn map[string]bool // the same for each variable
+	err      error           // the first reason to reject the query
 }
 
 func (m *meterer) reject(what string) {
@@ -54,7 +55,10 @@ func (m *meterer) binary(q *gojq.Query) {
 	input := m.absent
 	m.query(q.Left)
 	left := m.absent
-	if q.Op != gojq.OpPipe {
+	for _, pattern := range q.Patterns {
+		m.absentIn[pattern.Name] = left
+	}
+	if q.Op != gojq.OpPipe || len(q.Patterns) > 0 { // both sides get the same input
 		m.absent = input
 	}
 	m.query(q.Right)
@@ -211,13 +215,7 @@ func (m *meterer) head(t *gojq.Term) {
 			m.absent = true
 		}
 	case gojq.TermTypeIf:
-		for _, branch := range t.If.Elif {
-			m.query(branch.Cond)
-			m.query(branch.Then)
-		}
-		m.query(t.If.Cond)
-		m.query(t.If.Then)
-		m.query(t.If.Else)
+		m.conditional(t.If)
 	case gojq.TermTypeTry:
 		m.catching(true, func() { m.query(t.Try.Body) })
 		m.query(t.Try.Catch)
@@ -225,6 +223,19 @@ func (m *meterer) head(t *gojq.Term) {
 		keyword, _, _ := strings.Cut(t.String(), " ") // reduce, foreach, label, break or a format
 		m.reject(keyword)
 	}
+}
+
+// conditional meters the conditions and the branches, which all get the same input.
+func (m *meterer) conditional(c *gojq.If) {
+	input, output := m.absent, false
+	for _, branch := range append([]*gojq.IfElif{{Cond: c.Cond, Then: c.Then}, {Then: c.Else}}, c.Elif...) {
+		m.absent = input
+		m.query(branch.Cond)
+		m.absent = input
+		m.query(branch.Then)
+		output = output || m.absent
+	}
+	m.absent = output
 }
 
 // text rejects interpolation, which copies the text so far for each further part.
@@ -241,6 +252,7 @@ func (m *meterer) text(s *gojq.String) {
 func (m *meterer) function(t *gojq.Term) {
 	f := t.Func
 	if strings.HasPrefix(f.Name, "$") && f.Name != "$ENV" {
+		m.absent = m.absentIn[f.Name]
 		return
 	}
 	c, allowed := m.functions[f.Name]
@@ -257,6 +269,7 @@ func (m *meterer) function(t *gojq.Term) {
 		m.reject(fmt.Sprintf("%s/%d", f.Name, len(f.Args)))
 	}
 	input := m.absent
+	m.absent = input && c == (cost{}) // the other functions do not run on such a null
 	for i, arg := range f.Args {
 		m.query(arg)
 		// A function runs once for each value of its argument, so each of them pays for the input.
