@@ -137,7 +137,7 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 		}
 		topic.SourceReplicas = replicasOf(original)
 		entry := p.entry(t.Topic)
-		own := entry.Rewind != nil || plan.HasOwnRetention(p.localConfigs(t.Name), entry.Configs)
+		wasWritable := entry.Rewind != nil && !entry.Rewind.Repair
 		for index := range int32(len(original.Partitions)) {
 			log, hasLog := originals[t.Name].Partitions[index]
 			last, hasStable := stable.Lookup(t.Name, index)
@@ -146,6 +146,7 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 				o.Err = cmp.Or(originals[t.Name].Err, unlisted, errUnanswered)
 			}
 			at := plan.Partition{Topic: t.Name, Index: index}
+			own := wasWritable || plan.OwnRetentionExplains(p.localConfigs(t.Name), entry.Configs, logs[at])
 			topic.Copies = append(topic.Copies, plan.Copy{Original: o, Report: reports[at], Begin: entry.Partitions[index].Start, Start: logs[at].Start, OwnDeletions: own})
 		}
 		if err := p.readUnexpired(ctx, topic); err != nil {

@@ -139,11 +139,12 @@ func (p *pass) rememberGroups(ctx context.Context, there clusterGroups, groups [
 // advanceCheckpoints takes a checkpoint of positions that have just been read, and returns the local logs.
 func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]plan.Positions, topics []markedTopic) plan.Logs {
 	now := p.o.Clock.Elapsed()
-	if maps.EqualFunc(positions, p.memory.checkpoints.Safe, maps.Equal) { // spares the source a request
+	catchingUp := len(p.stored.Halted) > len(p.memory.halted)                            // only a new checkpoint shows when that ends
+	if !catchingUp && maps.EqualFunc(positions, p.memory.checkpoints.Safe, maps.Equal) { // spares the source a request
 		p.memory.advancedAt = now
 		return p.localLogs(ctx, topics)
 	}
-	newest := plan.Checkpoint{Positions: positions, Ends: p.sourceEnds(ctx)}
+	newest := plan.Checkpoint{Positions: positions, Ends: p.sourceEnds(ctx), Without: p.memory.halted}
 	logs := p.localLogs(ctx, topics)
 	// A topic that this pass has created may have output, and is not among the ends.
 	if !p.hurried && p.memory.checkpoints.Advance(newest, logs) {
@@ -184,7 +185,7 @@ func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
 		}
 	})
 	// A halted topic would freeze the offsets of all groups until the operator acts.
-	halted := sortedSet(p.stored.Halted)
+	halted := sortedSet(p.memory.halted)
 	maps.DeleteFunc(ends, func(at plan.Partition, _ int64) bool { return halted(at.Topic) })
 	return ends
 }

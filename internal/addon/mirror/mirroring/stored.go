@@ -32,7 +32,7 @@ type storedMirror struct {
 	Fences map[string]int64 `json:"fences,omitempty"`
 	// ACLLook is a recent copy of the ACLs, which tells whether a DENY that the next one meets is new.
 	ACLLook plan.ACLLook `json:"aclLook,omitzero"`
-	// Halted are the topics that waited for the operator when findHalted last looked, sorted. Group
+	// Halted are the topics that wait for the operator, or have not caught up since, sorted. Group
 	// offsets may be ahead of the output in them, so a forced stop names them.
 	Halted []string `json:"halted,omitempty"`
 	// Rejoined means that a switch-over has been undone, so a drill may have left something behind.

@@ -67,7 +67,9 @@ type memory struct {
 	setBack map[string]string // how the groups in copied were last moved back, by name
 	// uncopied are the selected topics of the source that had no copy in the last pass that has reached it.
 	uncopied []string
-	logged   map[mirror.Problem]bool // the last pass's problems, without their details
+	// halted are the topics that waited for the operator when findHalted last looked, sorted. All are stored.
+	halted []string
+	logged map[mirror.Problem]bool // the last pass's problems, without their details
 
 	slow          findings // of the last slow steps
 	slowDue       time.Duration

@@ -66,14 +66,19 @@ func (p *pass) findHalted(ctx context.Context) {
 		return
 	}
 	halted := plan.Halted(p.found.problems, status.Partitions)
-	if slices.Equal(halted, p.stored.Halted) {
-		return
-	}
-	// After a restart without the source, no pass could find these topics again.
-	stored, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.Halted = halted })
-	if p.check(localSubject, err) {
+	behind := append(slices.DeleteFunc(slices.Clone(p.stored.Halted), p.memory.checkpoints.Covers), halted...)
+	slices.Sort(behind)
+	behind = slices.Compact(behind)
+	// The list is stored before any offset passes a topic. After a restart without the source, no pass
+	// could find it again.
+	if !slices.Equal(behind, p.stored.Halted) {
+		stored, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.Halted = behind })
+		if !p.check(localSubject, err) {
+			return
+		}
 		p.stored = stored
 	}
+	p.memory.halted = halted
 }
 
 // noteOmissions names what the operator probably expects, and the definition does not ask for.

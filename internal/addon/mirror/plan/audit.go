@@ -29,15 +29,20 @@ type Copy struct {
 	// Unexpired is the source's first offset that its retention still covers, or -1 if that is unknown. It is
 	// set only if the copy has Deleted any.
 	Unexpired int64
-	// OwnDeletions means that the operator accounts for what the copy has Deleted: it has a retention of its
-	// own, or was once an ordinary topic, which clients could purge.
+	// OwnDeletions means that the operator accounts for what the copy has Deleted: it has a shorter
+	// retention, or was once an ordinary topic, which clients could purge.
 	OwnDeletions bool
 }
 
-// HasOwnRetention reports whether the operator has changed what a copy keeps. applied are the source's
-// configs, as the mirror has last set them.
-func HasOwnRetention(local, applied map[string]string) bool {
-	return slices.ContainsFunc([]string{"cleanup.policy", "retention.ms", "retention.bytes"}, func(key string) bool { return local[key] != applied[key] })
+// OwnRetentionExplains reports whether a retention that the operator has set on a copy can have deleted
+// its first records. applied are the source's configs, as the mirror has last set them.
+func OwnRetentionExplains(local, applied map[string]string, log Log) bool {
+	lowered := func(key string) bool {
+		ours, _ := strconv.ParseInt(local[key], 10, 64) // an unset one is this cluster's default, which may be lower
+		theirs, _ := strconv.ParseInt(applied[key], 10, 64)
+		return uint64(ours) < uint64(theirs) // -1 is no limit
+	}
+	return lowered("retention.ms") || lowered("retention.bytes") && log.Start < log.End // a size never empties a log
 }
 
 // Deleted returns the offsets that the source has, and that this cluster has deleted. It may be empty.

@@ -71,6 +71,7 @@ func (l Logs) clamp(at Partition, offset int64) int64 {
 type Checkpoint struct {
 	Positions map[Group]Positions
 	Ends      map[Partition]int64 // -1 where the source has not told
+	Without   []string            // the halted topics, which Ends leaves out
 }
 
 // lacking returns a partition whose copy lacks some of that output. An open transaction counts as lacking,
@@ -88,7 +89,8 @@ func (c *Checkpoint) lacking(logs Logs) (_ Partition, found bool) {
 // input would count as processed although its results were never copied.
 type Checkpoints struct {
 	// Safe has the offsets of the latest checkpoint that the copies have reached, and is nil before the first.
-	Safe map[Group]Positions
+	Safe        map[Group]Positions
+	safeWithout []string // Without of that checkpoint
 	// Awaited is the partition that the oldest checkpoint waits for, if pending is set.
 	Awaited Partition
 	pending *Checkpoint
@@ -99,7 +101,7 @@ type Checkpoints struct {
 func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) (advanced bool) {
 	awaited, behind := newest.lacking(logs)
 	if !behind {
-		*c = Checkpoints{Safe: newest.Positions}
+		*c = Checkpoints{Safe: newest.Positions, safeWithout: newest.Without}
 		return true
 	}
 	if c.pending != nil {
@@ -108,6 +110,7 @@ func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) (advanced bool) {
 		switch {
 		case !behind:
 			c.Safe = c.pending.Positions
+			c.safeWithout = c.pending.Without
 			advanced = true
 		case exists && 0 <= c.pending.Ends[at] && c.pending.Ends[at] <= newest.Ends[at]:
 			c.Awaited = at
@@ -120,6 +123,14 @@ func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) (advanced bool) {
 
 // Waiting reports whether the copies have yet to reach a checkpoint.
 func (c *Checkpoints) Waiting() bool { return c.pending != nil }
+
+// Covers reports whether a topic's copy has the output for the safe offsets, and will have it for the next.
+func (c *Checkpoints) Covers(topic string) bool {
+	if c.pending != nil && slices.Contains(c.pending.Without, topic) {
+		return false
+	}
+	return c.Safe != nil && !slices.Contains(c.safeWithout, topic)
+}
 
 // Forget drops the positions in a topic whose offsets other records will take.
 func (c *Checkpoints) Forget(topic string) {

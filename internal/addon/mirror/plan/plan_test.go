@@ -481,12 +481,45 @@ func TestFewOf_CountsNothingIfAllAreListed(t *testing.T) {
 	}
 }
 
-func TestHasOwnRetention(t *testing.T) {
-	for key, want := range map[string]bool{"retention.ms": true, "retention.bytes": true, "cleanup.policy": true, "segment.ms": false} {
-		local := KeepEverything()
-		local[key] = "1"
-		if got := HasOwnRetention(local, KeepEverything()); got != want {
-			t.Errorf("with another %s: %t", key, got)
+func TestOwnRetentionExplains(t *testing.T) {
+	applied := map[string]string{"retention.ms": "100", "retention.bytes": "-1"}
+	for _, test := range []struct {
+		ms, bytes string
+		kept      int64
+		want      bool
+	}{
+		{"100", "-1", 1, false}, {"99", "-1", 0, true}, {"101", "-1", 1, false}, {"-1", "-1", 1, false},
+		{"100", "5000", 1, true}, {"100", "5000", 0, false},
+	} {
+		local := map[string]string{"retention.ms": test.ms, "retention.bytes": test.bytes}
+		if got := OwnRetentionExplains(local, applied, Log{Start: 5, End: 5 + test.kept}); got != test.want {
+			t.Errorf("%+v: %t", test, got)
+		}
+	}
+}
+
+func TestCheckpoints_CoverATopicOnceItsCopyHasCaughtUp(t *testing.T) {
+	var c Checkpoints
+	if c.Covers("t") {
+		t.Error("covered before any checkpoint")
+	}
+	at := Partition{Topic: "t"}
+	for i, step := range []struct {
+		without     []string
+		end, copied int64
+		want        bool
+	}{
+		{[]string{"out"}, 1, 1, false},
+		{nil, 5, 1, false},
+		{nil, 9, 5, true},
+		{[]string{"out"}, 12, 9, false}, // the next offsets will pass it
+		{nil, 15, 12, false},
+		{nil, 15, 15, true},
+	} {
+		newest := Checkpoint{Positions: map[Group]Positions{}, Ends: map[Partition]int64{at: step.end}, Without: step.without}
+		c.Advance(newest, Logs{at: {Stable: step.copied}})
+		if got := c.Covers("out"); got != step.want {
+			t.Errorf("step %d: %t", i, got)
 		}
 	}
 }

@@ -69,11 +69,22 @@ func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
 		l.commitBesideHalted(mirror.Gap, skipARecord)
 		l.accept(l.awaitState(mirror.Gap))
 		l.awaitCopy("other")
+		l.Pass(20 * time.Second) // the mirror sees that the topic has caught up
 		openTransaction(l.source, "tx", "other", "x")
 		commitOffset(l.source, "g", "in", 3)
 		l.Pass(20 * time.Second)
 		l.Equal(l.switchOver(mirrors.Stop{Force: true}).Audit.Findings,
 			"[group g is at offset 2 of in-0 here, and had reached 3 on the source, so it may repeat records]")
+	})
+}
+
+func TestMirrorForced_AResumedTopicIsNamedUntilItHasCaughtUp(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.commitBesideHalted(mirror.Gap, skipARecord)
+		openTransaction(l.source, "tx", "other", "x")
+		l.accept(l.awaitState(mirror.Gap))
+		l.Pass(20 * time.Second)
+		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
 	})
 }
 
