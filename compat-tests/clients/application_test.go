@@ -190,9 +190,13 @@ func (a *application) awaitRead(keys []string) {
 	}
 }
 
-func (a *application) hasRead(key string) bool {
-	_, ok := a.read.Load(key)
-	return ok
+func (a *application) hasRead(keys ...string) bool {
+	for _, key := range keys {
+		if _, ok := a.read.Load(key); !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // audit compares what the application has reported with how often the log has each key.

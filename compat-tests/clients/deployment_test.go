@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -60,6 +62,9 @@ func newBrokers(t *testing.T, e event) (brokers []sluicetest.Broker) {
 	default:
 		node := sluicetest.New(t, "--set", setting)
 		node.Under = e.under
+		// Like Kafka here, the broker keeps its cluster ID without its data. A new ID makes Java 4.4
+		// bootstrap again, and a race in that client then sometimes ends its consumer.
+		node.Env = []string{"CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qg"}
 		brokers = append(brokers, node)
 	}
 	return brokers
@@ -175,10 +180,10 @@ func (d *deployment) awaitCoordinators() {
 	}
 }
 
-// markEnd has a new producer append a record to each partition of the topics, and returns the keys.
-func (d *deployment) markEnd(topics ...string) (keys []string) {
+// mark has a new producer append a record to each partition of the topics, and returns the keys.
+func (d *deployment) mark(prefix string, topics ...string) (keys []string) {
 	for partition := range d.partitions {
-		keys = append(keys, fmt.Sprint("end-", partition))
+		keys = append(keys, fmt.Sprint(prefix, partition))
 	}
 	d.withClient(func(ctx context.Context, cl *kgo.Client) error {
 		var records []*kgo.Record
@@ -192,7 +197,24 @@ func (d *deployment) markEnd(topics ...string) (keys []string) {
 	return keys
 }
 
-// readLog returns how often a topic has each committed key before the keys of markEnd.
+// probe is the prefix of the keys of awaitPositions.
+const probe = "probe-"
+
+// awaitPositions appends records until each consumer has found its position in a new log. A consumer
+// may take that log for a truncated one and move to its end, past whatever was written by then.
+func (d *deployment) awaitPositions() {
+	start := time.Now()
+	waiting := slices.Clone(d.applications)
+	for backoff := 100 * time.Millisecond; len(waiting) > 0; backoff = min(2*backoff, patience/20) {
+		keys := d.mark(probe, d.topics...)
+		time.Sleep(backoff)
+		waiting = slices.DeleteFunc(waiting, func(a *application) bool {
+			return a.hasRead(keys...) || time.Since(start) > a.limit(consumerStops)
+		})
+	}
+}
+
+// readLog returns how often a topic has each committed key of its application before the keys of ends.
 func (d *deployment) readLog(topic string, ends []string) (log map[string]int) {
 	d.withClient(func(ctx context.Context, cl *kgo.Client) error {
 		log = map[string]int{}
@@ -204,7 +226,7 @@ func (d *deployment) readLog(topic string, ends []string) (log map[string]int) {
 			for r := range fetches.RecordsAll() {
 				if slices.Contains(ends, string(r.Key)) {
 					ended[r.Partition] = true
-				} else if !ended[r.Partition] {
+				} else if !ended[r.Partition] && !strings.HasPrefix(string(r.Key), probe) {
 					log[string(r.Key)]++
 				}
 			}
@@ -218,7 +240,7 @@ func (d *deployment) readLog(topic string, ends []string) (log map[string]int) {
 func (d *deployment) examine() {
 	d.awaitLeaders()
 	d.each(func(a *application) { a.keepWriting(d.partitions) })
-	ends := d.markEnd(d.topics...) // so that a consumer has records even if its producer has stopped
+	ends := d.mark("end-", d.topics...) // so that a consumer has records even if its producer has stopped
 	d.each(func(a *application) { a.awaitRead(ends) })
 	for _, a := range d.applications {
 		a.audit(d.readLog(a.Name, ends))

@@ -93,7 +93,7 @@ func restartWithoutData(d *deployment) {
 		d.createTopics()
 		// Other producers come first. If the broker counts from 0 again, they get the applications' IDs.
 		for range 3 * len(libraries) {
-			d.markEnd(otherTopic)
+			d.mark("other-", otherTopic)
 		}
 	})
 }
@@ -182,5 +182,6 @@ func (d *deployment) replaceTopics(replace func()) {
 	d.each((*application).Pause)
 	replace()
 	d.each((*application).Resume)
+	d.awaitPositions()
 	d.each(func(a *application) { a.acknowledged = nil })
 }
