@@ -67,7 +67,8 @@ type application struct {
 	// The log must have each key of acknowledged, and no key of withdrawn, which were rejected or
 	// aborted. The keys of other failed writes are in neither.
 	acknowledged, withdrawn []string
-	outcome                 outcome // the symptoms so far
+	skippable               []string // keys written before the consumer found its position in a new log
+	outcome                 outcome  // the symptoms so far
 }
 
 func startApplication(t *testing.T, c client, bootstrap []string, e event) *application {
@@ -179,13 +180,14 @@ func (a *application) keepWriting(count int) {
 // awaitRead notes a stop unless the consumer reads the keys.
 func (a *application) awaitRead(keys []string) {
 	deadline := time.Now().Add(a.limit(consumerStops))
+	poll := time.Tick(20 * time.Millisecond)
 	for _, key := range keys {
 		for !a.hasRead(key) {
 			if time.Now().After(deadline) {
 				a.note(consumerStops, "it has not read key "+key)
 				return
 			}
-			time.Sleep(20 * time.Millisecond)
+			<-poll
 		}
 	}
 }
@@ -215,7 +217,7 @@ func (a *application) audit(log map[string]int) {
 		if copies > 1 {
 			a.note(recordDuplicated, key)
 		}
-		if !a.hasRead(key) {
+		if !a.hasRead(key) && !slices.Contains(a.skippable, key) {
 			a.note(recordUnread, key)
 		}
 	}

@@ -63,8 +63,8 @@ func newBrokers(t *testing.T, e event) (brokers []sluicetest.Broker) {
 		node := sluicetest.New(t, "--set", setting)
 		node.Under = e.under
 		// Like Kafka here, the broker keeps its cluster ID without its data. A new ID makes Java 4.4
-		// bootstrap again, and a race in that client then sometimes ends its consumer.
-		node.Env = []string{"CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qg"}
+		// bootstrap again, and a race in that client then sometimes stops its consumer.
+		node.Args = append(node.Args, "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qg")
 		brokers = append(brokers, node)
 	}
 	return brokers

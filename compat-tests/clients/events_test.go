@@ -182,6 +182,11 @@ func (d *deployment) replaceTopics(replace func()) {
 	d.each((*application).Pause)
 	replace()
 	d.each((*application).Resume)
+	// The producers come before the probes, because a broker may have other rules for an empty log.
+	d.each(func(a *application) {
+		a.acknowledged = nil
+		a.write(d.partitions, smallValue)
+		a.skippable = slices.Clone(a.acknowledged)
+	})
 	d.awaitPositions()
-	d.each(func(a *application) { a.acknowledged = nil })
 }
