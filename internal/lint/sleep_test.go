@@ -16,6 +16,9 @@ import (
 
 // allowedSleeps counts the sleeps that are a test's input and not a wait for an event.
 var allowedSleeps = map[string]int{
+	"compat-tests/clients/application_test.go":  1, // the pace of retries
+	"compat-tests/clients/deployment_test.go":   1, // the pace of a producer
+	"compat-tests/clients/events_test.go":       2, // the durations of the pauses
 	"compat-tests/cluster/delay_linux_test.go":  1, // the injected delay of a packet
 	"compat-tests/cluster/mirror_linux_test.go": 2, // the pace of a producer, and the injected delay of a packet
 	"compat-tests/cluster/steady_linux_test.go": 2, // the durations of the disturbances
