@@ -44,6 +44,9 @@ func (c *cluster) writeCopyAndMark(writer release) func(*cluster) {
 	} else {
 		c.awaitObject("sluice-state/*/grace/*/0")
 		c.awaitObject("sluice-heartbeats/*")
+		// A restore takes every group back to before the records that were not uploaded.
+		c.cli("config", "set", "topic", purged, "sluice.remote.upload.max.age.ms=1000")
+		c.awaitObject(purged + "-*/0/00000000000000000004-*.rsm-manifest")
 	}
 	c.awaitObject("sluice-state/*/compacted/*/0/*.batches")
 	return func(c *cluster) {

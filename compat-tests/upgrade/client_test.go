@@ -22,7 +22,7 @@ type cluster struct {
 	nodes  *nodes
 	client *kgo.Client
 	admin  *kadm.Client
-	// skippedIDs is how many schema IDs the next registration passes over. It is 0 unless the cluster was restored.
+	// skippedIDs is how many schema IDs the next registration passes over. It is 0 unless the cluster has had a loss.
 	skippedIDs int
 }
 

@@ -18,12 +18,12 @@ type storedState struct {
 // history returns the bucket's states, the newest first, as the first node's binary reads them.
 func (c *cluster) history() []storedState {
 	c.t.Helper()
-	var listed struct{ States []storedState }
+	var listed []storedState
 	c.must(json.Unmarshal(c.cli("recover", "--history", "--from", c.nodes.bucket, "--output", "json"), &listed))
-	if len(listed.States) == 0 {
+	if len(listed) == 0 {
 		c.t.Fatal("the bucket has no state")
 	}
-	return listed.States
+	return listed
 }
 
 func TestReleaseHistoryRestoresADeletedTopic(t *testing.T) {

@@ -166,7 +166,10 @@ func testRestore(t *testing.T, r release, variant restoreVariant) {
 	} else {
 		c = c.loseAndRestore(current(t), variant.keepID)
 	}
-	c.skippedIDs = 1_000_000 // the lost cluster may have issued them after its last state
+	c.skippedIDs = idsPerLoss // the lost cluster may have issued them after its last state
+	if variant.forked && !r.lacksIDEpochs() {
+		c.skippedIDs += 2 * idsPerLoss // the restore of the copy, and the take-over
+	}
 
 	c.wantCommitted(tieredTopic, records)
 	for _, check := range checks {

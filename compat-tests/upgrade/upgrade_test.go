@@ -36,6 +36,12 @@ func (r release) lacksHistory() bool {
 	return r.lacksMirrors() || strings.HasPrefix(r.revision, "0e160d25")
 }
 
+// lacksIDEpochs reports whether the release goes on with the next IDs after a loss. Later ones skip
+// idsPerLoss schema IDs.
+func (r release) lacksIDEpochs() bool { return r.lacksHistory() }
+
+const idsPerLoss = 1_000_000
+
 // current is the build under test.
 func current(t *testing.T) release { return release{"current", sluicetest.Binary(t)} }
 
@@ -62,20 +68,23 @@ func TestReleaseDataOpensWhole(t *testing.T) {
 			for ending, signal := range map[string]os.Signal{"clean": syscall.SIGTERM, "killed": syscall.SIGKILL} {
 				t.Run(r.revision+"/"+layout+"/"+ending, func(t *testing.T) {
 					t.Parallel()
-					testUpgrade(t, create(t, r), r.workloads(), signal)
+					testUpgrade(t, create(t, r), r, signal)
 				})
 			}
 		}
 	}
 }
 
-func testUpgrade(t *testing.T, nodes *nodes, workloads []workload, signal os.Signal) {
+func testUpgrade(t *testing.T, nodes *nodes, r release, signal os.Signal) {
 	nodes.Launch()
 	nodes.WaitReady()
 	c := connect(t, nodes)
 	var checks []func()
-	for _, write := range workloads {
+	for _, write := range r.workloads() {
 		checks = append(checks, write(c))
+	}
+	if !r.lacksIDEpochs() {
+		c.skippedIDs = idsPerLoss // a workload has stopped a mirror by force
 	}
 	// Brokers apply metadata in order, so one that knows this topic has every change of the workloads.
 	c.createTopic("last-change", 1)
