@@ -95,6 +95,7 @@ func (d *disaster) damageMetadata(id int32) {
 
 func (d *disaster) emptyBucket() {
 	d.t.Log("the bucket loses everything")
+	synctest.Wait() // or a running broker could write between the two steps
 	d.must(errors.Join(os.RemoveAll(d.bucket), os.Mkdir(d.bucket, 0o755)))
 }
 

@@ -79,9 +79,16 @@ func randomRecord(size int) *kgo.Record {
 }
 
 func TestTiered_UploadsFreeAFullDisk(t *testing.T) {
-	small := func(c *broker.Config) { c.Overrides["sluice.ephemeral.max.bytes"] = "8388608" }
+	// A file keeps the store from creating its directory, which the broker tries as soon as it runs.
+	bucket := filepath.Join(t.TempDir(), "bucket")
+	if err := os.WriteFile(bucket, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	small := func(c *broker.Config) {
+		c.TieredStorage = tieredConfig(bucket).TieredStorage
+		c.Overrides["sluice.ephemeral.max.bytes"] = "8388608"
+	}
 	inTierLab(t, 1, small, "internal.segment.bytes=1000000 local.retention.ms=-2", func(l *tierLab) {
-		l.Must(os.WriteFile(l.bucket, nil, 0o644)) // the store cannot create its directory
 		produced := make(chan error, 40)
 		for range cap(produced) {
 			l.cl.Produce(l.ctx, randomRecord(300_000), func(_ *kgo.Record, err error) { produced <- err })
@@ -90,7 +97,7 @@ func TestTiered_UploadsFreeAFullDisk(t *testing.T) {
 		if end := l.offset(-1); end == 0 || end == 40 || l.offset(-4) != 0 {
 			l.Fatalf("a full disk holds offsets %d to %d", l.offset(-4), end)
 		}
-		l.Must(os.Remove(l.bucket))
+		l.Must(os.Remove(bucket))
 		for range cap(produced) {
 			l.Must(<-produced)
 		}

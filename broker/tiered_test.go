@@ -324,6 +324,7 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 	inTierLab(t, 1, onDisk(t), "", func(l *tierLab) {
 		l.write(30)
 		l.awaitOffloaded()
+		synctest.Wait()                               // or an upload in flight could create the directory again
 		l.Must(os.Rename(l.bucket, l.bucket+".away")) // as if unmounted; a restart must not start again in its place
 		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), l.Controls.StartNode(l.ctx, 1)))
 		l.write(30)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -148,6 +149,7 @@ func TestUnreadableStore_DoesNotMakeTheBackupLookNew(t *testing.T) {
 		w.Equal(known, "false")
 		w.Contains(health.Check(w.health()), "no complete backup can be found")
 
+		synctest.Wait() // or the broker could create the directory between the two steps
 		w.Must(os.Remove(s.bucket))
 		w.Must(os.Rename(s.bucket+".away", s.bucket))
 		w.sleep(time.Minute)

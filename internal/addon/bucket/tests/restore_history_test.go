@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -340,11 +341,12 @@ func TestDeletedTopic_IsNotRestoredToATimeWhileNoStateCanBeStored(t *testing.T) 
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})
 		request := w.spoilTopic()
-		w.deleteTopic("t")
 		// The store can still be read, but it creates no object without its lock.
 		lock := filepath.Join(s.bucket, "+lock")
+		synctest.Wait() // or the broker could create the file again between the two steps
 		w.Must(os.Remove(lock))
 		w.Must(os.Mkdir(lock, 0o700))
+		w.deleteTopic("t")
 		w.Contains(w.refusal(request), "the newest backup still has the deleted topic")
 
 		w.Must(os.Remove(lock))

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -382,7 +383,8 @@ func (o *operator) loseOldest(c *copyOfCluster) {
 }
 
 func (o *operator) empty(c *copyOfCluster) {
-	c.Eventually("an empty bucket", func() bool { return os.RemoveAll(o.bucket) == nil }) // a running cluster may write in between
+	synctest.Wait() // or a running cluster could write during the removal
+	c.Must(os.RemoveAll(o.bucket))
 	o.emptied = true
 	o.excuseOffloaded(c)
 }
