@@ -38,7 +38,7 @@ func TestBalancer_RelievesADisk(t *testing.T) {
 		}
 		config := c.config(0)
 		config.DataDir = ""
-		node, err := Start(t.Context(), config)
+		node, err := Start(c.on(t.Context(), 0), config)
 		c.must(err)
 		c.nodes[0] = node
 		cl := c.client()

@@ -16,6 +16,7 @@ import (
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/testctl"
 	"sluice/internal/broker/node/feature"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/replication/metadata"
 )
 
@@ -48,6 +49,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	if file != nil || configs[0].Drill != "" {
 		applied = make(chan struct{})
 	}
+	hooks := standin.From(ctx)
 	specs := make([]host.Spec, len(configs))
 	for i, c := range configs {
 		static, err := c.load()
@@ -56,6 +58,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		}
 		specs[i] = c.spec(static)
 		specs[i].Setup, specs[i].SetupDone = file, applied
+		hooks.Apply(&specs[i].Options)
 	}
 	h := host.New(specs)
 	impl, err := testctl.Attach(h, log)
@@ -71,6 +74,11 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	}
 	if err := h.Start(ctx); err != nil {
 		return nil, err
+	}
+	if hooks.Started != nil {
+		for _, n := range h.Nodes() {
+			hooks.Started(n)
+		}
 	}
 	return nodes, nil
 }

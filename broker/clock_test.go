@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker/memnet"
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/testhook/standin"
 )
 
 // TestClock_DrivesDataTimers advances only the injected clock. Retention, offset expiry and the
@@ -24,7 +25,7 @@ func TestClock_DrivesDataTimers(t *testing.T) {
 			}
 		}
 		ctx, network, adjustable := t.Context(), new(memnet.Network), clock.NewAdjustable()
-		b, err := Start(ctx, Config{Dev: true, Ephemeral: true, Network: network, clock: adjustable})
+		b, err := Start(standin.With(ctx, standin.Hooks{Clock: adjustable}), Config{Dev: true, Ephemeral: true, Network: network})
 		check(err)
 		defer b.Stop(context.Background())
 		client, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.Dialer(network.DialContext),

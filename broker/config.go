@@ -15,13 +15,10 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/host"
 	"sluice/broker/memnet"
-	"sluice/broker/ssl"
 	"sluice/internal/addon/console/demo"
-	"sluice/internal/base/clock"
 	"sluice/internal/broker/node"
 	"sluice/internal/broker/node/listener"
 	"sluice/internal/broker/security/authn"
-	"sluice/storage/vfs"
 )
 
 // Config configures one node. With only Dev and Ephemeral set, it describes an in-memory broker on
@@ -104,13 +101,10 @@ type Config struct {
 	// the BROKER_LOGGER resource.
 	LogLevel *zap.AtomicLevel
 
-	profile map[string]string           // overrides of the dev profile for a node of a Cluster
-	nodes   int                         // in this process, for a node of a Cluster; otherwise 0
-	bound   map[string]net.Listener     // listeners bound in advance, by configured address
-	demo    *demo.Demo                  // serves the guided tour, for a node of a Demo
-	disk    vfs.FS                      // replaces the system's file system
-	route   func(ssl.Dialer) ssl.Dialer // wraps the dialer of Network for other nodes
-	clock   clock.Clock                 // replaces the system clock
+	profile map[string]string       // overrides of the dev profile for a node of a Cluster
+	nodes   int                     // in this process, for a node of a Cluster; otherwise 0
+	bound   map[string]net.Listener // listeners bound in advance, by configured address
+	demo    *demo.Demo              // serves the guided tour, for a node of a Demo
 }
 
 // User is an account of a development broker.
@@ -126,7 +120,7 @@ func (c Config) spec(static *config.Broker) host.Spec {
 		Static: static, Dev: c.Dev, AutoFormat: c.AutoFormat, Ephemeral: c.Ephemeral, ClusterSize: c.nodes, Drill: c.Drill != "", DrillAt: c.DrillAt,
 		ClusterID: c.ClusterID, Version: c.Version, Environ: c.Environment, Users: users,
 		PublishedPort: c.PublishedPort, ForwardedPort: int(c.ForwardedPort), Log: c.Log, LogLevel: c.LogLevel,
-		Clock: c.clock, FS: c.disk, Listen: c.listen, Dial: c.dial(), MemoryNetwork: c.Network != nil,
+		Listen: c.listen, Dial: c.dial(), MemoryNetwork: c.Network != nil,
 	}}
 }
 
@@ -140,11 +134,8 @@ func (c Config) listen(address string) (net.Listener, error) {
 
 // dial returns the dialer of the broker's network; nil means TCP.
 func (c Config) dial() func(ctx context.Context, network, address string) (net.Conn, error) {
-	switch {
-	case c.Network == nil:
+	if c.Network == nil {
 		return nil
-	case c.route != nil:
-		return c.route(c.Network.DialContext)
 	}
 	return c.Network.DialContext
 }

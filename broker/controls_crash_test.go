@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/memnet"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -28,8 +29,9 @@ func TestControls_PowerFailureDuringRestore(t *testing.T) {
 				}
 			}
 			start := func(disk vfs.FS) (*Broker, func(context.Context) error) {
+				ctx := standin.With(ctx, standin.Hooks{Disk: disk})
 				c := Config{
-					Dev: true, DataDir: "/data", ClusterID: "MkU3OEVBNTcwNTJENDM2Qg", Network: new(memnet.Network), disk: disk,
+					Dev: true, DataDir: "/data", ClusterID: "MkU3OEVBNTcwNTJENDM2Qg", Network: new(memnet.Network),
 					Overrides: map[string]string{"log.flush.interval.messages": "1"},
 				}
 				if nodes == 1 {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/memnet"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/replication/partition"
 	"sluice/storage/vfs"
 )
@@ -37,8 +38,8 @@ func (d *fullDisk) MkdirAll(dir string, perm fs.FileMode) error {
 func TestFullDisk_CoordinatesLater(t *testing.T) {
 	network, disk := new(memnet.Network), &fullDisk{FS: vfs.NewMem()}
 	disk.free.Store(1 << 29)
-	b, err := Start(t.Context(), Config{
-		Dev: true, DataDir: "/data", disk: disk, Network: network, Listen: "node:9092",
+	b, err := Start(standin.With(t.Context(), standin.Hooks{Disk: disk}), Config{
+		Dev: true, DataDir: "/data", Network: network, Listen: "node:9092",
 		Overrides: map[string]string{"log.segment.delete.delay.ms": "100"}, // how often the broker looks for space
 	})
 	if err != nil {

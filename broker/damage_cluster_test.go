@@ -20,6 +20,7 @@ import (
 
 	"sluice/broker/memnet"
 	"sluice/broker/ssl"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/storage/vfs"
 )
 
@@ -78,7 +79,7 @@ func (c *diskCluster) config(i int) Config {
 	}
 	replicas, minISR := fmt.Sprint(len(c.disks)), fmt.Sprint(min(len(c.disks), 2))
 	config := Config{
-		Dev: true, DataDir: damageDataDir, disk: c.mount(i, c.disks[i]), Network: &c.network, ClusterID: "ZGFtYWdlLW1hdHJpeC0wMQ", Log: c.log.With(zap.Int("node", i+1)),
+		Dev: true, DataDir: damageDataDir, Network: &c.network, ClusterID: "ZGFtYWdlLW1hdHJpeC0wMQ", Log: c.log.With(zap.Int("node", i+1)),
 		Overrides: map[string]string{
 			"node.id": fmt.Sprint(i + 1), "controller.quorum.voters": strings.Join(voters, ","), "controller.listener.names": "CONTROLLER",
 			"listeners":                  fmt.Sprintf("PLAINTEXT://node%d:9092,CONTROLLER://node%[1]d:9093", i+1),
@@ -91,9 +92,12 @@ func (c *diskCluster) config(i int) Config {
 			"metadata.max.idle.interval.ms": "0", "metadata.log.segment.ms": "30000",
 		},
 	}
-	config.route = c.route
 	maps.Copy(config.Overrides, c.overrides)
 	return config
+}
+
+func (c *diskCluster) on(ctx context.Context, i int) context.Context {
+	return standin.With(ctx, standin.Hooks{Disk: c.mount(i, c.disks[i]), Route: c.route})
 }
 
 // start starts the stopped nodes together.
@@ -107,7 +111,7 @@ func (c *diskCluster) startNodes(nodes ...int) error {
 	var all sync.WaitGroup
 	for i, b := range c.nodes {
 		if b == nil && slices.Contains(nodes, i) {
-			all.Go(func() { c.nodes[i], errs[i] = Start(ctx, c.config(i)) })
+			all.Go(func() { c.nodes[i], errs[i] = Start(c.on(ctx, i), c.config(i)) })
 		}
 	}
 	all.Wait()

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/addon/recovery/rescue"
 	"sluice/internal/broker/node"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )
@@ -96,12 +97,14 @@ func SurvivorReport(ctx context.Context, c Config) ([]byte, error) {
 
 func (c Config) forRescue(ctx context.Context) (rescue.Node, error) {
 	c.Log = cmp.Or(c.Log, zap.NewNop())
-	c.disk = cmp.Or(c.disk, vfs.OS())
 	loaded, err := c.load()
 	if err != nil {
 		return rescue.Node{}, err
 	}
-	return node.ForRescue(ctx, c.spec(loaded).Options)
+	options := c.spec(loaded).Options
+	options.FS = vfs.OS()
+	standin.From(ctx).Apply(&options)
+	return node.ForRescue(ctx, options)
 }
 
 func convertIDs[To, From ~int32](ids []From) []To {

@@ -36,7 +36,7 @@ func (s *site) wantValues(topic string, want ...string) {
 func (s *site) wantRefusal(id int32, loss QuorumLoss, want string) {
 	s.t.Helper()
 	before := s.metadataFiles(int(id - 1))
-	if _, err := RecoverFromQuorumLoss(s.t.Context(), s.configOf(id), loss); !strings.Contains(fmt.Sprint(err), want) {
+	if _, err := RecoverFromQuorumLoss(s.on(s.t.Context(), id), s.configOf(id), loss); !strings.Contains(fmt.Sprint(err), want) {
 		s.t.Fatalf("got %v, want %q", err, want)
 	}
 	if fmt.Sprint(before) != fmt.Sprint(s.metadataFiles(int(id-1))) {
@@ -67,7 +67,7 @@ func TestRecoverQuorum_FromABrokerThatIsAhead(t *testing.T) {
 				s.wantRefusal(1, QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true, AcceptLoss: true}, "node 4 has newer metadata")
 				s.wantRefusal(1, QuorumLoss{Lost: []int32{2, 3, 4}, Apply: true, AcceptLoss: true}, "node 4 has reported its logs, so it is not lost")
 				s.must(s.copyMetadataLog(4, 1))
-				_, err := RecoverFromQuorumLoss(t.Context(), s.configOf(1), loss)
+				_, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
 				s.must(err)
 				s.run(1)
 				s.replace(2, 3)
@@ -83,7 +83,7 @@ func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
 		s.kill(4)
 		loss := QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
 		s.wantRefusal(1, loss, "node 4 does not answer")
-		report, err := SurvivorReport(t.Context(), s.configOf(4))
+		report, err := SurvivorReport(s.on(t.Context(), 4), s.configOf(4))
 		s.must(err)
 		loss.Reports = [][]byte{report}
 		s.wantRefusal(1, loss, "node 4 has newer metadata")
@@ -94,11 +94,11 @@ func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
 
 		// Without node 4, its record is at risk. Node 4 names it again before it gives it up.
 		loss = QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true}
-		if r, err := RecoverFromQuorumLoss(t.Context(), s.configOf(1), loss); !errors.Is(err, ErrRecoveryLoses) || !slices.Equal(r.AtRisk, []string{"t-0"}) {
+		if r, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss); !errors.Is(err, ErrRecoveryLoses) || !slices.Equal(r.AtRisk, []string{"t-0"}) {
 			t.Fatalf("got %+v, %v", r, err)
 		}
 		loss.AcceptLoss = true
-		_, err = RecoverFromQuorumLoss(t.Context(), s.configOf(1), loss)
+		_, err = RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
 		s.must(err)
 		s.must(s.consentToDiscard(4, ""))
 		s.wantExit(4, "no other controller answers")
@@ -143,7 +143,7 @@ func TestRecoverQuorum_AfterAPartialRestore(t *testing.T) {
 		loss := QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
 		s.wantRefusal(1, loss, "node 4 has another history")
 		loss.Skip = []int32{4}
-		_, err := RecoverFromQuorumLoss(t.Context(), s.configOf(1), loss)
+		_, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
 		s.must(err)
 		s.run(1)
 		s.replace(2, 3)
@@ -169,9 +169,9 @@ func TestRecoverQuorum_PrefersTheLongerLogToTheISR(t *testing.T) {
 		s.kill(2, 3, 4)
 		s.lose(2, 3)
 		s.must(s.copyMetadataLog(1, 4))
-		report, err := SurvivorReport(t.Context(), s.configOf(4))
+		report, err := SurvivorReport(s.on(t.Context(), 4), s.configOf(4))
 		s.must(err)
-		_, err = RecoverFromQuorumLoss(t.Context(), s.configOf(1), QuorumLoss{Lost: []int32{2, 3}, Reports: [][]byte{report}, Apply: true})
+		_, err = RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), QuorumLoss{Lost: []int32{2, 3}, Reports: [][]byte{report}, Apply: true})
 		s.must(err)
 		s.run(1)
 		s.replace(2, 3)
@@ -212,7 +212,7 @@ func TestRecoverQuorum_AsksOverSecuredListeners(t *testing.T) {
 		s.lose(2, 3)
 		s.pass(10 * time.Second)
 		loss := QuorumLoss{Lost: []int32{2, 3}}
-		r, err := RecoverFromQuorumLoss(t.Context(), s.configOf(1), loss)
+		r, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
 		if !slices.Equal(r.Consulted, []int32{4}) && !strings.Contains(fmt.Sprint(err), "node 4 has newer metadata") {
 			t.Errorf("got %+v, %v", r, err)
 		}

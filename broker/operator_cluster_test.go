@@ -21,6 +21,7 @@ import (
 	"sluice/broker/internal/testctl/links"
 	"sluice/broker/ssl"
 	"sluice/internal/broker/node/datadir"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/checkpoint"
@@ -85,10 +86,14 @@ func (s *site) ids() (ids []int32) {
 func (*site) brokerAddress(id int32) string     { return fmt.Sprintf("node%d:%d", id, 9100+id) }
 func (*site) controllerAddress(id int32) string { return fmt.Sprintf("node%d:%d", id, 9200+id) }
 
+func (s *site) on(ctx context.Context, id int32) context.Context {
+	route := func(dial ssl.Dialer) ssl.Dialer { return s.links.Dialer(id, dial) }
+	return standin.With(ctx, standin.Hooks{Disk: s.disks[id-1], Route: route})
+}
+
 func (s *site) configOf(id int32) Config {
 	c := s.config(int(id - 1))
 	c.Dev = false
-	c.route = func(dial ssl.Dialer) ssl.Dialer { return s.links.Dialer(id, dial) }
 	c.Overrides = map[string]string{
 		"node.id": fmt.Sprint(id), "process.roles": "broker", "listeners": "PLAINTEXT://" + s.brokerAddress(id),
 		"controller.listener.names": "CONTROLLER", "auto.create.topics.enable": "false", "replica.lag.time.max.ms": "10000",
@@ -124,7 +129,7 @@ func (s *site) format(id int32, initialVoters string) {
 	if !s.static && id <= siteVoters {
 		f.InitialControllers, f.NoInitialControllers = initialVoters, initialVoters == ""
 	}
-	_, err = datadir.Format(c.disk, loaded, f)
+	_, err = datadir.Format(s.disks[id-1], loaded, f)
 	s.must(err)
 }
 
@@ -138,6 +143,7 @@ func (s *site) run(ids ...int32) {
 			continue
 		}
 		ctx, abort := context.WithCancel(context.Background())
+		ctx = s.on(ctx, id)
 		starting, config := make(chan error, 1), s.configOf(id)
 		m.starting, m.abort, m.exit = starting, abort, nil
 		go func() {

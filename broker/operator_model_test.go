@@ -299,7 +299,7 @@ func nodeIn(match []string) int32 {
 func (o *operator) recoverOn(id int32, lost []int32) bool {
 	loss := QuorumLoss{Lost: lost, Apply: true}
 	for range 8 {
-		r, err := RecoverFromQuorumLoss(o.t.Context(), o.configOf(id), loss)
+		r, err := RecoverFromQuorumLoss(o.on(o.t.Context(), id), o.configOf(id), loss)
 		o.t.Logf("  recover on node %d: offline %v, at risk %v: %v", id, r.Offline, r.AtRisk, err)
 		silent, newer := silentNode.FindAllStringSubmatch(fmt.Sprint(err), -1), newerNode.FindStringSubmatch(fmt.Sprint(err))
 		switch {
@@ -323,7 +323,7 @@ func (o *operator) recoverOn(id int32, lost []int32) bool {
 					loss.Skip = append(loss.Skip, other)
 					continue
 				}
-				report, err := SurvivorReport(o.t.Context(), o.configOf(other))
+				report, err := SurvivorReport(o.on(o.t.Context(), other), o.configOf(other))
 				o.must(err)
 				loss.Reports = append(loss.Reports, report)
 			}

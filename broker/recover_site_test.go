@@ -107,7 +107,7 @@ func (d *disaster) onNode(id int32) (*NodeRecovery, error) {
 	for _, report := range d.reports {
 		reports = append(reports, report)
 	}
-	return OpenNodeRecovery(d.t.Context(), d.configOf(id), NodeRecoveryOptions{Reports: reports, At: d.at})
+	return OpenNodeRecovery(d.on(d.t.Context(), id), d.configOf(id), NodeRecoveryOptions{Reports: reports, At: d.at})
 }
 
 // command runs `sluice recover` once.

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap/zaptest"
 
 	"sluice/broker/memnet"
+	"sluice/internal/broker/testhook/standin"
 	"sluice/storage/vfs"
 )
 
@@ -48,8 +49,8 @@ func (c *crashing) address(i int) string { return fmt.Sprintf("node%d:9092", i+1
 
 func (c *crashing) start(i int) {
 	var err error
-	c.nodes[i], err = Start(c.t.Context(), Config{
-		Dev: true, ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA", DataDir: "/data", disk: c.disks[i], Network: c.network, Log: c.log.Named(fmt.Sprint(i + 1)),
+	c.nodes[i], err = Start(standin.With(c.t.Context(), standin.Hooks{Disk: c.disks[i]}), Config{
+		Dev: true, ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA", DataDir: "/data", Network: c.network, Log: c.log.Named(fmt.Sprint(i + 1)),
 		Overrides: map[string]string{
 			"node.id": fmt.Sprint(i + 1), "listeners": fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://node%d:9093", c.address(i), i+1),
 			"controller.quorum.voters": "1@node1:9093,2@node2:9093,3@node3:9093", "controller.listener.names": "CONTROLLER",

@@ -1,0 +1,47 @@
+// Package standin lets this module's tests replace a node's disk, clock and dialer. The replacements
+// travel in the context of broker.Start and of the recovery functions, so that the embedding API has no
+// name for them.
+package standin
+
+import (
+	"context"
+
+	"sluice/broker/ssl"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/node"
+	"sluice/storage/vfs"
+)
+
+// Hooks apply to every node that a call starts or opens. A nil field changes nothing.
+type Hooks struct {
+	Disk    vfs.FS                      // replaces the system's file system
+	Clock   clock.Clock                 // replaces the system clock
+	Route   func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
+	Started func(*node.Node)            // gets each node in order of id, before a successful start returns
+}
+
+type hooksKey struct{}
+
+// With returns a context that carries hooks.
+func With(ctx context.Context, h Hooks) context.Context {
+	return context.WithValue(ctx, hooksKey{}, h)
+}
+
+// From returns the hooks of a context. Outside tests they are zero.
+func From(ctx context.Context) Hooks {
+	h, _ := ctx.Value(hooksKey{}).(Hooks)
+	return h
+}
+
+// Apply puts the replacements into a node's options.
+func (h Hooks) Apply(o *node.Options) {
+	if h.Disk != nil {
+		o.FS = h.Disk
+	}
+	if h.Clock != nil {
+		o.Clock = h.Clock
+	}
+	if h.Route != nil {
+		o.Dial = h.Route(o.Dial)
+	}
+}
