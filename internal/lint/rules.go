@@ -99,6 +99,7 @@ var moduleOwners = map[string][]string{
 	"github.com/go-json-experiment/json/...":      {"internal/addon/console/readable", "internal/addon/records/recordfilter", "internal/addon/records/recordjson"},
 	"github.com/itchyny/gojq/...":                 {"internal/addon/records/recordfilter"},
 	"github.com/jcmturner/...":                    {"internal/auth/kerberos/..."},
+	"github.com/jellydator/ttlcache/...":          {"internal/broker/refusal", "internal/broker/security/quota", "internal/broker/telemetry"},
 	"github.com/klauspost/compress/...":           {"protocol/compress"},
 	"github.com/minio/minio-go/...":               {"internal/addon/bucket/objstore"},
 	"github.com/pavlo-v-chernykh/keystore-go/...": {"broker/ssl"},

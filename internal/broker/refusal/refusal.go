@@ -88,7 +88,9 @@ type Log struct {
 }
 
 // NewLog returns an empty Log that writes its lines to log.
-func NewLog(log *zap.Logger, c clock.Clock) *Log { return &Log{log: log, clock: c} }
+func NewLog(log *zap.Logger, c clock.Clock) *Log {
+	return &Log{log: log, clock: c, recent: newLRU[kept](), retried: newLRU[run](), logins: newLRU[kept]()}
+}
 
 // Note records a refusal.
 func (l *Log) Note(e Event) {
@@ -113,9 +115,9 @@ func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	if c.retried && !k.unanswered && !l.persistsLocked(k, now) {
 		return report.Refusal{}, false
 	}
-	list := &l.recent
+	list := l.recent
 	if k.kind == report.RefusedLogin {
-		list = &l.logins
+		list = l.logins
 	}
 	r, known := list.touch(k)
 	if !known || now-r.lastAt >= keepFor {
@@ -165,21 +167,22 @@ func (l *Log) Recent() report.Refusals {
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed()
 	var records, others []report.Refusal
-	for _, shown := range unexpired(&l.recent, now) {
+	for _, shown := range unexpired(l.recent, now) {
 		if shown.Kind == report.RefusedRecords {
 			records = append(records, shown)
 		} else {
 			others = append(others, shown)
 		}
 	}
-	all := slices.Concat(records, others, unexpired(&l.logins, now))
+	all := slices.Concat(records, others, unexpired(l.logins, now))
 	n := min(len(all), maxReported)
 	return report.Refusals{Latest: all[:n], More: len(all) - n}
 }
 
 // unexpired returns the refusals of a list that are still reported, newest first.
-func unexpired(list *lru[kept], now time.Duration) (all []report.Refusal) {
-	for r := range list.newestFirst {
+func unexpired(list lru[kept], now time.Duration) (all []report.Refusal) {
+	for item := range list.Range {
+		r := item.Value()
 		if now-r.lastAt >= keepFor {
 			break
 		}

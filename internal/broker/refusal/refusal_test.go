@@ -97,8 +97,8 @@ func TestFlood_IsBounded(t *testing.T) {
 		w.Note(Event{Kind: report.RefusedOffsets, ClientID: fmt.Sprint(i, long), User: long, Topic: long, Group: long, Err: kerr.UnknownMemberID})
 	}
 	w.expect(t, maxKept, maxLines)
-	if len(w.retried.byKey) != maxKept {
-		t.Errorf("%d retried errors are kept", len(w.retried.byKey))
+	if w.retried.Len() != maxKept {
+		t.Errorf("%d retried errors are kept", w.retried.Len())
 	}
 	w.now += logInterval
 	w.Note(records("app", kerr.MessageTooLarge))

@@ -80,8 +80,8 @@ func TestInstances_AreBounded(t *testing.T) {
 		binary.BigEndian.PutUint64(c.Instance[:], i+1)
 		s.Subscriptions(c)
 	}
-	if len(s.instances) != maxInstances || s.recent.Len() != maxInstances {
-		t.Errorf("%d instances, and %d in the list", len(s.instances), s.recent.Len())
+	if n := s.instances.Len(); n != maxInstances {
+		t.Errorf("%d instances", n)
 	}
 }
 

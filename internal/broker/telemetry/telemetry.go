@@ -5,11 +5,11 @@
 package telemetry
 
 import (
-	"container/list"
 	"errors"
 	"io"
 	"sync"
 
+	"github.com/jellydator/ttlcache/v3"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -43,21 +43,21 @@ type Service struct {
 	o Options
 
 	mu            sync.Mutex
-	subscriptions *subscriptions              // as of the last request; nil before the first
-	instances     map[uuid.UUID]*list.Element // of recent
-	recent        list.List                   // of *instance, the last seen first
+	subscriptions *subscriptions                        // as of the last request; nil before the first
+	instances     *ttlcache.Cache[uuid.UUID, *instance] // the maxInstances that were seen last
 }
 
 type instance struct {
 	pacer
-	id     uuid.UUID
 	from   *subscriptions // those that make up the pacer's offer
 	seenMs int64
 	last   *Push // nil before the first
 }
 
 // New returns a Service.
-func New(o Options) *Service { return &Service{o: o, instances: map[uuid.UUID]*list.Element{}} }
+func New(o Options) *Service {
+	return &Service{o: o, instances: ttlcache.New(ttlcache.WithCapacity[uuid.UUID, *instance](maxInstances))}
+}
 
 // Subscribed reports whether the cluster has any subscription.
 func (s *Service) Subscribed() bool {
@@ -77,26 +77,13 @@ func (s *Service) elapsedMs() int64 { return s.o.Clock.Elapsed().Milliseconds() 
 // instanceLocked returns a client's state. A change of the subscriptions restarts its pacing, so that it
 // can ask for the new ones at once.
 func (s *Service) instanceLocked(c Client, nowMs int64) *instance {
-	e := s.instances[c.Instance]
-	if e == nil {
-		e = s.recent.PushFront(&instance{id: c.Instance})
-		s.instances[c.Instance] = e
-	}
-	s.recent.MoveToFront(e)
-	if s.recent.Len() > maxInstances {
-		s.forgetLocked(s.recent.Back())
-	}
-	i := e.Value.(*instance)
+	item, _ := s.instances.GetOrSetFunc(c.Instance, func() *instance { return new(instance) })
+	i := item.Value()
 	i.seenMs = nowMs
 	if current := s.subscriptionsLocked(); i.from != current {
 		i.from, i.pacer = current, newPacer(current.offerTo(c))
 	}
 	return i
-}
-
-func (s *Service) forgetLocked(e *list.Element) {
-	delete(s.instances, e.Value.(*instance).id)
-	s.recent.Remove(e)
 }
 
 // Subscriptions serves GetTelemetrySubscriptions. It gives a client without an instance ID a new one.
@@ -161,10 +148,10 @@ func (s *Service) LastPushes() (pushes []Push) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nowMs := s.elapsedMs()
-	for _, e := range s.instances {
-		switch i := e.Value.(*instance); {
+	for id, item := range s.instances.Items() {
+		switch i := item.Value(); {
 		case nowMs-i.seenMs > max(keptIntervals*int64(i.intervalMs), minKeptMs):
-			s.forgetLocked(e)
+			s.instances.Delete(id)
 		case i.last != nil && !i.terminated && len(i.metrics) > 0:
 			pushes = append(pushes, *i.last)
 		}

@@ -1,7 +1,6 @@
 package quota
 
 import (
-	"container/list"
 	"crypto/sha256"
 	"fmt"
 	"math"
@@ -9,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
+
+	"github.com/jellydator/ttlcache/v3"
 
 	"sluice/broker/metrics"
 	"sluice/internal/base/clock"
@@ -46,9 +47,10 @@ type limiter struct {
 	byteRate    bool
 	rules       atomic.Pointer[rules] // replaced by setRules, never modified
 
-	mu      sync.Mutex
-	sensors map[group]*list.Element // has exactly the elements of recent; at most maxSensors
-	recent  list.List               // of *sensor, most recently used first
+	mu sync.Mutex
+	// sensors has at most maxSensors, in the order of their usedAt. The cache's own expiry stays off,
+	// because it does not follow clock.
+	sensors *ttlcache.Cache[group, *sensor]
 }
 
 // setRules installs rules and drops the sensors whose rule is gone.
@@ -56,11 +58,11 @@ func (l *limiter) setRules(r rules) {
 	l.rules.Store(&r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.sensors {
-		s := e.Value.(*sensor)
+	for g, item := range l.sensors.Items() {
+		s := item.Value()
 		s.setLimit(r[s.rule])
 		if s.limit == 0 {
-			l.removeLocked(e)
+			l.sensors.Delete(g)
 		}
 	}
 }
@@ -71,14 +73,7 @@ func (l *limiter) update(m match, f func(s *sensor, now float64) float64) (throt
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed().Seconds()
-	e := l.sensors[m.group]
-	if e == nil {
-		e = l.recent.PushFront(&sensor{rate: sampledRate{window: l.window}, usedAt: now})
-		l.sensors[m.group] = e
-		l.evictLocked(now)
-	}
-	l.recent.MoveToFront(e)
-	s := e.Value.(*sensor)
+	s := l.sensorLocked(m.group, now)
 	s.setLimit(m.limit)
 	s.spent = max(s.spent-(now-s.usedAt)*m.limit, 0)
 	delay := min(f(s, now), l.maxThrottle)
@@ -88,27 +83,41 @@ func (l *limiter) update(m match, f func(s *sensor, now float64) float64) (throt
 	return throttleMs
 }
 
-func (l *limiter) evictLocked(now float64) {
-	idle := max(sensorIdleSeconds, l.window.seconds())
-	for e := l.recent.Back(); e != nil; e = l.recent.Back() {
-		if len(l.sensors) <= maxSensors && now-e.Value.(*sensor).usedAt < idle {
-			return
-		}
-		l.removeLocked(e)
+// sensorLocked returns a group's sensor, which it creates if needed, and makes it the most recent.
+func (l *limiter) sensorLocked(g group, now float64) *sensor {
+	if item := l.sensors.Get(g); item != nil {
+		return item.Value()
 	}
+	l.dropIdleLocked(now)
+	s := &sensor{rate: sampledRate{window: l.window}, usedAt: now}
+	l.sensors.Set(g, s, ttlcache.NoTTL)
+	return s
 }
 
-func (l *limiter) removeLocked(e *list.Element) {
-	delete(l.sensors, l.recent.Remove(e).(*sensor).group)
+func (l *limiter) dropIdleLocked(now float64) {
+	idleSeconds := max(sensorIdleSeconds, l.window.seconds())
+	var idle []group // a deletion would end the iteration
+	for item := range l.sensors.RangeBackwards {
+		if now-item.Value().usedAt < idleSeconds {
+			break
+		}
+		idle = append(idle, item.Key())
+	}
+	for _, g := range idle {
+		l.sensors.Delete(g)
+	}
 }
 
 func (l *limiter) report(key string) (all []metrics.Quota) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed().Seconds()
-	l.evictLocked(now)
-	for e := l.recent.Front(); e != nil && len(all) < maxReported; e = e.Next() {
-		s := e.Value.(*sensor)
+	l.dropIdleLocked(now)
+	for item := range l.sensors.Range {
+		if len(all) == maxReported {
+			break
+		}
+		s := item.Value()
 		sum, seconds := s.rate.measure(now)
 		all = append(all, metrics.Quota{
 			Key: key, User: s.group.user, ClientID: s.group.clientID, IP: s.group.ip,

@@ -10,12 +10,13 @@
 package quota
 
 import (
-	"container/list"
 	"fmt"
 	"iter"
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/jellydator/ttlcache/v3"
 
 	"sluice/broker/config"
 	"sluice/broker/metrics"
@@ -65,7 +66,7 @@ func New(s config.QuotaSettings, c clock.Clock) (*Enforcer, error) {
 		if kind == Request || kind == connection {
 			l.maxThrottle = l.window.sampleSeconds
 		}
-		l.sensors = map[group]*list.Element{}
+		l.sensors = ttlcache.New(ttlcache.WithCapacity[group, *sensor](maxSensors))
 		l.setRules(nil)
 	}
 	e.limiters[Mutation].window = window{float64(s.ControllerWindows), float64(s.ControllerWindowSeconds)}

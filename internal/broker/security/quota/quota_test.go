@@ -202,7 +202,7 @@ func TestSensors_AreBounded(t *testing.T) {
 		}
 	}
 	reported := slices.Collect(e.Metrics)
-	if n := len(e.limiters[Produce].sensors); n != maxSensors || len(reported) != maxReported || len(reported[1].ClientID) > 2*maxNameBytes {
+	if n := e.limiters[Produce].sensors.Len(); n != maxSensors || len(reported) != maxReported || len(reported[1].ClientID) > 2*maxNameBytes {
 		t.Errorf("%d sensors, %d reported, such as %v", n, len(reported), reported[1])
 	}
 	c.now = time.Hour
