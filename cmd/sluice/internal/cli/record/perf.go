@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/load"
 	"sluice/internal/client/offsets"
 )
 
@@ -50,6 +50,11 @@ type latencySummary struct {
 	P99  float64 `json:"p99"`
 	P999 float64 `json:"p999"`
 	Max  float64 `json:"max"`
+}
+
+func summarize(latencies *load.Histogram) *latencySummary {
+	at := func(q float64) float64 { return milliseconds(latencies.Quantile(q)) }
+	return &latencySummary{P50: at(0.5), P95: at(0.95), P99: at(0.99), P999: at(0.999), Max: at(1)}
 }
 
 func (m *measured) finish(p *progress) {
@@ -123,14 +128,9 @@ measured from enqueueing to acknowledgement; without --rate it is mostly client-
 // measureProduce returns a partial measurement if ctx is cancelled.
 func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, topic string, records int64, size int, rate float64) (*measured, error) {
 	m := &measured{Topic: topic}
-	// Values are slices of one random buffer, so generating them costs almost nothing.
-	text := make([]byte, size+64<<10)
-	random := rand.New(rand.NewPCG(1, 2))
-	for i := range text {
-		text[i] = byte('A' + random.IntN(26))
-	}
+	nextValue := load.Letters(size)
 	var mu sync.Mutex
-	var seen latencies
+	var latencies load.Histogram
 	sending, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := newStall(c.Timeout(), func() {
@@ -138,21 +138,12 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 		c.Close() // fails the records in flight
 	})
 	shown := newProgress(stderr, nil)
-	for i := int64(0); i < records && sending.Err() == nil; i++ {
-		if rate > 0 {
-			due := time.Duration(float64(i) / rate * float64(time.Second))
-			if early := due - shown.elapsed(); early > 0 {
-				select {
-				case <-time.After(early):
-				case <-sending.Done():
-					continue
-				}
-			}
-		}
-		from := random.IntN(64 << 10)
+	schedule := load.Schedule{Records: records, PerSecond: rate}
+	for range schedule.Run(sending) {
+		value := nextValue()
 		handed := time.Now()
 		stalled.sent()
-		c.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Value: text[from : from+size]}, func(r *kgo.Record, err error) {
+		c.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Value: value}, func(r *kgo.Record, err error) {
 			stalled.answered()
 			mu.Lock()
 			defer mu.Unlock()
@@ -160,10 +151,10 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 				cancel(err)
 				return
 			}
-			if seen.n == 0 {
+			if shown.records == 0 {
 				m.FirstRecordMs = milliseconds(shown.elapsed())
 			}
-			seen.add(time.Since(handed))
+			latencies.Add(time.Since(handed))
 			shown.add(1, recordBytes(r.Key, r.Value))
 		})
 	}
@@ -177,7 +168,7 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 		return nil, explainProduce(c, topic, err)
 	}
 	m.finish(shown)
-	m.LatencyMs = &latencySummary{seen.percentile(0.5), seen.percentile(0.95), seen.percentile(0.99), seen.percentile(0.999), milliseconds(seen.most)}
+	m.LatencyMs = summarize(&latencies)
 	return m, nil
 }
 

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -21,40 +19,6 @@ import (
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/brokertest"
 )
-
-// TestLatencies holds percentiles against a sorted list.
-func TestLatencies(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
-	var l latencies
-	var all []float64
-	for range 10_000 {
-		d := time.Duration(random.ExpFloat64() * float64(3*time.Millisecond))
-		l.add(d)
-		all = append(all, milliseconds(d))
-	}
-	slices.Sort(all)
-	for _, part := range []float64{0, 0.01, 0.5, 0.95, 0.99, 0.999} {
-		exact, got := all[int(part*float64(len(all)))], l.percentile(part)
-		if got < exact || got > exact*1.0625+0.001 {
-			t.Errorf("p%g is %g, exactly %g", part*100, got, exact)
-		}
-	}
-	if got := l.percentile(1); got != all[len(all)-1] {
-		t.Errorf("the highest is %g, want %g", got, all[len(all)-1])
-	}
-}
-
-// TestLatencyBuckets checks that buckets follow each other without a gap.
-func TestLatencyBuckets(t *testing.T) {
-	for bucket := range latencyBuckets - 64 {
-		if got := latencyBucket(latencyBound(bucket)); got != bucket {
-			t.Fatalf("the bound of bucket %d is in bucket %d", bucket, got)
-		}
-		if got := latencyBucket(latencyBound(bucket) + 1); got != bucket+1 {
-			t.Fatalf("one more than the bound of bucket %d is in bucket %d", bucket, got)
-		}
-	}
-}
 
 // TestStall waits only while something is on its way, and from the last answer on.
 func TestStall(t *testing.T) {
