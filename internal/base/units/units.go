@@ -79,14 +79,6 @@ func Config(key, text string) (string, error) {
 	return text, nil
 }
 
-// Count returns n with the singular or the plural of a regular noun, such as "1 offset" or "2 offsets".
-func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // FormatSize returns a number of bytes in a decimal unit, such as "1.5 MB".
 func FormatSize(n float64) string {
 	for _, unit := range []string{"B", "kB", "MB", "GB"} {

@@ -1,9 +1,9 @@
 package balance
 
 import (
-	"fmt"
 	"slices"
-	"strings"
+
+	"sluice/internal/base/units"
 )
 
 // maxWeakenedNamed is the number of partitions that a warning names.
@@ -39,11 +39,7 @@ func Weakened(placements []Placement, racks map[int32]string) (warnings []string
 			return
 		}
 		slices.Sort(names)
-		list := strings.Join(names[:min(len(names), maxWeakenedNamed)], ", ")
-		if rest := len(names) - maxWeakenedNamed; rest > 0 {
-			list += fmt.Sprintf(" and %d more", rest)
-		}
-		warnings = append(warnings, list+" "+effect)
+		warnings = append(warnings, units.Some(names, maxWeakenedNamed)+" "+effect)
 	}
 	warn(inOne, "will have all replicas in one rack, and will not survive its loss")
 	warn(merged, "will be in fewer racks, so the loss of one rack can take several replicas and stop writes")

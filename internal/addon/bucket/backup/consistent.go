@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/base/units"
 	"sluice/protocol/uuid"
 )
 
@@ -164,14 +164,11 @@ func (r Rewound) Describe(report *Report, restored func(group string) bool) {
 	}
 }
 
+// maxNamed is the number of names that a message about a backup or a restore lists.
+const maxNamed = 10
+
 // Some lists the first few of many names.
-func Some(names []string) string {
-	const shown = 10
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}
+func Some(names []string) string { return units.Some(names, maxNamed) }
 
 // StableEnd returns the offset below which no transaction is open. A restore aborts those that are, although
 // their offsets may have been committed.

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
 	"sluice/replication/metadata"
@@ -118,7 +119,7 @@ func (p *pass) copyConfigs(ctx context.Context) {
 	}
 	if len(hidden) > 0 {
 		p.slow.note("the source denies DESCRIBE_CONFIGS or lacks that request, so new copies keep all records until you set their configs: %s",
-			strings.Join(firstOf(hidden, 5), ", "))
+			strings.Join(units.FirstOf(hidden, 5), ", "))
 	}
 }
 

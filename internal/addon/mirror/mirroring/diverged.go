@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 )
@@ -102,7 +103,7 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 }
 
 func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *rewindPlan) error {
-	loss := mirror.Diverged.Because("the source no longer has what this cluster has at %s", strings.Join(firstOf(repair.losses(), 10), ", ")).Losing(t.ID, repair.Discard)
+	loss := mirror.Diverged.Because("the source no longer has what this cluster has at %s", strings.Join(units.FirstOf(repair.losses(), 10), ", ")).Losing(t.ID, repair.Discard)
 	if !slices.Contains(p.definition.Accepted, loss.Loss) {
 		return loss
 	}

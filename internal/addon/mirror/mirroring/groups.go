@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 )
@@ -83,7 +84,7 @@ func (p *pass) sourceGroups(ctx context.Context) (clusterGroups, error) {
 		}
 	}
 	if err == nil && len(denied) > 0 {
-		err = fmt.Errorf("group %s: %w (--exclude-groups leaves out a group that does not move)", strings.Join(firstOf(denied, 5), ", "), kerr.GroupAuthorizationFailed)
+		err = fmt.Errorf("group %s: %w (--exclude-groups leaves out a group that does not move)", strings.Join(units.FirstOf(denied, 5), ", "), kerr.GroupAuthorizationFailed)
 	}
 	return there, err
 }
@@ -257,7 +258,7 @@ func (p *pass) writeGroup(ctx context.Context, g plan.Group, write plan.Position
 // noteGroups names the groups whose offsets the operator may not expect.
 func (p *pass) noteGroups() {
 	if moved := slices.Sorted(maps.Keys(p.stored.movedGroups())); len(moved) > 0 {
-		p.note("these groups have moved with their topics, and are never set back: %s", strings.Join(firstOf(moved, 20), ", "))
+		p.note("these groups have moved with their topics, and are never set back: %s", strings.Join(units.FirstOf(moved, 20), ", "))
 	}
 	maps.DeleteFunc(p.memory.setBack, func(name, _ string) bool {
 		return !p.memory.copied[plan.Group{Name: name}] && !p.memory.copied[plan.Group{Name: name, Share: true}]

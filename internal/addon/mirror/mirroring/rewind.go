@@ -29,6 +29,7 @@ import (
 
 	"sluice/internal/addon/mirror/cursor"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 	"sluice/replication/metadata"
@@ -119,7 +120,7 @@ func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.Meta
 		return err
 	}
 	if lost := plan.losses(); len(lost) > 0 && (!continues || !harmless) {
-		loss := mirror.Discards.Because("the source lacks what this cluster has at %s", strings.Join(firstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
+		loss := mirror.Discards.Because("the source lacks what this cluster has at %s", strings.Join(units.FirstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
 		if !slices.Contains(p.definition.Accepted, loss.Loss) {
 			return loss
 		}

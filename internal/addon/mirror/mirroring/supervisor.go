@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/units"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 )
@@ -155,7 +156,7 @@ func (s *supervisor) publish(p *pass, pause time.Duration) {
 		SourceCluster: p.stored.Cluster, Groups: p.memory.groups, Switch: p.stored.Switch,
 		Stopped: p.stored.Switch != nil && len(p.topics) == 0 && p.entries != nil, Busy: p.hurried, Drained: p.drained,
 		Audit: cmp.Or(p.audit, p.stored.Audit), FewerReplicas: p.found.fewerReplicas,
-		Problems: p.found.problems, Notes: firstOf(p.found.notes, maxLines), Waiting: firstOf(p.found.waiting, maxLines),
+		Problems: p.found.problems, Notes: units.FirstOf(p.found.notes, maxLines), Waiting: units.FirstOf(p.found.waiting, maxLines),
 	}
 	for _, t := range p.topics {
 		overview.Topics = append(overview.Topics, mirror.Topic{Name: t.Name, ID: t.ID, SourceID: t.mark.Topic, Partitions: int32(len(t.Partitions))})
@@ -184,13 +185,6 @@ func (s *supervisor) dueAt() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.due
-}
-
-func firstOf(lines []string, limit int) []string {
-	if len(lines) <= limit {
-		return lines
-	}
-	return append(lines[:limit:limit], fmt.Sprintf("and %d more", len(lines)-limit))
 }
 
 // logProblems logs each problem when it begins.

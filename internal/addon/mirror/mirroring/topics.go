@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/base/units"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/uuid"
 )
@@ -110,7 +111,7 @@ func (p *pass) noteOmissions() {
 		}
 	}
 	if len(thinner) > 0 {
-		p.found.fewerReplicas = firstOf(thinner, 5)
+		p.found.fewerReplicas = units.FirstOf(thinner, 5)
 		p.note("these topics have fewer replicas here than on the source: %s", strings.Join(p.found.fewerReplicas, ", "))
 	}
 	if p.memory.originSchemas != "" {

@@ -18,6 +18,7 @@ import (
 
 	"sluice/internal/addon/queue"
 	"sluice/internal/base/retry"
+	"sluice/internal/base/units"
 )
 
 var pauses = retry.Policy{First: 10 * time.Millisecond, Max: 200 * time.Millisecond}
@@ -77,7 +78,7 @@ func Queue(ctx context.Context, cl *kgo.Client, name string) error {
 		if d.Total() == 0 {
 			return nil
 		}
-		return fmt.Errorf("queue %s has %s (%s) and %s", name, count(d.Total(), "record"), states(d.Counts), count(int64(d.Consumers), "consumer"))
+		return fmt.Errorf("queue %s has %s (%s) and %s", name, units.Count(d.Total(), "record"), states(d.Counts), units.Count(d.Consumers, "consumer"))
 	})
 }
 
@@ -95,11 +96,4 @@ func states(c queue.Counts) string {
 	add(c.Dying, "becoming dead letters")
 	add(c.Uncommitted, "behind an open transaction")
 	return strings.Join(parts, ", ")
-}
-
-func count(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

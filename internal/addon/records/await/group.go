@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
@@ -74,7 +75,7 @@ func (w *groupWait) look(ctx context.Context, id, topic string) error {
 	if worst.Committed == groups.Unknown {
 		position = "it has committed nothing"
 	}
-	return fmt.Errorf("group %s has a lag of %d and %s; in %s-%d %s", id, lag, count(int64(len(g.Members)), "member"), worst.Topic, worst.Partition, position)
+	return fmt.Errorf("group %s has a lag of %d and %s; in %s-%d %s", id, lag, units.Count(len(g.Members), "member"), worst.Topic, worst.Partition, position)
 }
 
 // lagging returns the partitions of the logs in which the group has a lag.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
 )
@@ -101,9 +102,9 @@ func (t *tally) count(ctx context.Context, r *kgo.Record) error {
 }
 
 func (t *tally) describe() error {
-	text := fmt.Sprintf("topic %s has %d of %s", t.Topic, t.matches, count(t.Count, "record"))
+	text := fmt.Sprintf("topic %s has %d of %s", t.Topic, t.matches, units.Count(t.Count, "record"))
 	if t.Filter != nil {
-		text = fmt.Sprintf("topic %s has %d of %s, among %d", t.Topic, t.matches, count(t.Count, "matching record"), t.read)
+		text = fmt.Sprintf("topic %s has %d of %s, among %d", t.Topic, t.matches, units.Count(t.Count, "matching record"), t.read)
 	}
 	if t.last != nil {
 		text += fmt.Sprintf("; the last other one has the key %s and the value %s", quote(t.last.Key, 80), quote(t.last.Value, 200))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/units"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -156,7 +157,7 @@ func (p *clusterPlanner) unheardControllers() {
 		return
 	}
 	for _, address := range c.Unheard {
-		p.happened("no controller answers at %s, and the quorum has only %s", address, count(len(c.Voters), "voter"))
+		p.happened("no controller answers at %s, and the quorum has only %s", address, units.Count(len(c.Voters), "voter"))
 		p.add(Step{Action: Run, Address: address, Command: c.Commands.onNode("--apply"),
 			Text: fmt.Sprintf("prepare the controller at %s and start it, or remove it from controller.quorum.bootstrap.servers", address)})
 	}

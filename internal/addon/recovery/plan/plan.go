@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sluice/internal/base/units"
 )
 
 // A Plan says what has happened to a cluster, and how it recovers.
@@ -140,14 +142,6 @@ func (p *Plan) note(format string, args ...any) {
 
 func (p *Plan) best(of, where string) { p.BestCopies = append(p.BestCopies, Copy{of, where}) }
 
-// count returns "1 NOUN" or "N NOUNs".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func (p *Plan) add(s Step) { p.Steps = append(p.Steps, s) }
 
 // Commands builds the command lines of a plan.
@@ -171,14 +165,11 @@ func (c Commands) onNode(flags ...string) []string {
 	return slices.Concat([]string{"sluice", "recover"}, node, c.Shared, flags)
 }
 
+// maxNamed is the number of names that a line of a plan lists.
+const maxNamed = 8
+
 // some lists the first names, and counts the others.
-func some(names []string) string {
-	const shown = 8
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}
+func some(names []string) string { return units.Some(names, maxNamed) }
 
 // nodes returns "node 1" or "nodes 1, 2".
 func nodes(ids []int32) string {

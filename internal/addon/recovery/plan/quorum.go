@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sluice/internal/base/units"
 )
 
 // This file plans for a node that finds no active controller. One node brings the quorum back, and all
@@ -136,7 +138,7 @@ func (n *nodePlanner) describeOther(other Node) {
 	case other.Diverged:
 		n.happened("the metadata of %s contradicts that of %s", other, n.site.Self)
 	case other.Controller && !other.HasMetadata():
-		n.happened("%s has lost its metadata, and has the logs of %s", other, count(other.Partitions, "partition"))
+		n.happened("%s has lost its metadata, and has the logs of %s", other, units.Count(other.Partitions, "partition"))
 	}
 }
 
@@ -247,7 +249,7 @@ func (n *nodePlanner) continueQuorum(newest Node) error {
 		losses = append(losses, Loss{partition, fmt.Sprintf("acknowledged records of %s that only its lost replicas had", partition)})
 	}
 	if preview.Topics > 0 {
-		n.best(count(preview.Topics, "topic")+" that this metadata lacks", "the data directories")
+		n.best(units.Count(preview.Topics, "topic")+" that this metadata lacks", "the data directories")
 	}
 	losses = append(losses, preview.losses()...)
 	n.offline(ContinueQuorum, fmt.Sprintf("continue the cluster on %s, from the metadata of %s", n.site.Self, newest), losses...)
@@ -287,7 +289,7 @@ func (n *nodePlanner) rebuildMetadata() error {
 	text := fmt.Sprintf("begin a new cluster on %s", n.site.Self)
 	if preview.Topics > 0 {
 		n.best("the records", "the data directories")
-		text = fmt.Sprintf("write a new metadata log on %s, with %s from the data directories", n.site.Self, count(preview.Topics, "topic"))
+		text = fmt.Sprintf("write a new metadata log on %s, with %s from the data directories", n.site.Self, units.Count(preview.Topics, "topic"))
 	}
 	n.offline(RebuildMetadata, text, losses...)
 	n.afterRecovery()

@@ -209,10 +209,3 @@ func pairs[V any](m map[string]V) string {
 	}
 	return strings.Join(texts, ", ")
 }
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -12,6 +12,7 @@ import (
 	"sluice/internal/addon/registry/schema/format"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup"
+	"sluice/internal/base/units"
 )
 
 // ErrNoRegistry is the error for a file with schemas and a Cluster without a registry.
@@ -190,7 +191,7 @@ func (p *planner) referent(ctx context.Context, r setup.Reference) (*version, er
 		i := slices.IndexFunc(declared, func(v *version) bool { return v.number == number })
 		if i < 0 {
 			return nil, fmt.Errorf("the reference %s names version %d, which is not among the %s of subject %s above",
-				r.Name, number, count(len(declared), "version"), r.Subject)
+				r.Name, number, units.Count(len(declared), "version"), r.Subject)
 		}
 		return declared[i], nil
 	}

@@ -25,6 +25,7 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/contract/schemawire"
 	"sluice/protocol/record"
@@ -105,7 +106,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 	}
 	s.noteForeignID(t)
 	s.noteExpiry(ctx, t, existing != nil)
-	p.plan.Steps = append(p.plan.Steps, Step{Action: "seed", Kind: "topic", Name: t.Name, Detail: count(len(s.records), "record"), place: t.Place, run: s.run})
+	p.plan.Steps = append(p.plan.Steps, Step{Action: "seed", Kind: "topic", Name: t.Name, Detail: units.Count(len(s.records), "record"), place: t.Place, run: s.run})
 	return err
 }
 
@@ -152,7 +153,7 @@ func (s *seeding) check(t setup.Topic, partitions int32) error {
 	for _, r := range s.records {
 		switch {
 		case partitions > 0 && r.Partition >= partitions:
-			return r.Wrap(fmt.Errorf("the record names partition %d, but topic %s has %s", r.Partition, t.Name, count(int(partitions), "partition")))
+			return r.Wrap(fmt.Errorf("the record names partition %d, but topic %s has %s", r.Partition, t.Name, units.Count(partitions, "partition")))
 		case compacted && r.Key == nil:
 			return r.Wrap(fmt.Errorf("the record needs a key, because topic %s is compacted", t.Name))
 		case validates(t, "key") && r.key.lacksSchema():

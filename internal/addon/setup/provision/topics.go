@@ -12,6 +12,7 @@ import (
 
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/setup"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 )
 
@@ -64,10 +65,10 @@ func (p *planner) topic(ctx context.Context, t setup.Topic) error {
 func describeNew(t setup.Topic) string {
 	var parts []string
 	if t.Partitions > 0 {
-		parts = append(parts, count(int(t.Partitions), "partition"))
+		parts = append(parts, units.Count(t.Partitions, "partition"))
 	}
 	if t.Replicas > 0 {
-		parts = append(parts, count(int(t.Replicas), "replica"))
+		parts = append(parts, units.Count(int(t.Replicas), "replica"))
 	}
 	if len(t.Configs) > 0 {
 		parts = append(parts, pairs(t.Configs))
@@ -107,13 +108,13 @@ func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg
 		if err := p.growTopic(ctx, t, have, true); err != nil {
 			return err
 		}
-		p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + count(int(t.Partitions)-have, "partition")},
+		p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + units.Count(int(t.Partitions)-have, "partition")},
 			func(ctx context.Context) error { return p.growTopic(ctx, t, have, false) })
 	case t.Partitions > 0 && int(t.Partitions) < have:
 		p.note(t.Place, "topic %s keeps its %d partitions, because a topic cannot shrink", t.Name, have)
 	}
 	if have := len(existing.Partitions[0].Replicas); t.Replicas > 0 && int(t.Replicas) != have {
-		p.note(t.Place, "topic %s keeps its %s; `sluice cluster reassign start %[1]s --replicas %[3]d` changes that", t.Name, count(have, "replica"), t.Replicas)
+		p.note(t.Place, "topic %s keeps its %s; `sluice cluster reassign start %[1]s --replicas %[3]d` changes that", t.Name, units.Count(have, "replica"), t.Replicas)
 	}
 	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: t.Configs})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/units"
 )
 
 type severity string
@@ -72,10 +73,7 @@ func compareFindings(a, b finding) int {
 
 func (r *report) write(w io.Writer) error {
 	for _, f := range r.Findings {
-		resources := strings.Join(f.Resources[:min(len(f.Resources), resourcesShown)], ", ")
-		if more := len(f.Resources) - resourcesShown; more > 0 {
-			resources += fmt.Sprintf(" and %d more", more)
-		}
+		resources := units.Some(f.Resources, resourcesShown)
 		fmt.Fprintf(w, "%s  %s (%s)\n         %s\n", f.Severity, output.Clean(f.Subject), output.Clean(resources), output.Clean(f.Message))
 	}
 	_, err := fmt.Fprintf(w, "blockers: %d, other findings: %d\n", r.Blockers, len(r.Findings)-r.Blockers)

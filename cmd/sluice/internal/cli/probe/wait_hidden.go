@@ -8,6 +8,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/units"
 	"sluice/internal/client"
 )
 
@@ -22,9 +23,7 @@ func warnOfHiddenTopics(ctx context.Context, f connect.Flags, w io.Writer) {
 		fmt.Fprintln(w, "warning: any topic that this login may not describe was not checked:", output.Clean(err.Error()))
 		return
 	}
-	if len(hidden) > maxNamedTopics {
-		hidden = append(hidden[:maxNamedTopics], fmt.Sprintf("and %d more", len(hidden)-maxNamedTopics))
-	}
+	hidden = units.FirstOf(hidden, maxNamedTopics)
 	if len(hidden) > 0 {
 		fmt.Fprintln(w, "warning: topics that this login may not describe were not checked, and may lack replicas:", output.Clean(strings.Join(hidden, ", ")))
 	}
