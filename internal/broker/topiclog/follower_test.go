@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,9 +15,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/addon/registry/catalog"
-	"sluice/internal/addon/registry/schema/format"
-	"sluice/internal/addon/registry/store"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/topiclog"
 	"sluice/protocol/record"
@@ -106,20 +105,67 @@ func (l *faultyLog) append(head topiclog.Head, batch record.Batch) error {
 	return nil
 }
 
-func open(t testing.TB, l topiclog.Log) *store.Store {
-	s := store.New(l, func() int64 { return 0 }, zap.NewNop())
-	t.Cleanup(s.Close)
-	return s
+// The stages of a subject, which are the values of its records.
+const (
+	live    = "live"
+	deleted = "deleted"
+	absent  = "" // a tombstone
+)
+
+// lastIDKey is the key of the record that counts the IDs. Every other key is a subject.
+const lastIDKey = "last ID"
+
+// directory is a state in which each new subject gets the next ID, and is deleted in two stages.
+type directory struct {
+	lastID int
+	stages map[string]string // by subject
 }
 
-func register(t testing.TB, s *store.Store, subject string) (id int32) {
-	err := s.Write(t.Context(), func(c *catalog.Catalog) ([]catalog.Record, error) {
-		text := `{"type":"fixed","size":1,"name":"` + subject + `"}`
-		v, records, err := c.Register(format.Parse, subject, catalog.Proposal{Definition: catalog.Definition{Text: text}})
-		if err == nil {
-			id = v.ID
-		}
-		return records, err
+func (d *directory) edit() topiclog.Editor[directory] {
+	next := &directory{lastID: d.lastID, stages: map[string]string{}}
+	maps.Copy(next.stages, d.stages)
+	return next
+}
+
+func (d *directory) Apply(r record.Record) (err error) {
+	switch key := string(r.Key); {
+	case key == lastIDKey:
+		d.lastID, err = strconv.Atoi(string(r.Value))
+	case r.Value == nil:
+		delete(d.stages, key)
+	default:
+		d.stages[key] = string(r.Value)
+	}
+	return err
+}
+
+func (d *directory) Done() *directory { return d }
+
+// advance returns the record that moves a subject from one stage to another. It fails at any other stage.
+func (d *directory) advance(subject, from, to string) ([]topiclog.Record, error) {
+	if d.stages[subject] != from {
+		return nil, fmt.Errorf("%s is at the stage %q, not %q", subject, d.stages[subject], from)
+	}
+	change := topiclog.Record{Key: []byte(subject)}
+	if to != absent {
+		change.Value = []byte(to)
+	}
+	return []topiclog.Record{change}, nil
+}
+
+type follower = topiclog.Follower[directory]
+
+func open(t testing.TB, l topiclog.Log) *follower {
+	f := topiclog.Follow(l, (*directory).edit, func() int64 { return 0 }, zap.NewNop())
+	t.Cleanup(f.Close)
+	return f
+}
+
+func register(t testing.TB, f *follower, subject string) (id int) {
+	err := f.Write(t.Context(), func(d *directory) ([]topiclog.Record, error) {
+		id = d.lastID + 1
+		records, err := d.advance(subject, absent, live)
+		return append(records, topiclog.Record{Key: []byte(lastIDKey), Value: []byte(strconv.Itoa(id))}), err
 	})
 	if err != nil {
 		t.Error(err)
@@ -127,23 +173,26 @@ func register(t testing.TB, s *store.Store, subject string) (id int32) {
 	return id
 }
 
-func remove(t testing.TB, s *store.Store, subject string, permanent bool) {
-	err := s.Write(t.Context(), func(c *catalog.Catalog) ([]catalog.Record, error) {
-		_, records, err := c.DeleteSubject(subject, permanent)
-		return records, err
+func remove(t testing.TB, f *follower, subject string, permanent bool) {
+	err := f.Write(t.Context(), func(d *directory) ([]topiclog.Record, error) {
+		if permanent {
+			return d.advance(subject, deleted, absent)
+		}
+		return d.advance(subject, live, deleted)
 	})
 	if err != nil {
 		t.Error(err)
 	}
 }
 
-func subjects(t testing.TB, s *store.Store) []string {
-	c, err := s.Latest(t.Context())
+// subjects returns the live subjects in order.
+func subjects(t testing.TB, f *follower) []string {
+	d, err := f.Latest(t.Context())
 	if err != nil {
 		t.Error(err)
 		return nil
 	}
-	return c.Subjects("", catalog.Live)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.stages)), func(subject string) bool { return d.stages[subject] != live })
 }
 
 // A deletion fails if it is applied twice, so it shows that a retry recognizes its own write.
@@ -153,20 +202,20 @@ func TestWrites_HappenOnceAndAreReadEverywhere(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			log := &faultyLog{random: rand.New(rand.NewPCG(seed, 0)), lossRate: 0.2}
 			defer log.late.Wait()
-			stores := []*store.Store{open(t, log), open(t, log), open(t, log)}
-			ids := make([]int32, nodes*rounds)
+			followers := []*follower{open(t, log), open(t, log), open(t, log)}
+			ids := make([]int, nodes*rounds)
 			var writers sync.WaitGroup
-			for node, s := range stores {
+			for node, f := range followers {
 				writers.Go(func() {
-					other := stores[(node+1)%nodes]
+					other := followers[(node+1)%nodes]
 					for i := node * rounds; i < (node+1)*rounds; i++ {
 						subject := fmt.Sprint("s", i)
-						ids[i] = register(t, s, subject)
+						ids[i] = register(t, f, subject)
 						if !slices.Contains(subjects(t, other), subject) {
 							t.Errorf("seed %d: another node does not see %s", seed, subject)
 						}
 						remove(t, other, subject, false)
-						remove(t, s, subject, true)
+						remove(t, f, subject, true)
 					}
 				})
 			}
@@ -180,13 +229,13 @@ func TestWrites_HappenOnceAndAreReadEverywhere(t *testing.T) {
 }
 
 func TestIdleNode_NoticesWhatItMissed(t *testing.T) {
-	for name, alter := range map[string]func(*faultyLog, *store.Store){
-		"compaction removed a tombstone": func(log *faultyLog, busy *store.Store) {
+	for name, alter := range map[string]func(*faultyLog, *follower){
+		"compaction removed a tombstone": func(log *faultyLog, busy *follower) {
 			remove(t, busy, "old", false)
 			remove(t, busy, "old", true)
 			log.batches = nil
 		},
-		"an unclean election replaced a record": func(log *faultyLog, _ *store.Store) {
+		"an unclean election replaced a record": func(log *faultyLog, _ *follower) {
 			log.batches, log.end = nil, 0
 			log.epoch++
 		},
