@@ -11,8 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/base/retry"
+	"sluice/internal/client/logread"
 )
 
 // ErrRecreated means that a topic is not the one that was opened first.
@@ -92,6 +94,16 @@ func (l *Leaders) Ask(ctx context.Context, partition int32, request func(context
 		}
 		return err
 	})
+}
+
+// Fetch sends f to the leader of its partition in this topic, and outlasts elections.
+func (l *Leaders) Fetch(ctx context.Context, f logread.Fetch) (p *kmsg.FetchResponseTopicPartition, err error) {
+	f.TopicID = l.id
+	err = l.Ask(ctx, f.Partition, func(ctx context.Context, leader *kgo.Broker) (err error) {
+		p, err = f.Read(ctx, leader)
+		return err
+	})
+	return p, err
 }
 
 // Retry repeats an attempt while that may help, for at most Patience.

@@ -92,11 +92,14 @@ func (c *call) newClient(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, er
 
 // fetchFrom sends a Fetch, and repeats it while the user's quota withholds the records. The client
 // waits out the throttle time in between.
-func (c *call) fetchFrom(ctx context.Context, broker int32, request *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+func (c *call) fetchFrom(ctx context.Context, broker int32, request kmsg.Request) (kmsg.Response, error) {
 	for {
-		response, err := request.RequestWith(ctx, c.client.Broker(int(broker)))
-		if err != nil || len(response.Topics) > 0 || response.ThrottleMillis == 0 {
-			return response, err
+		response, err := c.client.Broker(int(broker)).Request(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		if fetched := response.(*kmsg.FetchResponse); len(fetched.Topics) > 0 || fetched.ThrottleMillis == 0 {
+			return fetched, nil
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sluice/internal/addon/console/scan"
 	"sluice/internal/base/retry"
 	kafkaclient "sluice/internal/client"
+	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
 )
 
@@ -85,14 +86,14 @@ func (c *call) strictFetcher(t kmsg.MetadataResponseTopic, visible visibility) s
 		if leader < 0 {
 			return nil, 0, explainf(kerr.LeaderNotAvailable, "Partition %d has no leader.", r.Partition)
 		}
-		f := kafkaclient.Fetch{
+		f := logread.Fetch{
 			Topic: *t.Topic, TopicID: t.TopicID, Partition: r.Partition, Offset: r.Start,
 			MaxBytes:  int32(min(r.End-r.Start, maxFetchOffsets)) * fetchBytesPerOffset,
 			Committed: visible == committedRecords, Markers: visible == recordsAndMarkers,
 		}
 		var fetched *kmsg.FetchResponseTopicPartition
-		err := retryEmpty(ctx, kafkaclient.ErrOffloaded, func() (err error) {
-			fetched, err = kafkaclient.FetchedPartition(c.fetchFrom(ctx, leader, f.Request()))
+		err := retryEmpty(ctx, logread.ErrOffloaded, func() (err error) {
+			fetched, err = f.Read(ctx, logread.Broker(c.fetchFrom, leader))
 			if err == nil && len(fetched.RecordBatches) == 0 && f.Offset < fetched.HighWatermark {
 				return f.CheckEmpty(ctx, c.client.Broker(int(leader)))
 			}

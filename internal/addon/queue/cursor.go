@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
+	"sluice/internal/client/logread"
 )
 
 const fetchBytes = 1 << 20
@@ -74,17 +75,15 @@ func (r *cursor) fetch(ctx context.Context, offset int64) (next int64, err error
 	if leader < 0 {
 		return 0, kerr.LeaderNotAvailable
 	}
-	request, wanted := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = r.partition
-	wanted.FetchOffset = offset
-	wanted.PartitionMaxBytes = fetchBytes
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	response, err := request.RequestWith(ctx, r.client.kafka.Broker(int(leader)))
-	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return 0, errors.Join(kerr.NetworkException, err) // a throttled response is empty
+	f := logread.Fetch{Topic: r.topic, TopicID: t.TopicID, Partition: r.partition, Offset: offset, MaxBytes: fetchBytes}
+	fetched, err := f.Send(ctx, r.client.kafka.Broker(int(leader)))
+	if errors.Is(err, logread.ErrOmitted) { // a throttled response is empty
+		return 0, kerr.NetworkException
 	}
-	options := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: r.topic, Partition: r.partition}
-	records, next, err := client.DecodeBatches(options, &response.Topics[0].Partitions[0])
+	if err != nil {
+		return 0, errors.Join(kerr.NetworkException, err)
+	}
+	records, next, err := client.DecodeBatches(f.Options(), fetched)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		starts, err := offsetsOf(r.client.admin.ListStartOffsets(ctx, r.topic))
 		return starts[r.topic][r.partition].At, err

@@ -2,6 +2,7 @@ package autocreate
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/backend"
+	"sluice/internal/client/logread"
 	"sluice/replication/metadata"
 )
 
@@ -62,28 +64,24 @@ func (c Creator) awaitLocally(ctx context.Context, results []kmsg.CreateTopicsRe
 // lagging reports whether a broker responds but has not yet applied one of the topics. It probes
 // with ListOffsets because Metadata shows a topic before its logs are open.
 func lagging(ctx context.Context, peers backend.Peers, broker metadata.BrokerID, topics []*metadata.Topic) bool {
-	request, leads := kmsg.NewPtrListOffsetsRequest(), map[string]bool{}
+	var probes logread.Lookups
+	leads := map[string]bool{}
 	for _, topic := range topics {
-		probe := kmsg.NewListOffsetsRequestTopicPartition()
-		probe.Timestamp = -1 // the latest offset
+		probe := logread.Lookup{Topic: topic.Name, Timestamp: logread.Latest}
 		for index, p := range slices.Backward(topic.Partitions) {
 			if p.Leader == broker {
-				probe.Partition, leads[topic.Name] = int32(index), true
+				probe.Partition = int32(index)
+				leads[topic.Name] = true
 				break
 			}
 		}
-		request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{probe}})
+		probes = append(probes, probe)
 	}
-	response, err := peers.Request(ctx, broker, request)
+	found, err := probes.Send(ctx, logread.Broker(peers.Request, broker))
 	if err != nil {
 		return false
 	}
-	for _, topic := range response.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range topic.Partitions {
-			if p.ErrorCode == kerr.UnknownTopicOrPartition.Code || p.ErrorCode == kerr.NotLeaderForPartition.Code && leads[topic.Topic] {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(found, func(p logread.Found) bool {
+		return errors.Is(p.Err, kerr.UnknownTopicOrPartition) || errors.Is(p.Err, kerr.NotLeaderForPartition) && leads[p.Topic]
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/client/logread"
 	"sluice/internal/contract/kafkaerr"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
@@ -23,9 +24,6 @@ const (
 	fetchBytes     = 4 << 20
 	// The first versions with what Partition needs: OFFSET_NOT_AVAILABLE, and topic IDs.
 	listOffsetsVersion, fetchVersion = 5, 13
-	latest, earliest                 = -1, -2 // the timestamps of ListOffsets
-	// The replica IDs of ListOffsets. Only the leader answers a consumer, and any replica a debugger.
-	consumer, debugger = -1, -2
 )
 
 var (
@@ -78,7 +76,7 @@ func (p Partition) Head(ctx context.Context) (Head, error) {
 		return head, errNoLeader
 	}
 	var err error
-	head.End, err = p.listOffset(ctx, metadata.BrokerID(head.Leader), consumer, head.Epoch, latest)
+	head.End, err = p.listOffset(ctx, head, metadata.BrokerID(head.Leader), logread.Latest)
 	return head, err
 }
 
@@ -96,7 +94,7 @@ func (p Partition) Confirm(ctx context.Context, head Head) error {
 		if int32(replica) == head.Leader {
 			continue
 		}
-		if _, err := p.listOffset(ctx, replica, debugger, head.Epoch, earliest); err != nil {
+		if _, err := p.listOffset(ctx, head, replica, logread.Earliest); err != nil {
 			return fmt.Errorf("broker %d does not confirm that broker %d is still its leader: %w", replica, head.Leader, err)
 		}
 	}
@@ -105,26 +103,18 @@ func (p Partition) Confirm(ctx context.Context, head Head) error {
 
 // Start returns the log start offset.
 func (p Partition) Start(ctx context.Context, head Head) (int64, error) {
-	return p.listOffset(ctx, metadata.BrokerID(head.Leader), consumer, head.Epoch, earliest)
+	return p.listOffset(ctx, head, metadata.BrokerID(head.Leader), logread.Earliest)
 }
 
-func (p Partition) listOffset(ctx context.Context, broker metadata.BrokerID, replicaID int32, epoch record.LeaderEpoch, timestamp int64) (int64, error) {
+// listOffset asks a replica, which refuses unless it is in the head's leader epoch.
+func (p Partition) listOffset(ctx context.Context, head Head, replica metadata.BrokerID, timestamp int64) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	asked := kmsg.NewListOffsetsRequestTopicPartition()
-	asked.CurrentLeaderEpoch, asked.Timestamp = int32(epoch), timestamp
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = replicaID
-	request.Version, request.Topics = listOffsetsVersion, []kmsg.ListOffsetsRequestTopic{{Topic: p.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked}}}
-	response, err := p.Reads.Request(ctx, broker, request)
-	if err != nil {
-		return 0, err
-	}
-	topics := response.(*kmsg.ListOffsetsResponse).Topics
-	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-		return 0, errors.New("the ListOffsets response lacks the partition")
-	}
-	return topics[0].Partitions[0].Offset, kerr.ErrorForCode(topics[0].Partitions[0].ErrorCode)
+	return logread.Lookup{
+		Topic: p.Topic, Timestamp: timestamp, LeaderEpoch: &head.Epoch, Version: listOffsetsVersion,
+		// Asked in that way, the leader would report its log end offset, with uncommitted records.
+		AnyReplica: int32(replica) != head.Leader,
+	}.Offset(ctx, logread.Broker(p.Reads.Request, replica))
 }
 
 // confirmAbsence asks the controller, because another node may have created the topic and written to
@@ -157,23 +147,13 @@ func (p Partition) Read(ctx context.Context, head Head, offset int64, lastEpoch 
 	return fetched.RecordBatches, kerr.ErrorForCode(fetched.ErrorCode)
 }
 
-func (p Partition) fetch(ctx context.Context, head Head, offset int64, lastEpoch record.LeaderEpoch) (none kmsg.FetchResponseTopicPartition, err error) {
+func (p Partition) fetch(ctx context.Context, head Head, offset int64, lastEpoch record.LeaderEpoch) (*kmsg.FetchResponseTopicPartition, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	asked := kmsg.NewFetchRequestTopicPartition()
-	asked.CurrentLeaderEpoch, asked.FetchOffset, asked.LastFetchedEpoch, asked.PartitionMaxBytes = int32(head.Epoch), offset, int32(lastEpoch), fetchBytes
-	request := kmsg.NewPtrFetchRequest()
-	request.Version, request.MaxBytes = fetchVersion, fetchBytes
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: head.Topic, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
-	response, err := p.Reads.Request(ctx, metadata.BrokerID(head.Leader), request)
-	if err != nil {
-		return none, err
-	}
-	fetched := response.(*kmsg.FetchResponse)
-	if len(fetched.Topics) != 1 || len(fetched.Topics[0].Partitions) != 1 {
-		return none, errors.Join(errors.New("the Fetch response lacks the partition"), kerr.ErrorForCode(fetched.ErrorCode))
-	}
-	return fetched.Topics[0].Partitions[0], nil
+	return logread.Fetch{
+		Topic: p.Topic, TopicID: head.Topic, Offset: offset, LeaderEpoch: &head.Epoch, LastEpoch: &lastEpoch,
+		MaxBytes: fetchBytes, MaxResponseBytes: fetchBytes, Version: fetchVersion,
+	}.Send(ctx, logread.Broker(p.Reads.Request, metadata.BrokerID(head.Leader)))
 }
 
 // Prepare implements Log.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
+	"sluice/internal/client/logread"
 )
 
 const (
@@ -31,12 +32,12 @@ func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view
 		return nil
 	}
 	topics, _ := client.DescribeTopics(ctx, cl, slices.Collect(maps.Keys(ranges))...)
-	byLeader := map[int32][]client.Fetch{}
+	byLeader := map[int32]logread.Fetches{}
 	for _, t := range topics {
 		name := client.Text(t.Topic)
 		for _, p := range t.Partitions {
 			if r := ranges[name][p.Partition]; r.End-r.Start > n && p.Leader >= 0 {
-				byLeader[p.Leader] = append(byLeader[p.Leader], client.Fetch{
+				byLeader[p.Leader] = append(byLeader[p.Leader], logread.Fetch{
 					Topic: name, TopicID: t.TopicID, Partition: p.Partition, Offset: r.End - n, MaxBytes: denseFetchBytes, Committed: view != Uncommitted,
 				})
 			}
@@ -55,22 +56,15 @@ func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view
 }
 
 // markDense reports whether the leader has responded. The fetches of a topic must be adjacent.
-func markDense(ctx context.Context, leader kmsg.Requestor, fetches []client.Fetch, n int64, dense map[place]bool) bool {
+func markDense(ctx context.Context, leader kmsg.Requestor, fetches logread.Fetches, n int64, dense map[place]bool) bool {
 	ctx, cancel := client.WithHalfTheTime(ctx) // the other half is for a read that follows a new leader
 	defer cancel()
-	request := fetches[0].Request()
-	request.Topics = nil
-	asked, names := map[place]client.Fetch{}, map[[16]byte]string{}
-	for i, f := range fetches {
-		if i == 0 || f.Topic != fetches[i-1].Topic {
-			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: f.Topic, TopicID: f.TopicID})
-		}
-		t := &request.Topics[len(request.Topics)-1]
-		t.Partitions = append(t.Partitions, f.Request().Topics[0].Partitions[0])
+	asked, names := map[place]logread.Fetch{}, map[[16]byte]string{}
+	for _, f := range fetches {
 		asked[place{f.Topic, f.Partition}] = f
 		names[f.TopicID] = f.Topic
 	}
-	response, err := request.RequestWith(ctx, leader)
+	response, err := fetches.Request().RequestWith(ctx, leader)
 	if err != nil {
 		return false
 	}

@@ -14,12 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
-)
-
-// The timestamps by which ListOffsets asks for the ends of a log.
-const (
-	latestTimestamp   = -1
-	earliestTimestamp = -2
+	"sluice/internal/client/logread"
 )
 
 // Isolation selects which offset counts as a partition's end.
@@ -101,8 +96,8 @@ func layoutsOf(ctx context.Context, cl *kgo.Client, names []string) (map[string]
 // logsOf returns an entry for each listed partition. It reads the starts first, so that Start does
 // not exceed End while retention deletes records.
 func logsOf(ctx context.Context, cl Sender, wanted Selection, isolation Isolation) map[string]map[int32]Log {
-	starts := lookUp(ctx, cl, wanted, earliestTimestamp, HighWatermark)
-	ends := lookUp(ctx, cl, wanted, latestTimestamp, isolation)
+	starts := lookUp(ctx, cl, wanted, logread.Earliest, HighWatermark)
+	ends := lookUp(ctx, cl, wanted, logread.Latest, isolation)
 	logs := map[string]map[int32]Log{}
 	for topic, partitions := range wanted {
 		logs[topic] = map[int32]Log{}
@@ -129,24 +124,18 @@ var errOmitted = errors.New("the ListOffsets response omits the partition")
 // lookUp sends ListOffsets to the leaders, and returns an entry for each listed partition. A failed
 // leader affects only its own partitions.
 func lookUp(ctx context.Context, cl Sender, wanted Selection, timestamp int64, isolation Isolation) map[place]found {
-	if len(wanted) == 0 {
-		return nil
-	}
 	results := map[place]found{}
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.IsolationLevel = int8(isolation)
+	var lookups logread.Lookups
 	for _, topic := range slices.Sorted(maps.Keys(wanted)) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
 		for _, partition := range slices.Compact(slices.Sorted(slices.Values(wanted[topic]))) {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition = partition
-			p.Timestamp = timestamp
-			t.Partitions = append(t.Partitions, p)
+			lookups = append(lookups, logread.Lookup{Topic: topic, Partition: partition, Timestamp: timestamp, Committed: isolation == LastStableOffset})
 			results[place{topic, partition}] = found{err: errOmitted}
 		}
-		request.Topics = append(request.Topics, t)
 	}
-	for _, shard := range cl.RequestSharded(ctx, request) {
+	if len(lookups) == 0 {
+		return nil
+	}
+	for _, shard := range cl.RequestSharded(ctx, lookups.Request()) {
 		if shard.Err != nil {
 			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
 				for _, p := range t.Partitions {
@@ -155,10 +144,8 @@ func lookUp(ctx context.Context, cl Sender, wanted Selection, timestamp int64, i
 			}
 			continue
 		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				results[place{t.Topic, p.Partition}] = found{p.Offset, kerr.ErrorForCode(p.ErrorCode)}
-			}
+		for _, p := range logread.FoundIn(shard.Resp.(*kmsg.ListOffsetsResponse)) {
+			results[place{p.Topic, p.Partition}] = found{p.Offset, p.Err}
 		}
 	}
 	return results

@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/base/retry"
 	"sluice/internal/client"
+	"sluice/internal/client/logread"
 )
 
 const (
@@ -72,7 +73,7 @@ func (p reader) read(ctx context.Context, offset int64, maxBytes int32, view Vie
 	if err := p.open(); err != nil {
 		return nil, 0, err
 	}
-	f := client.Fetch{Topic: p.leaders.Name, Partition: p.partition, Offset: offset, MaxBytes: maxBytes, Committed: view != Uncommitted, Wait: fetchWait}
+	f := logread.Fetch{Topic: p.leaders.Name, Partition: p.partition, Offset: offset, MaxBytes: maxBytes, Committed: view != Uncommitted, Wait: fetchWait}
 	// A leader also sends an empty response while it waits for tiered storage, so that is no gap.
 	err := retry.Every(fetchWait).Do(ctx, func(err error) bool { return errors.Is(err, errNoRecords) }, func() (err error) {
 		records, next, err = readOnce(ctx, p.leaders, f)
@@ -81,10 +82,10 @@ func (p reader) read(ctx context.Context, offset int64, maxBytes int32, view Vie
 	return records, next, err
 }
 
-func readOnce(ctx context.Context, leaders *client.Leaders, f client.Fetch) ([]*kgo.Record, int64, error) {
+func readOnce(ctx context.Context, leaders *client.Leaders, f logread.Fetch) ([]*kgo.Record, int64, error) {
 	p, err := leaders.Fetch(ctx, f)
 	if errors.Is(err, kerr.OffsetOutOfRange) { // retention has overtaken the reader
-		start := lookUp(ctx, leaders.Kafka, Selection{f.Topic: {f.Partition}}, earliestTimestamp, HighWatermark)[place{f.Topic, f.Partition}]
+		start := lookUp(ctx, leaders.Kafka, Selection{f.Topic: {f.Partition}}, logread.Earliest, HighWatermark)[place{f.Topic, f.Partition}]
 		if start.err == nil && start.offset > f.Offset {
 			return nil, start.offset, nil
 		}

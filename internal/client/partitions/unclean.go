@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
+	"sluice/internal/client/logread"
 	"sluice/internal/contract/electwire"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
@@ -24,12 +25,8 @@ import (
 // Kafka's unclean election takes the first live replica, however short its log. This file compares
 // the logs first, so that the caller can show the loss, and then elects the most complete one.
 
-const (
-	// debuggingReplica is Kafka's replica id for a request that followers serve too.
-	debuggingReplica = -2
-	// replicaTimeout keeps one silent broker from using up the caller's time.
-	replicaTimeout = 10 * time.Second
-)
+// replicaTimeout keeps one silent broker from using up the caller's time.
+const replicaTimeout = 10 * time.Second
 
 // A Choice is the planned unclean election of one partition.
 type Choice struct {
@@ -146,18 +143,12 @@ func describeLogs(ctx context.Context, cl *kgo.Client, asked map[int32]kadm.Topi
 }
 
 func logEndsRequest(partitions kadm.TopicsSet) *kmsg.ListOffsetsRequest {
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = debuggingReplica
+	var lookups logread.Lookups
+	partitions.Sorted().Each(func(topic string, index int32) {
+		lookups = append(lookups, logread.Lookup{Topic: topic, Partition: index, Timestamp: logread.Latest, AnyReplica: true})
+	})
+	request := lookups.Request()
 	electwire.Put(&request.UnknownTags, electwire.Ask{})
-	for _, t := range partitions.Sorted() {
-		topic := kmsg.ListOffsetsRequestTopic{Topic: t.Topic}
-		for _, index := range t.Partitions {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.Timestamp = index, -1 // the latest offset
-			topic.Partitions = append(topic.Partitions, p)
-		}
-		request.Topics = append(request.Topics, topic)
-	}
 	return request
 }
 

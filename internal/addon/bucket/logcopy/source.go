@@ -3,23 +3,17 @@ package logcopy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/client/logread"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )
 
-const (
-	fetchBytes     = 4 << 20
-	readCommitted  = 1
-	earliestOffset = -2
-)
-
-var errIncomplete = errors.New("the response lacks the partition")
+const fetchBytes = 4 << 20
 
 // ID identifies a partition.
 type ID struct {
@@ -37,28 +31,20 @@ type Source struct {
 	LeaderEpoch record.LeaderEpoch
 	LogBytes    int64 // the size of the leader's log, or -1 if it is unknown
 	// Request sends a Fetch or ListOffsets request to the leader.
-	Request func(context.Context, kmsg.Request) (kmsg.Response, error)
+	Request logread.Sender
 }
 
 // fetch reads the committed records that follow a copy. The leader checks, as for a follower, that its
 // log has the copy's history. The error is ErrLost if not, and errOutdated if retention or compaction
 // has removed the place at which the copy ends.
 func (s *Source) fetch(ctx context.Context, offset int64, lastEpoch record.LeaderEpoch) (*kmsg.FetchResponseTopicPartition, error) {
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.PartitionMaxBytes = s.Index, int32(s.LeaderEpoch), fetchBytes
-	p.FetchOffset, p.LastFetchedEpoch = offset, int32(lastEpoch)
-	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID, request.MaxBytes, request.IsolationLevel = -1, fetchBytes, readCommitted
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: s.Name, TopicID: s.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	untyped, err := s.Request(ctx, request)
+	fetched, err := logread.Fetch{
+		Topic: s.Name, TopicID: s.Topic, Partition: s.Index, Offset: offset, LeaderEpoch: &s.LeaderEpoch, LastEpoch: &lastEpoch,
+		MaxBytes: fetchBytes, MaxResponseBytes: fetchBytes, Committed: true,
+	}.Send(ctx, s.Request)
 	if err != nil {
 		return nil, err
 	}
-	response := untyped.(*kmsg.FetchResponse)
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return nil, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errIncomplete)
-	}
-	fetched := &response.Topics[0].Partitions[0]
 	switch {
 	case fetched.ErrorCode == kerr.OffsetOutOfRange.Code:
 		start, err := s.logStartOffset(ctx)
@@ -90,15 +76,5 @@ func (s *Source) explainDivergence(ctx context.Context, offset, epochEndOffset i
 }
 
 func (s *Source) logStartOffset(ctx context.Context) (int64, error) {
-	response, err := s.Request(ctx, &kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
-		Topic: s.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: s.Index, CurrentLeaderEpoch: int32(s.LeaderEpoch), Timestamp: earliestOffset}},
-	}}})
-	if err != nil {
-		return 0, err
-	}
-	topics := response.(*kmsg.ListOffsetsResponse).Topics
-	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-		return 0, errIncomplete
-	}
-	return topics[0].Partitions[0].Offset, kerr.ErrorForCode(topics[0].Partitions[0].ErrorCode)
+	return logread.Lookup{Topic: s.Name, Partition: s.Index, Timestamp: logread.Earliest, LeaderEpoch: &s.LeaderEpoch}.Offset(ctx, s.Request)
 }

@@ -7,15 +7,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/tier/ownership"
+	"sluice/internal/client/logread"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
@@ -56,8 +55,8 @@ func (s *Service) findDivergence(ctx context.Context, takeOver ownership.TakeOve
 }
 
 func (s *Service) compareSegments(ctx context.Context, log leaderLog, segments []layout.Name) (from int64, diverged bool, err error) {
-	start, startErr := log.offset(ctx, earliestLocal)
-	end, endErr := log.offset(ctx, latest)
+	start, startErr := log.offset(ctx, logread.EarliestLocal)
+	end, endErr := log.offset(ctx, logread.Latest)
 	if err := cmp.Or(startErr, endErr); err != nil {
 		return 0, false, err
 	}
@@ -91,41 +90,17 @@ type leaderLog struct {
 	index  int32
 }
 
-var errNoPartition = errors.New("the response lacks the partition")
-
 func (l leaderLog) offset(ctx context.Context, timestamp int64) (int64, error) {
-	response, err := l.leader.Request(ctx, &kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
-		Topic: l.topic.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: l.index, CurrentLeaderEpoch: -1, Timestamp: timestamp}},
-	}}})
-	if err != nil {
-		return 0, err
-	}
-	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			return p.Offset, firstError(response)
-		}
-	}
-	return 0, errNoPartition
+	return logread.Lookup{Topic: l.topic.Name, Partition: l.index, Timestamp: timestamp}.Offset(ctx, l.leader)
 }
 
 // batch returns the batch that has an offset.
 func (l leaderLog) batch(ctx context.Context, offset int64) (record.Batch, error) {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = l.index
-	wanted.FetchOffset = offset
-	wanted.PartitionMaxBytes = 1 // the first batch comes whole
-	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID = -1
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: l.topic.Name, TopicID: l.topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	response, err := l.leader.Request(ctx, request)
+	const maxBytes = 1 // the first batch comes whole
+	fetched, err := logread.Fetch{Topic: l.topic.Name, TopicID: l.topic.ID, Partition: l.index, Offset: offset, MaxBytes: maxBytes}.Read(ctx, l.leader)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range response.(*kmsg.FetchResponse).Topics {
-		for _, p := range t.Partitions {
-			b, _, err := record.Split(p.RecordBatches)
-			return b, cmp.Or(firstError(response), err)
-		}
-	}
-	return nil, errNoPartition
+	b, _, err := record.Split(fetched.RecordBatches)
+	return b, err
 }

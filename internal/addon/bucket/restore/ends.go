@@ -15,13 +15,11 @@ import (
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/broker/sharestate"
+	"sluice/internal/client/logread"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
-
-// The timestamps of ListOffsets.
-const latest, earliest, earliestLocal = -1, -2, -4
 
 // stateTopics are the internal topics whose contents a state holds.
 var stateTopics = []string{owntopic.Offsets, owntopic.ShareState, owntopic.Schemas}
@@ -91,23 +89,17 @@ func askLeaders(ctx context.Context, partitions []ledPartition,
 // listOffsets takes the partitions of each topic together.
 func (s *Service) listOffsets(ctx context.Context, partitions []ledPartition, timestamp int64) partitionOffsets {
 	return askLeaders(ctx, partitions, func(ctx context.Context, leader metadata.BrokerID, led []ledPartition, found func(string, int32, int64)) {
-		request := &kmsg.ListOffsetsRequest{ReplicaID: -1}
-		for i, p := range led {
-			if i == 0 || p.topic != led[i-1].topic {
-				request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic.Name})
-			}
-			t := &request.Topics[len(request.Topics)-1]
-			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.index, CurrentLeaderEpoch: int32(p.LeaderEpoch), Timestamp: timestamp})
+		var lookups logread.Lookups
+		for _, p := range led {
+			lookups = append(lookups, logread.Lookup{Topic: p.topic.Name, Partition: p.index, Timestamp: timestamp, LeaderEpoch: &p.LeaderEpoch})
 		}
-		response, err := s.Brokers.Request(ctx, leader, request)
+		listed, err := lookups.Send(ctx, logread.Broker(s.Brokers.Request, leader))
 		if err != nil {
 			return
 		}
-		for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				if p.ErrorCode == 0 {
-					found(t.Topic, p.Partition, p.Offset)
-				}
+		for _, p := range listed {
+			if p.Err == nil {
+				found(p.Topic, p.Partition, p.Offset)
 			}
 		}
 	})
@@ -145,7 +137,7 @@ func (s *Service) readEnds(ctx context.Context, image *metadata.Image, state, pr
 		copy(ends[t.ID], previous.Ends[t.ID])
 	}
 	partitions := ledPartitions(topics)
-	offsets := s.listOffsets(ctx, partitions, latest)
+	offsets := s.listOffsets(ctx, partitions, logread.Latest)
 	for _, p := range partitions {
 		if offset, known := offsets[p.key()]; known {
 			ends[p.topic.ID][p.index] = backup.LogEnd{Offset: offset, LeaderEpoch: int32(p.LeaderEpoch)}

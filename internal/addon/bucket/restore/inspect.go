@@ -19,6 +19,7 @@ import (
 	"sluice/internal/addon/bucket/restore/logplan"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/client/logread"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -235,18 +236,14 @@ func (r *run) askEarlierRelease(ctx context.Context, id metadata.BrokerID, v *vi
 	if !l.Leads {
 		return nil
 	}
-	for timestamp, offset := range map[int64]*int64{earliest: &l.StartOffset, earliestLocal: &l.LocalStartOffset, latest: &l.EndOffset} {
-		response, err := r.Brokers.Request(ctx, id, &kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
-			Topic: v.head.Topic.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: v.head.Index, CurrentLeaderEpoch: int32(v.LeaderEpoch), Timestamp: timestamp}},
-		}}})
-		if cmp.Or(err, firstError(response)) != nil {
+	ends := map[int64]*int64{logread.Earliest: &l.StartOffset, logread.EarliestLocal: &l.LocalStartOffset, logread.Latest: &l.EndOffset}
+	for timestamp, end := range ends {
+		lookup := logread.Lookup{Topic: v.head.Topic.Name, Partition: v.head.Index, Timestamp: timestamp, LeaderEpoch: &v.LeaderEpoch}
+		offset, err := lookup.Offset(ctx, logread.Broker(r.Brokers.Request, id))
+		if err != nil {
 			return nil
 		}
-		for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				*offset = p.Offset
-			}
-		}
+		*end = offset
 	}
 	l.HighWatermark = l.EndOffset
 	l.Differs = l.LocalStartOffset < l.EndOffset && l.EndOffset < v.Stored.EndOffset && !v.Stored.Copy // it would keep them

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/client/logread"
 	"sluice/replication/metadata"
 )
 
@@ -29,10 +30,10 @@ func (r *run) refuseLaterRecords(ctx context.Context) {
 	for _, t := range r.survey.Topics {
 		names = append(names, t.Name)
 	}
-	_, offsets, _ := r.awaitOffsets(ctx, names, latest) // checkEnds reports each leader that is silent
+	_, offsets, _ := r.awaitOffsets(ctx, names, logread.Latest) // checkEnds reports each leader that is silent
 	r.unchecked = map[*backup.Head]bool{}
 	r.survey.Topics = slices.DeleteFunc(r.survey.Topics, func(t *backup.Recoverable) bool {
-		err := r.checkEnds(t, offsets[latest])
+		err := r.checkEnds(t, offsets[logread.Latest])
 		if err != nil {
 			r.fail("%v", err)
 		}

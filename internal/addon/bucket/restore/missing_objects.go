@@ -17,6 +17,7 @@ import (
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/term"
+	"sluice/internal/client/logread"
 )
 
 // findLostObjects reads in this order, so that no upload or deletion in between looks like a loss:
@@ -50,12 +51,12 @@ func (r *run) findLostObjects(ctx context.Context) error {
 			harmed[c.Topic] = true
 		}
 	}
-	led, offsets, err := r.awaitOffsets(ctx, slices.Sorted(maps.Keys(harmed)), earliest, earliestLocal)
+	led, offsets, err := r.awaitOffsets(ctx, slices.Sorted(maps.Keys(harmed)), logread.Earliest, logread.EarliestLocal)
 	if err != nil {
 		return fmt.Errorf("the store has lost segments, and %w", err)
 	}
 	for _, p := range led {
-		start, localStart := offsets[earliest][p.key()], offsets[earliestLocal][p.key()]
+		start, localStart := offsets[logread.Earliest][p.key()], offsets[logread.EarliestLocal][p.key()]
 		r.reportUnreadable(p, start, plan.FindUnreadable(copies[p.key()], start, localStart))
 	}
 	return nil

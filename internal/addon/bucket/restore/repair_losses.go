@@ -14,6 +14,7 @@ import (
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/restore/plan"
+	"sluice/internal/client/logread"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -234,7 +235,8 @@ func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
 	}
 	topics := existing(image, names...)
 	led := ledPartitions(topics)
-	l.starts, l.ends = r.listOffsets(ctx, led, earliest), r.listOffsets(ctx, led, latest)
+	l.starts = r.listOffsets(ctx, led, logread.Earliest)
+	l.ends = r.listOffsets(ctx, led, logread.Latest)
 	answered := len(l.starts) == len(led) && len(l.ends) == len(led)
 	surviving := func(ends map[uuid.UUID][]backup.LogEnd) partitionOffsets {
 		offsets := r.surviving(ctx, topics, ends)

@@ -20,6 +20,7 @@ import (
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/base/clock"
 	"sluice/internal/client"
+	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 )
@@ -127,21 +128,21 @@ func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, n
 	if i < 0 || r.topic.Partitions[i].Leader < 0 {
 		return nil, 0, cmp.Or(kerr.ErrorForCode(r.topic.ErrorCode), error(kerr.LeaderNotAvailable))
 	}
-	request, wanted := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = r.at.Index, offset, fetchBytes
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.at.Topic, TopicID: r.topic.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	response, err := request.RequestWith(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
-	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 { // a throttled response is empty
+	f := logread.Fetch{Topic: r.at.Topic, TopicID: r.topic.TopicID, Partition: r.at.Index, Offset: offset, MaxBytes: fetchBytes, Markers: true}
+	fetched, err := f.Send(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
+	if errors.Is(err, logread.ErrOmitted) { // a throttled response is empty
+		return nil, 0, nil
+	}
+	if err != nil {
 		return nil, 0, err
 	}
-	fetched := &response.Topics[0].Partitions[0]
 	if r.bytesPerSecond > 0 {
 		pause := time.Duration(float64(len(fetched.RecordBatches)) / float64(r.bytesPerSecond) * float64(time.Second))
 		if err := clock.Sleep(ctx, r.clock, pause); err != nil {
 			return nil, 0, err
 		}
 	}
-	return client.DecodeBatches(kgo.ProcessFetchPartitionOpts{KeepControlRecords: true, Offset: offset, Topic: r.at.Topic, Partition: r.at.Index}, fetched)
+	return client.DecodeBatches(f.Options(), fetched)
 }
 
 func digestOf(r *kgo.Record) [sha256.Size]byte {

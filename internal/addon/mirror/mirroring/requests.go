@@ -13,6 +13,7 @@ import (
 
 	"sluice/internal/addon/mirror/cursor"
 	"sluice/internal/addon/mirror/fetchplan"
+	"sluice/internal/client/logread"
 	"sluice/protocol/record"
 )
 
@@ -71,18 +72,15 @@ func (f *fetcher) failUnanswered(pending awaited) {
 }
 
 func (f *fetcher) listOffsets(ctx context.Context, copies []*partitionCopy) {
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = -1
+	var lookups logread.Lookups
 	for _, ofTopic := range byTopic(copies) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: ofTopic[0].name}
 		for _, p := range ofTopic {
-			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-				Partition: p.index, CurrentLeaderEpoch: p.route.epoch, Timestamp: p.cursor.Next().At, MaxNumOffsets: 1,
+			lookups = append(lookups, logread.Lookup{
+				Topic: p.name, Partition: p.index, Timestamp: p.cursor.Next().At, LeaderEpoch: new(record.LeaderEpoch(p.route.epoch)),
 			})
 		}
-		request.Topics = append(request.Topics, t)
 	}
-	response := f.send(ctx, request, copies)
+	response := f.send(ctx, lookups.Request(), copies)
 	if response == nil {
 		return
 	}

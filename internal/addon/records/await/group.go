@@ -15,6 +15,7 @@ import (
 	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
+	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
 )
 
@@ -127,6 +128,7 @@ func (w *groupWait) hasRecords(ctx context.Context, p groups.Partition) bool {
 
 // fetch returns the committed records of the next few batches.
 func (w *groupWait) fetch(ctx context.Context, at place, offset int64) (_ []*kgo.Record, next int64, _ error) {
+	const fetchBytes = 64 << 10
 	topics, err := client.DescribeTopics(ctx, w.cl, at.topic)
 	if err != nil || len(topics) != 1 {
 		return nil, 0, err
@@ -135,17 +137,10 @@ func (w *groupWait) fetch(ctx context.Context, at place, offset int64) (_ []*kgo
 	if i < 0 {
 		return nil, 0, kerr.LeaderNotAvailable
 	}
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = at.partition
-	wanted.FetchOffset = offset
-	wanted.PartitionMaxBytes = 64 << 10
-	request := kmsg.NewPtrFetchRequest()
-	request.IsolationLevel = int8(offsets.LastStableOffset)
-	request.Topics = []kmsg.FetchRequestTopic{{Topic: at.topic, TopicID: topics[0].TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	response, err := request.RequestWith(ctx, w.cl.Broker(int(topics[0].Partitions[i].Leader)))
-	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 { // a throttled response is empty
+	f := logread.Fetch{Topic: at.topic, TopicID: topics[0].TopicID, Partition: at.partition, Offset: offset, MaxBytes: fetchBytes, Committed: true}
+	fetched, err := f.Read(ctx, w.cl.Broker(int(topics[0].Partitions[i].Leader)))
+	if err != nil {
 		return nil, 0, err
 	}
-	options := kgo.ProcessFetchPartitionOpts{Topic: at.topic, Partition: at.partition, Offset: offset, IsolationLevel: kgo.ReadCommitted()}
-	return client.DecodeBatches(options, &response.Topics[0].Partitions[0])
+	return client.DecodeBatches(f.Options(), fetched)
 }

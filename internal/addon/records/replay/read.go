@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/base/clock"
 	"sluice/internal/client"
+	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
 )
 
@@ -123,7 +124,7 @@ func read(ctx context.Context, source *client.Leaders, unread []Range, yield fun
 // fetch never takes an empty response for a gap: a leader also sends one while it waits for tiered
 // storage.
 func fetch(ctx context.Context, source *client.Leaders, r Range) (ch chunk, err error) {
-	f := client.Fetch{Topic: source.Name, Partition: r.Partition, Offset: r.Next, MaxBytes: fetchBytes, Committed: true, Wait: fetchWait}
+	f := logread.Fetch{Topic: source.Name, Partition: r.Partition, Offset: r.Next, MaxBytes: fetchBytes, Committed: true, Wait: fetchWait}
 	p, err := source.Fetch(ctx, f)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return skipDeleted(ctx, source, r)

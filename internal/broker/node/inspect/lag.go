@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/metrics"
+	"sluice/internal/client/logread"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -163,26 +163,21 @@ func (r *lagReader) readEnds(batch []group.Progress) {
 }
 
 func (r *lagReader) listEndOffsets(ctx context.Context, leader metadata.BrokerID, partitions map[string][]int32) error {
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = -1
+	var lookups logread.Lookups
 	for topic, indexes := range partitions {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
 		for _, index := range indexes {
-			t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: index, CurrentLeaderEpoch: -1, Timestamp: -1})
+			lookups = append(lookups, logread.Lookup{Topic: topic, Partition: index, Timestamp: logread.Latest})
 		}
-		request.Topics = append(request.Topics, t)
 	}
-	response, err := r.Peers.Request(ctx, leader, request)
+	ends, err := lookups.Send(ctx, logread.Broker(r.Peers.Request, leader))
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode == 0 {
-				r.ends[topicPartition{t.Topic, p.Partition}] = p.Offset
-			}
+	for _, end := range ends {
+		if end.Err == nil {
+			r.ends[topicPartition{end.Topic, end.Partition}] = end.Offset
 		}
 	}
 	return nil

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/group"
@@ -25,6 +24,7 @@ import (
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/share/persister"
 	"sluice/internal/broker/sharestate"
+	"sluice/internal/client/logread"
 	"sluice/internal/contract/kafkaerr"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
@@ -191,19 +191,13 @@ func (o *Offsets) Describe(ctx context.Context, key sharestate.Key) (s sharestat
 		s.StartOffset = cleared
 		s.Completed = 0
 	}
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = -1
-	request.Topics = []kmsg.ListOffsetsRequestTopic{{
-		Topic: name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: key.Partition, CurrentLeaderEpoch: -1, Timestamp: -1}},
-	}}
-	response, err := o.State.Brokers.Request(ctx, p.Leader, request)
-	listed, _ := response.(*kmsg.ListOffsetsResponse)
-	if err != nil || len(listed.Topics) != 1 || len(listed.Topics[0].Partitions) != 1 {
+	lookup := logread.Lookup{Topic: name, Partition: key.Partition, Timestamp: logread.Latest}
+	end, err := lookup.Send(ctx, logread.Broker(o.State.Brokers.Request, p.Leader))
+	if err != nil {
 		return s, -1, kerr.LeaderNotAvailable
 	}
-	end := listed.Topics[0].Partitions[0]
-	if end.ErrorCode != 0 {
-		return s, -1, kerr.ErrorForCode(end.ErrorCode)
+	if end.Err != nil {
+		return s, -1, end.Err
 	}
 	return s, end.Offset - s.StartOffset - int64(s.Completed), nil
 }

@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/logread"
 )
 
 // namedTimes are the special timestamps of ListOffsets.
@@ -65,31 +65,22 @@ func getOffsets(ctx context.Context, in *invocation) error {
 
 // printOffsets omits a partition without a record at or after the timestamp, as Kafka's tool does.
 func (in *invocation) printOffsets(ctx context.Context, c *connect.Client, selected kadm.TopicsSet, timestamp int64) error {
-	request := kmsg.NewPtrListOffsetsRequest()
-	for _, topic := range selected.Sorted() {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic.Topic}
-		for _, partition := range topic.Partitions {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition = partition
-			p.Timestamp = timestamp
-			t.Partitions = append(t.Partitions, p)
-		}
-		request.Topics = append(request.Topics, t)
-	}
+	var lookups logread.Lookups
+	selected.Sorted().Each(func(topic string, partition int32) {
+		lookups = append(lookups, logread.Lookup{Topic: topic, Partition: partition, Timestamp: timestamp})
+	})
 	var errs []error
 	found := offsetTable{}
-	for _, shard := range c.RequestSharded(ctx, request) {
+	for _, shard := range c.RequestSharded(ctx, lookups.Request()) {
 		if shard.Err != nil {
 			errs = append(errs, c.Explain(shard.Err))
 			continue
 		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				if p.ErrorCode != 0 {
-					errs = append(errs, fmt.Errorf("%s: %w", partitionName(t.Topic, p.Partition), kerr.ErrorForCode(p.ErrorCode)))
-				} else if p.Offset >= 0 {
-					setOffset(found, t.Topic, p.Partition, p.Offset)
-				}
+		for _, p := range logread.FoundIn(shard.Resp.(*kmsg.ListOffsetsResponse)) {
+			if p.Err != nil {
+				errs = append(errs, fmt.Errorf("%s: %w", partitionName(p.Topic, p.Partition), p.Err))
+			} else if p.Offset >= 0 {
+				setOffset(found, p.Topic, p.Partition, p.Offset)
 			}
 		}
 	}

@@ -13,7 +13,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client"
+	"sluice/internal/client/logread"
+	"sluice/protocol/record"
 )
 
 const (
@@ -103,7 +104,7 @@ func (w *endWatch) probeGroup(ctx context.Context) error {
 
 // nextRecord returns an offset such that the partition has no record from u.next up to it.
 func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unreadRange) (int64, error) {
-	f := client.Fetch{Topic: u.topic, TopicID: topic.ID, Partition: u.partition, Offset: u.next, MaxBytes: probeBytes, Committed: w.committed, Markers: true}
+	f := logread.Fetch{Topic: u.topic, TopicID: topic.ID, Partition: u.partition, Offset: u.next, MaxBytes: probeBytes, Committed: w.committed, Markers: true}
 	p, err := w.fetch(ctx, topic, f)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		ranges, err := w.client.Ranges(ctx, w.committed, u.topic)
@@ -131,12 +132,11 @@ func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unr
 	return next, fetched.Err
 }
 
-func (w *endWatch) fetch(ctx context.Context, topic kadm.TopicDetail, f client.Fetch) (*kmsg.FetchResponseTopicPartition, error) {
+func (w *endWatch) fetch(ctx context.Context, topic kadm.TopicDetail, f logread.Fetch) (*kmsg.FetchResponseTopicPartition, error) {
 	detail, ok := topic.Partitions[f.Partition]
 	if !ok || detail.Leader < 0 {
 		return nil, kerr.LeaderNotAvailable
 	}
-	request := f.Request()
-	request.Topics[0].Partitions[0].CurrentLeaderEpoch = detail.LeaderEpoch
-	return client.FetchedPartition(request.RequestWith(ctx, w.client.Broker(int(detail.Leader))))
+	f.LeaderEpoch = new(record.LeaderEpoch(detail.LeaderEpoch))
+	return f.Read(ctx, w.client.Broker(int(detail.Leader)))
 }
