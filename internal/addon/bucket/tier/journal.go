@@ -18,6 +18,15 @@ import (
 
 // journal is this broker's replay of __remote_log_metadata. It reads all partitions, because any of them
 // may hold the records of a replica that moves here, or of a deleted topic.
+//
+// It shares its requests with package topiclog, through package logread, but is no topiclog.Follower:
+//   - A Follower reads one partition while a caller waits. The journal polls many, with one request
+//     for each leader, so that a lookup never waits.
+//   - A Follower reads from the start again after a gap or a diverging epoch, and drops a failed read.
+//     The journal keeps what it has applied until the partition no longer has its position.
+//   - A Follower fails at a batch that it cannot decode. The journal skips it, and stops trimming there.
+//   - A Follower appends only at the end that it has read. The journal's records go through Produce,
+//     which a leader of any release serves.
 type journal struct {
 	service *Service
 

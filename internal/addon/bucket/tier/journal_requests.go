@@ -11,16 +11,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/client/logread"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 )
 
 const (
-	fetchBytes     = 8 << 20
-	maxBatchBytes  = 64 << 20 // decompressed
-	produceWaitMs  = 15_000
-	latestOffset   = -1
-	earliestOffset = -2
+	fetchBytes    = 8 << 20
+	maxBatchBytes = 64 << 20 // decompressed
+	produceWaitMs = 15_000
 )
 
 var (
@@ -28,10 +27,13 @@ var (
 	errUnread     = errors.New("the appended records could not be read back")
 )
 
-func (j *journal) request(ctx context.Context, r route, request kmsg.Request) (kmsg.Response, error) {
-	ctx, cancel := j.service.withTimeout(ctx)
-	defer cancel()
-	return j.service.o.Request(ctx, r.leader, request)
+// leader returns the way to a route's leader, on which each request has a timeout.
+func (j *journal) leader(r route) logread.Sender {
+	return func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+		ctx, cancel := j.service.withTimeout(ctx)
+		defer cancel()
+		return j.service.o.Request(ctx, r.leader, request)
+	}
 }
 
 // append commits records of one partition as a batch, and returns once the catalog shows their effect.
@@ -63,7 +65,7 @@ func (j *journal) produce(ctx context.Context, r route, records []logrecord.Remo
 	if err != nil {
 		return 0, err
 	}
-	response, err := j.request(ctx, r, &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: produceWaitMs, Topics: []kmsg.ProduceRequestTopic{{
+	response, err := j.leader(r).Request(ctx, &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: produceWaitMs, Topics: []kmsg.ProduceRequestTopic{{
 		Topic: r.topic.Name, TopicID: r.topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: r.shards[0].index, Records: batch}},
 	}}})
 	if err != nil {
@@ -83,14 +85,14 @@ func (j *journal) catchUp(ctx context.Context, r route) error {
 		_, loadTo := s.offsets()
 		return loadTo >= 0
 	})
-	startErr := j.listOffsets(ctx, fresh, earliestOffset, func(s *shard, start int64) {
+	startErr := j.listOffsets(ctx, fresh, logread.Earliest, func(s *shard, start int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.position == 0 { // a shard that has applied records must not skip any
 			s.position = start
 		}
 	})
-	endErr := j.listOffsets(ctx, fresh, latestOffset, func(s *shard, end int64) {
+	endErr := j.listOffsets(ctx, fresh, logread.Latest, func(s *shard, end int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.loadTo = max(s.loadTo, end)
@@ -106,24 +108,18 @@ func (j *journal) catchUp(ctx context.Context, r route) error {
 
 // fetch reads once, and returns the shards that have advanced but are still behind.
 func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure error) {
-	topic := kmsg.FetchRequestTopic{Topic: r.topic.Name, TopicID: r.topic.ID}
+	var fetches logread.Fetches // in the order of r.shards
 	for _, s := range r.shards {
-		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition = s.index
-		p.FetchOffset, _ = s.offsets()
-		p.CurrentLeaderEpoch = int32(r.topic.Partitions[s.index].LeaderEpoch)
-		p.PartitionMaxBytes = fetchBytes
-		topic.Partitions = append(topic.Partitions, p)
+		position, _ := s.offsets()
+		fetches = append(fetches, logread.Fetch{
+			Topic: r.topic.Name, TopicID: r.topic.ID, Partition: s.index, Offset: position,
+			LeaderEpoch: &r.topic.Partitions[s.index].LeaderEpoch, MaxBytes: fetchBytes, MaxResponseBytes: fetchBytes,
+		})
 	}
-	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID = -1
-	request.MaxBytes = fetchBytes
-	request.Topics = []kmsg.FetchRequestTopic{topic}
-	response, err := j.request(ctx, r, request)
+	fetched, err := fetches.Request().RequestWith(ctx, j.leader(r))
 	if err != nil {
 		return nil, err
 	}
-	fetched := response.(*kmsg.FetchResponse)
 	if len(fetched.Topics) != 1 || len(fetched.Topics[0].Partitions) != len(r.shards) {
 		return nil, cmp.Or(kerr.ErrorForCode(fetched.ErrorCode), errIncomplete)
 	}
@@ -142,7 +138,7 @@ func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure 
 		failure = cmp.Or(failure, err)
 		loaded = loaded || justLoaded
 		position, _ := r.shards[i].offsets()
-		advanced = advanced || position > topic.Partitions[i].FetchOffset
+		advanced = advanced || position > fetches[i].Offset
 		if err == nil && position < p.HighWatermark {
 			behind = append(behind, r.shards[i])
 		}
@@ -153,7 +149,7 @@ func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure 
 	if !advanced {
 		behind = nil
 	}
-	return behind, cmp.Or(failure, j.listOffsets(ctx, lost, earliestOffset, j.restart))
+	return behind, cmp.Or(failure, j.listOffsets(ctx, lost, logread.Earliest, j.restart))
 }
 
 // current reports whether a route still leads to a partition's leader. A former leader may lack records
@@ -168,25 +164,23 @@ func (j *journal) listOffsets(ctx context.Context, r route, timestampMs int64, f
 	if len(r.shards) == 0 {
 		return nil
 	}
-	topic := kmsg.ListOffsetsRequestTopic{Topic: r.topic.Name}
+	var lookups logread.Lookups
 	for _, s := range r.shards {
-		topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-			Partition: s.index, CurrentLeaderEpoch: int32(r.topic.Partitions[s.index].LeaderEpoch), Timestamp: timestampMs,
+		lookups = append(lookups, logread.Lookup{
+			Topic: r.topic.Name, Partition: s.index, Timestamp: timestampMs, LeaderEpoch: &r.topic.Partitions[s.index].LeaderEpoch,
 		})
 	}
-	response, err := j.request(ctx, r, &kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{topic}})
+	listed, err := lookups.Send(ctx, j.leader(r))
 	if err != nil {
 		return err
 	}
-	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			i := slices.IndexFunc(r.shards, func(s *shard) bool { return s.index == p.Partition })
-			if i < 0 || p.ErrorCode != 0 {
-				failure = cmp.Or(kerr.ErrorForCode(p.ErrorCode), errIncomplete)
-				continue
-			}
-			found(r.shards[i], p.Offset)
+	for _, p := range listed {
+		i := slices.IndexFunc(r.shards, func(s *shard) bool { return s.index == p.Partition })
+		if i < 0 || p.Err != nil {
+			failure = cmp.Or(p.Err, errIncomplete)
+			continue
 		}
+		found(r.shards[i], p.Offset)
 	}
 	return failure
 }
