@@ -131,7 +131,7 @@ charts: ## draw the charts of docs/reference/performance.md from its tables; nee
 
 .PHONY: console-types
 console-types: ## regenerate the front end's types from the routes of /api/v1
-	UPDATE_CONSOLE_TYPES=1 go test -vet=off -count=1 ./broker -run TestConsoleTypes
+	UPDATE_CONSOLE_TYPES=1 go test -vet=off -count=1 ./internal/addon/console/tests -run TestConsoleTypes
 
 SCREENSHOTS := live-light tour-dark columns-light stuck-light queue-dark schema-dark
 .PHONY: console-screenshots

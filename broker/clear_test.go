@@ -196,22 +196,6 @@ func TestClear_DuringTraffic(t *testing.T) {
 	})
 }
 
-func TestClear_TieredTopic(t *testing.T) {
-	inTierLab(t, 1, nil, "", func(l *tierLab) {
-		l.write(30)
-		l.awaitOffloaded()
-		l.Clear()
-		l.Must(kerr.ErrorForCode(l.fetch(3).ErrorCode))
-		l.write(30)
-		l.awaitOffloaded()
-		l.wantValues(30)
-		l.Eventually("the records after the cleared ones", func() bool {
-			first, _, err := record.Split(l.fetch(3).RecordBatches)
-			return err == nil && first.BaseOffset() == 30
-		})
-	})
-}
-
 func TestClear_Route(t *testing.T) {
 	brokertest.RunWith(t, 1, broker.Config{Admin: "localhost:0"}, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)

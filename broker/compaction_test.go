@@ -15,12 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/doctor/health"
+	"sluice/internal/brokertest"
 	"sluice/storage/checkpoint"
 )
 
 // absence is a cluster with least privileges whose compacted topics lose their tombstones and markers
 // within seconds. Broker 3 is the preferred leader of the topic c and of __consumer_offsets.
-type absence struct{ *leastPrivilege }
+type absence struct{ *brokertest.Separate }
 
 func withAbsence(t *testing.T, test func(absence)) {
 	configs := map[string]string{
@@ -28,7 +29,7 @@ func withAbsence(t *testing.T, test func(absence)) {
 		"sluice.compaction.replica.wait.ms": "2000", "offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "3",
 		"transaction.state.log.num.partitions": "1", "transaction.state.log.replication.factor": "3",
 	}
-	withLeastPrivilegeAnd(t, configs, func(l *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, configs, func(l *brokertest.Separate) {
 		c := absence{l}
 		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, map[string]*string{"cleanup.policy": new("compact")}, "c"))
 		c.commit("filler")
@@ -69,7 +70,7 @@ func (c absence) missDeletions() {
 	c.put(c.Kafka, "deleted", []byte("v"))
 	c.put(c.Kafka, "kept", []byte("v"))
 	c.commit("deleted")
-	producer := c.client(1, kgo.TransactionalID("x"), kgo.TransactionTimeout(time.Minute))
+	producer := c.ClientOf(1, kgo.TransactionalID("x"), kgo.TransactionTimeout(time.Minute))
 	c.Must(producer.BeginTransaction())
 	c.put(producer, "aborted", []byte("v"))
 	c.StopNode(3)
@@ -89,7 +90,7 @@ func (c absence) missDeletions() {
 
 // contents returns the keys that a read_committed consumer gets from the leader, and the groups.
 func (c absence) contents() string {
-	consumer := c.client(1, kgo.ConsumeTopics("c"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	consumer := c.ClientOf(1, kgo.ConsumeTopics("c"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	var keys []string
 	for records := c.Poll(consumer); len(records) > 0; records = c.Poll(consumer) {
 		for _, r := range records {
@@ -141,7 +142,7 @@ func TestCompaction_DoctorNamesReplicasThatHaveParted(t *testing.T) {
 	withAbsence(t, func(c absence) {
 		c.missDeletions()
 		// Like an earlier release, the other brokers do not know what they have removed.
-		for id := 1; id <= 2; id++ {
+		for id := int32(1); id <= 2; id++ {
 			c.StopNode(id)
 		}
 		for id := 1; id <= 2; id++ {
@@ -158,7 +159,7 @@ func TestCompaction_DoctorNamesReplicasThatHaveParted(t *testing.T) {
 		c.Equal(strings.Join(c.divergences(), "\n"),
 			"the replicas of __consumer_offsets-0 have different contents: broker 3 still has a value\n"+
 				"the replicas of c-0 have different contents: broker 3 still has a value")
-		c.Contains(c.get(3, "/metrics"), "\nsluice_diverged_partitions 2\n")
+		c.Contains(c.Get(3, "/metrics"), "\nsluice_diverged_partitions 2\n")
 
 		c.assign(1, 2)
 		c.assign(3, 1, 2)

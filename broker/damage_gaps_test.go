@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"context"
@@ -14,15 +14,15 @@ import (
 // This file tests losses that follow an accepted gap. Segments begin at multiples of 10.
 
 // deleteSegment removes the indexes too, so that only the gap shows the loss.
-func (c *lossCluster) deleteSegment(node, base int) {
+func (c *lossCluster) deleteSegment(id int32, base int) {
 	for _, suffix := range []string{"log", "index", "timeindex"} {
-		c.must(c.disks[node].RemoveAll(fmt.Sprintf("/data/t-0/%020d.%s", base, suffix)))
+		c.Must(c.Disk(id).RemoveAll(fmt.Sprintf("/data/t-0/%020d.%s", base, suffix)))
 	}
 }
 
 // expectSegments checks that node 1 leads, and serves exactly the segments with these base offsets.
 func (c *lossCluster) expectSegments(bases ...int64) {
-	c.t.Helper()
+	c.Helper()
 	var got, want []int64
 	for _, base := range bases {
 		for i := range int64(10) {
@@ -37,7 +37,7 @@ func (c *lossCluster) expectSegments(bases ...int64) {
 		}
 	}, kgo.ConsumeTopics("t"))
 	if !slices.Equal(got, want) {
-		c.t.Errorf("read offsets %v, want the segments %v", got, bases)
+		c.Errorf("read offsets %v, want the segments %v", got, bases)
 	}
 }
 
@@ -48,15 +48,15 @@ func TestAcceptedGap_LaterLossIsFetchedAgain(t *testing.T) {
 				for range 3 {
 					c.writeSegment()
 				}
-				c.shutDown(2, 1, 0)
-				for i := range c.nodes {
-					c.deleteSegment(i, 20)
+				c.shutDown(3, 2, 1)
+				for _, id := range c.IDs() {
+					c.deleteSegment(id, 20)
 				}
-				c.startApart(0, 1, 2)
+				c.startApart(1, 2, 3)
 				c.expectSegments(0, 10, 30, 40, 50)
-				c.shutDown(2, 1, 0)
-				c.deleteSegment(0, second)
-				c.startApart(0, 1, 2)
+				c.shutDown(3, 2, 1)
+				c.deleteSegment(1, second)
+				c.startApart(1, 2, 3)
 				c.expectError(fmt.Sprintf("%020d.log is missing", second))
 				c.expectSegments(0, 10, 30, 40, 50)
 			})
@@ -70,11 +70,11 @@ func TestAcceptedGap_OnlyReplica(t *testing.T) {
 			c.writeSegment()
 		}
 		restartWithout := func(bases ...int) {
-			c.shutDown(0)
+			c.shutDown(1)
 			for _, base := range bases {
-				c.deleteSegment(0, base)
+				c.deleteSegment(1, base)
 			}
-			c.startApart(0)
+			c.startApart(1)
 		}
 		restartWithout(10, 40)
 		c.electUnclean()
@@ -93,16 +93,16 @@ func TestAcceptedGap_OnlyReplica(t *testing.T) {
 func TestAcceptedGap_EndsWhenItIsFilled(t *testing.T) {
 	runLossCluster(t, "1", []int32{1, 2}, func(c *lossCluster) {
 		c.writeSegment()
-		c.shutDown(1, 0)
-		c.deleteSegment(0, 10)
-		c.startApart(0)
-		c.electUnclean()
+		c.shutDown(2, 1)
+		c.deleteSegment(1, 10)
 		c.startApart(1)
-		c.shutDown(0)
-		c.deleteSegment(0, 0)
-		c.startApart(0)
+		c.electUnclean()
+		c.startApart(2)
+		c.shutDown(1)
+		c.deleteSegment(1, 0)
+		c.startApart(1)
 		c.expectSegments(0, 10, 20, 30)
-		if _, err := c.disks[0].Stat(recoveryFile); err == nil {
+		if _, err := c.Disk(1).Stat(recoveryFile); err == nil {
 			t.Error("the restored replica still has", recoveryFile)
 		}
 	})
@@ -116,28 +116,28 @@ const acceptedByOffset = `{"accepted_to":40}` + "\n"
 func TestAcceptedGap_OffsetOfVersion2(t *testing.T) {
 	for name, test := range map[string]struct {
 		replicas []int32
-		lacking  []int // the nodes without the second segment
+		lacking  []int32 // the nodes without the second segment
 		want     []int64
 	}{
-		"only replica":      {[]int32{1}, []int{0}, []int64{0, 20, 30}},
-		"all lack it":       {[]int32{1, 2, 3}, []int{0, 1, 2}, []int64{0, 20, 30}},
-		"the peers have it": {[]int32{1, 2, 3}, []int{0}, []int64{0, 10, 20, 30}},
+		"only replica":      {[]int32{1}, []int32{1}, []int64{0, 20, 30}},
+		"all lack it":       {[]int32{1, 2, 3}, []int32{1, 2, 3}, []int64{0, 20, 30}},
+		"the peers have it": {[]int32{1, 2, 3}, []int32{1}, []int64{0, 10, 20, 30}},
 		"the gap is gone":   {[]int32{1}, nil, []int64{0, 10, 20, 30}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runLossCluster(t, "1", test.replicas, func(c *lossCluster) {
 				c.writeSegment()
-				c.shutDown(2, 1, 0)
-				for _, i := range test.lacking {
-					c.deleteSegment(i, 10)
+				c.shutDown(3, 2, 1)
+				for _, id := range test.lacking {
+					c.deleteSegment(id, 10)
 				}
-				c.must(checkpoint.WriteFile(c.disks[0], recoveryFile, []byte(acceptedByOffset)))
-				c.startApart(0, 1, 2)
+				c.Must(checkpoint.WriteFile(c.Disk(1), recoveryFile, []byte(acceptedByOffset)))
+				c.startApart(1, 2, 3)
 				c.expectSegments(test.want...)
 
-				c.shutDown(0)
-				c.deleteSegment(0, 20)
-				c.startApart(0)
+				c.shutDown(1)
+				c.deleteSegment(1, 20)
+				c.startApart(1)
 				if len(test.replicas) > 1 {
 					c.expectSegments(test.want...)
 					return

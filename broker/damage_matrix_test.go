@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
@@ -56,7 +57,7 @@ func TestDamageMatrix(t *testing.T) {
 			if f == nil {
 				continue // a single node has no peer to restore it
 			}
-			for _, fileType := range slices.Sorted(maps.Keys(filesByType(readDisk(t, f.disks[f.holder], damageDataDir)))) {
+			for _, fileType := range slices.Sorted(maps.Keys(filesByType(brokertest.ReadDisk(t, f.disks[f.holder], brokertest.DataDir)))) {
 				if stop == "abrupt" && !strings.HasSuffix(fileType, "newest.log") {
 					continue // the other files are as after an unclean stop
 				}
@@ -89,7 +90,7 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 	if cell.role == "follower" {
 		node = (node + 1 + r.IntN(2)) % 3
 	}
-	disks := cloneDisks(f.disks)
+	disks := brokertest.CloneDisks(f.disks)
 	file, how := f.damage(t, r, cell, disks[node], node)
 	if file == "" {
 		return // such files are empty, or never change
@@ -104,7 +105,7 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 	t.Run(cell.String(), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(f.stoppedAt) + time.Second)
-			c := newDiskCluster(t, disks)
+			c := newDamageCluster(t, disks)
 			if freeBytes >= 0 {
 				c.runWhileFull(node, freeBytes)
 			}
@@ -115,7 +116,7 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 				exceptions[listed].ran = *damageFull
 				exceptions[listed].needed = exceptions[listed].needed || problem != ""
 			case problem != "":
-				t.Errorf("node %d, %s %s, %+v, %d bytes free at first: %s\n%s", node+1, file, how, rules, freeBytes, problem, c.logged())
+				t.Errorf("node %d, %s %s, %+v, %d bytes free at first: %s\n%s", node+1, file, how, rules, freeBytes, problem, c.Warnings())
 			}
 		})
 	})
@@ -123,30 +124,32 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 
 // runWhileFull runs the cluster for a moment with little space on one node. That node may fail to
 // start or to stop, but must not lose the evidence of its damage.
-func (c *diskCluster) runWhileFull(node int, freeBytes int64) {
-	c.disks[node].SetFreeBytes(freeBytes)
-	_ = c.start()
+func (c damageCluster) runWhileFull(node int, freeBytes int64) {
+	c.Disks[node].SetFreeBytes(freeBytes)
+	_ = c.TryStartNodes()
 	time.Sleep(10 * time.Second)
-	_ = c.stop()
-	c.disks[node].SetFreeBytes(-1)
+	_ = c.TryStopNodes()
+	c.Disks[node].SetFreeBytes(-1)
 }
 
+var consentStep = regexp.MustCompile(`create the empty file (\S+)`)
+
 // check starts the cluster and returns the violation of the rule, or "".
-func (f *damageFixture) check(c *diskCluster, node int, file string) string {
-	single, before := len(c.disks) == 1, readDisk(c.t, c.disks[node], damageDataDir)
-	if err := c.start(); err != nil {
+func (f *damageFixture) check(c damageCluster, node int, file string) string {
+	single, before := len(c.Disks) == 1, brokertest.ReadDisk(c.T, c.Disks[node], brokertest.DataDir)
+	if err := c.TryStartNodes(); err != nil {
 		switch {
 		case !namesFile(err.Error(), file):
 			return "the start fails without naming the file: " + err.Error()
-		case strings.Contains(file, "__cluster_metadata") && !maps.EqualFunc(before, readDisk(c.t, c.disks[node], damageDataDir), bytes.Equal):
+		case strings.Contains(file, "__cluster_metadata") && !maps.EqualFunc(before, brokertest.ReadDisk(c.T, c.Disks[node], brokertest.DataDir), bytes.Equal):
 			return "the failed start changed files: " + err.Error()
 		}
 		if step := consentStep.FindStringSubmatch(err.Error()); step != nil {
-			c.must(checkpoint.WriteFile(c.disks[node], step[1], nil))
+			c.Must(checkpoint.WriteFile(c.Disks[node], step[1], nil))
 		} else { // restore the named file from a backup
-			c.must(checkpoint.WriteFile(c.disks[node], file, readDisk(c.t, f.disks[node], damageDataDir)[file]))
+			c.Must(checkpoint.WriteFile(c.Disks[node], file, brokertest.ReadDisk(c.T, f.disks[node], brokertest.DataDir)[file]))
 		}
-		c.must(c.start())
+		c.StartNodes()
 		if single && strings.Contains(err.Error(), "discard all metadata") {
 			return ""
 		}
@@ -155,12 +158,12 @@ func (f *damageFixture) check(c *diskCluster, node int, file string) string {
 	missing, extra := f.compare(c.facts())
 	wrongRecord := slices.ContainsFunc(extra, func(fact string) bool { return strings.HasPrefix(fact, "record") })
 	// Without its ledger, the node reports the accepted gap again.
-	named := namesFile(c.logged(), file) || file == eventsLedger && namesFile(c.logged(), f.lostSegment)
+	named := namesFile(c.Warnings(), file) || file == eventsLedger && namesFile(c.Warnings(), f.lostSegment)
 	if single && !wrongRecord && named {
 		return ""
 	}
 	if !single && missing == nil && extra == nil {
-		if err := c.lead(node); err != nil {
+		if err := c.Lead(int32(node + 1)); err != nil {
 			return "the node has not recovered: " + err.Error()
 		}
 		missing, extra = f.compare(c.facts())
@@ -196,7 +199,7 @@ func (f *damageFixture) compare(facts []string) (missing, extra []string) {
 
 // damage applies the cell's damage to one file of its type. It returns "" if no file qualifies.
 func (f *damageFixture) damage(t *testing.T, r *rand.Rand, cell damageCell, disk *vfs.Mem, node int) (file, how string) {
-	contents := readDisk(t, disk, damageDataDir)
+	contents := brokertest.ReadDisk(t, disk, brokertest.DataDir)
 	files := filesByType(contents)[cell.fileType]
 	for _, i := range r.Perm(len(files)) {
 		file, content := files[i], bytes.Clone(contents[files[i]])
@@ -243,27 +246,6 @@ func (f *damageFixture) damage(t *testing.T, r *rand.Rand, cell damageCell, disk
 	return "", ""
 }
 
-// readDisk returns the content of every file below dir.
-func readDisk(t *testing.T, disk vfs.FS, dir string) map[string][]byte {
-	entries, err := disk.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	files := map[string][]byte{}
-	for _, e := range entries {
-		name := path.Join(dir, e.Name())
-		if e.IsDir() {
-			maps.Copy(files, readDisk(t, disk, name))
-			continue
-		}
-		files[name], err = checkpoint.ReadFile(disk, name, checkpoint.MaxBytes)
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return files
-}
-
 var offsetInName = regexp.MustCompile(`\d{20}(-\d{10})?`)
 
 // filesByType groups whatever the brokers wrote, so that a new kind of file joins the matrix by
@@ -271,7 +253,7 @@ var offsetInName = regexp.MustCompile(`\d{20}(-\d{10})?`)
 func filesByType(contents map[string][]byte) map[string][]string {
 	types := map[string][]string{}
 	for _, file := range slices.Backward(slices.Sorted(maps.Keys(contents))) {
-		name := strings.ReplaceAll(strings.TrimPrefix(file, damageDataDir+"/"), "/", ":")
+		name := strings.ReplaceAll(strings.TrimPrefix(file, brokertest.DataDir+"/"), "/", ":")
 		if strings.HasSuffix(name, ".deleted") || strings.HasPrefix(name, "last-0") || strings.Contains(name, "-stray:") {
 			continue
 		}

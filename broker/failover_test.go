@@ -21,20 +21,20 @@ func TestFailover_IsolatedNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := startLab(t, 3, broker.Config{Overrides: c.overrides})
-				l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: "t", Partitions: 1}))
+				l.Must(l.Nodes[0].CreateTopic(l.Ctx, broker.Topic{Name: "t", Partitions: 1}))
 				for node := int32(1); node <= 3; node++ {
-					l.Eventually("the ISR is full", func() bool { return len(l.partition().ISR) == 3 })
+					l.Eventually("the ISR is full", func() bool { return len(l.Partition().ISR) == 3 })
 					time.Sleep(3 * time.Second)
-					l.Must(l.Controls.IsolateNode(l.ctx, node))
+					l.Must(l.Controls.IsolateNode(l.Ctx, node))
 					time.Sleep(c.after)
-					if p := l.partition(); len(p.ISR) < 3 {
+					if p := l.Partition(); len(p.ISR) < 3 {
 						t.Errorf("node %d: the ISR is %v after %v", node, p.ISR, c.after)
 					}
 					time.Sleep(c.within - c.after)
-					if p := l.partition(); slices.Contains(p.ISR, node) || len(p.ISR) != 2 {
+					if p := l.Partition(); slices.Contains(p.ISR, node) || len(p.ISR) != 2 {
 						t.Errorf("node %d: the ISR is %v after %v", node, p.ISR, c.within)
 					}
-					l.Must(l.Controls.HealNode(l.ctx, node))
+					l.Must(l.Controls.HealNode(l.Ctx, node))
 				}
 			})
 		})

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"context"
@@ -10,10 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/brokertest"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -24,32 +23,32 @@ func TestFullFollower_DoesNotStallProducers(t *testing.T) {
 	for _, topic := range []string{"events", "created later"} {
 		t.Run(topic, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
-				c.overrides = map[string]string{"log.segment.delete.delay.ms": "30000"} // the interval of retries to open a log
+				c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
+				c.Configure(map[string]string{"log.segment.delete.delay.ms": "30000"}) // the interval of retries to open a log
 				var full atomic.Bool
-				c.mount = func(node int, disk *vfs.Mem) vfs.FS {
+				c.Mount = func(id int32, disk *vfs.Mem) vfs.FS {
 					return errorfs.Wrap(disk, errorfs.FailWhen(func(op errorfs.Op, path string) bool {
 						grows := op == errorfs.OpWrite || op == errorfs.OpCreate || op == errorfs.OpMkdirAll
-						return node == 2 && full.Load() && grows && strings.Contains(path, "/events-0")
+						return id == 3 && full.Load() && grows && strings.Contains(path, "/events-0")
 					}, syscall.ENOSPC))
 				}
-				c.must(c.start())
+				c.StartNodes()
 				full.Store(topic == "created later")
-				c.createTopic("events", "delete")
+				c.CreateAndWait("events")
 				if topic == "events" {
-					c.must(c.lead(0))
-					c.produce(c.client(), "events", "a")
+					c.Must(c.Lead(1))
+					c.WriteKeys(c.Client(), "events", "a")
 					full.Store(true)
 				}
 				began := time.Now()
-				c.produce(c.client(), "events", "b", "c")
+				c.WriteKeys(c.Client(), "events", "b", "c")
 				if waited := time.Since(began); waited > 10*time.Second {
 					t.Errorf("acknowledged after %v", waited)
 				}
 
 				full.Store(false)
 				time.Sleep(40 * time.Second)
-				c.must(c.lead(2))
+				c.Must(c.Lead(3))
 			})
 		})
 	}
@@ -58,25 +57,25 @@ func TestFullFollower_DoesNotStallProducers(t *testing.T) {
 // If no replica can create its log, the partition gets a leader once they can.
 func TestFullFollower_AllReplicasFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
+		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
 		var full atomic.Bool
-		c.mount = func(_ int, disk *vfs.Mem) vfs.FS {
+		c.Mount = func(_ int32, disk *vfs.Mem) vfs.FS {
 			return errorfs.Wrap(disk, errorfs.FailWhen(func(op errorfs.Op, path string) bool {
 				return full.Load() && op.Mutates() && strings.Contains(path, "/events-0")
 			}, syscall.ENOSPC))
 		}
-		c.must(c.start())
+		c.StartNodes()
 		full.Store(true)
-		c.createTopic("events", "delete")
+		c.CreateAndWait("events")
 		time.Sleep(10 * time.Second)
 		full.Store(false)
 		time.Sleep(40 * time.Second)
-		topics, err := kadm.NewClient(c.client()).ListTopics(t.Context(), "events")
-		c.must(err)
+		topics, err := kadm.NewClient(c.Client()).ListTopics(t.Context(), "events")
+		c.Must(err)
 		if p := topics["events"].Partitions[0]; p.Leader < 0 || len(p.ISR) != 3 {
-			t.Fatalf("%+v\n%s", p, c.logged())
+			t.Fatalf("%+v\n%s", p, c.Warnings())
 		}
-		c.produce(c.client(), "events", "a")
+		c.WriteKeys(c.Client(), "events", "a")
 	})
 }
 
@@ -84,22 +83,15 @@ func TestFullFollower_AllReplicasFull(t *testing.T) {
 func TestUnusableName_ReplicaGivesWay(t *testing.T) {
 	for _, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
-			c.disks[0].SetRules(vfs.Rules{FoldCase: true})
-			c.must(c.startNodes(1, 2))
-			c.must(c.start())
-			c.createTopic("events", "delete")
-			request := kmsg.NewPtrCreateTopicsRequest()
-			request.Topics = []kmsg.CreateTopicsRequestTopic{{
-				Topic: "Events", NumPartitions: -1, ReplicationFactor: -1,
-				ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
-			}}
-			response, err := request.RequestWith(t.Context(), c.client())
-			c.must(err)
-			c.must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
+			c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
+			c.Disk(1).SetRules(vfs.Rules{FoldCase: true})
+			c.StartNodes(2, 3)
+			c.StartNodes()
+			c.CreateAndWait("events")
+			c.CreateAssigned("Events", [][]int32{replicas})
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
-			c.must(c.client().ProduceSync(ctx, &kgo.Record{Topic: "Events"}).FirstErr())
+			c.Must(c.Client().ProduceSync(ctx, &kgo.Record{Topic: "Events"}).FirstErr())
 		})
 	}
 }

@@ -3,8 +3,6 @@ package broker_test
 import (
 	"bytes"
 	"context"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,102 +24,19 @@ import (
 	"sluice/internal/client/quorum"
 )
 
-// leastPrivilege is controller 0 and brokers 1 to 3. The brokers log in as User:node, who has only
-// CLUSTER_ACTION and the lowest quotas. The test's clients are the super user admin.
-type leastPrivilege struct{ *brokertest.Separate }
-
-// withLeastPrivilege runs test, then checks that no node was denied anything or charged to a quota.
-func withLeastPrivilege(t *testing.T, test func(*leastPrivilege)) {
-	withLeastPrivilegeAnd(t, nil, test)
-}
-
-func withLeastPrivilegeAnd(t *testing.T, extra map[string]string, test func(*leastPrivilege)) {
-	synctest.Test(t, func(t *testing.T) {
-		c := &leastPrivilege{brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker, brokertest.Broker, brokertest.Broker)}
-		c.Secure("node")
-		c.UseDisks()
-		c.Configure(map[string]string{
-			"transaction.state.log.num.partitions": "3", "errors.deadletterqueue.auto.create.topics.enable": "true", "log.message.timestamp.type": "LogAppendTime",
-		})
-		c.Configure(extra)
-		for id := range c.Configs {
-			c.Configs[id].Admin = "localhost:0"
-		}
-		c.StartNodes(0)
-		grant := acl.Binding{
-			Type: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName,
-			Principal: "User:node", Host: "*", Operation: acl.ClusterAction, Permission: acl.Allow,
-		}
-		limits := kmsg.AlterClientQuotasRequestEntry{
-			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("node")}},
-			Ops: []kmsg.AlterClientQuotasRequestEntryOp{
-				{Key: "producer_byte_rate", Value: 1}, {Key: "consumer_byte_rate", Value: 1},
-				{Key: "request_percentage", Value: 0.001}, {Key: "controller_mutation_rate", Value: 0.001},
-			},
-		}
-		time.Sleep(time.Second) // for the controller to load its ACLs
-		controller := c.Client(kgo.SeedBrokers(c.Nodes[0].ControllerAddress())).SeedBrokers()[0]
-		c.Must(controller.Request(t.Context(), &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{grant.Creation()}}))
-		c.Must(controller.Request(t.Context(), &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{limits}}))
-		c.StartNodes(1, 2, 3)
-		c.Kafka = c.client(1, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
-		c.Admin = kadm.NewClient(c.Kafka)
-
-		test(c)
-
-		for _, denial := range c.Logs.FilterMessage("access denied").All() {
-			t.Errorf("denied: %v", denial.ContextMap())
-		}
-		for id := range c.Nodes {
-			if strings.Contains(c.get(id, "/metrics"), `user="node"`) {
-				t.Errorf("node %d charges its peers to a quota", id)
-			}
-		}
-	})
-}
-
-// startEmpty starts a stopped node with an empty disk.
-func (c *leastPrivilege) startEmpty(id int) {
-	c.Configs[id].Properties["log.dirs"] = c.TempDir()
-	c.StartNodes(id)
-}
-
-func (c *leastPrivilege) client(seed int, options ...kgo.Opt) *kgo.Client {
-	return c.Client(append(options, kgo.SeedBrokers(c.Nodes[seed].Address()))...)
-}
-
-// get returns the body of a route on a node's admin port.
-func (c *leastPrivilege) get(id int, path string) string {
-	request, err := http.NewRequestWithContext(c.Context(), http.MethodGet, "http://"+c.Nodes[id].AdminAddress()+path, nil)
-	c.Must(err)
-	request.SetBasicAuth("admin", "secret")
-	response, err := c.HTTP().Transport.RoundTrip(request)
-	c.Must(err)
-	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
-	c.Must(err)
-	return string(body)
-}
-
-// fill writes one record to each partition of topic t, which has one on every broker.
-func (c *leastPrivilege) fill(ctx context.Context, cl *kgo.Client) {
+// fillEachBroker writes one record to each partition of topic t, which has one on every broker.
+func fillEachBroker(ctx context.Context, c *brokertest.Separate, cl *kgo.Client) {
 	for partition := range int32(3) {
 		c.Must(cl.ProduceSync(ctx, &kgo.Record{Topic: "t", Partition: partition, Value: []byte("a job")}).First())
 	}
 }
 
-func (c *leastPrivilege) sumOf(offsets kadm.ListedOffsets, err error) (sum int64) {
-	c.Must(err)
-	offsets.Each(func(o kadm.ListedOffset) { sum += o.Offset })
-	return sum
-}
-
 func TestLeastPrivilege_Queues(t *testing.T) {
-	withLeastPrivilege(t, func(c *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		ctx, client := c.Context(), queues.NewClient(c.Kafka)
 		c.Must(client.Create(ctx, queues.Spec{Name: "t", Partitions: 3, Replicas: 1, DeleteOnAck: true}))
 		c.Must(c.Admin.DeleteTopic(ctx, "dlq.t")) // so that a broker creates it
-		c.fill(ctx, c.Kafka)
+		fillEachBroker(ctx, c, c.Kafka)
 		described, err := c.Admin.DescribeShareGroupOffsets(ctx, "t")
 		c.Must(err)
 		c.Must(described["t"].Err)
@@ -129,7 +44,7 @@ func TestLeastPrivilege_Queues(t *testing.T) {
 			c.Errorf("peeked at %d messages: %v", len(messages), err)
 		}
 
-		worker := c.client(1, kgo.ShareGroup("t"), kgo.ConsumeTopics("t"))
+		worker := c.ClientOf(1, kgo.ShareGroup("t"), kgo.ConsumeTopics("t"))
 		polling, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		for rejected := 0; rejected < 3; {
@@ -141,10 +56,10 @@ func TestLeastPrivilege_Queues(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 
-		if letters := c.sumOf(c.Admin.ListEndOffsets(ctx, "dlq.t")); letters != 3 {
+		if letters := c.SumOf(c.Admin.ListEndOffsets(ctx, "dlq.t")); letters != 3 {
 			c.Errorf("%d of 3 dead letters", letters)
 		}
-		if deleted := c.sumOf(c.Admin.ListStartOffsets(ctx, "t")); deleted != 3 {
+		if deleted := c.SumOf(c.Admin.ListStartOffsets(ctx, "t")); deleted != 3 {
 			c.Errorf("%d of 3 records were deleted on ack", deleted)
 		}
 		configs, err := c.Admin.DescribeTopicConfigs(ctx, "dlq.t")
@@ -159,10 +74,10 @@ func TestLeastPrivilege_Queues(t *testing.T) {
 
 // A follower asks for the leader's offsets when it is out of range or its disk is full.
 func TestLeastPrivilege_FollowerBehindTheLogStart(t *testing.T) {
-	withLeastPrivilege(t, func(c *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		c.Must(c.Admin.CreateTopic(c.Context(), 3, 3, nil, "t"))
 		c.StopNode(3)
-		c.fill(c.Context(), c.Kafka)
+		fillEachBroker(c.Context(), c, c.Kafka)
 		ends, err := c.Admin.ListEndOffsets(c.Context(), "t")
 		c.Must(err)
 		c.Must(c.Admin.DeleteRecords(c.Context(), ends.Offsets()))
@@ -175,7 +90,7 @@ func TestLeastPrivilege_FollowerBehindTheLogStart(t *testing.T) {
 }
 
 func TestLeastPrivilege_Repair(t *testing.T) {
-	withLeastPrivilege(t, func(c *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, map[string]*string{"segment.ms": new("50")}, "t"))
 		for range 3 {
 			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: []byte("intact")}).First())
@@ -193,15 +108,15 @@ func TestLeastPrivilege_Repair(t *testing.T) {
 }
 
 func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
-	withLeastPrivilege(t, func(c *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		ctx, cancel := context.WithTimeout(c.Context(), time.Minute) // the producer retries without a limit
 		defer cancel()
 		c.Must(c.Admin.CreateTopic(ctx, 3, 1, nil, "t"))
-		producer := c.client(1, kgo.TransactionalID("x"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		producer := c.ClientOf(1, kgo.TransactionalID("x"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		c.Must(producer.BeginTransaction())
-		c.fill(ctx, producer)
+		fillEachBroker(ctx, c, producer)
 		c.Must(producer.EndTransaction(ctx, kgo.TryCommit))
-		if committed := c.sumOf(c.Admin.ListCommittedOffsets(ctx, "t")); committed != 6 {
+		if committed := c.SumOf(c.Admin.ListCommittedOffsets(ctx, "t")); committed != 6 {
 			c.Errorf("%d committed offsets, want 3 records and 3 markers", committed)
 		}
 
@@ -209,8 +124,8 @@ func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
 		c.Must(err)
 		c.Must(c.Admin.CommitAllOffsets(ctx, "g", starts.Offsets()))
 		lags := 0
-		for id := 1; id <= 3; id++ {
-			for line := range strings.Lines(c.get(id, "/metrics")) {
+		for id := int32(1); id <= 3; id++ {
+			for line := range strings.Lines(c.Get(id, "/metrics")) {
 				if strings.HasPrefix(line, "sluice_group_lag_records{") && strings.HasSuffix(line, " 2\n") {
 					lags++
 				}
@@ -226,16 +141,16 @@ func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
 		}}))
 		time.Sleep(time.Second)
 		for range 2 { // the second export is throttled, and complete nevertheless
-			if exported := c.get(1, "/api/v1/console/records/export?topic=t"); strings.Count(exported, "a job") != 3 {
+			if exported := c.Get(1, "/api/v1/console/records/export?topic=t"); strings.Count(exported, "a job") != 3 {
 				c.Errorf("the console exports %s", exported)
 			}
 		}
-		for id := 1; id <= 3; id++ {
-			if !strings.Contains(c.get(id, "/metrics"), `sluice_quota_throttle_seconds_total{client_id="sluice-console"`) {
+		for id := int32(1); id <= 3; id++ {
+			if !strings.Contains(c.Get(id, "/metrics"), `sluice_quota_throttle_seconds_total{client_id="sluice-console"`) {
 				c.Errorf("broker %d does not meter the console", id)
 			}
 		}
-		if cluster := c.get(1, "/api/v1/console/clients"); !strings.Contains(cluster, `"unreachable":[]`) {
+		if cluster := c.Get(1, "/api/v1/console/clients"); !strings.Contains(cluster, `"unreachable":[]`) {
 			c.Errorf("the console shows %s", cluster)
 		}
 	})
@@ -247,7 +162,7 @@ func TestLeastPrivilege_ControllersMustBeSuperUsers(t *testing.T) {
 		c.UseDisks()
 		c.Configure(map[string]string{"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true", "super.users": "User:ANONYMOUS"})
 		c.StartNodes()
-		restart := func(id int, superUsers string) {
+		restart := func(id int32, superUsers string) {
 			c.StopNode(id)
 			c.Configs[id].Properties["super.users"] = superUsers
 			c.StartNodes(id)
@@ -276,7 +191,7 @@ func TestLeastPrivilege_ControllersMustBeSuperUsers(t *testing.T) {
 		restart(1, "User:admin")
 		restart(2, "User:admin")
 		expect("after all restarts", 6, 2)
-		for id := range c.Nodes {
+		for _, id := range c.IDs() {
 			restart(id, "User:ANONYMOUS")
 		}
 		expect("after the correction", 6, 0)

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"context"
@@ -15,15 +15,15 @@ func TestDynamicConfig_SurvivesARestart(t *testing.T) {
 		c.withClient(func(ctx context.Context, cl *kgo.Client) {
 			for _, value := range []string{"2", "4", "8"} {
 				altered, err := kadm.NewClient(cl).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "num.replica.fetchers", Value: &value}})
-				c.must(err)
-				c.must(altered[0].Err)
+				c.Must(err)
+				c.Must(altered[0].Err)
 			}
 		})
-		c.shutDown(2)
-		c.startApart(2)
-		settings := c.nodes[2].slot.Node().Settings()
+		c.shutDown(3)
+		c.startApart(3)
+		settings := c.Internals(3).Settings()
 		if settings.NumReplicaFetchers != 8 {
-			c.t.Errorf("%d fetchers after the restart", settings.NumReplicaFetchers)
+			c.Errorf("%d fetchers after the restart", settings.NumReplicaFetchers)
 		}
 	})
 }

@@ -53,13 +53,13 @@ func TestThreeNodes_LeaderStops(t *testing.T) {
 				t.Fatalf("after %d records: %v", next-count, err)
 			}
 		}
-		leader := func() int {
+		leader := func() int32 {
 			t.Helper()
 			d, err := admin.ListTopics(ctx, "t")
 			if err != nil {
 				t.Fatal(err)
 			}
-			return int(d["t"].Partitions[0].Leader)
+			return d["t"].Partitions[0].Leader
 		}
 		for range 100 {
 			produce(5)

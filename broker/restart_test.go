@@ -1,7 +1,6 @@
-package broker
+package broker_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,86 +13,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest"
 
-	"sluice/broker/memnet"
-	"sluice/internal/broker/testhook/standin"
-	"sluice/storage/vfs"
+	"sluice/internal/brokertest"
 )
 
-// crashing is an in-memory cluster of three nodes that can be killed. It uses Kafka's default timeouts.
-type crashing struct {
-	t       *testing.T
-	network *memnet.Network
-	disks   [3]*vfs.Mem
-	nodes   [3]*Broker
-	log     *zap.Logger
-}
-
-func newCrashing(t *testing.T) *crashing {
-	c := &crashing{t: t, network: new(memnet.Network), log: zap.NewNop()}
-	if testing.Verbose() {
-		c.log = zaptest.NewLogger(t, zaptest.Level(zap.InfoLevel))
-	}
-	var all sync.WaitGroup
-	for i := range c.nodes {
-		c.disks[i] = vfs.NewMem()
-		all.Go(func() { c.start(i) })
-	}
-	all.Wait()
+// startThreeNodes starts a cluster that can crash, with Kafka's default timeouts.
+func startThreeNodes(t *testing.T) *brokertest.Separate {
+	c := brokertest.NewOnDisks(t, brokertest.NewDisks(3), 3)
+	c.Configure(map[string]string{"default.replication.factor": "3", "min.insync.replicas": "2"})
+	c.StartNodes()
 	return c
-}
-
-func (c *crashing) address(i int) string { return fmt.Sprintf("node%d:9092", i+1) }
-
-func (c *crashing) start(i int) {
-	var err error
-	c.nodes[i], err = Start(standin.With(c.t.Context(), standin.Hooks{Disk: c.disks[i]}), Config{
-		Dev: true, ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA", DataDir: "/data", Network: c.network, Log: c.log.Named(fmt.Sprint(i + 1)),
-		Overrides: map[string]string{
-			"node.id": fmt.Sprint(i + 1), "listeners": fmt.Sprintf("PLAINTEXT://%s,CONTROLLER://node%d:9093", c.address(i), i+1),
-			"controller.quorum.voters": "1@node1:9093,2@node2:9093,3@node3:9093", "controller.listener.names": "CONTROLLER",
-			"default.replication.factor": "3", "min.insync.replicas": "2",
-		},
-	})
-	if err != nil {
-		c.t.Errorf("node %d: %v", i+1, err)
-	}
-}
-
-// kill freezes the nodes' disks, so that their later writes are lost. It also silences them, except
-// for an active controller.
-func (c *crashing) kill(nodes ...int) {
-	// A record that is committed between two clones would be on the later disk alone, as if a majority
-	// had lost it. That node then rightly refuses to start.
-	synctest.Wait()
-	for _, i := range nodes {
-		c.disks[i] = c.disks[i].CrashClone(vfs.CrashConfig{ProcessOnly: true})
-	}
-	c.stop(nodes...)
-}
-
-func (c *crashing) stop(nodes ...int) {
-	atOnce, cancel := context.WithCancel(context.Background())
-	cancel()
-	var all sync.WaitGroup
-	for _, i := range nodes {
-		if b := c.nodes[i]; b != nil {
-			all.Go(func() { _ = b.Stop(atOnce) })
-		}
-	}
-	all.Wait()
 }
 
 // firstAnswer retries a node until it responds, and returns how long that last request waited.
 // Earlier connections are refused, or closed immediately while the node checks that its address is
 // free.
-func (c *crashing) firstAnswer(i int) (time.Duration, error) {
+func firstAnswer(c *brokertest.Separate, id int32) (time.Duration, error) {
 	for range 10_000 { // or a node that has failed would make the test hang
 		time.Sleep(time.Millisecond) // of fake time
 		began := time.Now()
-		err := c.ask(i)
+		err := askVersions(c, id)
 		waited := time.Since(began)
 		if hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.EPIPE); !errors.Is(err, syscall.ECONNREFUSED) && !(hungUp && waited == 0) {
 			return waited, err
@@ -102,8 +41,8 @@ func (c *crashing) firstAnswer(i int) (time.Duration, error) {
 	return 0, errors.New("it refuses connections")
 }
 
-func (c *crashing) ask(i int) error {
-	conn, err := c.network.DialContext(c.t.Context(), "tcp", c.address(i))
+func askVersions(c *brokertest.Separate, id int32) error {
+	conn, err := c.Network.DialContext(c.Context(), "tcp", brokertest.BrokerAddress(id))
 	if err != nil {
 		return err
 	}
@@ -118,17 +57,14 @@ func (c *crashing) ask(i int) error {
 // A node that completed a controlled shutdown can register again immediately.
 func TestRestart_AfterControlledShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCrashing(t)
-		defer c.stop(0, 1, 2)
-		for i, b := range c.nodes { // a new active controller has no old sessions, so include a node that is only a follower
+		c := startThreeNodes(t)
+		for _, id := range c.IDs() { // a new active controller has no old sessions, so include a node that is only a follower
 			time.Sleep(time.Minute)
-			if err := b.Stop(t.Context()); err != nil {
-				t.Error(err)
-			}
+			c.StopNode(id)
 			began := time.Now()
-			c.start(i)
+			c.StartNodes(id)
 			if took := time.Since(began); took > time.Second {
-				t.Errorf("node %d serves %v after it was started again", i+1, took)
+				t.Errorf("node %d serves %v after it was started again", id, took)
 			}
 		}
 	})
@@ -140,15 +76,11 @@ func TestRestart_AfterAKill(t *testing.T) {
 	for _, everyone := range []bool{false, true} {
 		t.Run(fmt.Sprintf("everyone=%t", everyone), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCrashing(t)
-				defer c.stop(0, 1, 2)
+				c := startThreeNodes(t)
 				write := func(value string) {
 					t.Helper()
-					cl, err := kgo.NewClient(kgo.SeedBrokers(c.address(0), c.address(1), c.address(2)), kgo.Dialer(c.network.DialContext), kgo.DefaultProduceTopic("t"),
+					cl := c.Client(kgo.DefaultProduceTopic("t"),
 						kgo.MetadataMinAge(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
-					if err != nil {
-						t.Fatal(err)
-					}
 					defer cl.Close()
 					if value == "first" {
 						if r, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 3, nil, "t"); err != nil || r.Err != nil {
@@ -162,23 +94,25 @@ func TestRestart_AfterAKill(t *testing.T) {
 				write("first")
 				time.Sleep(time.Minute)
 
-				killed := []int{0, 1, 2}
+				killed := c.IDs()
 				if !everyone {
 					killed = killed[:1]
-					if c.nodes[0].slot.Node().Controller().Active() {
-						killed[0] = 1
+					if c.Internals(1).Controller().Active() {
+						killed[0] = 2
 					}
 				}
-				c.kill(killed...)
+				c.Crash(killed...)
 				began := time.Now()
 				var all sync.WaitGroup
-				for _, i := range killed {
-					all.Go(func() { c.start(i) })
+				for _, id := range killed {
 					all.Go(func() {
-						if waited, err := c.firstAnswer(i); err != nil || waited > 10*time.Millisecond {
-							t.Errorf("node %d is connected to, and answers after %v, %v", i+1, waited, err)
+						if waited, err := firstAnswer(c, id); err != nil || waited > 10*time.Millisecond {
+							t.Errorf("node %d is connected to, and answers after %v, %v", id, waited, err)
 						}
 					})
+				}
+				if err := c.TryStartNodes(killed...); err != nil {
+					t.Error(err)
 				}
 				all.Wait()
 				if t.Failed() { // the write could wait forever

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"context"
@@ -18,18 +18,18 @@ import (
 )
 
 // flipInBatch changes one byte of the batch at offset, in place.
-func (c *lossCluster) flipInBatch(node int, offset, at int64) {
-	r, err := c.nodes[node].slot.Node().Replicas().Get("t", 0)
-	c.must(err)
+func (c *lossCluster) flipInBatch(id int32, offset, at int64) {
+	r, err := c.Internals(id).Replicas().Get("t", 0)
+	c.Must(err)
 	_, slice, err := r.Read(anyReplicaAt(offset))
-	c.must(err)
+	c.Must(err)
 	defer slice.Close()
-	f, err := c.disks[node].OpenFile(slice.File.Name(), os.O_RDWR, 0)
-	c.must(err)
+	f, err := c.Disk(id).OpenFile(slice.File.Name(), os.O_RDWR, 0)
+	c.Must(err)
 	b := []byte{0}
 	_, readErr := f.ReadAt(b, slice.Position+at)
 	_, err = f.WriteAt([]byte{b[0] ^ 0x10}, slice.Position+at)
-	c.must(errors.Join(readErr, err, f.Close()))
+	c.Must(errors.Join(readErr, err, f.Close()))
 }
 
 func anyReplicaAt(offset int64) partition.ReadQuery {
@@ -43,19 +43,19 @@ func awaitFirstPass() {
 }
 
 func (c *lossCluster) scrubbedPartition() metadata.Partition {
-	topic, _ := c.nodes[0].slot.Node().Image().Topic("t")
+	topic, _ := c.Internals(1).Image().Topic("t")
 	return topic.Partitions[0]
 }
 
-func (c *lossCluster) expectRepaired(nodes ...int) {
-	c.t.Helper()
-	for _, i := range nodes {
-		if stats := c.nodes[i].slot.Node().Scrubber().Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
-			c.t.Errorf("node %d: %+v", i+1, stats)
+func (c *lossCluster) expectRepaired(ids ...int32) {
+	c.Helper()
+	for _, id := range ids {
+		if stats := c.Internals(id).Scrubber().Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
+			c.Errorf("node %d: %+v", id, stats)
 		}
 	}
 	if p := c.scrubbedPartition(); len(p.ISR) != 3 || slices.Contains(p.Directories, metadata.DirectoryLost) {
-		c.t.Errorf("not all replicas are back: %+v", p)
+		c.Errorf("not all replicas are back: %+v", p)
 	}
 	c.expectRecords(c.written)
 }
@@ -64,42 +64,42 @@ const valueAt = 67 // in a batch of lossCluster
 
 func TestScrubber_DamagedLeaderResignsAndRepairsItself(t *testing.T) {
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
-		c.flipInBatch(0, 13, valueAt)
+		c.flipInBatch(1, 13, valueAt)
 		awaitFirstPass()
 		c.expectLeader(2)
-		c.expectRepaired(0)
+		c.expectRepaired(1)
 	})
 }
 
 func TestScrubber_EveryReplicaDamagedInOneSegment(t *testing.T) {
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
-		for node := range 3 { // each of the three offsets has one healthy copy
-			c.flipInBatch(node, int64(13+node), valueAt)
-			c.flipInBatch(node, int64(13+(node+1)%3), valueAt)
+		for _, id := range c.IDs() { // each of the three offsets has one healthy copy
+			c.flipInBatch(id, int64(12+id), valueAt)
+			c.flipInBatch(id, int64(13+id%3), valueAt)
 		}
 		awaitFirstPass()
-		c.expectRepaired(0, 1, 2)
+		c.expectRepaired(1, 2, 3)
 	})
 }
 
 func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
-		for node := range 3 {
-			c.flipInBatch(node, 13, valueAt)
+		for _, id := range c.IDs() {
+			c.flipInBatch(id, 13, valueAt)
 		}
 		awaitFirstPass()
 		epoch := c.scrubbedPartition().LeaderEpoch
 		c.writeSegment()
 		time.Sleep(time.Minute)
 		if p := c.scrubbedPartition(); p.LeaderEpoch != epoch {
-			c.t.Errorf("leadership keeps moving: %+v", p)
+			c.Errorf("leadership keeps moving: %+v", p)
 		}
-		for _, b := range c.nodes {
-			if d := b.slot.Node().Scrubber().Stats().Damaged; len(d) != 1 || d[0].FirstOffset != 13 || d[0].LastOffset != 13 {
-				c.t.Errorf("damaged: %+v", d)
+		for _, id := range c.IDs() {
+			if d := c.Internals(id).Scrubber().Stats().Damaged; len(d) != 1 || d[0].FirstOffset != 13 || d[0].LastOffset != 13 {
+				c.Errorf("damaged: %+v", d)
 			}
-			if report := b.slot.Node().ScrubReport(); report != `{"damaged":1,"firstDamaged":["t-0"],"diverged":0}` {
-				c.t.Errorf("doctor gets %s", report)
+			if report := c.Internals(id).ScrubReport(); report != `{"damaged":1,"firstDamaged":["t-0"],"diverged":0}` {
+				c.Errorf("doctor gets %s", report)
 			}
 		}
 	})
@@ -111,13 +111,13 @@ func TestScrubber_ReassignmentThatMeetsDamageCompletes(t *testing.T) {
 			t.Run(fmt.Sprint(field, " ", offset), func(t *testing.T) {
 				runLossCluster(t, "1", []int32{1, 2}, func(c *lossCluster) {
 					awaitFirstPass() // the next one is hours away
-					c.flipInBatch(0, offset, at)
+					c.flipInBatch(1, offset, at)
 					c.withClient(func(ctx context.Context, cl *kgo.Client) {
 						_, err := kadm.NewClient(cl).AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: {1, 2, 3}}})
-						c.must(err)
+						c.Must(err)
 					})
 					time.Sleep(10 * time.Second)
-					c.expectRepaired(0)
+					c.expectRepaired(1)
 				})
 			})
 		}

@@ -31,14 +31,14 @@ func TestCreateTopic(t *testing.T) {
 
 func TestCreateTopic_EveryNodeServesItAtOnce(t *testing.T) {
 	inLab(t, 3, func(l lab) {
-		nodes := l.client().SeedBrokers()
+		nodes := l.Connect().SeedBrokers()
 		for i := range 20 {
 			name := fmt.Sprint("new", i)
-			l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: name, Partitions: 3}))
+			l.Must(l.Nodes[0].CreateTopic(l.Ctx, broker.Topic{Name: name, Partitions: 3}))
 			for _, node := range nodes {
-				r, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).RequestWith(l.ctx, node)
+				r, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).RequestWith(l.Ctx, node)
 				l.Must(err)
-				l.want("partitions of "+name, len(r.Topics[0].Partitions), "3")
+				l.Want("partitions of "+name, len(r.Topics[0].Partitions), "3")
 			}
 		}
 	})

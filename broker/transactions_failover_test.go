@@ -34,18 +34,18 @@ func inFailoverLab(t *testing.T, f func(l failoverLab, producer *kgo.Client)) {
 		l := failoverLab{base}
 		ctx, cancel := context.WithTimeout(l.Context(), failoverTimeout)
 		defer cancel()
-		l.ctx = ctx
+		l.Ctx = ctx
 		producer := l.producer()
 		l.commit(producer) // creates the transaction state topic
-		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, 1))
-		l.Must(l.Controls.MoveLeader(l.ctx, "t", 1, deposedNode))
-		l.Must(l.Controls.MoveLeader(l.ctx, txn.Topic, machine.PartitionFor(failoverID, 2), deposedNode))
+		l.Must(l.Controls.MoveLeader(l.Ctx, "t", 0, 1))
+		l.Must(l.Controls.MoveLeader(l.Ctx, "t", 1, deposedNode))
+		l.Must(l.Controls.MoveLeader(l.Ctx, txn.Topic, machine.PartitionFor(failoverID, 2), deposedNode))
 		l.commit(producer)
 		// EndTxn returns before the last record commits. Isolating the node before then would make
 		// every request time out behind that record, whatever the coordinator decided.
 		admin := l.admin()
 		l.Eventually("the transaction completes", func() bool {
-			described, err := admin.DescribeTransactions(l.ctx, failoverID)
+			described, err := admin.DescribeTransactions(l.Ctx, failoverID)
 			return err == nil && described[failoverID].State == "CompleteCommit"
 		})
 		f(l, producer)
@@ -53,15 +53,15 @@ func inFailoverLab(t *testing.T, f func(l failoverLab, producer *kgo.Client)) {
 }
 
 func (l failoverLab) producer() *kgo.Client {
-	return l.client(kgo.TransactionalID(failoverID), kgo.TransactionTimeout(failoverTimeout), kgo.RetryTimeout(failoverTimeout),
+	return l.Connect(kgo.TransactionalID(failoverID), kgo.TransactionTimeout(failoverTimeout), kgo.RetryTimeout(failoverTimeout),
 		kgo.RequestTimeoutOverhead(2*txnflow.CommitTimeout))
 }
 
 func (l failoverLab) commit(producer *kgo.Client) {
 	l.Helper()
 	l.Must(producer.BeginTransaction())
-	l.send(producer, kgo.StringRecord("value"))
-	l.Must(producer.EndTransaction(l.ctx, kgo.TryCommit))
+	l.Produce(producer, kgo.StringRecord("value"))
+	l.Must(producer.EndTransaction(l.Ctx, kgo.TryCommit))
 }
 
 // An isolated coordinator does not learn that it has been replaced, and clients still reach it. It
@@ -70,9 +70,9 @@ func TestTransactions_DeposedCoordinator(t *testing.T) {
 	inFailoverLab(t, func(l failoverLab, producer *kgo.Client) {
 		// The partition's leader opens this transaction on the new coordinator, but the producer
 		// sends EndTxn to the one it has cached.
-		l.Must(l.Controls.IsolateNode(l.ctx, deposedNode))
+		l.Must(l.Controls.IsolateNode(l.Ctx, deposedNode))
 		l.commit(producer)
-		l.Must(l.Controls.HealNode(l.ctx, deposedNode))
+		l.Must(l.Controls.HealNode(l.Ctx, deposedNode))
 		l.commit(producer)
 	})
 }
@@ -87,7 +87,7 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 			r, err := (&kmsg.AddPartitionsToTxnRequest{Transactions: []kmsg.AddPartitionsToTxnRequestTransaction{{
 				TransactionalID: failoverID, ProducerID: id, ProducerEpoch: epoch, VerifyOnly: verifyOnly,
 				Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "t", Partitions: []int32{0}}},
-			}}}).RequestWith(l.ctx, node)
+			}}}).RequestWith(l.Ctx, node)
 			l.Must(err)
 			return r.Transactions[0].Topics[0].Partitions[0].ErrorCode
 		}
@@ -99,14 +99,14 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 		want     *kerr.Error
 	}{
 		{"EndTxn", kversion.Stable(), func(l lab, node *kgo.Broker, id int64, epoch int16) int16 {
-			r, err := (&kmsg.EndTxnRequest{TransactionalID: failoverID, ProducerID: id, ProducerEpoch: epoch}).RequestWith(l.ctx, node)
+			r, err := (&kmsg.EndTxnRequest{TransactionalID: failoverID, ProducerID: id, ProducerEpoch: epoch}).RequestWith(l.Ctx, node)
 			l.Must(err)
 			return r.ErrorCode
 		}, kerr.CoordinatorNotAvailable},
 		{"InitProducerId", kversion.Stable(), func(l lab, node *kgo.Broker, id int64, epoch int16) int16 {
 			r, err := (&kmsg.InitProducerIDRequest{
 				TransactionalID: new(failoverID), TransactionTimeoutMillis: 60_000, ProducerID: id, ProducerEpoch: epoch,
-			}).RequestWith(l.ctx, node)
+			}).RequestWith(l.Ctx, node)
 			l.Must(err)
 			return r.ErrorCode
 		}, kerr.CoordinatorNotAvailable},
@@ -116,16 +116,16 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inFailoverLab(t, func(l failoverLab, _ *kgo.Client) {
-				node := l.client(kgo.MaxVersions(c.versions), kgo.RequestTimeoutOverhead(2*txnflow.CommitTimeout)).SeedBrokers()[deposedNode-1]
-				l.Must(l.Controls.IsolateNode(l.ctx, deposedNode))
+				node := l.Connect(kgo.MaxVersions(c.versions), kgo.RequestTimeoutOverhead(2*txnflow.CommitTimeout)).SeedBrokers()[deposedNode-1]
+				l.Must(l.Controls.IsolateNode(l.Ctx, deposedNode))
 				admin := l.admin()
 				l.Eventually("a new coordinator", func() bool {
-					found := admin.FindTxnCoordinators(l.ctx, failoverID)[failoverID]
+					found := admin.FindTxnCoordinators(l.Ctx, failoverID)[failoverID]
 					return found.Err == nil && found.NodeID != deposedNode
 				})
-				id, epoch, err := l.producer().ProducerID(l.ctx)
+				id, epoch, err := l.producer().ProducerID(l.Ctx)
 				l.Must(err)
-				l.want("error", kerr.ErrorForCode(c.send(l.lab, node, id, epoch)), c.want.Error())
+				l.Want("error", kerr.ErrorForCode(c.send(l.lab, node, id, epoch)), c.want.Error())
 			})
 		})
 	}
@@ -140,7 +140,7 @@ func produceUnverified(l lab, node *kgo.Broker, id int64, epoch int16) int16 {
 	l.Must(err)
 	r, err := (&kmsg.ProduceRequest{TransactionID: new(failoverID), Acks: -1, Topics: []kmsg.ProduceRequestTopic{{
 		Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 1, Records: batch}},
-	}}}).RequestWith(l.ctx, node)
+	}}}).RequestWith(l.Ctx, node)
 	l.Must(err)
 	p := r.Topics[0].Partitions[0]
 	if p.ErrorMessage == nil || !strings.HasSuffix(*p.ErrorMessage, kerr.CoordinatorNotAvailable.Message) {

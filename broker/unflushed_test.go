@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"testing"
@@ -11,13 +11,13 @@ import (
 // article "Why fsync()" shows that loss.
 func TestLostReplica_PowerFailureOfTheLeaderAlone(t *testing.T) {
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
-		c.shutDown(1)
+		c.shutDown(2)
 		c.writeSegment()
-		c.disks[0] = c.disks[0].CrashClone(vfs.CrashConfig{})
-		c.kill(0, 2)
-		c.startApart(0, 1)
+		c.Disks[0] = c.Disk(1).CrashClone(vfs.CrashConfig{})
+		c.Crash(1, 3)
+		c.startApart(1, 2)
 		c.expectLeader(-1)
-		c.startApart(2)
+		c.startApart(3)
 		c.expectRecords(c.written)
 	})
 }

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"context"
@@ -20,27 +20,27 @@ func TestFetch_UnreadableRecordsAreRepaired(t *testing.T) {
 		c.withClient(func(ctx context.Context, cl *kgo.Client) {
 			at := time.Now()
 			for range count {
-				c.must(cl.ProduceSync(ctx, &kgo.Record{Topic: "t", Timestamp: at, Value: make([]byte, valueBytes)}).FirstErr())
+				c.Must(cl.ProduceSync(ctx, &kgo.Record{Topic: "t", Timestamp: at, Value: make([]byte, valueBytes)}).FirstErr())
 			}
 		}, kgo.ProducerBatchCompression(kgo.NoCompression()))
 		c.writeSegment()
 		awaitFirstPass() // the next one is hours away
 
-		f, err := c.disks[0].OpenFile("/data/t-0/00000000000000000030.log", os.O_RDWR, 0)
-		c.must(err)
-		c.must(errors.Join(f.Truncate((count-1)*valueBytes), f.Close()))
+		f, err := c.Disk(1).OpenFile("/data/t-0/00000000000000000030.log", os.O_RDWR, 0)
+		c.Must(err)
+		c.Must(errors.Join(f.Truncate((count-1)*valueBytes), f.Close()))
 
 		c.withClient(func(ctx context.Context, cl *kgo.Client) {
 			for read := 0; read < count; read += cl.PollFetches(ctx).NumRecords() {
 				if ctx.Err() != nil {
-					c.t.Fatalf("read %d of %d records", read, count)
+					c.Fatalf("read %d of %d records", read, count)
 				}
 			}
 		}, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(first)}}))
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
-		if stats := c.nodes[0].slot.Node().Scrubber().Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
-			c.t.Errorf("the first leader has not repaired its segment: %+v", stats)
+		if stats := c.Internals(1).Scrubber().Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
+			c.Errorf("the first leader has not repaired its segment: %+v", stats)
 		}
 	})
 }

@@ -39,7 +39,7 @@ func wantInternalReplicas(t *testing.T, c *kgo.Client, want int) {
 func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 	for name, test := range map[string]struct {
 		roles   []string
-		started []int
+		started []int32
 		set     string
 		want    int
 	}{
@@ -48,7 +48,7 @@ func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 		"three nodes":              {roles: []string{combined, combined, combined}, want: 3},
 		"one voter, four brokers":  {roles: []string{combined, "broker", "broker", "broker"}, want: 3},
 		"three voters, one broker": {roles: []string{combined, "controller", "controller"}, want: 1},
-		"a voter never starts":     {roles: []string{combined, combined, combined}, started: []int{0, 1}, want: 2},
+		"a voter never starts":     {roles: []string{combined, combined, combined}, started: []int32{0, 1}, want: 2},
 		"set by the operator":      {roles: []string{combined, combined, combined}, set: "1", want: 1},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,10 @@
 // Inside the function, use c in place of t: the context of the outer t belongs to no bubble, and crashes
 // the test binary.
 //
+// Run and Start keep all nodes in one host, with common test controls. The nodes of a Separate cluster
+// start and stop alone, as processes do. With NewOnDisks they can also crash, on disks that a test can
+// damage.
+//
 // Importing this package links the whole broker, which takes seconds for each test binary. Add such
 // tests to a package that imports it already.
 package brokertest
@@ -18,6 +22,7 @@ package brokertest
 import (
 	"context"
 	"maps"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,9 +52,15 @@ type Cluster struct {
 	Admin  *kadm.Client
 	Queues *queue.Client
 
+	// ClientOptions apply to every later client, before its own options.
+	ClientOptions []kgo.Opt
+
 	active func() *broker.Broker
 	users  []broker.User
 	stop   func(context.Context) error
+
+	mu      sync.Mutex
+	clients []*kgo.Client // those made since the last disconnect
 }
 
 // smallTopics replace the 50 partitions of each internal topic, which dominate the cost of a test.

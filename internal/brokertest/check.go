@@ -3,6 +3,7 @@ package brokertest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,17 @@ func (c *Cluster) Logged(text, field, want string) {
 		values = append(values, fmt.Sprint(entry.ContextMap()[field]))
 	}
 	c.Equal(strings.Join(values, " "), want)
+}
+
+// Warnings returns the distinct warnings and errors of all nodes, one on each line.
+func (c *Cluster) Warnings() string {
+	var lines []string
+	for _, e := range c.Logs.All() {
+		if line := fmt.Sprintln(e.Level, e.Message, e.ContextMap()); !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines, "")
 }
 
 // Pass lets virtual time pass. Outside a bubble it fails the test, which should use Eventually.

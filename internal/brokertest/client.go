@@ -25,6 +25,17 @@ func (c *Cluster) connect() {
 	c.Queues = queue.NewClient(c.Kafka)
 }
 
+// disconnect closes all Kafka clients, so that connect makes new standing ones.
+func (c *Cluster) disconnect() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, client := range c.clients {
+		client.Close()
+	}
+	c.clients = nil
+	c.Kafka, c.Admin, c.Queues = nil, nil, nil
+}
+
 // Addresses returns the client HOST:PORT of each broker.
 func (c *Cluster) Addresses() (addresses []string) {
 	for _, node := range c.Nodes {
@@ -63,9 +74,12 @@ func (c *Cluster) BareClient(options ...kgo.Opt) *kgo.Client {
 	if c.Network != nil {
 		defaults = append(defaults, kgo.Dialer(c.Network.DialContext))
 	}
-	client, err := kgo.NewClient(append(defaults, options...)...)
+	client, err := kgo.NewClient(slices.Concat(defaults, c.ClientOptions, options)...)
 	c.Must(err)
 	c.Cleanup(client.Close)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.clients = append(c.clients, client)
 	return client
 }
 

@@ -1,20 +1,25 @@
 package brokertest
 
 import (
-	"context"
-	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
 
 	"sluice/broker"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
+	"sluice/broker/ssl"
+	"sluice/internal/broker/node"
+	"sluice/storage/vfs"
 )
 
 // The values of process.roles.
@@ -28,38 +33,112 @@ const (
 const ClusterID = "c2hvcC1jbHVzdGVyLTAwMQ"
 
 // Separate is a cluster whose nodes share only a network, as processes do, and so have no common
-// Controls. Node i has the id i, the listeners BROKER on nodei:9092 and CONTROLLER on nodei:9093,
-// and the entry Nodes[i], which is nil while it is stopped.
+// Controls. Node i has the listeners BROKER on nodei:9092 and CONTROLLER on nodei:9093.
+//
+// Its methods take node ids, and only the test's goroutine may call them. Its slices are in order of
+// id, and an entry of Nodes is nil until the node has started and after a method has stopped it.
 type Separate struct {
 	*Cluster
-	Configs []broker.Config // a change applies at the node's next start
+
+	// A change to these applies at a node's next start.
+	Configs []broker.Config
+	Disks   []*vfs.Mem                           // nil unless NewOnDisks has made the cluster
+	Mount   func(id int32, disk *vfs.Mem) vfs.FS // wraps an entry of Disks; may be nil
+	Route   func(ssl.Dialer) ssl.Dialer          // wraps a node's dialer for other nodes; may be nil
+
+	// Patience is how long Halt and Crash let each node try to hand over its leadership.
+	Patience time.Duration
+
+	firstID int32
+	runs    []run
+	links   *links
 }
 
-// NewSeparate configures a node for each role, in memory. It starts none.
+// NewSeparate configures a node for each role, in memory. It starts none. The ids begin at 0, so each
+// is also the node's index.
 func NewSeparate(t *testing.T, roles ...string) *Separate {
-	s := &Separate{Cluster: &Cluster{T: t, Network: new(memnet.Network), Nodes: make([]*broker.Broker, len(roles))}}
+	s := newSeparate(t, 0, roles)
+	s.Configure(smallTopics)
+	return s
+}
+
+func newSeparate(t *testing.T, firstID int32, roles []string) *Separate {
+	s := &Separate{
+		Cluster: &Cluster{T: t, Network: new(memnet.Network), Nodes: make([]*broker.Broker, len(roles))},
+		firstID: firstID, runs: make([]run, len(roles)), links: newLinks(),
+	}
 	log := s.observe()
 	var voters []string
-	for id, role := range roles {
-		if role != Broker {
-			voters = append(voters, fmt.Sprintf("%d@node%[1]d:9093", id))
+	for i, id := range s.IDs() {
+		if roles[i] != Broker {
+			voters = append(voters, fmt.Sprintf("%d@%s", id, ControllerAddress(id)))
 		}
 	}
-	for id, role := range roles {
-		listeners := strings.NewReplacer(Broker, fmt.Sprintf("BROKER://node%d:9092", id), Controller, fmt.Sprintf("CONTROLLER://node%d:9093", id))
+	for i, id := range s.IDs() {
+		listeners := strings.NewReplacer(Broker, "BROKER://"+BrokerAddress(id), Controller, "CONTROLLER://"+ControllerAddress(id))
 		s.Configs = append(s.Configs, broker.Config{
-			Dev: true, Ephemeral: true, ClusterID: ClusterID, Network: s.Network, Log: log,
+			Dev: true, Ephemeral: true, ClusterID: ClusterID, Network: s.Network, Log: log.With(zap.Int32("node", id)),
 			Properties: map[string]string{
-				"node.id": fmt.Sprint(id), "process.roles": role, "controller.quorum.voters": strings.Join(voters, ","),
-				"listeners": listeners.Replace(role), "listener.security.protocol.map": "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT",
+				"node.id": fmt.Sprint(id), "process.roles": roles[i], "controller.quorum.voters": strings.Join(voters, ","),
+				"listeners": listeners.Replace(roles[i]), "listener.security.protocol.map": "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT",
 				"inter.broker.listener.name": "BROKER", "controller.listener.names": "CONTROLLER",
 			},
 		})
 	}
-	s.Configure(smallTopics)
-	s.stop = s.stopAll
+	s.ClientOptions = []kgo.Opt{kgo.Dialer(s.links.dialer(clientHost, s.Network.DialContext))}
+	s.stop = s.haltAll
 	t.Cleanup(s.Stop)
 	return s
+}
+
+func hostOf(id int32) string { return fmt.Sprint("node", id) }
+
+// BrokerAddress is the HOST:PORT of the listener BROKER of a Separate cluster's node.
+func BrokerAddress(id int32) string { return hostOf(id) + ":9092" }
+
+// ControllerAddress is the HOST:PORT of the listener CONTROLLER of a Separate cluster's node.
+func ControllerAddress(id int32) string { return hostOf(id) + ":9093" }
+
+// IDs returns the ids of all nodes, in order.
+func (s *Separate) IDs() (ids []int32) {
+	for i := range s.runs {
+		ids = append(ids, s.firstID+int32(i))
+	}
+	return ids
+}
+
+func (s *Separate) index(id int32) int { return int(id - s.firstID) }
+
+// Node returns a node's entry of Nodes.
+func (s *Separate) Node(id int32) *broker.Broker { return s.Nodes[s.index(id)] }
+
+// Config returns a node's entry of Configs.
+func (s *Separate) Config(id int32) broker.Config { return s.Configs[s.index(id)] }
+
+// Disk returns a node's entry of Disks.
+func (s *Separate) Disk(id int32) *vfs.Mem { return s.Disks[s.index(id)] }
+
+// Internals returns the parts of a running node, for what no client can see.
+func (s *Separate) Internals(id int32) *node.Node { return s.runs[s.index(id)].internals }
+
+// ClientOf is Client with one running node as its only seed.
+func (s *Separate) ClientOf(seed int32, options ...kgo.Opt) *kgo.Client {
+	s.Helper()
+	return s.Client(append(options, kgo.SeedBrokers(s.Node(seed).Address()))...)
+}
+
+// Get returns the body of a route on a node's admin port. It logs in as the super user of Secure.
+func (s *Separate) Get(id int32, path string) string {
+	s.Helper()
+	request, err := http.NewRequestWithContext(s.Context(), http.MethodGet, "http://"+s.Node(id).AdminAddress()+path, nil)
+	s.Must(err)
+	request.SetBasicAuth("admin", "secret")
+	response, err := s.HTTP().Transport.RoundTrip(request)
+	s.Must(err)
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	s.Must(err)
+	return string(body)
 }
 
 // Configure sets properties of every node.
@@ -78,6 +157,13 @@ func (s *Separate) UseDisks() {
 	s.Cleanup(s.Stop) // again, so that it precedes the removal of the directories
 }
 
+// StartEmpty starts a stopped node of UseDisks with an empty directory.
+func (s *Separate) StartEmpty(id int32) {
+	s.Helper()
+	s.Config(id).Properties["log.dirs"] = s.TempDir()
+	s.StartNodes(id)
+}
+
 // Secure enables ACLs, and SASL PLAIN on both listeners. There are the super user admin, as which
 // Client logs in, and the given users. Nodes log in as nodeUser. Every password is "secret".
 func (s *Separate) Secure(nodeUser string, users ...string) {
@@ -92,47 +178,4 @@ func (s *Separate) Secure(nodeUser string, users ...string) {
 		"listener.name.broker.plain.sasl.jaas.config": jaas + ";", "listener.name.controller.plain.sasl.jaas.config": jaas + ";",
 		"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin",
 	})
-}
-
-// StartNodes starts the given nodes, or all. They start together, because a voter waits for a quorum.
-func (s *Separate) StartNodes(ids ...int) {
-	s.Helper()
-	s.Must(s.TryStartNodes(ids...))
-}
-
-// TryStartNodes is StartNodes for a start that may fail.
-func (s *Separate) TryStartNodes(ids ...int) error {
-	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
-	defer cancel()
-	var starting sync.WaitGroup
-	failures := make([]error, len(s.Configs))
-	for id, c := range s.Configs {
-		if ids == nil || slices.Contains(ids, id) {
-			starting.Go(func() { s.Nodes[id], failures[id] = broker.Start(ctx, c) })
-		}
-	}
-	starting.Wait()
-	s.connect()
-	return errors.Join(failures...)
-}
-
-// StopNode stops a node cleanly.
-func (s *Separate) StopNode(id int) {
-	s.Helper()
-	node := s.Nodes[id]
-	s.Nodes[id] = nil
-	s.Must(node.Stop(s.Context()))
-}
-
-// stopAll does not wait for the hand-over of leadership, which has no quorum in the end.
-func (s *Separate) stopAll(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	cancel()
-	for id, node := range slices.Backward(s.Nodes) {
-		if node != nil {
-			_ = node.Stop(ctx)
-			s.Nodes[id] = nil
-		}
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +22,39 @@ func (c *Cluster) CreateTopic(name string, partitions int32, configs ...string) 
 	c.Must(c.Admin.CreateTopic(c.Context(), partitions, -1, values, name))
 }
 
+// CreateAndWait is CreateTopic with one partition. It lets every broker learn of the topic, and so needs
+// virtual time.
+func (c *Cluster) CreateAndWait(name string, configs ...string) {
+	c.Helper()
+	c.CreateTopic(name, 1, configs...)
+	c.Pass(time.Second)
+}
+
+// CreateAssigned is CreateTopic with the replicas of each partition.
+func (c *Cluster) CreateAssigned(name string, replicas [][]int32, configs ...string) {
+	c.Helper()
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
+	for i, brokers := range replicas {
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: brokers})
+	}
+	for key, value := range jobtext.Pairs(configs...) {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = []kmsg.CreateTopicsRequestTopic{topic}
+	response, err := request.RequestWith(c.Context(), c.Kafka)
+	c.Must(err)
+	c.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
+}
+
+// SumOf adds up the result of a call that lists offsets.
+func (c *Cluster) SumOf(offsets kadm.ListedOffsets, err error) (sum int64) {
+	c.Helper()
+	c.Must(err)
+	offsets.Each(func(o kadm.ListedOffset) { sum += o.Offset })
+	return sum
+}
+
 // AddPartitions raises a topic's number of partitions, and lets every broker learn of it.
 func (c *Cluster) AddPartitions(topic string, total int) {
 	c.Helper()
@@ -30,7 +64,7 @@ func (c *Cluster) AddPartitions(topic string, total int) {
 	c.Pass(100 * time.Millisecond)
 }
 
-// Set sets a config of a group or a topic.
+// Set sets a config of a group, a topic or, with the name "", all brokers.
 func (c *Cluster) Set(kind kmsg.ConfigResourceType, name, key, value string) {
 	c.Helper()
 	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{

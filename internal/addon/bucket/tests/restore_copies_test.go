@@ -109,7 +109,7 @@ func (w *restoreWorld) configure(topic, key string, value *string) {
 
 func (w *restoreWorld) surveyOfBucket() (*backup.Survey, objstore.Store) {
 	w.Helper()
-	store := objstore.NewDirectory(vfs.OS(), strings.ReplaceAll(w.bucket, `\`, "/"), "")
+	store := objstore.NewDirectory(vfs.OS(), strings.ReplaceAll(w.bucket.Dir, `\`, "/"), "")
 	survey, err := backup.Take(w.Context(), store, uuid.UUID{}, backup.Selection{})
 	w.Must(err)
 	return survey, store
@@ -385,7 +385,7 @@ func TestCopies_OfADeletedTopicOutliveThePruning(t *testing.T) {
 			w.Errorf("%d objects are left", left)
 		}
 		for _, path := range w.objects("sluice-state/*/*.state.json.gz") {
-			key := filepath.ToSlash(path[len(w.bucket)+1:])
+			key := filepath.ToSlash(path[len(w.bucket.Dir)+1:])
 			w.Equal(w.command(backup.Request{Selection: backup.Selection{Topics: []string{"busy"}, State: key}, DryRun: true}).Losses, "[]")
 		}
 		w.Equal(w.restore("deleted").Failures, "[]")

@@ -28,10 +28,10 @@ func TestLostBucket_ObjectByObject(t *testing.T) {
 				w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
 				w.fill("t", "a")
 				w.fill("t", "b")
-				paths := slices.Sorted(maps.Keys(s.contents()))
+				paths := slices.Sorted(maps.Keys(s.bucket.Objects()))
 				for _, prefix := range test.first {
 					w.remove(prefix + "*")
-					paths = slices.DeleteFunc(paths, func(path string) bool { return strings.HasPrefix(path[len(s.bucket)+1:], prefix) })
+					paths = slices.DeleteFunc(paths, func(path string) bool { return strings.HasPrefix(path[len(s.bucket.Dir)+1:], prefix) })
 				}
 				w.sleep(30 * time.Second) // the leader has audited the copies
 				for _, path := range paths {
@@ -77,7 +77,7 @@ users: [{name: alice, password-env: PASSWORD}]`)
 				w.set("keys", 0, "k=v")
 				w.fill("t", "a")
 				w.fill("t", "b")
-				paths := slices.Sorted(maps.Keys(s.contents()))
+				paths := slices.Sorted(maps.Keys(s.bucket.Objects()))
 				random.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
 				for i, path := range paths {
 					w.Must(os.RemoveAll(path))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -141,8 +140,8 @@ func TestUnreadableStore_DoesNotMakeTheBackupLookNew(t *testing.T) {
 		w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
 		w.settle()
 		w.halt()
-		w.Must(os.Rename(s.bucket, s.bucket+".away"))
-		w.Must(os.WriteFile(s.bucket, nil, 0o600))
+		w.Must(os.Rename(s.bucket.Dir, s.bucket.Dir+".away"))
+		w.Must(os.WriteFile(s.bucket.Dir, nil, 0o600))
 		w = s.start(disks)
 		w.settle()
 		_, known := w.health().BackupAge()
@@ -150,8 +149,8 @@ func TestUnreadableStore_DoesNotMakeTheBackupLookNew(t *testing.T) {
 		w.Contains(health.Check(w.health()), "no complete backup can be found")
 
 		synctest.Wait() // or the broker could create the directory between the two steps
-		w.Must(os.Remove(s.bucket))
-		w.Must(os.Rename(s.bucket+".away", s.bucket))
+		w.Must(os.Remove(s.bucket.Dir))
+		w.Must(os.Rename(s.bucket.Dir+".away", s.bucket.Dir))
 		w.sleep(time.Minute)
 		_, known = w.health().BackupAge()
 		w.Equal(fmt.Sprint(known, " ", w.findings()), "true ")
@@ -176,7 +175,7 @@ func TestDrill_KeepsClientsWaiting(t *testing.T) {
 			defer cancel()
 			written = early.ProduceSync(ctx, &kgo.Record{Topic: "t"})
 		})
-		drill := brokertest.Start(s.T, 1, broker.Config{Network: network, Listen: "drill:9092", Drill: "file:///" + filepath.ToSlash(s.bucket)})
+		drill := brokertest.Start(s.T, 1, broker.Config{Network: network, Listen: "drill:9092", Drill: s.bucket.URL()})
 		writing.Wait()
 		drill.Must(written.FirstErr())
 		drill.Equal(written[0].Record.Offset, "1")

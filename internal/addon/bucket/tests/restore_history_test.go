@@ -342,7 +342,7 @@ func TestDeletedTopic_IsNotRestoredToATimeWhileNoStateCanBeStored(t *testing.T) 
 		w := s.start(machine{})
 		request := w.spoilTopic()
 		// The store can still be read, but it creates no object without its lock.
-		lock := filepath.Join(s.bucket, "+lock")
+		lock := filepath.Join(s.bucket.Dir, "+lock")
 		synctest.Wait() // or the broker could create the file again between the two steps
 		w.Must(os.Remove(lock))
 		w.Must(os.Mkdir(lock, 0o700))
@@ -369,12 +369,12 @@ func TestFencedCluster_StoresNoStateForARestoreToATime(t *testing.T) {
 		request := w.spoilTopic()
 		w.deleteTopic("t")
 		w.halt()
-		before := s.contents()
+		before := s.bucket.Objects()
 
 		stale := s.start(copied)
 		stale.settle()
 		stale.Equal(stale.fenced(), "true")
 		stale.Contains(stale.refusal(request), `{"error":"this cluster no longer writes to`) // and no advice to try again
-		stale.Equal(maps.Equal(s.contents(), before), "true")
+		stale.Equal(maps.Equal(s.bucket.Objects(), before), "true")
 	})
 }

@@ -384,7 +384,7 @@ func (o *operator) loseOldest(c *copyOfCluster) {
 
 func (o *operator) empty(c *copyOfCluster) {
 	synctest.Wait() // or a running cluster could write during the removal
-	c.Must(os.RemoveAll(o.bucket))
+	c.Must(os.RemoveAll(o.bucket.Dir))
 	o.emptied = true
 	o.excuseOffloaded(c)
 }

@@ -22,7 +22,7 @@ func TestNewClusterOnAnOldBucket_ServesAndWritesNothing(t *testing.T) {
 				old.apply("topics: [{name: t, configs: {" + offloading + "}}]")
 				old.fill("t", "a")
 				old.halt()
-				before := s.contents()
+				before := s.bucket.Objects()
 
 				next := s.start(machine{id: id})
 				next.Contains(next.health().Brokers[0].Configs[config.TieredFencedKey], "run `sluice recover`")
@@ -31,7 +31,7 @@ func TestNewClusterOnAnOldBucket_ServesAndWritesNothing(t *testing.T) {
 				next.sleep(time.Minute)
 				next.Equal(next.committed("early", 0), "[0=b]")
 				next.Equal(next.fenced(), "true")
-				next.Equal(maps.Equal(s.contents(), before), "true")
+				next.Equal(maps.Equal(s.bucket.Objects(), before), "true")
 			})
 		})
 	}
@@ -69,7 +69,7 @@ func TestRepair_AsksBeforeItFollowsAnEarlierRelease(t *testing.T) {
 		old.halt()
 		old.remove("sluice-heartbeats")
 		for _, path := range old.objects("sluice-terms/*") {
-			old.Must(os.WriteFile(path, []byte(strings.Replace(s.contents()[path], "heartbeatMs", "unknown", 1)), 0o600))
+			old.Must(os.WriteFile(path, []byte(strings.Replace(s.bucket.Objects()[path], "heartbeatMs", "unknown", 1)), 0o600))
 		}
 		next := s.start(machine{})
 		refused := next.command(backup.Request{Repair: true})
@@ -121,7 +121,7 @@ func TestRepair_FillsAnEmptiedStoreAgain(t *testing.T) {
 		w.remove("*")
 		w.settle()
 		w.Equal(w.missing(), "ownership")
-		w.Equal(len(s.contents()), "0")
+		w.Equal(len(s.bucket.Objects()), "0")
 		w.Contains(w.repair(true).Damage, "the store has lost this cluster's records")
 		w.sleep(15 * time.Second)
 		w.halt()

@@ -4,10 +4,8 @@ package tests
 
 import (
 	"context"
-	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,13 +30,13 @@ const (
 // site is a bucket on which clusters start.
 type site struct {
 	*testing.T
-	bucket string
+	bucket brokertest.Bucket
 	nodes  int
 }
 
 func atSite(t *testing.T, nodes int, test func(*site)) {
 	t.Parallel()
-	bucket := filepath.Join(t.TempDir(), "bucket")
+	bucket := brokertest.NewBucket(t)
 	synctest.Test(t, func(t *testing.T) {
 		test(&site{T: t, bucket: bucket, nodes: nodes})
 	})
@@ -85,18 +83,6 @@ func (s *site) copyOf(m machine) machine {
 		s.Fatal(err)
 	}
 	return m
-}
-
-// contents returns every object of the bucket.
-func (s *site) contents() map[string]string {
-	objects := map[string]string{}
-	_ = filepath.WalkDir(s.bucket, func(path string, _ fs.DirEntry, _ error) error {
-		if content, err := os.ReadFile(path); err == nil {
-			objects[path] = string(content)
-		}
-		return nil
-	})
-	return objects
 }
 
 func (w *restoreWorld) halt() {

@@ -37,7 +37,7 @@ const tiered = "remote.storage.enable: true, sluice.remote.upload.max.age.ms: 10
 // restoreWorld is a secured cluster in memory and in virtual time. Only its bucket outlives it.
 type restoreWorld struct {
 	*brokertest.Cluster
-	bucket string
+	bucket brokertest.Bucket
 	adjust func(*broker.Config) // may be nil
 }
 
@@ -46,7 +46,7 @@ func init() { restore.PruneDelay = 20 * time.Second }
 
 func runRestore(t *testing.T, nodes int, test func(*restoreWorld)) {
 	t.Parallel()
-	bucket := t.TempDir()
+	bucket := brokertest.Bucket{Dir: t.TempDir()}
 	synctest.Test(t, func(t *testing.T) {
 		w := &restoreWorld{Cluster: &brokertest.Cluster{T: t}, bucket: bucket}
 		w.Must(w.start(nodes, ""))
@@ -57,7 +57,7 @@ func runRestore(t *testing.T, nodes int, test func(*restoreWorld)) {
 func (w *restoreWorld) start(nodes int, previousOwner string) error {
 	c := broker.Config{
 		Admin: "localhost:0", SchemaRegistry: "localhost:0",
-		TieredStorage: "file:///" + strings.TrimPrefix(filepath.ToSlash(w.bucket), "/"), Users: []broker.User{{Name: "admin", Password: "admin"}, {Name: "guest", Password: "guest"}},
+		TieredStorage: w.bucket.URL(), Users: []broker.User{{Name: "admin", Password: "admin"}, {Name: "guest", Password: "guest"}},
 		Overrides: map[string]string{
 			"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin;User:ANONYMOUS",
 			"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
@@ -198,7 +198,7 @@ func (w *restoreWorld) command(request backup.Request) *backup.Report {
 }
 
 func (w *restoreWorld) objects(pattern string) []string {
-	paths, _ := filepath.Glob(filepath.Join(w.bucket, filepath.FromSlash(pattern)))
+	paths, _ := filepath.Glob(filepath.Join(w.bucket.Dir, filepath.FromSlash(pattern)))
 	return paths
 }
 

@@ -1,2 +1,2 @@
-// Package tests tests the queue client on clusters from internal/brokertest.
+// Package tests tests queues and their client on clusters from internal/brokertest.
 package tests

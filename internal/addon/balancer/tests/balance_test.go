@@ -1,7 +1,6 @@
-package broker_test
+package tests
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,9 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
 	"sluice/internal/addon/doctor/health"
@@ -36,23 +33,13 @@ type balanceLab struct {
 func (l balanceLab) set(text string) {
 	l.Helper()
 	var changes []kadm.AlterConfig
-	for key, value := range settings(text) {
-		changes = append(changes, kadm.AlterConfig{Name: "sluice.balance." + key, Value: value})
+	for setting := range strings.FieldsSeq(text) {
+		key, value, _ := strings.Cut(setting, "=")
+		changes = append(changes, kadm.AlterConfig{Name: "sluice.balance." + key, Value: &value})
 	}
 	altered, err := kadm.NewClient(l.cl).AlterBrokerConfigs(l.Context(), changes)
 	l.Must(err)
 	l.Must(altered[0].Err)
-}
-
-func (l balanceLab) create(topic string, replicas ...[]int32) {
-	l.Helper()
-	t := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
-	for i, brokers := range replicas {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: brokers})
-	}
-	response, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 10_000}).RequestWith(l.Context(), l.cl)
-	l.Must(err)
-	l.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
 }
 
 // await polls until the cluster, the balancer's status and its plan satisfy done.
@@ -108,15 +95,15 @@ var quickBalancer = map[string]string{"sluice.balance.interval.ms": "1000", "slu
 
 // The brokers have only CLUSTER_ACTION.
 func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
-	withLeastPrivilegeAnd(t, quickBalancer, func(c *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, quickBalancer, func(c *brokertest.Separate) {
 		l := balanceLab{c.Cluster, c.Kafka}
-		l.create("t", []int32{1, 2}, []int32{1, 2}, []int32{1, 2})
+		c.CreateAssigned("t", [][]int32{{1, 2}, {1, 2}, {1, 2}})
 		for i := range int32(90) {
 			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Partition: i % 3, Value: make([]byte, 10_000)}).First())
 		}
 		var plan struct{ Partitions int }
-		c.Must(json.Unmarshal([]byte(c.get(2, "/api/v1/console/balance")), &plan))
-		if plan.Partitions < 2 || strings.Contains(c.get(1, "/metrics"), "sluice_balance") {
+		c.Must(json.Unmarshal([]byte(c.Get(2, "/api/v1/console/balance")), &plan))
+		if plan.Partitions < 2 || strings.Contains(c.Get(1, "/metrics"), "sluice_balance") {
 			t.Errorf("while off, the console plans %d moves, or there are metrics", plan.Partitions)
 		}
 		want := append(l.dynamicConfigs(1, "t"), "sluice.balance.bytes.per.second", "sluice.balance.enable")
@@ -127,7 +114,7 @@ func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 		// An operator's clean-up must not lift the balancer's throttle.
 		c.Must(reassign.RemoveThrottle(c.Context(), c.Kafka, []int32{1, 2, 3}, []string{"t"}))
 		elapse(10 * time.Second)
-		if metrics := c.get(1, "/metrics"); !strings.Contains(metrics, "sluice_balance_moving_partitions 2\n") {
+		if metrics := c.Get(1, "/metrics"); !strings.Contains(metrics, "sluice_balance_moving_partitions 2\n") {
 			t.Error("600 kB were copied within 10 s at 1 kB/s")
 		}
 
@@ -139,16 +126,16 @@ func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 		if got := l.dynamicConfigs(1, "t"); !slices.Equal(got, want) {
 			t.Errorf("dynamic configs: %v, want %v", got, want)
 		}
-		if n := c.sumOf(c.Admin.ListEndOffsets(c.Context(), "t")); n != 90 {
+		if n := c.SumOf(c.Admin.ListEndOffsets(c.Context(), "t")); n != 90 {
 			t.Errorf("%d records remain", n)
 		}
 	})
 }
 
 func TestBalancer_GivesWayToAnOperator(t *testing.T) {
-	withLeastPrivilegeAnd(t, quickBalancer, func(c *leastPrivilege) {
+	brokertest.RunLeastPrivilege(t, quickBalancer, func(c *brokertest.Separate) {
 		l := balanceLab{c.Cluster, c.Kafka}
-		l.create("t", []int32{1}, []int32{1}, []int32{1}, []int32{1})
+		c.CreateAssigned("t", [][]int32{{1}, {1}, {1}, {1}})
 		for range 30 {
 			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 10_000)}).First())
 		}
@@ -176,15 +163,17 @@ func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
 		"sluice.balance.enable": "true", "sluice.balance.interval.ms": "1000", "sluice.balance.gone.ms": "20000", "sluice.balance.max.disk.percent": "100",
 		"offsets.topic.replication.factor": "2", "share.coordinator.state.topic.replication.factor": "2", "share.coordinator.state.topic.min.isr": "1",
 	}
-	withLeastPrivilegeAnd(t, extra, func(c *leastPrivilege) {
-		survivor := c.client(2) // a client returns to its seed now and then, and that of c.Kafka is to stop
+	brokertest.RunLeastPrivilege(t, extra, func(c *brokertest.Separate) {
+		survivor := c.ClientOf(2) // a client returns to its seed now and then, and that of c.Kafka is to stop
 		l, client := balanceLab{c.Cluster, survivor}, queues.NewClient(survivor)
 		c.Must(client.Create(c.Context(), queues.Spec{Name: "t", Partitions: 3, Replicas: 2}))
-		l.create("wide", []int32{1, 2, 3})
-		c.fill(c.Context(), c.Kafka)
+		c.CreateAssigned("wide", [][]int32{{1, 2, 3}})
+		for partition := range int32(3) {
+			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Partition: partition, Value: []byte("a job")}).First())
+		}
 		l.awaitBalanced()
 
-		c.Must(c.Nodes[1].Stop(context.Background()))
+		c.StopNode(1)
 		elapse(10 * time.Second)
 		l.await("it is only down", func(_ balance.Cluster, s balance.Status, p balance.Plan) bool {
 			return s.InCharge && p.Brokers[0].State == balance.Down && p.Brokers[0].Before.Replicas > 4
@@ -198,7 +187,7 @@ func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
 		if messages, err := client.Peek(c.Context(), "t", 10); err != nil || len(messages) != 3 {
 			t.Errorf("peeked at %d messages: %v", len(messages), err)
 		}
-		c.startEmpty(1)
+		c.StartEmpty(1)
 		l.awaitBalanced()
 	})
 }
@@ -211,22 +200,6 @@ func TestBalancer_DefaultPolicy(t *testing.T) {
 	if diff := cmp.Diff(balance.Status{Policy: balance.DefaultPolicy()}, status, cmpopts.EquateEmpty()); diff != "" || err != nil || statusErr != nil {
 		t.Error(diff, err, statusErr)
 	}
-}
-
-func TestBalancer_MovesTieredPartitions(t *testing.T) {
-	adjust := func(c *broker.Config) { c.Overrides["sluice.balance.interval.ms"] = "1000" }
-	inTierLab(t, 3, adjust, "", func(tiers *tierLab) {
-		l := balanceLab{tiers.Cluster, tiers.cl}
-		tiers.write(60)
-		_, err := tiers.adm.AlterPartitionAssignments(l.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: {1}}})
-		l.Must(err)
-		l.create("pinned", []int32{1}, []int32{1})
-		tiers.awaitOffloaded()
-		l.set("enable=true excluded.topics=pinned")
-		tiers.Eventually("the partition has moved", func() bool { return !slices.Contains(tiers.partition().Replicas, 1) })
-		tiers.write(30)
-		tiers.wantValues(0)
-	})
 }
 
 // elapse advances virtual time, and lets the cluster finish what was due in it.

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"context"
@@ -12,35 +12,37 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/partitions"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 )
 
 func (s *site) mustSend(topic string, values ...string) {
-	s.t.Helper()
+	s.Helper()
 	for _, value := range values {
 		s.await("the write of "+value, func() bool { return len(s.send(value, topic)) == 1 })
 	}
 }
 
 func (s *site) wantValues(topic string, want ...string) {
-	s.t.Helper()
+	s.Helper()
 	s.await("a healthy cluster", s.healthy)
-	s.pass(3 * time.Second)
+	s.Settle(3 * time.Second)
 	if got := s.read(topic); !slices.Equal(got, want) {
-		s.t.Errorf("%s has %q, want %q\n%s", topic, got, want, s.describe())
+		s.Errorf("%s has %q, want %q\n%s", topic, got, want, s.describe())
 	}
 }
 
-func (s *site) wantRefusal(id int32, loss QuorumLoss, want string) {
-	s.t.Helper()
-	before := s.metadataFiles(int(id - 1))
-	if _, err := RecoverFromQuorumLoss(s.on(s.t.Context(), id), s.configOf(id), loss); !strings.Contains(fmt.Sprint(err), want) {
-		s.t.Fatalf("got %v, want %q", err, want)
+func (s *site) wantRefusal(id int32, loss broker.QuorumLoss, want string) {
+	s.Helper()
+	before := metadataFiles(s.Separate, id)
+	if _, err := broker.RecoverFromQuorumLoss(s.ContextOf(id), s.Config(id), loss); !strings.Contains(fmt.Sprint(err), want) {
+		s.Fatalf("got %v, want %q", err, want)
 	}
-	if fmt.Sprint(before) != fmt.Sprint(s.metadataFiles(int(id-1))) {
-		s.t.Fatal("a refusal has changed the metadata log")
+	if fmt.Sprint(before) != fmt.Sprint(metadataFiles(s.Separate, id)) {
+		s.Fatal("a refusal has changed the metadata log")
 	}
 }
 
@@ -49,12 +51,12 @@ func staleSurvivor(t *testing.T, static bool) *site {
 	s := newSite(t, 4, static)
 	s.create("t", 2, 1, 2, 4)
 	s.mustSend("t", "early")
-	s.links.SetIsolated(1, true)
+	s.SetIsolated(1, true)
 	s.await("a smaller ISR", func() bool { return len(s.partitions()["t"].ISR) == 2 })
 	s.mustSend("t", "late")
 	s.lose(2, 3)
-	s.shutDown(1)
-	s.links.SetIsolated(1, false)
+	s.Halt(1)
+	s.SetIsolated(1, false)
 	return s
 }
 
@@ -63,12 +65,12 @@ func TestRecoverQuorum_FromABrokerThatIsAhead(t *testing.T) {
 		t.Run(fmt.Sprint("static ", static), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := staleSurvivor(t, static)
-				loss := QuorumLoss{Lost: []int32{2, 3}, Apply: true}
-				s.wantRefusal(1, QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true, AcceptLoss: true}, "node 4 has newer metadata")
-				s.wantRefusal(1, QuorumLoss{Lost: []int32{2, 3, 4}, Apply: true, AcceptLoss: true}, "node 4 has reported its logs, so it is not lost")
-				s.must(s.copyMetadataLog(4, 1))
-				_, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
-				s.must(err)
+				loss := broker.QuorumLoss{Lost: []int32{2, 3}, Apply: true}
+				s.wantRefusal(1, broker.QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true, AcceptLoss: true}, "node 4 has newer metadata")
+				s.wantRefusal(1, broker.QuorumLoss{Lost: []int32{2, 3, 4}, Apply: true, AcceptLoss: true}, "node 4 has reported its logs, so it is not lost")
+				s.Must(s.copyMetadataLog(4, 1))
+				_, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+				s.Must(err)
 				s.run(1)
 				s.replace(2, 3)
 				s.wantValues("t", "early", "late")
@@ -80,11 +82,11 @@ func TestRecoverQuorum_FromABrokerThatIsAhead(t *testing.T) {
 func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := staleSurvivor(t, false)
-		s.kill(4)
-		loss := QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
+		s.Crash(4)
+		loss := broker.QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
 		s.wantRefusal(1, loss, "node 4 does not answer")
-		report, err := SurvivorReport(s.on(t.Context(), 4), s.configOf(4))
-		s.must(err)
+		report, err := broker.SurvivorReport(s.ContextOf(4), s.Config(4))
+		s.Must(err)
 		loss.Reports = [][]byte{report}
 		s.wantRefusal(1, loss, "node 4 has newer metadata")
 		time.Sleep(2 * time.Hour)
@@ -93,30 +95,30 @@ func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
 		s.wantRefusal(1, loss, "is from the cluster")
 
 		// Without node 4, its record is at risk. Node 4 names it again before it gives it up.
-		loss = QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true}
-		if r, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss); !errors.Is(err, ErrRecoveryLoses) || !slices.Equal(r.AtRisk, []string{"t-0"}) {
+		loss = broker.QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true}
+		if r, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss); !errors.Is(err, broker.ErrRecoveryLoses) || !slices.Equal(r.AtRisk, []string{"t-0"}) {
 			t.Fatalf("got %+v, %v", r, err)
 		}
 		loss.AcceptLoss = true
-		_, err = RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
-		s.must(err)
-		s.must(s.consentToDiscard(4, ""))
+		_, err = broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+		s.Must(err)
+		s.Must(s.consentToDiscard(4, ""))
 		s.wantExit(4, "no other controller answers")
 		s.run(1)
 		s.replace(2, 3)
 		s.wantExit(4, "t-0 (up to offset 1)")
-		s.must(s.consentToDiscard(4, controller.AcceptLoss+"\n"))
+		s.Must(s.consentToDiscard(4, controller.AcceptLoss+"\n"))
 		s.run(4)
 		s.wantValues("t", "early")
 	})
 }
 
 func (s *site) wantExit(id int32, want string) {
-	s.t.Helper()
+	s.Helper()
 	s.run(id)
-	s.await("an exit", func() bool { return s.stopped(id) })
-	if exit := s.machines[id].exit; !strings.Contains(fmt.Sprint(exit), want) {
-		s.t.Fatalf("node %d exits with %v, want %q", id, exit, want)
+	s.await("an exit", func() bool { return s.Stopped(id) })
+	if exit := s.Exit(id); !strings.Contains(fmt.Sprint(exit), want) {
+		s.Fatalf("node %d exits with %v, want %q", id, exit, want)
 	}
 }
 
@@ -127,28 +129,28 @@ func TestRecoverQuorum_AfterAPartialRestore(t *testing.T) {
 		s := newSite(t, 4, false)
 		s.create("t", 2, 4, 1, 2)
 		s.mustSend("t", "backed up")
-		s.shutDown(4, 3, 2, 1)
-		backup := cloneDisks(s.disks)
-		s.run(s.ids()...)
+		s.Halt(4, 3, 2, 1)
+		backup := brokertest.CloneDisks(s.Disks)
+		s.run(s.IDs()...)
 		s.await("a healthy cluster", s.healthy)
 		s.mustSend("t", "later")
-		s.shutDown(4, 3, 2, 1)
-		copy(s.disks[1:], backup[1:])
+		s.Halt(4, 3, 2, 1)
+		copy(s.Disks[1:], backup[1:])
 		for range 4 {
-			s.shutDown(2, 3)
+			s.Halt(2, 3)
 			s.run(2, 3, 4)
-			s.pass(15 * time.Second)
+			s.Settle(15 * time.Second)
 		}
 		s.lose(2, 3)
-		loss := QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
+		loss := broker.QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
 		s.wantRefusal(1, loss, "node 4 has another history")
 		loss.Skip = []int32{4}
-		_, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
-		s.must(err)
+		_, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+		s.Must(err)
 		s.run(1)
 		s.replace(2, 3)
-		s.await("the conflict", func() bool { return s.stopped(4) })
-		s.must(s.consentToDiscard(4, ""))
+		s.await("the conflict", func() bool { return s.Stopped(4) })
+		s.Must(s.consentToDiscard(4, ""))
 		s.run(4)
 		s.wantValues("t", "backed up", "later")
 	})
@@ -160,22 +162,22 @@ func TestRecoverQuorum_PrefersTheLongerLogToTheISR(t *testing.T) {
 		s := newSite(t, 4, false)
 		s.create("t", 2, 1, 2, 4)
 		s.mustSend("t", "early")
-		s.pass(time.Second)
-		s.links.SetIsolated(1, true)
-		s.shutDown(1)
-		s.links.SetIsolated(1, false)
+		s.Settle(time.Second)
+		s.SetIsolated(1, true)
+		s.Halt(1)
+		s.SetIsolated(1, false)
 		s.await("a smaller ISR", func() bool { return len(s.partitions()["t"].ISR) == 2 })
 		s.mustSend("t", "late")
-		s.kill(2, 3, 4)
+		s.Crash(2, 3, 4)
 		s.lose(2, 3)
-		s.must(s.copyMetadataLog(1, 4))
-		report, err := SurvivorReport(s.on(t.Context(), 4), s.configOf(4))
-		s.must(err)
-		_, err = RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), QuorumLoss{Lost: []int32{2, 3}, Reports: [][]byte{report}, Apply: true})
-		s.must(err)
+		s.Must(s.copyMetadataLog(1, 4))
+		report, err := broker.SurvivorReport(s.ContextOf(4), s.Config(4))
+		s.Must(err)
+		_, err = broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), broker.QuorumLoss{Lost: []int32{2, 3}, Reports: [][]byte{report}, Apply: true})
+		s.Must(err)
 		s.run(1)
 		s.replace(2, 3)
-		s.pass(30 * time.Second) // in which node 1 must not lead
+		s.Settle(30 * time.Second) // in which node 1 must not lead
 		s.run(4)
 		s.wantValues("t", "early", "late")
 	})
@@ -188,7 +190,7 @@ func TestReplaceStaticVoters_BothAtOnce(t *testing.T) {
 		s.create("t", 1, 1, 2, 3)
 		s.mustSend("t", "kept")
 		s.lose(2, 3)
-		s.pass(5 * time.Second)
+		s.Settle(5 * time.Second)
 		s.replace(2, 3)
 		s.wantValues("t", "kept")
 	})
@@ -197,26 +199,28 @@ func TestReplaceStaticVoters_BothAtOnce(t *testing.T) {
 // The command logs in with the node's own credentials.
 func TestRecoverQuorum_AsksOverSecuredListeners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		password := "secret"
+		const jaasKey = "listener.name.internal.plain.sasl.jaas.config"
+		jaas := func(password string) string {
+			return `org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="` + password + `" user_node="secret";`
+		}
 		s := newSite(t, 4, false, func(id int32, configs map[string]string) {
 			configs["listeners"] += fmt.Sprintf(",INTERNAL://node%d:%d", id, 9300+id)
-			configs["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:SASL_PLAINTEXT"
+			configs["listener.security.protocol.map"] = "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:SASL_PLAINTEXT"
 			configs["inter.broker.listener.name"] = "INTERNAL"
 			configs["sasl.enabled.mechanisms"], configs["sasl.mechanism.inter.broker.protocol"] = "PLAIN", "PLAIN"
-			configs["listener.name.internal.plain.sasl.jaas.config"] = `org.apache.kafka.common.security.plain.PlainLoginModule required ` +
-				`username="node" password="` + password + `" user_node="secret";`
+			configs[jaasKey] = jaas("secret")
 			configs["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 			configs["super.users"] = "User:node;User:ANONYMOUS"
 		})
-		s.pass(time.Second)
+		s.Settle(time.Second)
 		s.lose(2, 3)
-		s.pass(10 * time.Second)
-		loss := QuorumLoss{Lost: []int32{2, 3}}
-		r, err := RecoverFromQuorumLoss(s.on(t.Context(), 1), s.configOf(1), loss)
+		s.Settle(10 * time.Second)
+		loss := broker.QuorumLoss{Lost: []int32{2, 3}}
+		r, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
 		if !slices.Equal(r.Consulted, []int32{4}) && !strings.Contains(fmt.Sprint(err), "node 4 has newer metadata") {
 			t.Errorf("got %+v, %v", r, err)
 		}
-		password = "wrong"
+		s.Config(1).Properties[jaasKey] = jaas("wrong")
 		s.wantRefusal(1, loss, "node 4 does not answer")
 	})
 }
@@ -227,19 +231,19 @@ func TestElectUnclean_TakesTheMostCompleteLog(t *testing.T) {
 		s.create("t", 1, 4, 5, 6)
 		for i, value := range []string{"on all", "on 5 and 6", "on 6"} {
 			s.mustSend("t", value)
-			s.shutDown(int32(4 + i))
+			s.Halt(int32(4 + i))
 		}
 		s.run(4, 5)
-		s.await("the brokers", func() bool { return s.nodes[3] != nil && s.nodes[4] != nil })
-		s.pass(time.Second)
+		s.await("the brokers", func() bool { return s.Node(4) != nil && s.Node(5) != nil })
+		s.Settle(time.Second)
 		s.withClient(time.Minute, func(ctx context.Context, client *kgo.Client) {
 			choices, err := partitions.PlanUnclean(ctx, client, partitionsOf("t"))
-			s.must(err)
+			s.Must(err)
 			if c := choices[0]; c.Leader != 5 || c.LogEndOffset != 2 || c.Loss != "broker 6 is down" || s.partitions()["t"].Leader != metadata.NoBroker {
 				t.Fatalf("chose %+v", c)
 			}
 			elected, err := partitions.ElectChosen(ctx, client, choices)
-			s.must(errors.Join(err, elected[0].Err))
+			s.Must(errors.Join(err, elected[0].Err))
 		})
 		s.run(6)
 		s.wantValues("t", "on all", "on 5 and 6")
@@ -252,15 +256,15 @@ func TestBackup_OfOnlyTheLastLeaderTruncatesNoOtherReplica(t *testing.T) {
 		s := newSite(t, 5, true)
 		s.create("t", 1, 4, 5)
 		s.mustSend("t", "backed up")
-		s.shutDown(4)
-		backup := cloneDisks(s.disks[3:4])[0]
+		s.Halt(4)
+		backup := brokertest.CloneDisks(s.Disks[3:4])[0]
 		s.run(4)
 		s.await("a healthy cluster", s.healthy)
 		s.mustSend("t", "later")
-		s.shutDown(5, 4)
-		s.disks[3] = backup
+		s.Halt(5, 4)
+		s.Disks[3] = backup
 		s.run(4)
-		s.pass(20 * time.Second)
+		s.Settle(20 * time.Second)
 		s.run(5)
 		s.wantValues("t", "backed up", "later")
 	})
@@ -275,19 +279,19 @@ func TestDiscard_OfTheLastLeader(t *testing.T) {
 				s := newSite(t, 5, true)
 				s.create("t", 1, 5, 4)
 				s.mustSend("t", kept...)
-				s.shutDown(4, 5, 1, 2, 3)
-				backup := cloneDisks(s.disks)
+				s.Halt(4, 5, 1, 2, 3)
+				backup := brokertest.CloneDisks(s.Disks)
 				for range 5 {
-					s.run(s.ids()...)
+					s.run(s.IDs()...)
 					s.await("a healthy cluster", s.healthy)
-					s.shutDown(4, 5)
+					s.Halt(4, 5)
 				}
 				s.run(4, 5)
 				s.mustSend("t", "discarded")
-				s.shutDown(4, 5, 1, 2, 3)
-				copy(s.disks, backup[:4])
-				s.must(s.consentToDiscard(5, controller.AcceptLoss))
-				s.run(s.ids()...)
+				s.Halt(4, 5, 1, 2, 3)
+				copy(s.Disks, backup[:4])
+				s.Must(s.consentToDiscard(5, controller.AcceptLoss))
+				s.run(s.IDs()...)
 				s.mustSend("t", "new")
 				s.wantValues("t", append(kept, "new")...)
 				if s.holds(4, "t", "discarded") || !s.holds(4, "t", "new") {

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"context"
@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/partitions"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
@@ -78,17 +80,17 @@ type operator struct {
 
 func (o *operator) pick(from []int32) int32 { return from[o.random.IntN(len(from))] }
 
-func (o *operator) anyNode() int32 { return o.pick(o.ids()) }
+func (o *operator) anyNode() int32 { return o.pick(o.IDs()) }
 
 func (o *operator) survivingVoters() []int32 {
-	return slices.DeleteFunc(o.ids()[:siteVoters], func(id int32) bool { return o.machines[id].lost })
+	return slices.DeleteFunc(o.IDs()[:siteVoters], func(id int32) bool { return o.gone[id] })
 }
 
 // excuse gives up the records of some topics, except those that one of the keepers has.
 func (o *operator) excuse(topics []string, keepers []int32) {
 	maps.DeleteFunc(o.owed, func(p promise, _ bool) bool {
 		return slices.Contains(topics, p.topic) && !slices.ContainsFunc(keepers, func(id int32) bool {
-			_, err := o.disks[id-1].Stat(damageDataDir + "/" + p.topic + "-0/sluice-recovery") // as in a log that is being replaced
+			_, err := o.Disk(id).Stat(brokertest.DataDir + "/" + p.topic + "-0/sluice-recovery") // as in a log that is being replaced
 			return err != nil && o.holds(id, p.topic, p.value)
 		})
 	})
@@ -101,7 +103,7 @@ func (o *operator) write() {
 	for _, topic := range acknowledged {
 		o.owed[promise{topic, value}] = true
 	}
-	o.t.Logf("%s is acknowledged in %v", value, slices.Sorted(slices.Values(acknowledged)))
+	o.Logf("%s is acknowledged in %v", value, slices.Sorted(slices.Values(acknowledged)))
 }
 
 // incident runs some steps with writes in between. Half of the incidents end with the loss of two voters.
@@ -111,12 +113,12 @@ func (o *operator) incident() {
 		weight int
 		do     func(id int32)
 	}{
-		{"cut off", 5, func(id int32) { o.links.SetIsolated(id, true) }},
-		{"reconnect", 1, func(id int32) { o.links.SetIsolated(id, false) }},
-		{"kill", 2, func(id int32) { o.kill(id) }},
-		{"stop", 2, func(id int32) { o.shutDown(id) }},
+		{"cut off", 5, func(id int32) { o.SetIsolated(id, true) }},
+		{"reconnect", 1, func(id int32) { o.SetIsolated(id, false) }},
+		{"kill", 2, func(id int32) { o.Crash(id) }},
+		{"stop", 2, func(id int32) { o.Halt(id) }},
 		{"start", 1, func(id int32) { o.run(id) }},
-		{"fill the disk of", 1, func(id int32) { o.disks[id-1].SetFreeBytes(0) }},
+		{"fill the disk of", 1, func(id int32) { o.Disk(id).SetFreeBytes(0) }},
 		{"lose", 1, o.loseOne},
 		{"drain", 2, o.drain},
 		{"back up all, ending with", 2, o.backUp},
@@ -132,20 +134,20 @@ func (o *operator) incident() {
 	o.write()
 	for range 1 + o.random.IntN(4) {
 		step, id := steps[weighted[o.random.IntN(len(weighted))]], o.anyNode()
-		if o.machines[id].lost {
+		if o.gone[id] {
 			continue
 		}
-		o.t.Logf("%s node %d", step.name, id)
+		o.Logf("%s node %d", step.name, id)
 		step.do(id)
-		o.pass(time.Duration(o.random.IntN(12_000)) * time.Millisecond)
+		o.Settle(time.Duration(o.random.IntN(12_000)) * time.Millisecond)
 		o.write()
 	}
 	if voters := o.survivingVoters(); o.random.IntN(2) == 0 {
 		survivor := o.pick(voters)
-		if i := slices.IndexFunc(voters, func(id int32) bool { return o.stopped(id) || o.links.Isolated(id) }); i >= 0 {
+		if i := slices.IndexFunc(voters, func(id int32) bool { return o.Stopped(id) || o.Isolated(id) }); i >= 0 {
 			survivor = voters[i]
 		}
-		o.t.Logf("lose all voters but %d", survivor)
+		o.Logf("lose all voters but %d", survivor)
 		o.lose(slices.DeleteFunc(voters, func(id int32) bool { return id == survivor })...)
 	}
 }
@@ -162,9 +164,9 @@ func (o *operator) drain(id int32) {
 	var moves kadm.AlterPartitionAssignmentsReq
 	all := o.partitions()
 	for _, topic := range modelTopics {
-		replicas := convertIDs[int32](all[topic].Replicas)
+		replicas := plainIDs(all[topic].Replicas)
 		if i := slices.Index(replicas, id); i >= 0 && len(all[topic].Adding) == 0 {
-			replicas[i] = o.pick(slices.DeleteFunc(o.ids(), func(other int32) bool { return slices.Contains(replicas, other) }))
+			replicas[i] = o.pick(slices.DeleteFunc(o.IDs(), func(other int32) bool { return slices.Contains(replicas, other) }))
 			moves.Assign(topic, 0, replicas)
 		}
 	}
@@ -175,17 +177,17 @@ func (o *operator) drain(id int32) {
 }
 
 func (o *operator) stopAll(last int32) {
-	o.shutDown(slices.DeleteFunc(o.ids(), func(id int32) bool { return id == last })...)
-	o.shutDown(last)
+	o.Halt(slices.DeleteFunc(o.IDs(), func(id int32) bool { return id == last })...)
+	o.Halt(last)
 }
 
 func (o *operator) backUp(last int32) {
 	o.stopAll(last)
 	if len(o.lost()) == 0 {
-		o.backup = cloneDisks(o.disks)
+		o.backup = brokertest.CloneDisks(o.Disks)
 	}
-	o.run(o.ids()...)
-	o.pass(10 * time.Second)
+	o.run(o.IDs()...)
+	o.Settle(10 * time.Second)
 }
 
 // restore returns some nodes to the backup. The manual asks for all of them.
@@ -196,15 +198,15 @@ func (o *operator) restore(one int32) {
 	}
 	o.stopAll(one)
 	o.split = true
-	for i, disk := range cloneDisks(o.backup) {
+	for i, disk := range brokertest.CloneDisks(o.backup) {
 		if id := int32(i + 1); id == one || o.random.IntN(2) == 0 {
-			o.t.Logf("  node %d returns to the backup", id)
-			o.disks[i] = disk
+			o.Logf("  node %d returns to the backup", id)
+			o.Disks[i] = disk
 		}
 	}
-	o.excuse(modelTopics, o.ids())
-	o.run(o.ids()...)
-	o.pass(10 * time.Second)
+	o.excuse(modelTopics, o.IDs())
+	o.run(o.IDs()...)
+	o.Settle(10 * time.Second)
 }
 
 var namedLog = regexp.MustCompile(`(\w+)-0 \(up to offset`)
@@ -217,26 +219,26 @@ func (o *operator) discardNeedlessly(id int32) {
 // discard has a node give up its history, and accepts the loss that the node names.
 func (o *operator) discard(id int32) {
 	for _, consent := range []string{"", controller.AcceptLoss} {
-		o.shutDown(id)
+		o.Halt(id)
 		if o.consentToDiscard(id, consent) != nil {
 			return // the disk is full
 		}
 		o.run(id)
 		o.within(30*time.Second, func() bool {
-			_, err := o.disks[id-1].Stat(siteMetadataLog + "/discard-diverged")
-			return err != nil || o.stopped(id)
+			_, err := o.Disk(id).Stat(siteMetadataLog + "/discard-diverged")
+			return err != nil || o.Stopped(id)
 		})
-		if !o.stopped(id) {
+		if !o.Stopped(id) {
 			return
 		}
-		refusal := fmt.Sprint(o.machines[id].exit)
-		o.t.Logf("  node %d: %s", id, refusal)
+		refusal := fmt.Sprint(o.Exit(id))
+		o.Logf("  node %d: %s", id, refusal)
 		var topics []string
 		for _, named := range namedLog.FindAllStringSubmatch(refusal, -1) {
 			topics = append(topics, named[1])
 		}
 		if len(topics) == 0 {
-			_ = o.disks[id-1].Remove(siteMetadataLog + "/discard-diverged")
+			_ = o.Disk(id).Remove(siteMetadataLog + "/discard-diverged")
 			return
 		}
 		maps.DeleteFunc(o.owed, func(p promise, _ bool) bool {
@@ -254,13 +256,13 @@ func (o *operator) elect() {
 		}
 		for _, c := range choices {
 			if c.Err == nil {
-				o.t.Logf("  elect node %d for %s; loss: %q", c.Leader, c.Topic, c.Loss)
+				o.Logf("  elect node %d for %s; loss: %q", c.Leader, c.Topic, c.Loss)
 			}
 			if c.Loss == "" {
 				continue
 			}
-			reached := slices.DeleteFunc(convertIDs[int32](o.partitions()[c.Topic].Replicas), func(id int32) bool {
-				return o.nodes[id-1] == nil || o.links.Isolated(id) || strings.Contains(c.Loss, fmt.Sprintf("broker %d ", id))
+			reached := slices.DeleteFunc(plainIDs(o.partitions()[c.Topic].Replicas), func(id int32) bool {
+				return o.Node(id) == nil || o.Isolated(id) || strings.Contains(c.Loss, fmt.Sprintf("broker %d ", id))
 			})
 			o.excuse([]string{c.Topic}, reached)
 		}
@@ -273,12 +275,12 @@ func (o *operator) recoverEarly(id int32) {
 	if id > siteVoters {
 		return
 	}
-	others := slices.DeleteFunc(o.ids(), func(other int32) bool { return other == id || other > siteVoters && !o.machines[other].lost })
-	o.shutDown(id)
+	others := slices.DeleteFunc(o.IDs(), func(other int32) bool { return other == id || other > siteVoters && !o.gone[other] })
+	o.Halt(id)
 	if o.recoverOn(id, others) {
-		o.kill(others...) // they must never return
+		o.Crash(others...) // they must never return
 		o.lose(others...)
-		o.excuse(modelTopics, o.ids())
+		o.excuse(modelTopics, o.IDs())
 		o.replaceLost()
 	}
 	o.run(id)
@@ -297,10 +299,10 @@ func nodeIn(match []string) int32 {
 
 // recoverOn recovers the quorum on a stopped controller as the refusals advise, and reports success.
 func (o *operator) recoverOn(id int32, lost []int32) bool {
-	loss := QuorumLoss{Lost: lost, Apply: true}
+	loss := broker.QuorumLoss{Lost: lost, Apply: true}
 	for range 8 {
-		r, err := RecoverFromQuorumLoss(o.on(o.t.Context(), id), o.configOf(id), loss)
-		o.t.Logf("  recover on node %d: offline %v, at risk %v: %v", id, r.Offline, r.AtRisk, err)
+		r, err := broker.RecoverFromQuorumLoss(o.ContextOf(id), o.Config(id), loss)
+		o.Logf("  recover on node %d: offline %v, at risk %v: %v", id, r.Offline, r.AtRisk, err)
 		silent, newer := silentNode.FindAllStringSubmatch(fmt.Sprint(err), -1), newerNode.FindStringSubmatch(fmt.Sprint(err))
 		switch {
 		case err == nil:
@@ -309,7 +311,7 @@ func (o *operator) recoverOn(id int32, lost []int32) bool {
 				o.excuse(modelTopics, append(r.Consulted, id))
 			}
 			return true
-		case errors.Is(err, ErrRecoveryLoses):
+		case errors.Is(err, broker.ErrRecoveryLoses):
 			var topics []string
 			for _, partition := range slices.Concat(r.Offline, r.AtRisk) {
 				topics = append(topics, strings.TrimSuffix(partition, "-0"))
@@ -323,14 +325,14 @@ func (o *operator) recoverOn(id int32, lost []int32) bool {
 					loss.Skip = append(loss.Skip, other)
 					continue
 				}
-				report, err := SurvivorReport(o.on(o.t.Context(), other), o.configOf(other))
-				o.must(err)
+				report, err := broker.SurvivorReport(o.ContextOf(other), o.Config(other))
+				o.Must(err)
 				loss.Reports = append(loss.Reports, report)
 			}
 		case otherNode.MatchString(err.Error()):
 			loss.Skip = append(loss.Skip, nodeIn(otherNode.FindStringSubmatch(err.Error())))
 		case newer != nil && nodeIn(newer) > siteVoters && len(o.survivingVoters()) == 1:
-			o.must(o.copyMetadataLog(nodeIn(newer), id))
+			o.Must(o.copyMetadataLog(nodeIn(newer), id))
 		default:
 			return false
 		}
@@ -340,7 +342,7 @@ func (o *operator) recoverOn(id int32, lost []int32) bool {
 
 func (o *operator) replaceLost() {
 	if lost := o.lost(); len(lost) > 0 {
-		o.t.Logf("replace the nodes %v", lost)
+		o.Logf("replace the nodes %v", lost)
 		o.backup = nil
 		o.replace(lost...)
 	}
@@ -348,49 +350,49 @@ func (o *operator) replaceLost() {
 
 // repair brings every node and partition back.
 func (o *operator) repair() {
-	for _, id := range o.ids() {
-		o.links.SetIsolated(id, false)
-		o.disks[id-1].SetFreeBytes(-1)
+	for _, id := range o.IDs() {
+		o.SetIsolated(id, false)
+		o.Disk(id).SetFreeBytes(-1)
 	}
 	if voters := o.survivingVoters(); len(voters) == 1 {
-		o.pass(6 * time.Second)
-		o.shutDown(voters[0])
+		o.Settle(6 * time.Second)
+		o.Halt(voters[0])
 		for range 1 + o.random.IntN(2) { // perhaps twice
 			if !o.recoverOn(voters[0], o.lost()) {
-				o.t.Fatalf("the recovery has failed\n%s", o.describe())
+				o.Fatalf("the recovery has failed\n%s", o.describe())
 			}
 		}
 	}
-	o.run(o.ids()...)
-	o.pass(5 * time.Second)
+	o.run(o.IDs()...)
+	o.Settle(5 * time.Second)
 	o.replaceLost()
 	for range 10 {
 		if o.within(20*time.Second, o.healthy) {
-			o.pass(10 * time.Second) // for new voters to join, and for conflicts to show
+			o.Settle(10 * time.Second) // for new voters to join, and for conflicts to show
 		}
 		if o.healthy() {
 			return
 		}
 		o.repairOne()
 	}
-	o.t.Fatalf("the cluster cannot be repaired\n%s", o.describe())
+	o.Fatalf("the cluster cannot be repaired\n%s", o.describe())
 }
 
 // repairOne takes the next step that an unhealthy cluster asks for.
 func (o *operator) repairOne() {
-	serving := func(id int32) bool { return o.nodes[id-1] != nil && o.nodes[id-1].Ready() == nil }
-	for _, id := range o.ids() {
-		exit := o.machines[id].exit
+	serving := func(id int32) bool { return o.Node(id) != nil && o.Node(id).Ready() == nil }
+	for _, id := range o.IDs() {
+		exit := o.Exit(id)
 		// A broker in a later epoch than the quorum waits instead of failing.
-		waits := id > siteVoters && !o.stopped(id) && !serving(id) && slices.ContainsFunc(o.ids(), serving)
+		waits := id > siteVoters && !o.Stopped(id) && !serving(id) && slices.ContainsFunc(o.IDs(), serving)
 		if waits || exit != nil && strings.Contains(exit.Error(), "discard-diverged") {
-			o.t.Logf("node %d has diverged: %v", id, exit)
+			o.Logf("node %d has diverged: %v", id, exit)
 			o.discard(id)
 			return
 		}
 	}
-	if slices.ContainsFunc(o.ids(), o.stopped) {
-		o.run(o.ids()...)
+	if slices.ContainsFunc(o.IDs(), o.Stopped) {
+		o.run(o.IDs()...)
 		return
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Values(o.partitions())), func(p metadata.Partition) bool { return p.Leader == metadata.NoBroker }) {
@@ -405,12 +407,19 @@ func (o *operator) check() {
 		values := o.read(topic)
 		for p := range o.owed {
 			if p.topic == topic && !slices.Contains(values, p.value) {
-				o.t.Errorf("%s of topic %s is lost, and no command has said so", p.value, topic)
+				o.Errorf("%s of topic %s is lost, and no command has said so", p.value, topic)
 			}
 		}
 	}
-	if o.t.Failed() {
-		o.t.Fatal(o.describe())
+	if o.Failed() {
+		o.Fatal(o.describe())
 	}
-	o.t.Logf("all %d records are readable", len(o.owed))
+	o.Logf("all %d records are readable", len(o.owed))
+}
+
+func plainIDs(ids []metadata.BrokerID) (plain []int32) {
+	for _, id := range ids {
+		plain = append(plain, int32(id))
+	}
+	return plain
 }

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"context"
@@ -14,8 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/queue"
+	"sluice/internal/brokertest"
 	"sluice/internal/contract/queuewire"
 	"sluice/storage/vfs"
 )
@@ -44,7 +46,7 @@ type modelJob struct {
 
 // queueModel drives one queue on three nodes with in-memory disks.
 type queueModel struct {
-	*diskCluster
+	*brokertest.Separate
 	rng        *rand.Rand
 	jobs       []*modelJob // a job's value starts with its index
 	partitions int32
@@ -86,47 +88,46 @@ func TestQueueRule(t *testing.T) {
 }
 
 func newQueueModel(t *testing.T, seed uint64) *queueModel {
-	disks := []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}
-	m := &queueModel{diskCluster: newDiskCluster(t, disks), rng: rand.New(rand.NewPCG(seed, 0)), partitions: 1}
-	m.overrides = map[string]string{
+	m := &queueModel{Separate: brokertest.NewReplicated(t, brokertest.NewDisks(3)), rng: rand.New(rand.NewPCG(seed, 0)), partitions: 1}
+	m.Configure(map[string]string{
 		"log.retention.ms": fmt.Sprint(modelRetention.Milliseconds()), "log.retention.check.interval.ms": "2000", "log.initial.task.delay.ms": "0",
 		"share.coordinator.state.topic.num.partitions": "1", "share.coordinator.state.topic.replication.factor": "3",
 		"share.coordinator.state.topic.min.isr": "2",
 		// A new leader counts lost records from 0, so leaders move only in the steps that intend it.
 		"auto.leader.rebalance.enable": "false",
-	}
-	m.must(m.start())
+	})
+	m.StartNodes()
 	m.connect()
 	_, err := m.queues.Create(t.Context(), queue.Spec{
 		Name: modelQueue, Partitions: 1, FIFO: seed&1 == 1, DeleteOnAck: seed&2 == 2,
 		Lock: 5 * time.Second, MaxDeliveries: 2, Backoff: time.Second, Configs: map[string]string{queuewire.TTLHeader: "ttl"},
 	})
-	m.must(err)
-	m.setTopicConfig(modelQueue, "max.message.bytes", fmt.Sprint(modelJobBytes))
-	m.setTopicConfig("dlq."+modelQueue, "max.message.bytes", fmt.Sprint(modelJobBytes))
+	m.Must(err)
+	m.Set(kmsg.ConfigResourceTypeTopic, modelQueue, "max.message.bytes", fmt.Sprint(modelJobBytes))
+	m.Set(kmsg.ConfigResourceTypeTopic, "dlq."+modelQueue, "max.message.bytes", fmt.Sprint(modelJobBytes))
 	return m
 }
 
 func (m *queueModel) connect() {
 	m.producer = m.newProducer()
 	m.admin = kadm.NewClient(m.producer)
-	m.queues = queue.NewClient(m.client())
+	m.queues = queue.NewClient(m.Client())
 }
 
 func (m *queueModel) newProducer(options ...kgo.Opt) *kgo.Client {
-	return m.client(append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))...)
+	return m.Client(append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))...)
 }
 
 // eventually repeats a step until the cluster has recovered from the last fault.
 func (m *queueModel) eventually(step func() error) {
-	m.t.Helper()
+	m.Helper()
 	err := step()
 	for attempt := 0; err != nil && attempt < 60; attempt++ {
 		time.Sleep(time.Second)
 		err = step()
 	}
 	if err != nil {
-		m.t.Fatalf("%v\n%s", err, m.logged())
+		m.Fatalf("%v\n%s", err, m.Warnings())
 	}
 }
 
@@ -148,14 +149,14 @@ func (m *queueModel) produce(producer *kgo.Client) *modelJob {
 			r.Value = append(r.Value, byte(m.rng.Uint32()))
 		}
 	}
-	ctx, cancel := context.WithTimeout(m.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(m.Context(), 10*time.Second)
 	defer cancel()
 	confirmed := make(chan error, 1) // an idempotent producer outlasts its context
 	producer.Produce(ctx, r, func(_ *kgo.Record, err error) { confirmed <- err })
 	select {
 	case err := <-confirmed:
 		if errors.Is(err, kerr.MessageTooLarge) {
-			m.t.Fatal(err)
+			m.Fatal(err)
 		}
 		if err == nil {
 			j.offset = r.Offset
@@ -181,7 +182,7 @@ func (m *queueModel) sendWith(producer *kgo.Client) {
 func (m *queueModel) jobOf(r *kgo.Record) *modelJob {
 	var index int
 	if _, err := fmt.Sscanf(string(r.Value[:min(len(r.Value), 10)]), "%d ", &index); err != nil {
-		m.t.Fatalf("record %q: %v", r.Value, err)
+		m.Fatalf("record %q: %v", r.Value, err)
 	}
 	return m.jobs[index]
 }
@@ -193,14 +194,14 @@ func (m *queueModel) work() {
 
 func (m *queueModel) poll(answers ...kgo.AckStatus) {
 	if m.worker == nil {
-		m.worker = m.client(kgo.ShareGroup(modelQueue), kgo.ConsumeTopics(modelQueue), kgo.FetchMaxWait(500*time.Millisecond))
+		m.worker = m.Client(kgo.ShareGroup(modelQueue), kgo.ConsumeTopics(modelQueue), kgo.FetchMaxWait(500*time.Millisecond))
 	}
-	ctx, cancel := context.WithTimeout(m.t.Context(), 3*time.Second)
+	ctx, cancel := context.WithTimeout(m.Context(), 3*time.Second)
 	defer cancel()
 	for _, r := range m.worker.PollFetches(ctx).Records() {
 		j, answer := m.jobOf(r), answers[m.rng.IntN(len(answers))]
 		if j.aborted || slices.Contains(m.inTxn, j) {
-			m.t.Fatalf("an uncommitted job was delivered: %+v", j)
+			m.Fatalf("an uncommitted job was delivered: %+v", j)
 		}
 		if answer == kgo.AckRenew { // the job outlasts its lock, and the late answer must not count
 			defer r.Ack(kgo.AckRelease)
@@ -227,11 +228,11 @@ func (m *queueModel) transact() {
 		return
 	}
 	m.txn = m.newProducer(kgo.TransactionalID("model"), kgo.TransactionTimeout(15*time.Minute))
-	m.must(m.txn.BeginTransaction())
+	m.Must(m.txn.BeginTransaction())
 	for range 2 {
 		j := m.produce(m.txn)
 		if j == nil {
-			m.t.Fatalf("a transactional job was refused\n%s", m.logged())
+			m.Fatalf("a transactional job was refused\n%s", m.Warnings())
 		}
 		m.inTxn = append(m.inTxn, j)
 	}
@@ -242,12 +243,12 @@ func (m *queueModel) endTransaction() {
 		return
 	}
 	commit := m.rng.IntN(2) == 0
-	err := m.txn.EndTransaction(m.t.Context(), kgo.TransactionEndTry(commit))
+	err := m.txn.EndTransaction(m.Context(), kgo.TransactionEndTry(commit))
 	m.txn.Close()
 	if err != nil { // the outcome is unknown, but a new producer ends it
 		fencer := m.newProducer(kgo.TransactionalID("model"))
 		m.eventually(func() error {
-			_, _, err := fencer.ProducerID(m.t.Context())
+			_, _, err := fencer.ProducerID(m.Context())
 			return err
 		})
 	}
@@ -266,8 +267,8 @@ func (m *queueModel) addPartition() {
 	}
 	m.stopWorker() // whose heartbeat would initialize the partition
 	m.partitions++
-	updated, err := m.admin.UpdatePartitions(m.t.Context(), int(m.partitions), modelQueue)
-	m.must(errors.Join(err, updated.Error()))
+	updated, err := m.admin.UpdatePartitions(m.Context(), int(m.partitions), modelQueue)
+	m.Must(errors.Join(err, updated.Error()))
 	time.Sleep(time.Second)
 	m.connect() // for the new metadata
 	m.send()
@@ -278,22 +279,22 @@ func (m *queueModel) crash()   { m.replaceNode(true) }
 
 // replaceNode takes a node down while jobs move. After a crash it has only what it had written.
 func (m *queueModel) replaceNode(crash bool) {
-	i := m.rng.IntN(len(m.nodes))
+	i := m.rng.IntN(len(m.Nodes))
 	if crash {
-		m.disks[i] = m.disks[i].CrashClone(vfs.CrashConfig{ProcessOnly: true})
+		m.Disks[i] = m.Disks[i].CrashClone(vfs.CrashConfig{ProcessOnly: true})
 	}
-	m.must(m.nodes[i].Stop(m.t.Context()))
-	m.nodes[i] = nil
+	id := m.IDs()[i]
+	m.StopNode(id)
 	m.send()
 	m.work()
-	m.must(m.startNodes(i))
+	m.StartNodes(id)
 	time.Sleep(5 * time.Second) // to rejoin the ISRs
 }
 
 // fillDisks lets jobs arrive, fail and expire while no node can write.
 func (m *queueModel) fillDisks() {
 	m.send()
-	for _, disk := range m.disks {
+	for _, disk := range m.Disks {
 		disk.SetFreeBytes(0)
 	}
 	doomed := m.newProducer()
@@ -302,26 +303,21 @@ func (m *queueModel) fillDisks() {
 		m.sendWith(doomed)
 	}
 	doomed.Close()
-	for _, disk := range m.disks {
+	for _, disk := range m.Disks {
 		disk.SetFreeBytes(modelDiskBytes)
 	}
 	// A node whose metadata log could not be written has failed. As a process it would be restarted.
-	for i, b := range m.nodes {
-		if b.Err() != nil {
-			_ = b.Stop(m.t.Context()) // returns that failure
-			m.nodes[i] = nil
-		}
-	}
-	m.must(m.start())
+	m.Settle(0)
+	m.StartNodes()
 	time.Sleep(30 * time.Second)
 }
 
 func (m *queueModel) redrive() {
 	m.redrivenInTxn = m.txn != nil
 	m.eventually(func() error {
-		_, err := m.queues.Redrive(m.t.Context(), modelQueue, queue.RedriveOptions{})
+		_, err := m.queues.Redrive(m.Context(), modelQueue, queue.RedriveOptions{})
 		if errors.Is(err, kerr.MessageTooLarge) {
-			m.t.Fatal(err)
+			m.Fatal(err)
 		}
 		return err
 	})
@@ -334,9 +330,9 @@ func (m *queueModel) shortenRetention() {
 	time.Sleep(10 * time.Second) // until nothing is in flight or about to expire
 	before := m.audit()
 	logged := m.loggedLosses()
-	m.setTopicConfig(modelQueue, "retention.ms", "1")
+	m.Set(kmsg.ConfigResourceTypeTopic, modelQueue, "retention.ms", "1")
 	time.Sleep(10 * time.Second)
-	m.setTopicConfig(modelQueue, "retention.ms", "-1")
+	m.Set(kmsg.ConfigResourceTypeTopic, modelQueue, "retention.ms", "-1")
 	time.Sleep(time.Second)
 	for _, message := range before.pending {
 		m.jobOf(message.Record).removed = true
@@ -345,12 +341,12 @@ func (m *queueModel) shortenRetention() {
 	gone := int64(len(before.pending) - len(after.pending))
 	logged = m.loggedLosses() - logged
 	if lost := after.Lost - before.Lost; lost != gone || logged != gone || len(after.pending) > 0 {
-		m.t.Fatalf("retention removed %d of %d jobs, but %d are counted and %d logged\n%s", gone, len(before.pending), lost, logged, m.logged())
+		m.Fatalf("retention removed %d of %d jobs, but %d are counted and %d logged\n%s", gone, len(before.pending), lost, logged, m.Warnings())
 	}
 }
 
 func (m *queueModel) loggedLosses() (records int64) {
-	for _, entry := range m.logs.FilterMessageSnippet("removed unfinished records").All() {
+	for _, entry := range m.Logs.FilterMessageSnippet("removed unfinished records").All() {
 		records += entry.ContextMap()["records"].(int64)
 	}
 	return records
@@ -365,7 +361,7 @@ func (m *queueModel) drain() {
 			break
 		}
 		if round == 200 {
-			m.t.Fatalf("the queue does not drain: %+v\n%s", v.Description, m.logged())
+			m.Fatalf("the queue does not drain: %+v\n%s", v.Description, m.Warnings())
 		}
 		if v.Dead > 0 && v.Ready == 0 {
 			m.redrive()
@@ -376,18 +372,18 @@ func (m *queueModel) drain() {
 	}
 	for i, j := range m.jobs {
 		if j.accepted && !j.finished && !j.removed {
-			m.t.Errorf("job %d was never done: %+v", i, j)
+			m.Errorf("job %d was never done: %+v", i, j)
 		}
 	}
 	time.Sleep(modelRetention + 10*time.Second)
-	starts, err := m.admin.ListStartOffsets(m.t.Context(), modelQueue)
-	m.must(err)
-	ends, err := m.admin.ListEndOffsets(m.t.Context(), modelQueue)
-	m.must(err)
+	starts, err := m.admin.ListStartOffsets(m.Context(), modelQueue)
+	m.Must(err)
+	ends, err := m.admin.ListEndOffsets(m.Context(), modelQueue)
+	m.Must(err)
 	ends.Each(func(end kadm.ListedOffset) {
 		// A FIFO queue that deletes on ack keeps its deduplication window.
 		if start := starts[modelQueue][end.Partition].Offset; start != end.Offset && m.audit().Configs[queuewire.KeyOrder] == "" {
-			m.t.Errorf("partition %d keeps finished jobs from offset %d to %d", end.Partition, start, end.Offset)
+			m.Errorf("partition %d keeps finished jobs from offset %d to %d", end.Partition, start, end.Offset)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package broker_test
+package tests
 
 import (
 	"crypto/ed25519"
@@ -26,10 +26,10 @@ import (
 )
 
 // wantFindings waits for an evaluation, and compares the codes that a node exports.
-func (c *leastPrivilege) wantFindings(id int, want ...string) {
+func wantFindings(c *brokertest.Separate, id int32, want ...string) {
 	c.Helper()
 	time.Sleep(70 * time.Second)
-	metrics := c.get(id, "/metrics")
+	metrics := c.Get(id, "/metrics")
 	var got []string
 	for _, match := range regexp.MustCompile(`(?m)^sluice_findings\{code="([^"]+)"`).FindAllStringSubmatch(metrics, -1) {
 		got = append(got, match[1])
@@ -40,21 +40,21 @@ func (c *leastPrivilege) wantFindings(id int, want ...string) {
 }
 
 func TestFindings_Metric(t *testing.T) {
-	withLeastPrivilege(t, func(c *leastPrivilege) {
-		c.wantFindings(1)
-		if strings.Contains(c.get(2, "/metrics"), "\nsluice_findings") {
+	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
+		wantFindings(c, 1)
+		if strings.Contains(c.Get(2, "/metrics"), "\nsluice_findings") {
 			t.Error("a second broker evaluates")
 		}
 		c.StopNode(3)
 		c.Configs[3].Properties["default.replication.factor"] = "9"
 		c.Configs[3].Properties["sluice.cap.replication.factor"] = "false"
 		c.StartNodes(3)
-		c.wantFindings(1, "default-replication")
+		wantFindings(c, 1, "default-replication")
 		c.StopNode(1)
-		c.wantFindings(2, "broker-fenced", "default-replication")
+		wantFindings(c, 2, "broker-fenced", "default-replication")
 		c.StartNodes(1)
-		c.wantFindings(1, "default-replication")
-		if strings.Contains(c.get(2, "/metrics"), "\nsluice_findings") {
+		wantFindings(c, 1, "default-replication")
+		if strings.Contains(c.Get(2, "/metrics"), "\nsluice_findings") {
 			t.Error("the previous broker in charge still exports its findings")
 		}
 	})
@@ -93,7 +93,7 @@ func (a *authority) write(path string, c *x509.Certificate, key []byte) {
 
 func TestFindings_CertificateOfAController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &leastPrivilege{brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker)}
+		c := brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker)
 		trustStore, keyStore := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "node.pem")
 		ca := newAuthority(t, trustStore)
 		ca.issue(keyStore, 100*time.Second)
@@ -102,41 +102,41 @@ func TestFindings_CertificateOfAController(t *testing.T) {
 		c.Configs[0].Properties["ssl.keystore.type"], c.Configs[0].Properties["ssl.keystore.location"] = "PEM", keyStore
 		c.Configs[0].Admin, c.Configs[1].Admin = "localhost:0", "localhost:0"
 		c.StartNodes()
-		canStop := func(id int, options, want string) {
+		canStop := func(id int32, options, want string) {
 			t.Helper()
-			if got := c.get(id, "/can-stop?allow-unavoidable=true"+options); !strings.Contains(got, want) {
+			if got := c.Get(id, "/can-stop?allow-unavoidable=true"+options); !strings.Contains(got, want) {
 				t.Errorf("node %d: got %q, want %q", id, got, want)
 			}
 		}
-		c.wantFindings(1, "certificate-expires")
-		if want := `sluice_certificate_expiry_timestamp_seconds{listener="CONTROLLER",store="key"}`; !strings.Contains(c.get(0, "/metrics"), want) {
+		wantFindings(c, 1, "certificate-expires")
+		if want := `sluice_certificate_expiry_timestamp_seconds{listener="CONTROLLER",store="key"}`; !strings.Contains(c.Get(0, "/metrics"), want) {
 			t.Errorf("the controller lacks %s", want)
 		}
 		canStop(1, "", "node 1 can stop")
 
-		c.wantFindings(1, "voter-unreachable") // no new connection can ask it
+		wantFindings(c, 1, "voter-unreachable") // no new connection can ask it
 		canStop(1, "", "voter 0 cannot be reached at node0:9093")
 		canStop(1, "&skip-restart-check=true", "node 1 can stop")
 
 		ca.issue(keyStore, 300*24*time.Hour)
-		c.wantFindings(1)
+		wantFindings(c, 1)
 		canStop(0, "", "node 0 can stop")
 
 		c.Must(os.WriteFile(keyStore, []byte("half a file"), 0o600))
-		c.wantFindings(1, "renewal-ignored", "restart-would-fail")
+		wantFindings(c, 1, "renewal-ignored", "restart-would-fail")
 		canStop(0, "", "node 0 might not return: listener CONTROLLER: ssl.keystore.location")
 		canStop(1, "", "node 1 can stop")
 
 		ca.issue(keyStore, 300*24*time.Hour)
 		c.Must(os.Remove(filepath.Join(c.Configs[1].Properties["log.dirs"], "meta.properties")))
-		c.wantFindings(1, "restart-would-fail")
+		wantFindings(c, 1, "restart-would-fail")
 		canStop(1, "", "has no readable meta.properties")
 	})
 }
 
 // newDynamicQuorum starts three nodes with both roles, whose voters are in the metadata log.
-func newDynamicQuorum(t *testing.T) *leastPrivilege {
-	c := &leastPrivilege{brokertest.NewSeparate(t, brokertest.Combined, brokertest.Combined, brokertest.Combined)}
+func newDynamicQuorum(t *testing.T) *brokertest.Separate {
+	c := brokertest.NewSeparate(t, brokertest.Combined, brokertest.Combined, brokertest.Combined)
 	c.UseDisks()
 	c.Configure(map[string]string{"controller.quorum.bootstrap.servers": "node0:9093,node1:9093,node2:9093"})
 	var voters []string
@@ -155,9 +155,9 @@ func newDynamicQuorum(t *testing.T) *leastPrivilege {
 func TestFindings_LostVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newDynamicQuorum(t)
-		c.wantFindings(0)
+		wantFindings(c, 0)
 		c.StopNode(2)
-		c.wantFindings(0, "broker-fenced", "voter-down")
+		wantFindings(c, 0, "broker-fenced", "voter-down")
 
 		c.Configs[2].Properties["log.dirs"] = t.TempDir()
 		if _, err := broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}); err == nil || !strings.Contains(err.Error(), "already has a quorum") {
@@ -165,7 +165,7 @@ func TestFindings_LostVoter(t *testing.T) {
 		}
 		c.Must(broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, NoInitialControllers: true}))
 		c.StartNodes(2)
-		c.wantFindings(0, "voter-replaced")
+		wantFindings(c, 0, "voter-replaced")
 
 		// Neither another cluster ID nor a node that asks no other is refused.
 		c.StopNode(2)
@@ -179,7 +179,7 @@ func TestFindings_LostVoter(t *testing.T) {
 		c.Configs[2].Properties["controller.quorum.bootstrap.servers"] = "node2:9093"
 		c.Must(broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}))
 		c.StartNodes(2)
-		c.wantFindings(0, "broker-fenced", "two-clusters")
+		wantFindings(c, 0, "broker-fenced", "two-clusters")
 	})
 }
 
@@ -201,21 +201,21 @@ func TestVoter_NewAddress(t *testing.T) {
 			if port := restart("node2:9093", wrong); port != 9093 {
 				t.Errorf("the quorum has stored port %d", port)
 			}
-			c.wantFindings(0, "voter-unreachable")
-			if got := c.get(1, "/can-stop"); !strings.Contains(got, "voter 2 cannot be reached at "+wrong) {
+			wantFindings(c, 0, "voter-unreachable")
+			if got := c.Get(1, "/can-stop"); !strings.Contains(got, "voter 2 cannot be reached at "+wrong) {
 				t.Errorf("can-stop: %s", got)
 			}
 		}
 		if port := restart("node2:9094", "node2:9094"); port != 9094 {
 			t.Errorf("the quorum has kept port %d", port)
 		}
-		c.wantFindings(0)
+		wantFindings(c, 0)
 	})
 }
 
 func TestFindings_Backups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &leastPrivilege{brokertest.NewSeparate(t, brokertest.Combined, brokertest.Broker, brokertest.Broker)}
+		c := brokertest.NewSeparate(t, brokertest.Combined, brokertest.Broker, brokertest.Broker)
 		c.UseDisks()
 		store := "file:///" + filepath.ToSlash(t.TempDir())
 		for id := range c.Configs {
@@ -230,12 +230,12 @@ func TestFindings_Backups(t *testing.T) {
 		create("tiered", "remote.storage.enable", "true")
 		create("compacted", "cleanup.policy", "compact")
 		create("declined", "sluice.backup.enable", "false")
-		c.wantFindings(0, "voters-too-few")
+		wantFindings(c, 0, "voters-too-few")
 
 		create("plain", "retention.ms", "-1")
 		c.StopNode(2)
 		c.Configs[2].TieredStorage = ""
 		c.StartNodes(2)
-		c.wantFindings(0, "store-not-configured", "topics-not-backed-up", "voters-too-few")
+		wantFindings(c, 0, "store-not-configured", "topics-not-backed-up", "voters-too-few")
 	})
 }

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func (c gatedConn) Write(request []byte) (int, error) {
 
 // startGated starts node 3, which can send only the requests that allow accepts.
 func (c *restoredMajority) startGated(allow func(kmsg.Key) bool) error {
-	c.route = func(dial ssl.Dialer) ssl.Dialer {
+	c.Route = func(dial ssl.Dialer) ssl.Dialer {
 		return func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dial(ctx, network, address)
 			if err != nil {
@@ -42,8 +42,8 @@ func (c *restoredMajority) startGated(allow func(kmsg.Key) bool) error {
 			return gatedConn{conn, allow}, nil
 		}
 	}
-	defer func() { c.route = nil }()
-	return c.startNodes(2)
+	defer func() { c.Route = nil }()
+	return c.TryStartNodes(3)
 }
 
 // Node 3 registers with the restored controllers while its first fetch compares their history with its
@@ -59,7 +59,7 @@ func TestRestoredMajority_RegistrationAndFirstFetch(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := restoreMajority(t)
 				c.electControllerAgain()
-				restored := c.nodes[0].slot.Node()
+				restored := c.Internals(1)
 				before, _ := restored.Image().Broker(3)
 				registered := func() bool {
 					now, _ := restored.Image().Broker(3)
@@ -75,7 +75,7 @@ func TestRestoredMajority_RegistrationAndFirstFetch(t *testing.T) {
 					return true
 				})
 				if err == nil || consentStep.MatchString(err.Error()) != test.fetches || registered() != test.registers {
-					t.Fatalf("registered: %v, and the start ends with %v\n%s", registered(), err, c.logged())
+					t.Fatalf("registered: %v, and the start ends with %v\n%s", registered(), err, c.Warnings())
 				}
 				if !test.fetches {
 					err = c.startGated(func(key kmsg.Key) bool { return key != kmsg.BrokerRegistration })
@@ -85,20 +85,20 @@ func TestRestoredMajority_RegistrationAndFirstFetch(t *testing.T) {
 					t.Fatalf("the start ends with %v", err)
 				}
 
-				c.must(c.stop())
+				c.StopNodes()
 				askedForLoss := false
-				for i := range 2 {
-					c.must(checkpoint.WriteFile(c.disks[i], consent[1], nil))
-					err := c.startNodes(2, i)
+				for _, id := range []int32{1, 2} {
+					c.Must(checkpoint.WriteFile(c.Disk(id), consent[1], nil))
+					err := c.TryStartNodes(3, id)
 					if strings.Contains(fmt.Sprint(err), "accept-loss") {
 						askedForLoss = true
-						c.must(checkpoint.WriteFile(c.disks[i], consent[1], []byte("accept-loss")))
-						err = c.startNodes(i)
+						c.Must(checkpoint.WriteFile(c.Disk(id), consent[1], []byte("accept-loss")))
+						err = c.TryStartNodes(id)
 					}
-					c.must(err)
+					c.Must(err)
 				}
 				if askedForLoss == test.fetches {
-					t.Errorf("a discard has asked for accept-loss: %v\n%s", askedForLoss, c.logged())
+					t.Errorf("a discard has asked for accept-loss: %v\n%s", askedForLoss, c.Warnings())
 				}
 				c.everyNodeServes(slices.Concat(c.backedUp, c.later))
 			})
@@ -108,16 +108,16 @@ func TestRestoredMajority_RegistrationAndFirstFetch(t *testing.T) {
 
 // everyNodeServes appends a record, and checks that each node as the leader has it and the earlier ones.
 func (c *restoredMajority) everyNodeServes(earlier []string) {
-	c.t.Helper()
+	c.Helper()
 	time.Sleep(40 * time.Second)
-	want := slices.Concat(earlier, c.produce(c.client(), "events", "e"))
+	want := slices.Concat(earlier, c.WriteKeys(c.Client(), "events", "e"))
 	slices.Sort(want)
-	for node := range c.nodes {
-		if err := c.lead(node); err != nil {
-			c.t.Fatalf("%v\n%s", err, c.logged())
+	for _, id := range c.IDs() {
+		if err := c.Lead(id); err != nil {
+			c.Fatalf("%v\n%s", err, c.Warnings())
 		}
-		if got := slices.Sorted(slices.Values(c.records())); !slices.Equal(got, want) {
-			c.t.Errorf("node %d serves %q, want %q", node+1, got, want)
+		if got := slices.Sorted(slices.Values(servedRecords(c.Separate))); !slices.Equal(got, want) {
+			c.Errorf("node %d serves %q, want %q", id, got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package broker_test
+package tests
 
 import (
 	"errors"
@@ -24,7 +24,7 @@ func (l *tierLab) changeConfigs(topic, text string, replace bool) (string, error
 	if replace {
 		alter = l.adm.AlterTopicConfigsState
 	}
-	results, err := alter(l.ctx, changes, topic)
+	results, err := alter(l.Ctx, changes, topic)
 	l.Must(err)
 	return results[0].ErrMessage, results[0].Err
 }
@@ -33,7 +33,7 @@ func (l *tierLab) purge(topic string) error {
 	l.Helper()
 	var ends kadm.Offsets
 	ends.AddOffset(topic, 0, -1, -1)
-	results, err := l.adm.DeleteRecords(l.ctx, ends)
+	results, err := l.adm.DeleteRecords(l.Ctx, ends)
 	l.Must(err)
 	return results.Error()
 }
@@ -50,15 +50,15 @@ func TestOwnTopics_RefuseDestructiveRequests(t *testing.T) {
 				}
 			}
 			if name != owntopic.Catalog {
-				created, err := l.adm.CreateTopic(l.ctx, 1, 1, settings("cleanup.policy=compact,delete"), name)
+				created, err := l.adm.CreateTopic(l.Ctx, 1, 1, settings("cleanup.policy=compact,delete"), name)
 				refused("create", created.ErrMessage, err)
 				policy := map[bool]string{true: "cleanup.policy=delete", false: "cleanup.policy=compact"}[name == owntopic.ShareState]
-				_, err = l.adm.CreateTopic(l.ctx, 1, 1, settings(policy), name)
+				_, err = l.adm.CreateTopic(l.Ctx, 1, 1, settings(policy), name)
 				l.Must(err)
 			}
-			deleted, err := l.adm.DeleteTopic(l.ctx, name)
+			deleted, err := l.adm.DeleteTopic(l.Ctx, name)
 			refused("delete", deleted.ErrMessage, err)
-			grown, err := l.adm.UpdatePartitions(l.ctx, 9, name)
+			grown, err := l.adm.UpdatePartitions(l.Ctx, 9, name)
 			l.Must(err)
 			refused("grow", grown[name].ErrMessage, grown[name].Err)
 			for _, unsafe := range []string{"cleanup.policy=compact,delete", "remote.storage.enable=true"} {
@@ -80,18 +80,18 @@ func TestOwnTopics_RefuseDestructiveRequests(t *testing.T) {
 			if err := l.purge(name); !errors.Is(err, purged) {
 				l.Errorf("purge %s: %v", name, err)
 			}
-			if err := l.client().ProduceSync(l.ctx, &kgo.Record{Topic: name, Key: []byte("k")}).FirstErr(); !errors.Is(err, written) {
+			if err := l.Connect().ProduceSync(l.Ctx, &kgo.Record{Topic: name, Key: []byte("k")}).FirstErr(); !errors.Is(err, written) {
 				l.Errorf("produce to %s: %v", name, err)
 			}
 		}
-		kafka := l.client(kgo.ClientID("__remote_log_metadata_client_1_producer"))
-		l.Must(kafka.ProduceSync(l.ctx, &kgo.Record{Topic: owntopic.Catalog}).FirstErr())
+		kafka := l.Connect(kgo.ClientID("__remote_log_metadata_client_1_producer"))
+		l.Must(kafka.ProduceSync(l.Ctx, &kgo.Record{Topic: owntopic.Catalog}).FirstErr())
 		l.wantValues(0)
 
 		for _, name := range owntopic.Names() {
 			_, err := l.changeConfigs(name, owntopic.ProtectionKey+"=false", false)
 			l.Must(err)
-			_, err = l.adm.DeleteTopic(l.ctx, name)
+			_, err = l.adm.DeleteTopic(l.Ctx, name)
 			l.Must(err)
 		}
 	})
@@ -104,7 +104,7 @@ func TestOwnTopics_IgnoreStoredAndInheritedRetention(t *testing.T) {
 	}
 	inTierLab(t, 1, adjust, "retention.ms=-1 retention.bytes=-1", func(l *tierLab) {
 		l.Eventually("the catalog's topic", func() bool {
-			topics, err := l.adm.ListTopicsWithInternal(l.ctx, owntopic.Catalog)
+			topics, err := l.adm.ListTopicsWithInternal(l.Ctx, owntopic.Catalog)
 			return err == nil && topics.Has(owntopic.Catalog)
 		})
 		// These steps leave the configs that release 0.3 accepted. Nothing expires between them.
@@ -115,22 +115,22 @@ func TestOwnTopics_IgnoreStoredAndInheritedRetention(t *testing.T) {
 			_, err := l.changeConfigs(owntopic.Catalog, step, false)
 			l.Must(err)
 		}
-		_, err := l.adm.CreateTopic(l.ctx, 1, 1, nil, owntopic.Schemas)
+		_, err := l.adm.CreateTopic(l.Ctx, 1, 1, nil, owntopic.Schemas)
 		l.Must(err)
-		l.Must(l.cl.ProduceSync(l.ctx, &kgo.Record{Topic: owntopic.Schemas, Value: []byte("kept")}).FirstErr())
+		l.Must(l.cl.ProduceSync(l.Ctx, &kgo.Record{Topic: owntopic.Schemas, Value: []byte("kept")}).FirstErr())
 		l.write(30)
 		l.awaitOffloaded()
 		l.idle()
-		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), l.Controls.StartNode(l.ctx, 1)))
+		l.Must(errors.Join(l.Controls.StopNode(l.Ctx, 1), l.Controls.StartNode(l.Ctx, 1)))
 		l.wantValues(0)
-		l.want("the schemas", l.values(owntopic.Schemas), "[kept]")
+		l.Want("the schemas", l.Values(owntopic.Schemas), "[kept]")
 
-		described, err := l.adm.DescribeTopicConfigs(l.ctx, owntopic.Schemas)
+		described, err := l.adm.DescribeTopicConfigs(l.Ctx, owntopic.Schemas)
 		l.Must(err)
 		shown := map[string]string{}
 		for _, c := range described[0].Configs {
 			shown[c.Key] = c.MaybeValue()
 		}
-		l.want("the retention shown", []string{shown["retention.ms"], shown["retention.bytes"]}, "[-1 -1]")
+		l.Want("the retention shown", []string{shown["retention.ms"], shown["retention.bytes"]}, "[-1 -1]")
 	})
 }

@@ -1,4 +1,4 @@
-package broker_test
+package tests
 
 import (
 	"errors"
@@ -8,8 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/protocol/record"
 )
 
 // A batch's length in a remote segment is not trusted (KAFKA-20966).
@@ -25,7 +27,7 @@ func TestTiered_ADamagedBatchLengthIsRefused(t *testing.T) {
 		if err := kerr.ErrorForCode(l.fetch(0).ErrorCode); !errors.Is(err, kerr.CorruptMessage) {
 			l.Errorf("the damaged segment gives %v", err)
 		}
-		l.want("another segment", l.fetch(29).ErrorCode, "0")
+		l.Want("another segment", l.fetch(29).ErrorCode, "0")
 	})
 }
 
@@ -34,18 +36,18 @@ func TestTiered_ADamagedBatchLengthIsRefused(t *testing.T) {
 func TestTiered_AFollowerReturnsAfterTheRemotePartWasDeleted(t *testing.T) {
 	fromLastTiered := func(c *broker.Config) { c.Overrides["follower.fetch.last.tiered.offset.enable"] = "true" }
 	inTierLab(t, 3, fromLastTiered, "", func(l *tierLab) {
-		follower := l.partition().Leader%3 + 1
-		l.Must(l.Controls.StopNode(l.ctx, follower))
+		follower := l.Partition().Leader%3 + 1
+		l.Must(l.Controls.StopNode(l.Ctx, follower))
 		l.write(40)
 		l.awaitOffloaded()
 		l.Must(l.alter("local.retention.ms=3600000"))
-		_, err := l.adm.DeleteRecords(l.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 40}}})
+		_, err := l.adm.DeleteRecords(l.Ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 40}}})
 		l.Must(err)
 		l.write(3)
 		l.Eventually("an empty bucket", func() bool { return len(l.objects(".log")) == 0 })
-		l.Must(l.Controls.StartNode(l.ctx, follower))
-		l.Eventually("the ISR", func() bool { return len(l.partition().ISR) == 3 })
-		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, follower))
+		l.Must(l.Controls.StartNode(l.Ctx, follower))
+		l.Eventually("the ISR", func() bool { return len(l.Partition().ISR) == 3 })
+		l.Must(l.Controls.MoveLeader(l.Ctx, "t", 0, follower))
 		l.wantValues(40)
 	})
 }
@@ -54,11 +56,42 @@ func TestTiered_AFollowerReturnsAfterTheRemotePartWasDeleted(t *testing.T) {
 func TestTiered_AFormerLeaderReportsNoRemoteSize(t *testing.T) {
 	const series = `sluice_tiered_remote_bytes{partition="0",topic="t"}`
 	inTierLab(t, 3, nil, "", func(l *tierLab) {
-		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, 1)) // the node whose metrics the lab reads
+		l.Must(l.Controls.MoveLeader(l.Ctx, "t", 0, 1)) // the node whose metrics the lab reads
 		l.write(30)
 		l.awaitOffloaded()
 		l.Eventually("the leader's size", func() bool { return l.metric(series) > 0 })
-		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, 2))
+		l.Must(l.Controls.MoveLeader(l.Ctx, "t", 0, 2))
 		l.Eventually("the end of the series", func() bool { return l.metric(series) < 0 })
+	})
+}
+
+func TestClear_TieredTopic(t *testing.T) {
+	inTierLab(t, 1, nil, "", func(l *tierLab) {
+		l.write(30)
+		l.awaitOffloaded()
+		l.Clear()
+		l.Must(kerr.ErrorForCode(l.fetch(3).ErrorCode))
+		l.write(30)
+		l.awaitOffloaded()
+		l.wantValues(30)
+		l.Eventually("the records after the cleared ones", func() bool {
+			first, _, err := record.Split(l.fetch(3).RecordBatches)
+			return err == nil && first.BaseOffset() == 30
+		})
+	})
+}
+
+func TestBalancer_MovesTieredPartitions(t *testing.T) {
+	adjust := func(c *broker.Config) { c.Overrides["sluice.balance.interval.ms"] = "1000" }
+	inTierLab(t, 3, adjust, "", func(l *tierLab) {
+		l.write(60)
+		l.Must(l.adm.AlterPartitionAssignments(l.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: {1}}}))
+		l.CreateAssigned("pinned", [][]int32{{1}, {1}})
+		l.awaitOffloaded()
+		l.Set(kmsg.ConfigResourceTypeBroker, "", "sluice.balance.excluded.topics", "pinned")
+		l.Set(kmsg.ConfigResourceTypeBroker, "", "sluice.balance.enable", "true")
+		l.Eventually("the partition has moved", func() bool { return !slices.Contains(l.Partition().Replicas, 1) })
+		l.write(30)
+		l.wantValues(0)
 	})
 }

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"cmp"
@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/internal/addon/queue"
-	"sluice/storage/vfs"
+	"sluice/internal/brokertest"
 )
 
 // queueView is what an operator can see of a queue at one moment.
@@ -28,7 +28,7 @@ type queueView struct {
 
 // audit checks that every accepted job is accounted for.
 func (m *queueModel) audit() (v queueView) {
-	m.t.Helper()
+	m.Helper()
 	m.eventually(func() (err error) {
 		v, err = m.look()
 		return err
@@ -38,14 +38,14 @@ func (m *queueModel) audit() (v queueView) {
 		j := m.jobOf(message.Record)
 		listed[j] = true
 		if j.aborted || message.State == "delayed" && message.Due.IsZero() || message.State == "blocked" && message.BlockedBy == nil {
-			m.t.Fatalf("%+v is listed as %s, due %v", j, message.State, message.Due)
+			m.Fatalf("%+v is listed as %s, due %v", j, message.State, message.Due)
 		}
 	}
 	for i, j := range m.jobs {
 		// Peek cannot list these yet. The first audit after the transaction finds any that are missing.
 		uncommitted := v.Partitions[j.partition].Uncommitted > 0 && (m.redrivenInTxn || j.offset >= v.stable[modelQueue][j.partition].Offset)
 		if j.accepted && !j.finished && !j.removed && !listed[j] && !uncommitted {
-			m.t.Fatalf("job %d has vanished: %+v\n%+v\n%s", i, j, v.Description, m.logged())
+			m.Fatalf("job %d has vanished: %+v\n%+v\n%s", i, j, v.Description, m.Warnings())
 		}
 	}
 	return v
@@ -53,7 +53,7 @@ func (m *queueModel) audit() (v queueView) {
 
 // look fails unless all sources agree, which they need not while a job changes its state.
 func (m *queueModel) look() (v queueView, err error) {
-	ctx := m.t.Context()
+	ctx := m.Context()
 	var errs [5]error
 	var ends kadm.ListedOffsets
 	v.Description, errs[0] = m.queues.Describe(ctx, modelQueue)
@@ -87,16 +87,16 @@ func (m *queueModel) look() (v queueView, err error) {
 
 var queueRecordsSeries = regexp.MustCompile(`(?m)^sluice_queue_records\{.*state="(\w+)".*\} (\d+)$`)
 
-func metricsPage(b *Broker) string {
+func metricsPage(c *brokertest.Separate, id int32) string {
 	page := httptest.NewRecorder()
-	b.slot.Node().Metrics().Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+	c.Internals(id).Metrics().Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 	return page.Body.String()
 }
 
 func (m *queueModel) exportedCounts() map[string]int64 {
 	counts := map[string]int64{}
-	for _, b := range m.nodes {
-		for _, series := range queueRecordsSeries.FindAllStringSubmatch(metricsPage(b), -1) {
+	for _, id := range m.IDs() {
+		for _, series := range queueRecordsSeries.FindAllStringSubmatch(metricsPage(m.Separate, id), -1) {
 			n, _ := strconv.ParseInt(series[2], 10, 64)
 			counts[series[1]] += n
 		}
@@ -107,31 +107,29 @@ func (m *queueModel) exportedCounts() map[string]int64 {
 // Describe needs the share coordinator, so the metrics must say why a queue stands still without it.
 func TestQueue_ReportsThatItCannotSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
-		c.overrides = map[string]string{
+		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
+		c.Configure(map[string]string{
 			"share.coordinator.state.topic.num.partitions": "1", "share.coordinator.state.topic.replication.factor": "1",
 			"share.coordinator.state.topic.min.isr": "1",
-		}
-		c.must(c.start())
-		_, err := queue.NewClient(c.client()).Create(t.Context(), queue.Spec{Name: "jobs", Partitions: 3})
-		c.must(err)
+		})
+		c.StartNodes()
+		_, err := queue.NewClient(c.Client()).Create(t.Context(), queue.Spec{Name: "jobs", Partitions: 3})
+		c.Must(err)
 		reported := func() (partitions int) {
 			time.Sleep(time.Minute)
-			for _, b := range c.nodes {
-				if b != nil {
-					partitions += strings.Count(metricsPage(b), `reason="save",topic="jobs"} 1`)
+			for _, id := range c.IDs() {
+				if !c.Stopped(id) {
+					partitions += strings.Count(metricsPage(c, id), `reason="save",topic="jobs"} 1`)
 				}
 			}
 			return partitions
 		}
-		states, _ := c.nodes[0].slot.Node().Image().Topic("__share_group_state")
-		i := int(states.Partitions[0].Leader) - 1
-		c.must(c.nodes[i].Stop(t.Context())) // its partition of the queue gets a leader that cannot load it
-		c.nodes[i] = nil
+		states, _ := c.Internals(1).Image().Topic("__share_group_state")
+		c.StopNode(int32(states.Partitions[0].Leader)) // its partition of the queue gets a leader that cannot load it
 		if n := reported(); n != 3 {
-			t.Errorf("%d of 3 partitions report the problem\n%s", n, c.logged())
+			t.Errorf("%d of 3 partitions report the problem\n%s", n, c.Warnings())
 		}
-		c.must(c.start())
+		c.StartNodes()
 		if n := reported(); n != 0 {
 			t.Errorf("%d partitions still report the problem", n)
 		}

@@ -1,4 +1,4 @@
-package broker_test
+package tests
 
 import (
 	"strings"
@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 func TestCanStop_Routes(t *testing.T) {
-	withLeastPrivilege(t, func(c *leastPrivilege) {
-		want := func(id int, path, text string) {
+	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
+		want := func(id int32, path, text string) {
 			t.Helper()
 			synctest.Wait()
-			if got := c.get(id, path); !strings.Contains(got, text) {
+			if got := c.Get(id, path); !strings.Contains(got, text) {
 				t.Errorf("node %d, %s: got %q, want %q", id, path, got, text)
 			}
 		}
@@ -26,14 +27,14 @@ func TestCanStop_Routes(t *testing.T) {
 		want(0, "/can-stop?allow-unavoidable=true", "node 0 can stop")
 		want(1, "/can-stop?wait=1m", "the only parameters are")
 
-		c.Must(c.Nodes[3].Stop(c.Context()))
+		c.StopNode(3)
 		want(1, "/can-stop?allow-unavoidable=true", "orders-0 needs 2 in sync and would have 1; down or behind: replica 3")
 
 		// A broker that is back counts only once it has caught up.
 		for _, leader := range c.Nodes[1:3] {
 			c.Must(leader.Controls().AddFault(broker.Fault{API: "Fetch", ClientID: "broker-3-fetcher-0", DelayMs: 5000}))
 		}
-		c.startEmpty(3)
+		c.StartEmpty(3)
 		time.Sleep(time.Second) // without the fault it would have rejoined by now
 		want(3, "/in-sync", "outside the ISR of 1 of its partitions, such as orders-0")
 		want(1, "/can-stop", "down or behind: replica 3")
@@ -44,8 +45,7 @@ func TestCanStop_Routes(t *testing.T) {
 		want(3, "/in-sync", "in sync")
 		want(1, "/can-stop", "node 1 can stop")
 
-		c.Must(c.Nodes[0].Stop(c.Context()))
+		c.StopNode(0)
 		want(1, "/can-stop?allow-unavoidable=true", "no active controller responded")
-		c.Nodes[0] = c.Nodes[1] // withLeastPrivilege ends by scraping every node
 	})
 }

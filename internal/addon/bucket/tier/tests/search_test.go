@@ -1,4 +1,4 @@
-package broker_test
+package tests
 
 import (
 	"fmt"
@@ -16,15 +16,15 @@ func TestTiered_SearchByTimeIgnoresDeletedRecords(t *testing.T) {
 		base := time.Now().Add(-time.Minute)
 		aheadMs := map[int]int64{1: 900, 3: 800, 25: 700} // offsets 1 and 3 share a segment
 		for i := range 40 {
-			l.send(l.cl, &kgo.Record{Timestamp: base.Add(time.Duration(aheadMs[i]) * time.Millisecond)})
+			l.Produce(l.cl, &kgo.Record{Timestamp: base.Add(time.Duration(aheadMs[i]) * time.Millisecond)})
 		}
 		l.awaitOffloaded()
 		for _, step := range []struct{ start, want int64 }{{0, 1}, {2, 3}, {4, 25}, {26, 26}} {
-			_, err := l.adm.DeleteRecords(l.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: step.start}}})
+			_, err := l.adm.DeleteRecords(l.Ctx, kadm.Offsets{"t": {0: {Topic: "t", At: step.start}}})
 			l.Must(err)
-			l.want(fmt.Sprint("the largest timestamp from ", step.start), l.offset(-3), fmt.Sprint(step.want))
+			l.Want(fmt.Sprint("the largest timestamp from ", step.start), l.offset(-3), fmt.Sprint(step.want))
 			if aheadMs[int(step.want)] > 0 {
-				l.want(fmt.Sprint("a time from ", step.start), l.offset(base.UnixMilli()+1), fmt.Sprint(step.want))
+				l.Want(fmt.Sprint("a time from ", step.start), l.offset(base.UnixMilli()+1), fmt.Sprint(step.want))
 			}
 		}
 	})
@@ -35,12 +35,12 @@ func TestTiered_SearchByTimeIgnoresDeletedRecords(t *testing.T) {
 func TestTiered_EnabledOnAnExistingTopic(t *testing.T) {
 	inTierLab(t, 1, nil, "remote.storage.enable=false", func(l *tierLab) {
 		l.write(60)
-		_, err := l.adm.DeleteRecords(l.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 20}}})
+		_, err := l.adm.DeleteRecords(l.Ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 20}}})
 		l.Must(err)
 		l.idle()
 		l.Must(l.alter("remote.storage.enable=true local.retention.ms=-2"))
 		l.idle()
-		l.want("the local log start offset", l.offset(-4), "20")
+		l.Want("the local log start offset", l.offset(-4), "20")
 		l.Must(l.alter("local.retention.ms=1000"))
 		l.awaitOffloaded()
 		l.wantValues(20)

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,9 +14,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/brokertest"
 	"sluice/storage/checkpoint"
 )
 
@@ -30,7 +31,7 @@ const (
 // who does only what `sluice recover` prints.
 type disaster struct {
 	*site
-	bucket string // "" without one
+	bucket *brokertest.Bucket // nil without one
 	// commands counts the runs of `sluice recover`, and named has every loss that a plan has shown.
 	commands int
 	named    []plan.Loss
@@ -43,7 +44,7 @@ type disaster struct {
 func atDisaster(t *testing.T, nodes int, static, withBucket bool, test func(*disaster)) {
 	d := &disaster{damaged: map[int32]bool{}}
 	if withBucket {
-		d.bucket = filepath.Join(t.TempDir(), "bucket")
+		d.bucket = new(brokertest.NewBucket(t))
 	}
 	synctest.Test(t, func(t *testing.T) {
 		d.site = newSite(t, nodes, static, d.tune)
@@ -62,23 +63,23 @@ func (d *disaster) tune(id int32, configs map[string]string) {
 		configs[key] = value
 	}
 	delete(configs, "controller.quorum.auto.join.enable")
-	if d.bucket != "" {
-		configs["sluice.tiered.storage"] = "file://" + filepath.ToSlash(d.bucket)
+	if d.bucket != nil {
+		configs["sluice.tiered.storage"] = d.bucket.URL()
 	}
 }
 
 // wipe empties a directory of stopped nodes.
 func (d *disaster) wipe(dir string, ids ...int32) {
 	for _, id := range ids {
-		d.t.Logf("node %d loses %s", id, dir)
-		d.must(d.disks[id-1].RemoveAll(dir))
+		d.Logf("node %d loses %s", id, dir)
+		d.Must(d.Disk(id).RemoveAll(dir))
 	}
 }
 
 // damageMetadata changes a byte in the middle of a stopped node's newest metadata segment that has records.
 func (d *disaster) damageMetadata(id int32) {
-	d.t.Logf("the metadata log of node %d is damaged", id)
-	files := readDisk(d.t, d.disks[id-1], siteMetadataDir+"/__cluster_metadata-0")
+	d.Logf("the metadata log of node %d is damaged", id)
+	files := brokertest.ReadDisk(d.T, d.Disk(id), siteMetadataDir+"/__cluster_metadata-0")
 	newest := ""
 	for name, content := range files {
 		if path.Ext(name) == ".log" && len(content) > 0 && !strings.Contains(name, "originals") {
@@ -90,24 +91,24 @@ func (d *disaster) damageMetadata(id int32) {
 	}
 	d.damaged[id] = true
 	files[newest][len(files[newest])/2] ^= 0x55
-	d.must(checkpoint.WriteFile(d.disks[id-1], newest, files[newest]))
+	d.Must(checkpoint.WriteFile(d.Disk(id), newest, files[newest]))
 }
 
 func (d *disaster) emptyBucket() {
-	d.t.Log("the bucket loses everything")
+	d.Log("the bucket loses everything")
 	synctest.Wait() // or a running broker could write between the two steps
-	d.must(errors.Join(os.RemoveAll(d.bucket), os.Mkdir(d.bucket, 0o755)))
+	d.Must(errors.Join(os.RemoveAll(d.bucket.Dir), os.Mkdir(d.bucket.Dir, 0o755)))
 }
 
 // anywhere is the node of a command without --config.
 const anywhere = 0
 
-func (d *disaster) onNode(id int32) (*NodeRecovery, error) {
+func (d *disaster) onNode(id int32) (*broker.NodeRecovery, error) {
 	var reports [][]byte
 	for _, report := range d.reports {
 		reports = append(reports, report)
 	}
-	return OpenNodeRecovery(d.on(d.t.Context(), id), d.configOf(id), NodeRecoveryOptions{Reports: reports, At: d.at})
+	return broker.OpenNodeRecovery(d.ContextOf(id), d.Config(id), broker.NodeRecoveryOptions{Reports: reports, At: d.at})
 }
 
 // command runs `sluice recover` once.
@@ -124,7 +125,7 @@ func (d *disaster) command(node int32, flags ...string) (outcome *recovery.Outco
 		}
 		if node != anywhere {
 			own, err := d.onNode(node)
-			d.must(err)
+			d.Must(err)
 			subject = recovery.InOrder(own, subject)
 		}
 		var err error
@@ -132,19 +133,19 @@ func (d *disaster) command(node int32, flags ...string) (outcome *recovery.Outco
 			Apply: slices.Contains(flags, "--apply"), AcceptLoss: slices.Contains(flags, "--accept-loss"), MaxWait: time.Minute,
 			Planned: func(p *plan.Plan) {
 				d.named = append(d.named, p.Losses()...)
-				d.t.Logf("recover on node %d %v: %s", node, flags, describePlan(p))
+				d.Logf("recover on node %d %v: %s", node, flags, describePlan(p))
 			},
 			Began: func(s plan.Step) {
-				d.t.Logf("  ... %s", s.Text)
+				d.Logf("  ... %s", s.Text)
 			},
 		})
 		if err != nil {
-			d.t.Fatalf("recover on node %d: %v\n%s", node, err, d.describe())
+			d.Fatalf("recover on node %d: %v\n%s", node, err, d.describe())
 		}
 	})
-	d.t.Logf("  %s", outcome.Status)
+	d.Logf("  %s", outcome.Status)
 	if len(outcome.Done) > 0 {
-		d.t.Logf("  left: %s", describePlan(outcome.Plan))
+		d.Logf("  left: %s", describePlan(outcome.Plan))
 	}
 	return outcome
 }
@@ -164,9 +165,9 @@ func describePlan(p *plan.Plan) string {
 }
 
 func (d *disaster) restore(ctx context.Context, request backup.Request) (*backup.Report, error) {
-	for _, b := range d.nodes {
-		if b != nil && b.Ready() == nil {
-			return b.slot.Node().Restore(ctx, request, func(string) {})
+	for _, id := range d.IDs() {
+		if b := d.Node(id); b != nil && b.Ready() == nil {
+			return d.Internals(id).Restore(ctx, request, func(string) {})
 		}
 	}
 	return nil, errors.New("no broker is ready")
@@ -178,8 +179,8 @@ const maxCommands = 40
 // recover follows the plans until nothing needs recovery. As a service manager would, it first starts every node.
 func (d *disaster) recover() {
 	d.commands, d.named, d.reports = 0, nil, map[int32][]byte{}
-	d.run(d.ids()...)
-	d.pass(15 * time.Second)
+	d.run(d.IDs()...)
+	d.Settle(15 * time.Second)
 	for outcome := d.command(anywhere); outcome.Status != recovery.Healthy; outcome = d.command(anywhere) {
 		d.follow(anywhere, outcome)
 	}
@@ -190,7 +191,7 @@ func (d *disaster) recover() {
 // follow takes the operator's steps of a plan that a command on a node has printed, and lets it take its own.
 func (d *disaster) follow(node int32, outcome *recovery.Outcome) {
 	if d.commands > maxCommands {
-		d.t.Fatalf("the recovery does not end\n%s", d.describe())
+		d.Fatalf("the recovery does not end\n%s", d.describe())
 	}
 	changed := false
 	for _, step := range outcome.Steps {
@@ -215,16 +216,16 @@ func (d *disaster) follow(node int32, outcome *recovery.Outcome) {
 // nodesOf finds the machines of a step. For one that names none, the operator picks the brokers without the
 // controller role if it asks for those, or else a controller that has metadata, or else the first.
 func (d *disaster) nodesOf(step plan.Step) []int32 {
-	for _, id := range d.ids() {
-		if step.Node != nil && *step.Node == id || step.Node == nil && step.Address == d.controllerAddress(id) {
+	for _, id := range d.IDs() {
+		if step.Node != nil && *step.Node == id || step.Node == nil && step.Address == brokertest.ControllerAddress(id) {
 			return []int32{id}
 		}
 	}
 	if strings.Contains(step.Text, "broker") {
-		return d.ids()[siteVoters:]
+		return d.IDs()[siteVoters:]
 	}
-	for _, id := range d.ids()[:siteVoters] {
-		if _, err := d.disks[id-1].Stat(siteMetadataDir + "/__cluster_metadata-0"); err == nil {
+	for _, id := range d.IDs()[:siteVoters] {
+		if _, err := d.Disk(id).Stat(siteMetadataDir + "/__cluster_metadata-0"); err == nil {
 			return []int32{id}
 		}
 	}
@@ -236,18 +237,18 @@ func (d *disaster) takeStep(step plan.Step, id int32) bool {
 	switch step.Action {
 	case plan.Start:
 		d.run(id)
-		d.pass(10 * time.Second)
+		d.Settle(10 * time.Second)
 	case plan.Stop:
-		d.shutDown(id)
+		d.Halt(id)
 	case plan.Run:
-		if d.nodes[id-1] == nil || !slices.Contains(step.Command, "--apply") { // an earlier step may have started it
+		if d.Node(id) == nil || !slices.Contains(step.Command, "--apply") { // an earlier step may have started it
 			d.follow(id, d.command(id, step.Command...))
 		}
 		return true
 	case plan.Report:
 		own, err := d.onNode(id)
-		d.must(err)
-		report, err := own.Report(d.t.Context())
+		d.Must(err)
+		report, err := own.Report(d.Context())
 		if err != nil || d.reports[id] != nil { // none of its disks has survived, or the operator has its file
 			return false
 		}
@@ -255,7 +256,7 @@ func (d *disaster) takeStep(step plan.Step, id int32) bool {
 		d.reports[id] = report
 		return true
 	default:
-		d.t.Fatalf("the plan needs a repair by hand: %s\n%s", step.Text, d.describe())
+		d.Fatalf("the plan needs a repair by hand: %s\n%s", step.Text, d.describe())
 	}
 	return false
 }

@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"crypto/rand"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"sluice/internal/brokertest"
 	"sluice/storage/vfs"
 )
 
@@ -30,28 +31,24 @@ func (v volumes) Usage(path string) (totalBytes, freeBytes int64, err error) {
 func TestBalancer_RelievesADisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var filling atomic.Bool
-		c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem()})
-		c.mount = func(_ int, disk *vfs.Mem) vfs.FS { return volumes{disk, &filling} }
-		c.overrides = map[string]string{
+		c := brokertest.NewReplicated(t, brokertest.NewDisks(1))
+		c.Mount = func(_ int32, disk *vfs.Mem) vfs.FS { return volumes{disk, &filling} }
+		c.Configure(map[string]string{
 			"log.dirs": "/first,/second", "sluice.balance.enable": "true", "sluice.balance.interval.ms": "1000",
 			"sluice.balance.bytes.per.second": "2000", "replica.fetch.max.bytes": "5000",
-		}
-		config := c.config(0)
-		config.DataDir = ""
-		node, err := Start(c.on(t.Context(), 0), config)
-		c.must(err)
-		c.nodes[0] = node
-		cl := c.client()
+		})
+		c.StartNodes()
+		cl := c.Client()
 		for _, topic := range []string{"a", "b", "c", "d"} {
-			c.createTopic(topic, "delete")
+			c.CreateAndWait(topic)
 			for range 10 {
-				c.produce(cl, topic, incompressible(4000))
+				c.WriteKeys(cl, topic, incompressible(4000))
 			}
 		}
 		want := func(when string, first, second int) {
 			t.Helper()
 			dirs, err := kadm.NewClient(cl).DescribeBrokerLogDirs(t.Context(), 1, nil)
-			c.must(err)
+			c.Must(err)
 			for path, dir := range dirs {
 				if n := map[bool]int{true: first, false: second}[strings.HasSuffix(path, "/first")]; len(dir.Topics) != n {
 					t.Fatalf("%s, %s has %d replicas, want %d", when, path, len(dir.Topics), n)

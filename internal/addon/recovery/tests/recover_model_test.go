@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"bytes"
@@ -9,10 +9,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -23,8 +21,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker"
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/brokertest"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -99,7 +99,7 @@ func (e *estate) use() {
 		e.create(topic.name, min(2, len(topic.replicas)), topic.replicas...)
 		for _, config := range topic.configs {
 			key, value, _ := strings.Cut(config, "=")
-			if e.bucket != "" || key != "remote.storage.enable" {
+			if e.bucket != nil || key != "remote.storage.enable" {
 				e.alter(topic.name, key, value)
 			}
 		}
@@ -144,18 +144,18 @@ func (e *estate) store() {
 	if e.registry(http.MethodPost, "/subjects/"+name("schema")+"/versions", schema, &registered) {
 		e.items = append(e.items, item{"schema", name("schema"), owntopic.Schemas})
 		if earlier, used := e.schemaIDs[registered.ID]; used {
-			e.t.Errorf("the schema ID %d of %s is used again for %s", registered.ID, earlier, name("schema"))
+			e.Errorf("the schema ID %d of %s is used again for %s", registered.ID, earlier, name("schema"))
 		}
 		e.schemaIDs[registered.ID] = name("schema")
 	}
 }
 
 func (e *estate) registry(method, route, body string, into any) bool {
-	id := int32(slices.IndexFunc(e.nodes, func(b *Broker) bool { return b != nil }) + 1)
-	transport := &http.Transport{DialContext: e.network.DialContext}
+	id := int32(slices.IndexFunc(e.Nodes, func(b *broker.Broker) bool { return b != nil }) + 1)
+	transport := &http.Transport{DialContext: e.Network.DialContext}
 	defer transport.CloseIdleConnections()
-	request, err := http.NewRequestWithContext(e.t.Context(), method, fmt.Sprintf("http://node%d:%d%s", id, registryPort, route), strings.NewReader(body))
-	e.must(err)
+	request, err := http.NewRequestWithContext(e.Context(), method, fmt.Sprintf("http://node%d:%d%s", id, registryPort, route), strings.NewReader(body))
+	e.Must(err)
 	request.Header.Set("Content-Type", "application/json")
 	response, err := (&http.Client{Transport: transport, Timeout: 30 * time.Second}).Do(request)
 	if err != nil {
@@ -168,14 +168,14 @@ func (e *estate) registry(method, route, body string, into any) bool {
 // suffer may let a node fall behind, and then takes disks, logs and the bucket away.
 func (e *estate) suffer(random *rand.Rand) {
 	if random.IntN(2) == 0 {
-		behind := int32(1 + random.IntN(len(e.nodes)))
-		e.t.Logf("node %d falls behind", behind)
-		e.shutDown(behind)
-		e.pass(5 * time.Second)
+		behind := int32(1 + random.IntN(len(e.Nodes)))
+		e.Logf("node %d falls behind", behind)
+		e.Halt(behind)
+		e.Settle(5 * time.Second)
 		e.store()
 	}
 	if random.IntN(4) > 0 { // for the uploads
-		e.pass(30 * time.Second)
+		e.Settle(30 * time.Second)
 	}
 	if random.IntN(2) == 0 {
 		e.store()
@@ -183,7 +183,7 @@ func (e *estate) suffer(random *rand.Rand) {
 	// The odds differ by incident, so that both single losses and total ones are common.
 	dataOdds, metadataOdds := []int{0, 30, 60, 100}[random.IntN(4)], []int{0, 30, 60, 100}[random.IntN(4)]
 	var data, logs, struck []int32
-	for _, id := range e.ids() {
+	for _, id := range e.IDs() {
 		if random.IntN(100) < dataOdds {
 			data = append(data, id)
 		}
@@ -194,8 +194,8 @@ func (e *estate) suffer(random *rand.Rand) {
 			struck = append(struck, id)
 		}
 	}
-	e.kill(struck...)
-	e.wipe(damageDataDir, data...)
+	e.Crash(struck...)
+	e.wipe(brokertest.DataDir, data...)
 	for _, id := range logs {
 		switch random.IntN(4) {
 		case 0:
@@ -206,7 +206,7 @@ func (e *estate) suffer(random *rand.Rand) {
 			e.wipe(siteMetadataDir, id)
 		}
 	}
-	if e.bucket != "" && random.IntN(6) == 0 {
+	if e.bucket != nil && random.IntN(6) == 0 {
 		e.emptyBucket()
 	}
 }
@@ -214,7 +214,7 @@ func (e *estate) suffer(random *rand.Rand) {
 func (e *estate) recoverAndCheck() {
 	survivors := e.survivingItems()
 	e.recover()
-	e.t.Logf("recovered with %d commands", e.commands)
+	e.Logf("recovered with %d commands", e.commands)
 	present := e.presentItems()
 	for _, it := range e.items {
 		switch {
@@ -222,17 +222,17 @@ func (e *estate) recoverAndCheck() {
 		// An offset means nothing without its topic.
 		case it.kind == "group" && len(e.partitions()["tiered"].Replicas) == 0:
 		case survivors[it] != "":
-			e.t.Errorf("%s is gone, although %s had it", it.name, survivors[it])
+			e.Errorf("%s is gone, although %s had it", it.name, survivors[it])
 		case !e.wasNamed(it):
-			e.t.Errorf("%s is gone, and no plan has said so: %v", it.name, e.named)
+			e.Errorf("%s is gone, and no plan has said so: %v", it.name, e.named)
 		}
 	}
-	if e.t.Failed() {
-		e.t.Fatal(e.describe())
+	if e.Failed() {
+		e.Fatal(e.describe())
 	}
 	e.items = slices.DeleteFunc(e.items, func(it item) bool { return !present[it] })
 	if again := e.command(anywhere, "--apply"); again.Status != recovery.Healthy || len(again.Done) > 0 {
-		e.t.Fatalf("a second recovery is %s after %v", again.Status, again.Done)
+		e.Fatalf("a second recovery is %s after %v", again.Status, again.Done)
 	}
 }
 
@@ -254,8 +254,8 @@ func (e *estate) survivingItems() map[item]string {
 			}
 		}
 	}
-	for i, disk := range cloneDisks(e.disks) {
-		for name, content := range readDisk(e.t, disk, "/") {
+	for i, disk := range brokertest.CloneDisks(e.Disks) {
+		for name, content := range brokertest.ReadDisk(e.T, disk, "/") {
 			log := path.Base(path.Dir(name))
 			search(fmt.Sprintf("%s on node %d", name, i+1), content, func(it item) bool {
 				if it.topic == "" {
@@ -265,7 +265,7 @@ func (e *estate) survivingItems() map[item]string {
 			})
 		}
 	}
-	if e.bucket != "" {
+	if e.bucket != nil {
 		e.searchBucket(search)
 	}
 	return found
@@ -275,11 +275,8 @@ func (e *estate) survivingItems() map[item]string {
 func (e *estate) searchBucket(search func(string, []byte, func(item) bool)) {
 	objects := map[string][]byte{}
 	var states []byte
-	e.must(filepath.WalkDir(e.bucket, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return nil //nolint:nilerr // running brokers delete objects meanwhile
-		}
-		content, _ := os.ReadFile(name)
+	for name, stored := range e.bucket.Objects() {
+		content := []byte(stored)
 		if unzipped, err := gzip.NewReader(bytes.NewReader(content)); err == nil {
 			content, _ = io.ReadAll(unzipped)
 			content = withBase64Decoded(content)
@@ -288,8 +285,7 @@ func (e *estate) searchBucket(search func(string, []byte, func(item) bool)) {
 		if strings.HasSuffix(name, ".state.json.gz") {
 			states = append(states, content...)
 		}
-		return nil
-	}))
+	}
 	for name, content := range objects {
 		_, hasManifest := objects[strings.TrimSuffix(name, ".log")+".rsm-manifest"]
 		if hasManifest || strings.HasSuffix(name, ".state.json.gz") || bytes.Contains(states, []byte(filepath.Base(name))) {
@@ -318,13 +314,13 @@ func (e *estate) presentItems() map[item]bool {
 	}
 	var subjects []string
 	if !e.registry(http.MethodGet, "/subjects", "", &subjects) {
-		e.t.Fatalf("the registry does not answer\n%s", e.describe())
+		e.Fatalf("the registry does not answer\n%s", e.describe())
 	}
 	names = append(names, subjects...)
 	present := map[item]bool{}
 	e.admin(func(ctx context.Context, admin *kadm.Client) {
 		users, err := admin.DescribeUserSCRAMs(ctx)
-		e.must(err)
+		e.Must(err)
 		for _, it := range e.items {
 			_, isUser := users[it.name]
 			present[it] = isUser || slices.Contains(names, it.name)

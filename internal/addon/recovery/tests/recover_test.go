@@ -1,4 +1,4 @@
-package broker
+package tests
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/quorum"
 	"sluice/internal/contract/idepoch"
 	"sluice/storage/checkpoint"
@@ -30,7 +31,7 @@ func on(node int32, flags ...string) invocation { return invocation{node, flags}
 // manual gives their lengths.
 func TestRecover_Procedures(t *testing.T) {
 	const apply, accept, report = "--apply", "--accept-loss", "--report"
-	both := []string{damageDataDir, siteMetadataDir}
+	both := []string{brokertest.DataDir, siteMetadataDir}
 	for name, c := range map[string]struct {
 		nodes    []int32
 		dirs     []string
@@ -51,8 +52,8 @@ func TestRecover_Procedures(t *testing.T) {
 				d.create("tiered", 2, 1, 2, 3)
 				d.alter("tiered", "remote.storage.enable", "true")
 				d.send("kept", "tiered")
-				d.pass(30 * time.Second)
-				d.kill(c.nodes...)
+				d.Settle(30 * time.Second)
+				d.Crash(c.nodes...)
 				for _, dir := range c.dirs {
 					d.wipe(dir, c.nodes...)
 				}
@@ -60,13 +61,13 @@ func TestRecover_Procedures(t *testing.T) {
 					d.emptyBucket()
 				}
 				if outcome := d.invokeAll(c.commands); outcome.Status != recovery.Healthy {
-					d.t.Fatalf("the cluster is %s: %s", outcome.Status, describePlan(outcome.Plan))
+					d.Fatalf("the cluster is %s: %s", outcome.Status, describePlan(outcome.Plan))
 				}
 				if got := d.read("tiered"); !slices.Equal(got, []string{"kept"}) {
-					d.t.Errorf("the topic has %v", got)
+					d.Errorf("the topic has %v", got)
 				}
 				if voters := d.voters(); voters != siteVoters {
-					d.t.Errorf("the quorum has %d voters", voters)
+					d.Errorf("the quorum has %d voters", voters)
 				}
 			})
 		})
@@ -82,7 +83,7 @@ func (d *disaster) invokeAll(commands []invocation) (last *recovery.Outcome) {
 		case slices.Contains(c.flags, "--report"):
 			d.takeStep(plan.Step{Action: plan.Report}, c.node)
 		case changes:
-			d.shutDown(c.node)
+			d.Halt(c.node)
 			d.command(c.node, c.flags...)
 			d.takeStep(plan.Step{Action: plan.Start}, c.node)
 		default:
@@ -95,7 +96,7 @@ func (d *disaster) invokeAll(commands []invocation) (last *recovery.Outcome) {
 func (d *disaster) voters() (n int) {
 	d.withClient(10*time.Second, func(ctx context.Context, client *kgo.Client) {
 		q, err := quorum.Describe(ctx, client)
-		d.must(err)
+		d.Must(err)
 		n = len(q.CurrentVoters)
 	})
 	return n
@@ -104,7 +105,7 @@ func (d *disaster) voters() (n int) {
 func (d *disaster) alter(topic, key, value string) {
 	d.admin(func(ctx context.Context, admin *kadm.Client) {
 		_, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
-		d.must(err)
+		d.Must(err)
 	})
 }
 
@@ -113,31 +114,31 @@ func TestRecover_ADeletedTopicComesBackOnlyByName(t *testing.T) {
 		d.create("tiered", 2, 1, 2, 3)
 		d.alter("tiered", "remote.storage.enable", "true")
 		d.send("kept", "tiered")
-		d.pass(30 * time.Second)
+		d.Settle(30 * time.Second)
 		d.admin(func(ctx context.Context, admin *kadm.Client) {
 			_, err := admin.DeleteTopic(ctx, "tiered")
-			d.must(err)
+			d.Must(err)
 		})
-		d.pass(15 * time.Second)
+		d.Settle(15 * time.Second)
 		if outcome := d.command(anywhere, "--apply"); outcome.Status != recovery.Healthy || len(outcome.Done) > 0 || len(outcome.Notes) != 1 {
-			d.t.Fatalf("%s after %v, with the notes %v", outcome.Status, outcome.Done, outcome.Notes)
+			d.Fatalf("%s after %v, with the notes %v", outcome.Status, outcome.Done, outcome.Notes)
 		}
 		// The loss of everything in between does not end the grace period.
-		d.kill(1, 2, 3)
-		d.wipe(damageDataDir, 1, 2, 3)
+		d.Crash(1, 2, 3)
+		d.wipe(brokertest.DataDir, 1, 2, 3)
 		d.wipe(siteMetadataDir, 1, 2, 3)
 		d.recover()
 		if notes := d.command(anywhere).Notes; len(notes) != 1 {
-			d.t.Fatalf("the notes are %v", notes)
+			d.Fatalf("the notes are %v", notes)
 		}
 		d.topics = []string{"tiered"}
 		for _, want := range []string{"healthy true", "healthy false"} {
 			if outcome := d.command(anywhere, "--apply", "--accept-loss"); fmt.Sprint(outcome.Status, " ", len(outcome.Done) > 0) != want {
-				d.t.Fatalf("%s after %v", outcome.Status, outcome.Done)
+				d.Fatalf("%s after %v", outcome.Status, outcome.Done)
 			}
 		}
 		if got := d.read("tiered"); !slices.Equal(got, []string{"kept"}) {
-			d.t.Errorf("the topic has %v", got)
+			d.Errorf("the topic has %v", got)
 		}
 	})
 }
@@ -147,14 +148,14 @@ func TestRecover_ALookChangesNothing(t *testing.T) {
 	atDisaster(t, 3, false, false, func(d *disaster) {
 		d.create("plain", 2, 1, 2, 3)
 		d.send("kept", "plain")
-		d.kill(1, 2, 3)
+		d.Crash(1, 2, 3)
 		d.damageMetadata(2)
 		d.wipe(siteMetadataDir, 3)
-		for _, id := range d.ids() {
-			before := fmt.Sprint(readDisk(d.t, d.disks[id-1], "/"))
+		for _, id := range d.IDs() {
+			before := fmt.Sprint(brokertest.ReadDisk(d.T, d.Disk(id), "/"))
 			for _, flags := range [][]string{nil, {"--apply"}} { // each of the plans needs consent or another node
-				if outcome := d.command(id, flags...); outcome.Status == recovery.Healthy || fmt.Sprint(readDisk(d.t, d.disks[id-1], "/")) != before {
-					d.t.Errorf("%v on node %d is %s, or has changed a file", flags, id, outcome.Status)
+				if outcome := d.command(id, flags...); outcome.Status == recovery.Healthy || fmt.Sprint(brokertest.ReadDisk(d.T, d.Disk(id), "/")) != before {
+					d.Errorf("%v on node %d is %s, or has changed a file", flags, id, outcome.Status)
 				}
 			}
 		}
@@ -166,27 +167,27 @@ func TestRecover_ASalvagedLogBeginsNoSecondQuorum(t *testing.T) {
 	for _, byHand := range []bool{false, true} {
 		atDisaster(t, 3, false, false, func(d *disaster) {
 			d.lose(2, 3)
-			d.machines[2].lost, d.machines[3].lost = false, false
+			d.gone[2], d.gone[3] = false, false
 			d.invokeAll([]invocation{on(1), on(1, "--apply", "--accept-loss")})
 			for i := range 100 { // so that the middle of the log precedes the other voters
 				d.create(fmt.Sprint("early", i), 1, 1)
 			}
 			d.invokeAll([]invocation{on(2, "--apply"), on(3, "--apply"), on(anywhere, "--apply", "--accept-loss")})
-			d.kill(1)
+			d.Crash(1)
 			d.damageMetadata(1)
-			d.pass(10 * time.Second)
+			d.Settle(10 * time.Second)
 			d.create("late", 1, 2, 3)
 			if byHand {
-				d.must(checkpoint.WriteFile(d.disks[0], siteMetadataDir+"/__cluster_metadata-0/discard-damaged", nil))
+				d.Must(checkpoint.WriteFile(d.Disk(1), siteMetadataDir+"/__cluster_metadata-0/discard-damaged", nil))
 			} else {
 				d.command(1, "--apply")
 			}
 			d.run(1)
 			d.await("node 1 to follow the others", func() bool {
-				if d.nodes[0] == nil {
+				if d.Node(1) == nil {
 					return false
 				}
-				_, follows := d.nodes[0].slot.Node().Image().Topic("late")
+				_, follows := d.Internals(1).Image().Topic("late")
 				return follows
 			})
 		})
@@ -198,24 +199,24 @@ func TestRecover_ANewClusterToATime(t *testing.T) {
 		d.create("tiered", 2, 1, 2, 3)
 		d.alter("tiered", "remote.storage.enable", "true")
 		d.send("early", "tiered")
-		d.pass(30 * time.Second)
+		d.Settle(30 * time.Second)
 		d.at = time.Now()
-		d.pass(10 * time.Second)
+		d.Settle(10 * time.Second)
 		d.send("late", "tiered")
 		d.create("later", 2, 1, 2, 3)
-		d.pass(30 * time.Second)
-		d.kill(1, 2, 3)
-		d.wipe(damageDataDir, 1, 2, 3)
+		d.Settle(30 * time.Second)
+		d.Crash(1, 2, 3)
+		d.wipe(brokertest.DataDir, 1, 2, 3)
 		d.wipe(siteMetadataDir, 1, 2, 3)
 		outcome := d.invokeAll([]invocation{on(1, "--apply", "--accept-loss"), on(2, "--apply"), on(3, "--apply"), on(anywhere, "--apply", "--accept-loss")})
 		again := d.command(anywhere)
 		d.at = time.Time{}
-		d.pass(30 * time.Second)
+		d.Settle(30 * time.Second)
 		afterwards := d.command(anywhere, "--apply")
 		_, hasLater := d.partitions()["later"]
 		const want = "healthy needs-operator healthy [] [early] false"
 		if got := fmt.Sprint(outcome.Status, " ", again.Status, " ", afterwards.Status, " ", afterwards.Done, d.read("tiered"), hasLater); got != want {
-			d.t.Errorf("got %s, want %s", got, want)
+			d.Errorf("got %s, want %s", got, want)
 		}
 	})
 }
@@ -227,16 +228,16 @@ func TestRecover_ALostBucketWithOffloadedRecords(t *testing.T) {
 		d.alter("tiered", "remote.storage.enable", "true")
 		d.alter("tiered", "local.retention.ms", "1000")
 		d.send("offloaded", "tiered")
-		d.pass(30 * time.Second)
+		d.Settle(30 * time.Second)
 		d.alter("tiered", "local.retention.ms", "-2")
 		d.send("local", "tiered")
-		d.kill(2)
-		d.wipe(damageDataDir, 2)
+		d.Crash(2)
+		d.wipe(brokertest.DataDir, 2)
 		d.emptyBucket()
 		d.recover()
 		named := slices.ContainsFunc(d.named, func(loss plan.Loss) bool { return strings.HasPrefix(loss.Text, "offsets 0 to 0 of tiered-0") })
 		if got := d.read("tiered"); !named || !slices.Equal(got, []string{"local"}) {
-			d.t.Errorf("the topic has %v after the losses %v", got, d.named)
+			d.Errorf("the topic has %v after the losses %v", got, d.named)
 		}
 	})
 }
@@ -245,27 +246,27 @@ func TestRecover_ALostBucketWithOffloadedRecords(t *testing.T) {
 func TestRecover_SkipsTheIDsOfAnotherHistory(t *testing.T) {
 	atDisaster(t, 4, false, false, func(d *disaster) {
 		epoch := func() idepoch.Epoch {
-			d.pass(5 * time.Second)
-			return idepoch.Of(d.nodes[0].slot.Node().Image().NextProducerID())
+			d.Settle(5 * time.Second)
+			return idepoch.Of(d.Internals(1).Image().NextProducerID())
 		}
-		d.shutDown(d.ids()...)
-		backup := cloneDisks(d.disks)
-		d.run(d.ids()...)
+		d.Halt(d.IDs()...)
+		backup := brokertest.CloneDisks(d.Disks)
+		d.run(d.IDs()...)
 		d.await("the start", d.healthy)
 		for i := range 20 {
 			d.create(fmt.Sprint("later", i), 1, 4)
 		}
-		d.shutDown(d.ids()...)
-		copy(d.disks, backup[:siteVoters])
+		d.Halt(d.IDs()...)
+		copy(d.Disks, backup[:siteVoters])
 		d.run(1, 2, 3)
-		d.pass(15 * time.Second)
+		d.Settle(15 * time.Second)
 		d.command(4, "--apply", "--accept-loss")
 		afterDiscard := epoch()
 		own, err := d.onNode(1)
-		d.must(err)
-		d.must(own.SkipIDs(d.t.Context()))
+		d.Must(err)
+		d.Must(own.SkipIDs(d.Context()))
 		if onRequest := epoch(); afterDiscard != 1 || onRequest != 2 {
-			d.t.Errorf("the ID epochs are %d and %d", afterDiscard, onRequest)
+			d.Errorf("the ID epochs are %d and %d", afterDiscard, onRequest)
 		}
 	})
 }
@@ -277,15 +278,15 @@ func TestRecover_MovesGroupsBackToTheEnd(t *testing.T) {
 		d.withClient(20*time.Second, func(ctx context.Context, client *kgo.Client) {
 			var offsets kadm.Offsets
 			offsets.AddOffset("single", 0, 1, -1)
-			d.must(kadm.NewClient(client).CommitAllOffsets(ctx, "billing", offsets))
+			d.Must(kadm.NewClient(client).CommitAllOffsets(ctx, "billing", offsets))
 		})
-		d.kill(4)
-		d.wipe(damageDataDir, 4)
+		d.Crash(4)
+		d.wipe(brokertest.DataDir, 4)
 		d.recover()
 		d.admin(func(ctx context.Context, admin *kadm.Client) {
 			offsets, err := admin.FetchOffsets(ctx, "billing")
 			if at, found := offsets.Lookup("single", 0); err != nil || !found || at.At != 0 {
-				d.t.Errorf("the group is at %v: %v", at, err)
+				d.Errorf("the group is at %v: %v", at, err)
 			}
 		})
 	})

@@ -1,0 +1,2 @@
+// Package tests tests automatic balancing on clusters from internal/brokertest.
+package tests

@@ -1,0 +1,2 @@
+// Package tests tests tiered storage on clusters from internal/brokertest.
+package tests
