@@ -127,8 +127,9 @@ var pure = []string{
 	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/node/liveness",
 	"internal/broker/share/delivery", "internal/broker/share/route", "internal/broker/sharestate",
 	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",
-	"internal/contract/mirror", "internal/contract/owntopic", "protocol/frame", "protocol/logrecord", "protocol/record",
-	"protocol/uuid", "replication/internal/compare", "replication/internal/recovery", "replication/internal/removal",
+	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/topicpartition",
+	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
+	"replication/internal/compare", "replication/internal/recovery", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
 }
 

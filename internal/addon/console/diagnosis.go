@@ -10,6 +10,7 @@ import (
 	"sluice/internal/addon/console/history"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client/groups"
+	"sluice/internal/contract/topicpartition"
 )
 
 const (
@@ -106,16 +107,16 @@ func clause(sentence string) string {
 
 // evidence returns the present state of the group's partitions in topics, and of its clients.
 func (c *call) evidence(g *groups.Group, topics []string, all reports) groups.Evidence {
-	e := groups.Evidence{LastStable: map[groups.Place]int64{}, Leaderless: map[groups.Place]bool{}}
+	e := groups.Evidence{LastStable: map[topicpartition.Name]int64{}, Leaderless: map[topicpartition.Name]bool{}}
 	for _, p := range g.Partitions {
 		t, exists := c.node.Image.Topic(p.Topic)
 		if !exists || p.Partition < 0 || int(p.Partition) >= len(t.Partitions) || !slices.Contains(topics, p.Topic) {
 			continue
 		}
 		leader := int32(t.Partitions[p.Partition].Leader)
-		e.Leaderless[p.Place()] = leader < 0
+		e.Leaderless[p.Name()] = leader < 0
 		if log := all[leader].Logs[p.Topic][p.Partition]; log.Unstable > 0 {
-			e.LastStable[p.Place()] = log.HighWatermark - log.Unstable
+			e.LastStable[p.Name()] = log.HighWatermark - log.Unstable
 		}
 	}
 	for _, r := range all {

@@ -6,6 +6,7 @@ import (
 
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/topicpartition"
 )
 
 type offsetReset struct {
@@ -52,13 +53,13 @@ func (c *call) previewReset(q offsetReset) (preview []offsetMove, err error) {
 	g.SetLag(c.logsOf(g))
 	g.Members = nil
 	moves, err := c.planReset(g, q)
-	partitions := map[groups.Place]groups.Partition{}
+	partitions := map[topicpartition.Name]groups.Partition{}
 	for _, p := range g.Partitions {
-		partitions[p.Place()] = p
+		partitions[p.Name()] = p
 	}
 	for _, m := range moves {
 		row := offsetMove{topicPartition{m.Topic, m.Partition}, m.From, m.To, groups.Unknown, groups.Unknown}
-		if p, known := partitions[groups.Place{Topic: m.Topic, Partition: m.Partition}]; known && p.End != groups.Unknown {
+		if p, known := partitions[topicpartition.Of(m.Topic, m.Partition)]; known && p.End != groups.Unknown {
 			p.Committed = m.To
 			row.Lag = p.Lag
 			row.NewLag = p.Unread()

@@ -13,6 +13,7 @@ import (
 
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/topicpartition"
 )
 
 type groupName struct {
@@ -40,13 +41,14 @@ type member struct {
 	More       int              `json:"more,omitempty" doc:"The partitions that a page leaves out."`
 }
 
+// topicPartition is a type of the console's own, because the OpenAPI document publishes its name.
 type topicPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 }
 
 func (a topicPartition) compare(b topicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	return topicpartition.Name(a).Compare(topicpartition.Name(b))
 }
 
 func sortedPartitions(set kadm.TopicsSet) []topicPartition {

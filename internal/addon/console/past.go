@@ -8,6 +8,7 @@ import (
 	"sluice/internal/addon/console/history"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/client/groups"
+	"sluice/internal/contract/topicpartition"
 )
 
 // past is the brokers' histories on one grid.
@@ -82,14 +83,14 @@ func (c *call) groupPast(g *groups.Group, topics []string, grid history.Grid) pa
 
 // positions returns where a group stood at a point of the grid, in the partitions for which that is
 // known. It is empty for the time before the group's first commit, unless the group has none yet.
-func (p past) positions(g *groups.Group, i int) map[groups.Place]groups.Partition {
-	positions := map[groups.Place]groups.Partition{}
+func (p past) positions(g *groups.Group, i int) map[topicpartition.Name]groups.Partition {
+	positions := map[topicpartition.Name]groups.Partition{}
 	if p.incomplete() || g.Type != groups.Share && !p.results[g.Coordinator.NodeID].Covers(p.At(i)) {
 		return positions
 	}
 	commits, hasCommitted := false, false
 	for key := range p.merged {
-		place := groups.Place{Topic: key.Topic, Partition: key.Index}
+		place := topicpartition.Of(key.Topic, key.Index)
 		at := func(m history.Metric, group string) int64 {
 			return p.value(history.Key{Metric: m, Group: group, Topic: key.Topic, Index: key.Index}, i)
 		}

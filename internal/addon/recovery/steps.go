@@ -16,6 +16,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/partitions"
 	"sluice/internal/client/quorum"
+	"sluice/internal/contract/topicpartition"
 )
 
 // electionBatch keeps an election below the controller's limit on the records of one operation.
@@ -64,15 +65,13 @@ func (c *Cluster) changeVoter(ctx context.Context, step plan.Step) (err error) {
 }
 
 func (c *Cluster) elect(ctx context.Context, elections []plan.Election) error {
-	type name struct {
-		topic     string
-		partition int32
-	}
-	planned := map[name]bool{}
+	planned := map[topicpartition.Name]bool{}
 	for _, e := range elections {
-		planned[name{e.Topic, e.Partition}] = true
+		planned[topicpartition.Of(e.Topic, e.Partition)] = true
 	}
-	choices := slices.DeleteFunc(slices.Clone(c.choices), func(choice partitions.Choice) bool { return !planned[name{choice.Topic, choice.Partition}] })
+	choices := slices.DeleteFunc(slices.Clone(c.choices), func(choice partitions.Choice) bool {
+		return !planned[topicpartition.Of(choice.Topic, choice.Partition)]
+	})
 	for batch := range slices.Chunk(choices, electionBatch) {
 		if err := c.electBatch(ctx, batch); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/contract/topicpartition"
 )
 
 // Participant is a partition of a transaction and the result of an operation on it.
@@ -39,17 +40,13 @@ func (all Participants) takeError() (first error) {
 // expectResults fails every participant with err and returns a function that records the actual
 // result of one. A partition that a response omits therefore keeps err.
 func (all Participants) expectResults(err error) (setResult func(topic string, partition int32, err error)) {
-	type key struct {
-		topic     string
-		partition int32
-	}
-	waiting := make(map[key]*Participant, len(all))
+	waiting := make(map[topicpartition.Name]*Participant, len(all))
 	for _, p := range all {
 		p.Err = err
-		waiting[key{p.Topic, p.Partition}] = p
+		waiting[topicpartition.Of(p.Topic, p.Partition)] = p
 	}
 	return func(topic string, partition int32, err error) {
-		if p := waiting[key{topic, partition}]; p != nil {
+		if p := waiting[topicpartition.Of(topic, partition)]; p != nil {
 			p.Err = err
 		}
 	}

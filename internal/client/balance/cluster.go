@@ -27,11 +27,11 @@
 package balance
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // Cluster is what the planner knows. The order of its lists does not matter.
@@ -70,27 +70,14 @@ type Disk struct {
 
 // Log is a replica's data on a disk.
 type Log struct {
-	ID     PartitionID
+	ID     topicpartition.Name
 	Bytes  int64
 	Future bool // a copy from another of the broker's disks, which is not complete yet
 }
 
-// PartitionID names a partition.
-type PartitionID struct {
-	Topic string
-	Index int32
-}
-
-// Compare orders by topic and index.
-func (id PartitionID) Compare(other PartitionID) int {
-	return cmp.Or(cmp.Compare(id.Topic, other.Topic), cmp.Compare(id.Index, other.Index))
-}
-
-func (id PartitionID) String() string { return fmt.Sprintf("%s-%d", id.Topic, id.Index) }
-
 // Partition is a partition as the metadata has it.
 type Partition struct {
-	ID               PartitionID
+	ID               topicpartition.Name
 	Replicas, ISR    []int32 // during a reassignment, Replicas has the old and the new ones
 	Adding, Removing []int32
 	HasLeader        bool
@@ -113,7 +100,7 @@ func (b *Broker) SetDisks(response *kmsg.DescribeLogDirsResponse) {
 		d := Disk{Path: dir.Dir, TotalBytes: dir.TotalBytes, UsableBytes: dir.UsableBytes, Cordoned: dir.IsCordoned}
 		for _, t := range dir.Topics {
 			for _, p := range t.Partitions {
-				d.Logs = append(d.Logs, Log{ID: PartitionID{t.Topic, p.Partition}, Bytes: p.Size, Future: p.IsFuture})
+				d.Logs = append(d.Logs, Log{ID: topicpartition.Of(t.Topic, p.Partition), Bytes: p.Size, Future: p.IsFuture})
 			}
 		}
 		b.Disks = append(b.Disks, d)
@@ -125,8 +112,8 @@ func (b *Broker) SetDisks(response *kmsg.DescribeLogDirsResponse) {
 }
 
 // Copying returns the partitions that are being reassigned, or copied between a broker's disks.
-func (c *Cluster) Copying() map[PartitionID]bool {
-	copying := map[PartitionID]bool{}
+func (c *Cluster) Copying() map[topicpartition.Name]bool {
+	copying := map[topicpartition.Name]bool{}
 	for i := range c.Partitions {
 		if p := &c.Partitions[i]; p.Reassigning() {
 			copying[p.ID] = true

@@ -3,6 +3,8 @@ package balance
 import (
 	"cmp"
 	"slices"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // layout is the assignment that a plan has reached, with the sums that its steps compare. It starts
@@ -187,7 +189,7 @@ type stored struct {
 
 func newLayout(c Cluster) *layout {
 	l := new(layout)
-	logs := map[PartitionID][]stored{}
+	logs := map[topicpartition.Name][]stored{}
 	for _, described := range c.Brokers {
 		b := l.broker(described.ID)
 		b.Broker, b.registered = described, true

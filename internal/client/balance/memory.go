@@ -1,6 +1,10 @@
 package balance
 
-import "slices"
+import (
+	"slices"
+
+	"sluice/internal/contract/topicpartition"
+)
 
 // freeingMs is how long the files of a removed replica may remain: twice the default of
 // file.delete.delay.ms.
@@ -46,7 +50,7 @@ func (m *Memory) Update(c *Cluster, nowMs int64) {
 }
 
 func departedBytes(before, after []Log) (bytes int64) {
-	stays := make(map[PartitionID]bool, len(after))
+	stays := make(map[topicpartition.Name]bool, len(after))
 	for _, log := range after {
 		stays[log.ID] = true
 	}

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 var seeds = flag.Int("seeds", 100, "how many clusters TestModel draws")
@@ -18,19 +20,19 @@ const gib = 1 << 30
 type model struct {
 	brokers    []Broker // without Logs; UsableBytes is what other files leave
 	partitions []Partition
-	bytes      map[PartitionID]int64
+	bytes      map[topicpartition.Name]int64
 	disk       map[replica]int
 	transfers  map[replica]int // the target disks of those in progress
 }
 
 type replica struct {
-	id     PartitionID
+	id     topicpartition.Name
 	broker int32
 }
 
 // newModel returns n empty brokers, from ID 0 on, with one disk each.
 func newModel(n int, racks ...string) *model {
-	m := &model{bytes: map[PartitionID]int64{}, disk: map[replica]int{}, transfers: map[replica]int{}}
+	m := &model{bytes: map[topicpartition.Name]int64{}, disk: map[replica]int{}, transfers: map[replica]int{}}
 	for id := range n {
 		b := Broker{ID: int32(id), State: Up, Disks: []Disk{{Path: "/0", TotalBytes: 100_000 * gib, UsableBytes: 100_000 * gib}}}
 		if len(racks) > 0 {
@@ -42,7 +44,7 @@ func newModel(n int, racks ...string) *model {
 }
 
 func (m *model) add(topic string, bytes int64, replicas ...int32) {
-	id := PartitionID{topic, int32(len(m.partitions))}
+	id := topicpartition.Of(topic, int32(len(m.partitions)))
 	m.bytes[id] = bytes
 	m.partitions = append(m.partitions, Partition{ID: id, Replicas: replicas})
 }

@@ -3,6 +3,8 @@ package balance
 import (
 	"fmt"
 	"slices"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // Plan is what to move, and why.
@@ -218,7 +220,7 @@ func (pl *planner) step(p *partition, reason Reason, to *broker) (taken bool) {
 		pl.expect(to, p)
 	}
 	if p.move == nil {
-		p.move = &Move{Placement: Placement{Topic: p.ID.Topic, Partition: p.ID.Index, Before: p.ids()}, Reason: reason}
+		p.move = &Move{Placement: Placement{Topic: p.ID.Topic, Partition: p.ID.Partition, Before: p.ids()}, Reason: reason}
 		pl.moved = append(pl.moved, p)
 	}
 	return true
@@ -286,7 +288,7 @@ func (b *broker) share() Share {
 // obstacle is a problem, and the partitions that have it.
 type obstacle struct {
 	problem string
-	first   PartitionID
+	first   topicpartition.Name
 	count   int // 0 if the problem is not one of partitions
 }
 

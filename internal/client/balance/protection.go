@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sluice/internal/base/units"
+	"sluice/internal/contract/topicpartition"
 )
 
 // maxWeakenedNamed is the number of partitions that a warning names.
@@ -22,7 +23,7 @@ func Weakened(placements []Placement, racks map[int32]string) (warnings []string
 	}
 	var fewer, inOne, merged []string
 	for _, p := range placements {
-		name, after := PartitionID{p.Topic, p.Partition}.String(), spanned(p.Replicas)
+		name, after := topicpartition.Of(p.Topic, p.Partition).String(), spanned(p.Replicas)
 		if len(p.Replicas) < len(p.Before) {
 			fewer = append(fewer, name)
 		}

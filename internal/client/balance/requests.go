@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // Requests are what starts some moves, in the order in which to send them. A field is nil if no move
@@ -54,7 +56,7 @@ func NewRequests(moves []Move) (r Requests) {
 
 // Refusal is an error code in a response to one of Requests.
 type Refusal struct {
-	ID      PartitionID // without a topic if the whole request was refused
+	ID      topicpartition.Name // without a topic if the whole request was refused
 	Code    int16
 	Message *string
 }
@@ -75,7 +77,7 @@ func FirstRefusal(response kmsg.Response) Refusal {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 {
-					return Refusal{PartitionID{t.Topic, p.Partition}, p.ErrorCode, p.ErrorMessage}
+					return Refusal{topicpartition.Of(t.Topic, p.Partition), p.ErrorCode, p.ErrorMessage}
 				}
 			}
 		}
@@ -84,7 +86,7 @@ func FirstRefusal(response kmsg.Response) Refusal {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 {
-					return Refusal{ID: PartitionID{t.Topic, p.Partition}, Code: p.ErrorCode}
+					return Refusal{ID: topicpartition.Of(t.Topic, p.Partition), Code: p.ErrorCode}
 				}
 			}
 		}

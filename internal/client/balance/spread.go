@@ -3,6 +3,8 @@ package balance
 import (
 	"cmp"
 	"slices"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // Placement is a partition's replica assignment, preferred leader first.
@@ -14,7 +16,7 @@ type Placement struct {
 }
 
 // ID returns the partition.
-func (p Placement) ID() PartitionID { return PartitionID{p.Topic, p.Partition} }
+func (p Placement) ID() topicpartition.Name { return topicpartition.Of(p.Topic, p.Partition) }
 
 // Spread assigns chosen partitions to chosen brokers, so that each topic is exactly even. Unlike a
 // Plan, it knows no sizes and tolerates no difference. It starts from each partition's Before, and

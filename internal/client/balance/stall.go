@@ -3,11 +3,13 @@ package balance
 import (
 	"fmt"
 	"slices"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // Stall is a reassignment in progress that cannot complete as things are.
 type Stall struct {
-	ID      PartitionID
+	ID      topicpartition.Name
 	Problem string // a clause for an operator
 	// Hopeless means that waiting does not help: a new replica's broker is lost, or lacks the space.
 	Hopeless bool
@@ -19,7 +21,7 @@ func (s Stall) String() string { return obstacle{problem: s.Problem, first: s.ID
 
 // Cancellation returns the move that cancels the reassignment.
 func (s Stall) Cancellation() Move {
-	return Move{Placement: Placement{Topic: s.ID.Topic, Partition: s.ID.Index}}
+	return Move{Placement: Placement{Topic: s.ID.Topic, Partition: s.ID.Partition}}
 }
 
 // Stalls returns the stalled reassignments, by partition. lost reports whether the caller has given up

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // The partition is moving from brokers 0 and 1 to 2 and 3.
@@ -67,8 +69,8 @@ func TestWatch_OnlyAGrowingCopyIsProgress(t *testing.T) {
 	}
 }
 
-func (m *model) cancel(id PartitionID) {
-	p := &m.partitions[id.Index]
+func (m *model) cancel(id topicpartition.Name) {
+	p := &m.partitions[id.Partition]
 	p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.Adding, id) })
 	p.Adding, p.Removing = nil, nil
 }

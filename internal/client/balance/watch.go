@@ -1,6 +1,10 @@
 package balance
 
-import "slices"
+import (
+	"slices"
+
+	"sluice/internal/contract/topicpartition"
+)
 
 // lostAfterMs is how long a command waits for a new replica's broker to restart.
 const lostAfterMs = 5 * 60_000
@@ -36,7 +40,7 @@ func (w *Watch) Update(c Cluster, nowMs int64) []Stall {
 	}
 	w.downMs = downMs
 
-	watched, copying := map[PartitionID]*Partition{}, c.Copying()
+	watched, copying := map[topicpartition.Name]*Partition{}, c.Copying()
 	for i := range c.Partitions {
 		if p := &c.Partitions[i]; copying[p.ID] && (len(w.Drain) == 0 || slices.ContainsFunc(p.Replicas, w.drains)) {
 			watched[p.ID] = p
@@ -64,7 +68,7 @@ func (w *Watch) lost(b Broker, nowMs int64) bool {
 	return b.State == Gone || w.drains(b.ID) || nowMs-w.downMs[b.ID] >= afterMs
 }
 
-func sumCopies(c Cluster, partitions map[PartitionID]*Partition) copies {
+func sumCopies(c Cluster, partitions map[topicpartition.Name]*Partition) copies {
 	sum := copies{partitions: len(partitions)}
 	for _, b := range c.Brokers {
 		for _, d := range b.Disks {

@@ -52,7 +52,7 @@ func (g *Group) Diagnose(e Evidence) Diagnosis {
 		d.Rates.Consumed = Unknown
 	}
 	for _, p := range g.Partitions {
-		if p.Lag > 0 || e.Leaderless[p.Place()] {
+		if p.Lag > 0 || e.Leaderless[p.Name()] {
 			d.unexplained = append(d.unexplained, p)
 		}
 	}
@@ -81,7 +81,7 @@ func (g *Group) Diagnose(e Evidence) Diagnosis {
 func (g *Group) rates(e Evidence) *Rates {
 	var produced, growth, compared int64
 	for _, p := range g.Partitions {
-		if then, known := e.Earlier[p.Place()]; known && then.Lag >= 0 && then.End >= 0 && p.Lag >= 0 && p.End >= then.End {
+		if then, known := e.Earlier[p.Name()]; known && then.Lag >= 0 && then.End >= 0 && p.Lag >= 0 && p.End >= then.End {
 			produced += p.End - then.End
 			growth += p.Lag - then.Lag
 			compared++
@@ -120,7 +120,7 @@ func (d *diagnoser) take(explains func(Partition) bool) (taken []Partition) {
 }
 
 func (d *diagnoser) offline() {
-	if found := d.take(func(p Partition) bool { return d.Leaderless[p.Place()] }); found != nil {
+	if found := d.take(func(p Partition) bool { return d.Leaderless[p.Name()] }); found != nil {
 		d.add("no-leader", fmt.Sprintf("No broker leads %s.", names(found)), "Start the brokers that have the replicas.")
 	}
 }
@@ -137,17 +137,17 @@ func (d *diagnoser) noMembers() bool {
 
 func (d *diagnoser) openTransactions() {
 	found := d.take(func(p Partition) bool {
-		stable, open := d.LastStable[p.Place()]
+		stable, open := d.LastStable[p.Name()]
 		// A group beyond the last stable offset reads uncommitted records. One that has moved lately
 		// only waits for the next of many short transactions.
 		waiting := stable - p.Next()
-		then, known := d.Earlier[p.Place()]
+		then, known := d.Earlier[p.Name()]
 		return open && waiting >= 0 && waiting <= markerLag && (!known || then.Committed == p.Committed || d.stall(p) > 0)
 	})
 	if found != nil {
 		d.add("open-transaction",
 			fmt.Sprintf("An open transaction holds back %s: read_committed consumers cannot pass offset %s of %s.",
-				names(found), grouped(d.LastStable[found[0].Place()]), names(found[:1])),
+				names(found), grouped(d.LastStable[found[0].Name()]), names(found[:1])),
 			"Wait for its producer to commit, or abort the transaction.")
 	}
 }
@@ -192,7 +192,7 @@ func (d *diagnoser) unassigned() {
 
 // stuckFor returns how long the group has made no progress in a partition, or 0 if it is not stuck.
 func (d *diagnoser) stuckFor(p Partition) time.Duration {
-	then, known := d.Earlier[p.Place()]
+	then, known := d.Earlier[p.Name()]
 	if d.Type == Share { // it finishes records beyond its start offset
 		if known && then.Lag > 0 && p.Lag-then.Lag >= p.End-then.End {
 			return d.Period

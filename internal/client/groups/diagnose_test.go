@@ -4,19 +4,21 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 func TestDiagnose(t *testing.T) {
 	member := Member{ClientID: "app"}
-	place := Place{"t", 0}
+	place := topicpartition.Of("t", 0)
 	at := func(committed, end int64) Partition {
 		return Partition{Topic: "t", Committed: committed, End: end, Lag: end - max(0, committed), Owner: &member}
 	}
 	minuteAgo := func(p Partition) Evidence {
-		return Evidence{Earlier: map[Place]Partition{place: p}, Period: time.Minute}
+		return Evidence{Earlier: map[topicpartition.Name]Partition{place: p}, Period: time.Minute}
 	}
 	holding := func(e Evidence, stable int64) Evidence {
-		e.LastStable = map[Place]int64{place: stable}
+		e.LastStable = map[topicpartition.Name]int64{place: stable}
 		return e
 	}
 	rebalances := func(secondsAgo ...int) (e Evidence) {
@@ -34,7 +36,7 @@ func TestDiagnose(t *testing.T) {
 			for commit < ago {
 				commit += interval
 			}
-			then := map[Place]Partition{place: at(20_000-100*commit, 20_000-100*ago)}
+			then := map[topicpartition.Name]Partition{place: at(20_000-100*commit, 20_000-100*ago)}
 			e.Samples = append(e.Samples, Sample{time.Duration(ago) * time.Second, then})
 			if ago == 60 {
 				e.Earlier = then
@@ -55,14 +57,14 @@ func TestDiagnose(t *testing.T) {
 		{name: "keeping up", now: at(6500, 7000), evidence: minuteAgo(at(900, 1000))},
 		{name: "a marker is left", now: at(8, 9), evidence: minuteAgo(at(8, 9))},
 		{name: "no members", now: at(0, 9), change: func(g *Group) { g.Members = nil }, codes: "no-members"},
-		{name: "offline", now: at(0, 9), evidence: Evidence{Leaderless: map[Place]bool{place: true}}, codes: "no-leader"},
+		{name: "offline", now: at(0, 9), evidence: Evidence{Leaderless: map[topicpartition.Name]bool{place: true}}, codes: "no-leader"},
 		{name: "unassigned", now: at(0, 9), change: func(g *Group) { g.Partitions[0].Owner = nil }, codes: "unassigned"},
 		{name: "stuck", now: at(1234, 3000), evidence: minuteAgo(at(1234, 2000)), codes: "stuck", text: `"app", and the record at offset 1,234 of t-0`},
 		{name: "paused", now: at(18_300, 20_000), evidence: committing(5, 17), codes: "stuck", text: "at least 15 s"},
 		{name: "between commits", now: at(19_300, 20_000), evidence: committing(5, 7)},
 		{name: "rare commits are no stall", now: at(17_300, 20_000), evidence: committing(30, 27), codes: "slower-than-producers"},
 		{name: "a recent transaction", now: at(18_300, 20_000), evidence: holding(committing(5, 17), 18_300), codes: "open-transaction"},
-		{name: "too short to tell", now: at(5, 90), evidence: Evidence{Earlier: map[Place]Partition{place: at(5, 90)}, Period: time.Second}},
+		{name: "too short to tell", now: at(5, 90), evidence: Evidence{Earlier: map[topicpartition.Name]Partition{place: at(5, 90)}, Period: time.Second}},
 		{name: "never committed", now: at(Unknown, 9), evidence: minuteAgo(at(Unknown, 9)), codes: "no-commits"},
 		{name: "transaction", now: at(4, 90), evidence: holding(minuteAgo(at(4, 90)), 5), codes: "open-transaction", text: "offset 5 of t-0"},
 		{name: "short transactions", now: at(600, 610), evidence: holding(minuteAgo(at(0, 10)), 600)},

@@ -10,30 +10,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/topicpartition"
 )
 
 // MinPeriod is the shortest period over which a group's progress means anything. Most consumers
 // commit every five seconds.
 const MinPeriod = 10 * time.Second
 
-// Place names a partition.
-type Place struct {
-	Topic     string
-	Partition int32
-}
-
-// Place returns the partition's name.
-func (p Partition) Place() Place { return Place{p.Topic, p.Partition} }
+// Name returns the partition's name.
+func (p Partition) Name() topicpartition.Name { return topicpartition.Of(p.Topic, p.Partition) }
 
 // Evidence is what a front end knows about a group besides its description. Every part is optional:
 // Kafka's APIs reveal less than a broker's own records.
 type Evidence struct {
 	// LastStable has the last stable offset of the partitions with an open transaction.
-	LastStable map[Place]int64
-	Leaderless map[Place]bool
+	LastStable map[topicpartition.Name]int64
+	Leaderless map[topicpartition.Name]bool
 
 	// Earlier has Committed, End and Lag of the group's partitions one Period ago.
-	Earlier map[Place]Partition
+	Earlier map[topicpartition.Name]Partition
 	Period  time.Duration
 	// Samples are all from after the last rebalance, oldest first. They may go back beyond Period.
 	Samples []Sample
@@ -58,14 +53,14 @@ func (g *Group) ReadEvidence(ctx context.Context, cl *kgo.Client) Evidence {
 }
 
 func (g *Group) evidence(lastStable func(topics []string) kadm.ListedOffsets) Evidence {
-	e := Evidence{LastStable: map[Place]int64{}, Leaderless: map[Place]bool{}}
+	e := Evidence{LastStable: map[topicpartition.Name]int64{}, Leaderless: map[topicpartition.Name]bool{}}
 	lagging := kadm.TopicsSet{}
 	for _, p := range g.Partitions {
 		if p.Lag > 0 {
 			lagging.Add(p.Topic, p.Partition)
 		}
 		if isLeaderless(p.Err) {
-			e.Leaderless[p.Place()] = true
+			e.Leaderless[p.Name()] = true
 		}
 	}
 	if len(lagging) == 0 {
@@ -74,7 +69,7 @@ func (g *Group) evidence(lastStable func(topics []string) kadm.ListedOffsets) Ev
 	listed := lastStable(lagging.Topics())
 	for _, p := range g.Partitions {
 		if stable, found := listed.Lookup(p.Topic, p.Partition); found && stable.Err == nil && stable.Offset < p.End {
-			e.LastStable[p.Place()] = stable.Offset
+			e.LastStable[p.Name()] = stable.Offset
 		}
 	}
 	return e
@@ -87,5 +82,5 @@ func isLeaderless(err error) bool {
 // CompareWith adds a description of the group from one period ago, whose lag must be set.
 func (e *Evidence) CompareWith(earlier *Group, period time.Duration) {
 	e.Period = period
-	e.Earlier = earlier.byPlace()
+	e.Earlier = earlier.byName()
 }

@@ -1,11 +1,15 @@
 package groups
 
-import "time"
+import (
+	"time"
+
+	"sluice/internal/contract/topicpartition"
+)
 
 // Sample has Committed, End and Lag of a group's partitions at one time in the past.
 type Sample struct {
 	Ago        time.Duration
-	Partitions map[Place]Partition
+	Partitions map[topicpartition.Name]Partition
 }
 
 // stall returns how long the group has left records waiting in a partition without a commit, or 0
@@ -18,7 +22,7 @@ func (e Evidence) stall(now Partition) time.Duration {
 		offset  int64         // the committed offset throughout the current wait
 	)
 	for _, s := range e.Samples {
-		then, known := s.Partitions[now.Place()]
+		then, known := s.Partitions[now.Name()]
 		if !known {
 			continue
 		}
@@ -46,11 +50,11 @@ func (g *Group) looksReset(e Evidence) bool {
 	}
 	steps := 0
 	for i, s := range e.Samples {
-		var next map[Place]Partition
+		var next map[topicpartition.Name]Partition
 		if i+1 < len(e.Samples) {
 			next = e.Samples[i+1].Partitions
 		} else {
-			next = g.byPlace()
+			next = g.byName()
 		}
 		if s.Ago <= e.Period && advanced(s.Partitions, next) {
 			steps++
@@ -60,7 +64,7 @@ func (g *Group) looksReset(e Evidence) bool {
 }
 
 // advanced reports whether the group has put more records behind it in any partition.
-func advanced(before, after map[Place]Partition) bool {
+func advanced(before, after map[topicpartition.Name]Partition) bool {
 	for place, then := range before {
 		if p, known := after[place]; known && p.Lag >= 0 && p.End-p.Lag > then.End-then.Lag {
 			return true
@@ -69,10 +73,10 @@ func advanced(before, after map[Place]Partition) bool {
 	return false
 }
 
-func (g *Group) byPlace() map[Place]Partition {
-	partitions := map[Place]Partition{}
+func (g *Group) byName() map[topicpartition.Name]Partition {
+	partitions := map[topicpartition.Name]Partition{}
 	for _, p := range g.Partitions {
-		partitions[p.Place()] = p
+		partitions[p.Name()] = p
 	}
 	return partitions
 }

@@ -17,6 +17,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/topicpartition"
 )
 
 // logDirsTimeout keeps one silent broker from using up the time for reading the whole cluster.
@@ -51,7 +52,7 @@ func ReadCluster(ctx context.Context, cl *kgo.Client) (c balance.Cluster, err er
 }
 
 func newPartition(topic string, p kmsg.MetadataResponseTopicPartition, lists ...kadm.ListPartitionReassignmentsResponses) balance.Partition {
-	out := balance.Partition{ID: balance.PartitionID{Topic: topic, Index: p.Partition}, Replicas: p.Replicas, ISR: p.ISR, HasLeader: p.Leader >= 0}
+	out := balance.Partition{ID: topicpartition.Of(topic, p.Partition), Replicas: p.Replicas, ISR: p.ISR, HasLeader: p.Leader >= 0}
 	for _, list := range lists {
 		if moving, is := list[topic][p.Partition]; is {
 			out.Replicas, out.Adding, out.Removing = moving.Replicas, moving.AddingReplicas, moving.RemovingReplicas

@@ -18,6 +18,7 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/topicpartition"
 )
 
 var codecs = map[string]kgo.CompressionCodec{
@@ -160,11 +161,6 @@ func splitPair(pair string) (key, value string, _ error) {
 	return strings.TrimSpace(pair[:at]), strings.TrimSpace(pair[at+1:]), nil
 }
 
-type place struct {
-	topic     string
-	partition int32
-}
-
 func topicConsume(ctx context.Context, in *invocation) error {
 	most := in.flags.IntP("num", "n", 0, "stop after this many records; 0 is no limit")
 	from := in.flags.StringP("offset", "o", "start", "start, end, an offset, +N from the start, -N from the end, or :end to stop there")
@@ -204,7 +200,7 @@ func topicConsume(ctx context.Context, in *invocation) error {
 		return err
 	}
 	untilEnd := *from == ":end"
-	unread := map[place]int64{} // the ends of the partitions that have yet to reach them
+	unread := map[topicpartition.Name]int64{} // the ends of the partitions that have yet to reach them
 	for topic, logs := range ranges {
 		for partition, log := range logs {
 			start, err := startOffset(*from, log)
@@ -213,7 +209,7 @@ func topicConsume(ctx context.Context, in *invocation) error {
 			}
 			client.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().At(start)}})
 			if start < log.End {
-				unread[place{topic, partition}] = log.End
+				unread[topicpartition.Of(topic, partition)] = log.End
 			}
 		}
 	}
@@ -223,9 +219,9 @@ func topicConsume(ctx context.Context, in *invocation) error {
 			return err
 		}
 		for r := range fetches.RecordsAll() {
-			end := unread[place{r.Topic, r.Partition}]
+			end := unread[topicpartition.Of(r.Topic, r.Partition)]
 			if r.Offset+1 >= end {
-				delete(unread, place{r.Topic, r.Partition})
+				delete(unread, topicpartition.Of(r.Topic, r.Partition))
 			}
 			if r.Attrs.IsControl() || untilEnd && r.Offset >= end {
 				continue

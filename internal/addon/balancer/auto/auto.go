@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 )
 
@@ -212,7 +213,7 @@ func unfinished(j Journal, image *metadata.Image, c *balance.Cluster) Journal {
 }
 
 func (j Journal) partitions() int {
-	seen := map[balance.PartitionID]bool{}
+	seen := map[topicpartition.Name]bool{}
 	for _, e := range j {
 		seen[e.ID] = true
 	}
@@ -228,7 +229,7 @@ func holdFor(c *balance.Cluster, own Journal) string {
 	if len(others) == 0 {
 		return ""
 	}
-	first := slices.MinFunc(slices.Collect(maps.Keys(others)), balance.PartitionID.Compare)
+	first := slices.MinFunc(slices.Collect(maps.Keys(others)), topicpartition.Name.Compare)
 	return fmt.Sprintf("somebody else is moving %s, so the load is not evened out", first)
 }
 

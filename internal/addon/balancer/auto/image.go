@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 )
 
@@ -34,7 +35,7 @@ func clusterOf(image *metadata.Image, dirs LogDirs) (c balance.Cluster) {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			c.Partitions = append(c.Partitions, balance.Partition{
-				ID: balance.PartitionID{Topic: t.Name, Index: int32(i)}, HasLeader: p.Leader != metadata.NoBroker,
+				ID: topicpartition.Of(t.Name, int32(i)), HasLeader: p.Leader != metadata.NoBroker,
 				Replicas: ids(p.Replicas), ISR: ids(p.ISR), Adding: ids(p.Adding), Removing: ids(p.Removing),
 			})
 		}
@@ -60,10 +61,10 @@ func ids(brokers []metadata.BrokerID) []int32 {
 }
 
 // partitionIn returns nil if the partition does not exist.
-func partitionIn(image *metadata.Image, id balance.PartitionID) *metadata.Partition {
+func partitionIn(image *metadata.Image, id topicpartition.Name) *metadata.Partition {
 	t, found := image.Topic(id.Topic)
-	if !found || int(id.Index) >= len(t.Partitions) {
+	if !found || int(id.Partition) >= len(t.Partitions) {
 		return nil
 	}
-	return &t.Partitions[id.Index]
+	return &t.Partitions[id.Partition]
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 )
 
@@ -25,7 +26,7 @@ type Journal []Entry
 // Entry is a copy of a partition to a broker. Its text is TOPIC:PARTITION:BROKER, followed by :disk
 // for a transfer.
 type Entry struct {
-	ID       balance.PartitionID
+	ID       topicpartition.Name
 	Broker   int32
 	Transfer bool // between the broker's own disks
 }
@@ -45,7 +46,7 @@ func parseJournal(text string) (j Journal) {
 		index, indexErr := strconv.ParseUint(fields[1], 10, 31)
 		broker, brokerErr := strconv.ParseUint(fields[2], 10, 31)
 		if indexErr == nil && brokerErr == nil {
-			j = append(j, Entry{balance.PartitionID{Topic: fields[0], Index: int32(index)}, int32(broker), transfer})
+			j = append(j, Entry{topicpartition.Of(fields[0], int32(index)), int32(broker), transfer})
 		}
 	}
 	return j
@@ -54,7 +55,7 @@ func parseJournal(text string) (j Journal) {
 func (j Journal) String() string {
 	entries := make([]string, len(j))
 	for i, e := range j {
-		entries[i] = fmt.Sprintf("%s:%d:%d", e.ID.Topic, e.ID.Index, e.Broker)
+		entries[i] = fmt.Sprintf("%s:%d:%d", e.ID.Topic, e.ID.Partition, e.Broker)
 		if e.Transfer {
 			entries[i] += ":disk"
 		}
@@ -86,7 +87,7 @@ func entriesOf(m *balance.Move) (j Journal) {
 
 // owns reports whether a partition's reassignment is the balancer's. An operator who gives it another
 // target takes it over.
-func (j Journal) owns(id balance.PartitionID, p *metadata.Partition) bool {
+func (j Journal) owns(id topicpartition.Name, p *metadata.Partition) bool {
 	return p != nil && len(p.Adding) > 0 && !slices.ContainsFunc(p.Adding, func(to metadata.BrokerID) bool {
 		return !slices.Contains(j, Entry{ID: id, Broker: int32(to)})
 	})

@@ -15,7 +15,7 @@ func FuzzParseJournal(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		j := parseJournal(text)
-		if slices.ContainsFunc(j, func(e Entry) bool { return e.ID.Index < 0 || e.Broker < 0 }) || !slices.Equal(parseJournal(j.String()), j) {
+		if slices.ContainsFunc(j, func(e Entry) bool { return e.ID.Partition < 0 || e.Broker < 0 }) || !slices.Equal(parseJournal(j.String()), j) {
 			t.Errorf("%q becomes %v", text, j)
 		}
 	})

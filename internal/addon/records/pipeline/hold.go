@@ -11,6 +11,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 const (
@@ -29,21 +31,16 @@ var ErrTooMuchHeld = fmt.Errorf("the records need more than %d MiB of memory", m
 
 // A position identifies a record, and orders those of one partition.
 type position struct {
-	topicPartition
+	topicpartition.Name
 	offset int64
 }
 
-type topicPartition struct {
-	topic     string
-	partition int32
-}
-
 func positionOf(r *kgo.Record) position {
-	return position{topicPartition{r.Topic, r.Partition}, r.Offset}
+	return position{topicpartition.Of(r.Topic, r.Partition), r.Offset}
 }
 
 func (p position) compare(other position) int {
-	return cmp.Or(cmp.Compare(p.topic, other.topic), cmp.Compare(p.partition, other.partition), cmp.Compare(p.offset, other.offset))
+	return cmp.Or(p.Compare(other.Name), cmp.Compare(p.offset, other.offset))
 }
 
 // Latest keeps the latest record of each key of each topic. The zero value is empty.
@@ -54,7 +51,7 @@ type Latest struct {
 }
 
 type keyInPartition struct {
-	topicPartition
+	topicpartition.Name
 	key string
 }
 
@@ -65,7 +62,7 @@ func (l *Latest) Add(r *kgo.Record) error {
 	if l.byKey == nil {
 		l.byKey = map[keyInPartition]*kgo.Record{}
 	}
-	key := keyInPartition{topicPartition{r.Topic, r.Partition}, string(r.Key)}
+	key := keyInPartition{topicpartition.Of(r.Topic, r.Partition), string(r.Key)}
 	if r.Key == nil {
 		l.keyless = append(l.keyless, r)
 	} else {
@@ -83,7 +80,7 @@ func (l *Latest) Add(r *kgo.Record) error {
 func (l *Latest) Records() []*kgo.Record {
 	winners := map[[2]string]*kgo.Record{}
 	for at, r := range l.byKey {
-		key := [2]string{at.topic, at.key}
+		key := [2]string{at.Topic, at.key}
 		if rival := winners[key]; rival == nil || cmp.Or(r.Timestamp.Compare(rival.Timestamp), cmp.Compare(r.Partition, rival.Partition)) > 0 {
 			winners[key] = r
 		}
@@ -121,8 +118,8 @@ func heldBytes(r *kgo.Record) int {
 type Tail struct {
 	Count int
 
-	partitions map[topicPartition][]tailEntry // each has at most Count entries, by offset
-	bytes      int                            // of all entries
+	partitions map[topicpartition.Name][]tailEntry // each has at most Count entries, by offset
+	bytes      int                                 // of all entries
 }
 
 type tailEntry struct {
@@ -134,17 +131,17 @@ type tailEntry struct {
 // Add takes each partition's records in their order, and keeps output.
 func (t *Tail) Add(r *kgo.Record, output []byte) error {
 	if t.partitions == nil {
-		t.partitions = map[topicPartition][]tailEntry{}
+		t.partitions = map[topicpartition.Name][]tailEntry{}
 	}
 	at := positionOf(r)
-	entries := append(t.partitions[at.topicPartition], tailEntry{at, r.Timestamp.UnixMilli(), output})
+	entries := append(t.partitions[at.Name], tailEntry{at, r.Timestamp.UnixMilli(), output})
 	t.bytes += heldEntryBytes + cap(output)
 	if len(entries) > t.Count {
 		t.bytes -= heldEntryBytes + cap(entries[0].output)
 		entries[0] = tailEntry{}
 		entries = entries[1:]
 	}
-	t.partitions[at.topicPartition] = entries
+	t.partitions[at.Name] = entries
 	if t.bytes > maxHeldBytes {
 		return ErrTooMuchHeld
 	}

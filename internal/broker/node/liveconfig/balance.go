@@ -25,7 +25,7 @@ func (s *Settings) balancing() auto.Journal {
 func (s *Settings) balancedReplicas(topic string) (replicas []string) {
 	for _, e := range s.balancing() {
 		if e.ID.Topic == topic && !e.Transfer {
-			replicas = append(replicas, fmt.Sprintf("%d:%d", e.ID.Index, s.static.NodeID))
+			replicas = append(replicas, fmt.Sprintf("%d:%d", e.ID.Partition, s.static.NodeID))
 		}
 	}
 	return replicas

@@ -23,6 +23,7 @@ import (
 	"sluice/internal/base/units"
 	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
+	"sluice/internal/contract/topicpartition"
 )
 
 const (
@@ -63,7 +64,7 @@ func (f *moveFlags) open(cmd *cobra.Command) (*mover, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &mover{moveFlags: f, c: c, stderr: cmd.ErrOrStderr(), began: time.Now(), policy: balance.DefaultPolicy(), started: map[balance.PartitionID]int64{}}
+	m := &mover{moveFlags: f, c: c, stderr: cmd.ErrOrStderr(), began: time.Now(), policy: balance.DefaultPolicy(), started: map[topicpartition.Name]int64{}}
 	ctx, cancel := c.Bound(cmd.Context())
 	defer cancel()
 	err = reassign.CheckVersion(ctx, c.Client)
@@ -98,7 +99,7 @@ type mover struct {
 	cluster balance.Cluster // the latest reading
 	memory  balance.Memory
 	watch   balance.Watch                 // set by run
-	started map[balance.PartitionID]int64 // the bytes of the moves that this run has started
+	started map[topicpartition.Name]int64 // the bytes of the moves that this run has started
 
 	progress   string    // the last line of progress
 	progressAt time.Time // when the next one is due

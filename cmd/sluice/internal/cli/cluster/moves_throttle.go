@@ -38,7 +38,7 @@ func (m *mover) resume(ctx context.Context) error {
 	var running []balance.Placement
 	for _, p := range m.cluster.Partitions {
 		if p.Reassigning() && (len(m.policy.Drain) == 0 || slices.ContainsFunc(p.Removing, drained)) {
-			running = append(running, balance.Placement{Topic: p.ID.Topic, Partition: p.ID.Index, Replicas: p.Replicas})
+			running = append(running, balance.Placement{Topic: p.ID.Topic, Partition: p.ID.Partition, Replicas: p.Replicas})
 		}
 	}
 	if m.throttle == 0 || len(running) == 0 {

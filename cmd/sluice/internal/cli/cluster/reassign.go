@@ -17,6 +17,7 @@ import (
 	"sluice/internal/base/units"
 	"sluice/internal/client/balance"
 	"sluice/internal/client/reassign"
+	"sluice/internal/contract/topicpartition"
 )
 
 func newReassignCommand() *cobra.Command {
@@ -117,11 +118,6 @@ when the reassignment completes.`,
 	return f.AddTo(cmd)
 }
 
-type placementKey struct {
-	topic     string
-	partition int32
-}
-
 // selectPartitions returns the partitions of the named topics, or of all topics if none is named.
 func selectPartitions(m kadm.Metadata, topics []string) (r reassignment, err error) {
 	if len(topics) == 0 {
@@ -218,13 +214,13 @@ func (r reassignment) start(ctx context.Context, c *connect.Client, bytesPerSeco
 }
 
 // alterAssignments returns the partitions whose change was accepted, and an error for the others.
-func alterAssignments(ctx context.Context, c *connect.Client, req kadm.AlterPartitionAssignmentsReq, verb string) (accepted []placementKey, _ error) {
+func alterAssignments(ctx context.Context, c *connect.Client, req kadm.AlterPartitionAssignmentsReq, verb string) (accepted []topicpartition.Name, _ error) {
 	altered, err := reassign.Alter(ctx, c.Client, req)
 	errs := []error{c.Refused(verb+" partitions", err, "")}
 	for _, p := range altered.Sorted() {
 		errs = append(errs, c.Refused(fmt.Sprintf("%s %s, partition %d", verb, p.Topic, p.Partition), p.Err, p.ErrMessage))
 		if p.Err == nil {
-			accepted = append(accepted, placementKey{p.Topic, p.Partition})
+			accepted = append(accepted, topicpartition.Of(p.Topic, p.Partition))
 		}
 	}
 	return accepted, errors.Join(errs...)
@@ -384,7 +380,7 @@ throttle is removed once no reassignment remains.`,
 			}
 			cancelled, err := alterAssignments(ctx, c, req, "cancel the reassignment of")
 			for _, p := range cancelled {
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, partition %d: reassignment cancelled\n", p.topic, p.partition); err != nil {
+				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, partition %d: reassignment cancelled\n", p.Topic, p.Partition); err != nil {
 					return err
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/contract/topicpartition"
 )
 
 // GroupView compares the groups of a stored state with the cluster's.
@@ -53,37 +54,32 @@ func (v GroupView) Merge() (groups []backup.Group, lost []backup.LostGroup) {
 	return slices.SortedFunc(maps.Values(merged), func(a, b backup.Group) int { return cmp.Compare(a.Name, b.Name) }), lost
 }
 
-type place struct {
-	topic     string
-	partition int32
-}
-
-func byPlace(offsets []backup.Offset) map[place]backup.Offset {
-	found := map[place]backup.Offset{}
+func byName(offsets []backup.Offset) map[topicpartition.Name]backup.Offset {
+	found := map[topicpartition.Name]backup.Offset{}
 	for _, o := range offsets {
-		found[place{o.Topic, o.Partition}] = o
+		found[topicpartition.Of(o.Topic, o.Partition)] = o
 	}
 	return found
 }
 
 // Ahead returns the wanted offsets that a group lacks or has lower. Any other would set the group back.
 func Ahead(wanted, live []backup.Offset) []backup.Offset {
-	has := byPlace(live)
+	has := byName(live)
 	return slices.DeleteFunc(slices.Clone(wanted), func(o backup.Offset) bool {
-		found, exists := has[place{o.Topic, o.Partition}]
+		found, exists := has[topicpartition.Of(o.Topic, o.Partition)]
 		return exists && found.Offset >= o.Offset
 	})
 }
 
 // Lacking returns the wanted offsets in whose partitions a group has none.
 func Lacking(wanted, live []backup.Offset) []backup.Offset {
-	has := byPlace(live)
+	has := byName(live)
 	return slices.DeleteFunc(slices.Clone(wanted), func(o backup.Offset) bool {
-		_, exists := has[place{o.Topic, o.Partition}]
+		_, exists := has[topicpartition.Of(o.Topic, o.Partition)]
 		return exists
 	})
 }
 
 func overlay(offsets, changes []backup.Offset) []backup.Offset {
-	return slices.SortedFunc(maps.Values(byPlace(slices.Concat(offsets, changes))), backup.Offset.Compare)
+	return slices.SortedFunc(maps.Values(byName(slices.Concat(offsets, changes))), backup.Offset.Compare)
 }
