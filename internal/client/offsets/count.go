@@ -8,6 +8,8 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 const maxWindowOffsets = 1 << 20 // bounds the offsets that one count holds in memory
@@ -16,7 +18,7 @@ const maxWindowOffsets = 1 << 20 // bounds the offsets that one count holds in m
 func startsOfLast(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view View) (Position, error) {
 	dense := denseEnds(ctx, cl, ranges, n, view)
 	return findByReading(ctx, cl, ranges, "count its last records", func(ctx context.Context, p reader, r Range) (int64, error) {
-		if dense[place{p.leaders.Name, p.partition}] {
+		if dense[topicpartition.Of(p.leaders.Name, p.partition)] {
 			return r.End - n, nil
 		}
 		return startOfLast(r, n, func(window Range) ([]int64, error) { return recordOffsets(ctx, p, window, view) })

@@ -12,6 +12,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
+	"sluice/internal/contract/topicpartition"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 
 // denseEnds returns partitions that have a record at each of their last n offsets. It leaves out any that
 // one small fetch does not prove so, also after a failure; startOfLast reads those.
-func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view View) map[place]bool {
+func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view View) map[topicpartition.Name]bool {
 	count := 0
 	for _, partitions := range ranges {
 		count += len(partitions)
@@ -43,7 +44,7 @@ func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view
 			}
 		}
 	}
-	dense := map[place]bool{}
+	dense := map[topicpartition.Name]bool{}
 	for leader, all := range byLeader {
 		for fetches := range slices.Chunk(all, partitionsPerFetch) {
 			if !markDense(ctx, cl.Broker(int(leader)), fetches, n, dense) {
@@ -56,12 +57,12 @@ func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view
 }
 
 // markDense reports whether the leader has responded. The fetches of a topic must be adjacent.
-func markDense(ctx context.Context, leader kmsg.Requestor, fetches logread.Fetches, n int64, dense map[place]bool) bool {
+func markDense(ctx context.Context, leader kmsg.Requestor, fetches logread.Fetches, n int64, dense map[topicpartition.Name]bool) bool {
 	ctx, cancel := client.WithHalfTheTime(ctx) // the other half is for a read that follows a new leader
 	defer cancel()
-	asked, names := map[place]logread.Fetch{}, map[[16]byte]string{}
+	asked, names := map[topicpartition.Name]logread.Fetch{}, map[[16]byte]string{}
 	for _, f := range fetches {
-		asked[place{f.Topic, f.Partition}] = f
+		asked[topicpartition.Of(f.Topic, f.Partition)] = f
 		names[f.TopicID] = f.Topic
 	}
 	response, err := fetches.Request().RequestWith(ctx, leader)
@@ -73,13 +74,13 @@ func markDense(ctx context.Context, leader kmsg.Requestor, fetches logread.Fetch
 			t.Topic = names[t.TopicID]
 		}
 		for _, p := range t.Partitions {
-			f, wanted := asked[place{t.Topic, p.Partition}]
+			f, wanted := asked[topicpartition.Of(t.Topic, p.Partition)]
 			if !wanted {
 				continue
 			}
 			records, _, err := client.DecodeBatches(f.Options(), &p)
 			// The offsets ascend from f.Offset, so the nth record is the last of the range only if none is missing.
-			dense[place{f.Topic, f.Partition}] = err == nil && int64(len(records)) >= n && records[n-1].Offset == f.Offset+n-1
+			dense[topicpartition.Of(f.Topic, f.Partition)] = err == nil && int64(len(records)) >= n && records[n-1].Offset == f.Offset+n-1
 		}
 	}
 	return true

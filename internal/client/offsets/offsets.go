@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
+	"sluice/internal/contract/topicpartition"
 )
 
 // Isolation selects which offset counts as a partition's end.
@@ -102,16 +103,11 @@ func logsOf(ctx context.Context, cl Sender, wanted Selection, isolation Isolatio
 	for topic, partitions := range wanted {
 		logs[topic] = map[int32]Log{}
 		for _, p := range partitions {
-			start, end := starts[place{topic, p}], ends[place{topic, p}]
+			start, end := starts[topicpartition.Of(topic, p)], ends[topicpartition.Of(topic, p)]
 			logs[topic][p] = Log{Range{start.offset, end.offset}, cmp.Or(start.err, end.err)}
 		}
 	}
 	return logs
-}
-
-type place struct {
-	topic     string
-	partition int32
 }
 
 type found struct {
@@ -123,13 +119,13 @@ var errOmitted = errors.New("the ListOffsets response omits the partition")
 
 // lookUp sends ListOffsets to the leaders, and returns an entry for each listed partition. A failed
 // leader affects only its own partitions.
-func lookUp(ctx context.Context, cl Sender, wanted Selection, timestamp int64, isolation Isolation) map[place]found {
-	results := map[place]found{}
+func lookUp(ctx context.Context, cl Sender, wanted Selection, timestamp int64, isolation Isolation) map[topicpartition.Name]found {
+	results := map[topicpartition.Name]found{}
 	var lookups logread.Lookups
 	for _, topic := range slices.Sorted(maps.Keys(wanted)) {
 		for _, partition := range slices.Compact(slices.Sorted(slices.Values(wanted[topic]))) {
 			lookups = append(lookups, logread.Lookup{Topic: topic, Partition: partition, Timestamp: timestamp, Committed: isolation == LastStableOffset})
-			results[place{topic, partition}] = found{err: errOmitted}
+			results[topicpartition.Of(topic, partition)] = found{err: errOmitted}
 		}
 	}
 	if len(lookups) == 0 {
@@ -139,13 +135,13 @@ func lookUp(ctx context.Context, cl Sender, wanted Selection, timestamp int64, i
 		if shard.Err != nil {
 			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
 				for _, p := range t.Partitions {
-					results[place{t.Topic, p.Partition}] = found{err: shard.Err}
+					results[topicpartition.Of(t.Topic, p.Partition)] = found{err: shard.Err}
 				}
 			}
 			continue
 		}
 		for _, p := range logread.FoundIn(shard.Resp.(*kmsg.ListOffsetsResponse)) {
-			results[place{p.Topic, p.Partition}] = found{p.Offset, p.Err}
+			results[topicpartition.Of(p.Topic, p.Partition)] = found{p.Offset, p.Err}
 		}
 	}
 	return results

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client"
+	"sluice/internal/contract/topicpartition"
 )
 
 // Position is a place in each of several partitions. The zero value is the end.
@@ -102,7 +103,7 @@ func (p Position) locate(ctx context.Context, cl Sender, ranges Ranges) (map[str
 			return nil, err
 		}
 	}
-	var byTime map[place]found
+	var byTime map[topicpartition.Name]found
 	if p.kind == atTime {
 		wanted := Selection{}
 		for topic, partitions := range ranges {
@@ -126,7 +127,7 @@ func (p Position) locate(ctx context.Context, cl Sender, ranges Ranges) (map[str
 			case beforeEnd:
 				return nil, errNotCounted
 			case atTime:
-				first := byTime[place{topic, partition}]
+				first := byTime[topicpartition.Of(topic, partition)]
 				if first.err != nil {
 					return nil, client.Failed(fmt.Sprintf("find the time in %s, partition %d", topic, partition), first.err, "")
 				}

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/base/retry"
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
+	"sluice/internal/contract/topicpartition"
 )
 
 const (
@@ -85,7 +86,7 @@ func (p reader) read(ctx context.Context, offset int64, maxBytes int32, view Vie
 func readOnce(ctx context.Context, leaders *client.Leaders, f logread.Fetch) ([]*kgo.Record, int64, error) {
 	p, err := leaders.Fetch(ctx, f)
 	if errors.Is(err, kerr.OffsetOutOfRange) { // retention has overtaken the reader
-		start := lookUp(ctx, leaders.Kafka, Selection{f.Topic: {f.Partition}}, logread.Earliest, HighWatermark)[place{f.Topic, f.Partition}]
+		start := lookUp(ctx, leaders.Kafka, Selection{f.Topic: {f.Partition}}, logread.Earliest, HighWatermark)[topicpartition.Of(f.Topic, f.Partition)]
 		if start.err == nil && start.offset > f.Offset {
 			return nil, start.offset, nil
 		}

@@ -18,6 +18,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
 	"sluice/internal/contract/electwire"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -44,11 +45,6 @@ type Choice struct {
 	kafkasChoice bool // a plain unclean election would pick Leader too
 }
 
-type topicPartition struct {
-	topic string
-	index int32
-}
-
 // PlanUnclean chooses the leaders of the partitions, in sorted order. It changes nothing.
 func PlanUnclean(ctx context.Context, cl *kgo.Client, partitions kadm.TopicsSet) ([]Choice, error) {
 	request := kmsg.NewPtrMetadataRequest() // not kadm's, which may be cached
@@ -63,14 +59,14 @@ func PlanUnclean(ctx context.Context, cl *kgo.Client, partitions kadm.TopicsSet)
 	for _, b := range metadata.Brokers {
 		asked[b.NodeID] = kadm.TopicsSet{}
 	}
-	described := map[topicPartition]kmsg.MetadataResponseTopicPartition{}
+	described := map[topicpartition.Name]kmsg.MetadataResponseTopicPartition{}
 	for _, t := range metadata.Topics {
 		topic := client.Text(t.Topic)
 		if err := client.Refused("describe topic "+topic, t.ErrorCode, nil); err != nil {
 			return nil, err
 		}
 		for _, p := range t.Partitions {
-			described[topicPartition{topic, p.Partition}] = p
+			described[topicpartition.Of(topic, p.Partition)] = p
 			for _, id := range p.Replicas {
 				if set, live := asked[id]; live && p.Leader < 0 && partitions.Lookup(topic, p.Partition) {
 					set.Add(topic, p.Partition)
@@ -82,7 +78,7 @@ func PlanUnclean(ctx context.Context, cl *kgo.Client, partitions kadm.TopicsSet)
 	var choices []Choice
 	for _, t := range partitions.Sorted() {
 		for _, index := range t.Partitions {
-			key := topicPartition{t.Topic, index}
+			key := topicpartition.Of(t.Topic, index)
 			c := Choice{Topic: t.Topic, Partition: index}
 			p, exists := described[key]
 			live := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return asked[id] == nil })
@@ -103,12 +99,12 @@ func PlanUnclean(ctx context.Context, cl *kgo.Client, partitions kadm.TopicsSet)
 }
 
 // describeLogs asks all brokers at once. It returns the logs that they have described, by broker.
-func describeLogs(ctx context.Context, cl *kgo.Client, asked map[int32]kadm.TopicsSet) map[topicPartition]map[int32]electwire.Log {
+func describeLogs(ctx context.Context, cl *kgo.Client, asked map[int32]kadm.TopicsSet) map[topicpartition.Name]map[int32]electwire.Log {
 	ctx, cancel := context.WithTimeout(ctx, replicaTimeout)
 	defer cancel()
 	var asking sync.WaitGroup
 	var mu sync.Mutex // guards logs
-	logs := map[topicPartition]map[int32]electwire.Log{}
+	logs := map[topicpartition.Name]map[int32]electwire.Log{}
 	for id, partitions := range asked {
 		if len(partitions) == 0 {
 			continue
@@ -129,7 +125,7 @@ func describeLogs(ctx context.Context, cl *kgo.Client, asked map[int32]kadm.Topi
 					if !ok { // Kafka shows only the end, any of which may be committed
 						log = electwire.Log{LogEndOffset: p.Offset, HighWatermark: p.Offset, LastEpoch: -1}
 					}
-					key := topicPartition{t.Topic, p.Partition}
+					key := topicpartition.Of(t.Topic, p.Partition)
 					if logs[key] == nil {
 						logs[key] = map[int32]electwire.Log{}
 					}

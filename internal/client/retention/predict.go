@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/contract/topicpartition"
 )
 
 // graceKey is a fact that a broker reports as a config.
@@ -134,29 +136,24 @@ func expiredTo(ctx context.Context, admin *kadm.Client, topics []string, retenti
 	return sums, cmp.Or(err, listed.Error())
 }
 
-type partition struct {
-	topic string
-	index int32
-}
-
 // partitionSizes returns the size of each partition's largest replica, without its remote part.
-func partitionSizes(ctx context.Context, admin *kadm.Client) (map[partition]int64, error) {
+func partitionSizes(ctx context.Context, admin *kadm.Client) (map[topicpartition.Name]int64, error) {
 	dirs, err := admin.DescribeAllLogDirs(ctx, nil)
-	sizes := map[partition]int64{}
+	sizes := map[topicpartition.Name]int64{}
 	dirs.Each(func(d kadm.DescribedLogDir) {
 		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			key := partition{p.Topic, p.Partition}
+			key := topicpartition.Of(p.Topic, p.Partition)
 			sizes[key] = max(sizes[key], p.Size)
 		})
 	})
 	return sizes, err
 }
 
-func surplus(sizes map[partition]int64, limit int64) map[string]int64 {
+func surplus(sizes map[topicpartition.Name]int64, limit int64) map[string]int64 {
 	sums := map[string]int64{}
 	for p, size := range sizes {
 		if limit >= 0 {
-			sums[p.topic] += max(size-limit, 0)
+			sums[p.Topic] += max(size-limit, 0)
 		}
 	}
 	return sums

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/uuid"
 )
 
@@ -23,7 +24,7 @@ import (
 type dataAudit struct {
 	audit  mirror.Audit
 	topics []plan.Topic
-	ends   map[plan.Partition]int64 // the source's
+	ends   map[topicpartition.Name]int64 // the source's
 	// complete means that no finding about a topic or a partition keeps a stop waiting.
 	complete    bool
 	activeThere map[string]bool // the groups that have members on the source
@@ -38,7 +39,7 @@ func uncompared(subject string, err error) mirror.Finding {
 func (p *pass) auditData(ctx context.Context, problems []mirror.Problem) dataAudit {
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
-	result := dataAudit{audit: mirror.Audit{AtMs: p.o.Clock.NowMs()}, ends: map[plan.Partition]int64{}, activeThere: map[string]bool{}}
+	result := dataAudit{audit: mirror.Audit{AtMs: p.o.Clock.NowMs()}, ends: map[topicpartition.Name]int64{}, activeThere: map[string]bool{}}
 	// The groups come first: one that is seen empty has also written its last output.
 	there, unread := p.sourceGroups(ctx)
 	// The source is read later than the copies, so that a purge that they have followed shows there too.
@@ -51,7 +52,7 @@ func (p *pass) auditData(ctx context.Context, problems []mirror.Problem) dataAud
 		for index, c := range t.Copies {
 			result.audit.Partitions++
 			if c.Original.Err == nil && !t.Switched {
-				result.ends[plan.Partition{Topic: t.Name, Index: int32(index)}] = c.Original.End
+				result.ends[topicpartition.Of(t.Name, int32(index))] = c.Original.End
 			}
 		}
 	}
@@ -123,9 +124,9 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 	if err != nil {
 		return nil, err
 	}
-	reports := map[plan.Partition]mirror.Partition{}
+	reports := map[topicpartition.Name]mirror.Partition{}
 	for _, c := range status.Partitions {
-		reports[plan.Partition{Topic: c.Topic, Index: c.Index}] = c
+		reports[topicpartition.Of(c.Topic, c.Index)] = c
 	}
 	for _, t := range audited {
 		topic := plan.Topic{Name: t.Name, Switched: p.stored.switchOf(t.Name) != nil, Replicas: len(t.Partitions[0].Replicas)}
@@ -145,7 +146,7 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 			if !hasLog || !hasStable {
 				o.Err = cmp.Or(originals[t.Name].Err, unlisted, errUnanswered)
 			}
-			at := plan.Partition{Topic: t.Name, Index: index}
+			at := topicpartition.Of(t.Name, index)
 			own := wasWritable || plan.OwnRetentionExplains(p.localConfigs(t.Name), entry.Configs, logs[at])
 			topic.Copies = append(topic.Copies, plan.Copy{Original: o, Report: reports[at], Begin: entry.Partitions[index].Start, Start: logs[at].Start, OwnDeletions: own})
 		}
@@ -186,14 +187,14 @@ func (p *pass) readUnexpired(ctx context.Context, t plan.Topic) error {
 // auditGroups compares the groups that have offsets in the audited copies on either cluster.
 func (p *pass) auditGroups(ctx context.Context, there clusterGroups, logs plan.Logs, result *dataAudit) (found []mirror.Finding, failed error) {
 	var names []string
-	firsts := map[plan.Partition]int64{}
+	firsts := map[topicpartition.Name]int64{}
 	for _, t := range result.topics {
 		if t.Switched || t.Failure.State != "" {
 			continue
 		}
 		names = append(names, t.Name)
 		for index, c := range t.Copies {
-			at := plan.Partition{Topic: t.Name, Index: int32(index)}
+			at := topicpartition.Of(t.Name, int32(index))
 			if _, known := logs[at]; !known { // its groups would pass for equal
 				failed = cmp.Or(failed, error(mirror.Blocked.Because("the offsets of %s here are unknown", at)))
 			}

@@ -14,10 +14,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 // The search for the last common record looks back this many offsets at first, and at most.
@@ -89,7 +89,7 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 	var known leadersOfTopic
 	for back := int64(firstLookBack); back <= maxLookBack; back *= 8 {
 		span := mirror.Range{From: max(first, end-back), To: end}
-		compared, err := p.compareRecords(ctx, plan.Partition{Topic: t.Name, Index: index}, span, &known)
+		compared, err := p.compareRecords(ctx, topicpartition.Of(t.Name, index), span, &known)
 		switch {
 		case err != nil:
 			return 0, false, err

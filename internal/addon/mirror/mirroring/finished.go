@@ -42,7 +42,7 @@ func (p *pass) withFinished(ctx context.Context, g plan.Group, positions plan.Po
 	reads, ctx := errgroup.WithContext(ctx)
 	reads.SetLimit(parallel)
 	for at, position := range positions {
-		key := sharestate.Key{Group: g.Name, Topic: p.view.topics[at.Topic].TopicID, Partition: at.Index}
+		key := sharestate.Key{Group: g.Name, Topic: p.view.topics[at.Topic].TopicID, Partition: at.Partition}
 		reads.Go(func() error {
 			summary, err := sendShareState(ctx, p.source, sharestate.Request{Op: sharestate.Summarize, Key: key})
 			if err != nil || summary.Completed <= 0 {
@@ -86,15 +86,15 @@ func (p *pass) addFinished(ctx context.Context, positions map[plan.Group]plan.Po
 func (p *pass) writeFinished(ctx context.Context, g plan.Group, written plan.Positions) error {
 	for at, position := range written {
 		t, exists := p.o.Image().Topic(at.Topic)
-		if position.Finished == "" || !exists || int(at.Index) >= len(t.Partitions) {
+		if position.Finished == "" || !exists || int(at.Partition) >= len(t.Partitions) {
 			continue
 		}
-		key := sharestate.Key{Group: g.Name, Topic: t.ID, Partition: at.Index}
+		key := sharestate.Key{Group: g.Name, Topic: t.ID, Partition: at.Partition}
 		summary, err := sendShareState(ctx, p.local, sharestate.Request{Op: sharestate.Summarize, Key: key})
 		if err != nil {
 			return err
 		}
-		state := sharestate.State{StateEpoch: summary.StateEpoch, LeaderEpoch: int32(t.Partitions[at.Index].LeaderEpoch), StartOffset: position.Offset}
+		state := sharestate.State{StateEpoch: summary.StateEpoch, LeaderEpoch: int32(t.Partitions[at.Partition].LeaderEpoch), StartOffset: position.Offset}
 		for _, r := range position.Finished.List() {
 			state.Batches = append(state.Batches, sharestate.Batch{First: r.From, Last: r.To - 1, State: acknowledged, Deliveries: 1})
 			state.Completed += int32(r.To - r.From)

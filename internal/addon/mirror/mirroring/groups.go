@@ -19,6 +19,7 @@ import (
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 // longHold is the time after which the mirror reports that group offsets wait for a partition.
@@ -159,8 +160,8 @@ func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]
 }
 
 // sourceEnds returns the ends of the partitions that group offsets wait for, or -1 where they are unknown.
-func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
-	ends := map[plan.Partition]int64{}
+func (p *pass) sourceEnds(ctx context.Context) map[topicpartition.Name]int64 {
+	ends := map[topicpartition.Name]int64{}
 	var shown []string
 	for _, t := range p.topics {
 		original, err := p.view.original(t.Name, t.mark)
@@ -173,21 +174,21 @@ func (p *pass) sourceEnds(ctx context.Context) map[plan.Partition]int64 {
 			count = len(original.Partitions)
 		}
 		for index := range int32(count) {
-			ends[plan.Partition{Topic: t.Name, Index: index}] = -1
+			ends[topicpartition.Of(t.Name, index)] = -1
 		}
 	}
 	for _, name := range p.memory.uncopied { // a topic that is about to be copied may have output too
-		ends[plan.Partition{Topic: name}] = -1
+		ends[topicpartition.Name{Topic: name}] = -1
 	}
 	listed, _ := kadm.NewClient(p.source).ListEndOffsets(ctx, shown...) // the partitions report a failure
 	listed.Each(func(o kadm.ListedOffset) {
 		if o.Err == nil {
-			ends[plan.Partition{Topic: o.Topic, Index: o.Partition}] = o.Offset
+			ends[topicpartition.Of(o.Topic, o.Partition)] = o.Offset
 		}
 	})
 	// A halted topic would freeze the offsets of all groups until the operator acts.
 	halted := sortedSet(p.memory.halted)
-	maps.DeleteFunc(ends, func(at plan.Partition, _ int64) bool { return halted(at.Topic) })
+	maps.DeleteFunc(ends, func(at topicpartition.Name, _ int64) bool { return halted(at.Topic) })
 	return ends
 }
 
@@ -203,7 +204,7 @@ func (p *pass) localLogs(ctx context.Context, topics []markedTopic) plan.Logs {
 		for index, log := range read[t.Name].Partitions {
 			if s, found := stable.Lookup(t.Name, index); log.Err == nil && found && s.Err == nil {
 				diverged := p.entry(t.Topic).Partitions[index].Diverged != ""
-				logs[plan.Partition{Topic: t.Name, Index: index}] = plan.Log{Start: log.Start, End: log.End, Stable: s.Offset, Diverged: diverged}
+				logs[topicpartition.Of(t.Name, index)] = plan.Log{Start: log.Start, End: log.End, Stable: s.Offset, Diverged: diverged}
 			}
 		}
 	}
@@ -222,7 +223,7 @@ func (p *pass) copyGroup(ctx context.Context, v plan.GroupView, logs plan.Logs) 
 	err := removePositions(ctx, admin, v.Group, remove)
 	if err == nil && v.Share && len(remove) > 0 { // it has lost its other offsets in those topics too
 		v.Local = within(v.Local, func(topic string) bool {
-			return !slices.ContainsFunc(remove, func(at plan.Partition) bool { return at.Topic == topic })
+			return !slices.ContainsFunc(remove, func(at topicpartition.Name) bool { return at.Topic == topic })
 		})
 		write, _ = v.Changes(logs)
 	}
@@ -272,7 +273,7 @@ func (p *pass) noteGroups() {
 func (p *pass) forgetPositions(topic string) {
 	p.memory.checkpoints.Forget(topic)
 	for _, last := range p.memory.written {
-		maps.DeleteFunc(last.Positions, func(at plan.Partition, _ plan.Position) bool { return at.Topic == topic })
+		maps.DeleteFunc(last.Positions, func(at topicpartition.Name, _ plan.Position) bool { return at.Topic == topic })
 	}
 }
 

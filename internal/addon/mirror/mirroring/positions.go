@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/contract/topicpartition"
 )
 
 // errActive means that a group's members decide its offsets.
@@ -26,11 +27,11 @@ type clusterGroups struct {
 	positions map[plan.Group]plan.Positions // lacks the groups that have failed
 	denied    map[plan.Group]bool
 	// lags has a share group's unfinished records in each partition, where the cluster counts them.
-	lags map[plan.Group]map[plan.Partition]int64
+	lags map[plan.Group]map[topicpartition.Name]int64
 }
 
 func newClusterGroups() clusterGroups {
-	return clusterGroups{map[plan.Group]string{}, map[plan.Group]plan.Positions{}, map[plan.Group]bool{}, map[plan.Group]map[plan.Partition]int64{}}
+	return clusterGroups{map[plan.Group]string{}, map[plan.Group]plan.Positions{}, map[plan.Group]bool{}, map[plan.Group]map[topicpartition.Name]int64{}}
 }
 
 func (c clusterGroups) sorted() []plan.Group {
@@ -102,7 +103,7 @@ func (c clusterGroups) read(ctx context.Context, cluster *kgo.Client, groups []p
 		found := plan.Positions{}
 		r.Fetched.Each(func(o kadm.OffsetResponse) {
 			if o.Err == nil && o.At >= 0 {
-				found[plan.Partition{Topic: o.Topic, Index: o.Partition}] = plan.Position{Offset: o.At, Metadata: o.Metadata}
+				found[topicpartition.Of(o.Topic, o.Partition)] = plan.Position{Offset: o.At, Metadata: o.Metadata}
 			}
 		})
 		keep(plan.Group{Name: name}, found, cmp.Or(r.Err, r.Fetched.Error()))
@@ -116,11 +117,11 @@ const shareGroupsPerRequest = 100
 func (c clusterGroups) readShare(g plan.Group, described kadm.DescribedShareGroupOffsets) (plan.Positions, error) {
 	err := described.Err
 	found := plan.Positions{}
-	c.lags[g] = map[plan.Partition]int64{}
+	c.lags[g] = map[topicpartition.Name]int64{}
 	for _, partitions := range described.Offsets {
 		for _, o := range partitions {
 			err = cmp.Or(err, o.Err)
-			at := plan.Partition{Topic: o.Topic, Index: o.Partition}
+			at := topicpartition.Of(o.Topic, o.Partition)
 			if o.StartOffset >= 0 {
 				found[at] = plan.Position{Offset: o.StartOffset}
 			}
@@ -179,7 +180,7 @@ func (c clusterGroups) activity(ctx context.Context, cluster *kgo.Client, g plan
 func writePositions(ctx context.Context, admin *kadm.Client, g plan.Group, changed plan.Positions) error {
 	var all kadm.Offsets
 	for at, p := range changed {
-		all.Add(kadm.Offset{Topic: at.Topic, Partition: at.Index, At: p.Offset, LeaderEpoch: -1, Metadata: p.Metadata})
+		all.Add(kadm.Offset{Topic: at.Topic, Partition: at.Partition, At: p.Offset, LeaderEpoch: -1, Metadata: p.Metadata})
 	}
 	switch {
 	case len(all) == 0:
@@ -192,10 +193,10 @@ func writePositions(ctx context.Context, admin *kadm.Client, g plan.Group, chang
 }
 
 // removePositions deletes offsets. A share group loses those of the whole topics.
-func removePositions(ctx context.Context, admin *kadm.Client, g plan.Group, partitions []plan.Partition) error {
+func removePositions(ctx context.Context, admin *kadm.Client, g plan.Group, partitions []topicpartition.Name) error {
 	var set kadm.TopicsSet
 	for _, at := range partitions {
-		set.Add(at.Topic, at.Index)
+		set.Add(at.Topic, at.Partition)
 	}
 	switch {
 	case len(set) == 0:

@@ -23,6 +23,7 @@ import (
 	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 // auditRecords compares the offsets that both clusters have.
@@ -32,8 +33,8 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 		logs := offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
 		var known leadersOfTopic
 		for index, c := range t.Copies {
-			at := plan.Partition{Topic: t.Name, Index: int32(index)}
-			log := logs.Partitions[at.Index]
+			at := topicpartition.Of(t.Name, int32(index))
+			log := logs.Partitions[at.Partition]
 			span := mirror.Range{From: max(c.Original.Start, log.Start, c.Begin), To: min(c.Original.End, c.Report.End)}
 			var compared plan.Comparison
 			err := cmp.Or(logs.Err, log.Err, atSource(c.Original.Err))
@@ -57,11 +58,11 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 type leadersOfTopic struct{ theirs, ours *kmsg.MetadataResponseTopic }
 
 // compareRecords begins again where retention has overtaken it on either side.
-func (p *pass) compareRecords(ctx context.Context, at plan.Partition, span mirror.Range, known *leadersOfTopic) (plan.Comparison, error) {
+func (p *pass) compareRecords(ctx context.Context, at topicpartition.Name, span mirror.Range, known *leadersOfTopic) (plan.Comparison, error) {
 	t, _ := p.image.Topic(at.Topic) // the callers have it from that image
 	entry := p.entry(t)
 	policies := entry.Configs["cleanup.policy"] + client.VisibleConfigs(ctx, p.local, at.Topic)["cleanup.policy"]
-	content := plan.Content{Compacted: strings.Contains(policies, "compact"), Skipped: entry.Partitions[at.Index].Skipped}
+	content := plan.Content{Compacted: strings.Contains(policies, "compact"), Skipped: entry.Partitions[at.Partition].Skipped}
 	for {
 		theirs := &logReader{cluster: p.source, clock: p.o.Clock, at: at, bytesPerSecond: p.definition.Spec.BytesPerSecond, topic: known.theirs}
 		ours := &logReader{cluster: p.local, clock: p.o.Clock, at: at, topic: known.ours}
@@ -80,7 +81,7 @@ func (p *pass) compareRecords(ctx context.Context, at plan.Partition, span mirro
 type logReader struct {
 	cluster        *kgo.Client
 	clock          clock.Clock
-	at             plan.Partition
+	at             topicpartition.Name
 	bytesPerSecond int64 // 0 is no limit
 
 	topic *kmsg.MetadataResponseTopic // nil until it is known, and after a failure
@@ -94,7 +95,7 @@ func (r *logReader) records(ctx context.Context, span mirror.Range) iter.Seq[pla
 		for offset, failures := span.From, 0; offset < span.To; {
 			records, next, err := r.fetch(ctx, offset)
 			if errors.Is(err, kerr.OffsetOutOfRange) {
-				r.start = offsets.Read(ctx, r.cluster, []string{r.at.Topic})[r.at.Topic].Partitions[r.at.Index].Start
+				r.start = offsets.Read(ctx, r.cluster, []string{r.at.Topic})[r.at.Topic].Partitions[r.at.Partition].Start
 			}
 			if next <= offset {
 				r.topic = nil
@@ -124,11 +125,11 @@ func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, n
 		}
 		r.topic = cmp.Or(view.topics[r.at.Topic], &kmsg.MetadataResponseTopic{})
 	}
-	i := slices.IndexFunc(r.topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == r.at.Index })
+	i := slices.IndexFunc(r.topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == r.at.Partition })
 	if i < 0 || r.topic.Partitions[i].Leader < 0 {
 		return nil, 0, cmp.Or(kerr.ErrorForCode(r.topic.ErrorCode), error(kerr.LeaderNotAvailable))
 	}
-	f := logread.Fetch{Topic: r.at.Topic, TopicID: r.topic.TopicID, Partition: r.at.Index, Offset: offset, MaxBytes: fetchBytes, Markers: true}
+	f := logread.Fetch{Topic: r.at.Topic, TopicID: r.topic.TopicID, Partition: r.at.Partition, Offset: offset, MaxBytes: fetchBytes, Markers: true}
 	fetched, err := f.Send(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
 	if errors.Is(err, logread.ErrOmitted) { // a throttled response is empty
 		return nil, 0, nil

@@ -14,23 +14,19 @@ import (
 	"sluice/internal/addon/mirror/cursor"
 	"sluice/internal/addon/mirror/fetchplan"
 	"sluice/internal/client/logread"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 )
 
 var errUnanswered = errors.New("the source's response lacks the partition")
 
-type namedPartition struct {
-	topic string
-	index int32
-}
-
 // awaited holds the copies for which a response has had no part yet.
-type awaited map[namedPartition]*partitionCopy
+type awaited map[topicpartition.Name]*partitionCopy
 
 func await(copies []*partitionCopy) awaited {
 	all := make(awaited, len(copies))
 	for _, p := range copies {
-		all[namedPartition{p.name, p.index}] = p
+		all[topicpartition.Of(p.name, p.index)] = p
 	}
 	return all
 }
@@ -51,7 +47,7 @@ func (f *fetcher) send(ctx context.Context, request kmsg.Request, copies []*part
 
 // answered returns the copy that a part of a response is for. It returns nil if none awaits it, or if the
 // part has an error other than the expected one, which then fails the copy.
-func (f *fetcher) answered(pending awaited, part namedPartition, code int16, expected *kerr.Error) *partitionCopy {
+func (f *fetcher) answered(pending awaited, part topicpartition.Name, code int16, expected *kerr.Error) *partitionCopy {
 	p := pending[part]
 	if p == nil {
 		return nil
@@ -87,7 +83,7 @@ func (f *fetcher) listOffsets(ctx context.Context, copies []*partitionCopy) {
 	pending := await(copies)
 	for _, t := range response.(*kmsg.ListOffsetsResponse).Topics {
 		for _, part := range t.Partitions {
-			if p := f.answered(pending, namedPartition{t.Topic, part.Partition}, part.ErrorCode, nil); p != nil {
+			if p := f.answered(pending, topicpartition.Of(t.Topic, part.Partition), part.ErrorCode, nil); p != nil {
 				p.cursor.Listed(part.Offset)
 			}
 		}
@@ -124,7 +120,7 @@ func (f *fetcher) endEpochs(ctx context.Context, copies []*partitionCopy) {
 			if part.ErrorCode != 0 {
 				part.EndOffset = -1
 			}
-			if p := f.answered(pending, namedPartition{t.Topic, part.Partition}, part.ErrorCode, kerr.ClusterAuthorizationFailed); p != nil {
+			if p := f.answered(pending, topicpartition.Of(t.Topic, part.Partition), part.ErrorCode, kerr.ClusterAuthorizationFailed); p != nil {
 				p.cursor.EpochEnded(part.EndOffset)
 			}
 		}

@@ -19,6 +19,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 // The errors of the reading functions.
@@ -170,11 +171,6 @@ func Merge(reports []mirror.Report) []Mirror {
 
 var unreported = mirror.Blocked.Because("no leader reports the partition")
 
-type place struct {
-	topic string
-	index int32
-}
-
 func merge(reports []mirror.Report) Mirror {
 	first := reports[max(0, slices.IndexFunc(reports, func(r mirror.Report) bool { return r.Overview != nil }))]
 	m := Mirror{Name: first.Name, Goal: first.Goal, Seeds: first.Seeds, Registry: first.Registry, Spec: first.Spec, Partitions: []mirror.Partition{}}
@@ -185,11 +181,11 @@ func merge(reports []mirror.Report) Mirror {
 		m.Topics = []mirror.Topic{}
 	}
 	// A stopped partition has epoch -1, so it shows only when no leader holds the topic read-only any more.
-	latest := map[place]mirror.Partition{}
+	latest := map[topicpartition.Name]mirror.Partition{}
 	for _, r := range reports {
 		for _, p := range r.Partitions {
-			if other, seen := latest[place{p.Topic, p.Index}]; !seen || p.LeaderEpoch > other.LeaderEpoch {
-				latest[place{p.Topic, p.Index}] = p
+			if other, seen := latest[topicpartition.Of(p.Topic, p.Index)]; !seen || p.LeaderEpoch > other.LeaderEpoch {
+				latest[topicpartition.Of(p.Topic, p.Index)] = p
 			}
 		}
 	}
@@ -199,8 +195,8 @@ func merge(reports []mirror.Report) Mirror {
 			missing = mirror.Condition{State: mirror.Stopping}
 		}
 		for index := range t.Partitions {
-			if _, seen := latest[place{t.Name, index}]; !seen {
-				latest[place{t.Name, index}] = mirror.Partition{Topic: t.Name, Index: index, SourceEnd: -1, Condition: missing}
+			if _, seen := latest[topicpartition.Of(t.Name, index)]; !seen {
+				latest[topicpartition.Of(t.Name, index)] = mirror.Partition{Topic: t.Name, Index: index, SourceEnd: -1, Condition: missing}
 			}
 		}
 	}

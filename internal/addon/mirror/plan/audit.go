@@ -12,6 +12,7 @@ import (
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/queuewire"
+	"sluice/internal/contract/topicpartition"
 )
 
 // Original is a partition of the source.
@@ -94,7 +95,7 @@ func (t Topic) Findings() (found []mirror.Finding) {
 		return []mirror.Finding{Failed(mirror.Problem{Subject: subject, Condition: t.Failure})}
 	}
 	for index, c := range t.Copies {
-		subject := Partition{t.Name, int32(index)}.String()
+		subject := topicpartition.Of(t.Name, int32(index)).String()
 		if t.Switched {
 			found = append(found, c.afterSwitch(subject)...)
 		} else {
@@ -207,7 +208,7 @@ type GroupAudit struct {
 
 // Findings compares the group. firsts has the first offset of each partition that the source has, and that the
 // mirror was to copy.
-func (g GroupAudit) Findings(logs Logs, firsts map[Partition]int64) (found []mirror.Finding) {
+func (g GroupAudit) Findings(logs Logs, firsts map[topicpartition.Name]int64) (found []mirror.Finding) {
 	subject := "group " + g.Name
 	switch {
 	case g.Excluded:
@@ -228,7 +229,7 @@ func (g GroupAudit) Findings(logs Logs, firsts map[Partition]int64) (found []mir
 	if g.Moved {
 		found = append(found, g.aheadAfterMove(subject, logs)...)
 	}
-	for _, at := range slices.SortedFunc(maps.Keys(g.Source), Partition.Compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(g.Source), topicpartition.Name.Compare) {
 		first, known := firsts[at]
 		unread := mirror.Range{From: max(g.Source[at].Offset, first), To: logs[at].Start}
 		if known && !g.Moved && unread.From < unread.To {
@@ -239,7 +240,7 @@ func (g GroupAudit) Findings(logs Logs, firsts map[Partition]int64) (found []mir
 		found = append(found, mirror.Different.Found(subject, "has finished up to %d records after its start offsets, which are delivered again here "+
 			"unless the mirror's login has CLUSTER_ACTION", g.Finished))
 	}
-	unfinished := func(at Partition) bool { return g.Source[at].Offset < logs[at].End }
+	unfinished := func(at topicpartition.Name) bool { return g.Source[at].Offset < logs[at].End }
 	if g.Share && !g.Moved && slices.ContainsFunc(slices.Collect(maps.Keys(g.Source)), unfinished) {
 		found = append(found, mirror.LeftOut.Found(subject, "has unfinished records, whose delivery counts begin again here"))
 	}
@@ -268,7 +269,7 @@ func (g GroupAudit) aheadAfterMove(subject string, logs Logs) []mirror.Finding {
 // compare returns the most serious difference between the offsets.
 func (g GroupAudit) compare(subject string, logs Logs) (_ mirror.Finding, differs bool) {
 	write, remove := GroupView{Group: g.Group, Source: g.Source, Local: g.Local, Safe: g.Source, Moved: g.Moved}.Changes(logs)
-	changed := slices.SortedFunc(maps.Keys(write), Partition.Compare)
+	changed := slices.SortedFunc(maps.Keys(write), topicpartition.Name.Compare)
 	switch {
 	case g.ActiveHere && g.Moved:
 		return mirror.Finding{}, false

@@ -7,23 +7,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
-
-// Partition names a partition on both clusters.
-type Partition struct {
-	Topic string
-	Index int32
-}
-
-func (p Partition) String() string { return p.Topic + "-" + strconv.Itoa(int(p.Index)) }
-
-// Compare orders partitions by topic and index.
-func (p Partition) Compare(other Partition) int {
-	return cmp.Or(cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Index, other.Index))
-}
 
 // Group names a consumer, streams or share group.
 type Group struct {
@@ -42,7 +29,7 @@ type Position struct {
 }
 
 // Positions are those of one group.
-type Positions map[Partition]Position
+type Positions map[topicpartition.Name]Position
 
 // Log is a copy. Its records are from Start, inclusive, to End, exclusive.
 type Log struct {
@@ -52,17 +39,17 @@ type Log struct {
 }
 
 // Logs has the copies whose topic is the source's, and whose offsets are known.
-type Logs map[Partition]Log
+type Logs map[topicpartition.Name]Log
 
 // comparable reports whether an offset of a partition means here what it means on the source. A group that
 // took its offset in a diverged partition would resume at unrelated records.
-func (l Logs) comparable(at Partition) bool {
+func (l Logs) comparable(at topicpartition.Name) bool {
 	log, known := l[at]
 	return known && !log.Diverged
 }
 
 // clamp limits an offset to a copy. A group beyond the end would skip the first records after a forced stop.
-func (l Logs) clamp(at Partition, offset int64) int64 {
+func (l Logs) clamp(at topicpartition.Name, offset int64) int64 {
 	return max(min(offset, l[at].End), l[at].Start)
 }
 
@@ -70,19 +57,19 @@ func (l Logs) clamp(at Partition, offset int64) int64 {
 // Whatever the groups had produced for the records before those offsets is before those ends.
 type Checkpoint struct {
 	Positions map[Group]Positions
-	Ends      map[Partition]int64 // -1 where the source has not told
-	Without   []string            // the halted topics, which Ends leaves out
+	Ends      map[topicpartition.Name]int64 // -1 where the source has not told
+	Without   []string                      // the halted topics, which Ends leaves out
 }
 
 // lacking returns a partition whose copy lacks some of that output. An open transaction counts as lacking,
 // because a forced stop would abort it.
-func (c *Checkpoint) lacking(logs Logs) (_ Partition, found bool) {
-	for _, at := range slices.SortedFunc(maps.Keys(c.Ends), Partition.Compare) {
+func (c *Checkpoint) lacking(logs Logs) (_ topicpartition.Name, found bool) {
+	for _, at := range slices.SortedFunc(maps.Keys(c.Ends), topicpartition.Name.Compare) {
 		if end := c.Ends[at]; end < 0 || !logs.comparable(at) || logs[at].Stable < end {
 			return at, true
 		}
 	}
-	return Partition{}, false
+	return topicpartition.Name{}, false
 }
 
 // Checkpoints keeps group offsets from getting ahead of the copied output. Otherwise, after a forced stop,
@@ -92,7 +79,7 @@ type Checkpoints struct {
 	Safe        map[Group]Positions
 	safeWithout []string // Without of that checkpoint
 	// Awaited is the partition that the oldest checkpoint waits for, if pending is set.
-	Awaited Partition
+	Awaited topicpartition.Name
 	pending *Checkpoint
 }
 
@@ -142,7 +129,7 @@ func (c *Checkpoints) Forget(topic string) {
 
 func forgetTopic(groups map[Group]Positions, topic string) {
 	for _, positions := range groups {
-		maps.DeleteFunc(positions, func(at Partition, _ Position) bool { return at.Topic == topic })
+		maps.DeleteFunc(positions, func(at topicpartition.Name, _ Position) bool { return at.Topic == topic })
 	}
 }
 
@@ -160,7 +147,7 @@ type GroupView struct {
 
 // Changes returns the positions to write, and the offsets to delete. They also move back: a rehearsal on the
 // copy must not make the real consumers skip records.
-func (v GroupView) Changes(logs Logs) (write Positions, remove []Partition) {
+func (v GroupView) Changes(logs Logs) (write Positions, remove []topicpartition.Name) {
 	write = Positions{}
 	for at := range v.Source {
 		if !logs.comparable(at) {
@@ -176,7 +163,7 @@ func (v GroupView) Changes(logs Logs) (write Positions, remove []Partition) {
 			write[at] = wanted // forgets what a rehearsal has acknowledged after the start offset
 		}
 	}
-	for _, at := range slices.SortedFunc(maps.Keys(v.Local), Partition.Compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(v.Local), topicpartition.Name.Compare) {
 		if _, has := v.Source[at]; !has && !v.Moved && logs.comparable(at) {
 			remove = append(remove, at)
 		}
@@ -212,7 +199,7 @@ func (v GroupView) After(write Positions, logs Logs) LastCopy {
 	return LastCopy{after, logs}
 }
 
-func (v GroupView) wanted(at Partition, logs Logs) Position {
+func (v GroupView) wanted(at topicpartition.Name, logs Logs) Position {
 	limit, known := v.Safe[at]
 	if !known {
 		// Without any offset, auto.offset.reset=latest would skip the whole copy.
@@ -236,9 +223,9 @@ func (v GroupView) wanted(at Partition, logs Logs) Position {
 
 // Unrehearsed returns the positions to write for a local group at a forced stop, and the offsets to delete
 // first. last is zero if it is unknown. It moves nothing forwards.
-func Unrehearsed(g Group, local Positions, last LastCopy) (write Positions, remove []Partition) {
+func Unrehearsed(g Group, local Positions, last LastCopy) (write Positions, remove []topicpartition.Name) {
 	write = Positions{}
-	for _, at := range slices.SortedFunc(maps.Keys(local), Partition.Compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(local), topicpartition.Name.Compare) {
 		now := local[at]
 		switch copied, known := last.Positions[at]; {
 		case !known && last.Logs.comparable(at):
@@ -253,19 +240,19 @@ func Unrehearsed(g Group, local Positions, last LastCopy) (write Positions, remo
 }
 
 // Ahead returns the first partition in which a group has read more here than there.
-func Ahead(here, there Positions) (_ Partition, found bool) {
-	for _, at := range slices.SortedFunc(maps.Keys(here), Partition.Compare) {
+func Ahead(here, there Positions) (_ topicpartition.Name, found bool) {
+	for _, at := range slices.SortedFunc(maps.Keys(here), topicpartition.Name.Compare) {
 		if here[at].Offset > there[at].Offset {
 			return at, true
 		}
 	}
-	return Partition{}, false
+	return topicpartition.Name{}, false
 }
 
 // Behind returns a finding if a group lacks progress that it had on the source. An absent offset comes first,
 // because auto.offset.reset=latest then skips records.
 func Behind(g Group, here, there Positions) []mirror.Finding {
-	for _, at := range slices.SortedFunc(maps.Keys(there), Partition.Compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(there), topicpartition.Name.Compare) {
 		if _, has := here[at]; !has {
 			return []mirror.Finding{mirror.Missing.Found("group "+g.Name,
 				"has no offset of %s here, and had reached %d on the source: set its offsets before it starts, or it may skip records", at, there[at].Offset)}
@@ -282,7 +269,7 @@ func Behind(g Group, here, there Positions) []mirror.Finding {
 func Lowered(g Group, local Positions, topic string, discarded map[int32]mirror.Range) Positions {
 	write := Positions{}
 	for index, r := range discarded {
-		at := Partition{topic, index}
+		at := topicpartition.Of(topic, index)
 		now, has := local[at]
 		// A share group may have acknowledged discarded records beyond its start offset. Other records will
 		// take their offsets, and only a write makes it forget.

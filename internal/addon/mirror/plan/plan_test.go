@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 // script is one file of testdata. Each line of a case's input is a name and its words.
@@ -46,7 +47,7 @@ func TestPlans(t *testing.T) {
 }
 
 func TestBehind(t *testing.T) {
-	a, b := Partition{Topic: "a"}, Partition{Topic: "b"}
+	a, b := topicpartition.Name{Topic: "a"}, topicpartition.Name{Topic: "b"}
 	there := Positions{a: {Offset: 5}, b: {Offset: 7}}
 	for _, c := range []struct {
 		here Positions
@@ -80,9 +81,9 @@ func TestHalted(t *testing.T) {
 
 func TestCheckpoints_Waiting(t *testing.T) {
 	var c Checkpoints
-	out := Partition{Topic: "out"}
+	out := topicpartition.Name{Topic: "out"}
 	for copied, want := range []bool{true, false} {
-		c.Advance(Checkpoint{Ends: map[Partition]int64{out: 1}}, Logs{out: {Stable: int64(copied)}})
+		c.Advance(Checkpoint{Ends: map[topicpartition.Name]int64{out: 1}}, Logs{out: {Stable: int64(copied)}})
 		if c.Waiting() != want {
 			t.Errorf("with %d of 1 records: want %v", copied, want)
 		}
@@ -173,10 +174,10 @@ func (s *script) pairs(name string) map[string]string {
 }
 
 // offsets reads TOPIC=OFFSET, each for the topic's first partition.
-func (s *script) offsets(name string) map[Partition]int64 {
-	all := map[Partition]int64{}
+func (s *script) offsets(name string) map[topicpartition.Name]int64 {
+	all := map[topicpartition.Name]int64{}
 	for topic, text := range s.pairs(name) {
-		all[Partition{Topic: topic}] = number(text)
+		all[topicpartition.Name{Topic: topic}] = number(text)
 	}
 	return all
 }
@@ -203,7 +204,7 @@ func span(text string) mirror.Range {
 func (s *script) logs() Logs {
 	logs := Logs{}
 	for topic, text := range s.pairs("logs") {
-		at, r := Partition{Topic: topic}, span(text)
+		at, r := topicpartition.Name{Topic: topic}, span(text)
 		log := Log{Start: r.From, End: r.To, Stable: r.To, Diverged: slices.Contains(s.words("diverged"), topic)}
 		if stable, set := s.offsets("stable")[at]; set {
 			log.Stable = stable
@@ -214,7 +215,7 @@ func (s *script) logs() Logs {
 }
 
 func show(verb string, positions Positions) (lines []string) {
-	for _, at := range slices.SortedFunc(maps.Keys(positions), Partition.Compare) {
+	for _, at := range slices.SortedFunc(maps.Keys(positions), topicpartition.Name.Compare) {
 		line := strings.TrimSpace(fmt.Sprintf("%s %s=%d %s", verb, at.Topic, positions[at].Offset, positions[at].Metadata))
 		if finished := positions[at].Finished; finished != "" {
 			line += fmt.Sprint(" finished ", finished.List())
@@ -382,9 +383,9 @@ func (s *script) undo() []string {
 func (s *script) observe() []string {
 	now := time.Duration(number(s.arg("at"))) * time.Second
 	elapsed := s.quiet.Elapsed(mirror.Drain, now)
-	ends := map[Partition]int64{}
+	ends := map[topicpartition.Name]int64{}
 	if s.HasArg("end") {
-		ends[Partition{}] = number(s.arg("end"))
+		ends[topicpartition.Name{}] = number(s.arg("end"))
 	}
 	steady, grown := s.quiet.Observe(ends, s.HasArg("blocked"), now)
 	return []string{fmt.Sprintf("elapsed=%v steady=%v grown=%v", elapsed, steady, grown)}
@@ -503,7 +504,7 @@ func TestCheckpoints_CoverATopicOnceItsCopyHasCaughtUp(t *testing.T) {
 	if c.Covers("t") {
 		t.Error("covered before any checkpoint")
 	}
-	at := Partition{Topic: "t"}
+	at := topicpartition.Name{Topic: "t"}
 	for i, step := range []struct {
 		without     []string
 		end, copied int64
@@ -516,7 +517,7 @@ func TestCheckpoints_CoverATopicOnceItsCopyHasCaughtUp(t *testing.T) {
 		{nil, 15, 12, false},
 		{nil, 15, 15, true},
 	} {
-		newest := Checkpoint{Positions: map[Group]Positions{}, Ends: map[Partition]int64{at: step.end}, Without: step.without}
+		newest := Checkpoint{Positions: map[Group]Positions{}, Ends: map[topicpartition.Name]int64{at: step.end}, Without: step.without}
 		c.Advance(newest, Logs{at: {Stable: step.copied}})
 		if got := c.Covers("out"); got != step.want {
 			t.Errorf("step %d: %t", i, got)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 // quietTimes say how long nothing may change on the source. A stop follows a drain, and only confirms it.
@@ -52,8 +53,8 @@ func Undoes(goal mirror.Goal, stage *mirror.Stage, topic string, s mirror.Switch
 
 // Quiet measures how long the source has been quiet and fully copied.
 type Quiet struct {
-	ends  map[Partition]int64 // the source's; nil while anything keeps a stop waiting
-	since time.Duration       // when ends were first seen
+	ends  map[topicpartition.Name]int64 // the source's; nil while anything keeps a stop waiting
+	since time.Duration                 // when ends were first seen
 }
 
 // Elapsed reports whether the next observation can end the wait.
@@ -63,7 +64,7 @@ func (q *Quiet) Elapsed(goal mirror.Goal, now time.Duration) bool {
 
 // Observe takes the result of an audit. steady means that the previous one had the same ends, and neither was
 // blocked. grown means that the source has received records in between.
-func (q *Quiet) Observe(ends map[Partition]int64, blocked bool, now time.Duration) (steady, grown bool) {
+func (q *Quiet) Observe(ends map[topicpartition.Name]int64, blocked bool, now time.Duration) (steady, grown bool) {
 	switch {
 	case blocked:
 		*q = Quiet{}

@@ -17,26 +17,22 @@ import (
 	"sluice/internal/client/groups"
 	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/topicpartition"
 )
 
 // Group waits until a group has committed every record of a topic or, if topic is "", of all topics that
 // it has offsets in or subscribes to. Many clients never commit past a transaction's marker or aborted
 // records, so those do not count, provided that the user may read the topic.
 func Group(ctx context.Context, cl *kgo.Client, id, topic string) error {
-	w := groupWait{cl: cl, records: map[place]int64{}}
+	w := groupWait{cl: cl, records: map[topicpartition.Name]int64{}}
 	return poll(ctx, func() error { return w.look(ctx, id, topic) })
-}
-
-type place struct {
-	topic     string
-	partition int32
 }
 
 type groupWait struct {
 	cl *kgo.Client
 	// records has for some partitions the offset of a committed record. Until the group has passed it,
 	// there is no need to fetch. It is math.MaxInt64 if fetching is refused.
-	records map[place]int64
+	records map[topicpartition.Name]int64
 }
 
 func (w *groupWait) look(ctx context.Context, id, topic string) error {
@@ -106,7 +102,7 @@ func lagging(g *groups.Group, logs map[string]offsets.Topic) (behind []groups.Pa
 // hasRecords returns false only if it has seen that the group's lag in a partition holds no committed
 // record, and no open transaction.
 func (w *groupWait) hasRecords(ctx context.Context, p groups.Partition) bool {
-	at := place{p.Topic, p.Partition}
+	at := topicpartition.Of(p.Topic, p.Partition)
 	if known, has := w.records[at]; has && known >= p.Next() {
 		return true
 	}
@@ -127,17 +123,17 @@ func (w *groupWait) hasRecords(ctx context.Context, p groups.Partition) bool {
 }
 
 // fetch returns the committed records of the next few batches.
-func (w *groupWait) fetch(ctx context.Context, at place, offset int64) (_ []*kgo.Record, next int64, _ error) {
+func (w *groupWait) fetch(ctx context.Context, at topicpartition.Name, offset int64) (_ []*kgo.Record, next int64, _ error) {
 	const fetchBytes = 64 << 10
-	topics, err := client.DescribeTopics(ctx, w.cl, at.topic)
+	topics, err := client.DescribeTopics(ctx, w.cl, at.Topic)
 	if err != nil || len(topics) != 1 {
 		return nil, 0, err
 	}
-	i := slices.IndexFunc(topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == at.partition && p.Leader >= 0 })
+	i := slices.IndexFunc(topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == at.Partition && p.Leader >= 0 })
 	if i < 0 {
 		return nil, 0, kerr.LeaderNotAvailable
 	}
-	f := logread.Fetch{Topic: at.topic, TopicID: topics[0].TopicID, Partition: at.partition, Offset: offset, MaxBytes: fetchBytes, Committed: true}
+	f := logread.Fetch{Topic: at.Topic, TopicID: topics[0].TopicID, Partition: at.Partition, Offset: offset, MaxBytes: fetchBytes, Committed: true}
 	fetched, err := f.Read(ctx, w.cl.Broker(int(topics[0].Partitions[i].Leader)))
 	if err != nil {
 		return nil, 0, err

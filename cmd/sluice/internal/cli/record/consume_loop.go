@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/contract/topicpartition"
 )
 
 // pollTime limits one poll, so that the stop conditions are checked regularly.
@@ -30,7 +31,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 	ctx, cancel := o.limitWait(ctx)
 	defer cancel()
 	var printed int64
-	uncommitted := map[place]bool{} // the partitions with a record on which a step has failed
+	uncommitted := map[topicpartition.Name]bool{} // the partitions with a record on which a step has failed
 	var buffer []byte
 	lastHeard, warned := time.Now(), false
 	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), group: o.group, committed: o.committed}
@@ -69,11 +70,11 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		}
 		buffer = buffer[:0]
 		var marks []*kgo.Record
-		progressed, ended := false, map[place]bool{}
+		progressed, ended := false, map[topicpartition.Name]bool{}
 		starts := logStarts(fetches)
 		for records := fetches.RecordIter(); !records.Done(); {
 			r := records.Next()
-			at := place{r.Topic, r.Partition}
+			at := topicpartition.Of(r.Topic, r.Partition)
 			remaining.deletedBefore(at, min(starts[at], r.Offset))
 			if wanted := remaining.read(r); !wanted {
 				if o.group == "" { // a group may assign the partition again, from an earlier offset
@@ -118,7 +119,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		}
 		c.MarkCommitRecords(marks...)
 		for at := range ended { // far more may follow --to
-			c.PauseFetchPartitions(map[string][]int32{at.topic: {at.partition}})
+			c.PauseFetchPartitions(map[string][]int32{at.Topic: {at.Partition}})
 		}
 		c.AllowRebalance()
 		if progressed {
@@ -131,10 +132,10 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 }
 
 // logStarts returns the log start offsets that the leaders have sent with the records.
-func logStarts(fetches kgo.Fetches) map[place]int64 {
-	starts := map[place]int64{}
+func logStarts(fetches kgo.Fetches) map[topicpartition.Name]int64 {
+	starts := map[topicpartition.Name]int64{}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		at := place{p.Topic, p.Partition}
+		at := topicpartition.Of(p.Topic, p.Partition)
 		starts[at] = max(starts[at], p.LogStartOffset)
 	})
 	return starts

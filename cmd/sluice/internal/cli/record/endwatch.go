@@ -74,12 +74,12 @@ func (w *endWatch) probe(ctx context.Context) error {
 	}
 	for _, u := range w.remaining.unread() {
 		for u.next < u.end {
-			next, err := w.nextRecord(ctx, topics[u.topic], u)
+			next, err := w.nextRecord(ctx, topics[u.Topic], u)
 			if err != nil || next <= u.next {
 				return err
 			}
 			u.next = min(next, u.end)
-			w.remaining.skip(u.place, u.next)
+			w.remaining.skip(u.Name, u.next)
 			w.progressed()
 		}
 	}
@@ -104,12 +104,12 @@ func (w *endWatch) probeGroup(ctx context.Context) error {
 
 // nextRecord returns an offset such that the partition has no record from u.next up to it.
 func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unreadRange) (int64, error) {
-	f := logread.Fetch{Topic: u.topic, TopicID: topic.ID, Partition: u.partition, Offset: u.next, MaxBytes: probeBytes, Committed: w.committed, Markers: true}
+	f := logread.Fetch{Topic: u.Topic, TopicID: topic.ID, Partition: u.Partition, Offset: u.next, MaxBytes: probeBytes, Committed: w.committed, Markers: true}
 	p, err := w.fetch(ctx, topic, f)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
-		ranges, err := w.client.Ranges(ctx, w.committed, u.topic)
-		start := ranges[u.topic][u.partition].Start // 0 after an error
-		w.remaining.deletedBefore(u.place, start)
+		ranges, err := w.client.Ranges(ctx, w.committed, u.Topic)
+		start := ranges[u.Topic][u.Partition].Start // 0 after an error
+		w.remaining.deletedBefore(u.Name, start)
 		return start, err
 	}
 	if err != nil {
@@ -123,7 +123,7 @@ func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unr
 		return 0, errOpenTransaction
 	}
 	if len(p.RecordBatches) == 0 { // a leader returns the first batch, however large, if it has one at hand
-		return readable, f.CheckEmpty(ctx, w.client.Broker(int(topic.Partitions[u.partition].Leader)))
+		return readable, f.CheckEmpty(ctx, w.client.Broker(int(topic.Partitions[u.Partition].Leader)))
 	}
 	fetched, next := kgo.ProcessFetchPartition(f.Options(), p, kgo.DefaultDecompressor(), nil)
 	if len(fetched.Records) > 0 {

@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/brokertest"
+	"sluice/internal/contract/topicpartition"
 )
 
 // TestStall waits only while something is on its way, and from the last answer on.
@@ -65,11 +66,11 @@ func TestRemaining(t *testing.T) {
 	t.Run("a group whose commit has expired", func(t *testing.T) {
 		r := &remaining{}
 		r.start(from(0), true, true)
-		r.deletedBefore(place{"t", 0}, 1)
+		r.deletedBefore(topicpartition.Of("t", 0), 1)
 		if !read(r, 0, 1) || r.missed() != nil {
 			t.Error("records that were gone before the start count as missed")
 		}
-		r.deletedBefore(place{"t", 0}, 3)
+		r.deletedBefore(topicpartition.Of("t", 0), 3)
 		if r.missed() == nil {
 			t.Error("a record that was deleted during the read does not")
 		}

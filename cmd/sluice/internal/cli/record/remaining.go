@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/base/units"
+	"sluice/internal/contract/topicpartition"
 )
 
 // remaining tracks the unread offsets for --until-end. End offsets are fixed at startup, so
@@ -27,18 +27,13 @@ type remaining struct {
 	// settled is true while the assignment and its start offsets are known. assigned clears it,
 	// unless there are no new partitions, and starting sets it.
 	settled bool
-	ends    map[place]int64 // exclusive; fixed by start
-	next    map[place]int64 // the offset to be read next; moved by read, skip, deletedBefore and starting
-	mine    map[place]bool  // added by assigned and removed by revoked; empty without a group
+	ends    map[topicpartition.Name]int64 // exclusive; fixed by start
+	next    map[topicpartition.Name]int64 // the offset to be read next; moved by read, skip, deletedBefore and starting
+	mine    map[topicpartition.Name]bool  // added by assigned and removed by revoked; empty without a group
 	// reading has the partitions of which a group's member has read a record since their assignment. Before
 	// that, next may be a commit from which retention deleted records long ago.
-	reading map[place]bool
+	reading map[topicpartition.Name]bool
 	deleted int64 // offsets before the ends that a topic deleted before they were read; only grows
-}
-
-type place struct {
-	topic     string
-	partition int32
 }
 
 // start sets each partition's start offset and exclusive end offset.
@@ -47,14 +42,14 @@ func (r *remaining) start(ranges map[string]map[int32]connect.Range, untilEnd, g
 	defer r.mu.Unlock()
 	r.untilEnd = untilEnd
 	r.group = group
-	r.ends = map[place]int64{}
-	r.next = map[place]int64{}
-	r.mine = map[place]bool{}
-	r.reading = map[place]bool{}
+	r.ends = map[topicpartition.Name]int64{}
+	r.next = map[topicpartition.Name]int64{}
+	r.mine = map[topicpartition.Name]bool{}
+	r.reading = map[topicpartition.Name]bool{}
 	for topic, partitions := range ranges {
 		for partition, ends := range partitions {
-			r.ends[place{topic, partition}] = ends.End
-			r.next[place{topic, partition}] = ends.Start
+			r.ends[topicpartition.Of(topic, partition)] = ends.End
+			r.next[topicpartition.Of(topic, partition)] = ends.Start
 		}
 	}
 }
@@ -63,7 +58,7 @@ func (r *remaining) start(ranges map[string]map[int32]connect.Range, untilEnd, g
 func (r *remaining) read(record *kgo.Record) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	at := place{record.Topic, record.Partition}
+	at := topicpartition.Of(record.Topic, record.Partition)
 	r.next[at] = record.Offset + 1
 	r.reading[at] = true
 	end, known := r.ends[at]
@@ -72,7 +67,7 @@ func (r *remaining) read(record *kgo.Record) bool {
 
 // deletedBefore notes that a partition no longer has the offsets before start. kgo goes on at the start of
 // the log without an error, so the output would otherwise look complete.
-func (r *remaining) deletedBefore(at place, start int64) {
+func (r *remaining) deletedBefore(at topicpartition.Name, start int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.untilEnd && (!r.group || r.reading[at]) {
@@ -108,7 +103,7 @@ func (r *remaining) done() bool {
 
 // unreadRange is the offsets of a partition that are still to be read; end is exclusive.
 type unreadRange struct {
-	place
+	topicpartition.Name
 	next, end int64
 }
 
@@ -122,14 +117,12 @@ func (r *remaining) unread() []unreadRange {
 			ranges = append(ranges, unreadRange{at, r.next[at], end})
 		}
 	}
-	slices.SortFunc(ranges, func(a, b unreadRange) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
-	})
+	slices.SortFunc(ranges, func(a, b unreadRange) int { return a.Compare(b.Name) })
 	return ranges
 }
 
 // skip advances a partition over offsets that hold no records.
-func (r *remaining) skip(at place, next int64) {
+func (r *remaining) skip(at topicpartition.Name, next int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.next[at] = max(r.next[at], next)
@@ -143,7 +136,7 @@ func (r *remaining) incomplete(reason error) error {
 	}
 	u := unread[0]
 	return fmt.Errorf("the output is incomplete: %d of %d partitions were not read to the end (%s-%d stopped at offset %d of %d): %w",
-		len(unread), len(r.ends), u.topic, u.partition, u.next, u.end, reason)
+		len(unread), len(r.ends), u.Topic, u.Partition, u.next, u.end, reason)
 }
 
 // joining reports whether the member is still waiting for its assignment.
@@ -165,7 +158,7 @@ func (r *remaining) assigned(_ context.Context, _ *kgo.Client, partitions map[st
 	defer r.mu.Unlock()
 	for topic, list := range partitions {
 		for _, partition := range list {
-			r.mine[place{topic, partition}] = true
+			r.mine[topicpartition.Of(topic, partition)] = true
 		}
 	}
 	r.settled = len(partitions) == 0
@@ -179,7 +172,7 @@ func (r *remaining) starting(_ context.Context, offsets map[string]map[int32]kgo
 	for topic, partitions := range offsets {
 		for partition, offset := range partitions {
 			if at := offset.EpochOffset().Offset; at >= 0 {
-				r.next[place{topic, partition}] = at
+				r.next[topicpartition.Of(topic, partition)] = at
 			}
 		}
 	}
@@ -192,8 +185,8 @@ func (r *remaining) revoked(_ context.Context, _ *kgo.Client, partitions map[str
 	defer r.mu.Unlock()
 	for topic, list := range partitions {
 		for _, partition := range list {
-			delete(r.mine, place{topic, partition})
-			delete(r.reading, place{topic, partition})
+			delete(r.mine, topicpartition.Of(topic, partition))
+			delete(r.reading, topicpartition.Of(topic, partition))
 		}
 	}
 }
