@@ -15,8 +15,9 @@ import (
 	"sluice/broker/internal/adminport"
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/testctl"
+	"sluice/internal/assembly"
+	"sluice/internal/assembly/standin"
 	"sluice/internal/broker/node/feature"
-	"sluice/internal/broker/testhook/standin"
 	"sluice/replication/metadata"
 )
 
@@ -56,9 +57,10 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		if err != nil {
 			return nil, err
 		}
-		specs[i] = c.spec(static)
-		specs[i].Setup, specs[i].SetupDone = file, applied
-		hooks.Apply(&specs[i].Options)
+		o := c.nodeOptions(static)
+		o.Prepared = applied
+		hooks.Apply(&o)
+		specs[i] = host.Spec{Prebound: c.bound, Options: assembly.Options{Options: o, Setup: file, Drill: c.Drill != "", DrillAt: c.DrillAt}}
 	}
 	h := host.New(specs)
 	impl, err := testctl.Attach(h, log)

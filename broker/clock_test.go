@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/memnet"
+	"sluice/internal/assembly/standin"
 	"sluice/internal/base/clock"
-	"sluice/internal/broker/testhook/standin"
 )
 
 // TestClock_DrivesDataTimers advances only the injected clock. Retention, offset expiry and the

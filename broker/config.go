@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/host"
 	"sluice/broker/memnet"
 	"sluice/internal/addon/console/demo"
 	"sluice/internal/broker/node"
@@ -110,18 +109,18 @@ type Config struct {
 // User is an account of a development broker.
 type User struct{ Name, Password string }
 
-// spec describes the node to its host. static is the result of load.
-func (c Config) spec(static *config.Broker) host.Spec {
+// nodeOptions describes the node without its add-ons. static is the result of load.
+func (c Config) nodeOptions(static *config.Broker) node.Options {
 	var users []authn.StaticUser
 	for _, u := range c.Users {
 		users = append(users, authn.StaticUser(u))
 	}
-	return host.Spec{Prebound: c.bound, Options: node.Options{
-		Static: static, Dev: c.Dev, AutoFormat: c.AutoFormat, Ephemeral: c.Ephemeral, ClusterSize: c.nodes, Drill: c.Drill != "", DrillAt: c.DrillAt,
+	return node.Options{
+		Static: static, Dev: c.Dev, AutoFormat: c.AutoFormat, Ephemeral: c.Ephemeral, ClusterSize: c.nodes,
 		ClusterID: c.ClusterID, Version: c.Version, Environ: c.Environment, Users: users,
 		PublishedPort: c.PublishedPort, ForwardedPort: int(c.ForwardedPort), Log: c.Log, LogLevel: c.LogLevel,
 		Listen: c.listen, Dial: c.dial(), MemoryNetwork: c.Network != nil,
-	}}
+	}
 }
 
 // listen binds an address of the network that the broker is on.

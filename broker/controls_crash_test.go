@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/memnet"
-	"sluice/internal/broker/testhook/standin"
+	"sluice/internal/assembly/standin"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )

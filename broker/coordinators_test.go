@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/memnet"
-	"sluice/internal/broker/testhook/standin"
+	"sluice/internal/assembly/standin"
 	"sluice/replication/partition"
 	"sluice/storage/vfs"
 )

@@ -37,7 +37,7 @@ func Format(c Config, f Formatting) ([]string, error) {
 		return nil, err
 	}
 	if f.Standalone && datadir.LacksMetadata(vfs.OS(), loaded) {
-		if err := node.CheckStandalone(context.Background(), c.spec(loaded).Options, f.ClusterID); err != nil {
+		if err := node.CheckStandalone(context.Background(), c.nodeOptions(loaded), f.ClusterID); err != nil {
 			return nil, err
 		}
 	}

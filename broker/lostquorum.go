@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/recovery/rescue"
+	"sluice/internal/assembly/standin"
 	"sluice/internal/broker/node"
-	"sluice/internal/broker/testhook/standin"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )
@@ -101,10 +101,11 @@ func (c Config) forRescue(ctx context.Context) (rescue.Node, error) {
 	if err != nil {
 		return rescue.Node{}, err
 	}
-	options := c.spec(loaded).Options
+	options := c.nodeOptions(loaded)
 	options.FS = vfs.OS()
 	standin.From(ctx).Apply(&options)
-	return node.ForRescue(ctx, options)
+	env, err := node.Offline(ctx, options)
+	return rescue.NodeIn(env), err
 }
 
 func convertIDs[To, From ~int32](ids []From) []To {

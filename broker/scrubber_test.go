@@ -98,7 +98,8 @@ func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
 			if d := c.Internals(id).Scrubber().Stats().Damaged; len(d) != 1 || d[0].FirstOffset != 13 || d[0].LastOffset != 13 {
 				c.Errorf("damaged: %+v", d)
 			}
-			if report := c.Internals(id).ScrubReport(); report != `{"damaged":1,"firstDamaged":["t-0"],"diverged":0}` {
+			const key = "sluice.scrub.report"
+			if report := c.Internals(id).Reports().Describe([]string{key})[key]; report != `{"damaged":1,"firstDamaged":["t-0"],"diverged":0}` {
 				c.Errorf("doctor gets %s", report)
 			}
 		}

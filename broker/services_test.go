@@ -12,6 +12,7 @@ import (
 	"sluice/broker/config"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
+	"sluice/internal/contract/report"
 )
 
 // runners returns the brokers, among those given, on which each background service works.
@@ -20,7 +21,7 @@ func runners(c *brokertest.Cluster, brokers ...int32) map[string][]int32 {
 	for _, id := range brokers {
 		reading := health.Reading{Configs: true}
 		b, _ := health.ReadBroker(c.Context(), c.Kafka.Broker(int(id)), id, reading) // a broker that fails is missed
-		var services []health.Service
+		var services []report.Service
 		_ = json.Unmarshal([]byte(b.Configs[config.ServicesKey]), &services)
 		for _, s := range services {
 			if s.Error == "" {
@@ -40,7 +41,7 @@ func TestServices_HandOver(t *testing.T) {
 	}
 	brokertest.RunWith(t, 3, settings, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1, "remote.storage.enable=true")
-		placed := []string{health.BackupService, health.BalancerService, "findings"}
+		placed := []string{report.BackupService, report.BalancerService, "findings"}
 		names := slices.Collect(maps.Keys(runners(c, 1)))
 		c.Contains(names, "tiering")
 		expect := func(brokers ...int32) {

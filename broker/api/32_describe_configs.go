@@ -7,7 +7,8 @@ package api
 // documentation; 4 is flexible. No keys, or null, means all of them.
 //
 // An empty broker name selects the cluster-wide dynamic configs. Values of passwords and unknown
-// keys are never returned. Synonyms are in order of precedence.
+// keys are never returned. Synonyms are in order of precedence. A broker also returns the reports
+// that a request names; see package report.
 //
 // Differences from Apache Kafka: configs are sorted by name, not in hash order; the documentation
 // is Sluice's; the only logger is root.
@@ -117,7 +118,7 @@ func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestR
 		if rejected := h.checkBrokerName(name, "Unexpected broker id, expected %d or empty string, but received %s"); rejected != nil {
 			return nil, rejected
 		}
-		return snapshot.DescribeBroker(wanted), nil
+		return append(snapshot.DescribeBroker(wanted), h.describeReports(wanted)...), nil
 	case metadata.BrokerLoggerResource:
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")
@@ -137,6 +138,15 @@ func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestR
 		}
 		return snapshot.DescribeGroup(own, wanted), nil
 	}
+}
+
+// describeReports returns the reports that a request names, as read-only configs.
+func (h *Handlers) describeReports(wanted []string) (entries []config.Entry) {
+	reports := h.Reports.Describe(wanted)
+	for _, name := range slices.Sorted(maps.Keys(reports)) {
+		entries = append(entries, config.Entry{Name: name, Value: new(reports[name]), Type: config.String, Source: config.SourceStatic, ReadOnly: true})
+	}
+	return entries
 }
 
 // checkBrokerName rejects a resource name that is not this broker's id. other is the message for a

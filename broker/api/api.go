@@ -26,13 +26,13 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/metrics"
-	"sluice/internal/addon/registry/validate"
 	"sluice/internal/auth/acl"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/activity"
 	"sluice/internal/broker/autocreate"
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/refusal"
 	"sluice/internal/broker/security/audit"
 	"sluice/internal/broker/security/authn"
@@ -46,6 +46,7 @@ import (
 	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/kafkaversion"
+	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
 )
 
@@ -85,7 +86,7 @@ type Deps struct {
 	ShareOffsets *shareadmin.Offsets
 
 	// SchemaValidator checks the records of topics with schema validation. If nil, those take none.
-	SchemaValidator *validate.Validator
+	SchemaValidator *backend.SchemaValidator
 
 	// Responses is the memory of the responses that grow with the cluster. If nil, it is unlimited.
 	Responses *memory.Pool
@@ -115,8 +116,11 @@ type Deps struct {
 
 	// Activity feeds the console's live view. May be nil.
 	Activity *activity.Monitor
-	// ConsoleReport describes this broker to a console. If nil, the broker serves no console.
-	ConsoleReport func(query []byte) ([]byte, error)
+
+	// Reports are what DescribeConfigs tells about this node besides its configs. May be nil.
+	Reports report.Table
+	// Calls serves the methods of package noderpc that need no request handler. May be nil.
+	Calls noderpc.Table
 
 	// Telemetry takes the metrics that clients push. If nil, New creates one.
 	Telemetry *telemetry.Service
@@ -128,29 +132,17 @@ type Deps struct {
 	// failover is off.
 	Pulse func(payload []byte) ([]byte, error)
 
-	// Restore serves noderpc.Restore and noderpc.Claim. May be nil.
-	Restore func(ctx context.Context, payload []byte) error
-
-	// Inspect serves noderpc.Inspect, and may read the disk. May be nil.
-	Inspect func(payload []byte) ([]byte, error)
-
-	// Unread serves noderpc.Unread, and reads the disk. May be nil.
-	Unread func(payload []byte) ([]byte, error)
-
-	// Mirror serves noderpc.Mirror. May be nil.
-	Mirror func(ctx context.Context, payload []byte) error
-
-	// Survey serves noderpc.Survey, and reads the disk. May be nil.
-	Survey func(payload []byte) ([]byte, error)
-
-	// Health serves noderpc.Health, and reads the disk. May be nil.
-	Health func(payload []byte) ([]byte, error)
-
 	// AppendedAt follows each noderpc.AppendAt that has been committed or has timed out. It may be nil,
 	// and must not block.
 	AppendedAt func(topic string)
 	// Uptime is how long the node has been serving clients. May be nil.
 	Uptime func() time.Duration
+
+	// These serve the methods of the same names if Calls does not, and Restore also noderpc.Claim. They are
+	// released names, which a node leaves unset.
+	Restore, Mirror                 func(ctx context.Context, payload []byte) error
+	Inspect, Unread, Survey, Health func(payload []byte) ([]byte, error)
+	ConsoleReport                   func(query []byte) ([]byte, error) // noderpc.Report
 }
 
 // Handlers has one method per API, in the file NN_name.go.

@@ -1,10 +1,13 @@
 package api
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/broker/autocreate"
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/record"
@@ -53,3 +56,20 @@ func KafkaError(err error) error { return backend.KafkaError(err) }
 
 // ProducerID calls f with an unused producer ID, or with the allocation error.
 func (h *Handlers) ProducerID(f func(id record.ProducerID, err error)) { h.ProducerIDs.Await(f) }
+
+// releasedHandlerOf returns the field of Deps that serves a method, or nil.
+func (h *Handlers) releasedHandlerOf(method noderpc.Method) noderpc.Handler {
+	step := map[noderpc.Method]func(context.Context, []byte) error{
+		noderpc.Restore: h.Restore, noderpc.Claim: h.Restore, noderpc.Mirror: h.Mirror,
+	}[method]
+	query := map[noderpc.Method]func([]byte) ([]byte, error){
+		noderpc.Inspect: h.Inspect, noderpc.Unread: h.Unread, noderpc.Survey: h.Survey, noderpc.Health: h.Health, noderpc.Report: h.ConsoleReport,
+	}[method]
+	switch {
+	case step != nil:
+		return func(ctx context.Context, payload []byte) ([]byte, error) { return nil, step(ctx, payload) }
+	case query != nil:
+		return func(_ context.Context, payload []byte) ([]byte, error) { return query(payload) }
+	}
+	return nil
+}

@@ -7,7 +7,6 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"slices"
 
@@ -60,24 +59,25 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 		return h.callJobs(c, call.Payload)
 	case noderpc.AppendAt:
 		return h.callAppendAt(c, call.Payload)
-	case noderpc.Restore, noderpc.Claim:
-		return callStep(c, h.Restore, call.Payload)
-	case noderpc.Mirror:
-		return callStep(c, h.Mirror, call.Payload)
 	case noderpc.Pulse:
 		return h.callPulse(c, call.Payload)
-	case noderpc.Survey:
-		return callQuery(c, h.Survey, call.Payload)
-	case noderpc.Inspect:
-		return callQuery(c, h.Inspect, call.Payload)
-	case noderpc.Unread:
-		return callQuery(c, h.Unread, call.Payload)
-	case noderpc.Health:
-		return callQuery(c, h.Health, call.Payload)
 	case noderpc.Report:
 		return h.callReport(c, call.Payload)
 	}
-	return Hangup("no handler for " + call.Method.String())
+	serve := h.handlerOf(call.Method)
+	if serve == nil {
+		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
+	}
+	payload := call.Payload
+	return c.async(func() kmsg.Response { return c.callResponse(serve(c, payload)) })
+}
+
+// handlerOf returns nil if the node lacks the add-on that serves a method.
+func (h *Handlers) handlerOf(method noderpc.Method) noderpc.Handler {
+	if serve := h.Calls[method]; serve != nil {
+		return serve
+	}
+	return h.releasedHandlerOf(method)
 }
 
 // checkCaller keeps a client with CLUSTER_ACTION from acting as a node or in a user's name. On a
@@ -138,7 +138,7 @@ func (h *Handlers) callAsUser(c *Context, payload []byte) Reply {
 	if err != nil {
 		return Respond(c.callResponse(nil, err))
 	}
-	if inner.ClientID == noderpc.ConsoleClientID && h.ConsoleReport == nil {
+	if inner.ClientID == noderpc.ConsoleClientID && h.handlerOf(noderpc.Report) == nil {
 		return Respond(c.callResponse(nil, errConsoleOff))
 	}
 	defer inner.chargeRequestTime()
@@ -183,14 +183,6 @@ func (h *Handlers) callQueue(c *Context, payload []byte) Reply {
 	})
 }
 
-// callStep serves a method whose response is empty.
-func callStep(c *Context, serve func(context.Context, []byte) error, payload []byte) Reply {
-	if serve == nil {
-		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
-	}
-	return c.async(func() kmsg.Response { return c.callResponse(nil, serve(c, payload)) })
-}
-
 func (h *Handlers) callPulse(c *Context, payload []byte) Reply {
 	if h.Pulse == nil {
 		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
@@ -199,18 +191,12 @@ func (h *Handlers) callPulse(c *Context, payload []byte) Reply {
 	return Respond(c.callResponse(h.Pulse(payload)))
 }
 
-func callQuery(c *Context, serve func([]byte) ([]byte, error), payload []byte) Reply {
-	if serve == nil {
-		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
-	}
-	return c.async(func() kmsg.Response { return c.callResponse(serve(payload)) })
-}
-
 func (h *Handlers) callReport(c *Context, query []byte) Reply {
-	if h.ConsoleReport == nil {
+	serve := h.handlerOf(noderpc.Report)
+	if serve == nil {
 		return Respond(c.callResponse(nil, errConsoleOff))
 	}
-	report, err := h.ConsoleReport(query)
+	report, err := serve(c, query)
 	if err != nil {
 		err = kafkaerr.New(kerr.InvalidRequest, err.Error())
 	}

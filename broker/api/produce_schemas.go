@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
-	"sluice/internal/addon/registry/validate"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 )
 
@@ -17,11 +17,11 @@ func (h *Handlers) checkSchemas(c *Context, topic string, rules *config.SchemaVa
 	if rules == nil || c.origin&ownOrigins != 0 {
 		return nil
 	}
-	err := validate.ErrUnavailable
+	err := backend.ErrSchemasUnavailable
 	if v := h.SchemaValidator; v != nil {
 		err = v.Check(c, topic, rules, batch, beforeWait)
 	}
-	if errors.Is(err, validate.ErrUnavailable) { // every client retries this code, without refreshing metadata
+	if errors.Is(err, backend.ErrSchemasUnavailable) { // every client retries this code, without refreshing metadata
 		return &messageError{kerr.NotEnoughReplicas, "Unable to validate the records: " + err.Error()}
 	}
 	return err

@@ -144,7 +144,11 @@ func (b *Broker) DescribeBroker(wanted Wanted) []Entry {
 			entries = append(entries, b.brokerEntry(key, b.brokerValue(key)))
 		}
 	}
-	return append(entries, b.layers.runtime.describe(wanted)...)
+	reports := b.layers.runtime.reports().Describe(wanted)
+	for _, name := range slices.Sorted(maps.Keys(reports)) {
+		entries = append(entries, Entry{Name: name, Value: new(reports[name]), Type: String, Source: SourceStatic, ReadOnly: true})
+	}
+	return entries
 }
 
 func (b *Broker) brokerValue(key string) *string {

@@ -14,18 +14,3 @@ var mirrorTopicRows = []Row{
 func (Validator) ValidateMirrors(configs map[string]string) error {
 	return definition.CheckConfigs(configs)
 }
-
-func isMirrorAudit(key string) bool {
-	_, valid := mirror.ParseAuditKey(key)
-	return valid
-}
-
-// describeMirrors returns the JSON of a broker's reports in pieces that fit the protocol's strings.
-func describeMirrors(reports string, add func(key, value string)) {
-	const pieceBytes = 32000
-	for i := 0; reports != ""; i++ {
-		size := min(pieceBytes, len(reports))
-		add(mirror.PieceKey(i), reports[:size])
-		reports = reports[size:]
-	}
-}

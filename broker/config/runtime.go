@@ -2,69 +2,11 @@ package config
 
 import (
 	"cmp"
-	"slices"
-	"strconv"
-	"strings"
 
 	"sluice/internal/base/memory"
-	"sluice/internal/contract/mirror"
 )
 
-// Names under which DescribeConfigs reports facts about a running broker. They cannot be set, and
-// are returned only to a request that names them.
-const (
-	// InstanceIDKey identifies one run of one node. Cluster ids cannot: containers share a default.
-	InstanceIDKey = "sluice.instance.id"
-	// VersionKey is the version of the broker's program.
-	VersionKey = "sluice.version"
-	// AdminAddressKey is the HOST:PORT of the admin port, or empty if it is off.
-	AdminAddressKey = "sluice.admin.address"
-	// TieredLagBytesKey is the size of the closed segments that this broker has yet to upload.
-	TieredLagBytesKey = "sluice.tiered.lag.bytes"
-	// TieredStalledMsKey is the longest time for which one of its uploads has been due without success.
-	TieredStalledMsKey = "sluice.tiered.stalled.ms"
-	// TieredPendingAgeMsKey is an upper bound on the age of the oldest record that this broker has yet to upload.
-	TieredPendingAgeMsKey = "sluice.tiered.pending.age.ms"
-	// TieredPendingPartitionKey names that record's partition as TOPIC-INDEX, or is empty.
-	TieredPendingPartitionKey = "sluice.tiered.pending.partition"
-	// TieredDeleteErrorKey is the error of a deletion from the store that this broker is retrying, or empty.
-	TieredDeleteErrorKey = "sluice.tiered.delete.error"
-	// TieredGraceMsKey is how long the store keeps expired records, also if the config for that is not set.
-	TieredGraceMsKey = "sluice.tiered.grace.ms"
-	// TieredRestorableKey lists, with commas, the topics of which this broker leads a partition that
-	// ends before its records in the store.
-	TieredRestorableKey = "sluice.tiered.restorable.topics"
-	// TieredErrorKey is the error of a recent request to the store, or empty.
-	TieredErrorKey = "sluice.tiered.error"
-	// TieredFencedKey says why this cluster may not write to the store, or is empty.
-	TieredFencedKey = "sluice.tiered.fenced"
-	// TieredLostKey describes the objects that this broker has found the store to have lost, or is empty.
-	TieredLostKey = "sluice.tiered.lost"
-	// TieredUnconfirmedKey is true while a restore waits for its confirmation.
-	TieredUnconfirmedKey = "sluice.tiered.unconfirmed"
-	// TieredBackupAgeMsKey is the age of the newest complete backup; 0 unless this broker uploads it.
-	TieredBackupAgeMsKey = "sluice.tiered.backup.age.ms"
-	// TieredBackupErrorKey is the error of this broker's last attempt at a backup, or empty.
-	TieredBackupErrorKey = "sluice.tiered.backup.error"
-	// BalanceStatusKey is the state of automatic balancing, as JSON for the commands.
-	BalanceStatusKey = "sluice.balance.status"
-	// QueueFailuresKey is the JSON of this broker's queuewire.Failures.
-	QueueFailuresKey = "sluice.queue.failures"
-	// OversizeOperationsKey lists, as JSON, each coordinator's latest operation that was too large to store.
-	OversizeOperationsKey = "sluice.coordinator.oversize.operations"
-	// RefusalsKey is the JSON of this broker's report.Refusals.
-	RefusalsKey = "sluice.refusals"
-	// ScrubReportKey is the JSON of this broker's health.ScrubReport.
-	ScrubReportKey = "sluice.scrub.report"
-	// ServicesKey lists, as JSON, the background services that this broker runs, with their errors.
-	ServicesKey = "sluice.services"
-	// NodeReportKey is the JSON of this node's health.Node.
-	NodeReportKey = "sluice.node.report"
-	// NodeContactsKey lists, as JSON, the results of new connections to the controllers and to other brokers.
-	NodeContactsKey = "sluice.node.contacts"
-)
-
-// AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
+// AdminLookupClientID is the client ID with which commands request a node's admin port. Faults and the trace
 // treat it as internal, so a fault cannot block the command that removes it.
 const AdminLookupClientID = "sluice-admin-lookup"
 
@@ -74,6 +16,8 @@ type Runtime struct {
 	// SoftMemoryBytes is MemoryBytes or, if that is lower, this node's part of GOMEMLIMIT; 0 if unknown.
 	SoftMemoryBytes int64
 
+	// DescribeBroker returns these under the keys in deprecated.go. A node leaves them unset, because it
+	// has a table of reports, which add-ons extend.
 	InstanceID    string
 	Version       string
 	AdminAddress  func() string
@@ -83,27 +27,12 @@ type Runtime struct {
 	Services      func() string
 	ScrubReport   func() string
 	Refusals      func() string
-	Mirrors       func() string // the value of mirror.ReportKey
+	Mirrors       func() string // the JSON of the reports of mirrors
 	// MirrorAudit returns the response to a name that asks for an audit of a mirror.
 	MirrorAudit func(key string) string
 
 	OversizeOperations       func() string
 	NodeReport, NodeContacts func() string
-}
-
-// TieredFacts holds the values of the keys about tiered storage.
-type TieredFacts struct {
-	LagBytes, StalledMs int64
-	PendingAgeMs        int64
-	GraceMs             int64
-	PendingPartition    string
-	DeleteError         string
-	Restorable          []string
-	Error               string
-	Fenced, Lost        string
-	Unconfirmed         bool
-	BackupAgeMs         int64
-	BackupError         string
 }
 
 // WithRuntime returns a snapshot that, like those derived from it, takes r into account.
@@ -187,57 +116,4 @@ func (b *Broker) shareUnlessSet(share memory.Share, key string) int64 {
 		return b.values.int64(key)
 	}
 	return share.Of(b.MemoryBytes())
-}
-
-func (r Runtime) describe(wanted Wanted) []Entry {
-	var entries []Entry
-	add := func(key, value string) {
-		entries = append(entries, Entry{Name: key, Value: &value, Type: String, Source: SourceStatic, ReadOnly: true})
-	}
-	for _, fact := range []struct {
-		key  string
-		read func() string
-	}{
-		{AdminAddressKey, r.AdminAddress}, {BalanceStatusKey, r.BalanceStatus}, {QueueFailuresKey, r.QueueFailures}, {ServicesKey, r.Services},
-		{OversizeOperationsKey, r.OversizeOperations}, {ScrubReportKey, r.ScrubReport}, {RefusalsKey, r.Refusals},
-		{NodeContactsKey, r.NodeContacts}, {NodeReportKey, r.NodeReport}, // the report has the time, so it follows the slow contacts
-	} {
-		if fact.read != nil && slices.Contains(wanted, fact.key) {
-			add(fact.key, fact.read())
-		}
-	}
-	if r.Mirrors != nil && slices.Contains(wanted, mirror.ReportKey) {
-		describeMirrors(r.Mirrors(), add)
-	} else if i := slices.IndexFunc(wanted, isMirrorAudit); i >= 0 && r.MirrorAudit != nil {
-		describeMirrors(r.MirrorAudit(wanted[i]), add)
-	}
-	for _, fact := range [][2]string{{InstanceIDKey, r.InstanceID}, {VersionKey, r.Version}} {
-		if fact[1] != "" && slices.Contains(wanted, fact[0]) {
-			add(fact[0], fact[1])
-		}
-	}
-	if r.Tiered == nil || !slices.ContainsFunc(wanted, func(key string) bool { return strings.HasPrefix(key, "sluice.tiered.") }) {
-		return entries
-	}
-	facts := r.Tiered()
-	for _, fact := range [][2]string{
-		{TieredLagBytesKey, strconv.FormatInt(facts.LagBytes, 10)},
-		{TieredStalledMsKey, strconv.FormatInt(facts.StalledMs, 10)},
-		{TieredPendingAgeMsKey, strconv.FormatInt(facts.PendingAgeMs, 10)},
-		{TieredPendingPartitionKey, facts.PendingPartition},
-		{TieredDeleteErrorKey, facts.DeleteError},
-		{TieredGraceMsKey, strconv.FormatInt(facts.GraceMs, 10)},
-		{TieredRestorableKey, strings.Join(facts.Restorable, ",")},
-		{TieredErrorKey, facts.Error},
-		{TieredFencedKey, facts.Fenced},
-		{TieredLostKey, facts.Lost},
-		{TieredUnconfirmedKey, strconv.FormatBool(facts.Unconfirmed)},
-		{TieredBackupAgeMsKey, strconv.FormatInt(facts.BackupAgeMs, 10)},
-		{TieredBackupErrorKey, facts.BackupError},
-	} {
-		if slices.Contains(wanted, fact[0]) {
-			add(fact[0], fact[1])
-		}
-	}
-	return entries
 }

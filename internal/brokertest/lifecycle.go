@@ -11,8 +11,8 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/ssl"
-	"sluice/internal/broker/node"
-	"sluice/internal/broker/testhook/standin"
+	"sluice/internal/assembly"
+	"sluice/internal/assembly/standin"
 	"sluice/storage/vfs"
 )
 
@@ -23,14 +23,14 @@ import (
 type run struct {
 	starting  chan started       // not nil from launch until reap has taken the result
 	abort     context.CancelFunc // ends the start; set with starting
-	internals *node.Node         // set by reap; nil unless the start has succeeded
+	internals *assembly.Node     // set by reap; nil unless the start has succeeded
 	exit      error              // why the start or the node has failed; cleared by launch
 }
 
 // started is the result of a start.
 type started struct {
 	node      *broker.Broker
-	internals *node.Node
+	internals *assembly.Node
 	err       error
 }
 
@@ -68,7 +68,7 @@ func (s *Separate) launch(ctx context.Context, ids []int32) {
 		}
 		var result started
 		hooks := s.hooks(id)
-		hooks.Started = func(n *node.Node) { result.internals = n }
+		hooks.Started = func(n *assembly.Node) { result.internals = n }
 		config := s.Config(id)
 		config.Properties = maps.Clone(config.Properties) // the test may change them while the node starts
 		ctx, abort := context.WithCancel(standin.With(ctx, hooks))

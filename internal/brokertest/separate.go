@@ -18,7 +18,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/memnet"
 	"sluice/broker/ssl"
-	"sluice/internal/broker/node"
+	"sluice/internal/assembly"
 	"sluice/storage/vfs"
 )
 
@@ -119,7 +119,7 @@ func (s *Separate) Config(id int32) broker.Config { return s.Configs[s.index(id)
 func (s *Separate) Disk(id int32) *vfs.Mem { return s.Disks[s.index(id)] }
 
 // Internals returns the parts of a running node, for what no client can see.
-func (s *Separate) Internals(id int32) *node.Node { return s.runs[s.index(id)].internals }
+func (s *Separate) Internals(id int32) *assembly.Node { return s.runs[s.index(id)].internals }
 
 // ClientOf is Client with one running node as its only seed.
 func (s *Separate) ClientOf(seed int32, options ...kgo.Opt) *kgo.Client {

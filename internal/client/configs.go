@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // VisibleConfigs returns a topic's effective configs, for a caller that can do without them. It returns
@@ -47,4 +48,26 @@ func ExpiryWarning(topic string, configs map[string]string, age time.Duration) s
 		return ""
 	}
 	return fmt.Sprintf("some timestamps are older than the retention.ms of %s (%d), so it may delete those records within minutes", topic, retentionMs)
+}
+
+// BrokerConfigs returns the named configs of one broker, which may be reports (package report). attempt
+// says in an error what the caller wanted. It needs DESCRIBE_CONFIGS on the cluster.
+func BrokerConfigs(ctx context.Context, to kmsg.Requestor, attempt string, broker int32, names ...string) (map[string]string, error) {
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(broker)), ConfigNames: names,
+	}}}
+	response, err := request.RequestWith(ctx, to)
+	if err != nil {
+		return nil, Failed(attempt, err, "")
+	}
+	configs := map[string]string{}
+	for _, r := range response.Resources {
+		if err := Refused(attempt, r.ErrorCode, r.ErrorMessage); err != nil {
+			return nil, err
+		}
+		for _, c := range r.Configs {
+			configs[c.Name] = Text(c.Value)
+		}
+	}
+	return configs, nil
 }

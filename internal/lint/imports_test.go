@@ -125,3 +125,36 @@ func TestAddonImports_AreUsed(t *testing.T) {
 		}
 	}
 }
+
+// Kafka's part of Sluice must build and pass its tests without any add-on.
+func TestBroker_LinksNoAddon(t *testing.T) {
+	byPath := map[string]goPackage{}
+	for _, p := range listPackages(t) {
+		byPath[p.ImportPath] = p
+	}
+	// wayToAddon returns a chain of imports that ends at an add-on, or nil.
+	var wayToAddon func(imports []string, seen map[string]bool) []string
+	wayToAddon = func(imports []string, seen map[string]bool) []string {
+		for _, path := range imports {
+			if seen[path] {
+				continue
+			}
+			seen[path] = true
+			if addonOf(path) != "" {
+				return []string{path}
+			}
+			if rest := wayToAddon(byPath[path].Imports, seen); rest != nil {
+				return append([]string{path}, rest...)
+			}
+		}
+		return nil
+	}
+	for _, p := range byPath {
+		if addonOf(p.name()) != "" || layerOf(p.name()) <= layerOf("broker") || matches(testsOnWholeProduct, p.name()) {
+			continue
+		}
+		if way := wayToAddon(slices.Concat(p.Imports, p.TestImports, p.XTestImports), map[string]bool{}); way != nil {
+			t.Errorf("%s or its test links an add-on, through %s", p.name(), strings.Join(way, " and "))
+		}
+	}
+}

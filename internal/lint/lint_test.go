@@ -25,13 +25,15 @@ type goPackage struct {
 	Doc        string
 	GoFiles    []string
 	Imports    []string
+	// These are the imports of the tests inside and outside the package.
+	TestImports, XTestImports []string
 }
 
 func (p goPackage) name() string { return strings.TrimPrefix(p.ImportPath, module+"/") }
 
 // goList runs once for all tests, because it takes most of their time.
 var goList = sync.OnceValues(func() ([]byte, error) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,GoFiles,Imports", "./...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,GoFiles,Imports,TestImports,XTestImports", "./...")
 	cmd.Dir = "../.."
 	cmd.Stderr = os.Stderr
 	return cmd.Output()

@@ -3,7 +3,7 @@
 // it.
 //
 // In the tables, "a/..." stands for package a and those below it. The rules apply to source files:
-// a test may import anything.
+// a test may import anything, except that those of the broker link no add-on.
 package lint
 
 // A layer is a named set of packages.
@@ -17,16 +17,16 @@ type layer struct {
 var layers = []layer{
 	{"test support", []string{"internal/brokertest", "internal/broker/golden"}},
 	{"programs", []string{"cmd/...", "examples/..."}},
-	{"assembly", []string{"broker", "broker/internal/..."}},
+	{"assembly", []string{"broker", "broker/internal/...", "internal/assembly/..."}},
 	{"broker", []string{
 		"broker/...", "internal/broker/...",
 		// The parts of the add-ons that run in a node.
-		"internal/addon/balancer/...", "internal/addon/bucket/restore/...", "internal/addon/bucket/tier/...",
+		"internal/addon/balancer/...", "internal/addon/bucket", "internal/addon/bucket/restore/...", "internal/addon/bucket/tier/...",
 		"internal/addon/console/...", "internal/addon/doctor/findings", "internal/addon/recovery/rescue", "internal/addon/sqs/...",
 		"internal/addon/mirror/mirroring", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
 		"internal/addon/mirror/login", "internal/addon/mirror/plan", "internal/addon/mirror/schemagate",
 		"internal/addon/registry", "internal/addon/registry/catalog", "internal/addon/registry/requestjson",
-		"internal/addon/registry/store", "internal/addon/registry/validate",
+		"internal/addon/registry/store", "internal/addon/registry/validate", "internal/addon/setup/initial",
 	}},
 	// Client-side code works with any cluster, or with a bucket alone.
 	{"client side", []string{"internal/client/...", "internal/addon/..."}},
@@ -38,9 +38,9 @@ var layers = []layer{
 }
 
 // addonImports gives the add-ons, which are the folders of internal/addon, that a package may import. The
-// layers down to "assembly" may import any, and an add-on its own packages.
+// layers down to "assembly" may import any, and an add-on its own packages. The broker has no entry.
 var addonImports = map[string][]string{
-	"internal/addon/bucket/...":   {"balancer", "registry"},
+	"internal/addon/bucket/...":   {"registry"},
 	"internal/addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry"},
 	"internal/addon/doctor/...":   {"mirror"},
 	"internal/addon/mirror/...":   {"bucket", "registry"},
@@ -48,16 +48,10 @@ var addonImports = map[string][]string{
 	"internal/addon/recovery/...": {"bucket", "doctor"},
 	"internal/addon/setup/...":    {"mirror", "queue", "records", "registry"},
 	"internal/addon/sqs/...":      {"queue", "setup"},
-
-	// The broker's own packages must import no further one. The released field Deps.SchemaValidator has
-	// a type of the registry, and the node creates the add-ons' services.
-	"broker/api":                      {"registry"},
-	"internal/broker/node":            {"balancer", "bucket", "console", "doctor", "mirror", "recovery", "registry", "setup", "sqs"},
-	"internal/broker/node/inspect":    {"bucket", "doctor"},
-	"internal/broker/node/lifecycle":  {"bucket"},
-	"internal/broker/node/listener":   {"doctor"},
-	"internal/broker/node/liveconfig": {"balancer", "bucket"},
 }
+
+// testsOnWholeProduct are the packages below the assembly whose tests start brokers with all add-ons.
+var testsOnWholeProduct = []string{"internal/client/tests"}
 
 // A ban forbids imports that the layers would allow.
 type ban struct {
@@ -73,12 +67,16 @@ var bans = []ban{
 		why: "a service gets what it needs from its options",
 	},
 	{
+		from: []string{"internal/addon/...", "internal/broker/addon"}, to: []string{"internal/broker/node", "broker/api"},
+		why: "an add-on gets what it needs from its addon.Host",
+	},
+	{
 		from: []string{"broker/api"}, to: []string{"internal/broker/node/...", "replication/replica", "replication/controller"},
 		why: "handlers use the interfaces of internal/broker/backend",
 	},
 	{
 		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"internal/broker/node/...", "broker/api"},
-		why: "those packages link add-ons",
+		why: "the node and the handlers are built from these packages",
 	},
 	{
 		from: []string{"storage/...", "protocol/..."}, to: []string{"net/..."},
@@ -124,10 +122,10 @@ var pure = []string{
 	"internal/addon/bucket/restore/logplan", "internal/addon/bucket/restore/plan", "internal/addon/bucket/tier/ownership",
 	"internal/addon/bucket/tier/policy", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
 	"internal/addon/mirror/plan", "internal/addon/mirror/schemagate", "internal/addon/recovery/plan",
-	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/node/liveness",
+	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/movejournal", "internal/broker/node/liveness",
 	"internal/broker/share/delivery", "internal/broker/share/route", "internal/broker/sharestate",
 	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",
-	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/topicpartition",
+	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/report", "internal/contract/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/compare", "replication/internal/recovery", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
@@ -138,11 +136,11 @@ var pure = []string{
 var systemTime = []string{
 	// Programs and clients.
 	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest",
-	"internal/addon/doctor/health", "internal/addon/doctor/stopcheck", "internal/addon/mirror/mirrors", "internal/addon/queue",
+	"internal/addon/doctor/...", "internal/addon/mirror/mirrors", "internal/addon/queue",
 	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
 	"internal/addon/registry/schemas", "internal/addon/setup/provision",
 	// Other systems keep real time.
-	"internal/addon/bucket/objstore", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "broker/ssl",
+	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server",
 	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/topiclog",

@@ -43,6 +43,12 @@ const (
 	hiddenPrefix = "hidden·"
 )
 
+// unusable lists changes to members of internal types that an exported name reveals, but that no
+// program can have used. Only a node could make a validator that does not panic, and nothing gave one out.
+var unusable = []string{
+	"sluice/internal/addon/registry/validate.Validator.Schemas: removed",
+}
+
 func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 	before, err := loadMerged(oldDir)
 	if err != nil {
@@ -55,8 +61,8 @@ func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 	unprefix := strings.NewReplacer(publicPrefix, "", hiddenPrefix, "")
 	var changes []string
 	for _, change := range apidiff.Changes(before, after).Changes {
-		if !change.Compatible {
-			changes = append(changes, unprefix.Replace(change.Message))
+		if message := unprefix.Replace(change.Message); !change.Compatible && !slices.Contains(unusable, message) {
+			changes = append(changes, message)
 		}
 	}
 	return changes, nil

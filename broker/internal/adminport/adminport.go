@@ -21,8 +21,8 @@ import (
 	"sluice/broker/internal/testctl"
 	"sluice/broker/server"
 	"sluice/internal/addon/console/demo"
+	"sluice/internal/assembly"
 	"sluice/internal/base/memory"
-	"sluice/internal/broker/node"
 	"sluice/internal/broker/web/guard"
 	"sluice/internal/broker/web/route"
 	"sluice/replication/metadata"
@@ -64,7 +64,7 @@ func New(slot *host.Slot, controls *testctl.Controls, o Options) *Port {
 }
 
 // Open implements host.Admin.
-func (p *Port) Open(first *node.Node) error {
+func (p *Port) Open(first *assembly.Node) error {
 	if p.options.Address == "" || p.options.Address == "off" {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 func (p *Port) newConsole() console.Console {
 	o := p.slot.Options()
 	return console.Console{
-		Level: o.ConsoleLevel(), Version: o.Version,
+		Level: console.LevelOf(o.Static.ConsoleAccess, o.Dev), Version: o.Version,
 		Node: p.consoleNode, Registry: p.consoleRegistry, Controls: p.controls.Enabled() == nil, Tour: p.options.Demo != nil,
 	}
 }
@@ -18,13 +18,13 @@ func (p *Port) consoleNode() (console.Node, error) {
 	if err != nil {
 		return console.Node{}, err
 	}
-	for _, n := range p.slot.Options().Neighbours() {
+	for _, n := range p.slot.Nodes() {
 		if n.Serving() == nil && n.Image().Offset() > best.Image().Offset() {
 			best = n
 		}
 	}
 	node := console.Node{ID: best.ID(), Image: best.Image(), Brokers: best.LocalClients(), Restore: best.Restore, ClockOffsetMs: p.controls.Clock().OffsetMs}
-	if tiered := best.Tiered(); tiered != nil {
+	if tiered := best.Bucket.Tiered(); tiered != nil {
 		node.Store = tiered.Store()
 	}
 	return node, nil

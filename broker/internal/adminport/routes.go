@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"sluice/internal/broker/node"
+	"sluice/internal/assembly"
 	"sluice/internal/broker/web/diagnostics"
 	"sluice/internal/broker/web/guard"
 	"sluice/internal/broker/web/route"
@@ -41,7 +41,7 @@ func (p *Port) mountRoutes(g guard.Guard) {
 
 // scrapeHandler serves the metrics of one run of the node.
 type scrapeHandler struct {
-	node *node.Node
+	node *assembly.Node
 	http.Handler
 }
 

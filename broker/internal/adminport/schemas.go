@@ -23,10 +23,9 @@ func (p *Port) consoleRegistry(caller guard.Caller) (*console.Registry, error) {
 	if address, userInfo := p.slot.Options().Static.ConsoleSchemaRegistry(); address != "" {
 		return externalRegistry(address, userInfo)
 	}
-	for _, n := range p.slot.Options().Neighbours() {
-		if server := n.SchemaRegistry(); server != nil && n.Serving() == nil {
-			transport := server.Transport(audit.Actor{Principal: acl.UserNamed(caller.User), Host: caller.Addr, Listener: "console"})
-			client, err := schemas.New(schemas.Options{URL: "http://registry", HTTP: &http.Client{Transport: transport}})
+	for _, n := range p.slot.Nodes() {
+		if n.SchemaRegistryAddress() != "" && n.Serving() == nil {
+			client, err := n.Registry.Client(audit.Actor{Principal: acl.UserNamed(caller.User), Host: caller.Addr, Listener: "console"})
 			return &console.Registry{Client: client}, err
 		}
 	}

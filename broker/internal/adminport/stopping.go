@@ -46,9 +46,8 @@ func (p *Port) checkStop(ctx context.Context, query stopcheck.Query) (stopcheck.
 	if err := n.Serving(); err != nil {
 		return stopcheck.Verdict{}, err
 	}
-	cluster := inspect.Cluster{Config: n.Settings, Image: n.Image, Controller: n.Channel(), Brokers: n.LocalClients(), Self: n.ReadSelf}
 	query.Nodes = []int32{n.ID()}
-	return stopcheck.Check(ctx, cluster, query)
+	return stopcheck.Check(ctx, clusterOfNode{n.Node}, query)
 }
 
 // serveInSync responds 200 once the node serves and has rejoined its ISRs.

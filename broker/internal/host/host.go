@@ -14,6 +14,7 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/internal/assembly"
 	"sluice/internal/broker/node"
 )
 
@@ -29,7 +30,7 @@ type Host struct {
 // Instruments are the test controls' view of, and hold on, the nodes.
 type Instruments interface {
 	// Adapt changes the options of each run of a slot's node.
-	Adapt(s *Slot, o *node.Options)
+	Adapt(s *Slot, o *assembly.Options)
 	// Isolated reports whether a node is cut off from the others.
 	Isolated(id int32) bool
 }
@@ -47,11 +48,19 @@ func New(specs []Spec) *Host {
 func (h *Host) Slots() []*Slot { return slices.Clone(h.slots) }
 
 // Nodes returns the latest run of each node that has started, stopped ones included.
-func (h *Host) Nodes() (nodes []*node.Node) {
+func (h *Host) Nodes() (nodes []*assembly.Node) {
 	for _, s := range h.slots {
 		if n := s.started.Load(); n != nil {
 			nodes = append(nodes, n)
 		}
+	}
+	return nodes
+}
+
+// neighbours implements node.Options.Neighbours.
+func (h *Host) neighbours() (nodes []*node.Node) {
+	for _, n := range h.Nodes() {
+		nodes = append(nodes, n.Node)
 	}
 	return nodes
 }
@@ -120,8 +129,8 @@ func (h *Host) Retire(ctx context.Context, slots ...*Slot) error {
 // StopLocked shuts down the brokers one at a time while the quorum still runs, then closes the nodes.
 func (h *Host) StopLocked(ctx context.Context, slots ...*Slot) (handover, closing error) {
 	// Decide first who has a quorum: a node that has stopped serving still takes part in it.
-	var nodes []*node.Node
-	hasQuorum := map[*node.Node]bool{}
+	var nodes []*assembly.Node
+	hasQuorum := map[*assembly.Node]bool{}
 	for _, s := range slots {
 		s.cancelRestartLocked()
 		if n := s.started.Load(); n != nil {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"sluice/broker/config"
+	"sluice/internal/assembly"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/node"
 	"sluice/internal/broker/node/datadir"
@@ -17,9 +18,9 @@ import (
 
 // Spec describes one node of a Host.
 type Spec struct {
-	// Options lack what the slot provides: Failure, Neighbours, Bound, AdminAddress and, unless it
-	// replaces the system's, FS.
-	node.Options
+	// Options lack what the slot provides: InstanceID, Failure, Neighbours, Bound, AdminAddress,
+	// Prepares and, unless it replaces the system's, FS.
+	assembly.Options
 	// Prebound holds listeners for the first run, by configured address.
 	Prebound map[string]net.Listener
 }
@@ -27,7 +28,7 @@ type Spec struct {
 // Admin is a server that stays up while its node is stopped.
 type Admin interface {
 	// Open starts serving, as soon as the node's first run has bound its listeners.
-	Open(first *node.Node) error
+	Open(first *assembly.Node) error
 	// Address returns the HOST:PORT, or "" while it is not open.
 	Address() string
 	// Interrupt ends the requests in progress and refuses new ones.
@@ -38,13 +39,12 @@ type Admin interface {
 
 // A Slot is the part of a node that outlives a restart.
 type Slot struct {
-	host       *Host
-	spec       Spec   // immutable
-	instanceID string // tells this slot from any other that has used the same ports
-	admin      Admin  // set before Start
+	host  *Host
+	spec  Spec  // immutable
+	admin Admin // set before Start
 
-	first   atomic.Pointer[node.Node] // set once the first run has bound its listeners
-	started atomic.Pointer[node.Node] // the last run whose start succeeded; nil until one has
+	first   atomic.Pointer[assembly.Node] // set once the first run has bound its listeners
+	started atomic.Pointer[assembly.Node] // the last run whose start succeeded; nil until one has
 	// chosenPorts holds the addresses that the first run bound for an address with port 0, in order.
 	// Only a starting node uses it, and starts do not overlap.
 	chosenPorts map[string][]string
@@ -63,25 +63,17 @@ type startAttempt struct {
 }
 
 func newSlot(h *Host, spec Spec) *Slot {
-	s := &Slot{host: h, instanceID: rand.Text(), chosenPorts: map[string][]string{}}
+	s := &Slot{host: h, chosenPorts: map[string][]string{}}
+	spec.InstanceID = rand.Text()
 	spec.AdminAddress = s.AdminAddress
 	nodes := int64(max(1, spec.ClusterSize))
-	spec.Static = spec.Static.WithRuntime(config.Runtime{
-		MemoryBytes: memory.Available() / nodes, SoftMemoryBytes: memory.Limit() / nodes,
-		InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
-		Tiered: ofNode(s, (*node.Node).TieredFacts), BalanceStatus: ofNode(s, (*node.Node).BalanceStatus),
-		QueueFailures: ofNode(s, (*node.Node).QueueFailures), Services: ofNode(s, (*node.Node).ServiceStatuses),
-		OversizeOperations: ofNode(s, (*node.Node).OversizeOperations),
-		ScrubReport:        ofNode(s, (*node.Node).ScrubReport), Mirrors: s.mirrorReports, Version: spec.Version,
-		NodeReport: ofNode(s, (*node.Node).Report), NodeContacts: ofNode(s, (*node.Node).Contacts),
-		MirrorAudit: s.mirrorAudit, Refusals: ofNode(s, (*node.Node).Refusals),
-	})
+	spec.Static = spec.Static.WithRuntime(config.Runtime{MemoryBytes: memory.Available() / nodes, SoftMemoryBytes: memory.Limit() / nodes})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
 	}
 	spec.FS = cmp.Or(spec.FS, vfs.OS())
 	spec.Failure = node.NewFailure()
-	spec.Neighbours = h.Nodes
+	spec.Neighbours = h.neighbours
 	s.spec = spec
 	return s
 }
@@ -92,46 +84,24 @@ func (s *Slot) SetAdmin(a Admin) { s.admin = a }
 // AdminAddress returns the HOST:PORT of the admin port, or "" if it is off.
 func (s *Slot) AdminAddress() string { return s.admin.Address() }
 
-// ofNode returns a reader of a fact about the slot's node. The fact is zero until one has started.
-func ofNode[T any](s *Slot, read func(*node.Node) T) func() T {
-	return func() (fact T) {
-		if n := s.started.Load(); n != nil {
-			return read(n)
-		}
-		return fact
-	}
-}
-
-// mirrorReports also answers during the first start, in which a set-up file looks for its mirrors.
-func (s *Slot) mirrorReports() string {
-	if n := s.Node(); n != nil {
-		return n.MirrorReports()
-	}
-	return ""
-}
-
-func (s *Slot) mirrorAudit(key string) string {
-	if n := s.Node(); n != nil {
-		return n.MirrorAudit(key)
-	}
-	return ""
-}
-
 // ID is the node's id in the cluster.
 func (s *Slot) ID() int32 { return s.spec.Static.NodeID }
 
-// InstanceID is random for each slot.
-func (s *Slot) InstanceID() string { return s.instanceID }
+// InstanceID tells this slot from any other that has used the same ports.
+func (s *Slot) InstanceID() string { return s.spec.InstanceID }
 
 // Options returns the options that all runs share. The caller must not modify them.
-func (s *Slot) Options() *node.Options { return &s.spec.Options }
+func (s *Slot) Options() *assembly.Options { return &s.spec.Options }
 
 // Node returns the last run that has started, which may have stopped since. During the first start
 // it returns the starting node, from the time that its admin port opens.
-func (s *Slot) Node() *node.Node { return cmp.Or(s.started.Load(), s.first.Load()) }
+func (s *Slot) Node() *assembly.Node { return cmp.Or(s.started.Load(), s.first.Load()) }
+
+// Nodes is Host.Nodes.
+func (s *Slot) Nodes() []*assembly.Node { return s.host.Nodes() }
 
 // ServingNode returns this slot's node if it is serving, or else another one of the host that is.
-func (s *Slot) ServingNode() (*node.Node, error) {
+func (s *Slot) ServingNode() (*assembly.Node, error) {
 	own := s.Node()
 	err := own.Serving()
 	if err == nil {
@@ -148,25 +118,26 @@ func (s *Slot) ServingNode() (*node.Node, error) {
 // start begins a new run of the node.
 func (s *Slot) start(ctx context.Context) error {
 	o := s.spec.Options
+	var n *assembly.Node
 	if s.first.Load() == nil {
-		o.Listen, o.Bound = s.listenFirst, s.openAdmin
+		o.Listen = s.listenFirst
+		o.Bound = func() error { return s.openAdmin(n) }
+		// One node applies the set-up file, and a restart by the test controls keeps what a test has changed.
+		o.Prepares = s == s.host.slots[0]
 	} else {
-		o.Listen, o.Bound = s.listenAgain, func(*node.Node) error { return nil }
-	}
-	if s.first.Load() != nil || s != s.host.slots[0] {
-		o.Setup = nil // one node applies it, and a restart by the test controls keeps what a test has changed
-		o.Drill = false
+		o.Listen = s.listenAgain
+		o.Bound = func() error { return nil }
 	}
 	s.host.Instruments.Adapt(s, &o)
-	n, err := node.Start(ctx, o)
-	if err != nil {
+	n = assembly.New(o)
+	if err := n.Start(ctx); err != nil {
 		return err
 	}
 	s.started.Store(n)
 	return nil
 }
 
-func (s *Slot) openAdmin(first *node.Node) error {
+func (s *Slot) openAdmin(first *assembly.Node) error {
 	s.first.Store(first) // before the admin port can ask for it
 	return s.admin.Open(first)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/balancer/auto"
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/client/balance"
 	"sluice/replication/metadata"
 )
@@ -187,11 +188,11 @@ func (all *balancers) awaitRest(quietMs int64) []int {
 	for deadlineMs := all.nowMs + 120_000; all.nowMs < deadlineMs; {
 		before := fmt.Sprint(all.reasons)
 		all.run(all.nowMs+quietMs, nil)
-		if counts := all.counts(); counts != nil && before == fmt.Sprint(all.reasons) && len(auto.ReadJournal(all.metadata())) == 0 {
+		if counts := all.counts(); counts != nil && before == fmt.Sprint(all.reasons) && len(movejournal.Read(all.metadata())) == 0 {
 			return counts
 		}
 	}
-	all.fail("balancing ends", "moves so far: %v, journal: %v", all.reasons, auto.ReadJournal(all.metadata()))
+	all.fail("balancing ends", "moves so far: %v, journal: %v", all.reasons, movejournal.Read(all.metadata()))
 	return nil
 }
 

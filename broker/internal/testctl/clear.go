@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
-	"sluice/internal/broker/node"
+	"sluice/internal/assembly"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
@@ -67,7 +67,7 @@ func (c *Controls) clearLocked(ctx context.Context, s *host.Slot) error {
 		}
 		n.Replicas().SaveLogStartOffsets()
 	}
-	if err := own.SeedAgain(ctx, s.Options().Setup); err != nil {
+	if err := own.Setup.SeedAgain(ctx); err != nil {
 		return err
 	}
 	s.Options().Log.Info("reset", zap.Bool("keep_clients", true), zap.Int("partitions", len(ends)), zap.Duration("took", time.Since(began)))
@@ -152,7 +152,7 @@ func (c *Controls) leaderReplica(p cleared.Partition, id metadata.BrokerID) (*re
 
 // advanceStarts empties a node's replicas up to the offsets. Followers are included, because they serve
 // consumers too, and would bring the records back if they were elected.
-func advanceStarts(n *node.Node, ends cleared.Offsets) (failures error) {
+func advanceStarts(n *assembly.Node, ends cleared.Offsets) (failures error) {
 	for p, end := range ends {
 		r, err := n.Replicas().GetByID(p.Topic, p.Index)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/host"
+	"sluice/internal/assembly"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node"
 	"sluice/replication/fetcher"
@@ -22,12 +23,12 @@ type instruments struct{ *Controls }
 func (c instruments) Isolated(id int32) bool { return c.links.Isolated(id) }
 
 // Adapt implements host.Instruments.
-func (c instruments) Adapt(s *host.Slot, o *node.Options) {
+func (c instruments) Adapt(s *host.Slot, o *assembly.Options) {
 	o.Test = node.TestHooks{Faults: &c.faults, Trace: &c.trace, NextProducerID: &c.nextProducerID, Cleared: &c.cleared}
 	if c.Enabled() != nil {
 		return
 	}
-	o.Test.KeepObjects = c.hasSnapshots
+	o.KeepObjects = c.hasSnapshots
 	o.Test.ExpiryClock = c.clock.Load()
 	o.Test.LogTime = agedLogTime{clock.OrSystem(o.Clock), c.Controls}
 	o.Test.WrapFetcher = func(client fetcher.Client) fetcher.Client { return slowClient{client, c.delays[s]} }
@@ -36,7 +37,7 @@ func (c instruments) Adapt(s *host.Slot, o *node.Options) {
 	}
 }
 
-func (c instruments) routeThroughLinks(id int32, o *node.Options) {
+func (c instruments) routeThroughLinks(id int32, o *assembly.Options) {
 	listen, dial := o.Listen, o.Dial
 	if dial == nil {
 		dial = new(net.Dialer).DialContext

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/node"
+	"sluice/internal/assembly"
 	"sluice/internal/broker/wire/codec"
 	"sluice/replication/metadata"
 )
@@ -49,7 +49,7 @@ func (c *Controls) MoveLeader(ctx context.Context, topic string, partition, id i
 }
 
 // newestLocked returns the reachable node with the latest metadata.
-func (c *Controls) newestLocked() (newest *node.Node, err error) {
+func (c *Controls) newestLocked() (newest *assembly.Node, err error) {
 	for _, n := range c.reachable() {
 		if newest == nil || n.Image().Offset() > newest.Image().Offset() {
 			newest = n
@@ -62,7 +62,7 @@ func (c *Controls) newestLocked() (newest *node.Node, err error) {
 }
 
 // alterLocked sends requests to the active controller and waits until the nodes have applied the result.
-func (c *Controls) alterLocked(ctx context.Context, via *node.Node, requests ...kmsg.Request) error {
+func (c *Controls) alterLocked(ctx context.Context, via *assembly.Node, requests ...kmsg.Request) error {
 	for _, request := range requests {
 		response, err := via.Channel().Request(ctx, request)
 		if err == nil {

@@ -81,7 +81,7 @@ func (c *Controls) empty(ctx context.Context, s *host.Slot) error {
 		}
 		n.ForgetDeletedTopics()
 	}
-	if err := own.ApplySetup(ctx, s.Options().Setup); err != nil {
+	if err := own.Setup.Apply(ctx); err != nil {
 		return err
 	}
 	s.Options().Log.Info("reset", zap.Int("topics", topics), zap.Duration("took", time.Since(began)))

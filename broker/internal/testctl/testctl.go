@@ -19,9 +19,9 @@ import (
 
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/testctl/links"
+	"sluice/internal/assembly"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/retry"
-	"sluice/internal/broker/node"
 	"sluice/internal/broker/node/kraft"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/broker/testhook/fault"
@@ -69,7 +69,7 @@ func Attach(h *host.Host, log *zap.Logger) (*Controls, error) {
 }
 
 // options returns the first node's options, for the settings that all nodes share.
-func (c *Controls) options() *node.Options { return c.slots[0].Options() }
+func (c *Controls) options() *assembly.Options { return c.slots[0].Options() }
 
 // Enabled returns nil, or ErrDisabled if the configuration has the controls off.
 func (c *Controls) Enabled() error {
@@ -119,8 +119,8 @@ func (c *Controls) checkWholeCluster() error {
 }
 
 // reachable returns the nodes that are running and not isolated.
-func (c *Controls) reachable() []*node.Node {
-	return slices.DeleteFunc(c.host.Nodes(), func(n *node.Node) bool { return !n.Running() || c.links.Isolated(n.ID()) })
+func (c *Controls) reachable() []*assembly.Node {
+	return slices.DeleteFunc(c.host.Nodes(), func(n *assembly.Node) bool { return !n.Running() || c.links.Isolated(n.ID()) })
 }
 
 // pollUntil retries check until it returns nil or ctx ends.

@@ -13,7 +13,7 @@ import (
 // A snapshot copies the disks but not the object store. While one exists, tiered storage therefore
 // keeps the objects that it would delete: a restored state may refer to them.
 
-// hasSnapshots is the TestHooks.KeepObjects of every node.
+// hasSnapshots is the assembly.Options.KeepObjects of every node.
 func (c *Controls) hasSnapshots() bool {
 	saved, err := c.store().List()
 	return err != nil || len(saved) > 0
@@ -22,7 +22,7 @@ func (c *Controls) hasSnapshots() bool {
 // remoteSegments returns the remote segments that any node knows, running or stopped.
 func (c *Controls) remoteSegments() (all []*catalog.Segment) {
 	for _, n := range c.host.Nodes() {
-		if t := n.Tiered(); t != nil {
+		if t := n.Bucket.Tiered(); t != nil {
 			all = append(all, t.Segments()...)
 		}
 	}
@@ -32,7 +32,7 @@ func (c *Controls) remoteSegments() (all []*catalog.Segment) {
 // remoteClaim returns the newest claim to tiered storage that any node knows, running or stopped.
 func (c *Controls) remoteClaim() (newest term.Claim) {
 	for _, n := range c.host.Nodes() {
-		if t := n.Tiered(); t != nil && t.Claim().Number > newest.Number {
+		if t := n.Bucket.Tiered(); t != nil && t.Claim().Number > newest.Number {
 			newest = t.Claim()
 		}
 	}
@@ -44,7 +44,7 @@ func (c *Controls) remoteClaim() (newest term.Claim) {
 func (c *Controls) reclaim(ctx context.Context, later term.Claim, segments []*catalog.Segment) error {
 	own := func(newest term.Term) bool { return later.Current(newest) || later.Pending(newest) }
 	for _, n := range c.reachable() {
-		t := n.Tiered()
+		t := n.Bucket.Tiered()
 		if t == nil || t.ReadOnly() || later.Number == 0 && len(segments) == 0 {
 			continue
 		}
@@ -67,7 +67,7 @@ func (c *Controls) reclaim(ctx context.Context, later term.Claim, segments []*ca
 func (c *Controls) settleTiered(ctx context.Context) (err error) {
 	for range 2 {
 		for _, n := range c.reachable() {
-			if t := n.Tiered(); t != nil {
+			if t := n.Bucket.Tiered(); t != nil {
 				err = errors.Join(err, pollUntil(ctx, func() error { return t.Settle(ctx) }))
 			}
 		}

@@ -25,7 +25,7 @@ const refusalLine = "refused a client's request"
 func refusalFindings(c *brokertest.Cluster) []health.Finding {
 	b, err := health.ReadBroker(c.Context(), c.Kafka.Broker(1), 1, health.Reading{Configs: true})
 	c.Must(err)
-	return health.Check(health.Cluster{HasController: true, Brokers: []health.Broker{{ID: 1, Configs: map[string]string{report.RefusalsConfig: b.Configs[report.RefusalsConfig]}}}})
+	return health.Check(health.Cluster{HasController: true, Brokers: []health.Broker{{ID: 1, Configs: report.OfRefusals.Configs(report.OfRefusals.In(b.Configs))}}})
 }
 
 func TestRefusedRecords_NameTheDecidingConfig(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"sluice/internal/base/clock"
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/broker/service"
 	"sluice/internal/client/balance"
 	"sluice/internal/contract/kafkaerr"
@@ -133,7 +134,7 @@ func (b *Balancer) round(ctx context.Context) error {
 	round := b.machine.Decide(b.Image(), dirs, b.settings(), b.nowMs())
 	if round.Record != nil {
 		if err := b.record(ctx, round); err != nil {
-			return fmt.Errorf("store %s: %w", auto.JournalConfig, err)
+			return fmt.Errorf("store %s: %w", movejournal.Config, err)
 		}
 	}
 	moves := b.machine.Moves(round, b.Image())

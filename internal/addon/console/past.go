@@ -32,7 +32,7 @@ func (c *call) past(brokers []int32, q history.Query) past {
 	all, unreachable := question[answered]{
 		key: reportQuery{History: &timeless}.key(),
 		ask: func(ctx context.Context, broker int32) (answered, error) {
-			var r report
+			var r brokerReport
 			err := c.node.Brokers.Sender(broker).CallJSON(ctx, noderpc.Report, reportQuery{History: &q}, &r)
 			return answered{q.Grid, r.History}, err // empty from a release without a history
 		},

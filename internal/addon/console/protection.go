@@ -12,6 +12,7 @@ import (
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/broker/web"
+	"sluice/internal/contract/report"
 )
 
 // protection has the findings of `sluice doctor`, and the facts behind those about protection.
@@ -53,7 +54,7 @@ func (c *call) protection(empty) (out protection, _ error) {
 	out = protection{Findings: health.Check(facts), Unreachable: unreachable, Backup: summarizeBackup(facts)}
 	for _, m := range facts.Members() {
 		n := protectedNode{ID: m.ID, Controller: m.Controller, ClockAheadMs: m.Ahead.Milliseconds() - c.node.ClockOffsetMs, ExpiryMs: -1}
-		n.Voter = m.Controller && slices.ContainsFunc(m.Voters, func(v health.Voter) bool { return v.ID == m.ID })
+		n.Voter = m.Controller && slices.ContainsFunc(m.Voters, func(v report.Voter) bool { return v.ID == m.ID })
 		if at := slices.IndexFunc(facts.Brokers, func(b health.Broker) bool { return b.ID == m.ID }); at >= 0 {
 			n.Broker, n.Rack = true, facts.Brokers[at].Rack
 		}

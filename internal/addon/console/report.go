@@ -35,8 +35,8 @@ func (q reportQuery) key() string {
 	return fmt.Sprintf("report %x", sha256.Sum256(encoded))
 }
 
-// report is one broker's state, not yet filtered by the user's permissions.
-type report struct {
+// brokerReport is one broker's state, not yet filtered by the user's permissions.
+type brokerReport struct {
 	Logs      map[string]map[int32]logState `json:"logs,omitempty"` // by topic and partition
 	Flows     []activity.Flow               `json:"flows,omitempty"`
 	Throttles []activity.Throttle           `json:"throttles,omitempty"`
@@ -82,7 +82,7 @@ func (r Reporter) Report(query []byte) ([]byte, error) {
 	if err := json.Unmarshal(query, &q); err != nil {
 		return nil, err
 	}
-	out, image := report{Logs: map[string]map[int32]logState{}}, r.Image()
+	out, image := brokerReport{Logs: map[string]map[int32]logState{}}, r.Image()
 	if q.AllTopics {
 		for t := range image.Topics() {
 			out.Logs[t.Name] = r.logs(t)
@@ -140,12 +140,12 @@ func (r Reporter) addRemote(logs map[string]map[int32]logState) {
 }
 
 // reports holds the report of each broker that responded.
-type reports map[int32]report
+type reports map[int32]brokerReport
 
 func (c *call) reports(q reportQuery) (all reports, unreachable []int32) {
-	return question[report]{
+	return question[brokerReport]{
 		key: q.key(),
-		ask: func(ctx context.Context, broker int32) (r report, err error) {
+		ask: func(ctx context.Context, broker int32) (r brokerReport, err error) {
 			err = c.node.Brokers.Sender(broker).CallJSON(ctx, noderpc.Report, q, &r)
 			return r, err
 		},

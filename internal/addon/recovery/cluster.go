@@ -25,6 +25,7 @@ import (
 	"sluice/internal/client/partitions"
 	"sluice/internal/client/quorum"
 	"sluice/internal/client/transactions"
+	"sluice/internal/contract/report"
 )
 
 // Cluster is the Subject that the brokers serve.
@@ -221,7 +222,7 @@ func unheardControllers(seen health.Cluster) []string {
 	heard := map[string]bool{}
 	for _, b := range seen.Brokers {
 		for _, contact := range b.Contacts() {
-			if contact.Origin == health.FromBootstrap {
+			if contact.Origin == report.FromBootstrap {
 				heard[contact.Address] = heard[contact.Address] || contact.Error == ""
 			}
 		}
@@ -233,7 +234,7 @@ func unheardControllers(seen health.Cluster) []string {
 func rejectionIn(seen health.Cluster) string {
 	for _, b := range seen.Brokers {
 		for _, contact := range b.Contacts() {
-			if contact.Origin == health.FromBrokers && contact.Rejected {
+			if contact.Origin == report.FromBrokers && contact.Rejected {
 				return fmt.Sprintf("broker %d cannot use the inter-broker listener of broker %d: %s", b.ID, contact.ID, contact.Error)
 			}
 		}

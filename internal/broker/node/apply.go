@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"sluice/broker/delayed"
-	"sluice/internal/addon/balancer/auto"
+	"sluice/internal/broker/movejournal"
 	"sluice/replication/metadata"
 )
 
@@ -31,7 +31,11 @@ func (n *Node) apply(d *metadata.Delta) {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
 	}
 	n.replicas.Apply(d)
-	n.applyTiered(d)
+	for _, a := range n.addons {
+		if a.Apply != nil {
+			a.Apply(d)
+		}
+	}
 	n.followReplicas(d)
 	n.peerClients.disconnectFenced(d)
 	n.deleted.Apply(d)
@@ -40,8 +44,6 @@ func (n *Node) apply(d *metadata.Delta) {
 	}
 	n.waiting.Changed(delayed.Metadata)
 	n.replication.Run(d.Next, n.log)
-	n.balancer.Apply(d.Next)
-	n.mirrors.Apply()
 	n.services.Apply(d.Next)
 }
 
@@ -55,7 +57,7 @@ func (n *Node) appliedImage() *metadata.Image {
 // followReplicas applies a delta to the components that need open replicas: fetchers and
 // coordinators.
 func (n *Node) followReplicas(d *metadata.Delta) {
-	n.fetchers.Apply(auto.ThrottleChanges(d))
+	n.fetchers.Apply(movejournal.ThrottleChanges(d))
 	n.groups.Apply(d)
 	n.transactions.Apply(d)
 	n.shareStates.Apply(d)

@@ -5,17 +5,24 @@ import (
 	"time"
 
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/node/listener"
 	"sluice/internal/broker/security/authn"
 	"sluice/internal/broker/service"
 	"sluice/replication/metadata"
 )
 
-func (n *Node) newAuthenticator(ctx context.Context) (*authn.Authenticator, error) {
-	return authn.New(ctx, authn.Options{
+// openCredentials loads the certificates and logins with which the node serves and reaches others.
+func (n *Node) openCredentials(ctx context.Context) (err error) {
+	n.tls, err = listener.OpenTLS(n.settings.Broker, n.options.Environ, clock.System().NowMs, n.log)
+	if err != nil {
+		return err
+	}
+	n.sasl, err = authn.New(ctx, authn.Options{
 		Config: n.static, Environ: n.options.Environ, Users: n.options.Users,
 		Credentials: func() authn.Credentials { return n.controller.Image() }, MetadataNowMs: n.clock.NowMs,
 		Clock: clock.System(), Log: n.log, Audit: n.audit,
 	})
+	return err
 }
 
 func (n *Node) tokenCheckInterval() time.Duration {

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"net/netip"
+
 	"sluice/internal/auth/acl"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node/lifecycle"
+	"sluice/internal/broker/peer/localclient"
 	"sluice/internal/broker/security/audit"
 	"sluice/internal/broker/security/authz"
 	"sluice/replication/metadata"
@@ -32,4 +35,17 @@ func (n *Node) loadACLsWhenCaughtUp(registration *lifecycle.Controller) {
 			n.authorizer.Load(n.currentACLs)
 		}
 	})
+}
+
+// SuperUser returns the user as which the node works for its operator: the first of super.users.
+// almighty is false if ACLs apply to it, because there is none.
+func (n *Node) SuperUser() (user localclient.User, almighty bool) {
+	user = localclient.User{Name: "ANONYMOUS", Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1})}
+	for _, p := range n.static.ACLPolicy().SuperUsers {
+		if p == acl.UserNamed(p.Name) {
+			user.Name = p.Name
+			return user, true
+		}
+	}
+	return user, n.authorizer == nil
 }

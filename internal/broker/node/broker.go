@@ -10,13 +10,6 @@ import (
 	"sluice/broker/api"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/internal/addon/balancer"
-	"sluice/internal/addon/bucket/restore"
-	"sluice/internal/addon/bucket/tier"
-	"sluice/internal/addon/console/history"
-	"sluice/internal/addon/doctor/findings"
-	"sluice/internal/addon/mirror/mirroring"
-	"sluice/internal/addon/registry/validate"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/memory"
 	"sluice/internal/base/wake"
@@ -26,6 +19,7 @@ import (
 	"sluice/internal/broker/node/feature"
 	"sluice/internal/broker/node/inspect"
 	"sluice/internal/broker/node/lifecycle"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/refusal"
 	"sluice/internal/broker/share"
 	"sluice/internal/broker/share/persister"
@@ -34,7 +28,6 @@ import (
 	"sluice/internal/broker/topiclog"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/kafkaversion"
-	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -48,27 +41,18 @@ type role struct {
 	replicas     *replica.Set
 	fetchers     *fetcher.Set
 	scrubber     *replica.Scrubber
-	tiered       *tier.Service // nil without tiered storage
 	groups       *coordhost.Groups
 	transactions *coordhost.Transactions
 	shareStates  *coordhost.ShareStates
 	shares       *share.Leader
 	shareOffsets *shareadmin.Offsets
-	schemas      *validate.Validator
-	schemaLog    topiclog.Log
-	idSkip       *restore.IDSkip
-	state        *topiclog.Table  // of the services
-	stateChanged wake.Signal      // notified when this broker, as its leader, has updated state
-	restore      *restore.Service // nil without tiered storage
-	balancer     *balancer.Balancer
-	findings     *findings.Evaluator
+	state        *topiclog.Table // of the services
+	stateChanged wake.Signal     // notified when this broker, as its leader, has updated state
 	refusals     *refusal.Log
-	mirrors      *mirroring.Mirrors
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
-	history      history.Store // behind the console's charts; stays empty if the console is off
 	telemetry    *telemetry.Service
 	forwarder    *telemetry.Forwarder // nil without a collector
 }
@@ -77,22 +61,23 @@ type role struct {
 // background the goroutines that it leaves running.
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
-	n.idSkip = restore.NewIDSkip(n.channel.Request, n.controller.Image, n.log)
-	n.running.Go(func() { n.idSkip.Run(background) })
 	n.openPartitions()
-	n.balancer = n.newBalancer()
-	n.findings = n.newFindings()
 	n.refusals = refusal.NewLog(n.log, n.clock)
 	n.openState()
-	n.mirrors = n.newMirrors()
-	if err := n.openTiered(); err != nil {
+	n.openTelemetry()
+	inspected := n.inspect(quorum)
+	if err := n.openAddons(background, inspected); err != nil {
 		return err
 	}
 	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
 	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, cryptorand.Reader); err != nil {
 		return err
 	}
-	n.checkStoreOwner(ctx)
+	for _, a := range n.addons {
+		if a.Registered != nil {
+			a.Registered(ctx)
+		}
+	}
 	n.authorizer.Load(n.currentACLs)
 	// Open the logs only now that the metadata includes this broker's registration. With older
 	// metadata, newer partitions on disk would be marked as strays.
@@ -103,17 +88,12 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.goRun(background, "broker heartbeats", n.registration.Run)
 	n.goRun(background, "log maintenance", n.replicas.Run)
 	upgrade := n.upgradeFeatures(ctx) // before the first client reads them
-	n.openSchemas()
-	n.openRestore()
-	n.openTelemetry()
-	if err := n.openRegistry(); err != nil {
-		return err
-	}
-	inspected := n.inspect(quorum)
+	n.isOpen.Store(true)
 	if err := n.serveClients(inspected); err != nil {
 		return err
 	}
-	n.startServices(n.brokerServices(inspected, upgrade))
+	n.startServices(n.brokerServices(upgrade))
+	n.startAddonServices()
 	// Unfencing has made the broker a leader, but the heartbeat's response does not wait for the replicas to
 	// learn that. The wait comes last, because the controller fences a broker that refuses connections.
 	if err := n.AwaitMetadata(ctx, n.controller.Image().Offset()); err != nil {
@@ -158,7 +138,7 @@ func (n *Node) openPartitions() {
 		Failed:            n.directoryFailed,
 		Internal:          usesReserve,
 		Producers:         n.producers,
-		BeforeLoss:        map[string]func() bool{owntopic.Schemas: n.idSkip.Done},
+		BeforeLoss:        n.beforeLoss(),
 	})
 	n.closers = append(n.closers, n.replicas.Close)
 	n.scrubber = n.newScrubber()
@@ -184,10 +164,10 @@ func (n *Node) newScrubber() *replica.Scrubber {
 // openCoordinators creates the coordinators in dependency order: the marker writer needs the
 // group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
 func (n *Node) openCoordinators() {
-	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: cmp.Or(n.options.Test.ExpiryClock, n.clock), Log: n.log}
+	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log}
 	forGroups := node
 	forGroups.Clock = sessionClock{n.clock, node.Clock}
-	n.groups = coordhost.NewGroups(forGroups, n.recordRebalance)
+	n.groups = coordhost.NewGroups(forGroups, n.rebalanced)
 	n.producerIDs = &txnflow.ProducerIDs{NodeID: n.nodeID(), Image: node.Image, Channel: n.channel, Log: n.log, Unused: n.options.Test.NextProducerID}
 	markers := &txnflow.MarkerWriter{
 		NodeID: n.nodeID(), Peers: n.newPeers("transaction-markers"), Replicas: replicaTable{n.replicas},
@@ -197,6 +177,8 @@ func (n *Node) openCoordinators() {
 	n.openShares(node)
 	n.closers = append(n.closers, n.closeCoordinators)
 }
+
+func (n *Node) expiryClock() clock.Clock { return cmp.Or(n.options.Test.ExpiryClock, n.clock) }
 
 // sessionClock is the group coordinator's clock. TestHooks.ExpiryClock moves only its wall-clock
 // time, so offsets age while the members, whose heartbeats follow real time, keep their sessions.
@@ -252,20 +234,19 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.Waiting = n.waiting
 	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
 	deps.Sessions.UseMemory(n.memory.Pool(memory.FetchSessions))
-	n.trackTieredCache()
 	deps.Listeners = advertise.NewResolver(n.liveAdvertised(), n.options.PublishedPort, n.options.ForwardedPort)
 	deps.Deleted = &n.deleted
 	deps.Groups, deps.Transactions, deps.ProducerIDs = n.groups, n.transactions, n.producerIDs
 	deps.Shares, deps.ShareStates, deps.ShareOffsets = n.shares, n.shareStates, n.shareOffsets
 	started := n.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
-	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.Activity = &n.activity
 	deps.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
 	deps.Refusals = n.refusals
-	deps.SetupDone = n.options.SetupDone
-	deps.SchemaValidator = n.schemas
+	deps.SetupDone = n.options.Prepared
+	deps.SchemaValidator = n.schemaValidator()
 	deps.AppendedAt = n.appendedAt
-	deps.Unread = inspected.ServeUnread
+	deps.Calls[noderpc.Unread] = inspected.UnreadHandler()
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {
@@ -274,12 +255,14 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	})
 	state := inspected.Metrics()
 	state.Share = n.shares.Metrics
-	state.Balancer = n.balancer.Metrics
-	state.Tiered = inspect.TieredMetrics(n.tiered, n.restore)
 	state.Services = n.serviceMetrics
-	state.Findings, state.Certificates = n.findings.Metrics, n.tls.Metrics
+	state.Certificates = n.tls.Metrics
 	state.Refusals = n.refusals.Metrics
-	state.Mirrors = n.mirrors.Metrics
+	for _, a := range n.addons {
+		if a.Metrics != nil {
+			a.Metrics(&state)
+		}
+	}
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {
 		return err

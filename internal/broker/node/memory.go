@@ -37,14 +37,3 @@ func (n *Node) serverLimits(controller bool) server.Limits {
 	}
 	return limits
 }
-
-// trackTieredCache makes the metrics show the cache of tiered storage, which may be off.
-func (n *Node) trackTieredCache() {
-	tiered := n.tiered
-	n.memory.Track(memory.TieredCache, func() (used, limit int64) {
-		if tiered != nil {
-			used = tiered.Stats().Reads.CachedBytes
-		}
-		return used, n.settings.Broker().Remote().CacheBytes
-	})
-}

@@ -1,6 +1,7 @@
 // Package node is the composition root of one running node: a broker, a controller, or both. It opens
 // storage, the metadata quorum, replicas, coordinators and listeners in that order, and closes them
-// in reverse. A Node runs once; package host starts another to restart it.
+// in reverse. It knows add-ons only through package addon. A Node runs once; package host starts another
+// to restart it.
 //
 // Start assigns the components on one goroutine and never replaces them. Other goroutines may use
 // those that exist when Options.Bound is called, and the rest once Started is true.
@@ -10,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,12 +19,10 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/metrics"
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/addon/registry"
-	"sluice/internal/addon/sqs"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/activity"
+	"sluice/internal/broker/addon"
 	"sluice/internal/broker/node/datadir"
 	"sluice/internal/broker/node/lifecycle"
 	"sluice/internal/broker/node/listener"
@@ -35,6 +33,7 @@ import (
 	"sluice/internal/broker/security/authz"
 	"sluice/internal/broker/security/quota"
 	"sluice/internal/broker/service"
+	"sluice/internal/contract/report"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -46,6 +45,7 @@ import (
 // Node is one run of a node. Its methods are safe for concurrent use.
 type Node struct {
 	options   Options
+	addons    []addon.Parts
 	fs        vfs.FS
 	static    *config.Broker
 	settings  *liveconfig.Settings
@@ -60,30 +60,30 @@ type Node struct {
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 
-	disk             *datadir.Disk // fs with the reserves of dirs
-	dirs             logdir.Dirs
-	clusterID        string
-	controller       *controller.Controller // an observer on nodes without the controller role
-	channel          *lifecycle.Channel
-	metrics          *metrics.Broker
-	activity         activity.Monitor // records only while a console shows its live view
-	localClients     *localclient.Brokers
-	peerClients      peerClients
-	sqs              *sqs.Server      // nil unless sluice.sqs.address is set
-	registryListener net.Listener     // nil unless sluice.schema.registry.address is set
-	registry         *registry.Server // serves registryListener
-	peers            listenerGroup    // controller listeners; server is nil if there are none
-	*role                             // nil on a controller-only node
+	disk         *datadir.Disk // fs with the reserves of dirs
+	dirs         logdir.Dirs
+	clusterID    string
+	controller   *controller.Controller // an observer on nodes without the controller role
+	channel      *lifecycle.Channel
+	metrics      *metrics.Broker
+	activity     activity.Monitor // records only while a console shows its live view
+	localClients *localclient.Brokers
+	peerClients  peerClients
+	endpoints    []*endpoint   // those of the add-ons that are on
+	peers        listenerGroup // controller listeners; server is nil if there are none
+	*role                      // nil on a controller-only node
 
 	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
 	hasStarted atomic.Bool                     // set with ready, and never cleared
 	diverged   atomic.Bool                     // the metadata log has stopped, because the leader has another history
 	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
 
-	lastReport   recent[health.Node]
-	lastBackup   recent[*health.Backup]
-	lastSkipped  recent[*health.SkippedConfigs]
-	lastContacts recent[string]
+	reports      report.Table
+	isOpen       atomic.Bool // every component that a report reads exists; set before clients are served
+	lastReport   recent[report.Node]
+	lastBackup   recent[*report.Backup]
+	lastSkipped  recent[*report.SkippedConfigs]
+	lastContacts recent[[]report.Contact]
 
 	services       *service.Frame
 	cancel         context.CancelFunc // stops the goroutines in running
@@ -98,51 +98,46 @@ type Node struct {
 	}
 }
 
-// Start runs a node. It returns when clients can produce or, on a controller-only node, when the
-// node takes part in the quorum. ctx bounds only the start. Errors are written for the operator.
-func Start(ctx context.Context, o Options) (*Node, error) {
-	began := time.Now()
+// New returns a node that has not started, and holds no resource.
+func New(o Options) *Node {
 	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
 	n.memory = memory.NewAccountant(n.static.MemoryBytes())
 	n.settings = liveconfig.New(n.static, o.Log)
 	n.resizeShares()
+	return n
+}
+
+// Start runs the node with add-ons, of which it needs none. It returns when clients can produce or, on a
+// controller-only node, when the node takes part in the quorum. ctx bounds only the start. Errors are
+// written for the operator.
+func (n *Node) Start(ctx context.Context, addons ...addon.Parts) error {
+	began := time.Now()
+	n.addons = addons
+	n.reports = n.reportTable()
 	n.services = service.New(service.Options{Self: n.nodeID(), CatchUp: n.catchUp, Clock: n.clock, Log: n.log})
 	n.warnAboutProfile()
 	n.openAuthorizer()
-	var err error
-	n.tls, err = listener.OpenTLS(n.settings.Broker, o.Environ, clock.System().NowMs, n.log)
+	err := n.openCredentials(ctx)
 	if err != nil {
-		return nil, err
-	}
-	n.sasl, err = n.newAuthenticator(ctx)
-	if err != nil {
-		return nil, err
+		return err
 	}
 	n.quotas, err = quota.New(n.static.Quotas(), clock.System())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := n.openUnlessFailed(ctx); err != nil {
-		return nil, errors.Join(err, n.close())
+		return errors.Join(err, n.close())
 	}
 	n.hasStarted.Store(true)
-	n.ready.Store(true) // the local clients of the next steps reach only a broker that is serving
-	for _, step := range []func(context.Context) error{n.runDrill, n.applyFirstSetup} {
-		if err := step(ctx); err != nil {
-			return nil, errors.Join(err, n.StopServing(ctx, false), n.close())
-		}
+	n.ready.Store(true) // the local clients of the next step reach only a broker that is serving
+	if err := n.prepare(ctx); err != nil {
+		return errors.Join(err, n.StopServing(ctx, false), n.close())
 	}
-	if o.Drill || o.Setup != nil {
-		close(o.SetupDone)
-	}
-	if n.sqs != nil {
-		n.sqs.Serve()
-	}
-	if n.registry != nil {
-		n.registry.Serve()
+	for _, e := range n.endpoints {
+		e.server.Serve()
 	}
 	n.announce(time.Since(began))
-	return n, nil
+	return nil
 }
 
 // goRun runs a part of failure detection or replication until the node closes. An error from it fails

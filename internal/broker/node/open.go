@@ -71,14 +71,10 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.bind(); err != nil {
 		return err
 	}
-	if err := n.bindSQS(); err != nil {
+	if err := n.bindEndpoints(); err != nil {
 		return err
 	}
-	n.registryListener, err = n.bindEndpoint(registryEndpoint, n.static.SchemaRegistryAddress())
-	if err != nil {
-		return err
-	}
-	if err := n.options.Bound(n); err != nil {
+	if err := n.options.Bound(); err != nil {
 		return err
 	}
 	if err := n.openQuorum(ctx, background, metadataDir); err != nil {
@@ -88,6 +84,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.metrics.SetState(metrics.State{Ready: n.Ready, Quorum: quorum.Metrics, Services: n.serviceMetrics, Certificates: n.tls.Metrics})
 	if n.role == nil {
 		n.controller.Subscribe(n.apply)
+		n.isOpen.Store(true)
 		return nil
 	}
 	return n.openBroker(ctx, background, quorum)
@@ -182,11 +179,8 @@ func (n *Node) sharedDeps() api.Deps {
 		Responses:   n.memory.Pool(memory.Responses),
 		Controller:  clusterController{n.controller}, KRaftVersion: n.controller.KRaftVersion,
 		Features:  feature.Served(),
-		Restore:   n.serveRestore,
-		Inspect:   n.serveInspect,
-		Mirror:    n.serveMirror,
-		Survey:    n.serveSurvey,
-		Health:    n.serveHealth,
+		Reports:   n.reports,
+		Calls:     n.callTable(),
 		Trace:     n.options.Test.Trace,
 		LogLevels: liveconfig.NewLogLevels(n.options.LogLevel),
 	}

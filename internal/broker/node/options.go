@@ -1,18 +1,14 @@
 package node
 
 import (
-	"cmp"
 	"net"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/ssl"
-	"sluice/internal/addon/console"
-	"sluice/internal/addon/setup"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/security/authn"
 	"sluice/internal/broker/share"
@@ -34,13 +30,11 @@ type Options struct {
 	PublishedPort, ForwardedPort int
 	Log                          *zap.Logger
 	LogLevel                     *zap.AtomicLevel
-	// During the start, Drill makes the node restore the cluster from tiered storage, and then it applies
-	// Setup, which may be nil. It then closes SetupDone, which the nodes of its process share: until then
-	// they are not ready, and keep clients waiting.
-	Drill     bool
-	DrillAt   time.Time // zero for the newest state
-	Setup     *setup.File
-	SetupDone chan struct{} // nil with neither
+	// InstanceID is the value of report.InstanceID.
+	InstanceID string
+	// Prepared is shared by the nodes of a process, and closed by the one whose add-ons have a Prepare. Until
+	// then they are not ready, and keep clients waiting. It is nil if none has.
+	Prepared chan struct{}
 	// ClusterSize is the number of nodes if this process runs them all as one cluster, and otherwise 0.
 	ClusterSize int
 
@@ -54,7 +48,7 @@ type Options struct {
 	Neighbours func() []*Node // the started nodes of this process, stopped ones included
 	// Bound is called once the directories are locked and the listeners bound. That is before
 	// recovery, so that an admin port can report its progress. An error ends the start.
-	Bound func(*Node) error
+	Bound func() error
 	// AdminAddress returns the HOST:PORT of the admin port after Bound, or "".
 	AdminAddress func() string
 
@@ -73,19 +67,8 @@ type TestHooks struct {
 	// it to the timestamps of records.
 	ExpiryClock clock.Clock
 	LogTime     share.LogTime
-	// KeepObjects reports whether tiered storage must not delete objects now.
-	KeepObjects func() bool
 	// WrapFetcher wraps a follower's connection to a leader.
 	WrapFetcher func(fetcher.Client) fetcher.Client
-}
-
-// ConsoleLevel is what the console may do on this node.
-func (o Options) ConsoleLevel() console.Level {
-	level := console.Metadata
-	if o.Dev {
-		level = console.Write
-	}
-	return cmp.Or(console.Level(o.Static.ConsoleAccess), level)
 }
 
 // Failure is the first fatal error of a node. It outlives a restart. It is safe for concurrent use.

@@ -41,3 +41,6 @@ func (n *Node) appendedAt(topic string) {
 		n.stateChanged.Notify()
 	}
 }
+
+// usesReserve reports whether a topic may write to the space that is held back for a full disk.
+func usesReserve(topic string) bool { return owntopic.Find(topic).UsesReserve }

@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/base/memory"
+	"sluice/internal/contract/report"
 	"sluice/storage/partlog"
 	"sluice/storage/producer"
 )
@@ -31,16 +31,16 @@ func (n *Node) newProducerBudget() *partlog.ProducerBudget {
 }
 
 // producerReport is nil while the node has forgotten no producer early.
-func (n *Node) producerReport() *health.Producers {
+func (n *Node) producerReport() *report.Producers {
 	s := n.producers.Stats()
 	if s.LastForgotten.Dir == "" && s.LastUnverified.Dir == "" {
 		return nil
 	}
-	event := func(e partlog.ProducerEvent) *health.ProducerEvent {
+	event := func(e partlog.ProducerEvent) *report.ProducerEvent {
 		if e.Dir == "" {
 			return nil
 		}
-		return &health.ProducerEvent{Partition: filepath.Base(e.Dir), AtMs: e.AtMs}
+		return &report.ProducerEvent{Partition: filepath.Base(e.Dir), AtMs: e.AtMs}
 	}
-	return &health.Producers{Limit: s.Limit, Forgotten: event(s.LastForgotten), Unverified: event(s.LastUnverified)}
+	return &report.Producers{Limit: s.Limit, Forgotten: event(s.LastForgotten), Unverified: event(s.LastUnverified)}
 }

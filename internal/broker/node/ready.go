@@ -19,7 +19,7 @@ func (n *Node) Ready() error {
 	if err := n.Serving(); err != nil || n.role == nil {
 		return err
 	}
-	if n.settingUp() {
+	if n.preparing() {
 		return errors.New("the broker is applying its set-up file, or restoring a drill")
 	}
 	for _, d := range n.replicas.Directories() {
@@ -77,11 +77,8 @@ func (n *Node) announce(took time.Duration) {
 	if address := n.options.AdminAddress(); address != "" {
 		fields = append(fields, zap.String("admin", "http://"+address))
 	}
-	if address := n.SQSAddress(); address != "" {
-		fields = append(fields, zap.String("sqs", "http://"+address))
-	}
-	if address := n.SchemaRegistryAddress(); address != "" {
-		fields = append(fields, zap.String("schema_registry", "http://"+address))
+	for _, e := range n.endpoints {
+		fields = append(fields, zap.String(e.Key, "http://"+dialable(e.listener.Addr())))
 	}
 	n.log.Info("ready", append(fields, zap.String("version", n.options.Version), zap.Duration("after", took.Round(time.Millisecond)))...)
 }

@@ -2,22 +2,13 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/metrics"
-	"sluice/internal/addon/bucket/restore"
-	"sluice/internal/addon/bucket/tier"
-	"sluice/internal/addon/console"
-	"sluice/internal/addon/doctor/findings"
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/addon/mirror/mirroring"
-	"sluice/internal/addon/sqs"
 	"sluice/internal/base/clock"
-	"sluice/internal/broker/node/inspect"
 	"sluice/internal/broker/node/lifecycle"
 	"sluice/internal/broker/service"
 	"sluice/internal/broker/share"
@@ -48,41 +39,16 @@ func (n *Node) nodeServices() []serviceRow {
 }
 
 // brokerServices start once the broker serves clients, because they send it requests.
-func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.FeatureUpgrade) []serviceRow {
+func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 	system := clock.System()
-	writesStore := n.tiered != nil && !n.tiered.ReadOnly()
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
 	sweeper.Lull = n.newLull()
-	movers := sqs.NewMovers(n.sqsOptions(), n.stateChanged)
 	return []serviceRow{
 		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},
 		// The scrubber's rate limit protects a real disk.
 		{true, service.Service{Name: "scrubber", Clock: system, Step: n.scrub, End: n.scrubber.SaveCursor}},
 		{true, service.Service{Name: "queue-sweep", Clock: n.shares.Clock, Step: sweeper.Step}},
-		{n.options.ConsoleLevel() != console.Off, service.Service{Name: "console-history", Clock: system, Step: n.newRecorder(inspected).Step}},
 		{n.forwarder != nil, service.Service{Name: "client-telemetry", Step: n.forwarder.Step, End: n.forwarder.Close}},
-		{n.tiered != nil, service.Service{Name: health.TieringService, Step: n.tiered.Step, Failures: n.tiered.Failures}},
-		{writesStore, service.Service{Name: "bucket-heartbeat", Step: n.tiered.Heartbeat}},
-		// A probe would create a directory that is not mounted.
-		{writesStore && n.static.Remote().Store.Bucket != "", service.Service{Name: "bucket-probe", Step: n.probeStore}},
-		{writesStore, service.Service{
-			Name: health.BackupService, Where: service.OneBrokerThat(tier.MayWrite),
-			Delay: restore.StepInterval(n.settings.Broker()), Step: n.restore.Step, End: n.restore.EndTurn,
-		}},
-		// Advancing a test's clock must not make a broker gone.
-		{true, service.Service{
-			Name: health.BalancerService, Where: service.OneBroker, If: n.balancer.Needed, Clock: system, Step: n.balancer.Step, End: n.balancer.EndTurn,
-		}},
-		{true, service.Service{
-			Name: "mirror-copier", If: mirroring.Needed, Clock: system, Step: n.mirrors.Copier.Step, End: n.mirrors.Copier.End, Failures: n.mirrors.Copier.Failures,
-		}},
-		{true, service.Service{
-			Name: "mirror-supervisor", Where: service.OneBroker, If: mirroring.Needed, Clock: system,
-			Step: n.mirrors.Supervisor.Step, End: n.mirrors.Supervisor.End, Failures: n.mirrors.Supervisor.Failures,
-		}},
-		{true, service.Service{Name: "findings", Where: service.OneBroker, Clock: system, Delay: findings.Delay, Step: n.findings.Step, End: n.findings.End}},
-		// It stops before tiering, from which its last batch may have to read.
-		{true, service.Service{Name: "sqs-moves", Where: sqs.MoversPlacement, Step: movers.Step, End: movers.End}},
 	}
 }
 
@@ -95,6 +61,18 @@ func (n *Node) startServices(rows []serviceRow) {
 	for _, r := range rows {
 		if r.on {
 			n.services.Start(r.Service)
+		}
+	}
+}
+
+// startAddonServices follows brokerServices, on which the add-ons may rely.
+func (n *Node) startAddonServices() {
+	for _, a := range n.addons {
+		if a.Services == nil {
+			continue
+		}
+		for _, s := range a.Services() {
+			n.services.Start(s)
 		}
 	}
 }
@@ -119,16 +97,6 @@ func (n *Node) catchUp(ctx context.Context) error {
 		return err
 	}
 	return n.controller.AwaitApplied(ctx, highWatermark-1)
-}
-
-// ServiceStatuses returns the value of config.ServicesKey.
-func (n *Node) ServiceStatuses() string {
-	all := []health.Service{}
-	for _, s := range n.services.Statuses() {
-		all = append(all, health.Service(s))
-	}
-	text, _ := json.Marshal(all) // it has only strings and numbers
-	return string(text)
 }
 
 func (n *Node) serviceMetrics(yield func(metrics.Service) bool) {

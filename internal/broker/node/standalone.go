@@ -28,7 +28,7 @@ func CheckStandalone(ctx context.Context, o Options, clusterID string) error {
 	ctx, cancel := context.WithTimeout(ctx, standaloneTimeout)
 	defer cancel()
 	o.Log = zap.NewNop()
-	self, err := ForRescue(ctx, o)
+	self, err := Offline(ctx, o)
 	if err != nil {
 		return nil //nolint:nilerr // the certificates or credentials need to exist only at the start
 	}

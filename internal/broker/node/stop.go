@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"sluice/replication/metadata"
 )
 
 // A node stops in two steps, so that the nodes of one process can all hand over their partitions
@@ -18,16 +16,13 @@ import (
 // ctx ends first it aborts them. Later calls do nothing.
 func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 	n.servingStopped.Do(func() {
-		if n.sqs != nil { // first, because its requests need the broker
-			err = n.sqs.Shutdown(ctx)
-		}
-		if n.registry != nil {
-			err = errors.Join(err, n.registry.Shutdown(ctx))
+		for _, e := range n.endpoints { // first, because their requests need the broker
+			err = errors.Join(err, e.server.Shutdown(ctx))
 		}
 		n.stopServices(ctx) // likewise; only a step that outlasts serviceGrace overlaps with its successor
 		n.ready.Store(false)
 		if n.role != nil {
-			err = errors.Join(err, n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image()))
+			err = errors.Join(err, n.stopBroker(ctx, hasQuorum && n.options.Failure.Err() == nil))
 		}
 	})
 	return err
@@ -65,29 +60,33 @@ func (n *Node) close() (err error) {
 	return err
 }
 
-// stop stops serving clients. If other brokers are live it hands over leadership first, so that
+// stopBroker stops serving clients. If other brokers are live it hands over leadership first, so that
 // producers continue there. Otherwise it completes in-flight requests first.
-func (r *role) stop(ctx context.Context, self metadata.BrokerID, healthy bool, image *metadata.Image) error {
+func (n *Node) stopBroker(ctx context.Context, healthy bool) error {
 	var err error
 	leave := func() {
 		if healthy {
-			err = errors.Join(err, r.registration.Leave(ctx))
+			err = errors.Join(err, n.registration.Leave(ctx))
 		}
 	}
 	others := false
-	for broker := range image.Brokers() {
-		others = others || broker.ID != self && !broker.Fenced
+	for broker := range n.controller.Image().Brokers() {
+		others = others || broker.ID != n.nodeID() && !broker.Fenced
 	}
 	if others {
 		leave()
 	}
-	r.clients.server.Drain()
-	err = errors.Join(err, r.closeTiered()) // before the share partitions, which may wait for it
-	if r.clients.handlers.Handlers != nil {
-		r.clients.handlers.Stop()
+	n.clients.server.Drain()
+	for _, a := range slices.Backward(n.addons) { // before the share partitions, which may wait for tiered storage
+		if a.Stop != nil {
+			a.Stop()
+		}
+	}
+	if n.clients.handlers.Handlers != nil {
+		n.clients.handlers.Stop()
 	}
 	// Closing the coordinators sends NOT_COORDINATOR to members waiting in a rebalance.
-	err = errors.Join(err, r.closeCoordinators(), r.clients.server.Shutdown(ctx))
+	err = errors.Join(err, n.closeCoordinators(), n.clients.server.Shutdown(ctx))
 	if !others {
 		leave()
 	}

@@ -8,7 +8,6 @@
 package refusal
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -40,8 +39,6 @@ const (
 	maxReported = 20
 	// maxTextBytes cuts a client's texts. A valid topic name is shorter.
 	maxTextBytes = 255
-	// maxReportBytes is below the limit of a config's value on the wire.
-	maxReportBytes = 30_000
 )
 
 // Event is one refusal. Its strings may alias a request's buffer.
@@ -191,20 +188,6 @@ func unexpired(list lru[kept], now time.Duration) (all []report.Refusal) {
 		all = append(all, shown)
 	}
 	return all
-}
-
-// Report returns the value of report.RefusalsConfig.
-func (l *Log) Report() string {
-	reported := l.Recent()
-	for {
-		text, _ := json.Marshal(reported) // it has only strings and numbers
-		// A longer value would fail the whole request for configs.
-		if len(text) <= maxReportBytes {
-			return string(text)
-		}
-		reported.Latest = reported.Latest[:len(reported.Latest)-1]
-		reported.More++
-	}
 }
 
 // Metrics yields the recent refusals. Those with equal labels are summed, because a page with a

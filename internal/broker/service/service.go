@@ -1,5 +1,5 @@
-// Package service runs a node's background services. The packages below it hold the larger ones, and
-// internal/broker/node/services.go lists them all.
+// Package service runs a node's background services. internal/broker/node/services.go lists the broker's
+// own, and each add-on returns its own in addon.Parts.
 //
 // A service is a Step function. Each would otherwise need its own loop, election, back-off and report,
 // and copies of those drift apart. The Frame supplies them once, by these rules:

@@ -1,9 +1,13 @@
 package balance
 
-import "slices"
+import (
+	"slices"
 
-// StatusConfig is the name under which DescribeConfigs reports a broker's Status, as JSON.
-const StatusConfig = "sluice.balance.status"
+	"sluice/internal/contract/report"
+)
+
+// StatusReport is how a broker gives its Status.
+var StatusReport = report.JSON[Status]("sluice.balance.status")
 
 // Status is what a broker knows of automatic balancing. With it, a client plans as that broker would.
 type Status struct {

@@ -2,15 +2,14 @@ package reassign
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/report"
 )
 
 // ReadBalancer returns the status of the broker in charge of balancing, and marks the brokers in c
@@ -23,26 +22,16 @@ func ReadBalancer(ctx context.Context, cl *kgo.Client, c *balance.Cluster) (bala
 	if at < 0 {
 		return status, nil
 	}
-	id := int(c.Brokers[at].ID)
-	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(id), ConfigNames: []string{balance.StatusConfig},
-	}}}
-	response, err := request.RequestWith(ctx, cl.Broker(id))
+	id := c.Brokers[at].ID
+	configs, err := client.BrokerConfigs(ctx, cl.Broker(int(id)), attempt, id, balance.StatusReport.Name())
 	if err != nil {
-		return status, client.Failed(attempt, err, "")
+		return status, err
 	}
-	for _, r := range response.Resources {
-		if err := client.Refused(attempt, r.ErrorCode, r.ErrorMessage); err != nil {
-			return status, err
-		}
-		for _, config := range r.Configs {
-			if config.Name != balance.StatusConfig || client.Text(config.Value) == "" {
-				continue
-			}
-			if err := json.Unmarshal([]byte(*config.Value), &status); err != nil {
-				return status, client.Failed(attempt, err, "")
-			}
-		}
+	switch reported, err := balance.StatusReport.Read(configs); {
+	case err == nil:
+		status = reported
+	case !errors.Is(err, report.ErrAbsent):
+		return status, client.Failed(attempt, err, "")
 	}
 	status.MarkGone(c)
 	return status, nil

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"sluice/internal/client"
+	"sluice/internal/contract/report"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,9 +17,6 @@ import (
 
 	"sluice/internal/contract/topicpartition"
 )
-
-// graceKey is a fact that a broker reports as a config.
-const graceKey = "sluice.tiered.grace.ms"
 
 // Loss is what a change makes one topic delete.
 type Loss struct {
@@ -173,18 +172,6 @@ func gracePeriod(ctx context.Context, kafka *kgo.Client) time.Duration {
 	if err != nil || len(brokers) == 0 {
 		return 0
 	}
-	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(brokers[0].NodeID)), ConfigNames: []string{graceKey},
-	}}}
-	response, err := request.RequestWith(ctx, kafka)
-	if err != nil || len(response.Resources) != 1 {
-		return 0
-	}
-	var ms int64
-	for _, c := range response.Resources[0].Configs {
-		if c.Name == graceKey && c.Value != nil {
-			ms, _ = strconv.ParseInt(*c.Value, 10, 64)
-		}
-	}
-	return time.Duration(ms) * time.Millisecond
+	configs, _ := client.BrokerConfigs(ctx, kafka, "read the grace period", brokers[0].NodeID, report.OfTiering.Names()...)
+	return time.Duration(report.OfTiering.In(configs).GraceMs) * time.Millisecond
 }

@@ -123,3 +123,7 @@ func ParseEndpoint(text string) (*url.URL, error) {
 	}
 	return u, nil
 }
+
+// WriterFeature is in a broker's registration. Its highest level is 1 if the broker has a store that is not
+// read-only, and 0 otherwise. No level is ever finalized.
+const WriterFeature = "sluice.tiered.writer"

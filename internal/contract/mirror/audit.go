@@ -3,6 +3,8 @@ package mirror
 import (
 	"slices"
 	"strings"
+
+	"sluice/internal/contract/report"
 )
 
 // Kind says what a finding means for a switch-over.
@@ -91,7 +93,7 @@ func (a Audit) Limited(limit int) Audit {
 }
 
 // AuditRequest asks the supervising broker for an audit. It travels as a name in DescribeConfigs, and the
-// response has the JSON of an AuditResponse in the same pieces as the reports.
+// response has the report OfAudit.
 type AuditRequest struct {
 	Mirror string
 	// ID is the caller's choice, without dots. The first request with it begins an audit, and later ones poll.
@@ -104,6 +106,10 @@ type AuditResponse struct {
 	Supervises bool   `json:"supervises"`      // false on every other broker
 	Audit      *Audit `json:"audit,omitempty"` // nil until it is complete
 }
+
+// OfAudit is the response to the Key of an AuditRequest. It uses the configs of OfMirrors, so a request
+// gets only one of the two.
+var OfAudit = report.LongJSON[AuditResponse](OfMirrors.Name())
 
 const auditPrefix, withRecords = "sluice.mirror.audit.", "records"
 

@@ -3,15 +3,12 @@ package mirror
 import (
 	"strconv"
 
+	"sluice/internal/contract/report"
 	"sluice/protocol/uuid"
 )
 
-// ReportKey is the name by which DescribeConfigs asks a broker for the JSON of its []Report. That can
-// be longer than a config, so the response has it in pieces, under PieceKey(0) and so on.
-const ReportKey = "sluice.mirror.report"
-
-// PieceKey returns the name of a piece of the reports.
-func PieceKey(index int) string { return ReportKey + "." + strconv.Itoa(index) }
+// OfMirrors is a broker's report of all mirrors.
+var OfMirrors = report.LongJSON[[]Report]("sluice.mirror.report")
 
 // Report is what one broker knows about a mirror.
 type Report struct {

@@ -1,8 +1,4 @@
-// Package report defines what a broker reports about itself, and `sluice doctor` reads.
 package report
-
-// RefusalsConfig is the config in which a broker reports its Refusals, as JSON.
-const RefusalsConfig = "sluice.refusals"
 
 // RefusalKind says what a broker has refused.
 type RefusalKind string
@@ -20,10 +16,19 @@ const (
 	RefusedConnection       RefusalKind = "connection"       // before its first request, so that the client has no ID
 )
 
-// Refusals is what a broker has recently refused. The fields of this file may be added to but not changed.
+// Refusals is what a broker has recently refused.
 type Refusals struct {
 	Latest []Refusal `json:"latest,omitempty"`
 	More   int       `json:"more,omitempty"` // left out of Latest
+}
+
+// Fit returns the refusals without the last ones, as far as MaxBytes demands.
+func (r Refusals) Fit() Refusals {
+	for len(marshal(r)) > MaxBytes {
+		r.Latest = r.Latest[:len(r.Latest)-1]
+		r.More++
+	}
+	return r
 }
 
 // Refusal sums up the requests of one client that failed for one reason.

@@ -4,7 +4,7 @@
 // The active broker with the lowest ID is in charge. Its Machine works in rounds:
 //
 //  1. It asks the serving brokers for their log directories, and Decide returns a Round.
-//  2. It stores the new Journal, and waits until its own metadata has that. The brokers thus throttle
+//  2. It stores the new journal, and waits until its own metadata has that. The brokers thus throttle
 //     a copy from its first byte, and a broker with outdated metadata catches up before it acts.
 //  3. It starts those moves whose partitions have not changed meanwhile.
 //
@@ -22,6 +22,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/client/balance"
 	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
@@ -78,7 +79,9 @@ type term struct {
 }
 
 // Needed reports whether there is anything to follow: balancing is on, or moves remain from when it was.
-func Needed(image *metadata.Image, enabled bool) bool { return enabled || len(ReadJournal(image)) > 0 }
+func Needed(image *metadata.Image, enabled bool) bool {
+	return enabled || len(movejournal.Read(image)) > 0
+}
 
 // Observe follows the metadata.
 func (m *Machine) Observe(image *metadata.Image, s Settings, nowMs int64) {
@@ -106,15 +109,15 @@ func (m *Machine) Due(image *metadata.Image, s Settings, nowMs int64) bool {
 	if t == nil {
 		return false
 	}
-	journal, elapsedMs := ReadJournal(image), nowMs-t.roundMs
+	journal, elapsedMs := movejournal.Read(image), nowMs-t.roundMs
 	if t.status.Error != "" { // do not hammer a controller that refuses
 		return elapsedMs >= s.IntervalMs
 	}
-	return t.eager || elapsedMs >= s.IntervalMs || slices.ContainsFunc(journal, func(e Entry) bool {
+	return t.eager || elapsedMs >= s.IntervalMs || slices.ContainsFunc(journal, func(e movejournal.Entry) bool {
 		if e.Transfer {
 			return elapsedMs >= transferPollMs
 		}
-		return !journal.owns(e.ID, partitionIn(image, e.ID))
+		return !owns(journal, e.ID, partitionIn(image, e.ID))
 	})
 }
 
@@ -123,7 +126,7 @@ type Round struct {
 	// Record stores the journal. It is nil if that is unchanged.
 	Record *kmsg.IncrementalAlterConfigsRequest
 
-	journal Journal
+	journal movejournal.Journal
 	moves   []balance.Move // one without Replicas cancels
 	image   *metadata.Image
 }
@@ -138,7 +141,7 @@ func (m *Machine) Decide(image *metadata.Image, dirs LogDirs, s Settings, nowMs 
 	t.status.MarkGone(&cluster)
 	t.memory.Update(&cluster, nowMs)
 
-	before := ReadJournal(image)
+	before := movejournal.Read(image)
 	r := Round{image: image, journal: unfinished(before, image, &cluster)}
 	s.Policy.Hold = holdFor(&cluster, r.journal)
 	plan := balance.Next(cluster, s.Policy)
@@ -155,14 +158,14 @@ func (m *Machine) Decide(image *metadata.Image, dirs LogDirs, s Settings, nowMs 
 
 	changed := !slices.Equal(before, r.journal)
 	if changed {
-		r.Record = r.journal.request()
+		r.Record = storing(r.journal)
 	}
 	if changed || len(r.journal) == 0 || plan.Pending < t.pendingBytes {
 		t.progressMs = nowMs
 	}
 	t.pendingBytes = plan.Pending
 	t.eager = len(r.moves) > 0
-	t.status.Moving, t.status.StalledMs = r.journal.partitions(), nowMs-t.progressMs
+	t.status.Moving, t.status.StalledMs = countPartitions(r.journal), nowMs-t.progressMs
 	t.status.Policy.Hold, t.status.Waiting, t.status.Paused = s.Policy.Hold, plan.Waiting, plan.Paused
 	t.status.Obstacles = obstacles[:min(len(obstacles), maxObstacles)]
 	return r
@@ -202,17 +205,17 @@ func stateOf(c *balance.Cluster, id int32) balance.State {
 }
 
 // unfinished returns the entries whose copies go on. A broker that is down resumes its transfers.
-func unfinished(j Journal, image *metadata.Image, c *balance.Cluster) Journal {
+func unfinished(j movejournal.Journal, image *metadata.Image, c *balance.Cluster) movejournal.Journal {
 	copying := c.Copying()
-	return slices.DeleteFunc(slices.Clone(j), func(e Entry) bool {
+	return slices.DeleteFunc(slices.Clone(j), func(e movejournal.Entry) bool {
 		if e.Transfer {
 			return !copying[e.ID] && stateOf(c, e.Broker) != balance.Down
 		}
-		return !j.owns(e.ID, partitionIn(image, e.ID))
+		return !owns(j, e.ID, partitionIn(image, e.ID))
 	})
 }
 
-func (j Journal) partitions() int {
+func countPartitions(j movejournal.Journal) int {
 	seen := map[topicpartition.Name]bool{}
 	for _, e := range j {
 		seen[e.ID] = true
@@ -221,7 +224,7 @@ func (j Journal) partitions() int {
 }
 
 // holdFor gives way to an operator who is moving replicas.
-func holdFor(c *balance.Cluster, own Journal) string {
+func holdFor(c *balance.Cluster, own movejournal.Journal) string {
 	others := c.Copying()
 	for _, e := range own {
 		delete(others, e.ID)
@@ -238,7 +241,7 @@ func holdFor(c *balance.Cluster, own Journal) string {
 func (r *Round) cancelHopeless(stalls []balance.Stall) (obstacles []string) {
 	for _, s := range stalls {
 		switch {
-		case s.Cancel && r.journal.owns(s.ID, partitionIn(r.image, s.ID)):
+		case s.Cancel && owns(r.journal, s.ID, partitionIn(r.image, s.ID)):
 			r.moves = append(r.moves, s.Cancellation())
 		case s.Hopeless:
 			obstacles = append(obstacles, s.String())
@@ -253,7 +256,7 @@ func (r *Round) add(moves []balance.Move) {
 	for i := range moves {
 		entries := entriesOf(&moves[i])
 		bytes += len(",") + len(entries.String())
-		if bytes > maxJournalBytes {
+		if bytes > movejournal.MaxBytes {
 			return
 		}
 		r.journal = append(r.journal, entries...)
@@ -263,7 +266,7 @@ func (r *Round) add(moves []balance.Move) {
 
 // Recorded reports whether the metadata has the round's journal.
 func (r *Round) Recorded(image *metadata.Image) bool {
-	return slices.Equal(ReadJournal(image), r.journal)
+	return slices.Equal(movejournal.Read(image), r.journal)
 }
 
 // Moves returns the moves to start, given the metadata that has recorded the round.

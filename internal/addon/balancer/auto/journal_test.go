@@ -1,25 +1,12 @@
 package auto
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/client/balance"
 )
-
-// An operator can set the config to anything.
-func FuzzParseJournal(f *testing.F) {
-	for _, text := range []string{"", "t:0:1", "t:0:1:disk,u:2:3", "t:-1:1,t:0:99999999999,t:0,t:0:1:2,::"} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		j := parseJournal(text)
-		if slices.ContainsFunc(j, func(e Entry) bool { return e.ID.Partition < 0 || e.Broker < 0 }) || !slices.Equal(parseJournal(j.String()), j) {
-			t.Errorf("%q becomes %v", text, j)
-		}
-	})
-}
 
 func TestRound_JournalFitsAConfig(t *testing.T) {
 	var moves []balance.Move
@@ -28,7 +15,7 @@ func TestRound_JournalFitsAConfig(t *testing.T) {
 	}
 	var r Round
 	r.add(moves)
-	if bytes := len(r.journal.String()); bytes > maxJournalBytes || len(r.moves) < 50 || len(r.journal) != 2*len(r.moves) {
+	if bytes := len(r.journal.String()); bytes > movejournal.MaxBytes || len(r.moves) < 50 || len(r.journal) != 2*len(r.moves) {
 		t.Errorf("%d moves with %d entries in %d bytes", len(r.moves), len(r.journal), bytes)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/broker/addon"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/protocol/logrecord"
@@ -80,8 +81,20 @@ type undeleteCall struct {
 // errHasRecords is the response of a replica that Restore has left as it was.
 var errHasRecords = kerr.OffsetOutOfRange
 
-// Serve runs a call on the node that has received it. replicas is nil unless that is a running broker.
-func Serve(ctx context.Context, controller backend.Controller, replicas *replica.Set, payload []byte, nowMs int64) error {
+// Calls returns the handlers with which a node of any role takes part in a restore.
+func Calls(host addon.Host) noderpc.Table {
+	nowMs := host.Environment().Clock.NowMs
+	step := func(ctx context.Context, payload []byte) ([]byte, error) {
+		return nil, serve(ctx, host.Controller(), host.Replicas(), payload, nowMs())
+	}
+	inspect := func(_ context.Context, request inspectRequest) (inspectResponse, error) {
+		return serveInspect(host.Replicas(), request, nowMs())
+	}
+	return noderpc.Table{noderpc.Restore: step, noderpc.Claim: step, noderpc.Inspect: noderpc.JSON(inspect)}
+}
+
+// serve runs a call on the node that has received it. replicas is nil unless that is a running broker.
+func serve(ctx context.Context, controller backend.Controller, replicas *replica.Set, payload []byte, nowMs int64) error {
 	var c call
 	text, batches, _ := bytes.Cut(payload, []byte("\n"))
 	if err := json.Unmarshal(text, &c); err != nil {

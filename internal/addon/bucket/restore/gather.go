@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/addon/balancer/auto"
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/queuewire"
@@ -70,7 +70,7 @@ func stateOf(image *metadata.Image) backup.State {
 // not continue. No backup has owntopic.ServiceState either.
 func isProgress(r logrecord.ClusterRecord) bool {
 	config, isConfig := r.(*logrecord.ConfigRecord)
-	return isConfig && slices.Contains([]string{auto.JournalConfig, queuewire.SQSMoves, queuewire.SQSCancelMove}, config.Name)
+	return isConfig && slices.Contains([]string{movejournal.Config, queuewire.SQSMoves, queuewire.SQSCancelMove}, config.Name)
 }
 
 // addOffsets records where the remote part of each tiered partition starts and ends. A partition that does

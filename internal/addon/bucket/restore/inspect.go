@@ -5,7 +5,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"sync"
@@ -54,14 +53,10 @@ type inspectedLog struct {
 	Sample *backup.Fingerprint `json:"sample,omitempty"`
 }
 
-// ServeInspect serves noderpc.Inspect. replicas is nil unless the node is a running broker.
-func ServeInspect(replicas *replica.Set, payload []byte, nowMs int64) ([]byte, error) {
-	var request inspectRequest
-	if err := json.Unmarshal(payload, &request); err != nil {
-		return nil, kerr.InvalidRequest
-	}
+// serveInspect serves noderpc.Inspect. replicas is nil unless the node is a running broker.
+func serveInspect(replicas *replica.Set, request inspectRequest, nowMs int64) (inspectResponse, error) {
 	if replicas == nil {
-		return nil, kerr.BrokerNotAvailable
+		return inspectResponse{}, kerr.BrokerNotAvailable
 	}
 	response := inspectResponse{NowMs: nowMs, Logs: make([]*inspectedLog, len(request.Logs))}
 	for i, q := range request.Logs {
@@ -69,7 +64,7 @@ func ServeInspect(replicas *replica.Set, payload []byte, nowMs int64) ([]byte, e
 			response.Logs[i] = describeLog(r, q.Sample)
 		}
 	}
-	return json.Marshal(response)
+	return response, nil
 }
 
 // describeLog reads the leader epoch first. If there is no leader in it, the offsets are then final.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/balancer/auto"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
@@ -17,7 +17,7 @@ import (
 
 func TestProgress_StaysWithItsCluster(t *testing.T) {
 	const group, cluster = kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeBroker
-	watched := []string{queuewire.SQSAttributes, queuewire.SQSTags, queuewire.SQSMoves, queuewire.SQSCancelMove, auto.JournalConfig}
+	watched := []string{queuewire.SQSAttributes, queuewire.SQSTags, queuewire.SQSMoves, queuewire.SQSCancelMove, movejournal.Config}
 	want := fmt.Sprint(watched[:2])
 	// stored waits for a state, and returns it with the watched configs that it has.
 	stored := func(w *restoreWorld) (state backup.State, names []string) {
@@ -45,7 +45,7 @@ func TestProgress_StaysWithItsCluster(t *testing.T) {
 		for _, r := range []*logrecord.ConfigRecord{
 			{ResourceType: int8(group), ResourceName: "jobs", Name: queuewire.SQSMoves, Value: new("[]")},
 			{ResourceType: int8(group), ResourceName: "jobs", Name: queuewire.SQSCancelMove, Value: new("A")},
-			{ResourceType: int8(cluster), Name: auto.JournalConfig, Value: new("{}")},
+			{ResourceType: int8(cluster), Name: movejournal.Config, Value: new("{}")},
 		} {
 			state.Records = append(state.Records, logrecord.AppendCluster(nil, r, r.MaxVersion()))
 		}

@@ -15,6 +15,7 @@ import (
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/addon/bucket/term"
 	"sluice/internal/addon/bucket/tier/ownership"
+	"sluice/internal/contract/bucket"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -23,14 +24,10 @@ import (
 // ClaimConfig is the config of catalog.Topic that holds the cluster's term.Claim.
 const ClaimConfig = owntopic.ClaimKey
 
-// WriterFeature is in a broker's registration. Its highest level is 1 if the broker has a store that is not
-// read-only, and 0 otherwise. No level is ever finalized.
-const WriterFeature = "sluice.tiered.writer"
-
 // MayWrite reports whether a broker can write to the store. One of an earlier release does not say. It
 // counts as able, because it takes its turn by its ID alone.
 func MayWrite(b *metadata.Broker) bool {
-	levels, says := b.Features[WriterFeature]
+	levels, says := b.Features[bucket.WriterFeature]
 	return !says || levels.Max > 0
 }
 

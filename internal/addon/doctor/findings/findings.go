@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// Delay lets the other nodes of a starting cluster join before the first evaluation.
-	Delay    = 5 * time.Second
+	// delay lets the other nodes of a starting cluster join before the first evaluation.
+	delay    = 5 * time.Second
 	interval = time.Minute
 	// readTimeout ends the wait for a node, whose facts are then missing.
 	readTimeout = 10 * time.Second

@@ -1,28 +1,16 @@
 package health
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"sluice/internal/base/units"
+	"sluice/internal/contract/report"
 )
 
-// maxUnboundedWait is how long a record may wait for its upload if its topic sets no limit.
-const maxUnboundedWait = time.Hour
-
-// Late reports whether the record has waited for longer than its topic allows and an upload takes.
-func (w Waiting) Late() bool {
-	if w.MaxAgeMs <= 0 {
-		return milliseconds(w.AgeMs) > maxUnboundedWait
-	}
-	return w.AgeMs-maxStall.Milliseconds() > w.MaxAgeMs
-}
-
 // Backup returns the report of a broker that writes to tiered storage, or nil if there is none.
-func (c Cluster) Backup() *Backup {
+func (c Cluster) Backup() *report.Backup {
 	for _, b := range c.Brokers {
 		if n := b.Node(); n != nil && n.Backup != nil && !n.Backup.ReadOnly {
 			return n.Backup
@@ -40,9 +28,8 @@ type Pending struct {
 // OldestPending returns the tiered partition with the oldest record that has no backup, or nil.
 func (c Cluster) OldestPending() (oldest *Pending) {
 	for _, b := range c.Brokers {
-		ageMs, _ := strconv.ParseInt(b.Configs[tieredPendingAgeMs], 10, 64) // 0 if unknown
-		if ageMs > 0 && (oldest == nil || ageMs > oldest.AgeMs) {
-			oldest = &Pending{b.Configs[tieredPendingPartition], ageMs}
+		if t := b.Tiering(); t.PendingAgeMs > 0 && (oldest == nil || t.PendingAgeMs > oldest.AgeMs) {
+			oldest = &Pending{t.PendingPartition, t.PendingAgeMs}
 		}
 	}
 	return oldest
@@ -71,7 +58,7 @@ func checkStoreSetting(c Cluster, f *findings) {
 // checkBackupRuns finds backups that have stopped without an error.
 func checkBackupRuns(c Cluster, f *findings) {
 	backup := c.Backup()
-	explained := slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.Configs[backupError]+b.Configs[tieredFenced] != "" })
+	explained := slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.Tiering().BackupError+b.Tiering().Fenced != "" })
 	if backup == nil || !backup.Begun || explained {
 		return
 	}
@@ -80,7 +67,7 @@ func checkBackupRuns(c Cluster, f *findings) {
 	switch {
 	case !slices.ContainsFunc(c.Brokers, Broker.mayBackUp):
 		f.add(Warning, "backup-stopped", "no broker makes backups, so "+effect, "give every broker the same sluice.tiered.storage, and finish any upgrade")
-	case age > 2*milliseconds(backup.IntervalMs)+maxStall:
+	case age > 2*milliseconds(backup.IntervalMs)+report.MaxStall:
 		f.add(Warning, "backup-stopped", fmt.Sprintf("the newest complete backup is %s old, so %s", age.Round(time.Second), effect),
 			"check the brokers' logs for a restore or an upload that does not end")
 	}
@@ -88,16 +75,16 @@ func checkBackupRuns(c Cluster, f *findings) {
 
 // mayBackUp is false only if the broker is known not to have the turn.
 func (b Broker) mayBackUp() bool {
-	var running []Service
-	if json.Unmarshal([]byte(b.Configs[services]), &running) != nil {
+	running, err := report.OfServices.Read(b.Configs)
+	if err != nil {
 		return true
 	}
-	return slices.ContainsFunc(running, func(s Service) bool { return s.Name == BackupService })
+	return slices.ContainsFunc(running, func(s report.Service) bool { return s.Name == report.BackupService })
 }
 
 // checkWaitingRecords finds records that the loss of all disks would take, beyond the expected ones.
 func checkWaitingRecords(c Cluster, f *findings) {
-	var w *Waiting
+	var w *report.Waiting
 	for _, m := range c.members {
 		if m.Backup != nil && m.Backup.Overdue != nil && (w == nil || m.Backup.Overdue.AgeMs > w.AgeMs) {
 			w = m.Backup.Overdue

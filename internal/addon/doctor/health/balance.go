@@ -1,21 +1,18 @@
 package health
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
 
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/report"
 )
 
 // checkBalancer finds what keeps automatic balancing from its work. Only the broker in charge reports any.
 func checkBalancer(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
-		var s balance.Status
-		if json.Unmarshal([]byte(b.Configs[balance.StatusConfig]), &s) != nil {
-			continue // not Sluice, or not readable
-		}
+		s := balance.StatusReport.In(b.Configs)
 		if s.Paused {
 			f.add(Warning, "balance-paused", "balancing is paused: "+s.Waiting,
 				"start the brokers, or run `sluice cluster drain` for those that are gone for good")
@@ -23,7 +20,7 @@ func checkBalancer(c Cluster, f *findings) {
 		if len(s.Obstacles) > 0 {
 			f.add(Warning, "balance-blocked", "balancing cannot move "+s.Obstacles[0], "see `sluice cluster balance --dry-run`")
 		}
-		if s.StalledMs >= maxStall.Milliseconds() {
+		if s.StalledMs >= report.MaxStall.Milliseconds() {
 			f.add(Warning, "balance-stalled", fmt.Sprintf("the balancer's copies have made no progress for %d minutes", s.StalledMs/time.Minute.Milliseconds()),
 				"see `sluice cluster reassign status`; raise sluice.balance.bytes.per.second if producers write faster than that")
 		}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/internal/contract/report"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -17,7 +19,7 @@ type Broker struct {
 	Rack        string // the front end sets it, from Metadata
 	Configs     map[string]string
 	Directories []Directory
-	ClockAhead  time.Duration // from the reader's; 0 unless the broker reports a Node
+	ClockAhead  time.Duration // from the reader's; 0 unless the broker reports its time
 }
 
 // cordoned reports whether the broker is known to get no new replicas.
@@ -69,7 +71,7 @@ func readConfigs(ctx context.Context, to kmsg.Requestor, id int32, r Reading) (m
 	for _, row := range checks() {
 		resource.ConfigNames = append(resource.ConfigNames, row.configs...)
 	}
-	resource.ConfigNames = slices.DeleteFunc(resource.ConfigNames, func(name string) bool { return name == ContactsConfig && !r.Contacts })
+	resource.ConfigNames = slices.DeleteFunc(resource.ConfigNames, func(name string) bool { return name == report.OfContacts.Name() && !r.Contacts })
 	resource.ConfigNames = slices.Compact(slices.Sorted(slices.Values(append(resource.ConfigNames, r.MoreConfigs...))))
 	response, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{resource}}).RequestWith(ctx, to)
 	switch {

@@ -17,34 +17,37 @@ import (
 
 // check is a row of the table.
 type check struct {
-	configs []string // the broker configs that run reads; ReadBroker requests them
+	configs []string // the broker configs and reports that run reads; ReadBroker requests them
 	run     func(Cluster, *findings)
 }
 
 // checks is the table of checks, with causes before their symptoms.
 func checks() []check {
+	node, contacts := report.OfNode.Names(), report.OfContacts.Names()
+	members := slices.Concat(node, contacts)
+	services, tiering := report.OfServices.Names(), report.OfTiering.Names()
 	return []check{
-		{configs: []string{NodeConfig, ContactsConfig}, run: checkOneQuorum},
+		{configs: members, run: checkOneQuorum},
 		{run: checkNodes},
-		{configs: []string{NodeConfig, ContactsConfig}, run: checkCertificates},
-		{configs: []string{NodeConfig, ContactsConfig}, run: checkRestarts},
-		{configs: []string{NodeConfig, ContactsConfig}, run: checkClocks},
+		{configs: members, run: checkCertificates},
+		{configs: members, run: checkRestarts},
+		{configs: members, run: checkClocks},
 		{run: checkVoters},
-		{configs: []string{NodeConfig, ContactsConfig}, run: checkQuorumSize},
-		{configs: []string{ContactsConfig}, run: checkVoterAddresses},
-		{configs: []string{ContactsConfig}, run: checkBootstrapServers},
+		{configs: members, run: checkQuorumSize},
+		{configs: contacts, run: checkVoterAddresses},
+		{configs: contacts, run: checkBootstrapServers},
 		{run: checkControllers},
-		{configs: []string{instanceID, version}, run: checkReleases},
-		{configs: []string{tieredFenced, tieredUnconfirmed}, run: checkWriter},
-		{configs: []string{tieredLost}, run: checkObjects},
-		{configs: []string{tieredError, tieredDeleteError}, run: checkStore},
-		{configs: []string{backupAgeMs, backupError}, run: checkBackup},
-		{configs: []string{NodeConfig}, run: checkStoreSetting},
-		{configs: []string{NodeConfig, services, backupAgeMs, backupError, tieredFenced}, run: checkBackupRuns},
-		{configs: []string{tieredLagBytes, tieredStalledMs}, run: checkUploads},
-		{configs: []string{NodeConfig, tieredPendingAgeMs, tieredPendingPartition}, run: checkWaitingRecords},
-		{configs: []string{NodeConfig}, run: checkCoverage},
-		{configs: []string{tieredRestorable}, run: checkRestorable},
+		{configs: slices.Concat(report.InstanceID.Names(), report.Version.Names()), run: checkReleases},
+		{configs: tiering, run: checkWriter},
+		{configs: tiering, run: checkObjects},
+		{configs: tiering, run: checkStore},
+		{configs: tiering, run: checkBackup},
+		{configs: node, run: checkStoreSetting},
+		{configs: slices.Concat(node, services, tiering), run: checkBackupRuns},
+		{configs: tiering, run: checkUploads},
+		{configs: slices.Concat(node, tiering), run: checkWaitingRecords},
+		{configs: node, run: checkCoverage},
+		{configs: tiering, run: checkRestorable},
 		{run: checkDirectories},
 		{configs: []string{ZooKeeperBrokersConfig}, run: checkZooKeeper},
 		{configs: []string{capConfig}, run: checkCap},
@@ -70,18 +73,18 @@ func checks() []check {
 		}.check(),
 		{run: checkPartitions},
 		{run: checkRacks},
-		{configs: []string{NodeConfig}, run: checkSingleReplicas},
-		{configs: []string{scrubReport}, run: checkDamaged},
-		{configs: []string{scrubReport}, run: checkDiverged},
-		{configs: []string{queueFailures}, run: checkQueues},
-		{configs: []string{balance.StatusConfig}, run: checkBalancer},
+		{configs: node, run: checkSingleReplicas},
+		{configs: report.OfScrubber.Names(), run: checkDamaged},
+		{configs: report.OfScrubber.Names(), run: checkDiverged},
+		{configs: report.OfQueueFailures.Names(), run: checkQueues},
+		{configs: balance.StatusReport.Names(), run: checkBalancer},
 		{run: checkDrains},
-		{configs: []string{mirror.ReportKey}, run: checkMirrors},
-		{configs: []string{oversizeOperations}, run: checkCoordinators},
-		{configs: []string{NodeConfig}, run: checkProducers},
-		{configs: []string{NodeConfig}, run: checkSkippedConfigs},
-		{configs: []string{services}, run: checkServices},
-		{configs: []string{report.RefusalsConfig}, run: checkRefusals},
+		{configs: mirror.OfMirrors.Names(), run: checkMirrors},
+		{configs: report.OfOversizeOperations.Names(), run: checkCoordinators},
+		{configs: node, run: checkProducers},
+		{configs: node, run: checkSkippedConfigs},
+		{configs: services, run: checkServices},
+		{configs: report.OfRefusals.Names(), run: checkRefusals},
 	}
 }
 

@@ -6,19 +6,6 @@ import (
 	"sluice/internal/base/units"
 )
 
-// SkippedConfigs are the stored configs that a broker's release of Kafka has removed or finds invalid.
-type SkippedConfigs struct {
-	First []SkippedConfig `json:"first"`
-	More  int             `json:"more,omitempty"` // left out of First
-}
-
-// SkippedConfig is one of them.
-type SkippedConfig struct {
-	Resource string `json:"resource"` // as `sluice config` takes it, such as "topic orders"
-	Key      string `json:"key"`
-	Problem  string `json:"problem"`
-}
-
 // checkSkippedConfigs finds the configs that an upgrade has left without effect. Brokers share the stored
 // configs, so the first report stands for all.
 func checkSkippedConfigs(c Cluster, f *findings) {

@@ -3,8 +3,8 @@
 // front end gathers a Cluster, with whatever the user may see, and Check derives the findings from
 // it without I/O. The package has no state.
 //
-// To add a check, add a row to the table in checks.go. If it needs more than configs, add a field
-// to Node, which every node reports, or to Broker.
+// To add a check, add a row to the table in checks.go. If it needs more than configs, have the
+// nodes report that (package report), or add a field to Broker.
 package health
 
 import (
@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/quorum"
+	"sluice/internal/contract/report"
 )
 
 // Severity says how bad a finding is.
@@ -70,14 +71,11 @@ func (f *findings) add(s Severity, code, problem, change string) {
 	*f = append(*f, Finding{s, code, problem, change})
 }
 
-// MaxNamed is the number of names that a finding lists.
-const MaxNamed = 5
-
 // some joins the first few names, each once.
 func some(names []string) string {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > MaxNamed {
-		return strings.Join(names[:MaxNamed], ", ") + " and others"
+	if len(names) > report.MaxNamed {
+		return strings.Join(names[:report.MaxNamed], ", ") + " and others"
 	}
 	return strings.Join(names, ", ")
 }

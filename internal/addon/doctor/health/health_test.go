@@ -9,6 +9,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// The names of reports, as the brokers of every release send them.
+const (
+	instanceID        = "sluice.instance.id"
+	version           = "sluice.version"
+	services          = "sluice.services"
+	queueFailures     = "sluice.queue.failures"
+	scrubReport       = "sluice.scrub.report"
+	tieredLagBytes    = "sluice.tiered.lag.bytes"
+	tieredStalledMs   = "sluice.tiered.stalled.ms"
+	tieredRestorable  = "sluice.tiered.restorable.topics"
+	tieredError       = "sluice.tiered.error"
+	tieredFenced      = "sluice.tiered.fenced"
+	tieredLost        = "sluice.tiered.lost"
+	tieredUnconfirmed = "sluice.tiered.unconfirmed"
+	tieredDeleteError = "sluice.tiered.delete.error"
+	backupAgeMs       = "sluice.tiered.backup.age.ms"
+	backupError       = "sluice.tiered.backup.error"
+)
+
 func TestCheck(t *testing.T) {
 	three := map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"}
 	two := []Broker{{ID: 1, Configs: three}, {ID: 2, Configs: three}}

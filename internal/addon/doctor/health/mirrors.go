@@ -16,8 +16,7 @@ const maxBehind = 10 * time.Minute
 func checkMirrors(c Cluster, f *findings) {
 	var reports []mirror.Report
 	for _, b := range c.Brokers {
-		own, _ := mirrors.ReportsIn(b.Configs) // not Sluice, an older release, or not readable
-		reports = append(reports, own...)
+		reports = append(reports, mirror.OfMirrors.In(b.Configs)...)
 	}
 	for _, m := range mirrors.Merge(reports) {
 		failures := m.Failures()

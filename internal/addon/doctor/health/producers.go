@@ -3,25 +3,14 @@ package health
 import (
 	"fmt"
 	"time"
+
+	"sluice/internal/contract/report"
 )
 
 // producerEventsLast is how long a forgotten producer or an unverified batch remains a finding.
 const producerEventsLast = time.Hour
 
-// Producers is the report of a broker whose producer state has reached its limit.
-type Producers struct {
-	Limit      int64          `json:"limit"`                // counting a producer once for each partition
-	Forgotten  *ProducerEvent `json:"forgotten,omitempty"`  // the last time that it forgot producers early
-	Unverified *ProducerEvent `json:"unverified,omitempty"` // the last batch that may be a duplicate
-}
-
-// ProducerEvent says where and when something happened, by the broker's clock.
-type ProducerEvent struct {
-	Partition string `json:"partition"` // as TOPIC-INDEX
-	AtMs      int64  `json:"atMs"`
-}
-
-func (e *ProducerEvent) isRecent(nowMs int64) bool {
+func isRecent(e *report.ProducerEvent, nowMs int64) bool {
 	return e != nil && nowMs-e.AtMs < producerEventsLast.Milliseconds()
 }
 
@@ -33,11 +22,11 @@ func checkProducers(c Cluster, f *findings) {
 		if n == nil || n.Producers == nil {
 			continue
 		}
-		if p := n.Producers; p.Forgotten.isRecent(n.NowMs) {
+		if p := n.Producers; isRecent(p.Forgotten, n.NowMs) {
 			f.add(Warning, "producers-forgotten", fmt.Sprintf("broker %d has reached its limit of %d producers, counted once for each partition, "+
 				"and forgets idle ones early, most recently in %s", b.ID, p.Limit, p.Forgotten.Partition), fix)
 		}
-		if e := n.Producers.Unverified; e.isRecent(n.NowMs) {
+		if e := n.Producers.Unverified; isRecent(e, n.NowMs) {
 			f.add(Warning, "duplicates-possible", fmt.Sprintf("broker %d has appended batches of forgotten producers that may be duplicates, "+
 				"most recently to %s; its log has their offsets", b.ID, e.Partition), fix)
 		}

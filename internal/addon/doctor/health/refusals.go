@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,10 +19,7 @@ func checkRefusals(c Cluster, f *findings) {
 	var all []report.Refusal
 	more := 0
 	for _, b := range c.Brokers {
-		var reported report.Refusals
-		if json.Unmarshal([]byte(b.Configs[report.RefusalsConfig]), &reported) != nil {
-			continue // not Sluice, an older release, or not readable
-		}
+		reported := report.OfRefusals.In(b.Configs)
 		more += reported.More
 		for _, r := range reported.Latest {
 			all = addRefusal(all, r)

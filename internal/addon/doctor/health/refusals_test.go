@@ -1,7 +1,6 @@
 package health
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 
@@ -9,8 +8,7 @@ import (
 )
 
 func reporting(reported report.Refusals) Broker {
-	text, _ := json.Marshal(reported)
-	return Broker{Configs: map[string]string{report.RefusalsConfig: string(text)}}
+	return Broker{Configs: report.OfRefusals.Configs(reported)}
 }
 
 func TestRefusals_AreMergedAndLimited(t *testing.T) {

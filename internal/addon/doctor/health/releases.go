@@ -6,20 +6,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-)
 
-// Releases from 0.2 on report instanceID, and those after 0.3 also version.
-const (
-	instanceID = "sluice.instance.id"
-	version    = "sluice.version"
+	"sluice/internal/contract/report"
 )
 
 // release describes the broker's program, or returns "" if its configs are unknown.
 func (b Broker) release() string {
 	switch {
-	case b.Configs[version] != "":
-		return "Sluice " + b.Configs[version]
-	case b.Configs[instanceID] != "":
+	case report.Version.In(b.Configs) != "":
+		return "Sluice " + report.Version.In(b.Configs)
+	case report.InstanceID.In(b.Configs) != "":
 		return "an earlier Sluice"
 	case len(b.Configs) > 0:
 		return "an unknown program, such as Apache Kafka,"

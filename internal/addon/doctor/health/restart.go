@@ -4,19 +4,18 @@ import (
 	"fmt"
 	"slices"
 	"time"
-)
 
-// ExpiryWarning is how long before a certificate's expiry the warning starts.
-const ExpiryWarning = 14 * 24 * time.Hour
+	"sluice/internal/contract/report"
+)
 
 // checkCertificates reports each certificate once, with all nodes that have it.
 func checkCertificates(c Cluster, f *findings) {
-	var due []Certificate
-	nodes := map[Certificate][]string{}
-	listeners := map[Certificate][]string{}
+	var due []report.Certificate
+	nodes := map[report.Certificate][]string{}
+	listeners := map[report.Certificate][]string{}
 	for _, m := range c.members {
 		for _, certificate := range m.Certificates {
-			if time.UnixMilli(certificate.NotAfterMs).Sub(c.Now) >= ExpiryWarning {
+			if time.UnixMilli(certificate.NotAfterMs).Sub(c.Now) >= report.ExpiryWarning {
 				continue
 			}
 			key := certificate
@@ -63,8 +62,8 @@ func checkRestarts(c Cluster, f *findings) {
 // RejectedByPeers says why the broker's new connections to other brokers fail, or is empty. A peer
 // that cannot be reached at all proves nothing about this broker.
 func (b Broker) RejectedByPeers() string {
-	peers := slices.DeleteFunc(b.Contacts(), func(c Contact) bool { return c.Origin != FromBrokers })
-	if len(peers) == 0 || slices.ContainsFunc(peers, func(c Contact) bool { return !c.Rejected }) {
+	peers := slices.DeleteFunc(b.Contacts(), func(c report.Contact) bool { return c.Origin != report.FromBrokers })
+	if len(peers) == 0 || slices.ContainsFunc(peers, func(c report.Contact) bool { return !c.Rejected }) {
 		return ""
 	}
 	return fmt.Sprintf("a new connection to broker %d fails: %s", peers[0].ID, peers[0].Error)

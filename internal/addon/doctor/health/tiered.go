@@ -3,38 +3,28 @@ package health
 import (
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
+
+	"sluice/internal/contract/report"
 )
 
-// The facts about tiered storage that a broker reports as configs.
-const (
-	tieredLagBytes         = "sluice.tiered.lag.bytes"
-	tieredStalledMs        = "sluice.tiered.stalled.ms"
-	tieredRestorable       = "sluice.tiered.restorable.topics"
-	tieredError            = "sluice.tiered.error"
-	tieredFenced           = "sluice.tiered.fenced"
-	tieredLost             = "sluice.tiered.lost"
-	tieredUnconfirmed      = "sluice.tiered.unconfirmed"
-	tieredDeleteError      = "sluice.tiered.delete.error"
-	tieredPendingAgeMs     = "sluice.tiered.pending.age.ms"
-	tieredPendingPartition = "sluice.tiered.pending.partition"
-	backupAgeMs            = "sluice.tiered.backup.age.ms"
-	backupError            = "sluice.tiered.backup.error"
-)
+// Tiering returns the state of the broker's tiered storage. What is unknown is zero.
+func (b Broker) Tiering() report.Tiering { return report.OfTiering.In(b.Configs) }
 
-// maxStall leaves time for a large segment on a slow link. The example alert has the same limit.
-const maxStall = 10 * time.Minute
+// storeFails reports whether the broker knows a cause that keeps it from uploading.
+func (b Broker) storeFails() bool {
+	t := b.Tiering()
+	return t.Error != "" || t.Fenced != "" || t.Lost != ""
+}
 
 // checkStore finds brokers whose requests to tiered storage fail.
 func checkStore(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
-		if cause := b.Configs[tieredDeleteError]; cause != "" {
+		if cause := b.Tiering().DeleteError; cause != "" {
 			f.add(Warning, "deletion-failing", fmt.Sprintf("broker %d cannot delete from tiered storage, so expired and deleted records stay there: %s", b.ID, cause),
 				"allow the brokers' credentials to delete objects, and check the bucket for an object lock; the broker retries by itself")
 		}
-		if cause := b.Configs[tieredError]; cause != "" && cause != b.Configs[tieredDeleteError] {
+		if cause := b.Tiering().Error; cause != "" && cause != b.Tiering().DeleteError {
 			f.add(Warning, "store-failing", fmt.Sprintf("a recent request of broker %d to tiered storage has failed: %s", b.ID, cause),
 				"check that the store is reachable, and its URL and credentials; `sluice restore --verify` lists missing or damaged objects")
 		}
@@ -43,11 +33,11 @@ func checkStore(c Cluster, f *findings) {
 
 // checkWriter finds a cluster that may not write to its tiered storage, or does not delete there.
 func checkWriter(c Cluster, f *findings) {
-	if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.Configs[tieredFenced] != "" }); i >= 0 {
-		f.add(Error, "store-fenced", c.Brokers[i].Configs[tieredFenced],
+	if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.Tiering().Fenced != "" }); i >= 0 {
+		f.add(Error, "store-fenced", c.Brokers[i].Tiering().Fenced,
 			runRecover+"; until then this cluster has no backup, and its disks keep all new records")
 	}
-	if slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.Configs[tieredUnconfirmed] == "true" }) {
+	if slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.Tiering().Unconfirmed }) {
 		f.add(Warning, "restore-unconfirmed", "the cluster deletes nothing from tiered storage, because its restore has not been confirmed",
 			"the restore may not have finished: "+runRecover)
 	}
@@ -56,7 +46,7 @@ func checkWriter(c Cluster, f *findings) {
 // checkObjects finds what the store has lost.
 func checkObjects(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
-		if lost := b.Configs[tieredLost]; lost != "" {
+		if lost := b.Tiering().Lost; lost != "" {
 			f.add(Error, "store-lost-objects", fmt.Sprintf("tiered storage has lost objects of broker %d: %s", b.ID, lost),
 				"remove any lifecycle rule that deletes or archives them, and put them back; if they are gone, "+runRecover)
 		}
@@ -67,8 +57,7 @@ func checkObjects(c Cluster, f *findings) {
 // if the one that does has found none.
 func (c Cluster) BackupAge() (age time.Duration, known bool) {
 	for _, b := range c.Brokers {
-		ms, _ := strconv.ParseInt(b.Configs[backupAgeMs], 10, 64) // 0 if unknown
-		age = max(age, time.Duration(ms)*time.Millisecond)
+		age = max(age, milliseconds(b.Tiering().BackupAgeMs))
 	}
 	return age, age > 0
 }
@@ -80,7 +69,7 @@ func checkBackup(c Cluster, f *findings) {
 		newest = fmt.Sprintf("the newest complete backup is %s old", age.Round(time.Second))
 	}
 	for _, b := range c.Brokers {
-		if cause := b.Configs[backupError]; cause != "" {
+		if cause := b.Tiering().BackupError; cause != "" {
 			f.add(Warning, "backup-failing", fmt.Sprintf("%s, and broker %d cannot make another: %s", newest, b.ID, cause),
 				"remove the cause; until then a restore would bring back old topics, users, schemas and offsets")
 		}
@@ -90,8 +79,7 @@ func checkBackup(c Cluster, f *findings) {
 // roomOn returns how to free a full disk of a broker. Total retention deletes only uploaded records of a
 // tiered topic, so while uploads wait, lowering it would cost the remote records and free nothing.
 func roomOn(b Broker) string {
-	waiting, _ := strconv.ParseInt(b.Configs[tieredLagBytes], 10, 64) // 0 if unknown
-	if waiting == 0 && b.Configs[tieredError]+b.Configs[tieredFenced]+b.Configs[tieredLost] == "" {
+	if b.Tiering().LagBytes == 0 && !b.storeFails() {
 		return "free up space, or lower retention.bytes or retention.ms; on a tiered topic, lower only the local.retention configs"
 	}
 	return "let the uploads to tiered storage succeed, which frees the disk, or add space; " +
@@ -102,7 +90,7 @@ func roomOn(b Broker) string {
 func checkRestorable(c Cluster, f *findings) {
 	var topics []string
 	for _, b := range c.Brokers {
-		topics = append(topics, strings.FieldsFunc(b.Configs[tieredRestorable], func(r rune) bool { return r == ',' })...)
+		topics = append(topics, b.Tiering().Restorable...)
 	}
 	slices.Sort(topics)
 	for _, topic := range slices.Compact(topics) {
@@ -115,14 +103,13 @@ func checkRestorable(c Cluster, f *findings) {
 // checkUploads finds brokers whose disks fill up because they cannot upload to tiered storage.
 func checkUploads(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
-		stalledMs, _ := strconv.ParseInt(b.Configs[tieredStalledMs], 10, 64) // 0 if unknown
-		if stalledMs < maxStall.Milliseconds() {
+		t := b.Tiering()
+		if t.StalledMs < report.MaxStall.Milliseconds() {
 			continue
 		}
-		bytes, _ := strconv.ParseFloat(b.Configs[tieredLagBytes], 64)
 		f.add(Warning, "upload-stalled",
 			fmt.Sprintf("an upload of broker %d to tiered storage has been due for %d minutes, and %.1f MiB wait on its disks",
-				b.ID, stalledMs/time.Minute.Milliseconds(), bytes/(1<<20)),
+				b.ID, t.StalledMs/time.Minute.Milliseconds(), float64(t.LagBytes)/(1<<20)),
 			"find the store's error in the broker's log, and check the URL, credentials and free space of the bucket")
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"sluice/internal/base/units"
 	"sluice/internal/client/quorum"
-	"sluice/protocol/uuid"
+	"sluice/internal/contract/report"
 )
 
 // maxVoterSilence is how long a voter may stay behind. A healthy one catches up twice a second.
@@ -15,14 +15,6 @@ const maxVoterSilence = 10 * time.Second
 
 // safeVoters is the size of the smallest quorum that survives a loss.
 const safeVoters = 3
-
-// NewVoter identifies a voter by its ID and the ID of its metadata directory, which may be zero.
-func NewVoter(id int32, directory uuid.UUID) Voter {
-	if directory.IsZero() {
-		return Voter{ID: id}
-	}
-	return Voter{id, directory.String()}
-}
 
 // follows reports whether a replica has been caught up lately.
 func follows(q *quorum.Quorum, r quorum.Replica) bool {
@@ -113,8 +105,8 @@ func checkVoterAddresses(c Cluster, f *findings) {
 // exempt, because the leader calls it.
 func checkBootstrapServers(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
-		servers := slices.DeleteFunc(b.Contacts(), func(c Contact) bool { return !c.Bootstrap })
-		works := slices.ContainsFunc(servers, func(c Contact) bool { return c.Error == "" })
+		servers := slices.DeleteFunc(b.Contacts(), func(c report.Contact) bool { return !c.Bootstrap })
+		works := slices.ContainsFunc(servers, func(c report.Contact) bool { return c.Error == "" })
 		if c.Quorum == nil || len(servers) == 0 || works || hasReplica(c.Quorum.CurrentVoters, b.ID, func(quorum.Replica) bool { return true }) {
 			continue
 		}
@@ -129,7 +121,7 @@ func checkOneQuorum(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		own := b.Node()
 		for _, contact := range b.Contacts() {
-			if own != nil && contact.Node != nil && contact.Node.leadsOtherQuorum(own) {
+			if own != nil && contact.Node != nil && leadsOtherQuorum(contact.Node, own) {
 				*f = append(*f, TwoClusters("broker "+itoa(b.ID), fmt.Sprintf("controller %d at %s", contact.Node.ID, contact.Address)))
 				return
 			}

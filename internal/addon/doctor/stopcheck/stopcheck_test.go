@@ -2,8 +2,8 @@ package stopcheck
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client/quorum"
+	"sluice/internal/contract/report"
 )
 
 // model is a cluster whose dead nodes were last caught up a millisecond before the check.
@@ -156,38 +157,39 @@ func (m *model) Reports(context.Context, []int32) ([]health.Broker, error) {
 	return m.reports, m.reportsErr
 }
 
-func report(n health.Node, contacts ...health.Contact) []health.Broker {
-	text, _ := json.Marshal(n)
-	return []health.Broker{{ID: n.ID, Configs: map[string]string{health.NodeConfig: string(text), health.ContactsConfig: health.EncodeContacts(contacts)}}}
+func reporting(n report.Node, contacts ...report.Contact) []health.Broker {
+	configs := report.OfNode.Configs(&n)
+	maps.Copy(configs, report.OfContacts.Configs(contacts))
+	return []health.Broker{{ID: n.ID, Configs: configs}}
 }
 
 func TestCheck_Restart(t *testing.T) {
-	refused := func(origin health.Origin, id int32) health.Contact {
-		return health.Contact{Origin: origin, ID: id, Address: "h:1", Error: "refused"}
+	refused := func(origin report.Origin, id int32) report.Contact {
+		return report.Contact{Origin: origin, ID: id, Address: "h:1", Error: "refused"}
 	}
-	broken := health.Node{ID: 2, StartErrors: []string{"no key store"}}
-	rejected := health.Contact{Origin: health.FromBrokers, ID: 1, Error: "bad certificate", Rejected: true}
+	broken := report.Node{ID: 2, StartErrors: []string{"no key store"}}
+	rejected := report.Contact{Origin: report.FromBrokers, ID: 1, Error: "bad certificate", Rejected: true}
 	for name, test := range map[string]struct {
 		reports []health.Broker
 		err     error
 		skip    bool
 		want    string // the cause; empty if node 2 can stop
 	}{
-		"healthy":                      {reports: report(health.Node{ID: 2})},
+		"healthy":                      {reports: reporting(report.Node{ID: 2})},
 		"no report":                    {},
-		"a start error":                {reports: report(broken), want: "no key store"},
-		"skipped":                      {reports: report(broken), skip: true},
+		"a start error":                {reports: reporting(broken), want: "no key store"},
+		"skipped":                      {reports: reporting(broken), skip: true},
 		"denied":                       {err: kerr.ClusterAuthorizationFailed},
-		"another node's start error":   {reports: report(health.Node{ID: 2}, health.Contact{Origin: health.FromVoters, ID: 3, Node: &health.Node{ID: 3, StartErrors: []string{"x"}}})},
-		"a controller's start error":   {reports: report(health.Node{ID: 6}, health.Contact{Origin: health.FromVoters, ID: 2, Node: &broken}), want: "no key store"},
-		"a stored address":             {reports: report(health.Node{ID: 2}, refused(health.FromVoters, 3)), want: "voter 3 cannot be reached at h:1: refused"},
-		"an advertised address":        {reports: report(health.Node{ID: 2}, refused(health.FromRegistration, 3)), want: "voter 3 cannot be reached at h:1: refused"},
-		"another node at the address":  {reports: report(health.Node{ID: 2}, health.Contact{Origin: health.FromVoters, ID: 3, Address: "h:1", Node: &health.Node{ID: 1}}), want: "voter 3 cannot be reached at h:1: node 1 responds there"},
-		"a voter that is down":         {reports: report(health.Node{ID: 2}, refused(health.FromVoters, 5))},
-		"its own address":              {reports: report(health.Node{ID: 6}, refused(health.FromRegistration, 2), health.Contact{Origin: health.FromVoters, ID: 2, Node: &health.Node{ID: 2}})},
-		"the other brokers reject it":  {reports: report(health.Node{ID: 2}, rejected), want: "a new connection to broker 1 fails: bad certificate"},
-		"one other broker rejects it":  {reports: report(health.Node{ID: 2}, rejected, health.Contact{Origin: health.FromBrokers, ID: 3})},
-		"the other broker has stopped": {reports: report(health.Node{ID: 2}, refused(health.FromBrokers, 1))},
+		"another node's start error":   {reports: reporting(report.Node{ID: 2}, report.Contact{Origin: report.FromVoters, ID: 3, Node: &report.Node{ID: 3, StartErrors: []string{"x"}}})},
+		"a controller's start error":   {reports: reporting(report.Node{ID: 6}, report.Contact{Origin: report.FromVoters, ID: 2, Node: &broken}), want: "no key store"},
+		"a stored address":             {reports: reporting(report.Node{ID: 2}, refused(report.FromVoters, 3)), want: "voter 3 cannot be reached at h:1: refused"},
+		"an advertised address":        {reports: reporting(report.Node{ID: 2}, refused(report.FromRegistration, 3)), want: "voter 3 cannot be reached at h:1: refused"},
+		"another node at the address":  {reports: reporting(report.Node{ID: 2}, report.Contact{Origin: report.FromVoters, ID: 3, Address: "h:1", Node: &report.Node{ID: 1}}), want: "voter 3 cannot be reached at h:1: node 1 responds there"},
+		"a voter that is down":         {reports: reporting(report.Node{ID: 2}, refused(report.FromVoters, 5))},
+		"its own address":              {reports: reporting(report.Node{ID: 6}, refused(report.FromRegistration, 2), report.Contact{Origin: report.FromVoters, ID: 2, Node: &report.Node{ID: 2}})},
+		"the other brokers reject it":  {reports: reporting(report.Node{ID: 2}, rejected), want: "a new connection to broker 1 fails: bad certificate"},
+		"one other broker rejects it":  {reports: reporting(report.Node{ID: 2}, rejected, report.Contact{Origin: report.FromBrokers, ID: 3})},
+		"the other broker has stopped": {reports: reporting(report.Node{ID: 2}, refused(report.FromBrokers, 1))},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := &model{voters: []int32{1, 2, 3, 4, 5}, dead: []int32{5}, began: time.Now(), reports: test.reports, reportsErr: test.err}

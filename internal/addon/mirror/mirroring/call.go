@@ -73,12 +73,8 @@ var cutErrors = map[error]*kerr.Error{
 	replica.ErrNotMirrored: kerr.ReplicaNotAvailable,
 }
 
-// Serve runs a call on the node that has received it. replicas is nil unless that is a running broker.
-func Serve(ctx context.Context, controller backend.Controller, replicas *replica.Set, payload []byte) error {
-	var c call
-	if json.Unmarshal(payload, &c) != nil {
-		return kerr.InvalidRequest
-	}
+// serve runs a call on the node that has received it. replicas is nil unless that is a running broker.
+func (c call) serve(ctx context.Context, controller backend.Controller, replicas *replica.Set) error {
 	var op metadata.Op
 	switch {
 	case c.Cut != nil:

@@ -34,7 +34,7 @@ type Options struct {
 	CatchUp  func(context.Context) error // as in service.Options
 	Replicas *replica.Set
 	State    *topiclog.Table
-	// Controller and Brokers take the calls that Serve runs.
+	// Controller and Brokers take the calls in call.go.
 	Controller noderpc.Sender
 	Brokers    backend.Peers
 	// Clients returns clients of this cluster to which no ACL applies. The second is nil without a registry.

@@ -5,12 +5,10 @@ package mirrors
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/report"
 	"sluice/internal/contract/topicpartition"
 )
 
@@ -100,46 +99,14 @@ func askAll(ctx context.Context, cl *kgo.Client) ([]answer, error) {
 
 // Ask returns the reports of one broker.
 func Ask(ctx context.Context, cl kmsg.Requestor, broker int32) ([]mirror.Report, error) {
-	configs, err := askFor(ctx, cl, broker, mirror.ReportKey)
+	configs, err := client.BrokerConfigs(ctx, cl, describing, broker, mirror.OfMirrors.Name())
 	if err != nil {
 		return nil, err
 	}
-	return ReportsIn(configs)
-}
-
-func askFor(ctx context.Context, cl kmsg.Requestor, broker int32, key string) (map[string]string, error) {
-	response, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(broker)), ConfigNames: []string{key},
-	}}}).RequestWith(ctx, cl)
-	if err != nil {
-		return nil, client.Failed(describing, err, "")
-	}
-	configs := map[string]string{}
-	for _, r := range response.Resources {
-		if err := client.Refused(describing, r.ErrorCode, r.ErrorMessage); err != nil {
-			return nil, err
-		}
-		for _, c := range r.Configs {
-			configs[c.Name] = client.Text(c.Value)
-		}
-	}
-	return configs, nil
-}
-
-func joinPieces(configs map[string]string) (text []byte) {
-	for i := 0; configs[mirror.PieceKey(i)] != ""; i++ {
-		text = append(text, configs[mirror.PieceKey(i)]...)
-	}
-	return text
-}
-
-// ReportsIn returns the reports among the configs that a broker has described.
-func ReportsIn(configs map[string]string) (reports []mirror.Report, _ error) {
-	text := joinPieces(configs)
-	if text == nil {
+	reports, err := mirror.OfMirrors.Read(configs)
+	if errors.Is(err, report.ErrAbsent) {
 		return nil, ErrUnsupported
 	}
-	err := json.Unmarshal(text, &reports)
 	return reports, client.Failed(describing, err, "")
 }
 

@@ -3,7 +3,6 @@ package mirrors
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -12,6 +11,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/report"
 )
 
 // ErrNoAudits means that the broker that supervises the mirror runs an earlier release.
@@ -54,15 +54,14 @@ func (a answer) supervises(name string) bool {
 func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request mirror.AuditRequest) (response mirror.AuditResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	configs, err := askFor(ctx, cl, broker, request.Key())
+	configs, err := client.BrokerConfigs(ctx, cl, describing, broker, request.Key())
 	if err != nil {
 		return response, err
 	}
-	text := joinPieces(configs)
-	if text == nil {
+	response, err = mirror.OfAudit.Read(configs)
+	if errors.Is(err, report.ErrAbsent) {
 		return response, fmt.Errorf("%w, with broker %d", ErrNoAudits, broker)
 	}
-	err = json.Unmarshal(text, &response)
 	return response, client.Failed("verify the mirror", err, "")
 }
 

@@ -21,7 +21,7 @@ import (
 type withoutReports struct{ net.Conn }
 
 func (c withoutReports) Write(request []byte) (int, error) {
-	return c.Conn.Write(bytes.ReplaceAll(request, []byte(mirror.ReportKey), bytes.ToUpper([]byte(mirror.ReportKey))))
+	return c.Conn.Write(bytes.ReplaceAll(request, []byte(mirror.OfMirrors.Name()), bytes.ToUpper([]byte(mirror.OfMirrors.Name()))))
 }
 
 // An earlier release would upload the login to the bucket, and its controller accepts any cluster config.

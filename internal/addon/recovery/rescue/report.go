@@ -11,7 +11,6 @@ package rescue
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,6 +22,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/ssl"
+	"sluice/internal/broker/addon"
 	"sluice/internal/broker/node/advertise"
 	"sluice/internal/broker/node/kraft"
 	"sluice/internal/contract/idepoch"
@@ -30,7 +30,6 @@ import (
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
-	"sluice/replication/quorum"
 	"sluice/replication/replica"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
@@ -188,19 +187,9 @@ func (n Node) meta() (own checkpoint.MetaProperties, _ error) {
 	return own, nil
 }
 
-// State is what only a running node knows of itself.
-type State struct {
-	Image           *metadata.Image // its committed metadata
-	Voters          quorum.VoterSet
-	Serving, Active bool // as in Report
-}
-
-// Answer serves noderpc.Survey.
-func (n Node) Answer(payload []byte, state State) ([]byte, error) {
-	var q query
-	if err := json.Unmarshal(payload, &q); err != nil {
-		return nil, kerr.InvalidRequest
-	}
+// answer serves noderpc.Survey.
+func (n Node) answer(q query, host addon.Host) (*Report, error) {
+	image, voters := host.Image(), host.Controller().Voters()
 	r, err := n.report(q.WithLog)
 	switch {
 	case err != nil:
@@ -208,23 +197,23 @@ func (n Node) Answer(payload []byte, state State) ([]byte, error) {
 	case q.ClusterID != "" && r.ClusterID != q.ClusterID:
 		return nil, kerr.InconsistentClusterID
 	}
-	r.Serving = state.Serving
-	r.Active = state.Active
-	for _, v := range state.Voters {
+	r.Serving = host.Running()
+	r.Active = host.Controller().Active()
+	for _, v := range voters {
 		r.Voters = append(r.Voters, v.DirectoryID)
 	}
 	if len(q.Discarding) == 0 {
-		return json.Marshal(r)
+		return r, nil
 	}
 	own := byPartition(r.Copies)
 	r.Copies = nil
 	for i, theirs := range q.Discarding {
 		c, held := own[keyOf(theirs)]
-		if held && c.Holds(n.FS, theirs.Last) || onlyReplica(state.Image, theirs, q.From) {
+		if held && c.Holds(n.FS, theirs.Last) || onlyReplica(image, theirs, q.From) {
 			r.Kept = append(r.Kept, i)
 		}
 	}
-	return json.Marshal(r)
+	return r, nil
 }
 
 // onlyReplica reports whether a log has no other replica. A discard leaves such a log as it is.

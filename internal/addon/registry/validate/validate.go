@@ -9,7 +9,6 @@ package validate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schema/format"
 	"sluice/internal/addon/registry/store"
+	"sluice/internal/broker/backend"
 	"sluice/internal/contract/schemawire"
 	"sluice/protocol/record"
 )
@@ -32,32 +32,35 @@ const (
 	maxRecordErrors = 100
 )
 
-// ErrUnavailable means that the batch has a schema that may be registered. The producer should retry.
-var ErrUnavailable = errors.New("the schemas cannot be read")
-
 // Validator checks the batches of one broker.
 type Validator struct {
 	Store   *store.Store
 	Schemas *format.Cache
 }
 
-// Check checks a well-formed batch, and calls beforeWait if it needs the latest catalog. The error is
-// a *record.Invalid, or wraps ErrUnavailable.
-func (v *Validator) Check(ctx context.Context, topic string, rules *config.SchemaValidation, batch record.Batch, beforeWait func()) error {
-	if cached, age := v.Store.Cached(); cached != nil {
-		if age > maxAge {
-			v.Store.Refresh()
-		}
-		if unknown, err := v.check(cached, topic, rules, batch); !unknown {
-			return err
-		}
+// CheckCached implements backend.SchemaChecker.
+func (v *Validator) CheckCached(topic string, rules *config.SchemaValidation, batch record.Batch) (decided bool, _ error) {
+	cached, age := v.Store.Cached()
+	if cached == nil {
+		return false, nil
 	}
-	beforeWait()
+	if age > maxAge {
+		v.Store.Refresh()
+	}
+	unknown, err := v.check(cached, topic, rules, batch)
+	if unknown {
+		return false, nil
+	}
+	return true, err
+}
+
+// CheckLatest implements backend.SchemaChecker.
+func (v *Validator) CheckLatest(ctx context.Context, topic string, rules *config.SchemaValidation, batch record.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	latest, err := v.Store.Latest(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", backend.ErrSchemasUnavailable, err)
 	}
 	if unknown, err := v.check(latest, topic, rules, batch); !unknown {
 		return err
@@ -65,7 +68,7 @@ func (v *Validator) Check(ctx context.Context, topic string, rules *config.Schem
 	// A producer drops a refused batch, so a replaced leader's catalog must not decide that.
 	confirmed, err := v.Store.Confirmed(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", backend.ErrSchemasUnavailable, err)
 	}
 	_, err = v.check(confirmed, topic, rules, batch)
 	return err

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"sluice/broker/config"
-	"sluice/internal/addon/doctor/health"
+	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
 )
 
@@ -12,15 +12,15 @@ import (
 const maxSkippedConfigs = 5
 
 // SkippedConfigs returns the stored configs that have no effect on this node, or nil if there are none.
-func SkippedConfigs(static *config.Broker, image *metadata.Image) *health.SkippedConfigs {
-	var report health.SkippedConfigs
+func SkippedConfigs(static *config.Broker, image *metadata.Image) *report.SkippedConfigs {
+	var all report.SkippedConfigs
 	add := func(resource string, skipped []config.Warning) {
 		for _, w := range skipped {
-			if len(report.First) == maxSkippedConfigs {
-				report.More++
+			if len(all.First) == maxSkippedConfigs {
+				all.More++
 				continue
 			}
-			report.First = append(report.First, health.SkippedConfig{Resource: resource, Key: w.Key, Problem: Shorten(w.Message)})
+			all.First = append(all.First, report.SkippedConfig{Resource: resource, Key: w.Key, Problem: Shorten(w.Message)})
 		}
 	}
 	for r, stored := range image.ConfigResources() {
@@ -32,8 +32,8 @@ func SkippedConfigs(static *config.Broker, image *metadata.Image) *health.Skippe
 		default: // their tables are the same in every release
 		}
 	}
-	if len(report.First) == 0 {
+	if len(all.First) == 0 {
 		return nil
 	}
-	return &report
+	return &all
 }

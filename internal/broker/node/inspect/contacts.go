@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"sluice/broker/config"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/broker/node/kraft"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
 	"sluice/replication/quorum"
 	"sluice/replication/transport"
@@ -37,7 +37,7 @@ type Contacts struct {
 }
 
 // Try makes all contacts at once.
-func (c Contacts) Try(ctx context.Context) []health.Contact {
+func (c Contacts) Try(ctx context.Context) []report.Contact {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	all := slices.Concat(c.controllers(), c.peers())
@@ -50,36 +50,36 @@ func (c Contacts) Try(ctx context.Context) []health.Contact {
 }
 
 // controllers lists every address under which this broker knows another controller.
-func (c Contacts) controllers() (all []health.Contact) {
+func (c Contacts) controllers() (all []report.Contact) {
 	listener := kraft.Listener(c.Static)
 	var own []string // a node never dials itself
-	add := func(origin health.Origin, id int32, host string, port uint16) {
+	add := func(origin report.Origin, id int32, host string, port uint16) {
 		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
 		switch {
 		case id == c.Static.NodeID:
 			own = append(own, address)
-		case !slices.ContainsFunc(all, func(known health.Contact) bool { return known.ID == id && known.Address == address }):
-			all = append(all, health.Contact{Origin: origin, ID: id, Address: address})
+		case !slices.ContainsFunc(all, func(known report.Contact) bool { return known.ID == id && known.Address == address }):
+			all = append(all, report.Contact{Origin: origin, ID: id, Address: address})
 		}
 	}
 	for _, v := range c.Voters {
 		if at, known := quorum.EndpointOf(v.Endpoints, listener); known {
-			add(health.FromVoters, v.ID, at.Host, at.Port)
+			add(report.FromVoters, v.ID, at.Host, at.Port)
 		}
 	}
 	// Nodes reach static voters at their configured addresses, whatever those advertise.
 	if !kraft.Static(c.Static) {
 		for registered := range c.Image.Controllers() {
 			if at, known := registered.Endpoints[listener]; known {
-				add(health.FromRegistration, int32(registered.ID), at.Host, at.Port)
+				add(report.FromRegistration, int32(registered.ID), at.Host, at.Port)
 			}
 		}
 	}
 	for _, address := range c.Static.ControllerQuorumBootstrapServers {
-		if at := slices.IndexFunc(all, func(known health.Contact) bool { return known.Address == address }); at >= 0 {
+		if at := slices.IndexFunc(all, func(known report.Contact) bool { return known.Address == address }); at >= 0 {
 			all[at].Bootstrap = true
 		} else if !slices.Contains(own, address) {
-			all = append(all, health.Contact{Origin: health.FromBootstrap, ID: -1, Address: address, Bootstrap: true})
+			all = append(all, report.Contact{Origin: report.FromBootstrap, ID: -1, Address: address, Bootstrap: true})
 		}
 	}
 	return all
@@ -87,24 +87,24 @@ func (c Contacts) controllers() (all []health.Contact) {
 
 // peers lists the next brokers by ID, so that the contacts of a cluster do not grow with the square
 // of its size.
-func (c Contacts) peers() (all []health.Contact) {
+func (c Contacts) peers() (all []report.Contact) {
 	active := c.Image.ActiveBrokers()
 	next, _ := slices.BinarySearch(active, metadata.BrokerID(c.Static.NodeID))
 	for _, id := range slices.Concat(active[next:], active[:next]) {
 		b, _ := c.Image.Broker(id)
 		at, known := b.Endpoints[c.Static.InterBrokerListenerName]
 		if known && int32(id) != c.Static.NodeID && len(all) < maxPeerContacts {
-			all = append(all, health.Contact{Origin: health.FromBrokers, ID: int32(id), Address: net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))})
+			all = append(all, report.Contact{Origin: report.FromBrokers, ID: int32(id), Address: net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))})
 		}
 	}
 	return all
 }
 
-func (c Contacts) try(ctx context.Context, contact *health.Contact) {
+func (c Contacts) try(ctx context.Context, contact *report.Contact) {
 	host, digits, _ := net.SplitHostPort(contact.Address) // the start has validated the bootstrap servers
 	port, _ := strconv.Atoi(digits)
 	listener, proof := kraft.Listener(c.Static), noderpc.Proof{}
-	if contact.Origin == health.FromBrokers {
+	if contact.Origin == report.FromBrokers {
 		listener, proof = c.Static.InterBrokerListenerName, c.Prove(contact.ID)
 	}
 	peer := noderpc.Peer{Client: transport.New(c.Transport(listener)), Node: transport.Node{ID: contact.ID, Host: host, Port: port}, Proof: proof}
@@ -117,7 +117,7 @@ func (c Contacts) try(ctx context.Context, contact *health.Contact) {
 	case errors.Is(err, context.DeadlineExceeded):
 		contact.Error = "no response within " + contactTimeout.String()
 	case err != nil: // Apache Kafka or an earlier release has responded
-	case contact.Origin == health.FromBrokers: // each broker reports for itself
+	case contact.Origin == report.FromBrokers: // each broker reports for itself
 	case json.Unmarshal(response.Payload, &contact.Node) == nil && contact.Node != nil:
 		contact.AheadMs = contact.Node.NowMs - c.NowMs()
 	}

@@ -4,7 +4,6 @@ package inspect
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 
@@ -27,13 +26,9 @@ type unreadQuery struct {
 	Offset    int64  `json:"offset"`
 }
 
-// ServeUnread serves noderpc.Unread.
-func (n *Node) ServeUnread(payload []byte) ([]byte, error) {
-	var queries []unreadQuery
-	if err := json.Unmarshal(payload, &queries); err != nil {
-		return nil, kerr.InvalidRequest
-	}
-	return json.Marshal(n.date(queries))
+// UnreadHandler serves noderpc.Unread.
+func (n *Node) UnreadHandler() noderpc.Handler {
+	return noderpc.JSON(func(_ context.Context, queries []unreadQuery) ([]int64, error) { return n.date(queries), nil })
 }
 
 func (n *Node) date(queries []unreadQuery) (timestampsMs []int64) {

@@ -20,11 +20,11 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/base/retry"
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/node/feature"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/contract/bucket"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
@@ -131,7 +131,7 @@ func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterI
 	for _, name := range []string{noderpc.ProofFeature, owntopic.SealFeature, mirror.Feature} {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name})
 	}
-	writer := kmsg.BrokerRegistrationRequestFeature{Name: tier.WriterFeature}
+	writer := kmsg.BrokerRegistrationRequestFeature{Name: bucket.WriterFeature}
 	if remote := c.Remote(); remote != nil && remote.Store != nil && !remote.ReadOnly {
 		writer.MaxSupportedVersion = 1
 	}

@@ -13,35 +13,35 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/broker/ssl"
-	"sluice/internal/addon/doctor/health"
 	"sluice/internal/broker/node/kraft"
+	"sluice/internal/contract/report"
 )
 
 // maxReported keeps a node's report small, however large its trust store is.
 const maxReported = 6
 
 // Certificates returns the certificates in use that expire first, of all listeners.
-func (s TLS) Certificates(now time.Time) []health.Certificate {
+func (s TLS) Certificates(now time.Time) []report.Certificate {
 	all := s.certificates(now)
 	if len(all) <= maxReported {
 		return all
 	}
 	// The node's own stay, so that a bundle of authorities cannot push them out.
-	needed := slices.DeleteFunc(slices.Clone(all[maxReported:]), func(c health.Certificate) bool { return !c.Needed })
+	needed := slices.DeleteFunc(slices.Clone(all[maxReported:]), func(c report.Certificate) bool { return !c.Needed })
 	return append(all[:maxReported], needed[:min(len(needed), maxReported)]...)
 }
 
 // certificates returns all that matter, by expiry. Bundles keep authorities for years after their
 // expiry, so such a certificate counts only for a while, unless the node needs it.
-func (s TLS) certificates(now time.Time) (all []health.Certificate) {
+func (s TLS) certificates(now time.Time) (all []report.Certificate) {
 	for _, name := range slices.Sorted(maps.Keys(s.sources)) {
 		for _, c := range s.sources[name].Certificates() {
-			if c.Needed || now.Sub(c.NotAfter) < health.ExpiryWarning {
-				all = append(all, health.Certificate{Listener: name, Store: storeOf(c), Subject: c.Subject, NotAfterMs: c.NotAfter.UnixMilli(), Needed: c.Needed})
+			if c.Needed || now.Sub(c.NotAfter) < report.ExpiryWarning {
+				all = append(all, report.Certificate{Listener: name, Store: storeOf(c), Subject: c.Subject, NotAfterMs: c.NotAfter.UnixMilli(), Needed: c.Needed})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b health.Certificate) int { return cmp.Compare(a.NotAfterMs, b.NotAfterMs) })
+	slices.SortStableFunc(all, func(a, b report.Certificate) int { return cmp.Compare(a.NotAfterMs, b.NotAfterMs) })
 	return all
 }
 

@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"sluice/broker/config"
-	"sluice/internal/addon/balancer/auto"
+	"sluice/internal/broker/movejournal"
 	"sluice/replication/replica"
 )
 
 // balancing returns the balancer's copies in progress.
-func (s *Settings) balancing() auto.Journal {
+func (s *Settings) balancing() movejournal.Journal {
 	if j := s.journal.Load(); j != nil {
 		return *j
 	}

@@ -103,3 +103,10 @@ func (s *Settings) Fetcher() fetcher.Settings {
 		},
 	}
 }
+
+func remoteConfig(t config.RemoteTopic) replica.RemoteConfig {
+	return replica.RemoteConfig{
+		CopyDisabled: t.CopyDisable, DeleteOnDisable: t.DeleteOnDisable, CopyLagMs: t.CopyLagMs, CopyLagBytes: t.CopyLagBytes, MaxAgeMs: t.UploadMaxAgeMs,
+		DeleteAtOnce: t.DeleteAtOnce,
+	}
+}

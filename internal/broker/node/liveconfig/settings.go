@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/internal/addon/balancer/auto"
+	"sluice/internal/broker/movejournal"
 	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -24,9 +24,9 @@ import (
 type Settings struct {
 	static  *config.Broker
 	log     *zap.Logger
-	image   atomic.Pointer[metadata.Image] // of the latest delta; stored before topics is invalidated
-	broker  atomic.Pointer[config.Broker]  // static with the dynamic configs applied; replaced, never modified
-	journal atomic.Pointer[auto.Journal]   // the balancer's; stored before broker, and nil until broker configs change
+	image   atomic.Pointer[metadata.Image]      // of the latest delta; stored before topics is invalidated
+	broker  atomic.Pointer[config.Broker]       // static with the dynamic configs applied; replaced, never modified
+	journal atomic.Pointer[movejournal.Journal] // the balancer's; stored before broker, and nil until broker configs change
 	// defaults serves the topics without overrides or balancer's copies. It is rebuilt when broker changes.
 	defaults atomic.Pointer[topicSettings]
 	topics   sync.Map // topic name → *topicSettings
@@ -81,7 +81,7 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 		for _, w := range warnings {
 			s.log.Warn("configuration", zap.String("key", w.Key), zap.String("source", w.Source), zap.String("problem", w.Message))
 		}
-		s.journal.Store(new(auto.ReadJournal(d.Next)))
+		s.journal.Store(new(movejournal.Read(d.Next)))
 		s.use(next)
 	}
 	return brokerChanged

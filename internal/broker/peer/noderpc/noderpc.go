@@ -64,7 +64,7 @@ const (
 	// Inspect describes the logs of a broker's replicas, with or without a leader, and tells its time.
 	// Package restore defines the payloads, which are JSON.
 	Inspect Method = 12
-	// Health returns the JSON of the receiver's health.Node. The request is empty.
+	// Health returns the JSON of the receiver's report.Node. The request is empty.
 	Health Method = 13
 	// Unread returns the time of the oldest unread record at offsets of partitions that the receiver leads.
 	// Package inspect defines the payloads, which are JSON.

@@ -20,6 +20,7 @@ import (
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/contract/report"
 )
 
 // DefaultAddress is the admin port that is used when the user names no cluster.
@@ -91,7 +92,7 @@ func rejectEmpty(cmd *cobra.Command, name string) error {
 // different brokers, because the user could mean either.
 func (f *Flags) checkDefaults(ctx context.Context, target connect.Target, admin string) error {
 	facts, _ := describeSeed(ctx, target, f.Timeout) // no broker, no conflict
-	id := facts[config.InstanceIDKey]
+	id := report.InstanceID.In(facts)
 	if id == "" {
 		return nil
 	}
@@ -111,7 +112,7 @@ func (f *Flags) Of(ctx context.Context, target connect.Target, seed string) (*Cl
 	if err != nil {
 		return nil, err
 	}
-	id, reported := facts[config.InstanceIDKey], facts[config.AdminAddressKey]
+	id, reported := report.InstanceID.In(facts), report.AdminAddress.In(facts)
 	if id == "" {
 		return nil, fmt.Errorf("%s does not report an admin port: it is not Sluice, is an older release, or denies DescribeConfigs; use --admin HOST:PORT alone", seed)
 	}
@@ -172,7 +173,7 @@ func describeSeed(ctx context.Context, target connect.Target, timeout time.Durat
 	for _, b := range cluster.Brokers {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(b.NodeID)),
-			ConfigNames: []string{config.InstanceIDKey, config.AdminAddressKey},
+			ConfigNames: []string{report.InstanceID.Name(), report.AdminAddress.Name()},
 		})
 	}
 	response, err := request.RequestWith(ctx, seed)

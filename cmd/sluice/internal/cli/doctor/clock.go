@@ -9,6 +9,7 @@ import (
 
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client/quorum"
+	nodereport "sluice/internal/contract/report"
 )
 
 // readQuorum adds the quorum, and how far the active controller's clock is ahead of this machine's.
@@ -28,12 +29,12 @@ func (a *answer) readQuorum(ctx context.Context, b *kgo.Broker) {
 }
 
 // voters is empty if the quorum could not be read.
-func (a *answer) voters() (all []health.Voter) {
+func (a *answer) voters() (all []nodereport.Voter) {
 	if a.quorum == nil {
 		return nil
 	}
 	for _, v := range a.quorum.CurrentVoters {
-		all = append(all, health.NewVoter(v.ReplicaID, v.ReplicaDirectoryID))
+		all = append(all, nodereport.NewVoter(v.ReplicaID, v.ReplicaDirectoryID))
 	}
 	return all
 }

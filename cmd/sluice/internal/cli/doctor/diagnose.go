@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/doctor/health"
+	nodereport "sluice/internal/contract/report"
 )
 
 // diagnose derives findings from a report. It does no I/O.
@@ -45,7 +46,7 @@ func (d *diagnosis) cluster() {
 
 // reportedByNode reports whether a node lists the certificate itself, unlike that of a proxy.
 func (r *report) reportedByNode(shown *certificate) bool {
-	same := func(c health.Certificate) bool {
+	same := func(c nodereport.Certificate) bool {
 		return c.Subject == shown.Subject && c.NotAfterMs == shown.NotAfter.UnixMilli()
 	}
 	return slices.ContainsFunc(r.cluster().Members(), func(m health.Member) bool { return slices.ContainsFunc(m.Certificates, same) })
@@ -93,7 +94,7 @@ func (d *diagnosis) asked(e *endpoint) {
 				hostOf(e.Address), strings.Join(e.IPs, " and "), strings.Join(e.unconnected, " and ")),
 				fmt.Sprintf("let the broker listen on all of them, or connect to %s", net.JoinHostPort(e.Connected, port)))
 		}
-		if c := e.Certificate; c != nil && time.Until(c.NotAfter) < health.ExpiryWarning && !d.report.reportedByNode(c) {
+		if c := e.Certificate; c != nil && time.Until(c.NotAfter) < nodereport.ExpiryWarning && !d.report.reportedByNode(c) {
 			d.add(warning, "certificate-expires", "the certificate of "+e.Address+" is valid only until "+c.NotAfter.UTC().Format(time.DateTime), "renew it")
 		}
 	case malformed:

@@ -7,6 +7,7 @@ import (
 	"context"
 
 	"sluice/broker/ssl"
+	"sluice/internal/assembly"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node"
 	"sluice/storage/vfs"
@@ -17,7 +18,7 @@ type Hooks struct {
 	Disk    vfs.FS                      // replaces the system's file system
 	Clock   clock.Clock                 // replaces the system clock
 	Route   func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
-	Started func(*node.Node)            // gets each node in order of id, before a successful start returns
+	Started func(*assembly.Node)        // gets each node in order of id, before a successful start returns
 }
 
 type hooksKey struct{}

@@ -1,4 +1,4 @@
-package node
+package bucket
 
 import (
 	"context"
@@ -13,16 +13,12 @@ import (
 
 // runDrill restores a staging copy during the start. The copy only reads the store, so the start fails
 // only if a part that the store has did not come back.
-func (n *Node) runDrill(ctx context.Context) error {
-	if !n.options.Drill {
-		return nil
-	}
-	if n.role == nil {
+func (a *Addon) runDrill(ctx context.Context) error {
+	if !a.env.Static.IsBroker {
 		return errors.New("a drill needs a node with the broker role")
 	}
-	n.awaitBrokers(ctx)
-	log := n.log.Named("drill")
-	report, err := n.restore.Restore(ctx, backup.Request{Selection: backup.Selection{At: n.options.DrillAt}}, func(step string) { log.Info(step) })
+	log := a.env.Log.Named("drill")
+	report, err := a.backups.Restore(ctx, backup.Request{Selection: backup.Selection{At: a.options.DrillAt}}, func(step string) { log.Info(step) })
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}

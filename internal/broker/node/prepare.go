@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sluice/internal/base/retry"
+	"sluice/internal/broker/node/kraft"
+	"sluice/replication/metadata"
+)
+
+// brokerGrace is how long a preparation waits for the other voters to become brokers. They may never
+// do so: they may be down, or be controllers only.
+const brokerGrace = 15 * time.Second
+
+// prepare runs each addon.Parts.Prepare, between the start of the services and the report of readiness.
+func (n *Node) prepare(ctx context.Context) error {
+	prepared := false
+	for _, a := range n.addons {
+		if a.Prepare == nil {
+			continue
+		}
+		if n.role != nil {
+			n.awaitBrokers(ctx)
+		}
+		if err := a.Prepare(ctx); err != nil {
+			return err
+		}
+		prepared = true
+	}
+	if prepared {
+		close(n.options.Prepared)
+	}
+	return nil
+}
+
+// preparing reports whether this node, or another in its process, has yet to finish prepare.
+func (n *Node) preparing() bool {
+	select {
+	case <-n.options.Prepared:
+		return false
+	default:
+		return n.options.Prepared != nil
+	}
+}
+
+// awaitBrokers lets the nodes that start together all get a share of the new topics.
+func (n *Node) awaitBrokers(ctx context.Context) {
+	voters, _ := kraft.Members(n.static)
+	_ = retry.Policy{First: 20 * time.Millisecond, Patience: brokerGrace}.Until(ctx, func() bool { // the preparation goes on regardless
+		live := slices.DeleteFunc(slices.Collect(n.controller.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced })
+		return !n.static.IsController || len(live) >= len(voters)
+	})
+}

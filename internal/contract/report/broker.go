@@ -1,0 +1,65 @@
+package report
+
+import "sluice/internal/contract/queuewire"
+
+// The reports of the broker itself. internal/broker/node/reports.go serves them.
+var (
+	// InstanceID identifies one run of one node. Cluster IDs cannot, because containers share a default.
+	InstanceID = Text("sluice.instance.id")
+	// Version is that of the node's program. Releases up to 0.3 report only InstanceID.
+	Version = Text("sluice.version")
+	// AdminAddress is the HOST:PORT of the admin port, or empty if it is off.
+	AdminAddress = Text("sluice.admin.address")
+
+	OfNode               = JSON[*Node]("sluice.node.report")
+	OfContacts           = JSON[[]Contact]("sluice.node.contacts")
+	OfServices           = JSON[[]Service]("sluice.services")
+	OfRefusals           = JSON[Refusals]("sluice.refusals")
+	OfScrubber           = JSON[Scrubber]("sluice.scrub.report")
+	OfQueueFailures      = JSON[queuewire.Failures]("sluice.queue.failures")
+	OfOversizeOperations = JSON[[]OversizeOperation]("sluice.coordinator.oversize.operations")
+)
+
+// Service is a background service that a node runs.
+type Service struct {
+	Name      string `json:"name"`
+	Error     string `json:"error,omitempty"`     // of its last step, or of the item that has been failing longest
+	FailingMs int64  `json:"failingMs,omitempty"` // since the first of the steps that have failed in a row
+	// FailingItems counts its failing items, such as the uploads of partitions.
+	FailingItems int `json:"failingItems,omitempty"`
+}
+
+// The names of the services that the checks of a cluster tell from the others.
+const (
+	BackupService   = "backup"
+	BalancerService = "balancer"
+	TieringService  = "tiering" // uploads, checks and deletes remote segments
+)
+
+// Scrubber is what a broker's scrubber has found and not repaired.
+type Scrubber struct {
+	Damaged       int          `json:"damaged"` // partitions
+	FirstDamaged  []string     `json:"firstDamaged,omitempty"`
+	Diverged      int          `json:"diverged"` // partitions
+	FirstDiverged []Divergence `json:"firstDiverged,omitempty"`
+}
+
+// Divergence is a difference between two replicas: Broker has a value or an open transaction at Offset,
+// and Other has not.
+type Divergence struct {
+	Topic           string `json:"topic"`
+	Partition       int32  `json:"partition"`
+	Broker          int32  `json:"broker"`
+	Other           int32  `json:"other"`
+	Offset          int64  `json:"offset"`
+	OpenTransaction bool   `json:"openTransaction,omitempty"`
+}
+
+// OversizeOperation is a coordinator's latest operation that was too large to store.
+type OversizeOperation struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Bytes     int    `json:"bytes"`
+	MaxBytes  int    `json:"maxBytes"`
+	Setting   string `json:"setting"` // the topic config that raises MaxBytes
+}
