@@ -6,6 +6,7 @@ import (
 
 	"sluice/internal/broker/backend"
 	"sluice/internal/contract/electwire"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -41,7 +42,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 		query.Isolation = partition.ReadCommitted
 	}
 	describesLogs := query.AnyReplica && asksForLogs(request)
-	reported, twice := map[topicPartition]bool{}, duplicatePartitions(request)
+	reported, twice := map[topicpartition.Name]bool{}, duplicatePartitions(request)
 	var searches []func(waitMs int64) // those that may wait for tiered storage
 	response := &kmsg.ListOffsetsResponse{Topics: make([]kmsg.ListOffsetsResponseTopic, 0, len(request.Topics))}
 	for i := range request.Topics {
@@ -49,7 +50,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 		answered := kmsg.ListOffsetsResponseTopic{Topic: asked.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, 0, len(asked.Partitions))}
 		for j := range asked.Partitions {
 			q := &asked.Partitions[j]
-			key := topicPartition{asked.Topic, q.Partition}
+			key := topicpartition.Of(asked.Topic, q.Partition)
 			if twice[key] && reported[key] {
 				continue
 			}
@@ -153,15 +154,15 @@ func (c *Context) answerOffset(a *kmsg.ListOffsetsResponseTopicPartition, found 
 }
 
 // duplicatePartitions finds the partitions that the request names more than once.
-func duplicatePartitions(request *kmsg.ListOffsetsRequest) map[topicPartition]bool {
-	seen, twice := map[topicPartition]bool{}, map[topicPartition]bool(nil)
+func duplicatePartitions(request *kmsg.ListOffsetsRequest) map[topicpartition.Name]bool {
+	seen, twice := map[topicpartition.Name]bool{}, map[topicpartition.Name]bool(nil)
 	for i := range request.Topics {
 		t := &request.Topics[i]
 		for j := range t.Partitions {
-			key := topicPartition{t.Topic, t.Partitions[j].Partition}
+			key := topicpartition.Of(t.Topic, t.Partitions[j].Partition)
 			if seen[key] {
 				if twice == nil {
-					twice = map[topicPartition]bool{}
+					twice = map[topicpartition.Name]bool{}
 				}
 				twice[key] = true
 			}

@@ -8,6 +8,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/backend"
 	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 )
 
@@ -62,11 +63,11 @@ func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest)
 func dedupeDeletions(request *kmsg.DeleteRecordsRequest) []kmsg.DeleteRecordsRequestTopic {
 	type place struct{ topic, partition int }
 	var topics []kmsg.DeleteRecordsRequestTopic
-	topicAt, at := map[string]int{}, map[topicPartition]place{}
+	topicAt, at := map[string]int{}, map[topicpartition.Name]place{}
 	for i := range request.Topics {
 		t := &request.Topics[i]
 		for _, p := range t.Partitions {
-			key := topicPartition{t.Topic, p.Partition}
+			key := topicpartition.Of(t.Topic, p.Partition)
 			if known, ok := at[key]; ok {
 				topics[known.topic].Partitions[known.partition] = p
 				continue

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/auth/acl"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/partition"
 )
 
@@ -34,19 +35,19 @@ func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLog
 	denied := c.requireCluster(acl.Alter)
 	at := map[string]int{}
 	for _, asked := range order {
-		i, known := at[asked.topic]
+		i, known := at[asked.Topic]
 		if !known {
-			t := kmsg.AlterReplicaLogDirsResponseTopic{Topic: asked.topic}
+			t := kmsg.AlterReplicaLogDirsResponseTopic{Topic: asked.Topic}
 			i, response.Topics = len(response.Topics), append(response.Topics, t)
-			at[asked.topic] = i
+			at[asked.Topic] = i
 		}
-		p := kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: asked.index}
+		p := kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: asked.Partition}
 		if denied != nil {
 			p.ErrorCode = c.code(denied)
-		} else if err := h.Replicas.MoveReplica(asked.topic, asked.index, wanted[asked]); err != nil {
+		} else if err := h.Replicas.MoveReplica(asked.Topic, asked.Partition, wanted[asked]); err != nil {
 			p.ErrorCode = moveCode(c, err)
 		} else {
-			c.auditChange(acl.Topic, asked.topic, "started moving partition %d to %s", asked.index, wanted[asked])
+			c.auditChange(acl.Topic, asked.Topic, "started moving partition %d to %s", asked.Partition, wanted[asked])
 		}
 		response.Topics[i].Partitions = append(response.Topics[i].Partitions, p)
 	}
@@ -55,12 +56,12 @@ func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLog
 
 // requestedMoves returns the distinct replicas of a request and the last directory given for
 // each.
-func requestedMoves(request *kmsg.AlterReplicaLogDirsRequest) (order []topicPartition, wanted map[topicPartition]string) {
-	wanted = map[topicPartition]string{}
+func requestedMoves(request *kmsg.AlterReplicaLogDirsRequest) (order []topicpartition.Name, wanted map[topicpartition.Name]string) {
+	wanted = map[topicpartition.Name]string{}
 	for _, dir := range request.Dirs {
 		for _, topic := range dir.Topics {
 			for _, index := range topic.Partitions {
-				asked := topicPartition{topic.Topic, index}
+				asked := topicpartition.Of(topic.Topic, index)
 				if _, again := wanted[asked]; !again {
 					order = append(order, asked)
 				}

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/partition"
 )
 
@@ -35,24 +36,24 @@ func (h *Handlers) describeLogDirs(c *Context, request *kmsg.DescribeLogDirsRequ
 }
 
 // requestedReplicas returns the partitions that the request names, or nil for all.
-func requestedReplicas(request *kmsg.DescribeLogDirsRequest) map[topicPartition]bool {
+func requestedReplicas(request *kmsg.DescribeLogDirsRequest) map[topicpartition.Name]bool {
 	if request.Topics == nil {
 		return nil
 	}
-	asked := map[topicPartition]bool{}
+	asked := map[topicpartition.Name]bool{}
 	for i := range request.Topics {
 		for _, index := range request.Topics[i].Partitions {
-			asked[topicPartition{request.Topics[i].Topic, index}] = true
+			asked[topicpartition.Of(request.Topics[i].Topic, index)] = true
 		}
 	}
 	return asked
 }
 
 // describeReplicas groups replicas, which are ordered by topic, under their topics.
-func describeReplicas(replicas []partition.LogDirReplica, asked map[topicPartition]bool) []kmsg.DescribeLogDirsResponseDirTopic {
+func describeReplicas(replicas []partition.LogDirReplica, asked map[topicpartition.Name]bool) []kmsg.DescribeLogDirsResponseDirTopic {
 	var topics []kmsg.DescribeLogDirsResponseDirTopic
 	for _, r := range replicas {
-		if asked != nil && !asked[topicPartition{r.Topic, r.Partition}] {
+		if asked != nil && !asked[topicpartition.Of(r.Topic, r.Partition)] {
 			continue
 		}
 		if len(topics) == 0 || topics[len(topics)-1].Topic != r.Topic {

@@ -29,11 +29,6 @@ func clientHost(a net.Addr) string {
 	return "/" + host
 }
 
-type topicPartition struct {
-	topic string
-	index int32
-}
-
 func invalidRequest(format string, args ...any) *metadata.Error {
 	return &metadata.Error{Code: kerr.InvalidRequest.Code, Message: fmt.Sprintf(format, args...)}
 }

@@ -11,6 +11,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/metrics"
 	"sluice/internal/client/logread"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -26,14 +27,9 @@ const (
 	maxDated = 20_000
 )
 
-type topicPartition struct {
-	topic string
-	index int32
-}
-
 // position is an offset in a partition.
 type position struct {
-	topicPartition
+	topicpartition.Name
 	offset int64
 }
 
@@ -45,9 +41,9 @@ type lagReader struct {
 	*Node
 	image *metadata.Image
 
-	mu     sync.Mutex               // guards the maps while askLeaders runs
-	ends   map[topicPartition]int64 // high watermarks, or unknown
-	unread map[position]int64       // the results of Replica.OldestUnread, or unknown
+	mu     sync.Mutex                    // guards the maps while askLeaders runs
+	ends   map[topicpartition.Name]int64 // high watermarks, or unknown
+	unread map[position]int64            // the results of Replica.OldestUnread, or unknown
 	// silent has the leaders that have failed a request. They get no other, or each batch would
 	// wait for them.
 	silent map[metadata.BrokerID]bool
@@ -56,7 +52,7 @@ type lagReader struct {
 func (n *Node) lags(yield func(metrics.Lag) bool) {
 	r := &lagReader{
 		Node: n, image: n.Image(),
-		ends: map[topicPartition]int64{}, unread: map[position]int64{}, silent: map[metadata.BrokerID]bool{},
+		ends: map[topicpartition.Name]int64{}, unread: map[position]int64{}, silent: map[metadata.BrokerID]bool{},
 	}
 	var batch []group.Progress
 	for offset := range n.allOffsets {
@@ -76,7 +72,7 @@ func (n *Node) lags(yield func(metrics.Lag) bool) {
 }
 
 func positionOf(c group.Progress) position {
-	return position{topicPartition{c.Topic, c.Partition}, c.Offset}
+	return position{topicpartition.Of(c.Topic, c.Partition), c.Offset}
 }
 
 func (r *lagReader) yieldLags(batch []group.Progress, yield func(metrics.Lag) bool) (more bool) {
@@ -85,7 +81,7 @@ func (r *lagReader) yieldLags(batch []group.Progress, yield func(metrics.Lag) bo
 	nowMs := r.Clock.NowMs()
 	for _, c := range batch {
 		at := positionOf(c)
-		end := r.ends[at.topicPartition]
+		end := r.ends[at.Name]
 		l := metrics.Lag{Group: c.Group, Topic: c.Topic, Partition: c.Partition, Committed: c.Offset, Records: end - c.Offset, Unknown: end == unknown}
 		if c.HasMembers {
 			l.StuckMs = nowMs - c.MovedAtMs
@@ -111,12 +107,12 @@ func ageMs(timestampMs, nowMs int64) int64 {
 }
 
 // leaderOf returns false if the partition does not exist or has no leader.
-func (r *lagReader) leaderOf(p topicPartition) (leader metadata.BrokerID, ok bool) {
-	t, exists := r.image.Topic(p.topic)
-	if !exists || p.index < 0 || int(p.index) >= len(t.Partitions) {
+func (r *lagReader) leaderOf(p topicpartition.Name) (leader metadata.BrokerID, ok bool) {
+	t, exists := r.image.Topic(p.Topic)
+	if !exists || p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
 		return 0, false
 	}
-	leader = t.Partitions[p.index].Leader
+	leader = t.Partitions[p.Partition].Leader
 	return leader, leader >= 0
 }
 
@@ -144,7 +140,7 @@ func askLeaders[Q any](r *lagReader, questions map[metadata.BrokerID]Q, ask func
 func (r *lagReader) readEnds(batch []group.Progress) {
 	remote := map[metadata.BrokerID]map[string][]int32{}
 	for _, c := range batch {
-		key := topicPartition{c.Topic, c.Partition}
+		key := topicpartition.Of(c.Topic, c.Partition)
 		if _, seen := r.ends[key]; seen {
 			continue
 		}
@@ -177,7 +173,7 @@ func (r *lagReader) listEndOffsets(ctx context.Context, leader metadata.BrokerID
 	defer r.mu.Unlock()
 	for _, end := range ends {
 		if end.Err == nil {
-			r.ends[topicPartition{end.Topic, end.Partition}] = end.Offset
+			r.ends[topicpartition.Of(end.Topic, end.Partition)] = end.Offset
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 )
 
@@ -57,13 +58,13 @@ func (r *lagReader) readUnread(batch []group.Progress) {
 		if c.HasMembers {
 			limit = maxDated
 		}
-		if c.Offset >= r.ends[at.topicPartition] || len(r.unread) >= limit {
+		if c.Offset >= r.ends[at.Name] || len(r.unread) >= limit {
 			continue
 		}
 		if _, asked := r.unread[at]; asked {
 			continue
 		}
-		if leader, ok := r.leaderOf(at.topicPartition); ok {
+		if leader, ok := r.leaderOf(at.Name); ok {
 			r.unread[at] = unknown
 			queries[leader] = append(queries[leader], unreadQuery{c.Topic, c.Partition, c.Offset})
 		}
@@ -88,7 +89,7 @@ func (r *lagReader) askUnread(ctx context.Context, leader metadata.BrokerID, que
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, q := range queries[:min(len(queries), len(timestampsMs))] {
-		r.unread[position{topicPartition{q.Topic, q.Partition}, q.Offset}] = timestampsMs[i]
+		r.unread[position{topicpartition.Of(q.Topic, q.Partition), q.Offset}] = timestampsMs[i]
 	}
 	return nil
 }
