@@ -121,7 +121,7 @@ var pure = []string{
 	"internal/addon/balancer/auto", "internal/addon/bucket/catalog", "internal/addon/bucket/grace",
 	"internal/addon/bucket/restore/logplan", "internal/addon/bucket/restore/plan", "internal/addon/bucket/tier/ownership",
 	"internal/addon/bucket/tier/policy", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
-	"internal/addon/mirror/plan", "internal/addon/mirror/schemagate", "internal/addon/recovery/plan",
+	"internal/addon/mirror/plan", "internal/addon/mirror/schemagate", "internal/addon/mirror/status", "internal/addon/recovery/plan",
 	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/movejournal", "internal/broker/node/liveness",
 	"internal/broker/share/delivery", "internal/broker/share/route", "internal/broker/sharestate",
 	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/broker/web"
 	"sluice/internal/contract/mirror"
 )
@@ -37,7 +38,7 @@ type mirrorFinding struct {
 	Accepted bool   `json:"accepted"`
 }
 
-func newMirrorAudit(audit mirror.Audit) mirrorAudit {
+func newMirrorAudit(audit status.Audit) mirrorAudit {
 	a := mirrorAudit{Loses: audit.Loses, Topics: audit.Topics, Partitions: audit.Partitions, Groups: audit.Groups, Omitted: audit.Omitted}
 	for _, f := range audit.Findings {
 		a.Findings = append(a.Findings, mirrorFinding{string(f.Kind), f.String(), f.Loss, f.Accepted})

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 )
 
@@ -44,10 +45,10 @@ type mirrorList struct {
 }
 
 func (c *call) listMirrors(empty) (mirrorList, error) {
-	ask := func(ctx context.Context, broker int32) ([]mirror.Report, error) {
+	ask := func(ctx context.Context, broker int32) ([]status.Report, error) {
 		return mirrors.Ask(ctx, c.client, broker)
 	}
-	byBroker, unreachable := question[[]mirror.Report]{key: c.userKey("mirrors"), ask: ask}.askAll(c)
+	byBroker, unreachable := question[[]status.Report]{key: c.userKey("mirrors"), ask: ask}.askAll(c)
 	if len(byBroker) == 0 && len(unreachable) > 0 { // most likely the user lacks the right, which the error names
 		_, err := ask(c, unreachable[0])
 		return mirrorList{Unreachable: unreachable}, refusal(err)

@@ -1,5 +1,5 @@
-// Package mirror holds what the brokers and their clients agree on about mirrors: the configs that
-// define one, the mark on its topics, and the reports of its progress (docs/operate/mirror.md).
+// Package mirror holds what the controller and the add-on agree on about mirrors: the configs that
+// define one, and the mark on its topics (docs/operate/mirror.md).
 //
 // Nodes of different releases store and exchange the JSON of these types, so fields may be added but not
 // changed.

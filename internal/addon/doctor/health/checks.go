@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
 	"sluice/internal/client/balance"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/report"
 )
 
@@ -79,7 +79,7 @@ func checks() []check {
 		{configs: report.OfQueueFailures.Names(), run: checkQueues},
 		{configs: balance.StatusReport.Names(), run: checkBalancer},
 		{run: checkDrains},
-		{configs: mirror.OfMirrors.Names(), run: checkMirrors},
+		{configs: status.OfMirrors.Names(), run: checkMirrors},
 		{configs: report.OfOversizeOperations.Names(), run: checkCoordinators},
 		{configs: node, run: checkProducers},
 		{configs: node, run: checkSkippedConfigs},

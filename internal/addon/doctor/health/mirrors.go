@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/mirror/mirrors"
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 // maxBehind is the lag from which a mirror is worth a finding, as for the alert.
@@ -14,13 +14,13 @@ const maxBehind = 10 * time.Minute
 
 // checkMirrors finds the mirrors that do not copy everything. Each state is one finding.
 func checkMirrors(c Cluster, f *findings) {
-	var reports []mirror.Report
+	var reports []status.Report
 	for _, b := range c.Brokers {
-		reports = append(reports, mirror.OfMirrors.In(b.Configs)...)
+		reports = append(reports, status.OfMirrors.In(b.Configs)...)
 	}
 	for _, m := range mirrors.Merge(reports) {
 		failures := m.Failures()
-		subjects := map[mirror.State][]string{}
+		subjects := map[status.State][]string{}
 		for _, failure := range failures {
 			subjects[failure.State] = append(subjects[failure.State], failure.Subject)
 		}
@@ -37,7 +37,7 @@ func checkMirrors(c Cluster, f *findings) {
 		behind := (time.Duration(m.LagMs) * time.Millisecond).Round(time.Second)
 		switch {
 		case behind < maxBehind || len(failures) > 0:
-		case m.State == mirror.Paused:
+		case m.State == status.Paused:
 			f.add(Warning, "mirror-behind", fmt.Sprintf("mirror %s is paused, and %s behind", m.Name, behind), "run `sluice mirror resume "+m.Name+"` before the source deletes what it lacks")
 		default:
 			f.add(Warning, "mirror-behind", fmt.Sprintf("mirror %s is %s behind", m.Name, behind), "wait if the lag falls; otherwise raise its --throttle, the source's quota or the link's bandwidth")

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/batchscan"
-	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 )
 
@@ -56,14 +56,14 @@ func (c *Cursor) consume(r Response) []byte {
 			break // the response ends there
 		}
 		if err != nil || b.LastOffsetDelta() < 0 {
-			c.halt(mirror.Unreadable.Because("the source's batch at offset %d is damaged, or has a format from before Kafka 0.11", c.Next().At))
+			c.halt(status.Unreadable.Because("the source's batch at offset %d is damaged, or has a format from before Kafka 0.11", c.Next().At))
 			break
 		}
 		c.take(&out, b, r)
 		r.Batches = rest
 	}
 	if c.step == checkBatch && r.End < c.log.End { // a new leader's rises within moments
-		c.Condition = mirror.Starting.Because("the source's high watermark is %d, below the end of the copy", r.End)
+		c.Condition = status.Starting.Because("the source's high watermark is %d, below the end of the copy", r.End)
 	}
 	if c.step == copying {
 		c.finish(&out, r)
@@ -98,7 +98,7 @@ func (c *Cursor) take(out *output, b record.Batch, r Response) {
 	case b.BaseOffset() < c.log.End && !holdsOwnMarker:
 		c.diverge("the source's batch at offset %d reaches beyond the copy's", b.BaseOffset())
 	case c.rules.Checksums && !b.ValidCRC(): // the log would refuse it together with the intact batches before it
-		c.halt(mirror.Unreadable.Because("the source's batch at offset %d has a wrong checksum", b.BaseOffset()))
+		c.halt(status.Unreadable.Because("the source's batch at offset %d has a wrong checksum", b.BaseOffset()))
 	case c.missesDeletes(b, r.SentMs):
 		c.halt(c.missedDeletes())
 	case afterHole && len(c.doubtful(r.SentMs)) > 0:
@@ -184,15 +184,15 @@ func (c *Cursor) missesDeletes(b record.Batch, nowMs int64) bool {
 	return compacted && hasKeys && late && !slices.Contains(c.rules.Accepted, c.missedDeletes().Loss)
 }
 
-func (c *Cursor) missedDeletes() mirror.Condition {
-	return mirror.Stale.Because("the copy has been behind for longer than delete.retention.ms, so it may keep keys that the source has deleted").
+func (c *Cursor) missedDeletes() status.Condition {
+	return status.Stale.Because("the copy has been behind for longer than delete.retention.ms, so it may keep keys that the source has deleted").
 		Losing(c.rules.Partition, c.CaughtUpMs)
 }
 
 // fill extends the log to an offset with batches that clients skip, or halts.
 func (c *Cursor) fill(out *output, to int64, r Response) {
 	if to-c.log.End > maxHole || to < c.log.End {
-		c.halt(mirror.Unreadable.Because("the source continues at offset %d, too far after %d", to, c.log.End))
+		c.halt(status.Unreadable.Because("the source continues at offset %d, too far after %d", to, c.log.End))
 		return
 	}
 	if to == c.log.End {
@@ -215,7 +215,7 @@ func (c *Cursor) fill(out *output, to int64, r Response) {
 func (c *Cursor) enter(epoch record.LeaderEpoch, offset int64) {
 	epoch = max(epoch, record.NoLeaderEpoch)
 	if c.EpochBefore(math.MaxInt64) != epoch {
-		c.Epochs = appendBounded(c.Epochs, mirror.Epoch{Epoch: int32(epoch), Offset: offset}, maxEpochs)
+		c.Epochs = appendBounded(c.Epochs, status.Epoch{Epoch: int32(epoch), Offset: offset}, maxEpochs)
 		c.Changed = true
 	}
 }
@@ -247,7 +247,7 @@ func (c *Cursor) finish(out *output, r Response) {
 	if c.step != copying {
 		return
 	}
-	c.Condition = mirror.Condition{State: mirror.Running}
+	c.Condition = status.Condition{State: status.Running}
 	if c.log.End >= c.goal.end {
 		c.CaughtUpMs = max(c.CaughtUpMs, c.goal.atMs)
 		c.goal.end, c.goal.atMs = c.SourceEnd, sentMs

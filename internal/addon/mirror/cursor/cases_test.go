@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/batchscan"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
@@ -216,7 +217,7 @@ func (s *scene) copy(t *testing.T, d *datadriven.TestData) string {
 	if to := c.PurgeTo(local, s.retention); to > 0 {
 		words = append(words, fmt.Sprint("purge<", to))
 	}
-	if c.Condition.State != mirror.Running {
+	if c.Condition.State != status.Running {
 		s.loss = c.Condition.Loss
 		words = append(words, fmt.Sprintf("[%s: %s]", c.Condition.State, c.Condition.Detail))
 	}

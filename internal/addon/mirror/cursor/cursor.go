@@ -16,6 +16,7 @@ import (
 	"cmp"
 	"slices"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
@@ -92,7 +93,7 @@ type Cursor struct {
 	// Changed means that Progress must be stored before the next append. The driver clears it.
 	Changed bool
 	// Condition is Starting until the checks have passed, then Running, and a failed one after a halt.
-	Condition mirror.Condition
+	Condition status.Condition
 	// SourceEnd is the source's high watermark in the last response, or -1.
 	SourceEnd int64
 
@@ -101,7 +102,7 @@ type Cursor struct {
 	step    step
 	checked int64        // while checking: the offset to compare next, from the last of log.Last up to log.End
 	missing int64        // while explaining: the offset that was out of range
-	gap     mirror.Range // while explaining it
+	gap     status.Range // while explaining it
 	// sourceStart is the source's log start offset in the last response of the copy, or 0.
 	sourceStart int64
 	open        map[record.ProducerID]*transaction // at log.End
@@ -115,10 +116,10 @@ type Cursor struct {
 
 // New returns a cursor for a log, with the progress that the previous cursor has left.
 func New(p Progress, log Log, rules Rules) *Cursor {
-	c := &Cursor{Progress: p.Clone(), Condition: mirror.Condition{State: mirror.Starting}, SourceEnd: -1, rules: rules, log: log}
+	c := &Cursor{Progress: p.Clone(), Condition: status.Condition{State: status.Starting}, SourceEnd: -1, rules: rules, log: log}
 	// An earlier leader had stored these for batches that were never committed.
-	c.Epochs = slices.DeleteFunc(c.Epochs, func(e mirror.Epoch) bool { return e.Offset >= log.End })
-	c.Skipped = slices.DeleteFunc(c.Skipped, func(r mirror.Range) bool { return r.From > log.End })
+	c.Epochs = slices.DeleteFunc(c.Epochs, func(e status.Epoch) bool { return e.Offset >= log.End })
+	c.Skipped = slices.DeleteFunc(c.Skipped, func(r status.Range) bool { return r.From > log.End })
 	c.Changed = len(c.Epochs) != len(p.Epochs) || len(c.Skipped) != len(p.Skipped)
 	if c.OwnMarkersEnd > log.End {
 		c.OwnMarkersEnd = 0
@@ -141,7 +142,7 @@ func (c *Cursor) begin() {
 	}
 	switch {
 	case c.Diverged != "":
-		c.halt(mirror.Diverged.Because("%s", c.Diverged))
+		c.halt(status.Diverged.Because("%s", c.Diverged))
 	case !c.Begun && c.rules.StartMs > 0:
 		c.step = findEnd
 	case !c.Begun:
@@ -213,14 +214,14 @@ func (c *Cursor) sourceStartsAt(start int64) {
 	case start <= next: // it has dropped only what the log has
 		c.step = copying
 	default:
-		c.gap = mirror.Range{From: next, To: start}
+		c.gap = status.Range{From: next, To: start}
 		c.step = explainGap
 	}
 }
 
-func (c *Cursor) skip(gap mirror.Range) {
+func (c *Cursor) skip(gap status.Range) {
 	// Consent names the end of the log, since the source's start moves on while the operator decides.
-	loss := mirror.Gap.Because("the source has deleted offsets %s before they were copied", gap).Losing(c.rules.Partition, c.log.End)
+	loss := status.Gap.Because("the source has deleted offsets %s before they were copied", gap).Losing(c.rules.Partition, c.log.End)
 	if !slices.Contains(c.rules.Accepted, loss.Loss) {
 		c.halt(loss)
 		return
@@ -268,12 +269,12 @@ func (c *Cursor) OutOfRange() {
 }
 
 func (c *Cursor) diverge(format string, args ...any) {
-	c.halt(mirror.Diverged.Because(format, args...))
+	c.halt(status.Diverged.Because(format, args...))
 	c.Diverged = c.Condition.Detail
 	c.Changed = true
 }
 
-func (c *Cursor) halt(why mirror.Condition) {
+func (c *Cursor) halt(why status.Condition) {
 	c.Condition = why
 	c.step = halted
 }

@@ -17,7 +17,7 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 	"sluice/protocol/record"
 )
 
@@ -28,7 +28,7 @@ type keyAudit struct {
 	from int64 // the first offset that both sides have
 	at   int64 // the offset to read next, from the source in step 1 and from the log in step 3
 	// kept are the offsets at which the source has records, in ascending order.
-	kept []mirror.Range
+	kept []status.Range
 	// goal is the source's end after step 1.
 	goal int64
 	// orphans has the offset of each key's last value so far, if the source lacks that value.
@@ -83,7 +83,7 @@ func (c *Cursor) continueAudit(r Response) {
 		c.step = auditLog
 	}
 	// A stop waits in this state. Otherwise it could finish before the audit.
-	c.Condition = mirror.Starting.Because("the source's leader has changed during the first copy, so the mirror compares the keys")
+	c.Condition = status.Starting.Because("the source's leader has changed during the first copy, so the mirror compares the keys")
 }
 
 // auditedSource is step 1.
@@ -110,7 +110,7 @@ func (a *keyAudit) keep(b record.Batch) {
 			a.kept[last].To = to
 			return
 		}
-		a.kept = append(a.kept, mirror.Range{From: from, To: to})
+		a.kept = append(a.kept, status.Range{From: from, To: to})
 	}
 	if b.Count() > b.LastOffsetDelta() {
 		add(b.BaseOffset(), b.NextOffset())
@@ -125,7 +125,7 @@ func (a *keyAudit) keep(b record.Batch) {
 }
 
 func (a *keyAudit) sourceHas(offset int64) bool {
-	i, _ := slices.BinarySearchFunc(a.kept, offset, func(r mirror.Range, offset int64) int { return cmp.Compare(r.To-1, offset) })
+	i, _ := slices.BinarySearchFunc(a.kept, offset, func(r status.Range, offset int64) int { return cmp.Compare(r.To-1, offset) })
 	return i < len(a.kept) && a.kept[i].From <= offset
 }
 
@@ -209,7 +209,7 @@ func (c *Cursor) endAudit(finding string) {
 
 // judgeKeys halts for the finding of an audit, unless the operator has accepted it.
 func (c *Cursor) judgeKeys() {
-	loss := mirror.Stale.Because("%s", c.StaleKeys).Losing(c.rules.Partition, c.AuditBelow)
+	loss := status.Stale.Because("%s", c.StaleKeys).Losing(c.rules.Partition, c.AuditBelow)
 	if !slices.Contains(c.rules.Accepted, loss.Loss) {
 		c.halt(loss)
 		return

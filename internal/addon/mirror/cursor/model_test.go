@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 	"sluice/protocol/record"
 )
 
@@ -26,7 +26,7 @@ var (
 //
 // The source keeps the evidence of a truncation: it expires and compacts nothing afterwards.
 func TestModel(t *testing.T) {
-	outcomes := map[mirror.State]int{}
+	outcomes := map[status.State]int{}
 	for seed := *first; seed < *first+*seeds; seed++ {
 		w := &world{T: t, seed: seed, rng: rand.New(rand.NewPCG(uint64(seed), 1)), written: map[string]bool{}, compacted: map[int64]bool{}}
 		w.epochless = w.rng.IntN(3) == 0
@@ -35,7 +35,7 @@ func TestModel(t *testing.T) {
 		}
 		outcomes[w.finish()]++
 	}
-	if len(outcomes) != 2 || outcomes[mirror.Running] < *seeds/4 || outcomes[mirror.Diverged] < *seeds/20 {
+	if len(outcomes) != 2 || outcomes[status.Running] < *seeds/4 || outcomes[status.Diverged] < *seeds/20 {
 		t.Errorf("outcomes: %v", outcomes)
 	}
 }
@@ -200,14 +200,14 @@ func (w *world) round(faults bool) {
 		}
 		w.log, out = append(w.log, slices.Clone(b)), rest
 	}
-	if c.Condition.State == mirror.Running {
+	if c.Condition.State == status.Running {
 		w.check()
 	}
 }
 
 func (w *world) respond(c *Cursor) []byte {
 	switch r := c.Next(); {
-	case r.Kind == Halted && c.Condition.State == mirror.Gap:
+	case r.Kind == Halted && c.Condition.State == status.Gap:
 		w.accepted = []string{c.Condition.Loss}
 		w.cursor = nil
 	case r.Kind == Halted:
@@ -255,10 +255,10 @@ func (w *world) check() {
 
 func (w *world) skipped(offset int64) bool {
 	forgotten := len(w.stored.Skipped) == maxSkipped && offset < w.stored.Skipped[0].From
-	return len(w.accepted) > 0 && (forgotten || slices.ContainsFunc(w.stored.Skipped, func(r mirror.Range) bool { return r.From <= offset && offset < r.To }))
+	return len(w.accepted) > 0 && (forgotten || slices.ContainsFunc(w.stored.Skipped, func(r status.Range) bool { return r.From <= offset && offset < r.To }))
 }
 
-func (w *world) finish() mirror.State {
+func (w *world) finish() status.State {
 	for w.end <= w.logEnd() { // a source that is just too short looks like a new leader
 		w.produce()
 	}
@@ -269,14 +269,14 @@ func (w *world) finish() mirror.State {
 	}
 	for range 200 {
 		w.round(false)
-		if w.cursor != nil && w.cursor.Condition.State == mirror.Diverged {
+		if w.cursor != nil && w.cursor.Condition.State == status.Diverged {
 			if !w.truncated {
 				w.failf("no truncation, but %s", w.cursor.Condition.Detail)
 			}
-			return mirror.Diverged
+			return status.Diverged
 		}
-		if w.cursor != nil && w.cursor.Condition.State == mirror.Running && w.logEnd() == w.end {
-			return mirror.Running
+		if w.cursor != nil && w.cursor.Condition.State == status.Running && w.logEnd() == w.end {
+			return status.Running
 		}
 	}
 	w.failf("the copy stays at %d of %d: %+v", w.logEnd(), w.end, w.cursor)
@@ -287,8 +287,8 @@ func TestHoles(t *testing.T) {
 	for _, test := range []struct {
 		base    int64
 		batches int
-		want    mirror.State
-	}{{5 << 31, 6, mirror.Running}, {maxHole + 1, 0, mirror.Unreadable}} {
+		want    status.State
+	}{{5 << 31, 6, status.Running}, {maxHole + 1, 0, status.Unreadable}} {
 		o := record.Unattributed()
 		o.BaseOffset = test.base
 		b, _ := record.NewBuilder(o).Add(record.Record{}).Build()

@@ -3,7 +3,7 @@ package cursor
 import (
 	"slices"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 	"sluice/protocol/record"
 )
 
@@ -18,9 +18,9 @@ type Progress struct {
 	Begun bool  `json:"begun,omitempty"`
 	Start int64 `json:"start,omitempty"`
 	// Epochs say where the source's leader epochs begin, in ascending order. They may reach beyond the log.
-	Epochs []mirror.Epoch `json:"epochs,omitempty"`
+	Epochs []status.Epoch `json:"epochs,omitempty"`
 	// Skipped are the gaps that the operator has accepted, in ascending order.
-	Skipped []mirror.Range `json:"skipped,omitempty"`
+	Skipped []status.Range `json:"skipped,omitempty"`
 	// CaughtUpMs is a time at which the source had nothing that the log lacks now.
 	CaughtUpMs int64 `json:"caughtUpMs,omitempty"`
 	// Diverged says how the logs were found to differ. It is final, because the source can lose the evidence.

@@ -14,7 +14,7 @@ import (
 	"math"
 	"slices"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 )
@@ -175,7 +175,7 @@ func (c *Cursor) abort(out *output, t *transaction, nowMs int64) {
 // refuseCommit appends an abort marker in the place of one that would commit a lost transaction. It halts if
 // that would also abort records that the source has committed.
 func (c *Cursor) refuseCommit(out *output, t *transaction, nowMs int64) {
-	loss := mirror.Stale.Because("the source may have removed the marker of the transaction from offset %d, so going on aborts it together with "+
+	loss := status.Stale.Because("the source may have removed the marker of the transaction from offset %d, so going on aborts it together with "+
 		"the one that is committed at offset %d", t.first, c.log.End).Losing(c.rules.Partition, t.first)
 	if t.continued && !slices.Contains(c.rules.Accepted, loss.Loss) {
 		c.halt(loss)

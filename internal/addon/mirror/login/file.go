@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/credentials"
 	"sluice/internal/auth/kerberos"
 	"sluice/internal/base/properties"
@@ -20,10 +21,10 @@ import (
 const maxFileBytes = 1 << 20
 
 func unusable(source definition.Source, why string) error {
-	return mirror.Denied.Because("the login file %s.properties %s", source.LoginFile, why)
+	return status.Denied.Because("the login file %s.properties %s", source.LoginFile, why)
 }
 
-// resolve returns a source with the credentials of its login file. The error is a mirror.Condition.
+// resolve returns a source with the credentials of its login file. The error is a status.Condition.
 func (l Logins) resolve(source definition.Source) (definition.Source, error) {
 	if source.LoginFile == "" {
 		return source, nil

@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/metrics"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/addon"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/service"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
 )
@@ -25,7 +25,7 @@ func Parts(host addon.Host, clients func(context.Context) (*kgo.Client, *schemas
 		Open:     n.open,
 		Apply:    func(*metadata.Delta) { n.mirrors.Apply() },
 		Services: n.services,
-		Reports:  report.Table{mirror.OfMirrors.From(n.reports), n.audit},
+		Reports:  report.Table{status.OfMirrors.From(n.reports), n.audit},
 		Calls:    noderpc.Table{noderpc.Mirror: noderpc.Step(n.serve)},
 		Metrics:  func(s *metrics.State) { s.Mirrors = n.mirrors.Metrics },
 	}
@@ -64,16 +64,16 @@ func (n *onNode) serve(ctx context.Context, c call) error {
 	return c.serve(ctx, n.host.Controller(), n.host.Replicas())
 }
 
-func (n *onNode) reports() []mirror.Report { return n.mirrors.Reports() }
+func (n *onNode) reports() []status.Report { return n.mirrors.Reports() }
 
-// audit is the row of mirror.OfAudit, whose request is a name with arguments.
+// audit is the row of status.OfAudit, whose request is a name with arguments.
 func (n *onNode) audit(wanted []string) map[string]string {
-	if slices.Contains(wanted, mirror.OfMirrors.Name()) { // the pieces of the two would mix
+	if slices.Contains(wanted, status.OfMirrors.Name()) { // the pieces of the two would mix
 		return nil
 	}
 	for _, name := range wanted {
-		if request, valid := mirror.ParseAuditKey(name); valid {
-			return mirror.OfAudit.Configs(n.mirrors.Supervisor.Audit(request))
+		if request, valid := status.ParseAuditKey(name); valid {
+			return status.OfAudit.Configs(n.mirrors.Supervisor.Audit(request))
 		}
 	}
 	return nil

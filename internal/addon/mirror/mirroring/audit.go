@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
@@ -22,7 +23,7 @@ import (
 
 // dataAudit is the result of auditData.
 type dataAudit struct {
-	audit  mirror.Audit
+	audit  status.Audit
 	topics []plan.Topic
 	ends   map[topicpartition.Name]int64 // the source's
 	// complete means that no finding about a topic or a partition keeps a stop waiting.
@@ -31,22 +32,22 @@ type dataAudit struct {
 }
 
 // uncompared is the finding for a part of the audit that has failed. It must not pass for "no difference".
-func uncompared(subject string, err error) mirror.Finding {
-	return plan.Failed(mirror.Problem{Subject: subject, Condition: conditionOf(err)})
+func uncompared(subject string, err error) status.Finding {
+	return plan.Failed(status.Problem{Subject: subject, Condition: conditionOf(err)})
 }
 
 // auditData compares the topics of the scope and their groups. problems are the supervisor's.
-func (p *pass) auditData(ctx context.Context, problems []mirror.Problem) dataAudit {
+func (p *pass) auditData(ctx context.Context, problems []status.Problem) dataAudit {
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
-	result := dataAudit{audit: mirror.Audit{AtMs: p.o.Clock.NowMs()}, ends: map[topicpartition.Name]int64{}, activeThere: map[string]bool{}}
+	result := dataAudit{audit: status.Audit{AtMs: p.o.Clock.NowMs()}, ends: map[topicpartition.Name]int64{}, activeThere: map[string]bool{}}
 	// The groups come first: one that is seen empty has also written its last output.
 	there, unread := p.sourceGroups(ctx)
 	// The source is read later than the copies, so that a purge that they have followed shows there too.
 	logs := p.localLogs(ctx, slices.DeleteFunc(p.copying(), func(t markedTopic) bool { return !p.scope.Has(t.Name) }))
 	topics, found := p.auditTopics(ctx, problems, logs)
 	found = plan.Accept(found, p.definition.Accepted)
-	result.topics, result.complete = topics, !slices.ContainsFunc(found, mirror.Finding.Blocks)
+	result.topics, result.complete = topics, !slices.ContainsFunc(found, status.Finding.Blocks)
 	for _, t := range topics {
 		result.audit.Topics++
 		for index, c := range t.Copies {
@@ -79,7 +80,7 @@ func (p *pass) auditedTopics() (topics []markedTopic) {
 	})
 }
 
-func (p *pass) auditTopics(ctx context.Context, problems []mirror.Problem, logs plan.Logs) (topics []plan.Topic, found []mirror.Finding) {
+func (p *pass) auditTopics(ctx context.Context, problems []status.Problem, logs plan.Logs) (topics []plan.Topic, found []status.Finding) {
 	explained := map[string]bool{}
 	for _, problem := range problems {
 		if name, isTopic := strings.CutPrefix(problem.Subject, "topic "); !isTopic || p.scope.Has(name) {
@@ -120,12 +121,12 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 		stable, unlisted = kadm.NewClient(p.source).ListCommittedOffsets(ctx, shown...)
 		originals = offsets.Read(ctx, p.source, shown)
 	}
-	status, err := mirrors.Describe(ctx, p.local, p.name)
+	described, err := mirrors.Describe(ctx, p.local, p.name)
 	if err != nil {
 		return nil, err
 	}
-	reports := map[topicpartition.Name]mirror.Partition{}
-	for _, c := range status.Partitions {
+	reports := map[topicpartition.Name]status.Partition{}
+	for _, c := range described.Partitions {
 		reports[topicpartition.Of(c.Topic, c.Index)] = c
 	}
 	for _, t := range audited {
@@ -185,7 +186,7 @@ func (p *pass) readUnexpired(ctx context.Context, t plan.Topic) error {
 }
 
 // auditGroups compares the groups that have offsets in the audited copies on either cluster.
-func (p *pass) auditGroups(ctx context.Context, there clusterGroups, logs plan.Logs, result *dataAudit) (found []mirror.Finding, failed error) {
+func (p *pass) auditGroups(ctx context.Context, there clusterGroups, logs plan.Logs, result *dataAudit) (found []status.Finding, failed error) {
 	var names []string
 	firsts := map[topicpartition.Name]int64{}
 	for _, t := range result.topics {
@@ -196,7 +197,7 @@ func (p *pass) auditGroups(ctx context.Context, there clusterGroups, logs plan.L
 		for index, c := range t.Copies {
 			at := topicpartition.Of(t.Name, int32(index))
 			if _, known := logs[at]; !known { // its groups would pass for equal
-				failed = cmp.Or(failed, error(mirror.Blocked.Because("the offsets of %s here are unknown", at)))
+				failed = cmp.Or(failed, error(status.Blocked.Because("the offsets of %s here are unknown", at)))
 			}
 			if c.Original.Err == nil {
 				firsts[at] = max(c.Original.Start, c.Begin)

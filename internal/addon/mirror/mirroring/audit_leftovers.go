@@ -11,16 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 )
 
 // auditLeftovers looks at the writable topics that the patterns select and, after a rejoin, at all others too.
-func (p *pass) auditLeftovers(ctx context.Context) []mirror.Finding {
+func (p *pass) auditLeftovers(ctx context.Context) []status.Finding {
 	selects, _ := p.definition.Spec.Selector() // the definition is valid
 	listed, err := kadm.NewClient(p.local).ListTopics(ctx)
 	if err != nil {
-		return []mirror.Finding{uncompared("the topics here", err)}
+		return []status.Finding{uncompared("the topics here", err)}
 	}
 	writable := slices.DeleteFunc(listed.Names(), func(name string) bool {
 		t, exists := p.image.Topic(name)
@@ -34,16 +35,16 @@ func (p *pass) auditLeftovers(ctx context.Context) []mirror.Finding {
 	}
 	view := sourceView{topics: maps.Clone(p.view.topics)}
 	if err := view.askByName(ctx, p.source, writable); err != nil {
-		return []mirror.Finding{uncompared("the topics here", atSource(err))}
+		return []status.Finding{uncompared("the topics here", atSource(err))}
 	}
-	var found []mirror.Finding
+	var found []status.Finding
 	for _, name := range writable {
 		switch t := view.topics[name]; {
 		case t == nil:
 		case t.ErrorCode == kerr.UnknownTopicOrPartition.Code:
 			found = append(found, plan.TopicOnlyHere(name))
 		case t.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-			f := mirror.Hidden.Found("topic "+name, "is no copy, and the source does not say whether it has such a topic")
+			f := status.Hidden.Found("topic "+name, "is no copy, and the source does not say whether it has such a topic")
 			f.OnlyHere = true
 			found = append(found, f)
 		}
@@ -53,7 +54,7 @@ func (p *pass) auditLeftovers(ctx context.Context) []mirror.Finding {
 
 // auditLeftoverGroups names the groups that read only such topics, and that the source lacks. auditGroups has
 // those that read a copy.
-func (p *pass) auditLeftoverGroups(ctx context.Context, writable func(topic string) bool) (found []mirror.Finding) {
+func (p *pass) auditLeftoverGroups(ctx context.Context, writable func(topic string) bool) (found []status.Finding) {
 	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
 	copied := sortedSet(namesOf(p.copying()))
 	here, _ := readGroups(ctx, p.local) // auditData reports a failure
@@ -62,7 +63,7 @@ func (p *pass) auditLeftoverGroups(ctx context.Context, writable func(topic stri
 	})
 	there := newClusterGroups()
 	if err := there.read(ctx, p.source, groups); err != nil {
-		return []mirror.Finding{uncompared("the groups here", atSource(err))}
+		return []status.Finding{uncompared("the groups here", atSource(err))}
 	}
 	for _, g := range groups {
 		if !there.denied[g] && len(there.positions[g]) == 0 {

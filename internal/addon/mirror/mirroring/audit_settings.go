@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
@@ -25,7 +26,7 @@ import (
 // probeName is a topic and a group that no cluster has. Only a login that may describe all of them learns so.
 const probeName = "sluice-mirror-probe"
 
-func (p *pass) auditSettings(ctx context.Context) []mirror.Finding {
+func (p *pass) auditSettings(ctx context.Context) []status.Finding {
 	found := p.auditVisibility(ctx)
 	if p.stored.Switch != nil { // the settings here are the operator's now
 		return found
@@ -34,7 +35,7 @@ func (p *pass) auditSettings(ctx context.Context) []mirror.Finding {
 	return slices.Concat(found, p.auditTopicConfigs(ctx, topics), p.auditQueueSettings(ctx, topics), p.auditACLs(ctx), p.auditSchemas(ctx), p.auditLeftovers(ctx))
 }
 
-func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []mirror.Finding) {
+func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []status.Finding) {
 	theirs := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, topics, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		isDefault := c.Source == kmsg.ConfigSourceDefaultConfig
 		return plan.Copied(c.Name, isDefault) || plan.Validates(c.Name) && !isDefault
@@ -44,7 +45,7 @@ func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []
 		subject := "topic " + name
 		switch {
 		case hidesConfigs(theirs[name].err):
-			found = append(found, mirror.Hidden.Found(subject, "has configs that the source does not show: %v", theirs[name].err))
+			found = append(found, status.Hidden.Found(subject, "has configs that the source does not show: %v", theirs[name].err))
 		case theirs[name].err != nil || ours[name].err != nil:
 			found = append(found, uncompared(subject, errors.Join(atSource(theirs[name].err), ours[name].err)))
 		default:
@@ -60,7 +61,7 @@ func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []
 	return found
 }
 
-func (p *pass) auditQueueSettings(ctx context.Context, topics []string) (found []mirror.Finding) {
+func (p *pass) auditQueueSettings(ctx context.Context, topics []string) (found []status.Finding) {
 	there, _ := readGroups(ctx, p.source) // auditData reports a failure
 	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups)
 	var names []string
@@ -75,14 +76,14 @@ func (p *pass) auditQueueSettings(ctx context.Context, topics []string) (found [
 		subject := "group " + name
 		switch {
 		case hidesConfigs(theirs[name].err):
-			found = append(found, mirror.Hidden.Found(subject, "has queue settings that the source does not show: %v", theirs[name].err))
+			found = append(found, status.Hidden.Found(subject, "has queue settings that the source does not show: %v", theirs[name].err))
 		case theirs[name].err != nil || ours[name].err != nil:
 			found = append(found, uncompared(subject, errors.Join(atSource(theirs[name].err), ours[name].err)))
 		default:
 			found = append(found, plan.ConfigFindings(subject, theirs[name].configs, ours[name].configs)...)
 		}
 		if letters := ours[name].configs["errors.deadletterqueue.topic.name"]; letters != "" && !p.writableAfterStop(letters) {
-			found = append(found, mirror.Different.Found(subject, "needs its dead-letter topic %s, which is absent or stays read-only here", letters))
+			found = append(found, status.Different.Found(subject, "needs its dead-letter topic %s, which is absent or stays read-only here", letters))
 		}
 	}
 	return found
@@ -97,27 +98,27 @@ func (p *pass) writableAfterStop(topic string) bool {
 	return owner == "" || owner == p.name && p.scope.Has(topic)
 }
 
-func (p *pass) auditACLs(ctx context.Context) []mirror.Finding {
+func (p *pass) auditACLs(ctx context.Context) []status.Finding {
 	if !p.definition.Spec.ACLs {
 		theirs, err := access.DescribeACLs(ctx, p.source, acl.Everything())
 		if errors.Is(err, kerr.SecurityDisabled) || err == nil && len(theirs) == 0 {
 			return nil
 		}
-		return []mirror.Finding{mirror.LeftOut.Found("ACLs", "are copied only with --acls")}
+		return []status.Finding{status.LeftOut.Found("ACLs", "are copied only with --acls")}
 	}
 	planned, _, err := p.planACLs(ctx)
 	switch {
 	case errors.Is(err, errNoAuthorizer):
 		return nil
 	case err != nil:
-		return []mirror.Finding{uncompared("ACLs", err)}
+		return []status.Finding{uncompared("ACLs", err)}
 	}
 	p.auditedACLs = planned
 	return planned.Findings()
 }
 
 // auditVisibility asks by name for what the source would leave out of its lists without an error.
-func (p *pass) auditVisibility(ctx context.Context) (found []mirror.Finding) {
+func (p *pass) auditVisibility(ctx context.Context) (found []status.Finding) {
 	names := []string{probeName}
 	for _, pattern := range p.definition.Spec.Topics {
 		for part := range strings.SplitSeq(pattern, "|") {
@@ -128,37 +129,37 @@ func (p *pass) auditVisibility(ctx context.Context) (found []mirror.Finding) {
 	}
 	named, err := describeSource(ctx, p.source, names)
 	if err != nil {
-		return []mirror.Finding{uncompared(mirror.SourceSubject, atSource(err))}
+		return []status.Finding{uncompared(status.SourceSubject, atSource(err))}
 	}
 	for _, name := range names {
 		switch t := named.topics[name]; {
 		case t == nil || t.ErrorCode != kerr.TopicAuthorizationFailed.Code:
 		case name == probeName:
-			found = append(found, mirror.Hidden.Found("topics", "that the mirror's login may not describe are neither copied nor listed here"))
+			found = append(found, status.Hidden.Found("topics", "that the mirror's login may not describe are neither copied nor listed here"))
 		default:
-			found = append(found, mirror.Hidden.Found("topic "+name, "is named in the patterns, and the source does not say whether it exists"))
+			found = append(found, status.Hidden.Found("topic "+name, "is named in the patterns, and the source does not say whether it exists"))
 		}
 	}
 	probe, groups := plan.Group{Name: probeName}, newClusterGroups()
 	_ = groups.read(ctx, p.source, []plan.Group{probe}) // auditData reports a failure
 	if groups.denied[probe] {
-		found = append(found, mirror.Hidden.Found("groups", "that the mirror's login may not describe are neither copied nor listed here"))
+		found = append(found, status.Hidden.Found("groups", "that the mirror's login may not describe are neither copied nor listed here"))
 	}
 	return found
 }
 
 var topicName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`) })
 
-func (p *pass) auditSchemas(ctx context.Context) (found []mirror.Finding) {
+func (p *pass) auditSchemas(ctx context.Context) (found []status.Finding) {
 	if p.definition.Source.Registry == nil {
 		return nil
 	}
 	theirs, err := p.sourceSchemas(ctx)
 	if err != nil {
-		return []mirror.Finding{uncompared("schemas", err)}
+		return []status.Finding{uncompared("schemas", err)}
 	}
 	for _, subject := range theirs.Unreadable {
-		found = append(found, mirror.Hidden.Found("subject "+subject, "is hidden from the mirror's user by the source's registry"))
+		found = append(found, status.Hidden.Found("subject "+subject, "is hidden from the mirror's user by the source's registry"))
 	}
 	difference, unknown := p.registry.Compare(ctx, theirs.Versions)
 	ours, unread := p.registry.Contents(ctx)
@@ -166,18 +167,18 @@ func (p *pass) auditSchemas(ctx context.Context) (found []mirror.Finding) {
 		found = append(found, uncompared("schemas", err))
 	}
 	for _, v := range difference.Lacking {
-		found = append(found, mirror.Missing.Found("subject "+v.Subject, "lacks the schema with ID %d here, or its deletion", v.ID))
+		found = append(found, status.Missing.Found("subject "+v.Subject, "lacks the schema with ID %d here, or its deletion", v.ID))
 	}
 	for _, v := range difference.OtherRules {
-		found = append(found, mirror.Missing.Found("subject "+v.Subject, "lacks the source's rules in version %d here, and so has another GUID: "+
+		found = append(found, status.Missing.Found("subject "+v.Subject, "lacks the source's rules in version %d here, and so has another GUID: "+
 			"pause the mirror, delete each version with ID %d here permanently, and resume", v.Version, v.ID).Losing(v.Version, v.ID))
 	}
-	found = append(found, mirror.LeftOut.Found("registry configs", "such as compatibility levels, default and override rules, and aliases are copied only by `sluice export`"))
+	found = append(found, status.LeftOut.Found("registry configs", "such as compatibility levels, default and override rules, and aliases are copied only by `sluice export`"))
 	return append(found, schemasOnlyHere(ours, theirs)...)
 }
 
 // schemasOnlyHere lists each version before its references, in the order in which they can be deleted.
-func schemasOnlyHere(ours, theirs schemas.Contents) (found []mirror.Finding) {
+func schemasOnlyHere(ours, theirs schemas.Contents) (found []status.Finding) {
 	ids := map[string]int32{}
 	for _, v := range theirs.Versions {
 		ids[v.String()] = v.ID

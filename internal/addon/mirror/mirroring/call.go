@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/contract/kafkaerr"
@@ -62,7 +63,7 @@ type cutCall struct {
 	Topic       uuid.UUID          `json:"topic"`
 	Partition   int32              `json:"partition"`
 	LeaderEpoch record.LeaderEpoch `json:"leaderEpoch"`
-	Discard     mirror.Range       `json:"discard"`
+	Discard     status.Range       `json:"discard"`
 	Check       bool               `json:"check"`
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/rate"
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/service"
@@ -53,7 +54,7 @@ func (c *copier) reset(goal mirror.Goal) {
 	for _, p := range c.copies {
 		p.cursor, p.route, p.failures, p.retryAt = nil, nil, 0, 0
 		if p.shown.Diverged == "" {
-			p.condition = mirror.Condition{State: mirror.Starting}
+			p.condition = status.Condition{State: status.Starting}
 		}
 	}
 }
@@ -88,7 +89,7 @@ func (c *copier) follow(image *metadata.Image) (complete bool) {
 			rewinds := p != nil && (p.mark.Phase == mirror.Rewinding) != (t.mark.Phase == mirror.Rewinding)
 			if p == nil || p.epoch != state.LeaderEpoch || p.replica != r || rewinds {
 				p = &partitionCopy{partitionID: id, name: t.Name, epoch: state.LeaderEpoch, replica: r, sourceEnd: -1}
-				p.condition.State = mirror.Starting
+				p.condition.State = status.Starting
 			}
 			p.mark = t.mark
 			c.copies[id] = p
@@ -127,7 +128,7 @@ func (c *copier) release(copies []*partitionCopy) {
 		// Passing the checks again does not end a failure, since the next append may fail as the last has.
 		end := p.replica.LogEndOffset()
 		recovered := p.failures == 0 || end > p.failedAt || end >= p.sourceEnd
-		if now := p.cursor.Condition; now.State == mirror.Running && recovered || now.Detail != "" {
+		if now := p.cursor.Condition; now.State == status.Running && recovered || now.Detail != "" {
 			p.failures = 0
 			c.showLocked(p, now)
 		}
@@ -155,7 +156,7 @@ func (c *copier) fail(err error, copies ...*partitionCopy) {
 	}
 }
 
-func (c *copier) showLocked(p *partitionCopy, now mirror.Condition) {
+func (c *copier) showLocked(p *partitionCopy, now status.Condition) {
 	if now.State != p.condition.State && now.State.NeedsOperator() { // the supervisor logs the others, once
 		c.o.Log.Error("mirror has halted a partition", zap.String("mirror", c.name), zap.String("topic", p.name), zap.Int32("partition", p.index),
 			zap.String("state", string(now.State)), zap.String("reason", now.Detail), zap.String("next_step", now.State.NextStep(c.name)))
@@ -163,7 +164,7 @@ func (c *copier) showLocked(p *partitionCopy, now mirror.Condition) {
 	c.setConditionLocked(p, now)
 }
 
-func (c *copier) setConditionLocked(p *partitionCopy, now mirror.Condition) {
+func (c *copier) setConditionLocked(p *partitionCopy, now status.Condition) {
 	if !p.condition.State.Failed() {
 		p.failingSince = c.o.Clock.Elapsed()
 	}
@@ -241,7 +242,7 @@ func (c *copier) claim(ctx context.Context) {
 	for _, p := range claimed {
 		p.claimed = true
 		if p.stored.Diverged != "" {
-			c.setConditionLocked(p, mirror.Diverged.Because("%s", p.stored.Diverged))
+			c.setConditionLocked(p, status.Diverged.Because("%s", p.stored.Diverged))
 		}
 	}
 }
@@ -266,7 +267,7 @@ func (c *copier) seal(ctx context.Context) {
 	c.write(ctx, changed, func(p *partitionCopy, _ storedPartition) storedPartition { return p.stored })
 }
 
-func (c *copier) report(r *mirror.Report) {
+func (c *copier) report(r *status.Report) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.copies {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/mirror/cursor"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/idepoch"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
@@ -45,7 +46,7 @@ type partitionCopy struct {
 	failures  int           // in a row
 	failedAt  int64         // the log's end at the last one
 	retryAt   time.Duration // after a failure
-	condition mirror.Condition
+	condition status.Condition
 	// failingSince is when condition became a failed one. It means nothing in other states.
 	failingSince time.Duration
 	sourceEnd    int64           // the source's last known high watermark, or -1
@@ -221,24 +222,24 @@ func (c *partitionCopy) noteStopPoint(end, sourceEnd, nowMs int64) (changed bool
 }
 
 // reportLocked describes the copy. The caller holds the copier's mutex.
-func (c *partitionCopy) reportLocked(goal mirror.Goal, nowMs int64) mirror.Partition {
-	p := mirror.Partition{
+func (c *partitionCopy) reportLocked(goal mirror.Goal, nowMs int64) status.Partition {
+	p := status.Partition{
 		Topic: c.name, Index: c.index, LeaderEpoch: int32(c.epoch), Condition: c.condition,
 		End: c.replica.HighWatermark(), SourceEnd: c.sourceEnd, Skipped: c.shown.Skipped,
 	}
 	p.LagRecords = max(0, p.SourceEnd-max(p.End, c.shown.Start))
 	switch {
 	case c.mark.Phase == mirror.Rewinding:
-		p.Condition = mirror.Starting.Because("the replicas discard what the source lacks")
-	case c.mark.Phase == mirror.Sealing && p.State != mirror.Blocked:
-		p.Condition = mirror.Condition{State: mirror.Stopping}
+		p.Condition = status.Starting.Because("the replicas discard what the source lacks")
+	case c.mark.Phase == mirror.Sealing && p.State != status.Blocked:
+		p.Condition = status.Condition{State: status.Stopping}
 	case goal == mirror.Pause && c.shown.Diverged == "":
-		p.Condition = mirror.Condition{State: mirror.Paused}
+		p.Condition = status.Condition{State: status.Paused}
 	}
 	// A source without new records confirms that after each wait. A silent one may have any number.
 	since := max(0, nowMs-c.shown.CaughtUpMs)
-	current := p.State == mirror.Running && p.LagRecords == 0 && since < 4*longWait.Milliseconds()
-	if c.shown.CaughtUpMs > 0 && !current && p.State != mirror.Deleted {
+	current := p.State == status.Running && p.LagRecords == 0 && since < 4*longWait.Milliseconds()
+	if c.shown.CaughtUpMs > 0 && !current && p.State != status.Deleted {
 		p.LagMs = since
 	}
 	return p

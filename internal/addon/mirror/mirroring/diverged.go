@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
@@ -35,7 +36,7 @@ func (p *pass) repairDiverged(ctx context.Context) {
 		if len(causes) == 0 {
 			continue
 		}
-		key := mirror.Digest(fmt.Sprint(t.ID, causes))
+		key := status.Digest(fmt.Sprint(t.ID, causes))
 		repair, searched := p.memory.forks[key]
 		if !searched {
 			var err error
@@ -55,10 +56,10 @@ func (p *pass) repairDiverged(ctx context.Context) {
 // planRepair returns nil if a partition has no common record within reach.
 func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]string) (*rewindPlan, error) {
 	theirs, ours := offsets.Read(ctx, p.source, []string{t.Name})[t.Name], offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
-	repair := &rewindPlan{Repair: true, Discard: map[int32]mirror.Range{}}
+	repair := &rewindPlan{Repair: true, Discard: map[int32]status.Range{}}
 	for index := range int32(len(t.Partitions)) {
 		if causes[index] == "" { // it may still grow, and keeps everything
-			repair.Discard[index] = mirror.Range{From: math.MaxInt64, To: math.MaxInt64}
+			repair.Discard[index] = status.Range{From: math.MaxInt64, To: math.MaxInt64}
 			continue
 		}
 		original, local := theirs.Partitions[index], ours.Partitions[index]
@@ -70,7 +71,7 @@ func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]s
 			return nil, err
 		}
 		// Only a partition that discards something gets the new leader epoch that ends its halt.
-		repair.Discard[index] = mirror.Range{From: min(end, local.End-1), To: local.End}
+		repair.Discard[index] = status.Range{From: min(end, local.End-1), To: local.End}
 	}
 	return repair, nil
 }
@@ -78,7 +79,7 @@ func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]s
 // findFork returns the offset after the last record that both logs have before their first difference. The
 // epochs alone do not show it for a source that has returned to a copy of its disks.
 func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, original, local offsets.Range) (end int64, found bool, _ error) {
-	end, err := commonEnd(ctx, p.source, t.Name, index, mirror.Partition{End: local.End, SourceEpochs: p.entry(t.Topic).Partitions[index].Epochs})
+	end, err := commonEnd(ctx, p.source, t.Name, index, status.Partition{End: local.End, SourceEpochs: p.entry(t.Topic).Partitions[index].Epochs})
 	if isDenial(err) || errors.Is(err, kerr.UnsupportedVersion) {
 		end, err = local.End, nil
 	}
@@ -88,7 +89,7 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 	first, end := max(original.Start, local.Start), min(end, original.End)
 	var known leadersOfTopic
 	for back := int64(firstLookBack); back <= maxLookBack; back *= 8 {
-		span := mirror.Range{From: max(first, end-back), To: end}
+		span := status.Range{From: max(first, end-back), To: end}
 		compared, err := p.compareRecords(ctx, topicpartition.Of(t.Name, index), span, &known)
 		switch {
 		case err != nil:
@@ -103,7 +104,7 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 }
 
 func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *rewindPlan) error {
-	loss := mirror.Diverged.Because("the source no longer has what this cluster has at %s", strings.Join(units.FirstOf(repair.losses(), 10), ", ")).Losing(t.ID, repair.Discard)
+	loss := status.Diverged.Because("the source no longer has what this cluster has at %s", strings.Join(units.FirstOf(repair.losses(), 10), ", ")).Losing(t.ID, repair.Discard)
 	if !slices.Contains(p.definition.Accepted, loss.Loss) {
 		return loss
 	}

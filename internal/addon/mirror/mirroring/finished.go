@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/broker/share/persister"
 	"sluice/internal/broker/sharestate"
-	"sluice/internal/contract/mirror"
 )
 
 // The states of a finished record, as on the wire.
@@ -53,10 +53,10 @@ func (p *pass) withFinished(ctx context.Context, g plan.Group, positions plan.Po
 			if err != nil {
 				return err
 			}
-			var finished []mirror.Range
+			var finished []status.Range
 			for _, b := range state.Batches {
 				if b.State == acknowledged || b.State == archived {
-					finished = append(finished, mirror.Range{From: b.First, To: b.Last + 1})
+					finished = append(finished, status.Range{From: b.First, To: b.Last + 1})
 				}
 			}
 			mu.Lock()

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
@@ -165,7 +166,7 @@ func (p *pass) sourceEnds(ctx context.Context) map[topicpartition.Name]int64 {
 	var shown []string
 	for _, t := range p.topics {
 		original, err := p.view.original(t.Name, t.mark)
-		if p.stored.hasMoved(t.Name) || err != nil && conditionOf(err).State == mirror.Deleted {
+		if p.stored.hasMoved(t.Name) || err != nil && conditionOf(err).State == status.Deleted {
 			continue
 		}
 		count := len(t.Partitions)
@@ -294,7 +295,7 @@ func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *rewindPla
 	for _, g := range slices.SortedFunc(maps.Keys(readers), plan.Group.Compare) {
 		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, readers[g], topic, rewound.Discard))
 		if errors.Is(err, errActive) {
-			return mirror.Conflict.Because("group %s has read discarded records, and has members here: stop them", g.Name)
+			return status.Conflict.Because("group %s has read discarded records, and has members here: stop them", g.Name)
 		}
 		if err != nil {
 			return err

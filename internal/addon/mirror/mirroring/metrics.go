@@ -2,7 +2,7 @@ package mirroring
 
 import (
 	"sluice/broker/metrics"
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 // Metrics sums up Reports.
@@ -14,10 +14,10 @@ func (m *Mirrors) Metrics(yield func(metrics.Mirror) bool) {
 	}
 }
 
-func metricsOf(r mirror.Report) metrics.Mirror {
+func metricsOf(r status.Report) metrics.Mirror {
 	sum := metrics.Mirror{Name: r.Name, Lags: map[string]metrics.MirrorLag{}, Partitions: map[string]int{}, Failures: map[string]int{}}
 	for _, p := range r.Partitions {
-		if p.State == mirror.Stopped {
+		if p.State == status.Stopped {
 			continue
 		}
 		lag := sum.Lags[p.Topic]

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/backend"
@@ -76,12 +77,12 @@ func (m *Mirrors) Apply() {
 }
 
 // Reports describes the mirrors as far as this broker knows them. It has no secrets.
-func (m *Mirrors) Reports() []mirror.Report {
+func (m *Mirrors) Reports() []status.Report {
 	configs := clusterConfigs(m.o.Image())
-	reports := []mirror.Report{}
+	reports := []status.Report{}
 	for _, name := range mirror.Names(configs) {
 		d, _ := definition.Read(configs, name) // the supervisor reports the error
-		r := mirror.Report{Name: name, Goal: d.Goal, Seeds: d.Source.Seeds, Spec: d.Spec}
+		r := status.Report{Name: name, Goal: d.Goal, Seeds: d.Source.Seeds, Spec: d.Spec}
 		if d.Source.Registry != nil {
 			r.Registry = withoutSecrets(d.Source.Registry.URL)
 		}

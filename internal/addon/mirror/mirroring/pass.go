@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
@@ -47,23 +48,23 @@ type pass struct {
 	slow  *findings // of the steps that run every slowInterval; the passes in between repeat them
 	// hurried means that the pass has changed something whose effect the next one must see.
 	hurried bool
-	drained bool          // as in mirror.Overview
-	audit   *mirror.Audit // nil unless a stop is waiting
+	drained bool          // as in status.Overview
+	audit   *status.Audit // nil unless a stop is waiting
 	// auditedACLs is the plan behind this pass's audit of the ACLs. It is empty in a forced stop.
 	auditedACLs plan.ACLPlan
 }
 
 // findings are what steps have to tell the operator.
 type findings struct {
-	fewerReplicas  []string // as in mirror.Overview
-	problems       []mirror.Problem
+	fewerReplicas  []string // as in status.Overview
+	problems       []status.Problem
 	notes, waiting []string
 }
 
 // check notes a failure, and reports whether there was none.
 func (f *findings) check(subject string, err error) bool {
 	if err != nil {
-		f.problems = append(f.problems, mirror.Problem{Subject: subject, Condition: conditionOf(err)})
+		f.problems = append(f.problems, status.Problem{Subject: subject, Condition: conditionOf(err)})
 	}
 	return err == nil
 }
@@ -143,7 +144,7 @@ func (p *pass) readSource(ctx context.Context) (err error) {
 	defer cancel()
 	p.view, err = describeSource(bounded, p.source, nil)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		return mirror.Unreachable.Because("the source has not responded within %s", patience)
+		return status.Unreachable.Because("the source has not responded within %s", patience)
 	}
 	if err != nil {
 		return atSource(err)
@@ -157,13 +158,13 @@ func (p *pass) readSource(ctx context.Context) (err error) {
 
 // follow copies everything but the records. ACLs and schemas come first, because records need them.
 func (p *pass) follow(ctx context.Context) {
-	if !p.check(mirror.SourceSubject, p.readSource(ctx)) || !p.check(mirror.SourceSubject, p.identify(ctx)) {
+	if !p.check(status.SourceSubject, p.readSource(ctx)) || !p.check(status.SourceSubject, p.identify(ctx)) {
 		p.memory.quiet = plan.Quiet{}
 		return
 	}
 	final := p.memory.quiet.Elapsed(p.scope.Goal, p.o.Clock.Elapsed())
 	last := final && p.scope.Goal == mirror.Stop
-	retry := len(p.slow.problems) > 0 || slices.ContainsFunc(p.memory.settings, mirror.Finding.Blocks)
+	retry := len(p.slow.problems) > 0 || slices.ContainsFunc(p.memory.settings, status.Finding.Blocks)
 	slowDue := last || retry || p.o.Clock.Elapsed() >= p.memory.slowDue
 	if slowDue {
 		*p.slow = findings{}

@@ -18,24 +18,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/clock"
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
 )
 
 // auditRecords compares the offsets that both clusters have.
-func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []plan.Topic) mirror.Audit {
-	var found []mirror.Finding
+func (p *pass) auditRecords(ctx context.Context, audit status.Audit, topics []plan.Topic) status.Audit {
+	var found []status.Finding
 	for _, t := range topics {
 		logs := offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
 		var known leadersOfTopic
 		for index, c := range t.Copies {
 			at := topicpartition.Of(t.Name, int32(index))
 			log := logs.Partitions[at.Partition]
-			span := mirror.Range{From: max(c.Original.Start, log.Start, c.Begin), To: min(c.Original.End, c.Report.End)}
+			span := status.Range{From: max(c.Original.Start, log.Start, c.Begin), To: min(c.Original.End, c.Report.End)}
 			var compared plan.Comparison
 			err := cmp.Or(logs.Err, log.Err, atSource(c.Original.Err))
 			if err == nil {
@@ -46,7 +46,7 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 			case err != nil:
 				found = append(found, uncompared("the content of "+at.String(), err))
 			case compared.Difference != "":
-				found = append(found, mirror.Missing.Found(at.String(), "%s at offset %d", compared.Difference, compared.Offset))
+				found = append(found, status.Missing.Found(at.String(), "%s at offset %d", compared.Difference, compared.Offset))
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func (p *pass) auditRecords(ctx context.Context, audit mirror.Audit, topics []pl
 type leadersOfTopic struct{ theirs, ours *kmsg.MetadataResponseTopic }
 
 // compareRecords begins again where retention has overtaken it on either side.
-func (p *pass) compareRecords(ctx context.Context, at topicpartition.Name, span mirror.Range, known *leadersOfTopic) (plan.Comparison, error) {
+func (p *pass) compareRecords(ctx context.Context, at topicpartition.Name, span status.Range, known *leadersOfTopic) (plan.Comparison, error) {
 	t, _ := p.image.Topic(at.Topic) // the callers have it from that image
 	entry := p.entry(t)
 	policies := entry.Configs["cleanup.policy"] + client.VisibleConfigs(ctx, p.local, at.Topic)["cleanup.policy"]
@@ -89,7 +89,7 @@ type logReader struct {
 	start int64                       // the log's, if it has passed the reader
 }
 
-func (r *logReader) records(ctx context.Context, span mirror.Range) iter.Seq[plan.Record] {
+func (r *logReader) records(ctx context.Context, span status.Range) iter.Seq[plan.Record] {
 	const attempts = 30 // outlast an election, or a quota's pause
 	return func(yield func(plan.Record) bool) {
 		for offset, failures := span.From, 0; offset < span.To; {

@@ -29,6 +29,7 @@ import (
 
 	"sluice/internal/addon/mirror/cursor"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
@@ -41,7 +42,7 @@ const finishedHere = "workers here have finished jobs, which the queue has delet
 // rewindPlan is what the operator has agreed to.
 type rewindPlan struct {
 	// Discard reaches to the end of each partition's log, and may be empty.
-	Discard map[int32]mirror.Range `json:"discard"`
+	Discard map[int32]status.Range `json:"discard"`
 	// Checked means that step 2 has passed, so a replica may have discarded records.
 	Checked bool `json:"checked,omitempty"`
 	// Repair means that the topic is a diverged copy, which must stay read-only if the plan is given up.
@@ -51,7 +52,7 @@ type rewindPlan struct {
 // origin is what the source knows about having copied a topic of this cluster.
 type origin struct {
 	atMs       int64
-	partitions map[int32]mirror.Partition
+	partitions map[int32]status.Partition
 }
 
 // ownCopy returns the plan to continue a copy that this mirror has stopped, or nil. harmless means that the
@@ -61,14 +62,14 @@ func (p *pass) ownCopy(t *metadata.Topic, original *kmsg.MetadataResponseTopic, 
 	if !entry.Partitions[0].Sealed || entry.SourceID != original.TopicID {
 		return nil, false
 	}
-	plan := &rewindPlan{Discard: map[int32]mirror.Range{}}
+	plan := &rewindPlan{Discard: map[int32]status.Range{}}
 	harmless = true
 	for index, log := range logs {
 		var stop stopPoint
 		if s := entry.Partitions[index]; s.Stop != nil { // otherwise the partition was added here
 			stop = *s.Stop
 		}
-		plan.Discard[index] = mirror.Range{From: min(stop.End, log.End), To: log.End}
+		plan.Discard[index] = status.Range{From: min(stop.End, log.End), To: log.End}
 		harmless = harmless && log.End <= stop.End+stop.Markers
 	}
 	return plan, harmless
@@ -85,11 +86,11 @@ func (plan *rewindPlan) kept() (sum int64) {
 func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) error {
 	switch other := markOf(p.image, t).Mirror; {
 	case other != "":
-		return mirror.Claimed.Because("mirror %s copies the topic", other)
+		return status.Claimed.Because("mirror %s copies the topic", other)
 	case t.ID == original.TopicID:
-		return mirror.Claimed.Because("the topic has the same ID on the source, which is this cluster or was restored from it")
+		return status.Claimed.Because("the topic has the same ID on the source, which is this cluster or was restored from it")
 	case len(t.Partitions) > len(original.Partitions):
-		return mirror.Occupied.Because("the topic exists here with %d partitions, and the source's has %d", len(t.Partitions), len(original.Partitions))
+		return status.Occupied.Because("the topic exists here with %d partitions, and the source's has %d", len(t.Partitions), len(original.Partitions))
 	}
 	from, err := p.originOf(ctx, t, original)
 	if err != nil {
@@ -120,7 +121,7 @@ func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.Meta
 		return err
 	}
 	if lost := plan.losses(); len(lost) > 0 && (!continues || !harmless) {
-		loss := mirror.Discards.Because("the source lacks what this cluster has at %s", strings.Join(units.FirstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
+		loss := status.Discards.Because("the source lacks what this cluster has at %s", strings.Join(units.FirstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
 		if !slices.Contains(p.definition.Accepted, loss.Loss) {
 			return loss
 		}
@@ -163,9 +164,9 @@ func (p *pass) checkJobs(ctx context.Context, t *metadata.Topic, logs map[int32]
 		return atSource(err)
 	}
 	for _, index := range slices.Sorted(maps.Keys(logs)) {
-		deleted := mirror.Range{From: max(originals[t.Name][index].Start, p.entry(t).Partitions[index].Start), To: logs[index].Start}
+		deleted := status.Range{From: max(originals[t.Name][index].Start, p.entry(t).Partitions[index].Start), To: logs[index].Start}
 		if deleted.From < deleted.To {
-			return mirror.Occupied.Because("partition %d lacks offsets %s: %s", index, deleted, finishedHere)
+			return status.Occupied.Because("partition %d lacks offsets %s: %s", index, deleted, finishedHere)
 		}
 	}
 	return nil
@@ -181,18 +182,18 @@ func (p *pass) originOf(ctx context.Context, t *metadata.Topic, original *kmsg.M
 		p.origins = append([]mirrors.Mirror{}, listed...)
 	}
 	for _, m := range p.origins {
-		i := slices.IndexFunc(m.Topics, func(c mirror.Topic) bool { return c.ID == original.TopicID && c.SourceID == t.ID })
+		i := slices.IndexFunc(m.Topics, func(c status.Topic) bool { return c.ID == original.TopicID && c.SourceID == t.ID })
 		if i < 0 {
 			continue
 		}
 		if !m.HasStopped(t.Name) {
-			return last, mirror.Claimed.Because("the source's mirror %s copies this topic: stop that one first", m.Name)
+			return last, status.Claimed.Because("the source's mirror %s copies this topic: stop that one first", m.Name)
 		}
 		if m.Registry != "" && p.definition.Source.Registry == nil {
 			p.memory.originSchemas = m.Name
 		}
 		if atMs := cmp.Or(m.Topics[i].Switch, m.Switch).AtMs; atMs > last.atMs {
-			last = origin{atMs, map[int32]mirror.Partition{}}
+			last = origin{atMs, map[int32]status.Partition{}}
 			for _, c := range m.Partitions {
 				if c.Topic == t.Name {
 					last.partitions[c.Index] = c
@@ -204,23 +205,23 @@ func (p *pass) originOf(ctx context.Context, t *metadata.Topic, original *kmsg.M
 }
 
 func (p *pass) planRewind(ctx context.Context, t *metadata.Topic, from origin, logs map[int32]offsets.Range) (*rewindPlan, error) {
-	plan := &rewindPlan{Discard: map[int32]mirror.Range{}}
+	plan := &rewindPlan{Discard: map[int32]status.Range{}}
 	for index, log := range logs {
 		if from.partitions == nil && log.End > 0 {
-			return nil, mirror.Occupied.Because("the topic exists here with records, and the source has no stopped mirror that has copied it")
+			return nil, status.Occupied.Because("the topic exists here with records, and the source has no stopped mirror that has copied it")
 		}
 		common, err := commonEnd(ctx, p.local, t.Name, index, from.partitions[index])
 		if err != nil {
 			return nil, err
 		}
-		plan.Discard[index] = mirror.Range{From: min(common, log.End), To: log.End}
+		plan.Discard[index] = status.Range{From: min(common, log.End), To: log.End}
 	}
 	return plan, nil
 }
 
 // commonEnd returns the end of what a copy and its original in a cluster both have. As between a follower and
 // its leader, that is where the last epoch that both know ends first.
-func commonEnd(ctx context.Context, cluster *kgo.Client, topic string, index int32, copied mirror.Partition) (int64, error) {
+func commonEnd(ctx context.Context, cluster *kgo.Client, topic string, index int32, copied status.Partition) (int64, error) {
 	end := copied.End
 	for _, e := range slices.Backward(copied.SourceEpochs) {
 		if e.Offset >= end {
@@ -272,9 +273,9 @@ func (p *pass) cutAll(ctx context.Context, t *metadata.Topic, index int32, plan 
 		err := p.o.cut(ctx, broker, cutCall{t.ID, index, partition.LeaderEpoch, discard, check})
 		switch {
 		case errors.Is(err, replica.ErrRewritten) && p.deletesOnAck(t.Name):
-			return mirror.Occupied.Because("partition %d cannot go back to offset %d: %s", index, discard.From, finishedHere)
+			return status.Occupied.Because("partition %d cannot go back to offset %d: %s", index, discard.From, finishedHere)
 		case errors.Is(err, replica.ErrRewritten):
-			return mirror.Occupied.Because("partition %d cannot go back to offset %d: %v", index, discard.From, replica.ErrRewritten)
+			return status.Occupied.Because("partition %d cannot go back to offset %d: %v", index, discard.From, replica.ErrRewritten)
 		case err != nil && !errors.Is(err, expected):
 			return fmt.Errorf("partition %d on broker %d: %w", index, broker, err)
 		}
@@ -423,7 +424,7 @@ func (p *pass) rewindPartition(ctx context.Context, t *metadata.Topic, index int
 		err := p.cutAll(ctx, t, index, plan, false, nil)
 		return false, errors.Join(err, setOnline(true))
 	}
-	err := p.o.cut(ctx, partition.Leader, cutCall{t.ID, index, partition.LeaderEpoch, mirror.Range{From: keep, To: keep}, true})
+	err := p.o.cut(ctx, partition.Leader, cutCall{t.ID, index, partition.LeaderEpoch, status.Range{From: keep, To: keep}, true})
 	if !errors.Is(err, replica.ErrGrown) {
 		return err == nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/retry"
 	"sluice/internal/base/wake"
@@ -201,7 +202,7 @@ func (v sourceView) route(c *partitionCopy) (*route, error) {
 	}
 	i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.index })
 	if i < 0 {
-		return nil, mirror.Recreated.Because("the source's topic has only %d partitions", len(t.Partitions))
+		return nil, status.Recreated.Because("the source's topic has only %d partitions", len(t.Partitions))
 	}
 	p := &t.Partitions[i]
 	if p.Leader < 0 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/mirror/schemagate"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/service"
@@ -59,7 +60,7 @@ func (p *pass) copySchemas(ctx context.Context) error {
 // orConflict names the failure of a schema that cannot have its ID here. It keeps other errors.
 func orConflict(err error) error {
 	if errors.Is(err, schemas.ErrIDTaken) {
-		return mirror.Conflict.Because("%v", err)
+		return status.Conflict.Because("%v", err)
 	}
 	return err
 }
@@ -71,7 +72,7 @@ func (p *pass) sourceSchemas(ctx context.Context) (schemas.Contents, error) {
 	return p.o.sourceSchemas(ctx, p.definition.Source)
 }
 
-// sourceSchemas reads the registry of a source that has one. The error is a mirror.Condition.
+// sourceSchemas reads the registry of a source that has one. The error is a status.Condition.
 func (o *Options) sourceSchemas(ctx context.Context, of definition.Source) (schemas.Contents, error) {
 	from, err := o.logins().Registry(of)
 	if err != nil {
@@ -86,7 +87,7 @@ func (o *Options) sourceSchemas(ctx context.Context, of definition.Source) (sche
 	}
 	contents, err := source.Contents(ctx)
 	if refused, ok := errors.AsType[*schemas.Error](err); ok && (refused.Status == http.StatusUnauthorized || refused.Status == http.StatusForbidden) {
-		return contents, mirror.Denied.Because("%v", err)
+		return contents, status.Denied.Because("%v", err)
 	}
 	return contents, atSource(err)
 }
@@ -165,7 +166,7 @@ func (s *schemaCopier) await(ctx context.Context, uses map[schemagate.Use]bool) 
 	case <-next.done:
 		return next.err
 	default:
-		return mirror.Starting.Because("the next records wait for their schemas")
+		return status.Starting.Because("the next records wait for their schemas")
 	}
 }
 

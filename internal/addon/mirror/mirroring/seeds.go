@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/clock"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 )
 
@@ -28,7 +28,7 @@ type storedBrokers struct {
 	Addresses []string `json:"addresses"`
 }
 
-func digestOfSeeds(source definition.Source) string { return mirror.Digest(fmt.Sprint(source.Seeds)) }
+func digestOfSeeds(source definition.Source) string { return status.Digest(fmt.Sprint(source.Seeds)) }
 
 // connectMirror is connect with the remembered brokers as further seeds.
 func (o *Options) connectMirror(ctx context.Context, d definition.Definition) (*kgo.Client, error) {

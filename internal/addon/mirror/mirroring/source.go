@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/login"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 	"sluice/protocol/uuid"
@@ -119,26 +120,26 @@ func (v sourceView) askByName(ctx context.Context, source *kgo.Client, names []s
 	return err
 }
 
-// original returns the topic of which a marked one is the copy. The error is a mirror.Condition.
+// original returns the topic of which a marked one is the copy. The error is a status.Condition.
 func (v sourceView) original(name string, mark mirror.Mark) (*kmsg.MetadataResponseTopic, error) {
 	t := v.topics[name]
 	switch {
 	case v.cluster != mark.Cluster:
 		return nil, otherCluster(v.cluster, mark.Cluster)
 	case t == nil:
-		return nil, mirror.Unreachable.Because("the source's response omits the topic")
+		return nil, status.Unreachable.Because("the source's response omits the topic")
 	case t.ErrorCode == kerr.UnknownTopicOrPartition.Code:
-		return nil, mirror.Deleted.Because("the source no longer has the topic")
+		return nil, status.Deleted.Because("the source no longer has the topic")
 	case t.ErrorCode != 0:
 		return nil, atSource(kerr.ErrorForCode(t.ErrorCode))
 	case mark.Topic != uuid.Zero && t.TopicID != uuid.Zero && t.TopicID != mark.Topic:
-		return nil, mirror.Recreated.Because("the source has deleted the topic and created another with its name")
+		return nil, status.Recreated.Because("the source has deleted the topic and created another with its name")
 	}
 	return t, nil
 }
 
-func otherCluster(found, wanted string) mirror.Condition {
-	return mirror.OtherCluster.Because("the source's address leads to cluster %q, but the mirror copies %q", found, wanted)
+func otherCluster(found, wanted string) status.Condition {
+	return status.OtherCluster.Because("the source's address leads to cluster %q, but the mirror copies %q", found, wanted)
 }
 
 // denials are the errors of a source that refuses the login or one of its requests.
@@ -154,19 +155,19 @@ func isDenial(err error) bool {
 // atSource names the failure of a request to the source. It keeps nil.
 func atSource(err error) error {
 	switch {
-	case err == nil || errors.As(err, new(mirror.Condition)):
+	case err == nil || errors.As(err, new(status.Condition)):
 		return err
 	case isDenial(err):
-		return mirror.Denied.Because("%v", err)
+		return status.Denied.Because("%v", err)
 	}
-	return mirror.Unreachable.Because("%v", err)
+	return status.Unreachable.Because("%v", err)
 }
 
 // conditionOf names any failure. One that atSource has not named is this cluster's.
-func conditionOf(err error) mirror.Condition {
-	if c, named := errors.AsType[mirror.Condition](err); named {
+func conditionOf(err error) status.Condition {
+	if c, named := errors.AsType[status.Condition](err); named {
 		c.Detail = c.State.Because("%v", err).Detail // with what wraps it
 		return c
 	}
-	return mirror.Blocked.Because("%v", err)
+	return status.Blocked.Because("%v", err)
 }

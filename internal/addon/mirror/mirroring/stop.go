@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/addon/bucket/restore"
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/idepoch"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/uuid"
@@ -33,12 +34,12 @@ func (p *pass) stayedQuiet(ctx context.Context, settings bool) bool {
 	p.memory.complete, p.memory.activeThere = result.complete, result.activeThere
 	p.audit = new(audit.Limited(keptFindings))
 	for _, f := range audit.Findings {
-		isProblem := slices.ContainsFunc(p.found.problems, func(problem mirror.Problem) bool { return problem.Subject == f.Subject })
+		isProblem := slices.ContainsFunc(p.found.problems, func(problem status.Problem) bool { return problem.Subject == f.Subject })
 		if f.Blocks() && !isProblem {
 			p.wait("%s", f)
 		}
 	}
-	blocked := p.hurried || slices.ContainsFunc(audit.Findings, mirror.Finding.Blocks)
+	blocked := p.hurried || slices.ContainsFunc(audit.Findings, status.Finding.Blocks)
 	steady, grown := p.memory.quiet.Observe(result.ends, blocked, p.o.Clock.Elapsed())
 	if grown {
 		p.wait("the source still receives records")
@@ -48,8 +49,8 @@ func (p *pass) stayedQuiet(ctx context.Context, settings bool) bool {
 
 // decide stores the decision to switch the scope over. What precedes that here, no later pass would repeat.
 func (p *pass) decide(ctx context.Context) error {
-	decision := mirror.Switch{AtMs: p.o.Clock.NowMs(), Forced: p.scope.Goal == mirror.Force}
-	for _, f := range cmp.Or(p.audit, &mirror.Audit{}).Findings {
+	decision := status.Switch{AtMs: p.o.Clock.NowMs(), Forced: p.scope.Goal == mirror.Force}
+	for _, f := range cmp.Or(p.audit, &status.Audit{}).Findings {
 		if f.Accepted {
 			decision.Accepted++
 		}
@@ -76,7 +77,7 @@ func (p *pass) decide(ctx context.Context) error {
 	}
 	if decision.Forced { // a planned stop has its audit
 		if found := append(behind, p.settleGroups(ctx, names)...); len(found) > 0 {
-			p.audit = new(mirror.Audit{AtMs: decision.AtMs}.With(found...).Limited(keptFindings))
+			p.audit = new(status.Audit{AtMs: decision.AtMs}.With(found...).Limited(keptFindings))
 			p.o.Log.Warn("a forced stop goes on despite findings", zap.String("mirror", p.name), zap.Stringers("findings", p.audit.Findings))
 		}
 	}
@@ -109,7 +110,7 @@ func (p *pass) decide(ctx context.Context) error {
 
 // leftBehind returns a finding for each topic of the scope that is not being copied. Where that follows a
 // rejoin, it forgets the source's ends of the earlier stop, which would pass for those of this one.
-func (p *pass) leftBehind(ctx context.Context) (found []mirror.Finding, _ error) {
+func (p *pass) leftBehind(ctx context.Context) (found []status.Finding, _ error) {
 	selects, err := p.definition.Spec.Selector()
 	if err != nil { // a mirror with an invalid definition can still be stopped
 		selects = func(string) bool { return true }
@@ -138,14 +139,14 @@ func (p *pass) leftBehind(ctx context.Context) (found []mirror.Finding, _ error)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if due(name) {
-			found = append(found, mirror.Missing.Found("topic "+name, "was not being copied, so it may lack any of the source's records"))
+			found = append(found, status.Missing.Found("topic "+name, "was not being copied, so it may lack any of the source's records"))
 		}
 	}
 	return found, nil
 }
 
 // movedWith returns the topics of a stage, with the groups that read them and have stopped on the source.
-func (p *pass) movedWith(ctx context.Context, decision mirror.Switch) (map[string]movedTopic, error) {
+func (p *pass) movedWith(ctx context.Context, decision status.Switch) (map[string]movedTopic, error) {
 	moved := map[string]movedTopic{}
 	if p.scope.Topics == nil {
 		return moved, nil
@@ -169,7 +170,7 @@ func (p *pass) movedWith(ctx context.Context, decision mirror.Switch) (map[strin
 
 // rejoin undoes the switch-overs that the operator has named. Their topics are then adopted like any others.
 func (p *pass) rejoin(ctx context.Context) error {
-	undoes := func(topic string, s mirror.Switch) bool {
+	undoes := func(topic string, s status.Switch) bool {
 		return plan.Undoes(p.definition.Goal, p.definition.Spec.Stage, topic, s)
 	}
 	due := p.stored.Switch != nil && undoes("", *p.stored.Switch)
@@ -224,7 +225,7 @@ func (p *pass) finish(ctx context.Context) error {
 }
 
 // release removes the mark of a topic whose partitions are all sealed.
-func (p *pass) release(ctx context.Context, t markedTopic, decision mirror.Switch) error {
+func (p *pass) release(ctx context.Context, t markedTopic, decision status.Switch) error {
 	entry := p.entry(t.Topic)
 	for index := range t.Partitions {
 		if !entry.Partitions[int32(index)].Sealed {
@@ -263,7 +264,7 @@ func (p *pass) skipIDs(ctx context.Context, highest int64) error {
 }
 
 // stoppedTopics describes the topics that the mirror has made writable.
-func (p *pass) stoppedTopics() (topics []mirror.Topic, partitions []mirror.Partition) {
+func (p *pass) stoppedTopics() (topics []status.Topic, partitions []status.Partition) {
 	for _, key := range slices.Sorted(maps.Keys(p.entries)) {
 		id, _ := uuid.Parse(key) // only updateTopic makes keys
 		entry := p.entries[key]
@@ -271,11 +272,11 @@ func (p *pass) stoppedTopics() (topics []mirror.Topic, partitions []mirror.Parti
 		if !exists || !entry.Partitions[0].Sealed || markOf(p.image, t).Mirror == p.name {
 			continue
 		}
-		topics = append(topics, mirror.Topic{Name: t.Name, ID: id, SourceID: entry.SourceID, Partitions: int32(len(entry.Partitions))})
+		topics = append(topics, status.Topic{Name: t.Name, ID: id, SourceID: entry.SourceID, Partitions: int32(len(entry.Partitions))})
 		for index, s := range entry.Partitions {
 			stop := cmp.Or(s.Stop, &stopPoint{SourceEnd: -1})
-			partitions = append(partitions, mirror.Partition{
-				Topic: t.Name, Index: index, LeaderEpoch: -1, Condition: mirror.Condition{State: mirror.Stopped, Detail: s.Diverged},
+			partitions = append(partitions, status.Partition{
+				Topic: t.Name, Index: index, LeaderEpoch: -1, Condition: status.Condition{State: status.Stopped, Detail: s.Diverged},
 				End: stop.End, SourceEnd: stop.SourceEnd, LagRecords: max(0, stop.SourceEnd-max(stop.End, s.Start)),
 				Skipped: s.Skipped, SourceEpochs: s.Epochs, Aborted: stop.Aborted,
 			})

@@ -8,8 +8,8 @@ import (
 
 	"sluice/internal/addon/mirror/cursor"
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/broker/topiclog"
-	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )
@@ -21,7 +21,7 @@ type storedMirror struct {
 	// Cluster is the ID that the source had at the first contact.
 	Cluster string `json:"cluster,omitempty"`
 	// Switch makes the mirror copy nothing more and seal its topics. Only a rejoin clears it.
-	Switch *mirror.Switch `json:"switch,omitempty"`
+	Switch *status.Switch `json:"switch,omitempty"`
 	// ACLs has a digest of each ACL that the mirror has created, and may therefore delete.
 	ACLs []string `json:"acls,omitempty"`
 	// Moved has the topics that switch over alone, by name. Only a rejoin removes one.
@@ -38,18 +38,18 @@ type storedMirror struct {
 	// Rejoined means that a switch-over has been undone, so a drill may have left something behind.
 	Rejoined bool `json:"rejoined,omitempty"`
 	// Audit is the last one before the latest switch-over. A forced one has only what the mirror knew to be amiss.
-	Audit *mirror.Audit `json:"audit,omitempty"`
+	Audit *status.Audit `json:"audit,omitempty"`
 	// Brokers are written by the copiers. It is nil until one has routed a partition.
 	Brokers *storedBrokers `json:"brokers,omitempty"`
 }
 
 type movedTopic struct {
-	Switch mirror.Switch `json:"switch"`
+	Switch status.Switch `json:"switch"`
 	Groups []string      `json:"groups,omitempty"` // that have moved with it
 }
 
 // switchOf returns the decision to stop copying a topic, or nil.
-func (m storedMirror) switchOf(topic string) *mirror.Switch {
+func (m storedMirror) switchOf(topic string) *status.Switch {
 	if moved, found := m.Moved[topic]; found {
 		return &moved.Switch
 	}

@@ -13,9 +13,9 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/units"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 )
 
@@ -49,8 +49,8 @@ type supervisor struct {
 
 	mu       sync.Mutex
 	due      time.Duration    // of the next pass, on Options.Clock
-	overview *mirror.Overview // of the last pass; replaced, never changed
-	stopped  []mirror.Partition
+	overview *status.Overview // of the last pass; replaced, never changed
+	stopped  []status.Partition
 	copied   map[plan.Group]bool // as in memory
 
 	audits audits
@@ -70,7 +70,7 @@ type memory struct {
 	uncopied []string
 	// halted are the topics that waited for the operator when findHalted last looked, sorted. All are stored.
 	halted []string
-	logged map[mirror.Problem]bool // the last pass's problems, without their details
+	logged map[status.Problem]bool // the last pass's problems, without their details
 
 	slow          findings // of the last slow steps
 	slowDue       time.Duration
@@ -83,7 +83,7 @@ type memory struct {
 	forks       map[string]*rewindPlan // by a digest of the diverged partitions; nil where the logs share nothing
 
 	quiet    plan.Quiet
-	settings []mirror.Finding // of a waiting stop's last audit of ACLs, schemas and configs
+	settings []status.Finding // of a waiting stop's last audit of ACLs, schemas and configs
 	complete bool             // its last audit has found no records missing, other than accepted losses
 	// activeThere are the groups that the same audit has found active on the source.
 	activeThere map[string]bool
@@ -152,20 +152,20 @@ func newPass(o *Options, d definition.Definition, m *memory) *pass {
 
 func (s *supervisor) publish(p *pass, pause time.Duration) {
 	const maxLines = 20
-	overview := &mirror.Overview{
+	overview := &status.Overview{
 		SourceCluster: p.stored.Cluster, Groups: p.memory.groups, Switch: p.stored.Switch,
 		Stopped: p.stored.Switch != nil && len(p.topics) == 0 && p.entries != nil, Busy: p.hurried, Drained: p.drained,
 		Audit: cmp.Or(p.audit, p.stored.Audit), FewerReplicas: p.found.fewerReplicas,
 		Problems: p.found.problems, Notes: units.FirstOf(p.found.notes, maxLines), Waiting: units.FirstOf(p.found.waiting, maxLines),
 	}
 	for _, t := range p.topics {
-		overview.Topics = append(overview.Topics, mirror.Topic{Name: t.Name, ID: t.ID, SourceID: t.mark.Topic, Partitions: int32(len(t.Partitions))})
+		overview.Topics = append(overview.Topics, status.Topic{Name: t.Name, ID: t.ID, SourceID: t.mark.Topic, Partitions: int32(len(t.Partitions))})
 	}
 	topics, partitions := p.stoppedTopics()
 	overview.Topics = append(overview.Topics, topics...)
 	for _, name := range slices.Sorted(maps.Keys(p.stored.Moved)) { // only a rejoin would copy it again
-		if !slices.ContainsFunc(overview.Topics, func(t mirror.Topic) bool { return t.Name == name }) {
-			overview.Topics = append(overview.Topics, mirror.Topic{Name: name})
+		if !slices.ContainsFunc(overview.Topics, func(t status.Topic) bool { return t.Name == name }) {
+			overview.Topics = append(overview.Topics, status.Topic{Name: name})
 		}
 	}
 	for i, t := range overview.Topics {
@@ -189,9 +189,9 @@ func (s *supervisor) dueAt() time.Duration {
 
 // logProblems logs each problem when it begins.
 func (p *pass) logProblems() {
-	now := map[mirror.Problem]bool{}
+	now := map[status.Problem]bool{}
 	for _, problem := range p.found.problems {
-		key := mirror.Problem{Subject: problem.Subject, Condition: mirror.Condition{State: problem.State}}
+		key := status.Problem{Subject: problem.Subject, Condition: status.Condition{State: problem.State}}
 		now[key] = true
 		if !p.memory.logged[key] {
 			p.o.Log.Warn("mirror has a problem", zap.String("mirror", p.name), zap.String("with", problem.Subject),
@@ -201,7 +201,7 @@ func (p *pass) logProblems() {
 	p.memory.logged = now
 }
 
-func (s *supervisor) report(r *mirror.Report) {
+func (s *supervisor) report(r *status.Report) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.Overview = s.overview

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"sync"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/retry"
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/service"
@@ -132,7 +133,7 @@ func (s *Supervisors) find(name string) *supervisor {
 }
 
 // report adds nothing about an earlier definition, so a command that has changed one sees only its effect.
-func (s *Supervisors) report(d definition.Definition, r *mirror.Report) {
+func (s *Supervisors) report(d definition.Definition, r *status.Report) {
 	if current := s.find(r.Name); current != nil && reflect.DeepEqual(current.definition, d) {
 		current.report(r)
 	}

@@ -62,11 +62,11 @@ func (p *pass) findHalted(ctx context.Context) {
 	if !p.memory.checkpoints.Waiting() && len(p.stored.Halted) == 0 { // spares every broker a report
 		return
 	}
-	status, err := mirrors.Describe(ctx, p.local, p.name)
+	described, err := mirrors.Describe(ctx, p.local, p.name)
 	if !p.check(localSubject, err) {
 		return
 	}
-	halted := plan.Halted(p.found.problems, status.Partitions)
+	halted := plan.Halted(p.found.problems, described.Partitions)
 	behind := append(slices.DeleteFunc(slices.Clone(p.stored.Halted), p.memory.checkpoints.Covers), halted...)
 	slices.Sort(behind)
 	behind = slices.Compact(behind)

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"sluice/internal/addon/mirror/plan"
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 const (
@@ -28,21 +28,21 @@ type audits struct {
 }
 
 type finishedAudit struct {
-	request mirror.AuditRequest
-	audit   *mirror.Audit
+	request status.AuditRequest
+	audit   *status.Audit
 }
 
 // Audit begins an audit or returns its result. It does not block. A caller whose audit is lost, as in a
 // hand-over, begins another with the next poll.
-func (s *Supervisors) Audit(request mirror.AuditRequest) mirror.AuditResponse {
+func (s *Supervisors) Audit(request status.AuditRequest) status.AuditResponse {
 	current := s.find(request.Mirror)
 	if current == nil {
-		return mirror.AuditResponse{}
+		return status.AuditResponse{}
 	}
-	return mirror.AuditResponse{Supervises: true, Audit: current.audits.poll(request, func() *mirror.Audit { return current.verify(request.Records) })}
+	return status.AuditResponse{Supervises: true, Audit: current.audits.poll(request, func() *status.Audit { return current.verify(request.Records) })}
 }
 
-func (a *audits) poll(request mirror.AuditRequest, run func() *mirror.Audit) *mirror.Audit {
+func (a *audits) poll(request status.AuditRequest, run func() *status.Audit) *status.Audit {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, finished := range a.done {
@@ -77,7 +77,7 @@ func (a *audits) wait() {
 }
 
 // verify returns nil if the supervisor has not finished a pass, or is closed meanwhile.
-func (s *supervisor) verify(records bool) *mirror.Audit {
+func (s *supervisor) verify(records bool) *status.Audit {
 	s.mu.Lock()
 	overview, copied := s.overview, s.copied
 	s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *supervisor) verify(records bool) *mirror.Audit {
 	p := newPass(s.o, s.definition, &memory{copied: copied})
 	audit, subject, err := p.verify(s.ctx, overview.Problems, records)
 	if err != nil {
-		audit = mirror.Audit{AtMs: s.o.Clock.NowMs()}.With(uncompared(subject, err))
+		audit = status.Audit{AtMs: s.o.Clock.NowMs()}.With(uncompared(subject, err))
 	}
 	if s.ctx.Err() != nil {
 		return nil
@@ -96,7 +96,7 @@ func (s *supervisor) verify(records bool) *mirror.Audit {
 }
 
 // verify returns an error, with its subject, if it can compare nothing.
-func (p *pass) verify(ctx context.Context, problems []mirror.Problem, records bool) (audit mirror.Audit, subject string, err error) {
+func (p *pass) verify(ctx context.Context, problems []status.Problem, records bool) (audit status.Audit, subject string, err error) {
 	if err := p.definition.Spec.Check(); err != nil {
 		return audit, "its definition", err
 	}
@@ -116,13 +116,13 @@ func (p *pass) verify(ctx context.Context, problems []mirror.Problem, records bo
 		return audit, localSubject, err
 	}
 	if err := p.readSource(bounded); err != nil {
-		return audit, mirror.SourceSubject, err
+		return audit, status.SourceSubject, err
 	}
 	if err := p.view.askByName(bounded, p.source, namesOf(p.auditedTopics())); err != nil {
-		return audit, mirror.SourceSubject, atSource(err)
+		return audit, status.SourceSubject, atSource(err)
 	}
 	if p.stored.Cluster != "" && p.stored.Cluster != p.view.cluster {
-		return audit, mirror.SourceSubject, otherCluster(p.view.cluster, p.stored.Cluster)
+		return audit, status.SourceSubject, otherCluster(p.view.cluster, p.stored.Cluster)
 	}
 	result := p.auditData(bounded, problems)
 	audit = result.audit.With(plan.Accept(p.auditSettings(bounded), p.definition.Accepted)...)

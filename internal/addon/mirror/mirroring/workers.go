@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"sync"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/service"
 	"sluice/internal/contract/mirror"
@@ -19,7 +20,7 @@ type worker interface {
 	// invalid says why the definition's source must not be contacted, or is nil. changed follows the metadata.
 	run(ctx context.Context, d definition.Definition, invalid error, changed wake.Signal)
 	// report adds what the worker knows. It may be called at any time, and does not wait for run.
-	report(*mirror.Report)
+	report(*status.Report)
 }
 
 // A worker that implements itemWorker makes its service fail for as long as one of its items does.
@@ -113,7 +114,7 @@ func (w *Workers[W]) Failures() (all []service.ItemFailure) {
 }
 
 // report adds nothing about an earlier definition, so a command that has changed one sees only its effect.
-func (w *Workers[W]) report(d definition.Definition, to *mirror.Report) {
+func (w *Workers[W]) report(d definition.Definition, to *status.Report) {
 	w.mu.Lock()
 	r := w.runs[to.Name]
 	w.mu.Unlock()

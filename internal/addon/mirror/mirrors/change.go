@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/retry"
 	"sluice/internal/base/timespan"
 	"sluice/internal/client"
@@ -95,7 +96,7 @@ func (c Change) write(ctx context.Context, cl *kgo.Client, name string) error {
 func (c Change) Shows(m Mirror) bool {
 	return (c.Goal == "" || c.Goal == m.Goal) && (c.Spec == nil || encoded(c.Spec) == encoded(&m.Spec)) &&
 		(c.Source == nil || slices.Equal(c.Source.Seeds, m.Seeds)) &&
-		!slices.ContainsFunc(m.Losses(), func(p mirror.Problem) bool { return slices.Contains(c.Accepted, p.Loss) })
+		!slices.ContainsFunc(m.Losses(), func(p status.Problem) bool { return slices.Contains(c.Accepted, p.Loss) })
 }
 
 // ParseStart reads the time of a mirror's first records, for mirror.Spec.
@@ -119,8 +120,8 @@ func encoded[T any](value *T) string {
 }
 
 // Losses returns the failures that the operator can accept.
-func (m Mirror) Losses() []mirror.Problem {
-	return slices.DeleteFunc(m.Failures(), func(p mirror.Problem) bool { return p.Loss == "" })
+func (m Mirror) Losses() []status.Problem {
+	return slices.DeleteFunc(m.Failures(), func(p status.Problem) bool { return p.Loss == "" })
 }
 
 // Await looks at a mirror until done is true, and returns the last that it has seen. It passes over failed

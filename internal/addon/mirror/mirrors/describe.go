@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/report"
@@ -37,7 +38,7 @@ const (
 type Mirror struct {
 	Name string `json:"name"`
 	// State is the most serious of the mirror's own and those of its problems and partitions.
-	State    mirror.State `json:"state"`
+	State    status.State `json:"state"`
 	Goal     mirror.Goal  `json:"goal"`
 	Seeds    []string     `json:"source"`
 	Registry string       `json:"schemaRegistry,omitempty"`
@@ -45,10 +46,10 @@ type Mirror struct {
 	// LagRecords is the sum over the partitions, and LagMs their maximum.
 	LagRecords int64 `json:"lagRecords"`
 	LagMs      int64 `json:"lagMs"`
-	mirror.Overview
+	status.Overview
 	// Supervised is false while Overview is unknown, as just after a change.
 	Supervised bool               `json:"supervised"`
-	Partitions []mirror.Partition `json:"partitions"` // sorted
+	Partitions []status.Partition `json:"partitions"` // sorted
 }
 
 // List returns the cluster's mirrors, sorted by name. It needs DESCRIBE_CONFIGS on the cluster. A broker that
@@ -58,7 +59,7 @@ func List(ctx context.Context, cl *kgo.Client) ([]Mirror, error) {
 	if err != nil {
 		return nil, err
 	}
-	var reports []mirror.Report
+	var reports []status.Report
 	var failures []error
 	for _, a := range answers {
 		reports = append(reports, a.reports...)
@@ -73,7 +74,7 @@ func List(ctx context.Context, cl *kgo.Client) ([]Mirror, error) {
 // answer is the result of Ask.
 type answer struct {
 	broker  int32
-	reports []mirror.Report
+	reports []status.Report
 	err     error
 }
 
@@ -98,12 +99,12 @@ func askAll(ctx context.Context, cl *kgo.Client) ([]answer, error) {
 }
 
 // Ask returns the reports of one broker.
-func Ask(ctx context.Context, cl kmsg.Requestor, broker int32) ([]mirror.Report, error) {
-	configs, err := client.BrokerConfigs(ctx, cl, describing, broker, mirror.OfMirrors.Name())
+func Ask(ctx context.Context, cl kmsg.Requestor, broker int32) ([]status.Report, error) {
+	configs, err := client.BrokerConfigs(ctx, cl, describing, broker, status.OfMirrors.Name())
 	if err != nil {
 		return nil, err
 	}
-	reports, err := mirror.OfMirrors.Read(configs)
+	reports, err := status.OfMirrors.Read(configs)
 	if errors.Is(err, report.ErrAbsent) {
 		return nil, ErrUnsupported
 	}
@@ -124,8 +125,8 @@ func Describe(ctx context.Context, cl *kgo.Client, name string) (Mirror, error) 
 }
 
 // Merge combines the reports of any brokers.
-func Merge(reports []mirror.Report) []Mirror {
-	byName := map[string][]mirror.Report{}
+func Merge(reports []status.Report) []Mirror {
+	byName := map[string][]status.Report{}
 	for _, r := range reports {
 		byName[r.Name] = append(byName[r.Name], r)
 	}
@@ -136,19 +137,19 @@ func Merge(reports []mirror.Report) []Mirror {
 	return all
 }
 
-var unreported = mirror.Blocked.Because("no leader reports the partition")
+var unreported = status.Blocked.Because("no leader reports the partition")
 
-func merge(reports []mirror.Report) Mirror {
-	first := reports[max(0, slices.IndexFunc(reports, func(r mirror.Report) bool { return r.Overview != nil }))]
-	m := Mirror{Name: first.Name, Goal: first.Goal, Seeds: first.Seeds, Registry: first.Registry, Spec: first.Spec, Partitions: []mirror.Partition{}}
+func merge(reports []status.Report) Mirror {
+	first := reports[max(0, slices.IndexFunc(reports, func(r status.Report) bool { return r.Overview != nil }))]
+	m := Mirror{Name: first.Name, Goal: first.Goal, Seeds: first.Seeds, Registry: first.Registry, Spec: first.Spec, Partitions: []status.Partition{}}
 	if first.Overview != nil {
 		m.Overview, m.Supervised = *first.Overview, true
 	}
 	if m.Topics == nil {
-		m.Topics = []mirror.Topic{}
+		m.Topics = []status.Topic{}
 	}
 	// A stopped partition has epoch -1, so it shows only when no leader holds the topic read-only any more.
-	latest := map[topicpartition.Name]mirror.Partition{}
+	latest := map[topicpartition.Name]status.Partition{}
 	for _, r := range reports {
 		for _, p := range r.Partitions {
 			if other, seen := latest[topicpartition.Of(p.Topic, p.Index)]; !seen || p.LeaderEpoch > other.LeaderEpoch {
@@ -159,53 +160,53 @@ func merge(reports []mirror.Report) Mirror {
 	for _, t := range m.Topics {
 		missing := unreported
 		if m.Switch != nil || t.Switch != nil { // the leader has made it writable, which the supervisor has yet to see
-			missing = mirror.Condition{State: mirror.Stopping}
+			missing = status.Condition{State: status.Stopping}
 		}
 		for index := range t.Partitions {
 			if _, seen := latest[topicpartition.Of(t.Name, index)]; !seen {
-				latest[topicpartition.Of(t.Name, index)] = mirror.Partition{Topic: t.Name, Index: index, SourceEnd: -1, Condition: missing}
+				latest[topicpartition.Of(t.Name, index)] = status.Partition{Topic: t.Name, Index: index, SourceEnd: -1, Condition: missing}
 			}
 		}
 	}
 	for _, p := range latest {
 		m.Partitions = append(m.Partitions, p)
-		if p.State != mirror.Stopped || m.Switch != nil {
+		if p.State != status.Stopped || m.Switch != nil {
 			m.LagRecords += p.LagRecords
 		}
 		m.LagMs = max(m.LagMs, p.LagMs)
 	}
-	slices.SortFunc(m.Partitions, func(a, b mirror.Partition) int {
+	slices.SortFunc(m.Partitions, func(a, b status.Partition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Index, b.Index))
 	})
 	m.State = m.state()
 	return m
 }
 
-func (m Mirror) state() mirror.State {
-	all := func(states ...mirror.State) bool {
-		return !slices.ContainsFunc(m.Partitions, func(p mirror.Partition) bool { return !slices.Contains(states, p.State) })
+func (m Mirror) state() status.State {
+	all := func(states ...status.State) bool {
+		return !slices.ContainsFunc(m.Partitions, func(p status.Partition) bool { return !slices.Contains(states, p.State) })
 	}
 	// A leader that has yet to learn of a pause goes on copying.
-	copying := slices.ContainsFunc(m.Partitions, func(p mirror.Partition) bool { return p.State == mirror.Running || p.State == mirror.Starting })
+	copying := slices.ContainsFunc(m.Partitions, func(p status.Partition) bool { return p.State == status.Running || p.State == status.Starting })
 	switch failures := m.Failures(); {
-	case m.Stopped && m.Switch != nil && all(mirror.Stopped):
-		return mirror.Stopped
+	case m.Stopped && m.Switch != nil && all(status.Stopped):
+		return status.Stopped
 	case len(failures) > 0:
 		return failures[0].State
 	case m.Switch != nil || m.Goal != mirror.Run && m.Goal != mirror.Pause || m.Spec.Stage != nil && m.Spec.Stage.Goal.Drains():
-		return mirror.Stopping
+		return status.Stopping
 	case m.Goal == mirror.Pause && !copying:
-		return mirror.Paused
-	case !m.Supervised || m.Busy || !all(mirror.Running, mirror.Stopping, mirror.Stopped): // some may switch over alone
-		return mirror.Starting
+		return status.Paused
+	case !m.Supervised || m.Busy || !all(status.Running, status.Stopping, status.Stopped): // some may switch over alone
+		return status.Starting
 	}
-	return mirror.Running
+	return status.Running
 }
 
 // Settled reports whether the brokers have begun all that they can, so that a failure would show.
 func (m Mirror) Settled() bool {
-	return m.Supervised && !m.Busy && !slices.ContainsFunc(m.Partitions, func(p mirror.Partition) bool {
-		return p.State == mirror.Starting || p.Condition == unreported
+	return m.Supervised && !m.Busy && !slices.ContainsFunc(m.Partitions, func(p status.Partition) bool {
+		return p.State == status.Starting || p.Condition == unreported
 	})
 }
 
@@ -213,21 +214,21 @@ func (m Mirror) Settled() bool {
 // the coordinators' topics, and are blocked until those have loaded.
 func (m Mirror) Started(age time.Duration) bool {
 	const loadingTime = 30 * time.Second
-	return m.Settled() && (m.State != mirror.Blocked || age >= loadingTime)
+	return m.Settled() && (m.State != status.Blocked || age >= loadingTime)
 }
 
 // Failures returns the problems and the failed partitions. Those that need an operator come first. Partitions
 // of a topic with the same condition are one entry.
-func (m Mirror) Failures() []mirror.Problem {
+func (m Mirror) Failures() []status.Problem {
 	failures := slices.Clone(m.Problems)
 	type cause struct {
 		topic string
-		mirror.Condition
+		status.Condition
 	}
 	places := map[cause]int{}
 	for _, p := range m.Partitions {
-		explained := slices.ContainsFunc(m.Problems, func(whole mirror.Problem) bool {
-			return whole.Subject == mirror.SourceSubject && whole.State == p.State
+		explained := slices.ContainsFunc(m.Problems, func(whole status.Problem) bool {
+			return whole.Subject == status.SourceSubject && whole.State == p.State
 		})
 		if !p.State.Failed() || explained {
 			continue
@@ -237,17 +238,17 @@ func (m Mirror) Failures() []mirror.Problem {
 			continue
 		}
 		places[cause{p.Topic, p.Condition}] = len(failures)
-		failures = append(failures, mirror.Problem{Subject: fmt.Sprintf("%s-%d", p.Topic, p.Index), Condition: p.Condition})
+		failures = append(failures, status.Problem{Subject: fmt.Sprintf("%s-%d", p.Topic, p.Index), Condition: p.Condition})
 	}
-	rank := func(p mirror.Problem) int {
+	rank := func(p status.Problem) int {
 		switch {
-		case p.State == mirror.Deleted: // it holds nothing up
+		case p.State == status.Deleted: // it holds nothing up
 			return 2
 		case p.State.Passes():
 			return 1
 		}
 		return 0
 	}
-	slices.SortStableFunc(failures, func(a, b mirror.Problem) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(failures, func(a, b status.Problem) int { return rank(a) - rank(b) })
 	return failures
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 )
 
@@ -63,8 +64,8 @@ func (m Mirror) Matching(patterns []string) (names []string, _ error) {
 }
 
 // SwitchOf returns the decision to stop copying a topic, or nil.
-func (m Mirror) SwitchOf(topic string) *mirror.Switch {
-	if i := slices.IndexFunc(m.Topics, func(t mirror.Topic) bool { return t.Name == topic }); i >= 0 && m.Topics[i].Switch != nil {
+func (m Mirror) SwitchOf(topic string) *status.Switch {
+	if i := slices.IndexFunc(m.Topics, func(t status.Topic) bool { return t.Name == topic }); i >= 0 && m.Topics[i].Switch != nil {
 		return m.Topics[i].Switch
 	}
 	return m.Switch
@@ -72,7 +73,7 @@ func (m Mirror) SwitchOf(topic string) *mirror.Switch {
 
 // HasStopped reports whether a topic has switched over, and is writable.
 func (m Mirror) HasStopped(topic string) bool {
-	return m.SwitchOf(topic) != nil && !slices.ContainsFunc(m.Partitions, func(p mirror.Partition) bool { return p.Topic == topic && p.State != mirror.Stopped })
+	return m.SwitchOf(topic) != nil && !slices.ContainsFunc(m.Partitions, func(p status.Partition) bool { return p.Topic == topic && p.State != status.Stopped })
 }
 
 // own returns those of the topics that the mirror has marked or stopped.
@@ -93,7 +94,7 @@ func (s Stop) Decided(m Mirror) bool {
 
 func (s Stop) done(m Mirror) bool {
 	if s.Topics == nil {
-		return m.State == mirror.Stopped
+		return m.State == status.Stopped
 	}
 	return s.Decided(m) && !slices.ContainsFunc(s.own(m), func(name string) bool { return !m.HasStopped(name) })
 }
@@ -234,7 +235,7 @@ func Rejoin(ctx context.Context, cl *kgo.Client, m Mirror, topics []string) (Cha
 			stage.UndoMs = append(stage.UndoMs, t.Switch.AtMs)
 		}
 	}
-	if topics == nil && m.Switch == nil && slices.ContainsFunc(m.Topics, func(t mirror.Topic) bool { return t.Switch != nil }) {
+	if topics == nil && m.Switch == nil && slices.ContainsFunc(m.Topics, func(t status.Topic) bool { return t.Switch != nil }) {
 		return Change{}, fmt.Errorf("%w the whole mirror: only some topics have switched over, so name them", ErrScope)
 	}
 	slices.Sort(stage.UndoMs)

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/report"
 )
 
@@ -19,8 +19,8 @@ var ErrNoAudits = errors.New("the brokers cannot verify a mirror: finish the upg
 
 // Verify has the brokers compare the two clusters, and with records their content too. It changes nothing, and
 // needs DESCRIBE_CONFIGS on the cluster. It waits for the result until ctx ends.
-func Verify(ctx context.Context, cl *kgo.Client, name string, records bool) (mirror.Audit, error) {
-	request := mirror.AuditRequest{Mirror: name, ID: rand.Text(), Records: records}
+func Verify(ctx context.Context, cl *kgo.Client, name string, records bool) (status.Audit, error) {
+	request := status.AuditRequest{Mirror: name, ID: rand.Text(), Records: records}
 	var failed error
 	for range polling.Loop(ctx) {
 		answers, err := askAll(ctx, cl)
@@ -32,14 +32,14 @@ func Verify(ctx context.Context, cl *kgo.Client, name string, records bool) (mir
 			response, err := askAudit(ctx, cl, a.broker, request)
 			switch {
 			case errors.Is(err, ErrNoAudits):
-				return mirror.Audit{}, err
+				return status.Audit{}, err
 			case response.Audit != nil:
 				return *response.Audit, nil
 			}
 			failed = err
 		}
 	}
-	return mirror.Audit{}, errors.Join(failed, ctx.Err())
+	return status.Audit{}, errors.Join(failed, ctx.Err())
 }
 
 func (a answer) supervises(name string) bool {
@@ -51,14 +51,14 @@ func (a answer) supervises(name string) bool {
 	return false
 }
 
-func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request mirror.AuditRequest) (response mirror.AuditResponse, _ error) {
+func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request status.AuditRequest) (response status.AuditResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	configs, err := client.BrokerConfigs(ctx, cl, describing, broker, request.Key())
 	if err != nil {
 		return response, err
 	}
-	response, err = mirror.OfAudit.Read(configs)
+	response, err = status.OfAudit.Read(configs)
 	if errors.Is(err, report.ErrAbsent) {
 		return response, fmt.Errorf("%w, with broker %d", ErrNoAudits, broker)
 	}
@@ -66,7 +66,7 @@ func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request mirr
 }
 
 // Acceptable returns the findings of an audit that keep a stop waiting until the operator accepts them.
-func Acceptable(audit mirror.Audit) (losses []mirror.Finding) {
+func Acceptable(audit status.Audit) (losses []status.Finding) {
 	for _, f := range audit.Findings {
 		if f.Loss != "" {
 			losses = append(losses, f)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/mirror"
 )
 
 // These keep the digests within one record.
@@ -108,7 +108,7 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 		}
 	}
 	if len(wanted) > maxACLs {
-		return ACLPlan{}, mirror.Blocked.Because("the source has %d ACLs, and a mirror copies at most %d", len(wanted), maxACLs)
+		return ACLPlan{}, status.Blocked.Because("the source has %d ACLs, and a mirror copies at most %d", len(wanted), maxACLs)
 	}
 	for _, b := range slices.SortedFunc(slices.Values(v.Local), acl.Binding.Compare) {
 		digest := digestOf(b)
@@ -130,7 +130,7 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 	return p, nil
 }
 
-func digestOf(b acl.Binding) string { return mirror.Digest(b.String()) }
+func digestOf(b acl.Binding) string { return status.Digest(b.String()) }
 
 // leavesOut reports whether an ACL would give the source's users rights over this cluster, or over a topic
 // that it names and the mirror does not copy.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/mirror"
 )
@@ -26,7 +27,7 @@ type ACLLook struct {
 
 // LookAt returns the record of a copy under a spec.
 func LookAt(nowMs int64, spec mirror.Spec) ACLLook {
-	return ACLLook{AtMs: nowMs, Patterns: mirror.Digest(strings.Join(spec.Topics, "\n") + "\x00" + strings.Join(spec.Exclude, "\n"))}
+	return ACLLook{AtMs: nowMs, Patterns: status.Digest(strings.Join(spec.Topics, "\n") + "\x00" + strings.Join(spec.Exclude, "\n"))}
 }
 
 // Dates reports whether a DENY that this look has not met, and the next one meets, is recent. One of a newly

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/topicpartition"
 )
 
@@ -251,22 +251,22 @@ func Ahead(here, there Positions) (_ topicpartition.Name, found bool) {
 
 // Behind returns a finding if a group lacks progress that it had on the source. An absent offset comes first,
 // because auto.offset.reset=latest then skips records.
-func Behind(g Group, here, there Positions) []mirror.Finding {
+func Behind(g Group, here, there Positions) []status.Finding {
 	for _, at := range slices.SortedFunc(maps.Keys(there), topicpartition.Name.Compare) {
 		if _, has := here[at]; !has {
-			return []mirror.Finding{mirror.Missing.Found("group "+g.Name,
+			return []status.Finding{status.Missing.Found("group "+g.Name,
 				"has no offset of %s here, and had reached %d on the source: set its offsets before it starts, or it may skip records", at, there[at].Offset)}
 		}
 	}
 	if at, behind := Ahead(there, here); behind {
-		return []mirror.Finding{mirror.Different.Found("group "+g.Name,
+		return []status.Finding{status.Different.Found("group "+g.Name,
 			"is at offset %d of %s here, and had reached %d on the source, so it may repeat records", here[at].Offset, at, there[at].Offset)}
 	}
 	return nil
 }
 
 // Lowered returns the positions to write for a local group when a topic has discarded records.
-func Lowered(g Group, local Positions, topic string, discarded map[int32]mirror.Range) Positions {
+func Lowered(g Group, local Positions, topic string, discarded map[int32]status.Range) Positions {
 	write := Positions{}
 	for index, r := range discarded {
 		at := topicpartition.Of(topic, index)

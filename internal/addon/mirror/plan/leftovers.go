@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 const (
@@ -17,26 +17,26 @@ const (
 )
 
 // TopicOnlyHere returns the finding for a topic that the source lacks.
-func TopicOnlyHere(name string) mirror.Finding {
+func TopicOnlyHere(name string) status.Finding {
 	return onlyHere("topic "+name, "exists only here", "sluice topic delete", name)
 }
 
 // GroupOnlyHere returns the finding for a group that has no offsets on the source.
-func GroupOnlyHere(name string) mirror.Finding {
+func GroupOnlyHere(name string) status.Finding {
 	return onlyHere("group "+name, "has offsets only here", "sluice group delete", name)
 }
 
 // SchemaOnlyHere returns the finding for a version that the source's registry lacks.
-func SchemaOnlyHere(subject string, version int) mirror.Finding {
+func SchemaOnlyHere(subject string, version int) status.Finding {
 	detail := fmt.Sprintf("has a version %d only here, which halts the mirror if the source uses its number or ID", version)
 	return onlyHere("subject "+subject, detail, fmt.Sprintf("sluice schema delete --permanent --version %d", version), subject)
 }
 
-func onlyHere(subject, detail, command, name string) mirror.Finding {
+func onlyHere(subject, detail, command, name string) status.Finding {
 	if whole := command + " " + argument(name); len(whole) <= maxCommandBytes {
 		command = whole
 	}
-	f := mirror.Different.Found(subject, "%s; if it is left over, run `%s`", detail, command)
+	f := status.Different.Found(subject, "%s; if it is left over, run `%s`", detail, command)
 	f.OnlyHere = true
 	return f
 }
@@ -55,11 +55,11 @@ func argument(name string) string {
 }
 
 // FewOf returns the first findings about things of one sort that exist only here, and counts the others.
-func FewOf(sort string, found []mirror.Finding) []mirror.Finding {
+func FewOf(sort string, found []status.Finding) []status.Finding {
 	if len(found) <= listedLeftovers {
 		return found
 	}
-	rest := mirror.Different.Found(sort, "that exist only here, and are not listed: %d", len(found)-listedLeftovers)
+	rest := status.Different.Found(sort, "that exist only here, and are not listed: %d", len(found)-listedLeftovers)
 	rest.OnlyHere = true
 	return append(found[:listedLeftovers:listedLeftovers], rest)
 }

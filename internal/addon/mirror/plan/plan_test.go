@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
@@ -65,14 +66,14 @@ func TestBehind(t *testing.T) {
 }
 
 func TestHalted(t *testing.T) {
-	problems := []mirror.Problem{
-		{Subject: "topic occupied", Condition: mirror.Occupied.Because("why")},
-		{Subject: "topic blocked", Condition: mirror.Blocked.Because("why")},
-		{Subject: "ACLs", Condition: mirror.Denied.Because("why")},
+	problems := []status.Problem{
+		{Subject: "topic occupied", Condition: status.Occupied.Because("why")},
+		{Subject: "topic blocked", Condition: status.Blocked.Because("why")},
+		{Subject: "ACLs", Condition: status.Denied.Because("why")},
 	}
-	var partitions []mirror.Partition
-	for _, state := range []mirror.State{mirror.Running, mirror.Unreachable, mirror.Deleted, mirror.Gap, mirror.Gap} {
-		partitions = append(partitions, mirror.Partition{Topic: string(state), Condition: state.Because("why")})
+	var partitions []status.Partition
+	for _, state := range []status.State{status.Running, status.Unreachable, status.Deleted, status.Gap, status.Gap} {
+		partitions = append(partitions, status.Partition{Topic: string(state), Condition: state.Because("why")})
 	}
 	if got := Halted(problems, partitions); !slices.Equal(got, []string{"gap", "occupied"}) {
 		t.Error(got)
@@ -109,11 +110,11 @@ func TestACLPlan_AShortAuditNamesWhatIsLifted(t *testing.T) {
 	for i := range pinnedDenials + 10 {
 		p.Lifted = append(p.Lifted, acl.Binding{Name: strconv.Itoa(i), Permission: acl.Deny})
 	}
-	var others []mirror.Finding
+	var others []status.Finding
 	for i := range 7 {
 		others = append(others, TopicOnlyHere(strconv.Itoa(i)))
 	}
-	audit := mirror.Audit{}.With(others...).With(p.Findings()...).Limited(5)
+	audit := status.Audit{}.With(others...).With(p.Findings()...).Limited(5)
 	if len(audit.Findings) != 5+1+pinnedDenials || audit.Omitted != 2+10 || !strings.Contains(audit.Findings[5].Detail, "after the stop: 60") {
 		t.Errorf("%d omitted from %v", audit.Omitted, audit.Findings)
 	}
@@ -185,7 +186,7 @@ func (s *script) offsets(name string) map[topicpartition.Name]int64 {
 func (s *script) positions(name string) Positions {
 	all := Positions{}
 	for at, offset := range s.offsets(name) {
-		var finished []mirror.Range
+		var finished []status.Range
 		for _, word := range s.words(name + "-finished") {
 			finished = append(finished, span(word))
 		}
@@ -195,9 +196,9 @@ func (s *script) positions(name string) Positions {
 }
 
 // span reads FROM..TO.
-func span(text string) mirror.Range {
+func span(text string) status.Range {
 	from, to, _ := strings.Cut(text, "..")
-	return mirror.Range{From: number(from), To: number(to)}
+	return status.Range{From: number(from), To: number(to)}
 }
 
 // logs reads TOPIC=START..END, and the lines "stable" and "diverged".
@@ -225,7 +226,7 @@ func show(verb string, positions Positions) (lines []string) {
 	return lines
 }
 
-func (s *script) findings(found []mirror.Finding) (lines []string) {
+func (s *script) findings(found []status.Finding) (lines []string) {
 	found = Accept(found, []string{"another loss"})
 	if s.HasArg("accept") {
 		ids := []string{""}
@@ -270,7 +271,7 @@ func (s *script) checkpoint() []string {
 }
 
 func (s *script) lower() []string {
-	return show("write", Lowered(Group{Share: s.HasArg("share")}, s.positions("local"), "t", map[int32]mirror.Range{0: span(s.arg("discard"))}))
+	return show("write", Lowered(Group{Share: s.HasArg("share")}, s.positions("local"), "t", map[int32]status.Range{0: span(s.arg("discard"))}))
 }
 
 func (s *script) force() []string {
@@ -375,7 +376,7 @@ func (s *script) scope() []string {
 
 func (s *script) undo() []string {
 	undoes := func(topic string) bool {
-		return Undoes(mirror.Goal(s.arg("goal")), s.stage(), topic, mirror.Switch{AtMs: 7})
+		return Undoes(mirror.Goal(s.arg("goal")), s.stage(), topic, status.Switch{AtMs: 7})
 	}
 	return []string{fmt.Sprintf("whole=%v a=%v", undoes(""), undoes("a"))}
 }
@@ -401,7 +402,7 @@ func (s *script) records() []string {
 		}
 		return all
 	}
-	content := Content{Compacted: s.HasArg("compacted"), Skipped: []mirror.Range{span(s.arg("skipped"))}}
+	content := Content{Compacted: s.HasArg("compacted"), Skipped: []status.Range{span(s.arg("skipped"))}}
 	c := content.Compare(slices.Values(log("source")), slices.Values(log("local")))
 	lines := []string{fmt.Sprintf("%d equal before offset %d", c.Equal, c.EqualEnd)}
 	if c.Difference != "" {
@@ -414,7 +415,7 @@ func (s *script) records() []string {
 func (s *script) auditTopic() []string {
 	c := Copy{Original: Original{Stable: 10, End: 10}, Begin: number(s.arg("begin")), Start: number(s.arg("start")), Unexpired: number(s.arg("unexpired"))}
 	c.OwnDeletions = s.HasArg("own-deletions")
-	c.Report = mirror.Partition{Condition: mirror.State(s.arg("state")).Because("why"), End: number(s.arg("end"))}
+	c.Report = status.Partition{Condition: status.State(s.arg("state")).Because("why"), End: number(s.arg("end"))}
 	if s.HasArg("open") {
 		c.Original.Stable = 9
 	}
@@ -425,10 +426,10 @@ func (s *script) auditTopic() []string {
 		c.Original.Err = errors.New("no last stable offset")
 	}
 	if s.HasArg("skipped") {
-		c.Report.Skipped = []mirror.Range{span(s.arg("skipped"))}
+		c.Report.Skipped = []status.Range{span(s.arg("skipped"))}
 	}
 	return s.findings(Topic{
-		Name: "t", Failure: mirror.State(s.arg("source")).Because("why"), Switched: s.HasArg("switched"),
+		Name: "t", Failure: status.State(s.arg("source")).Because("why"), Switched: s.HasArg("switched"),
 		Replicas: 1, SourceReplicas: int(number(s.arg("source-replicas"))), Copies: []Copy{c},
 	}.Findings())
 }
@@ -460,7 +461,7 @@ func TestOnlyHere_NamesStayText(t *testing.T) {
 }
 
 func TestFewOf(t *testing.T) {
-	found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers+3))
+	found := FewOf("topics", slices.Repeat([]status.Finding{TopicOnlyHere("t")}, listedLeftovers+3))
 	if last := found[len(found)-1]; len(found) != listedLeftovers+1 || !last.OnlyHere || !strings.HasSuffix(last.Detail, ": 3") {
 		t.Error(found)
 	}
@@ -477,7 +478,7 @@ func TestOnlyHere_NamesTheLongestCommandWhole(t *testing.T) {
 }
 
 func TestFewOf_CountsNothingIfAllAreListed(t *testing.T) {
-	if found := FewOf("topics", slices.Repeat([]mirror.Finding{TopicOnlyHere("t")}, listedLeftovers)); len(found) != listedLeftovers {
+	if found := FewOf("topics", slices.Repeat([]status.Finding{TopicOnlyHere("t")}, listedLeftovers)); len(found) != listedLeftovers {
 		t.Error(found)
 	}
 }

@@ -3,7 +3,7 @@ package plan
 import (
 	"encoding/binary"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 // maxRanges limits what a source can make a supervisor keep for one share partition. The records of further
@@ -14,7 +14,7 @@ const maxRanges = 10_000
 type Ranges string
 
 // NewRanges leaves out empty ranges.
-func NewRanges(list []mirror.Range) Ranges {
+func NewRanges(list []status.Range) Ranges {
 	var text []byte
 	for _, r := range list[:min(len(list), maxRanges)] {
 		if r.From < r.To {
@@ -25,11 +25,11 @@ func NewRanges(list []mirror.Range) Ranges {
 }
 
 // List is the inverse of NewRanges.
-func (r Ranges) List() (list []mirror.Range) {
+func (r Ranges) List() (list []status.Range) {
 	for text := []byte(r); len(text) > 0; {
 		from, first := binary.Varint(text)
 		to, second := binary.Varint(text[first:])
-		list = append(list, mirror.Range{From: from, To: to})
+		list = append(list, status.Range{From: from, To: to})
 		text = text[first+second:]
 	}
 	return list
@@ -39,7 +39,7 @@ func (r Ranges) List() (list []mirror.Range) {
 func (r Ranges) within(from, to int64) Ranges {
 	list := r.List()
 	for i := range list {
-		list[i] = mirror.Range{From: max(list[i].From, from), To: min(list[i].To, to)}
+		list[i] = status.Range{From: max(list[i].From, from), To: min(list[i].To, to)}
 	}
 	return NewRanges(list)
 }

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 // Record stands for a record or a transaction marker.
@@ -16,7 +16,7 @@ type Record struct {
 // Content says how to compare the records of a partition.
 type Content struct {
 	Compacted bool           // each cluster removes records at its own time
-	Skipped   []mirror.Range // accepted gaps
+	Skipped   []status.Range // accepted gaps
 }
 
 // Comparison is the result of Compare.
@@ -58,7 +58,7 @@ func (c Content) Compare(source, local iter.Seq[Record]) (result Comparison) {
 			result.Equal++
 			result.EqualEnd = offset + 1
 		case lacks && c.Compacted:
-		case slices.ContainsFunc(c.Skipped, func(r mirror.Range) bool { return r.From <= offset && offset < r.To }):
+		case slices.ContainsFunc(c.Skipped, func(r status.Range) bool { return r.From <= offset && offset < r.To }):
 		default:
 			result.Difference, result.Offset = difference, offset
 			return result

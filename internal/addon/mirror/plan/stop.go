@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
 )
@@ -43,7 +44,7 @@ func (s Scope) Has(topic string) bool {
 
 // Undoes reports whether the operator has asked to copy again after a switch-over: that of one topic, or
 // with an empty name that of the whole mirror.
-func Undoes(goal mirror.Goal, stage *mirror.Stage, topic string, s mirror.Switch) bool {
+func Undoes(goal mirror.Goal, stage *mirror.Stage, topic string, s status.Switch) bool {
 	// The request stays in the definition, and must not undo a later switch-over.
 	if goal != mirror.Run || stage == nil || stage.Goal != mirror.Run || !slices.Contains(stage.UndoMs, s.AtMs) {
 		return false
@@ -78,7 +79,7 @@ func (q *Quiet) Observe(ends map[topicpartition.Name]int64, blocked bool, now ti
 }
 
 // Accept marks the findings whose loss the operator has accepted.
-func Accept(findings []mirror.Finding, accepted []string) []mirror.Finding {
+func Accept(findings []status.Finding, accepted []string) []status.Finding {
 	findings = slices.Clone(findings)
 	for i, f := range findings {
 		findings[i].Accepted = f.Loss != "" && slices.Contains(accepted, f.Loss)

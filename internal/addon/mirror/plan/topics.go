@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/queuewire"
 )
@@ -70,7 +71,7 @@ func (v TopicView) Uncopied() bool {
 
 // Halted returns the sorted names of the topics that wait for the operator, in whole or in part. It
 // leaves out those that the source has deleted, because they have nothing left to copy.
-func Halted(problems []mirror.Problem, partitions []mirror.Partition) []string {
+func Halted(problems []status.Problem, partitions []status.Partition) []string {
 	halted := map[string]bool{}
 	for _, p := range problems {
 		if name, isTopic := strings.CutPrefix(p.Subject, "topic "); isTopic && p.State.NeedsOperator() {
@@ -78,7 +79,7 @@ func Halted(problems []mirror.Problem, partitions []mirror.Partition) []string {
 		}
 	}
 	for _, p := range partitions {
-		if p.State.NeedsOperator() && p.State != mirror.Deleted {
+		if p.State.NeedsOperator() && p.State != status.Deleted {
 			halted[p.Topic] = true
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/queue"
 	"sluice/internal/auth/acl"
 	"sluice/internal/auth/credentials"
@@ -30,7 +31,7 @@ import (
 	"sluice/internal/contract/queuewire"
 )
 
-func (l mirrorLink) verify(records bool) mirror.Audit {
+func (l mirrorLink) verify(records bool) status.Audit {
 	l.Helper()
 	ctx, cancel := context.WithTimeout(l.Context(), 5*time.Minute)
 	defer cancel()
@@ -242,16 +243,16 @@ func TestMirrorAudit_Console(t *testing.T) {
 		l.Contains(call("GET", "mirror/audit?name=none", ""), "404")
 		l.Contains(call("GET", "mirror/audit?name=old", ""), "t-0 has an open transaction")
 		l.Contains(call("POST", "mirror/pause?name=old", ""), "200")
-		l.awaitState(mirror.Paused)
+		l.awaitState(status.Paused)
 		l.Contains(call("POST", "mirror/stop?name=old", "{}"), "goes on as before. t-0 has an open transaction")
-		l.awaitState(mirror.Paused)
+		l.awaitState(status.Paused)
 		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
 		l.Contains(call("POST", "mirror/resume?name=old", "{}"), "200")
 		l.Contains(call("POST", "mirror/stop?name=old", `{"topics":["t"]}`), "200")
 		l.Must(writeError(l.Cluster, "t"))
 		l.Contains(call("POST", "mirror/rejoin?name=old", "{}"), "409")
 		l.Contains(call("POST", "mirror/rejoin?name=old", `{"topics":["t"]}`), "200")
-		loss := l.awaitState(mirror.Discards).Losses()[0].Loss
+		loss := l.awaitState(status.Discards).Losses()[0].Loss
 		l.Contains(call("POST", "mirror/resume?name=old", fmt.Sprintf(`{"accept":[%q]}`, loss)), "200")
 		l.awaitCopy("t")
 		l.sameRecords("t")
@@ -284,7 +285,7 @@ func TestMirrorAudit_Stages(t *testing.T) {
 		}
 		l.Restart(1)
 		l.Pass(time.Minute)
-		l.awaitState(mirror.Running)
+		l.awaitState(status.Running)
 		l.Equal(fmt.Sprint(len(aclsOf(l.Cluster, "shop")), len(aclsOf(l.Cluster, "side")), len(aclsOf(l.Cluster, "rest")), committedOffset(l.Cluster, "shop", "shop")), "2 2 0 4")
 
 		back := l.back() // one stage goes back while the mirror copies the others
@@ -464,7 +465,7 @@ func TestMirrorAudit_SourceWithoutDescribeConfigs(t *testing.T) {
 		l.create("t")
 		l.awaitCopy("t")
 		l.Equal(topicConfig(l.Cluster, "t", "retention.ms"), "-1")
-		hidden := slices.DeleteFunc(l.switchOver(mirrors.Stop{}).Audit.Findings, func(f mirror.Finding) bool { return f.Kind != mirror.Hidden })
+		hidden := slices.DeleteFunc(l.switchOver(mirrors.Stop{}).Audit.Findings, func(f status.Finding) bool { return f.Kind != status.Hidden })
 		if len(hidden) != 2 || !strings.Contains(hidden[1].Detail, "queue settings") {
 			l.Errorf("the audit calls these hidden: %v", hidden)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
@@ -81,7 +82,7 @@ func TestMirrorDrill_LeftoversAreNamed(t *testing.T) {
 		worker.Close()
 		l.Pass(2 * time.Minute)
 		l.Contains(l.rejoin().Failures(), "partition 0 lacks offsets 0 to")
-		left := slices.DeleteFunc(l.verify(false).Findings, func(f mirror.Finding) bool { return !f.OnlyHere })
+		left := slices.DeleteFunc(l.verify(false).Findings, func(f status.Finding) bool { return !f.OnlyHere })
 		for _, command := range []string{"topic delete scratch", "group delete 'my tool'", "schema delete --permanent --version 1 s"} {
 			l.Contains(left, "`sluice "+command+"`")
 		}

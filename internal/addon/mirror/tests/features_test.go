@@ -20,6 +20,7 @@ import (
 	"sluice/broker/config"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup/provision"
 	"sluice/internal/auth/acl"
@@ -56,7 +57,7 @@ func TestMirror_LeastRights(t *testing.T) {
 		l.refused(mirrors.Create(l.Context(), l.ClientAs("tuner"), l.name, source, spec), kerr.ClusterAuthorizationFailed)
 
 		l.createWith(source, spec)
-		l.awaitState(mirror.Denied)
+		l.awaitState(status.Denied)
 		source.Login.Password = password
 		grant(allow("mirror", acl.Topic, "t", acl.Read))
 		l.change(mirrors.Change{Source: &source})
@@ -66,12 +67,12 @@ func TestMirror_LeastRights(t *testing.T) {
 
 		spec.ACLs = true
 		l.change(mirrors.Change{Spec: &spec})
-		l.awaitState(mirror.Denied)
+		l.awaitState(status.Denied)
 		reader := allow("app", acl.Topic, "t", acl.Read)
 		grant(allow("mirror", acl.Topic, "t", acl.DescribeConfigs), allow("mirror", acl.Group, "*", acl.Describe),
 			allow("mirror", acl.Cluster, acl.ClusterName, acl.Describe), reader, allow("app", acl.Topic, "not-copied", acl.Read))
 		l.Pass(time.Minute)
-		m := l.awaitState(mirror.Running)
+		m := l.awaitState(status.Running)
 		l.Equal(fmt.Sprint(m.Notes, topicConfig(l.Cluster, "t", "retention.ms"), committedOffset(l.Cluster, "g", "t")), "[]36000001")
 		local := func() []acl.Binding {
 			all, err := access.DescribeACLs(l.Context(), l.Kafka, acl.Everything())
@@ -129,7 +130,7 @@ func TestMirror_Schemas(t *testing.T) {
 		own.Subject, own.Version, own.ID, own.Type, own.Text = "own", 1, 3, "AVRO", `"string"`
 		l.Must(ours.Import(l.Context(), []schemas.Stored{own}))
 		register(theirs, "c", `"bytes"`)
-		l.Contains(l.awaitState(mirror.Conflict).Failures(), "cannot keep its ID 3")
+		l.Contains(l.awaitState(status.Conflict).Failures(), "cannot keep its ID 3")
 		l.Must(ours.DeleteSubject(l.Context(), "own", false))
 		l.Must(ours.DeleteSubject(l.Context(), "own", true))
 		l.stop(mirror.Stop)
@@ -215,12 +216,12 @@ func TestMirror_SetupFileMetricsAndFindings(t *testing.T) {
 		sendEach(l.source, "t", "b", "c")
 		purgeBefore(l.source, "t", 2)
 		l.resume()
-		l.awaitState(mirror.Gap)
+		l.awaitState(status.Gap)
 		l.Contains(get("/metrics"), `sluice_mirror_failures{mirror="old",state="gap"} 1`)
 		b, err := health.ReadBroker(l.Context(), l.Kafka, 1, health.Reading{Configs: true})
 		l.Must(err)
 		l.Equal(health.Check(health.Cluster{Brokers: []health.Broker{b}, HasController: true}),
-			"[{warning mirror-gap mirror old has a problem with t-0: the source has deleted offsets 1 to 1 before they were copied "+mirror.Gap.NextStep("old")+"}]")
+			"[{warning mirror-gap mirror old has a problem with t-0: the source has deleted offsets 1 to 1 before they were copied "+status.Gap.NextStep("old")+"}]")
 	}, configure)
 }
 
@@ -274,7 +275,7 @@ func TestMirror_FullDisk(t *testing.T) {
 		for range 50 {
 			l.Must(producer.ProduceSync(l.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 500_000)}).FirstErr())
 		}
-		m := l.await("the full disk", func(m mirrors.Mirror) bool { return m.Partitions[0].State == mirror.Blocked })
+		m := l.await("the full disk", func(m mirrors.Mirror) bool { return m.Partitions[0].State == status.Blocked })
 		purgeBefore(l.Cluster, "t", m.Partitions[0].End-1)
 		l.awaitCopy("t")
 		l.Equal(len(storedBatches(l.Cluster, "t", 0)), fmt.Sprint(51-m.Partitions[0].End))

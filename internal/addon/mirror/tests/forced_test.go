@@ -9,7 +9,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/addon/mirror/mirrors"
-	"sluice/internal/contract/mirror"
+	"sluice/internal/addon/mirror/status"
 )
 
 func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
@@ -33,17 +33,17 @@ func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
 }
 
 func TestMirrorForced_AHaltedTopicHoldsNoOffsetsAndIsNamed(t *testing.T) {
-	for state, halt := range map[mirror.State]func(mirrorLink){
-		mirror.Occupied: func(l mirrorLink) {
+	for state, halt := range map[status.State]func(mirrorLink){
+		status.Occupied: func(l mirrorLink) {
 			l.Must(l.Admin.DeleteTopic(l.Context(), "other"))
 			l.CreateTopic("other", 1)
 			l.Send("other", "ours")
 		},
-		mirror.Recreated: func(l mirrorLink) {
+		status.Recreated: func(l mirrorLink) {
 			l.Must(l.source.Admin.DeleteTopic(l.Context(), "other"))
 			l.source.CreateTopic("other", 1)
 		},
-		mirror.Gap: skipARecord,
+		status.Gap: skipARecord,
 	} {
 		t.Run(string(state), func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {
@@ -57,7 +57,7 @@ func TestMirrorForced_AHaltedTopicHoldsNoOffsetsAndIsNamed(t *testing.T) {
 
 func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
-		l.commitBesideHalted(mirror.Gap, skipARecord)
+		l.commitBesideHalted(status.Gap, skipARecord)
 		l.source.Stop()
 		l.Restart(1)
 		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
@@ -66,8 +66,8 @@ func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
 
 func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
-		l.commitBesideHalted(mirror.Gap, skipARecord)
-		l.accept(l.awaitState(mirror.Gap))
+		l.commitBesideHalted(status.Gap, skipARecord)
+		l.accept(l.awaitState(status.Gap))
 		l.awaitCopy("other")
 		l.Pass(20 * time.Second) // the mirror sees that the topic has caught up
 		openTransaction(l.source, "tx", "other", "x")
@@ -80,9 +80,9 @@ func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
 
 func TestMirrorForced_AResumedTopicIsNamedUntilItHasCaughtUp(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
-		l.commitBesideHalted(mirror.Gap, skipARecord)
+		l.commitBesideHalted(status.Gap, skipARecord)
 		openTransaction(l.source, "tx", "other", "x")
-		l.accept(l.awaitState(mirror.Gap))
+		l.accept(l.awaitState(status.Gap))
 		l.Pass(20 * time.Second)
 		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
 	})
@@ -94,7 +94,7 @@ func skipARecord(l mirrorLink) {
 }
 
 // commitBesideHalted halts the topic "other", and waits for a later offset of group g in topic "in".
-func (l mirrorLink) commitBesideHalted(state mirror.State, halt func(mirrorLink)) {
+func (l mirrorLink) commitBesideHalted(state status.State, halt func(mirrorLink)) {
 	l.source.CreateTopic("in", 1)
 	l.source.CreateTopic("other", 1)
 	sendEach(l.source, "in", "a", "b", "c")
@@ -139,6 +139,6 @@ func TestMirror_ReportsAFrozenSourceWithinAMinute(t *testing.T) {
 		l.create(".*")
 		ctx, cancel := context.WithTimeout(l.Context(), 50*time.Second) // of virtual time
 		defer cancel()
-		l.Must(mirrors.Await(ctx, l.Kafka, l.name, func(m mirrors.Mirror) bool { return m.State == mirror.Unreachable }))
+		l.Must(mirrors.Await(ctx, l.Kafka, l.name, func(m mirrors.Mirror) bool { return m.State == status.Unreachable }))
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
@@ -199,10 +200,10 @@ func (m *migration) play() {
 // settle waits until the mirror copies, and accepts what it must discard for that.
 func (m *migration) settle(mayDiscard bool) {
 	m.await("the copies", func(now mirrors.Mirror) bool {
-		if now.State == mirror.Discards && mayDiscard {
+		if now.State == status.Discards && mayDiscard {
 			m.accept(now)
 		}
-		return now.State == mirror.Running && len(now.Topics) == 2*len(m.apps)
+		return now.State == status.Running && len(now.Topics) == 2*len(m.apps)
 	})
 }
 
@@ -229,7 +230,7 @@ func (m *migration) move(apps []*application, topics []string) {
 	}
 	audit := m.verify(true)
 	for _, a := range apps {
-		end := stopped.Partitions[slices.IndexFunc(stopped.Partitions, func(p mirror.Partition) bool { return p.Topic == a.input() })].End
+		end := stopped.Partitions[slices.IndexFunc(stopped.Partitions, func(p status.Partition) bool { return p.Topic == a.input() })].End
 		named := force && strings.Contains(fmt.Sprint(audit.Findings), fmt.Sprintf("%s-0 has switched over at offset %d,", a.input(), end))
 		for value, offset := range a.acked {
 			if named && offset >= end {

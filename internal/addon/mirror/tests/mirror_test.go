@@ -15,6 +15,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
@@ -71,12 +72,12 @@ func TestMirror_PlannedStop(t *testing.T) {
 		l.create("t")
 		l.change(mirrors.Change{Goal: mirror.Stop})
 		l.Pass(time.Minute)
-		l.Equal(l.awaitState(mirror.Stopping).Waiting, "[t-0 has an open transaction on the source group g has members on the source]")
+		l.Equal(l.awaitState(status.Stopping).Waiting, "[t-0 has an open transaction on the source group g has members on the source]")
 
 		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
 		consumer.Close()
 		commitOffset(l.source, "g", "t", 2)
-		m := l.awaitState(mirror.Stopped)
+		m := l.awaitState(status.Stopped)
 		l.Equal(fmt.Sprint(m.Switch.Forced, m.Partitions[0].End, m.Partitions[0].SourceEnd, committedOffset(l.Cluster, "g", "t")), "false 5 5 2")
 		l.Send("t", "second")
 		l.Must(openTransaction(l.Cluster, "a", "t", "third").EndTransaction(l.Context(), kgo.TryCommit))
@@ -87,7 +88,7 @@ func TestMirror_PlannedStop(t *testing.T) {
 		l.resume() // as a client that does not look first
 		l.Restart(1)
 		l.Pass(time.Minute)
-		l.awaitState(mirror.Stopped)
+		l.awaitState(status.Stopped)
 		l.Must(mirrors.Delete(l.Context(), l.Kafka, l.name))
 		l.Equal(committedValues(l.Cluster, "t"), "0:first 3:late 6:second 7:third")
 	})
@@ -111,11 +112,11 @@ func TestMirror_ForcedStopAndBack(t *testing.T) {
 
 		back := l.back()
 		back.create("t")
-		m := back.awaitState(mirror.Discards)
+		m := back.awaitState(status.Discards)
 		l.Contains(m.Failures()[0].Detail, "offsets 3 to 7 of partition 0")
 		l.source.Send("t", "lost5") // consent to one loss covers no other
 		back.accept(m)
-		m = back.awaitState(mirror.Discards)
+		m = back.awaitState(status.Discards)
 		l.Contains(m.Failures()[0].Detail, "offsets 3 to 8 of partition 0")
 		back.accept(m)
 		back.awaitCopy("t")
@@ -166,11 +167,11 @@ func TestMirror_RetentionOutrunsIt(t *testing.T) {
 		sendEach(l.source, "t", "gone", "kept")
 		purgeBefore(l.source, "t", 4)
 		l.resume()
-		m := l.awaitState(mirror.Gap)
+		m := l.awaitState(status.Gap)
 		l.Contains(m.Failures()[0].Detail, "offsets 2 to 3")
 		l.change(mirrors.Change{Goal: mirror.Stop})
 		l.Pass(time.Minute)
-		l.awaitState(mirror.Gap)
+		l.awaitState(status.Gap)
 
 		l.accept(m)
 		l.Equal(l.awaitCopy("t").Partitions[0].Skipped, "[2 to 3]")
@@ -194,13 +195,13 @@ func TestMirror_SourceChangesItsHistory(t *testing.T) {
 	}
 	for what, test := range map[string]struct {
 		change func(mirrorLink)
-		want   mirror.State
+		want   status.State
 	}{
-		"deleted":        {func(l mirrorLink) { l.Must(l.source.Admin.DeleteTopic(l.Context(), "t")) }, mirror.Deleted},
-		"created again":  {recreate, mirror.Recreated},
-		"shorter":        {restore(), mirror.Diverged},
-		"of equal size":  {restore("x", "y"), mirror.Diverged},
-		"already longer": {restore("x", "y", "z"), mirror.Diverged},
+		"deleted":        {func(l mirrorLink) { l.Must(l.source.Admin.DeleteTopic(l.Context(), "t")) }, status.Deleted},
+		"created again":  {recreate, status.Recreated},
+		"shorter":        {restore(), status.Diverged},
+		"of equal size":  {restore("x", "y"), status.Diverged},
+		"already longer": {restore("x", "y", "z"), status.Diverged},
 	} {
 		t.Run(what, func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {
@@ -219,7 +220,7 @@ func TestMirror_SourceChangesItsHistory(t *testing.T) {
 				l.awaitState(test.want)
 				l.Equal(committedValues(l.Cluster, "t"), "0:a 1:b 2:c")
 
-				if test.want != mirror.Deleted { // the next step that the state names
+				if test.want != status.Deleted { // the next step that the state names
 					l.Must(l.Admin.DeleteTopic(l.Context(), "t"))
 					l.awaitCopy("t")
 					l.sameRecords("t")
@@ -236,9 +237,9 @@ func TestMirror_AddressLeadsToAnotherCluster(t *testing.T) {
 		l.create("t")
 		l.awaitCopy("t")
 		l.change(mirrors.Change{Source: &definition.Source{Seeds: l.Addresses()}})
-		l.awaitState(mirror.OtherCluster)
+		l.awaitState(status.OtherCluster)
 		l.change(mirrors.Change{Source: &definition.Source{Seeds: []string{"nowhere:9092"}}})
-		l.awaitState(mirror.Unreachable)
+		l.awaitState(status.Unreachable)
 		described, err := health.ReadBroker(l.Context(), l.Kafka, 1, health.Reading{Configs: true})
 		l.Must(err)
 		l.Contains(described.Configs["sluice.services"], `"name":"mirror-supervisor","error":"mirror old: the source: `)
@@ -265,7 +266,7 @@ func TestMirror_MissedTombstones(t *testing.T) {
 					l.source.Send("t", fmt.Sprint("other:", i))
 				}
 				l.resume()
-				l.accept(l.awaitState(mirror.Stale))
+				l.accept(l.awaitState(status.Stale))
 				l.awaitCopy("t")
 			})
 		})
@@ -291,10 +292,10 @@ func TestMirror_ExistingTopics(t *testing.T) {
 
 		second := mirrorLink{l.Cluster, l.source, "second"}
 		second.create("empty")
-		l.Contains(second.awaitState(mirror.Claimed).Failures(), "mirror old copies the topic")
+		l.Contains(second.awaitState(status.Claimed).Failures(), "mirror old copies the topic")
 		loop := l.back()
 		loop.create("empty")
-		l.Contains(loop.awaitState(mirror.Claimed).Failures(), "stop that one first")
+		l.Contains(loop.awaitState(status.Claimed).Failures(), "stop that one first")
 	})
 }
 
@@ -365,7 +366,7 @@ func TestMirror_Throttle(t *testing.T) {
 		}
 		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{"t"}, BytesPerSecond: 100_000})
 		l.Pass(20 * time.Second) // of virtual time
-		m := l.awaitState(mirror.Running)
+		m := l.awaitState(status.Running)
 		if end := m.Partitions[0].End; end < 18 || end > 22 || m.LagRecords != 40-end || m.LagMs < 18_000 {
 			l.Errorf("after 20 s: %+v", m.Partitions[0])
 		}
@@ -399,7 +400,7 @@ func TestMirror_ASilentSourceCountsAsLag(t *testing.T) {
 		l.awaitCopy("t")
 		l.Must(l.source.Controls.AddFault(broker.Fault{API: "Fetch", DelayMs: 60_000}))
 		l.Pass(20 * time.Second)
-		if m := l.awaitState(mirror.Running); m.LagMs < 19_000 {
+		if m := l.awaitState(status.Running); m.LagMs < 19_000 {
 			l.Errorf("the lag is %d ms", m.LagMs)
 		}
 	})

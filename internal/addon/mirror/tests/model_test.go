@@ -15,6 +15,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/brokertest"
 	"sluice/internal/contract/mirror"
 )
@@ -74,11 +75,11 @@ func (m *mirrorTurn) play() {
 	}
 	m.create("t")
 	m.await("the topic", func(now mirrors.Mirror) bool {
-		if now.State == mirror.Discards {
+		if now.State == status.Discards {
 			m.accept(now)
 			m.harm() // during the rewind
 		}
-		return len(now.Partitions) == mirrorPartitions && now.State == mirror.Running
+		return len(now.Partitions) == mirrorPartitions && now.State == status.Running
 	})
 	for range 6 {
 		m.harm()
@@ -94,7 +95,7 @@ func (m *mirrorTurn) play() {
 	m.change(mirrors.Change{Goal: goal})
 	m.harm()
 	m.harm()
-	stopped := m.awaitState(mirror.Stopped)
+	stopped := m.awaitState(status.Stopped)
 	endLoad()
 	writers.Wait()
 	m.check(stopped)

@@ -22,6 +22,7 @@ import (
 	"sluice/broker"
 	"sluice/broker/memnet"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
@@ -257,7 +258,7 @@ func TestMirror_MissedAbortMarker(t *testing.T) {
 			t.Fatal("the source has kept ", marker)
 		}
 		l.resume()
-		l.accept(l.awaitState(mirror.Stale))
+		l.accept(l.awaitState(status.Stale))
 		l.awaitCopy("t")
 		l.Restart(1)
 		l.stop(mirror.Stop)
@@ -282,11 +283,11 @@ func TestMirror_RestartWithoutItsSeed(t *testing.T) {
 		l.source.Send("t", "a")
 		l.source.Send("later", "a")
 		l.awaitCopy("t", "later")
-		l.awaitState(mirror.Running)
+		l.awaitState(status.Running)
 
 		// Another address gets none of the brokers that this one has led to.
 		l.change(mirrors.Change{Source: &definition.Source{Seeds: []string{"nowhere:1"}}})
-		l.awaitState(mirror.Unreachable)
+		l.awaitState(status.Unreachable)
 	}, func(source, _ *broker.Config) { source.Overrides["default.replication.factor"] = "3" })
 }
 
@@ -366,7 +367,7 @@ func TestMirror_LoginFile(t *testing.T) {
 		l.source.CreateTopic("t", 1)
 		l.source.Send("t", "a")
 		l.createWith(definition.Source{LoginFile: "old"}, mirror.Spec{Topics: []string{"t"}})
-		l.Contains(l.awaitState(mirror.Denied).Failures(), "old.properties is missing")
+		l.Contains(l.awaitState(status.Denied).Failures(), "old.properties is missing")
 		write("wrong")
 		l.await("the refusal", func(m mirrors.Mirror) bool {
 			return strings.Contains(fmt.Sprint(m.Failures()), "SASL_AUTHENTICATION_FAILED")
@@ -375,7 +376,7 @@ func TestMirror_LoginFile(t *testing.T) {
 		l.awaitCopy("t")
 
 		l.change(mirrors.Change{Source: &definition.Source{Seeds: []string{"new:19092"}, LoginFile: "old"}})
-		l.Contains(l.awaitState(mirror.Denied).Failures(), "does not list")
+		l.Contains(l.awaitState(status.Denied).Failures(), "does not list")
 		path := definition.Source{Seeds: l.source.Addresses(), LoginFile: "../old"}
 		l.Contains(mirrors.Alter(l.Context(), l.Kafka, mirrors.Mirror{Name: l.name}, mirrors.Change{Source: &path}), "without its directory")
 		l.Contains(alterLoginDir(l.Context(), l.Cluster), "dynamically")
@@ -400,7 +401,7 @@ func TestMirror_WrongChecksum(t *testing.T) {
 		defer listener.Close()
 		go relayDamaged(l.Context(), listener, network, "old:9092")
 		l.Must(mirrors.Create(l.Context(), l.Kafka, l.name, definition.Source{Seeds: []string{"old:9093"}}, mirror.Spec{Topics: []string{"t"}}))
-		l.Contains(l.awaitState(mirror.Unreadable).Failures(), "offset 1 has a wrong checksum")
+		l.Contains(l.awaitState(status.Unreadable).Failures(), "offset 1 has a wrong checksum")
 		l.Equal(committedValues(l.Cluster, "t"), "0:intact")
 		l.pause()
 	}, func(source, _ *broker.Config) { network = source.Network })

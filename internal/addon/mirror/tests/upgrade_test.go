@@ -12,6 +12,7 @@ import (
 	"sluice/broker"
 	"sluice/broker/memnet"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
@@ -21,7 +22,7 @@ import (
 type withoutReports struct{ net.Conn }
 
 func (c withoutReports) Write(request []byte) (int, error) {
-	return c.Conn.Write(bytes.ReplaceAll(request, []byte(mirror.OfMirrors.Name()), bytes.ToUpper([]byte(mirror.OfMirrors.Name()))))
+	return c.Conn.Write(bytes.ReplaceAll(request, []byte(status.OfMirrors.Name()), bytes.ToUpper([]byte(status.OfMirrors.Name()))))
 }
 
 // An earlier release would upload the login to the bucket, and its controller accepts any cluster config.

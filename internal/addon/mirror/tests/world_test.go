@@ -19,6 +19,7 @@ import (
 	"sluice/broker"
 	"sluice/broker/memnet"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
@@ -80,7 +81,7 @@ func (l mirrorLink) await(what string, done func(mirrors.Mirror) bool) mirrors.M
 	return m
 }
 
-func (l mirrorLink) awaitState(state mirror.State) mirrors.Mirror {
+func (l mirrorLink) awaitState(state status.State) mirrors.Mirror {
 	l.Helper()
 	return l.await(string(state), func(m mirrors.Mirror) bool { return m.State == state && m.Settled() })
 }
@@ -92,7 +93,7 @@ func (l mirrorLink) awaitCopy(topics ...string) mirrors.Mirror {
 	return l.await("the copy", func(m mirrors.Mirror) bool {
 		reached := 0
 		for _, p := range m.Partitions {
-			if r, wanted := ends[p.Topic][p.Index]; wanted && p.State == mirror.Running && p.End == r.End {
+			if r, wanted := ends[p.Topic][p.Index]; wanted && p.State == status.Running && p.End == r.End {
 				reached++
 			}
 		}
@@ -106,7 +107,7 @@ func (l mirrorLink) awaitCopy(topics ...string) mirrors.Mirror {
 func (l mirrorLink) pause() {
 	l.Helper()
 	l.change(mirrors.Change{Goal: mirror.Pause})
-	l.awaitState(mirror.Paused)
+	l.awaitState(status.Paused)
 }
 
 func (l mirrorLink) resume() {
@@ -117,7 +118,7 @@ func (l mirrorLink) resume() {
 func (l mirrorLink) stop(goal mirror.Goal) mirrors.Mirror {
 	l.Helper()
 	l.change(mirrors.Change{Goal: goal})
-	return l.awaitState(mirror.Stopped)
+	return l.awaitState(status.Stopped)
 }
 
 func (l mirrorLink) accept(m mirrors.Mirror) {

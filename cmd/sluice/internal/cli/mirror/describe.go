@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
 	"sluice/internal/contract/mirror"
 )
@@ -87,7 +88,7 @@ func writeMirror(w io.Writer, m mirrors.Mirror, partitions bool) error {
 			line("%s-%d: %s", p.Topic, p.Index, p.Detail)
 		}
 	}
-	if m.Audit != nil && len(m.Audit.Findings) > 0 && (m.Switch != nil || m.State != mirror.Stopping) {
+	if m.Audit != nil && len(m.Audit.Findings) > 0 && (m.Switch != nil || m.State != status.Stopping) {
 		line("")
 		line("The audit at %s:", time.UnixMilli(m.Audit.AtMs).Format(time.RFC3339))
 		writeFindings(w, *m.Audit)
@@ -108,19 +109,19 @@ func writeFailures(line func(string, ...any), m mirrors.Mirror) {
 			}
 		}
 		line("  next: %s", state.NextStep(m.Name))
-		failures = slices.DeleteFunc(failures, func(f mirror.Problem) bool { return f.State == state })
+		failures = slices.DeleteFunc(failures, func(f status.Problem) bool { return f.State == state })
 	}
 }
 
 func describeState(m mirrors.Mirror) string {
-	if (m.Goal == mirror.Drain || m.Spec.Stage != nil && m.Spec.Stage.Goal == mirror.Drain) && m.Switch == nil && m.State == mirror.Stopping {
+	if (m.Goal == mirror.Drain || m.Spec.Stage != nil && m.Spec.Stage.Goal == mirror.Drain) && m.Switch == nil && m.State == status.Stopping {
 		return "stopping while `sluice mirror stop` runs; without that command, it only copies"
 	}
-	if m.State != mirror.Stopped {
+	if m.State != status.Stopped {
 		return string(m.State)
 	}
 	how := "after copying everything"
-	isLeftOut := func(f mirror.Finding) bool { return f.Kind == mirror.LeftOut || f.Kind == mirror.Hidden }
+	isLeftOut := func(f status.Finding) bool { return f.Kind == status.LeftOut || f.Kind == status.Hidden }
 	switch {
 	case m.Switch.Accepted > 0:
 		how = "with accepted losses"
@@ -166,7 +167,7 @@ func describeSpec(m mirrors.Mirror) string {
 }
 
 func partitionTable(m mirrors.Mirror) *output.Table {
-	if m.State == mirror.Stopped {
+	if m.State == status.Stopped {
 		table := output.NewTable("TOPIC", "PARTITION", "STOPPED AT", "SOURCE END", "NOT COPIED", "ABORTED TRANSACTIONS")
 		for _, p := range m.Partitions {
 			table.Row(p.Topic, p.Index, p.End, output.OrNone(p.SourceEnd), lag(p), p.Aborted)
@@ -181,7 +182,7 @@ func partitionTable(m mirrors.Mirror) *output.Table {
 }
 
 // lag is an empty cell while the source's end is unknown.
-func lag(p mirror.Partition) any {
+func lag(p status.Partition) any {
 	if p.SourceEnd < 0 {
 		return output.OrNone(-1)
 	}

@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 )
 
@@ -121,7 +122,7 @@ func (s session) conclude(ctx context.Context, done func(mirrors.Mirror) bool) e
 	if err := s.print(m, false); err != nil {
 		return err
 	}
-	if m.State.Failed() && m.State != mirror.Deleted {
+	if m.State.Failed() && m.State != status.Deleted {
 		return exit.Silently(exit.Failed)
 	}
 	return nil

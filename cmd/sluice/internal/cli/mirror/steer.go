@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 )
 
@@ -85,7 +86,7 @@ func newDeleteCommand() *cobra.Command {
 			return report(false, "no mirror "+s.name)
 		case err != nil:
 			return err
-		case !force && m.Switch == nil && slices.ContainsFunc(m.Topics, func(t mirror.Topic) bool { return t.Switch == nil }):
+		case !force && m.Switch == nil && slices.ContainsFunc(m.Topics, func(t status.Topic) bool { return t.Switch == nil }):
 			return fmt.Errorf("mirror %s has not stopped: run `sluice mirror stop %[1]s` first, or add --force", s.name)
 		case bool(dryRun):
 			return report(false, "would delete mirror "+s.name)

@@ -13,6 +13,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 )
 
@@ -130,7 +131,7 @@ func (s session) sayWaiting() func(mirrors.Mirror) {
 	return func(m mirrors.Mirror) {
 		var reasons []string
 		for _, f := range m.Failures() {
-			if f.State != mirror.Deleted {
+			if f.State != status.Deleted {
 				reasons = append(reasons, fmt.Sprintf("%s: %s; %s", f.Subject, f.Detail, f.State.NextStep(m.Name)))
 			}
 		}

@@ -12,8 +12,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
-	"sluice/internal/contract/mirror"
 )
 
 func newVerifyCommand() *cobra.Command {
@@ -57,7 +57,7 @@ The command exits with 1 if a finding is missing, and otherwise with 0.
 }
 
 // verify has no limit if limit is 0.
-func (s session) verify(ctx context.Context, records bool, limit time.Duration) (mirror.Audit, error) {
+func (s session) verify(ctx context.Context, records bool, limit time.Duration) (status.Audit, error) {
 	if limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
@@ -70,7 +70,7 @@ func (s session) verify(ctx context.Context, records bool, limit time.Duration) 
 	return audit, err
 }
 
-func writeAudit(w io.Writer, audit mirror.Audit, records bool) error {
+func writeAudit(w io.Writer, audit status.Audit, records bool) error {
 	writeFindings(w, audit)
 	compared := fmt.Sprintf("%s, %s and %s", units.Count(audit.Topics, "topic"), units.Count(audit.Partitions, "partition"), units.Count(audit.Groups, "group"))
 	if records {
@@ -84,7 +84,7 @@ func writeAudit(w io.Writer, audit mirror.Audit, records bool) error {
 	return err
 }
 
-func writeFindings(w io.Writer, audit mirror.Audit) {
+func writeFindings(w io.Writer, audit status.Audit) {
 	for _, f := range audit.Findings {
 		line := fmt.Sprintf("%-10s %s", f.Kind+":", f)
 		if f.Accepted {

@@ -1,8 +1,11 @@
-package mirror
+// Package status defines what brokers report about mirrors: their states, their progress and their audits.
+// Package mirroring serves the reports, and package mirrors reads them.
+package status
 
 import (
 	"strconv"
 
+	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/report"
 	"sluice/protocol/uuid"
 )
@@ -12,11 +15,11 @@ var OfMirrors = report.LongJSON[[]Report]("sluice.mirror.report")
 
 // Report is what one broker knows about a mirror.
 type Report struct {
-	Name     string   `json:"name"`
-	Goal     Goal     `json:"goal"`
-	Seeds    []string `json:"source"`
-	Registry string   `json:"schemaRegistry,omitempty"` // the URL, without a password
-	Spec     Spec     `json:"spec"`
+	Name     string      `json:"name"`
+	Goal     mirror.Goal `json:"goal"`
+	Seeds    []string    `json:"source"`
+	Registry string      `json:"schemaRegistry,omitempty"` // the URL, without a password
+	Spec     mirror.Spec `json:"spec"`
 	// Overview is nil unless this broker supervises the mirror and has looked at it.
 	Overview *Overview `json:"overview,omitempty"`
 	// Partitions are those that this broker leads and, in the supervisor's report, the stopped ones.
