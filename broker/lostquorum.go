@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/addon/recovery/rescue"
+	"sluice/internal/addon/recovery/nodedisk"
 	"sluice/internal/assembly/standin"
 	"sluice/internal/broker/node"
 	"sluice/replication/metadata"
@@ -16,7 +16,7 @@ import (
 )
 
 // ErrRecoveryLoses refuses a quorum recovery that can lose acknowledged records.
-var ErrRecoveryLoses = rescue.ErrLoss
+var ErrRecoveryLoses = nodedisk.ErrLoss
 
 // QuorumLoss is the operator's account of a lost quorum.
 type QuorumLoss struct {
@@ -62,11 +62,11 @@ func RecoverFromQuorumLoss(ctx context.Context, c Config, loss QuorumLoss) (Quor
 	if err != nil {
 		return QuorumRecovery{}, err
 	}
-	request := rescue.Request{
+	request := nodedisk.Request{
 		Lost: convertIDs[metadata.BrokerID](loss.Lost), Skip: convertIDs[metadata.BrokerID](loss.Skip), Reports: reports,
 		Apply: loss.Apply, AcceptLoss: loss.AcceptLoss,
 	}
-	n, err := c.forRescue(ctx)
+	n, err := c.openDisks(ctx)
 	if err != nil {
 		return QuorumRecovery{}, err
 	}
@@ -84,7 +84,7 @@ func RecoverFromQuorumLoss(ctx context.Context, c Config, loss QuorumLoss) (Quor
 // SurvivorReport describes the logs of the configured node for QuorumLoss.Reports. It changes nothing,
 // and is valid for an hour.
 func SurvivorReport(ctx context.Context, c Config) ([]byte, error) {
-	n, err := c.forRescue(ctx)
+	n, err := c.openDisks(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -95,17 +95,17 @@ func SurvivorReport(ctx context.Context, c Config) ([]byte, error) {
 	return json.Marshal(report)
 }
 
-func (c Config) forRescue(ctx context.Context) (rescue.Node, error) {
+func (c Config) openDisks(ctx context.Context) (nodedisk.Node, error) {
 	c.Log = cmp.Or(c.Log, zap.NewNop())
 	loaded, err := c.load()
 	if err != nil {
-		return rescue.Node{}, err
+		return nodedisk.Node{}, err
 	}
 	options := c.nodeOptions(loaded)
 	options.FS = vfs.OS()
 	standin.From(ctx).Apply(&options)
 	env, err := node.Offline(ctx, options)
-	return rescue.NodeIn(env), err
+	return nodedisk.NodeIn(env), err
 }
 
 func convertIDs[To, From ~int32](ids []From) []To {

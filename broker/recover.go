@@ -6,17 +6,17 @@ import (
 	"fmt"
 	"time"
 
+	"sluice/internal/addon/recovery/nodedisk"
 	"sluice/internal/addon/recovery/plan"
-	"sluice/internal/addon/recovery/rescue"
 )
 
 // NodeRecovery is the part of `sluice recover` that reads and changes one node's disks. Programs should run
 // that command: the methods use internal types. It is not safe for concurrent use.
 type NodeRecovery struct {
-	node     rescue.Node
-	reports  []*rescue.Report
+	node     nodedisk.Node
+	reports  []*nodedisk.Report
 	commands plan.Commands
-	survey   *rescue.Survey // that of the last Plan
+	survey   *nodedisk.Survey // that of the last Plan
 }
 
 // NodeRecoveryOptions are the operator's additions to what a node's machine can see.
@@ -33,7 +33,7 @@ func OpenNodeRecovery(ctx context.Context, c Config, o NodeRecoveryOptions) (*No
 	if err != nil {
 		return nil, err
 	}
-	n, err := c.forRescue(ctx)
+	n, err := c.openDisks(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -80,10 +80,10 @@ func (r *NodeRecovery) Report(ctx context.Context) ([]byte, error) {
 	return json.Marshal(report)
 }
 
-func parseReports(encoded [][]byte) ([]*rescue.Report, error) {
-	reports := make([]*rescue.Report, len(encoded))
+func parseReports(encoded [][]byte) ([]*nodedisk.Report, error) {
+	reports := make([]*nodedisk.Report, len(encoded))
 	for i, text := range encoded {
-		reports[i] = new(rescue.Report)
+		reports[i] = new(nodedisk.Report)
 		if err := json.Unmarshal(text, reports[i]); err != nil {
 			return nil, fmt.Errorf("report %d of %d is invalid: %w", i+1, len(encoded), err)
 		}

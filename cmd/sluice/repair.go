@@ -13,7 +13,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/salvage"
+	"sluice/cmd/sluice/internal/repair"
 	"sluice/storage/vfs"
 )
 
@@ -45,7 +45,7 @@ type damagedRange struct {
 	Recoverable bool   `json:"recoverable"`
 }
 
-func newDamagedLog(plan *salvage.Plan, repaired bool) damagedLog {
+func newDamagedLog(plan *repair.Plan, repaired bool) damagedLog {
 	log := damagedLog{Directory: plan.Dir, Undecided: plan.Undecided(), Repaired: repaired}
 	for _, d := range plan.Ranges {
 		log.Ranges = append(log.Ranges, damagedRange{d.File, fmt.Sprint(d.Reason), d.FirstOffset, d.EndOffset, d.Restored != nil})
@@ -101,14 +101,14 @@ func (r *repairRun) directory(dir string) error {
 	if err != nil {
 		return err
 	}
-	logs, lock, err := salvage.Open(vfs.OS(), filepath.ToSlash(absolute))
+	logs, lock, err := repair.Open(vfs.OS(), filepath.ToSlash(absolute))
 	if err != nil {
 		return err
 	}
 	var errs []error
 	intact := 0
 	for _, log := range logs {
-		switch plan, err := salvage.Inspect(log); {
+		switch plan, err := repair.Inspect(log); {
 		case err != nil:
 			errs = append(errs, err)
 		case len(plan.Ranges) == 0:
@@ -124,7 +124,7 @@ func (r *repairRun) directory(dir string) error {
 	return errors.Join(append(errs, lock.Close())...)
 }
 
-func (r *repairRun) report(plan *salvage.Plan) {
+func (r *repairRun) report(plan *repair.Plan) {
 	for _, d := range plan.Ranges {
 		outcome := fmt.Sprintf("offsets %d to %d are unreadable in this replica", d.FirstOffset, d.EndOffset-1)
 		if d.Restored != nil {
@@ -146,7 +146,7 @@ func (r *repairRun) report(plan *salvage.Plan) {
 	}
 }
 
-func (r *repairRun) repair(plan *salvage.Plan) error {
+func (r *repairRun) repair(plan *repair.Plan) error {
 	switch {
 	case plan.Partition.Topic == metadataTopic:
 		return fmt.Errorf("%s was not changed, because the metadata log allows no gaps: "+
@@ -157,7 +157,7 @@ func (r *repairRun) repair(plan *salvage.Plan) error {
 	case !r.apply || r.outErr != nil:
 		return fmt.Errorf("%s was not changed: if no replica has a healthy copy, repair it with --apply", plan.Dir)
 	}
-	o := salvage.Options{KeepUndecided: r.undecided == "keep", NowMs: time.Now().UnixMilli()}
+	o := repair.Options{KeepUndecided: r.undecided == "keep", NowMs: time.Now().UnixMilli()}
 	if err := plan.Apply(o); err != nil {
 		return fmt.Errorf("repair %s: %w", plan.Dir, err)
 	}

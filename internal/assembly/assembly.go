@@ -12,7 +12,7 @@ import (
 	"sluice/internal/addon/console"
 	"sluice/internal/addon/doctor/findings"
 	"sluice/internal/addon/mirror/mirroring"
-	"sluice/internal/addon/recovery/rescue"
+	"sluice/internal/addon/recovery/nodedisk"
 	"sluice/internal/addon/registry"
 	"sluice/internal/addon/setup"
 	"sluice/internal/addon/setup/initial"
@@ -65,7 +65,7 @@ func New(o Options) *Node {
 		sqs.Parts(host),
 		n.Registry.Parts(),
 		n.Setup.Parts(o.Prepares),
-		rescue.Parts(host),
+		nodedisk.Parts(host),
 	}
 	return n
 }

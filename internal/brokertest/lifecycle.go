@@ -84,7 +84,7 @@ func (s *Separate) launch(ctx context.Context, ids []int32) {
 func (s *Separate) hooks(id int32) standin.Hooks {
 	route := s.Route
 	hooks := standin.Hooks{Route: func(dial ssl.Dialer) ssl.Dialer {
-		dial = s.links.dialer(hostOf(id), dial)
+		dial = s.links.Dialer(id, dial)
 		if route != nil {
 			return route(dial)
 		}
@@ -227,3 +227,13 @@ func (s *Separate) Crash(ids ...int32) {
 		s.SetIsolated(id, wasIsolated[id])
 	}
 }
+
+// noNode is the origin of the clients' connections. It is never isolated.
+const noNode = -1
+
+// SetIsolated cuts a node off from the other nodes and from Kafka clients, or connects it again. Unlike
+// the test control, the isolation outlasts the node, and applies while it starts.
+func (s *Separate) SetIsolated(id int32, isolated bool) { s.links.SetIsolated(id, isolated) }
+
+// Isolated reports whether a node is cut off.
+func (s *Separate) Isolated(id int32) bool { return s.links.Isolated(id) }

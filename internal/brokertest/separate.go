@@ -19,6 +19,7 @@ import (
 	"sluice/broker/memnet"
 	"sluice/broker/ssl"
 	"sluice/internal/assembly"
+	"sluice/internal/broker/testhook/links"
 	"sluice/storage/vfs"
 )
 
@@ -51,7 +52,7 @@ type Separate struct {
 
 	firstID int32
 	runs    []run
-	links   *links
+	links   *links.Network
 }
 
 // NewSeparate configures a node for each role, in memory. It starts none. The ids begin at 0, so each
@@ -65,7 +66,7 @@ func NewSeparate(t *testing.T, roles ...string) *Separate {
 func newSeparate(t *testing.T, firstID int32, roles []string) *Separate {
 	s := &Separate{
 		Cluster: &Cluster{T: t, Network: new(memnet.Network), Nodes: make([]*broker.Broker, len(roles))},
-		firstID: firstID, runs: make([]run, len(roles)), links: newLinks(),
+		firstID: firstID, runs: make([]run, len(roles)), links: links.New(links.ByHost),
 	}
 	log := s.observe()
 	var voters []string
@@ -75,6 +76,7 @@ func newSeparate(t *testing.T, firstID int32, roles []string) *Separate {
 		}
 	}
 	for i, id := range s.IDs() {
+		s.links.Listening(id, BrokerAddress(id))
 		listeners := strings.NewReplacer(Broker, "BROKER://"+BrokerAddress(id), Controller, "CONTROLLER://"+ControllerAddress(id))
 		s.Configs = append(s.Configs, broker.Config{
 			Dev: true, Ephemeral: true, ClusterID: ClusterID, Network: s.Network, Log: log.With(zap.Int32("node", id)),
@@ -85,7 +87,7 @@ func newSeparate(t *testing.T, firstID int32, roles []string) *Separate {
 			},
 		})
 	}
-	s.ClientOptions = []kgo.Opt{kgo.Dialer(s.links.dialer(clientHost, s.Network.DialContext))}
+	s.ClientOptions = []kgo.Opt{kgo.Dialer(s.links.Dialer(noNode, s.Network.DialContext))}
 	s.stop = s.haltAll
 	t.Cleanup(s.Stop)
 	return s

@@ -22,7 +22,7 @@ var layers = []layer{
 		"broker/...", "internal/broker/...",
 		// The parts of the add-ons that run in a node.
 		"internal/addon/balancer/...", "internal/addon/bucket", "internal/addon/bucket/restore/...", "internal/addon/bucket/tier/...",
-		"internal/addon/console/...", "internal/addon/doctor/findings", "internal/addon/recovery/rescue", "internal/addon/sqs/...",
+		"internal/addon/console/...", "internal/addon/doctor/findings", "internal/addon/recovery/nodedisk", "internal/addon/sqs/...",
 		"internal/addon/mirror/mirroring", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
 		"internal/addon/mirror/login", "internal/addon/mirror/plan", "internal/addon/mirror/schemagate",
 		"internal/addon/registry", "internal/addon/registry/catalog", "internal/addon/registry/requestjson",
@@ -127,7 +127,7 @@ var pure = []string{
 	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",
 	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/report", "internal/contract/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
-	"replication/internal/compare", "replication/internal/recovery", "replication/internal/removal",
+	"replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
 }
 

@@ -5,7 +5,7 @@ import (
 	"path"
 
 	"sluice/protocol/record"
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 )
@@ -53,7 +53,7 @@ func (l ledger) withoutForeign(logStartOffset, logEndOffset int64, alone bool) l
 	if alone || logStartOffset == logEndOffset {
 		return l
 	}
-	l.add(recovery.Short, "it was written under metadata that has been discarded")
+	l.add(withhold.Short, "it was written under metadata that has been discarded")
 	l.Discarded = true
 	if l.GapOffset == nil || logStartOffset < *l.GapOffset {
 		l.GapOffset = &logStartOffset

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sluice/protocol/logrecord"
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/replication/metadata"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
@@ -21,7 +21,7 @@ func must(t *testing.T, err error) {
 func TestTruncated_OutlivesItsRetentionUntilTheReplicaIsRestored(t *testing.T) {
 	w, r := formerLeader(t, vfs.NewMem())
 	s := &suspect{}
-	s.loss.Store(&loss{Doubt: recovery.Short, Reason: "a test"})
+	s.loss.Store(&loss{Doubt: withhold.Short, Reason: "a test"})
 	r.suspect.Store(s)
 	_, err := r.Truncate(1, 5)
 	must(t, err)

@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/storage/checkpoint"
 	"sluice/storage/partlog"
 	"sluice/storage/segment"
@@ -47,7 +47,7 @@ type offsetRange struct {
 
 // addGap records a gap, unless it is accepted. Segments next to an accepted gap widen it when they
 // are lost, so the finding begins at the first offset that is not accepted.
-func (l *ledger) addGap(doubt recovery.Doubt, gap partlog.Gap) {
+func (l *ledger) addGap(doubt withhold.Doubt, gap partlog.Gap) {
 	for _, accepted := range l.Accepted {
 		switch {
 		case accepted.From <= gap.From && gap.From < accepted.To:
@@ -103,7 +103,7 @@ func (l ledger) valid() bool {
 		}
 		end = r.To
 	}
-	return l.Doubt >= recovery.None && l.Doubt <= recovery.Damaged && (l.GapOffset == nil || *l.GapOffset >= 0)
+	return l.Doubt >= withhold.None && l.Doubt <= withhold.Damaged && (l.GapOffset == nil || *l.GapOffset >= 0)
 }
 
 // encode returns the content of the file, or nil if there should be none.
@@ -120,7 +120,7 @@ func parseLedger(name string, content []byte) ledger {
 	var l ledger
 	err := json.Unmarshal(content, &l)
 	if err != nil || !l.valid() {
-		return ledger{loss: loss{Doubt: recovery.Damaged, Reason: name + " is corrupt"}}
+		return ledger{loss: loss{Doubt: withhold.Damaged, Reason: name + " is corrupt"}}
 	}
 	return l
 }

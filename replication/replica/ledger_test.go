@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/storage/partlog"
 )
 
@@ -19,7 +19,7 @@ func TestLedger_ReportsOnlyWhatIsNotAccepted(t *testing.T) {
 		{40, 50}: "d/lost is missing or incomplete: offsets 40 to 49 are gone",
 	} {
 		l := ledger{Accepted: []offsetRange{{10, 20}, {30, 40}}}
-		l.addGap(recovery.Damaged, partlog.Gap{File: "d/lost", From: gap.From, To: gap.To})
+		l.addGap(withhold.Damaged, partlog.Gap{File: "d/lost", From: gap.From, To: gap.To})
 		if l.Reason != want || (l.GapOffset == nil) != (want == "") {
 			t.Errorf("%v: %+v, want %q", gap, l, want)
 		}

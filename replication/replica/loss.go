@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"sluice/protocol/uuid"
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
@@ -17,7 +17,7 @@ import (
 // loss describes the records that a log lacks. The zero value means that it lacks none.
 type loss struct {
 	// Doubt is the strongest evidence found. It only rises, until the replica is trusted again.
-	Doubt recovery.Doubt `json:"doubt,omitempty"`
+	Doubt withhold.Doubt `json:"doubt,omitempty"`
 	// Reason is the first finding of that strength, and names the file. It is set with Doubt.
 	Reason string `json:"reason,omitempty"`
 	// GapOffset is the first missing offset that no leader has accepted, if records follow it. The
@@ -28,7 +28,7 @@ type loss struct {
 	Discarded bool `json:"discarded,omitempty"`
 }
 
-func (l *loss) add(doubt recovery.Doubt, format string, args ...any) {
+func (l *loss) add(doubt withhold.Doubt, format string, args ...any) {
 	if doubt <= l.Doubt {
 		return
 	}
@@ -37,7 +37,7 @@ func (l *loss) add(doubt recovery.Doubt, format string, args ...any) {
 }
 
 // known reports whether records are missing for certain, as opposed to unverified.
-func (l *loss) known() bool { return l.Doubt > recovery.Unverified }
+func (l *loss) known() bool { return l.Doubt > withhold.Unverified }
 
 // audit looks for lost records in a log that the broker held before its restart. It has two steps,
 // because opening the log repairs some of the evidence and produces the rest.
@@ -126,32 +126,32 @@ func (a *audit) afterOpen(log *partlog.Log, electable, lastResort bool) (finding
 	}
 	l := stored
 	// After an unclean stop, only the recovery point proves that records reached the disk.
-	unflushed := recovery.Damaged
+	unflushed := withhold.Damaged
 	if !a.checkpoints.clean {
-		unflushed = recovery.Short
-		l.add(recovery.Unverified, "unclean shutdown")
+		unflushed = withhold.Short
+		l.add(withhold.Unverified, "unclean shutdown")
 	}
 	if err := a.checkGaps(&l, log, unflushed); err != nil {
 		return findings{}, err
 	}
 	a.checkEnd(&l.loss, log, unflushed)
 	if !a.exists && !a.checkpoints.clean && electable {
-		l.add(recovery.Short, "%s is missing", a.dir)
+		l.add(withhold.Short, "%s is missing", a.dir)
 	}
 	if a.checkpoints.clean && lastResort {
 		// After a clean stop, the last leader stays in the ELR. So the broker has run since this one.
-		l.add(recovery.Short, "%s is from an earlier run than the broker's last, as in a backup", a.dir)
+		l.add(withhold.Short, "%s is from an earlier run than the broker's last, as in a backup", a.dir)
 	}
 	// Last, because recovery may have cut the log at a gap that the checks above have reported.
 	return findings{stored: stored, current: l.endingAt(log.LogEndOffset())}, nil
 }
 
-func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed recovery.Doubt) error {
+func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed withhold.Doubt) error {
 	for _, gap := range log.Losses() {
-		l.addGap(recovery.Damaged, gap)
+		l.addGap(withhold.Damaged, gap)
 	}
 	if gap := log.DisplacedEnd(max(a.checkpoints.recoveryPoint, a.checkpoints.highWatermark)); gap != nil {
-		l.addGap(recovery.Damaged, *gap)
+		l.addGap(withhold.Damaged, *gap)
 	}
 	if a.head != nil {
 		l.addGap(unflushed, *a.head)
@@ -161,18 +161,18 @@ func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed recovery.Doubt)
 	}
 	gaps, err := log.Gaps(a.checkpoints.cleanedTo)
 	for _, gap := range gaps {
-		doubt := recovery.Damaged
+		doubt := withhold.Damaged
 		if gap.To <= l.AcceptedTo {
-			doubt = recovery.Unverified
+			doubt = withhold.Unverified
 		}
 		l.addGap(doubt, gap)
 	}
 	return err
 }
 
-func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed recovery.Doubt) {
+func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed withhold.Doubt) {
 	end := log.LogEndOffset()
-	check := func(doubt recovery.Doubt, file string, offset int64) {
+	check := func(doubt withhold.Doubt, file string, offset int64) {
 		switch {
 		case end >= offset:
 		case a.exists:
@@ -184,8 +184,8 @@ func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed recovery.Doubt) {
 	}
 	if flushed := a.checkpoints.recoveryPoint; flushed > 0 && end > flushed {
 		// After a clean stop, either the checkpoint or the segment is an older copy.
-		l.add(recovery.Unverified, "%s extends beyond the recovery point", log.ActiveFile())
+		l.add(withhold.Unverified, "%s extends beyond the recovery point", log.ActiveFile())
 	}
-	check(recovery.Damaged, checkpoint.RecoveryPointFile, a.checkpoints.recoveryPoint)
+	check(withhold.Damaged, checkpoint.RecoveryPointFile, a.checkpoints.recoveryPoint)
 	check(unflushed, checkpoint.HighWatermarkFile, a.checkpoints.highWatermark)
 }

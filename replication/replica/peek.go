@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"sluice/protocol/uuid"
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/replication/partition"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
@@ -74,7 +74,7 @@ func peekCopy(fsys vfs.FS, path string, tp logdir.TopicPartition) (c Copy, err e
 	if err != nil {
 		return c, err
 	}
-	c.Incomplete = l.Foreign || l.Doubt > recovery.Unverified
+	c.Incomplete = l.Foreign || l.Doubt > withhold.Unverified
 	c.StartOffset, c.Last, err = segment.Peek(fsys, path, math.MaxInt64)
 	return c, err
 }

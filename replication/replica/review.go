@@ -5,12 +5,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
-// This file carries out package recovery's decisions for a suspect replica.
+// This file carries out package withhold's decisions for a suspect replica.
 
 // maxUnverifiedWaitMs bounds how long a log with no sign of loss waits for its peers to report.
 const maxUnverifiedWaitMs = 5000
@@ -76,17 +76,17 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 	view := r.viewLocked(s, nowMs)
 	action, successor := view.Decide()
 	switch action {
-	case recovery.Wait:
-	case recovery.Lead:
+	case withhold.Wait:
+	case withhold.Lead:
 		return r.leadLocked(s, nowMs)
-	case recovery.Nominate:
+	case withhold.Nominate:
 		theirs := s.reports[successor]
 		r.logger().Warn("handing leadership to a replica with a more complete log",
 			zap.Int32("successor", int32(successor)), zap.Int64("log_end_offset", view.Log.LogEndOffset),
 			zap.Int64("successor_log_end_offset", theirs.log.LogEndOffset))
 		proposal := r.writer.state.ProposeSuccessor(partition.ISRMember{Broker: successor, Epoch: theirs.brokerEpoch}, r.set.brokerEpoch())
 		r.propose(proposal)
-	case recovery.StepDown:
+	case withhold.StepDown:
 		r.logger().Warn("declining leadership: log may be incomplete", zap.String("reason", s.loss.Load().Reason))
 		s.steppedDown.Store(true)
 		if view.WaitedMs >= view.TimeoutMs {
@@ -96,15 +96,15 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 	return nil
 }
 
-func (r *Replica) viewLocked(s *suspect, nowMs int64) recovery.View {
-	v := recovery.View{
+func (r *Replica) viewLocked(s *suspect, nowMs int64) withhold.View {
+	v := withhold.View{
 		Doubt: s.loss.Load().Doubt, Log: r.Position(), CommittedEnd: r.HighWatermark(),
 		WaitedMs: nowMs - s.electedMs, TimeoutMs: r.set.lagTimeMaxMs.Load(),
 	}
 	if r.holdsDiscarded() {
 		v.CommittedEnd = v.Log.HighWatermark
 	}
-	if v.Doubt == recovery.Unverified {
+	if v.Doubt == withhold.Unverified {
 		v.TimeoutMs = min(v.TimeoutMs, maxUnverifiedWaitMs)
 	}
 	for _, broker := range s.partition.Replicas {
@@ -115,7 +115,7 @@ func (r *Replica) viewLocked(s *suspect, nowMs int64) recovery.View {
 		member, _ := r.set.member(id)
 		theirs, reported := s.reports[id]
 		current := theirs.brokerEpoch == member.Epoch || theirs.brokerEpoch == partition.AnyBrokerEpoch
-		v.Peers = append(v.Peers, recovery.Peer{
+		v.Peers = append(v.Peers, withhold.Peer{
 			ID: id, Serving: member.Serves, InISR: r.writer.state.InSync(id),
 			Eligible: member.Serves && slices.Contains(s.partition.ELR, broker) && r.set.directoryOnline(s.partition, broker),
 			Reported: reported && current && member.Serves, Log: theirs.log,
@@ -158,7 +158,7 @@ func (r *Replica) leadLocked(s *suspect, nowMs int64) error {
 func (r *Replica) trustLocked(s *suspect) error {
 	// Checkpoints beyond the log's end would be evidence of the same loss at the next start, so
 	// they are lowered while the ledger still records it.
-	if r.writer.ledger.Doubt > recovery.None {
+	if r.writer.ledger.Doubt > withhold.None {
 		if err := r.set.checkpointer.lower(r); err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/protocol/record"
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/replication/partition"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
@@ -73,7 +73,7 @@ func withGap(t *testing.T, disk vfs.FS) (w *world, r *Replica, gap int64) {
 	closed, _ := r.log().Closed()
 	gap = closed[1].BaseOffset()
 	s := &suspect{}
-	s.loss.Store(&loss{Doubt: recovery.Damaged, GapOffset: &gap})
+	s.loss.Store(&loss{Doubt: withhold.Damaged, GapOffset: &gap})
 	r.suspect.Store(s)
 	return w, r, gap
 }

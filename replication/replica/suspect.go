@@ -8,13 +8,13 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/protocol/record"
-	"sluice/replication/internal/recovery"
+	"sluice/replication/internal/withhold"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/vfs"
 )
 
-// suspect is the state of a replica whose log may lack committed records; package recovery
+// suspect is the state of a replica whose log may lack committed records; package withhold
 // describes the protocol. A replica becomes suspect only when its log is opened. It is trusted
 // again once it has caught up with a leader, has the best log, or is elected by the operator.
 //
@@ -99,9 +99,9 @@ func (r *Replica) distrust(f findings) error {
 	alone := len(p.Replicas) == 1
 	f.current = f.current.withoutForeign(r.LogStartOffset(), r.LogEndOffset(), alone)
 	l := f.current.loss
-	needsOperator := alone && l.Doubt == recovery.Damaged
+	needsOperator := alone && l.Doubt == withhold.Damaged
 	needsPrecaution := l.known() && r.set.options.BeforeLoss[r.topic] != nil
-	withholds := l.Doubt > recovery.None && r.set.canResign() && (!alone || needsOperator || needsPrecaution)
+	withholds := l.Doubt > withhold.None && r.set.canResign() && (!alone || needsOperator || needsPrecaution)
 	if !withholds {
 		return r.continueWithLocked(f)
 	}

@@ -18,13 +18,13 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
-	"sluice/broker/internal/testctl/links"
 	"sluice/internal/assembly"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/node/kraft"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/links"
 	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/broker/web"
 )
@@ -58,7 +58,7 @@ type Controls struct {
 // Attach instruments a host that has not started. It completes a snapshot restore that a crash has
 // interrupted, because no node may open a half restored directory.
 func Attach(h *host.Host, log *zap.Logger) (*Controls, error) {
-	c := &Controls{host: h, slots: h.Slots(), log: log, links: links.New(), delays: map[*host.Slot]*followerDelay{}}
+	c := &Controls{host: h, slots: h.Slots(), log: log, links: links.New(links.ByPort), delays: map[*host.Slot]*followerDelay{}}
 	c.clearedAtSnapshot = map[string]cleared.Offsets{}
 	for _, s := range c.slots {
 		c.delays[s] = &followerDelay{}

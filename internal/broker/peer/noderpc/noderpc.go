@@ -52,7 +52,7 @@ const (
 	// Pulse tells a voter that the sender is running. Package liveness defines the payloads, which are
 	// JSON.
 	Pulse Method = 8
-	// Survey returns where a node's logs end, before a recovery. Package rescue defines the payloads,
+	// Survey returns where a node's logs end, before a recovery. Package nodedisk defines the payloads,
 	// which are JSON.
 	Survey Method = 9
 	// Claim records the cluster's claim to its tiered storage. The payloads are like those of Restore. It has

@@ -1,4 +1,4 @@
-package rescue
+package nodedisk
 
 // This file gathers the view of `sluice recover --config`.
 

@@ -1,6 +1,6 @@
-// Package salvage implements `sluice repair`: it removes the damaged ranges from a stopped broker's
+// Package repair implements `sluice repair`: it removes the damaged ranges from a stopped broker's
 // partition logs and keeps every valid batch at its offset. Inspect only reads; Plan.Apply writes.
-package salvage
+package repair
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package rescue
+package nodedisk
 
 // This file previews and carries out the steps of `sluice recover --config`.
 

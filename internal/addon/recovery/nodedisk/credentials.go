@@ -1,4 +1,4 @@
-package rescue
+package nodedisk
 
 // This file keeps a recovery from locking the brokers and the operator out.
 

@@ -1,4 +1,4 @@
-// Package recovery decides what a replica does when the controller elects it although its log may
+// Package withhold decides what a replica does when the controller elects it although its log may
 // lack committed records. It is a deterministic core; package replica drives it.
 //
 // The controller knows nothing about logs, so it elects the last ISR member even if that replica's
@@ -6,7 +6,7 @@
 // truncates. The followers' Fetch requests still show where their logs end. The replica compares
 // them with its own, and either starts to lead or hands the partition to the most complete one.
 // A handover goes only to a strictly better log, so handovers end even if every replica is short.
-package recovery
+package withhold
 
 import (
 	"slices"

@@ -1,5 +1,5 @@
 // Package links tracks the connections between the nodes of one process, so that a test can isolate
-// a node from the others. Clients' connections are not affected.
+// a node from the others. Connections that are not made by its dialers are not affected.
 package links
 
 import (
@@ -18,22 +18,24 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Network is safe for concurrent use.
 type Network struct {
+	key func(address string) string
+
 	mu       sync.Mutex
-	owners   map[string]int32   // by port, because one host has several names
+	owners   map[string]int32   // by the key of an address
 	isolated map[int32]bool     // by node; changed only by SetIsolated
 	open     map[*link]struct{} // from the dial until link.Close, even if isolation has cut the link
 }
 
-// New returns a network in which no node is isolated.
-func New() *Network {
-	return &Network{owners: map[string]int32{}, isolated: map[int32]bool{}, open: map[*link]struct{}{}}
+// New returns a network in which no node is isolated. key is ByPort or ByHost.
+func New(key func(address string) string) *Network {
+	return &Network{key: key, owners: map[string]int32{}, isolated: map[int32]bool{}, open: map[*link]struct{}{}}
 }
 
 // Listening records an address of a node.
 func (n *Network) Listening(node int32, address string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.owners[port(address)] = node
+	n.owners[n.key(address)] = node
 }
 
 // SetIsolated closes and blocks a node's connections to and from other nodes, or allows them again.
@@ -64,7 +66,7 @@ func (n *Network) Dialer(from int32, dial Dialer) Dialer {
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		l := &link{Conn: conn, network: n, from: from, port: port(address)}
+		l := &link{Conn: conn, network: n, from: from, to: n.key(address)}
 		if n.blocksLocked(l) {
 			conn.Close()
 			return nil, errIsolated
@@ -75,20 +77,30 @@ func (n *Network) Dialer(from int32, dial Dialer) Dialer {
 }
 
 func (n *Network) blocksLocked(l *link) bool {
-	to := n.owners[l.port]
+	to, known := n.owners[l.to]
+	if !known {
+		return n.isolated[l.from]
+	}
 	return l.from != to && (n.isolated[l.from] || n.isolated[to])
 }
 
-func port(address string) string {
+// ByPort tells nodes apart that share a host, which may have several names.
+func ByPort(address string) string {
 	_, port, _ := net.SplitHostPort(address) // the address has been bound or dialed
 	return port
+}
+
+// ByHost tells nodes apart that each have a host.
+func ByHost(address string) string {
+	host, _, _ := net.SplitHostPort(address) // likewise
+	return host
 }
 
 type link struct {
 	net.Conn
 	network *Network
 	from    int32
-	port    string
+	to      string // the key of the address
 }
 
 func (l *link) Close() error {

@@ -1,4 +1,4 @@
-package rescue
+package nodedisk
 
 // This file composes a metadata log when no node has one.
 

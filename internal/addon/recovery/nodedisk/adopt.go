@@ -1,4 +1,4 @@
-package rescue
+package nodedisk
 
 // This file describes, as metadata records, the topics and partitions that only the data directories know.
 

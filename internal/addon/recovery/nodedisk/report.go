@@ -1,4 +1,4 @@
-// Package rescue holds the steps with which an operator overrules a node's metadata log: the recovery from
+// Package nodedisk holds the steps with which an operator overrules a node's metadata log: the recovery from
 // a lost quorum, a new log from the data directories, and the discarding of a history that has diverged.
 // Package plan decides among them for `sluice recover`.
 //
@@ -7,7 +7,7 @@
 //
 // A node answers from its files, so it can also do so while it waits for a quorum or is stopped. The
 // package keeps no state, and is safe for concurrent use.
-package rescue
+package nodedisk
 
 import (
 	"context"
