@@ -3,6 +3,7 @@ package memory
 import (
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -158,5 +159,31 @@ func TestPool_AllocatesNothingWhileNobodyWaits(t *testing.T) {
 		if allocations > 0 {
 			t.Errorf("%v allocations", allocations)
 		}
+	}
+}
+
+func TestPool_NilGrantsEverythingAndCountsNothing(t *testing.T) {
+	var p *Pool
+	p.SetLimit(1)
+	p.Charge(5)
+	if !p.TryReserve(math.MaxInt64) {
+		t.Error("a reservation was refused")
+	}
+	if p.Limit() != math.MaxInt64 || p.Used() != 0 || p.Waiting() != 0 {
+		t.Errorf("%d of %d bytes are used and %d claims wait", p.Used(), p.Limit(), p.Waiting())
+	}
+}
+
+// A method that takes the lock makes this test hang.
+func TestPool_TakesNoLockWhileNobodyWaits(t *testing.T) {
+	p := NewPool(10)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.Reserve(t.Context(), 5); err != nil {
+		t.Fatal(err)
+	}
+	p.Release(3)
+	if p.Used() != 2 {
+		t.Errorf("%d bytes are used", p.Used())
 	}
 }

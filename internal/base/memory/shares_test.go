@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"errors"
 	"math"
 	"testing"
 )
@@ -28,6 +29,7 @@ func TestLimit_IsTheLowestThatSomeoneElseSet(t *testing.T) {
 		{8000, 0, 500, 500},
 		{8000, 0, 9000, 8000},
 		{0, 0, 500, 500},
+		{0, 0, math.MaxInt64, 0},
 		{1000, 1000, RuntimePart(1000), 1000},
 		{1000, 1000, 500, 500},
 	} {
@@ -59,5 +61,49 @@ func TestAccountant_LendsUnusedSharesToConnections(t *testing.T) {
 		if got := a.ConnectionRoom() / mib; got != test.wantMiB {
 			t.Errorf("%+v: got %d MiB", test, got)
 		}
+	}
+}
+
+func TestRead_TreatsAnUnusableLimitAsUnknown(t *testing.T) {
+	for _, test := range []struct {
+		limit uint64
+		err   error
+		want  int64
+	}{
+		{500, nil, 500},
+		{500, errors.ErrUnsupported, 0},
+		{math.MaxInt64, nil, math.MaxInt64},
+		{math.MaxInt64 + 1, nil, 0}, // would be negative
+	} {
+		if got := read(func() (uint64, error) { return test.limit, test.err }); got != test.want {
+			t.Errorf("%+v: got %d", test, got)
+		}
+	}
+}
+
+func TestAssume_ReplacesAnUnknownOrTinyMemory(t *testing.T) {
+	for nodeBytes, want := range map[int64]int64{0: 4096 * mib, 1: 64 * mib, 100 * mib: 100 * mib} {
+		if got := Assume(nodeBytes); got != want {
+			t.Errorf("Assume(%d) = %d, want %d", nodeBytes, got, want)
+		}
+	}
+}
+
+func TestAccountant_NilLimitsNothing(t *testing.T) {
+	var a *Accountant
+	a.Track(TieredCache, func() (int64, int64) { return 3, 5 })
+	if p := a.Pool(Responses); p != nil {
+		t.Errorf("a pool of %d bytes", p.Limit())
+	}
+}
+
+func TestAccountant_UsageStopsWhenAsked(t *testing.T) {
+	yielded := 0
+	NewAccountant(256 * mib).Usage(func(Usage) bool {
+		yielded++
+		return false
+	})
+	if yielded != 1 {
+		t.Errorf("%d shares were yielded", yielded)
 	}
 }
