@@ -8,7 +8,6 @@ import (
 )
 
 func TestUpdated_KeepsALeaseUntilItsOutcomeIsSaved(t *testing.T) {
-	const available, acknowledged = 0, 2
 	lease := func(offset int64, deliveries int16, untilMs int64) Lease {
 		return Lease{Offset: offset, Deliveries: deliveries, UntilMs: untilMs}
 	}
@@ -34,5 +33,21 @@ func TestUpdated_FitsLeasesIntoOneRecordBatch(t *testing.T) {
 	parsed, err := logrecord.ParseShareRecord(r.AppendKey(nil), value)
 	if err != nil || len(value) > 1<<20 || len(s.Leases) == 0 || fmt.Sprint(parsed.Value.Leases) != fmt.Sprint(s.Leases) {
 		t.Errorf("%d leases in %d bytes: %v", len(s.Leases), len(value), err)
+	}
+}
+
+func TestUpdated_EndsALeaseOnlyByItsOwnRecord(t *testing.T) {
+	for name, c := range map[string]struct {
+		update     State
+		wantLeases int
+	}{
+		"the start offset reaches it":       {State{StartOffset: 5}, 1},
+		"a later record is finished":        {State{Batches: []Batch{deliveredOnce(6, 6, acknowledged)}}, 1},
+		"an earlier delivery has succeeded": {State{Batches: []Batch{deliveredOnce(5, 5, acknowledged)}}, 0},
+	} {
+		s := updated(State{Leases: []Lease{{Offset: 5, Deliveries: 2}}}, &c.update)
+		if len(s.Leases) != c.wantLeases {
+			t.Errorf("%s: the leases are %v", name, s.Leases)
+		}
 	}
 }
