@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/queuewire"
 )
 
 func (h *harness) wantOffset(group, topic string, partition int32, offset int64) {
@@ -368,4 +369,42 @@ func TestDelete_IsSplitOnlyIfTooLarge(t *testing.T) {
 			t.Errorf("with a limit of %d bytes: DeleteGroups %+v, OffsetDelete %+v, %v", limit, group, offsets, err)
 		}
 	}
+}
+
+func TestCommit_GenerationZeroCreatesNoGroup(t *testing.T) {
+	h := newHarness(t)
+	_, err := h.commitOffset(commit{generation: 0})
+	h.wantErr(err, kerr.GroupIDNotFound)
+}
+
+func TestExpire_KeepsAGroupWithMembersAndNoOffsets(t *testing.T) {
+	h := newHarness(t)
+	h.stable(who{sessionMs: 3600_000})
+	h.sleep(h.cfg.OffsetsRetentionCheckMs)
+	h.wantState("g", "Stable")
+}
+
+func TestExpire_AtTheRequestedTime(t *testing.T) {
+	h := newHarness(t)
+	untilCheckMs := h.cfg.OffsetsRetentionCheckMs
+	h.mustCommit(commit{generation: -1, partition: 0, retention: untilCheckMs, version: 4})
+	h.mustCommit(commit{generation: -1, partition: 1, retention: untilCheckMs + 1, version: 4})
+	h.sleep(untilCheckMs)
+	h.wantOffset("g", topicA, 0, -1)
+	h.wantOffset("g", topicA, 1, 0)
+}
+
+// Without that offset, the dead letters that were redriven would be listed again.
+func TestExpire_KeepsTheListOfSettledDeadLetters(t *testing.T) {
+	h := newHarness(t)
+	h.env.DeadLetterTopic = func(queue string) string { return map[string]string{"jobs": topicA}[queue] }
+	h.reload()
+	redrive := who{group: "jobs" + queuewire.RedriveSuffix}
+	h.mustCommit(commit{w: redrive, generation: -1, topic: topicA, partition: 0, metadata: queuewire.SettledPrefix})
+	h.mustCommit(commit{w: redrive, generation: -1, topic: topicA, partition: 1})
+	h.mustCommit(commit{w: redrive, generation: -1, topic: topicB, partition: 0, metadata: queuewire.SettledPrefix})
+	h.sleep(h.cfg.OffsetsRetentionMs)
+	h.wantOffset(redrive.group, topicA, 0, 0)
+	h.wantOffset(redrive.group, topicA, 1, -1)
+	h.wantOffset(redrive.group, topicB, 0, -1)
 }

@@ -16,10 +16,15 @@ var txnProducer = machine.Producer{ID: 7, Epoch: 3}
 // commitInTxn is commitOffset within a transaction of txnProducer.
 func (h *harness) commitInTxn(c commit) (code int16, err error) {
 	h.t.Helper()
+	return h.commitInTxnOf(txnProducer, c)
+}
+
+func (h *harness) commitInTxnOf(producer machine.Producer, c commit) (code int16, err error) {
+	h.t.Helper()
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	req.Version = or(c.version, 5)
 	req.Group, req.MemberID, req.Generation = or(c.w.group, "g"), c.w.id, c.generation
-	req.ProducerID, req.ProducerEpoch = int64(txnProducer.ID), int16(txnProducer.Epoch)
+	req.ProducerID, req.ProducerEpoch = int64(producer.ID), int16(producer.Epoch)
 	if c.w.instance != "" {
 		req.InstanceID = &c.w.instance
 	}
@@ -38,8 +43,13 @@ func (h *harness) commitInTxn(c commit) (code int16, err error) {
 // endTxn ends txnProducer's transaction.
 func (h *harness) endTxn(commit bool) {
 	h.t.Helper()
-	h.log = append(h.log, logged{producer: txnProducer, ends: true, commit: commit})
-	h.m.ReplayEndTxn(txnProducer, commit)
+	h.endTxnOf(txnProducer, commit)
+}
+
+func (h *harness) endTxnOf(producer machine.Producer, commit bool) {
+	h.t.Helper()
+	h.log = append(h.log, logged{producer: producer, ends: true, commit: commit})
+	h.m.ReplayEndTxn(producer, commit)
 	h.checkReplayLaw()
 }
 
@@ -132,4 +142,17 @@ func TestTransactionalCommit_Session(t *testing.T) {
 	h.wantErr(err, nil)
 	h.sleep(2000)
 	h.wantState("g", "Empty")
+}
+
+func TestExpire_KeepsAnOffsetUnderAPendingCommit(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1, partition: 0, offset: 10})
+	h.mustCommit(commit{generation: -1, partition: 1, offset: 11})
+	_, err := h.commitInTxn(commit{generation: -1, partition: 0, offset: 20})
+	h.wantErr(err, nil)
+	h.sleep(h.cfg.OffsetsRetentionMs + h.cfg.OffsetsRetentionCheckMs)
+	h.wantOffset("g", topicA, 0, 10)
+	h.wantOffset("g", topicA, 1, -1)
+	h.endTxn(true)
+	h.wantOffset("g", topicA, 0, 20)
 }
