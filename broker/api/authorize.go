@@ -14,7 +14,7 @@ import (
 
 // unrestricted reports whether ACLs do not apply to the request.
 func (c *Context) unrestricted() bool {
-	return c.handlers == nil || c.handlers.Authorizer == nil || c.origin&ownOrigins != 0
+	return c.handlers.Authorizer == nil || c.origin&ownOrigins != 0
 }
 
 // authorize checks an operation that the client requested, and audits a denial.
