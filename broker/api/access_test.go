@@ -1,10 +1,12 @@
 package api
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
@@ -73,5 +75,35 @@ func TestAccess_ChecksInHandlersAreListed(t *testing.T) {
 		if diff := cmp.Diff(slices.Sorted(slices.Values(checked)), slices.Sorted(slices.Values(listed))); diff != "" {
 			t.Errorf("listener kind %d (-rules +apitest):\n%s", kind, diff)
 		}
+	}
+}
+
+func TestOnGroup_RejectsANullGroupID(t *testing.T) {
+	c := anonymousClient(securedHandlers(t))
+	if err := accessRules[kmsg.ShareFetch].check(c, new(kmsg.ShareFetchRequest)); !errors.Is(err, kerr.InvalidRequest) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestDenial_TakesTheFormThatTheRuleNames(t *testing.T) {
+	w := serveOn(t, securedHandlers(t), "PLAINTEXT")()
+	denied := kerr.ClusterAuthorizationFailed.Code
+	request := acl.Everything().DescribeRequest()
+	request.Version = 3
+	acls := ask[*kmsg.DescribeACLsResponse](w, request)
+	if acls.ErrorCode != denied || nullable(acls.ErrorMessage) != "Request DescribeACLs needs DESCRIBE permission." {
+		t.Errorf("DescribeACLs: error %d, %s", acls.ErrorCode, nullable(acls.ErrorMessage))
+	}
+	quotas := ask[*kmsg.DescribeClientQuotasResponse](w, new(kmsg.DescribeClientQuotasRequest))
+	if quotas.ErrorCode != denied || quotas.ErrorMessage != nil {
+		t.Errorf("DescribeClientQuotas: error %d, %s", quotas.ErrorCode, nullable(quotas.ErrorMessage))
+	}
+}
+
+func TestReportScreened_LeavesAHangupAlone(t *testing.T) {
+	c := &Context{amend: func(kmsg.Response) { t.Error("a response that does not exist was amended") }}
+	var path replyPath
+	if reply := reportScreened(c, Hangup("a bug"), path); reply.kind != replyHangup {
+		t.Errorf("got %+v", reply)
 	}
 }

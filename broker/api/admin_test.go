@@ -119,13 +119,20 @@ func remoteBroker(id int32, fenced bool, endpoints ...string) *logrecord.Registe
 // serveOn starts a server with one listener and returns a dialler.
 func serveOn(t testing.TB, h *Handlers, listener string) (dial func() wire) {
 	t.Helper()
-	s := server.New(server.Options{Dispatcher: h, Listeners: []server.ListenerConfig{{Name: listener, Addresses: []string{"127.0.0.1:0"}}}})
+	_, dial = startServer(t, h, listener)
+	return dial
+}
+
+// startServer is serveOn for a test that stops the server itself.
+func startServer(t testing.TB, h *Handlers, listener string) (s *server.Server, dial func() wire) {
+	t.Helper()
+	s = server.New(server.Options{Dispatcher: h, Listeners: []server.ListenerConfig{{Name: listener, Addresses: []string{"127.0.0.1:0"}}}})
 	if err := s.Listen(); err != nil {
 		t.Fatal(err)
 	}
 	s.Serve()
 	t.Cleanup(func() { s.Shutdown(context.Background()) })
-	return func() wire {
+	return s, func() wire {
 		conn, err := net.Dial("tcp", s.Addrs(listener)[0].String())
 		if err != nil {
 			t.Fatal(err)

@@ -1,0 +1,83 @@
+package api
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/auth/acl"
+	"sluice/internal/base/memory"
+	"sluice/internal/broker/testhook/trace"
+)
+
+// withLargeTopic returns handlers whose list of all topics is large enough to be shared.
+func withLargeTopic(t *testing.T) *Handlers {
+	t.Helper()
+	h := adminHandlers(t, nil)
+	h.Responses = memory.NewPool(1 << 30)
+	createInternally(t, h, topicRequest("large", 3000, 1), topicRequest("small", 1, 1))
+	if bytes := metadataBytes(h.Controller.Image(), new(kmsg.MetadataRequest)); bytes <= smallResponseBytes {
+		t.Fatalf("the list of all topics has only %d bytes", bytes)
+	}
+	return h
+}
+
+func listedTopics(response *kmsg.MetadataResponse) (names []string) {
+	for _, t := range response.Topics {
+		names = append(names, *t.Topic)
+	}
+	return names
+}
+
+func TestMetadata_ALargeListOmitsHiddenTopics(t *testing.T) {
+	h := withLargeTopic(t)
+	h.Authorizer = allowing(acl.Describe.On(acl.Topic, "large"))
+	response := ask[*kmsg.MetadataResponse](serveOn(t, h, "PLAINTEXT")(), metadataRequest(12))
+	if got := listedTopics(response); !slices.Equal(got, []string{"large"}) {
+		t.Errorf("the client sees %q", got)
+	}
+}
+
+func TestMetadata_SharesOnlyThePlainListOfAllTopics(t *testing.T) {
+	h := withLargeTopic(t)
+	for name, c := range map[string]struct {
+		request   *kmsg.MetadataRequest
+		injection *injection
+		span      *trace.Span
+		want      bool
+	}{
+		"all topics":              {request: metadataRequest(3), want: true},
+		"one topic":               {request: metadataRequest(3, "large")},
+		"without a throttle time": {request: metadataRequest(2)},
+		"with operations":         {request: &kmsg.MetadataRequest{Version: 8, IncludeTopicAuthorizedOperations: true}},
+		"hit by a fault":          {request: metadataRequest(3), injection: new(injection)},
+		"traced":                  {request: metadataRequest(3), span: new(trace.Span)},
+	} {
+		client := anonymousClient(h)
+		client.injection = c.injection
+		client.span = c.span
+		if m := h.newMetadataBuilder(client, c.request); m.sharesTopics(c.request) != c.want {
+			t.Errorf("%s: the list is shared: %t", name, !c.want)
+		}
+	}
+}
+
+func TestMetadata_AListThatGetsNoMemoryClosesTheConnection(t *testing.T) {
+	h := withLargeTopic(t)
+	full := h.Responses.Limit()
+	h.Responses.Charge(full)
+	s, dial := startServer(t, h, "PLAINTEXT")
+	w := dial()
+	w.sendRequest(metadataRequest(12))
+	spinUntil(func() bool { return h.Responses.Waiting() == 1 })
+	if err := s.Shutdown(t.Context()); err != nil { // ends the wait
+		t.Fatal(err)
+	}
+	if !w.closed() {
+		t.Error("the client got a response")
+	}
+	if h.Responses.Used() != full || len(h.topicLists.byKey) > 0 {
+		t.Errorf("%d bytes and %d lists are left", h.Responses.Used()-full, len(h.topicLists.byKey))
+	}
+}
