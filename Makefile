@@ -58,6 +58,10 @@ test: ## check formatting and run the unit tests
 	@unformatted=$$(gofmt -l cmd broker protocol storage replication internal compat-tests tools); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go test -vet=off ./...
 
+.PHONY: test-addon
+test-addon: ## run the unit tests of one add-on and of its commands, as in ADDON=mirror
+	@tools/parts/addon test '$(ADDON)'
+
 .PHONY: lint
 lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main module
 	bin/golangci-lint run ./...
@@ -97,7 +101,7 @@ evidence: ## write the parts that have passed into docs/develop/evidence.md, whi
 	@tools/parts/evidence write
 
 .PHONY: parts
-parts: ## list the suites, proofs and benchmarks that PART can name, with their [settings]
+parts: ## list the suites, proofs and benchmarks that PART can name, with their sizes and [settings]
 	@tools/parts/run --list
 
 .PHONY: perf
@@ -160,11 +164,11 @@ console-install:
 	command -v "$${CHROMIUM:-chromium}" > /dev/null || { $(APT_INSTALL) chromium fonts-inter; }
 	cd compat-tests/console && npm install --no-package-lock --no-audit --no-fund --loglevel error
 
-# The other clients are system packages, a part of Kafka, or in the part "rust".
+# The other clients are system packages, a part of Kafka, or installed by PART=rust.
 smoke-install:
 	cd compat-tests && go test -vet=off -count=1 -timeout 40m -v ./clients -run TestInstall -skip 'TestInstall/(kcat|java-tools|rdkafka)'
 
-# Compiles what the part "race-short" links and runs.
+# Compiles what PART=race-short links and runs.
 race-build:
 	@CGO_ENABLED=1 go list -race -test -export $(CONCURRENT) > /dev/null
 

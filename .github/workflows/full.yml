@@ -47,14 +47,13 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - if: matrix.part == 'rust'
+      - if: matrix.part == 'clients'
         run: |
           micromamba create -y -p /opt/rust -c conda-forge rust
           echo /opt/rust/bin >> "$GITHUB_PATH"
-      - if: matrix.part == 'localstack'
-        run: git clone --bare https://github.com/localstack/localstack ../localstack
-      - if: matrix.part == 'registry-suites'
+      - if: matrix.part == 'addon-suites'
         run: |
+          git clone --bare https://github.com/localstack/localstack ../localstack
           git clone --bare https://github.com/Aiven-Open/karapace ../karapace
           git clone --bare https://github.com/confluentinc/schema-registry ../schema-registry
       - run: make test-full PART="$PART"

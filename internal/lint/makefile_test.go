@@ -10,7 +10,11 @@ import (
 	"testing"
 )
 
-const partsTable = "tools/parts/table"
+const (
+	partsTable = "tools/parts/table"
+	// partName captures the name of a part or of one of its sizes.
+	partName = `(?m)^(?:part|size)_([\w-]+)`
+)
 
 func repositoryFile(t *testing.T, name string) string {
 	t.Helper()
@@ -44,24 +48,42 @@ func TestParts_RunEveryCompatPackage(t *testing.T) {
 	}
 }
 
-// A part with a mistyped tier, or one of CI's without a step, would never run.
+// A part with a mistyped tier, one of CI's without a step, or a piece that no part of the tier "full"
+// calls, would never run.
 func TestParts_HaveATierThatRuns(t *testing.T) {
 	table := repositoryFile(t, partsTable)
-	tiered := captures(`(?m)^part_([\w-]+)\(\) \{ # (?:ci|full|manual): `, table)
-	if all := captures(`(?m)^part_([\w-]+)`, table); len(all) == 0 || !slices.Equal(all, tiered) {
+	tiered := captures(partName+`\(\) \{ # (?:ci|full|piece|manual): `, table)
+	if all := captures(partName, table); len(all) == 0 || !slices.Equal(all, tiered) {
 		t.Errorf("the parts are %q, but those with a tier are %q", all, tiered)
 	}
 	steps := captures(`(?m)^step_.* part ([\w-]+)`, repositoryFile(t, ".ci/run"))
-	for _, part := range captures(`(?m)^part_([\w-]+)\(\) \{ # ci: `, table) {
+	for _, part := range captures(partName+`\(\) \{ # ci: `, table) {
 		if !slices.Contains(steps, part) {
 			t.Errorf(".ci/run has no step for the part %s", part)
+		}
+	}
+	full := captures(`(?m)^part_[\w-]+\(\) \{ # full: .*\n((?:  .*\n)+)`, table)
+	called := captures(`(?m)^  size_([\w-]+)$`, strings.Join(full, ""))
+	for _, piece := range captures(partName+`\(\) \{ # piece: `, table) {
+		if !slices.Contains(called, piece) {
+			t.Errorf("no part of the tier full calls size_%s", piece)
+		}
+	}
+}
+
+// The runner finds a function by its name alone, and bash keeps only the last of two definitions.
+func TestParts_HaveDistinctNames(t *testing.T) {
+	names := captures(partName, repositoryFile(t, partsTable))
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			t.Errorf("%s has two parts or sizes named %s", partsTable, name)
 		}
 	}
 }
 
 func TestManual_NamesTargetsAndPartsThatExist(t *testing.T) {
 	targets := captures(`(?m)^([a-z-]+):`, repositoryFile(t, "Makefile"))
-	parts := captures(`(?m)^part_([\w-]+)`, repositoryFile(t, partsTable))
+	parts := captures(partName, repositoryFile(t, partsTable))
 	for _, pattern := range []string{"*.md", "docs/*/*.md", "docs/*/*/*.md", "compat-tests/*.md", "compat-tests/*/*.md"} {
 		pages, err := fs.Glob(os.DirFS(root(t)), pattern)
 		if err != nil || len(pages) == 0 {
