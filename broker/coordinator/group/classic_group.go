@@ -169,9 +169,6 @@ func (g *classicGroup) drop(m *member) {
 	g.members = slices.Delete(g.members, i, i+1)
 	delete(g.byID, m.id)
 	g.count(m, -1)
-	if m.join != 0 {
-		g.awaitingJoin--
-	}
 	g.clearPendingSync(m)
 	if m.instanceID != nil {
 		delete(g.static, *m.instanceID)
@@ -292,9 +289,6 @@ func (g *classicGroup) nextGeneration(nowMs int64) {
 func (g *classicGroup) computeSubscribed() {
 	g.subscribed = nil
 	if !g.usesConsumerProtocol() {
-		return
-	}
-	if len(g.members) > 0 && g.protocol == nil {
 		return
 	}
 	all := map[string]struct{}{}
