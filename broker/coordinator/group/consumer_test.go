@@ -258,3 +258,21 @@ func TestConsumer_UpgradeDuringACooperativeRebalance(t *testing.T) {
 	h.beat(onA("x"), "3:")
 	h.wantCode(h.joined(second).ErrorCode, kerr.RebalanceInProgress)
 }
+
+func TestConsumer_AClassicMemberLeaves(t *testing.T) {
+	h := newConsumerHarness(t)
+	old, x := h.classicOwner(), onA("x")
+	h.beat(x, "2:")
+	h.wantCode(h.leave(old)[0], nil)
+	h.beat(x, "3: a0 a1 a2 a3")
+}
+
+func TestConsumer_IsNotDescribedAsAClassicGroup(t *testing.T) {
+	h := newConsumerHarness(t)
+	h.pair()
+	d := h.m.DescribeGroup("g", firstDescribeNotFound)
+	h.wantCode(d.ErrorCode, kerr.GroupIDNotFound)
+	if *d.ErrorMessage != "Group g is not a classic group." {
+		t.Errorf("got %q", *d.ErrorMessage)
+	}
+}

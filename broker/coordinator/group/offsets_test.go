@@ -408,3 +408,12 @@ func TestExpire_KeepsTheListOfSettledDeadLetters(t *testing.T) {
 	h.wantOffset(redrive.group, topicA, 1, -1)
 	h.wantOffset(redrive.group, topicB, 0, -1)
 }
+
+func TestCommit_AnEmptyGroupChecksOnlyTheGeneration(t *testing.T) {
+	h := newHarness(t)
+	ms, _ := h.stable(who{})
+	h.leave(ms[0])
+	h.mustCommit(commit{w: ms[0], generation: -1})
+	_, err := h.commitOffset(commit{w: ms[0], generation: 0})
+	h.wantErr(err, kerr.UnknownMemberID)
+}

@@ -106,6 +106,8 @@ func TestTransactionalCommit_Fencing(t *testing.T) {
 		{ms[0], -1, kerr.IllegalGeneration},
 		{who{id: "x"}, generation, kerr.UnknownMemberID},
 		{who{id: "x", instance: "b"}, generation, kerr.FencedInstanceID},
+		{who{instance: "b"}, -1, kerr.FencedInstanceID},
+		{who{}, 0, kerr.UnknownMemberID},
 		{who{}, -1, nil},
 	} {
 		_, err := h.commitInTxn(commit{w: test.w, generation: test.generation, offset: 1})

@@ -276,3 +276,46 @@ func TestV21_StaticMembersSurviveAReload(t *testing.T) {
 	}
 	h.wantErr(h.heartbeat(ms[0], generation), kerr.FencedInstanceID)
 }
+
+func TestStatic_RestartRebalancesIfTheGroupNoLongerFitsTheLog(t *testing.T) {
+	h := newHarness(t)
+	h.stable(who{client: "A"}, who{instance: "b"})
+	h.cfg.MaxBatchBytes = 100
+	h.waits(h.join(who{instance: "b"}))
+	h.wantState("g", "PreparingRebalance")
+}
+
+func TestStatic_ARestartedMemberNeedNotSyncInTheOldOnesTime(t *testing.T) {
+	h := newHarness(t)
+	static := who{instance: "b", sessionMs: longSessionMs}
+	leader, _ := h.awaitingAssignment(who{sessionMs: longSessionMs}, static)
+	h.sync(leader, 2, nil)
+	h.join(static)
+	h.sleep(60_000)
+	h.wantState("g", "Stable")
+}
+
+func TestStatic_ARejectedJoinDoesNotDisturbARestart(t *testing.T) {
+	h := newHarness(t)
+	h.stable(who{instance: "a"})
+	h.holdCommits = true
+	restart := h.join(who{instance: "a"})
+	h.cfg.MaxSize = 1
+	rejected := h.join(who{})
+	h.commit(nil)
+	h.wantCode(h.joined(rejected).ErrorCode, kerr.GroupMaxSizeReached)
+	h.wantCode(h.joined(restart).ErrorCode, nil)
+	h.wantState("g", "Stable")
+}
+
+func TestStatic_AFailedCommitDoesNotFailALaterJoin(t *testing.T) {
+	h := newHarness(t)
+	ms, _ := h.stable(who{client: "A"}, who{instance: "b"})
+	h.holdCommits = true
+	h.join(who{instance: "b"})
+	h.holdCommits = false
+	h.join(ms[0]) // completes a rebalance
+	later := h.join(who{id: h.m.classic("g").static["b"], instance: "b", topics: []string{topicB}})
+	h.commit(kerr.RequestTimedOut)
+	h.waits(later)
+}
