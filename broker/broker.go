@@ -78,9 +78,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		return nil, err
 	}
 	if hooks.Started != nil {
-		for _, n := range h.Nodes() {
-			hooks.Started(n)
-		}
+		hooks.Started(h.Nodes)
 	}
 	return nodes, nil
 }

@@ -43,7 +43,7 @@ func (c absence) assign(replicas ...int32) {
 	c.Eventually("the reassignment", func() bool {
 		c.Must(c.Admin.AlterPartitionAssignments(c.Context(), kadm.AlterPartitionAssignmentsReq{"c": {0: replicas}, "__consumer_offsets": {0: replicas}}))
 		c.Must(c.Admin.ElectLeaders(c.Context(), kadm.ElectPreferredReplica, nil))
-		c.Pass(time.Second)
+		c.Converge()
 		described, err := c.Admin.Metadata(c.Context(), "c", "__consumer_offsets")
 		c.Must(err)
 		for _, topic := range described.Topics {

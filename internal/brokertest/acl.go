@@ -1,8 +1,6 @@
 package brokertest
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/broker/config"
@@ -23,5 +21,5 @@ func (c *Cluster) Deny(rights ...*kadm.ACLBuilder) {
 		c.Must(err)
 		c.Must(results[0].Err)
 	}
-	c.Pass(time.Second)
+	c.Converge()
 }

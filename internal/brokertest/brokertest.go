@@ -22,6 +22,7 @@ package brokertest
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -36,6 +37,8 @@ import (
 	"sluice/broker/memnet"
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/queue/jobtext"
+	"sluice/internal/assembly"
+	"sluice/internal/assembly/standin"
 )
 
 // Cluster is one node or several, with clients. Its methods fail the test on an error, and all that
@@ -55,9 +58,10 @@ type Cluster struct {
 	// ClientOptions apply to every later client, before its own options.
 	ClientOptions []kgo.Opt
 
-	active func() *broker.Broker
-	users  []broker.User
-	stop   func(context.Context) error
+	active    func() *broker.Broker
+	connected func() []*assembly.Node // the nodes that run and are not isolated
+	users     []broker.User
+	stop      func(context.Context) error
 
 	mu      sync.Mutex
 	clients []*kgo.Client // those made since the last disconnect
@@ -120,15 +124,16 @@ func start(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 		config.Log = c.observe()
 	}
 	config = withDefaults(config)
+	ctx := standin.With(t.Context(), standin.Hooks{Started: c.follow})
 	if nodes == 1 {
-		node, err := broker.Start(t.Context(), config)
+		node, err := broker.Start(ctx, config)
 		if err != nil {
 			return nil, err
 		}
 		c.Nodes, c.stop = []*broker.Broker{node}, node.Stop
 		c.active = func() *broker.Broker { return node }
 	} else {
-		cluster, err := broker.StartCluster(t.Context(), config, nodes)
+		cluster, err := broker.StartCluster(ctx, config, nodes)
 		if err != nil {
 			return nil, err
 		}
@@ -139,6 +144,17 @@ func start(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 	c.Controls = c.Nodes[0].Controls()
 	c.connect()
 	return c, nil
+}
+
+// follow lets Converge see the nodes of one process, also after the test controls have restarted them.
+func (c *Cluster) follow(latest func() []*assembly.Node) {
+	c.connected = func() []*assembly.Node {
+		isolated := map[int32]bool{}
+		for _, status := range c.Controls.Nodes() {
+			isolated[status.ID] = status.Isolated
+		}
+		return slices.DeleteFunc(latest(), func(n *assembly.Node) bool { return !n.Running() || isolated[n.ID()] })
+	}
 }
 
 func withDefaults(config broker.Config) broker.Config {

@@ -73,13 +73,17 @@ func (c *Cluster) Eventually(what string, done func() bool) {
 	Until(c.T, what, func(context.Context) (bool, error) { return done(), nil })
 }
 
+// patience ends a wait for what will never happen. A busy machine takes far less.
+const patience = 3 * time.Minute
+
+func noJitter() float64 { return 0 }
+
 // Until repeats an attempt until it is done without an error. After three minutes it fails the test
 // with what, the awaited event, and the last error.
 func Until(t *testing.T, what string, attempt func(context.Context) (done bool, err error)) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	noJitter := func() float64 { return 0 }
 	var last error
 	for range (retry.Policy{First: 25 * time.Millisecond, Max: 200 * time.Millisecond, Random: noJitter}).Loop(ctx) {
 		done, err := attempt(ctx)

@@ -68,7 +68,7 @@ func (s *Separate) launch(ctx context.Context, ids []int32) {
 		}
 		var result started
 		hooks := s.hooks(id)
-		hooks.Started = func(n *assembly.Node) { result.internals = n }
+		hooks.Started = func(latest func() []*assembly.Node) { result.internals = latest()[0] }
 		config := s.Config(id)
 		config.Properties = maps.Clone(config.Properties) // the test may change them while the node starts
 		ctx, abort := context.WithCancel(standin.With(ctx, hooks))
@@ -135,6 +135,15 @@ func (s *Separate) Starting(id int32) bool { return s.runs[s.index(id)].starting
 
 // Stopped reports whether a node neither runs nor starts.
 func (s *Separate) Stopped(id int32) bool { return s.Node(id) == nil && !s.Starting(id) }
+
+func (s *Separate) connectedNodes() (nodes []*assembly.Node) {
+	for _, id := range s.IDs() {
+		if s.Node(id) != nil && s.Internals(id).Running() && !s.Isolated(id) {
+			nodes = append(nodes, s.Internals(id))
+		}
+	}
+	return nodes
+}
 
 // Exit returns why a node's last start or run has failed, or nil.
 func (s *Separate) Exit(id int32) error { return s.runs[s.index(id)].exit }

@@ -89,6 +89,7 @@ func newSeparate(t *testing.T, firstID int32, roles []string) *Separate {
 	}
 	s.ClientOptions = []kgo.Opt{kgo.Dialer(s.links.Dialer(noNode, s.Network.DialContext))}
 	s.stop = s.haltAll
+	s.connected = s.connectedNodes
 	t.Cleanup(s.Stop)
 	return s
 }

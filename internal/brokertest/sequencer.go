@@ -21,7 +21,7 @@ type Sequencer struct {
 
 // NewSequencer gets a producer ID from broker 1.
 func NewSequencer(c *Cluster) *Sequencer {
-	c.Pass(time.Second) // every broker then lists all others
+	c.Converge()
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // with topic names
 	s := &Sequencer{Cluster: c, Via: c.Client(kgo.MaxVersions(versions))}

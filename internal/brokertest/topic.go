@@ -22,12 +22,11 @@ func (c *Cluster) CreateTopic(name string, partitions int32, configs ...string) 
 	c.Must(c.Admin.CreateTopic(c.Context(), partitions, -1, values, name))
 }
 
-// CreateAndWait is CreateTopic with one partition. It lets every broker learn of the topic, and so needs
-// virtual time.
+// CreateAndWait is CreateTopic with one partition. It lets every broker learn of the topic.
 func (c *Cluster) CreateAndWait(name string, configs ...string) {
 	c.Helper()
 	c.CreateTopic(name, 1, configs...)
-	c.Pass(time.Second)
+	c.Converge()
 }
 
 // CreateAssigned is CreateTopic with the replicas of each partition.
@@ -61,7 +60,7 @@ func (c *Cluster) AddPartitions(topic string, total int) {
 	updated, err := c.Admin.UpdatePartitions(c.Context(), total, topic)
 	c.Must(err)
 	c.Must(updated.Error())
-	c.Pass(100 * time.Millisecond)
+	c.Converge()
 }
 
 // Set sets a config of a group, a topic or, with the name "", all brokers.
@@ -73,6 +72,7 @@ func (c *Cluster) Set(kind kmsg.ConfigResourceType, name, key, value string) {
 	response, err := request.RequestWith(c.Context(), c.Kafka)
 	c.Must(err)
 	c.Must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
+	c.Converge()
 }
 
 // Send produces jobtext.Records.

@@ -27,11 +27,11 @@ var smallBatches = []string{
 // moveCoordinator makes another broker load partition 0 of a coordinator's topic from its own replica.
 func moveCoordinator(c *brokertest.Cluster, topic string) {
 	c.Helper()
-	c.Pass(time.Second)
+	c.Converge()
 	topics, err := c.Admin.ListTopicsWithInternal(c.Context(), topic)
 	c.Must(err)
 	c.Must(c.Controls.MoveLeader(c.Context(), topic, 0, topics[topic].Partitions[0].Leader%3+1))
-	c.Pass(time.Second)
+	c.Converge()
 }
 
 // incompressible returns printable text that compression shrinks by less than half.

@@ -49,7 +49,7 @@ func withLocalWorld(t *testing.T, test func(*localWorld)) {
 		controller := c.Dial(active.ControllerAddress())
 		incarnation, err := apitest.Register(controller, active.ClusterID(), 3, noderpc.ProofFeature)
 		w.Must(errors.Join(err, controller.Close()))
-		w.Pass(time.Second) // for both brokers to see it
+		w.Converge()
 		w.brokers = localclient.New(localclient.Options{
 			InProcess: func(int32) noderpc.Sender { return nil },
 			Prove:     func(int32) noderpc.Proof { return noderpc.Proof{incarnation} },
@@ -71,7 +71,7 @@ func withLocalWorld(t *testing.T, test func(*localWorld)) {
 		w.admin = kadm.NewClient(w.client(localclient.User{Name: "admin"}))
 		w.Must(w.admin.CreateTopic(c.Context(), 2, 1, nil, "t"))
 		w.admin.FindGroupCoordinators(c.Context(), "g") // creates the offsets topic
-		w.Pass(time.Second)                             // for both brokers to load it
+		w.Converge()
 		test(w)
 	})
 }
@@ -117,14 +117,14 @@ func (w *localWorld) limit(key string, value float64) {
 	w.Must(w.admin.AlterClientQuotas(w.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &alice.Name}}, Ops: []kadm.AlterClientQuotaOp{{Key: key, Value: value}},
 	}}))
-	w.Pass(time.Second)
+	w.Converge()
 }
 
 func TestClient_HasTheUsersACLsOnEveryBroker(t *testing.T) {
 	withLocalWorld(t, func(w *localWorld) {
 		w.Must(w.admin.CreateACLs(w.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("10.0.0.1").Topics("t").
 			Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)))
-		w.Pass(time.Second)
+		w.Converge()
 		for user, want := range map[localclient.User]error{
 			alice: nil, {Name: "alice"}: kerr.TopicAuthorizationFailed, {Name: "bob", Addr: alice.Addr}: kerr.TopicAuthorizationFailed,
 		} {

@@ -26,7 +26,7 @@ func recreateTopic(s *brokertest.Sequencer) {
 func leadOn(c *brokertest.Cluster, node int32) {
 	c.Pass(time.Second)
 	c.Must(c.Controls.MoveLeader(c.Context(), "t", 0, node))
-	c.Pass(time.Second)
+	c.Converge()
 }
 
 func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {

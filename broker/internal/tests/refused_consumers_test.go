@@ -55,7 +55,7 @@ func TestRefusedRecords_AfterALongThrottle(t *testing.T) {
 			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "client-id", Name: new("app")}},
 			Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 100}},
 		}}}))
-		c.Pass(time.Second)
+		c.Converge()
 		producer := c.Client(kgo.ClientID("app"), kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 20_000)}).FirstErr())
 		c.Pass(time.Second)

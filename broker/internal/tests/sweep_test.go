@@ -77,7 +77,7 @@ func TestDeleteOnAck_NeedsEveryCoordinator(t *testing.T) {
 		w.Send("t", "0")
 		other := w.Admin.FindGroupCoordinators(w.Context(), "t")["t"].NodeID % 3
 		w.Must(w.Nodes[other].Stop(w.Context()))
-		w.Pass(time.Second)
+		w.Converge()
 		w.Must(w.Queues.Purge(w.Context(), "t"))
 		wantLogStart(w, "0")
 	}, "offsets.topic.replication.factor=1")

@@ -57,7 +57,7 @@ func (w *telemetryWorld) subscribe(name string, settings ...string) {
 	}
 	response := w.ask(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
 	w.Must(kerr.ErrorForCode(response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode))
-	w.Pass(100 * time.Millisecond) // for the brokers' metadata
+	w.Converge()
 }
 
 func (w *telemetryWorld) get(instance [16]byte) *kmsg.GetTelemetrySubscriptionsResponse {

@@ -15,10 +15,11 @@ import (
 
 // Hooks apply to every node that a call starts or opens. A nil field changes nothing.
 type Hooks struct {
-	Disk    vfs.FS                      // replaces the system's file system
-	Clock   clock.Clock                 // replaces the system clock
-	Route   func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
-	Started func(*assembly.Node)        // gets each node in order of id, before a successful start returns
+	Disk  vfs.FS                      // replaces the system's file system
+	Clock clock.Clock                 // replaces the system clock
+	Route func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
+	// Started is called before a successful start returns. latest returns the last run of each node, in order of id.
+	Started func(latest func() []*assembly.Node)
 }
 
 type hooksKey struct{}

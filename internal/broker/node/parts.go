@@ -68,5 +68,8 @@ func (n *Node) Groups() *coordhost.Groups { return n.groups }
 // Transactions returns the transaction coordinator.
 func (n *Node) Transactions() *coordhost.Transactions { return n.transactions }
 
+// ShareStates returns the share coordinator.
+func (n *Node) ShareStates() *coordhost.ShareStates { return n.shareStates }
+
 // Shares returns the leader of the share partitions. The node must be a broker.
 func (n *Node) Shares() *share.Leader { return n.shares }

@@ -114,7 +114,7 @@ users: [{name: alice, password-env: PASSWORD}]`)
 		w.deleteTopic("gone")
 		w.Must(w.Admin.DeleteGroup(w.Context(), "g"))
 		w.Must(w.Admin.AlterUserSCRAMs(w.Context(), []kadm.DeleteSCRAM{{User: "alice", Mechanism: kadm.ScramSha256}}, nil))
-		w.Pass(200 * time.Millisecond) // in virtual time, so that every broker has the deletions
+		w.Converge()
 		before := w.export()
 		for range 2 { // before and after the next state
 			report := w.repair(true)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -46,7 +45,7 @@ func TestMirror_GivesNoLoginToAnEarlierRelease(t *testing.T) {
 		l.awaitCopy("t")
 		active := l.ActiveController()
 		l.Must(apitest.Register(l.Dial(active.ControllerAddress()), active.ClusterID(), 3))
-		l.Pass(time.Second)
+		l.Converge()
 		l.Contains(mirrors.Alter(l.Context(), l.Kafka, mirrors.Mirror{Name: l.name}, mirrors.Change{Source: &source}), "Broker 3 does not support mirrors")
 		l.Must(mirrors.Delete(l.Context(), l.Kafka, l.name))
 	}, func(_, destination *broker.Config) { network = destination.Network })

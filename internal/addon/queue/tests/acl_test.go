@@ -34,7 +34,7 @@ func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
 				for _, acls := range []*kadm.ACLBuilder{all, cluster, withheld.Deny("User:ANONYMOUS")} {
 					w.Must(w.Admin.CreateACLs(w.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral)))
 				}
-				w.Pass(time.Second)
+				w.Converge()
 				_, err := w.Queues.Delete(w.Context(), "q")
 				if !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
 					t.Fatalf("got %v, want a denial", err)

@@ -61,7 +61,7 @@ func TestCreateWithWaitingWorkers(t *testing.T) {
 		w.Must(kerr.ErrorForCode(joined.ErrorCode))
 		wantError(w, kerr.NonEmptyGroup)(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Topic: "shared"}))
 		wantError(w, kerr.InvalidReplicationFactor)(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Replicas: 4}))
-		w.Pass(time.Second) // for the restored configs to reach every broker
+		w.Converge()
 		wantError(w, queue.ErrNotFound)(w.Queues.Describe(w.Context(), "q"))
 
 		w.CreateQueue(queue.Spec{Name: "q"})

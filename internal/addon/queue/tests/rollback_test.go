@@ -18,7 +18,7 @@ import (
 // wantLeft checks the topics that exist, and that no group or config of queue q does.
 func wantLeft(w *brokertest.Cluster, topics string) {
 	w.Helper()
-	w.Pass(time.Second)
+	w.Converge()
 	listed, err := kadm.NewClient(w.Client()).ListTopics(w.Context())
 	w.Equal(fmt.Sprint(listed.Names(), err), topics+" <nil>")
 	groups, err := w.Admin.ListGroups(w.Context())

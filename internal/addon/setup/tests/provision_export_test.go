@@ -145,7 +145,7 @@ func (w *provisioned) changeCluster(r *rand.Rand) {
 		entity := access.Entity{pick(r, "user", "client-id"): pick(r, nil, &name)}
 		w.Must(access.AlterQuotas(ctx, w.Kafka, entity, map[string]float64{pick(r, "producer_byte_rate", "request_percentage"): float64(1e6 + r.IntN(9))}, nil))
 	}
-	w.Pass(100 * time.Millisecond)
+	w.Converge()
 }
 
 func (w *provisioned) queueURL(name string) string {
@@ -158,7 +158,7 @@ func (w *provisioned) attributes(name string) string {
 
 // observe asks a cluster about everything that the random changes touch, without package provision.
 func (w *provisioned) observe() string {
-	w.Pass(time.Second)
+	w.Converge()
 	ctx, admin := w.Context(), kadm.NewClient(w.Kafka)
 	lines := strings.Split(regexp.MustCompile(`"ts":\d+`).ReplaceAllString(w.ask("GET", "/schemas?deleted=true", nil), ""), `{"subject"`)
 	for _, scope := range someScopes {
@@ -257,7 +257,7 @@ func TestExport_NamesWhatItLeavesOut(t *testing.T) {
 		w.CreateTopic("t", 1, "leader.replication.throttled.replicas=0:1")
 		w.Must(access.CreateACLs(t.Context(), w.Kafka, []acl.Binding{{Type: acl.Group, Pattern: acl.Literal, Name: "g*", Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Deny}}))
 		w.Must(access.AlterQuotas(t.Context(), w.Kafka, access.Entity{"user": new("<default>")}, map[string]float64{"producer_byte_rate": 1}, nil))
-		w.Pass(time.Second)
+		w.Converge()
 		f, omitted, err := w.target().Export(t.Context())
 		w.Must(err)
 		w.equal(errors.Join(omitted...).Error(), `

@@ -76,7 +76,7 @@ func (w *provisioned) plan(file string) (*provision.Plan, error) {
 		f, err = setup.Read(file)
 	}
 	w.Must(err)
-	w.Pass(time.Second) // every broker learns of the last change
+	w.Converge()
 	return w.target().Plan(w.Context(), f, provision.Options{Environ: environ})
 }
 
@@ -90,7 +90,7 @@ func (w *provisioned) apply(file string) string {
 }
 
 func (w *provisioned) export() string {
-	w.Pass(time.Second)
+	w.Converge()
 	f, omitted, err := w.target().Export(w.Context())
 	w.Must(errors.Join(append(omitted, err)...))
 	omitted, err = w.target().ExportRegistry(w.Context(), f)

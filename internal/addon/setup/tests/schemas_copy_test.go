@@ -278,7 +278,7 @@ func TestMapper_RegistersNoOldSchemaThatItCannotDelete(t *testing.T) {
 		target.apply(`schemas: [{subject: t-value, schema: '"int"'}]
 users: [{name: alice, password-env: ALICE_PASSWORD}]
 acls: [{user: alice, allow: [produce], topics: [t]}]`)
-		target.Pass(time.Second)
+		target.Converge()
 		address := strings.Replace(target.Nodes[0].SchemaRegistryURL(), "//", "//alice:alice-secret@", 1)
 		producer, err := schemas.New(schemas.Options{URL: address, HTTP: target.HTTP()})
 		target.Must(err)

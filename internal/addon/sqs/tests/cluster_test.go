@@ -21,7 +21,7 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 		"move": {3, func(w *brokertest.Cluster) {
 			for _, node := range []int32{1, 2} {
 				w.Must(w.Controls.MoveLeader(w.Context(), "q.fifo", 0, node))
-				w.Pass(time.Second) // for the old leader to hear of it
+				w.Converge()
 			}
 		}},
 	} {

@@ -67,7 +67,7 @@ func TestRedrivePolicy_OutlastsItsTarget(t *testing.T) {
 
 		_, err := kadm.NewClient(w.Kafka).DeleteTopic(w.Context(), "dead")
 		w.Must(err)
-		w.Pass(time.Second)
+		w.Converge()
 		kill(w, c, "q", "held")
 		c.Equal(c.attributes("q")["RedrivePolicy"]+c.counts("q"), redriveTo("dead", 1)+"0 1 0")
 		c.create("dead")

@@ -253,7 +253,7 @@ func TestMoveTask_NamesAnEarlierBroker(t *testing.T) {
 		c.fillDeadLetterQueue(1)
 		active := w.ActiveController()
 		w.Must(apitest.Register(w.Dial(active.ControllerAddress()), active.ClusterID(), 3))
-		w.Pass(time.Second)
+		w.Converge()
 		c.refused("AWS.SimpleQueueService.UnsupportedOperation", "StartMessageMoveTask", "", slowMove)
 		w.Contains(c.try("StartMessageMoveTask", "", slowMove).Message, "broker 3 runs an earlier release")
 	})
