@@ -24,12 +24,10 @@ import (
 // Options are those of a node, and what its add-ons need besides.
 type Options struct {
 	node.Options
-	// Drill and DrillAt have the meaning of bucket.Options, and Setup is the set-up file or nil. A node acts
-	// on them during its start only if Prepares is set.
-	Drill    bool
-	DrillAt  time.Time
-	Setup    *setup.File
-	Prepares bool
+	// Drill and DrillAt have the meaning of bucket.Options, and Setup is the set-up file or nil.
+	Drill   bool
+	DrillAt time.Time
+	Setup   *setup.File
 	// KeepObjects is bucket.Options.KeepObjects, for the test controls.
 	KeepObjects func() bool
 }
@@ -51,7 +49,7 @@ func New(o Options) *Node {
 	host := n.Host()
 	n.Registry = registry.NewAddon(host, mirroring.RegistryMirror)
 	n.Bucket = bucket.New(host, bucket.Options{
-		Drill: o.Drill && o.Prepares, DrillAt: o.DrillAt, Schemas: n.Registry.Log, Client: n.backupClient, KeepObjects: o.KeepObjects,
+		Drill: o.Drill, DrillAt: o.DrillAt, Schemas: n.Registry.Log, Client: n.backupClient, KeepObjects: o.KeepObjects,
 	})
 	n.Setup = initial.New(host, o.Setup, n.setupClients)
 	// Services stop in reverse order, so that the last batch of an SQS move can still read from the bucket.
@@ -64,7 +62,7 @@ func New(o Options) *Node {
 		findings.Parts(host),
 		sqs.Parts(host),
 		n.Registry.Parts(),
-		n.Setup.Parts(o.Prepares),
+		n.Setup.Parts(),
 		nodedisk.Parts(host),
 	}
 	return n

@@ -84,9 +84,6 @@ func (a *Addon) tiering() report.Tiering {
 // backup implements addon.Parts.Backup.
 func (a *Addon) backup() *report.Backup {
 	s, settings, image := a.tiered, a.host.Config(), a.host.Image()
-	if s == nil {
-		return nil
-	}
 	b := &report.Backup{Store: s.Store().URL(""), ReadOnly: s.ReadOnly(), IntervalMs: settings.StateUploadIntervalMs(), Begun: !tier.Generation(image).IsZero()}
 	for _, p := range s.Partitions() {
 		if p.WaitedMs <= 0 || p.CopyDisabled {

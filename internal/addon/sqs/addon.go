@@ -34,6 +34,10 @@ func Parts(host addon.Host) addon.Parts {
 		Open: open,
 		Endpoint: &addon.Endpoint{
 			Address: env.Static.SQSAddress(), Name: "SQS", Flag: "--sqs", Config: "sluice.sqs.address", Key: EndpointKey,
+			Check: func() error {
+				_, err := accountsOf(env.Static)
+				return err
+			},
 			Open: func(listener net.Listener) (addon.Server, error) { return New(listener, options) },
 		},
 		// A broker without the endpoint can lead the state, and must then carry out the move tasks.

@@ -80,10 +80,9 @@ type Server struct {
 
 // New returns a server that owns listener, unless it fails. Serve starts it.
 func New(listener net.Listener, o Options) (*Server, error) {
-	name := o.Config().SQSListenerName()
-	accounts, found := login.SelectListener(o.Config(), name)
-	if !found {
-		return nil, fmt.Errorf("sluice.sqs.listener.name=%s: this node has no such listener", name)
+	accounts, err := accountsOf(o.Config())
+	if err != nil {
+		return nil, err
 	}
 	s := &Server{Options: o}
 	s.stopping, s.stop = context.WithCancel(context.Background())
@@ -97,6 +96,16 @@ func New(listener net.Listener, o Options) (*Server, error) {
 		ConnectionMemory: o.Memory.Pool(memory.Connections),
 	})
 	return s, nil
+}
+
+// accountsOf returns the Kafka listener whose logins and TLS the endpoint shares.
+func accountsOf(c *config.Broker) (config.Listener, error) {
+	name := c.SQSListenerName()
+	accounts, found := login.SelectListener(c, name)
+	if !found {
+		return accounts, fmt.Errorf("sluice.sqs.listener.name=%s: this node has no such listener", name)
+	}
+	return accounts, nil
 }
 
 // Addr returns the bound address.

@@ -19,13 +19,14 @@ import (
 )
 
 // Parts is what an add-on gives to one run of a node. Every field is optional. The node visits the
-// add-ons in the order of their list, and closes them in reverse.
+// add-ons in the order of their list, and stops and closes them in reverse.
 type Parts struct {
 	// Services returns the background services of a broker. They start once it serves clients.
 	Services func() []service.Service
 	// Reports are served once a broker is open.
 	Reports report.Table
-	// Calls are served by a node of any role, from the time that it has its metadata log. That is before Open.
+	// Calls are served by a broker once it is open. A controller serves those that package noderpc gives it,
+	// from the time that it has its metadata log, and so without Open or before it.
 	Calls noderpc.Table
 	// Metrics adds its sources to those of an open broker.
 	Metrics func(*metrics.State)
@@ -41,9 +42,11 @@ type Parts struct {
 	// Apply follows each change of the metadata, after the replicas and before the coordinators. It must
 	// not wait for the controller, which waits for it.
 	Apply func(*metadata.Delta)
-	// Prepare fills a cluster that serves requests, but keeps its clients waiting. An error ends the start.
+	// Prepare fills the cluster, which serves requests by then. It runs only in the first start of a process's
+	// first node, and an error ends that start. Clients wait for it if there is an Environment.Prepared.
 	Prepare func(context.Context) error
-	// Stop ends the work that requests in flight may wait for. The broker has stopped its services.
+	// Stop ends the work that requests in flight may wait for. It follows the end of the services, or
+	// the short time that a stopping broker gives them. A start that fails may skip it.
 	Stop func()
 	// Close releases what Open has acquired, also if Open has failed.
 	Close func() error
@@ -69,6 +72,8 @@ type Endpoint struct {
 	Name, Flag, Config string
 	// Key is its field in the log line "ready".
 	Key string
+	// Check finds a mistake in the configs when the address is bound, before the start changes anything. It may be nil.
+	Check func() error
 	// Open creates the server, once the add-on is open.
 	Open func(net.Listener) (Server, error)
 }

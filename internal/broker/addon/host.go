@@ -42,9 +42,11 @@ type Host interface {
 	Image() *metadata.Image
 	// Controller returns the node's own member of the quorum. Its Do succeeds only on the active one.
 	Controller() Controller
-	// Replicas returns nil unless the node is a broker whose start has opened its logs.
+	// Replicas returns nil unless the node is a broker that has opened and leads its partitions. The first
+	// step of a service can precede that.
 	Replicas() *replica.Set
-	// Running reports whether the node has started and has neither begun to stop nor failed.
+	// Running reports whether the node has started, and has neither failed nor begun to hand over its
+	// partitions.
 	Running() bool
 }
 

@@ -57,10 +57,10 @@ func Offline(ctx context.Context, o Options) (addon.Environment, error) {
 func (n *Node) openAddons(background context.Context, inspected *inspect.Node) error {
 	b := n.offer(background, inspected)
 	for _, a := range n.addons {
-		if a.Open == nil {
-			continue
+		var err error
+		if a.Open != nil {
+			err = a.Open(b)
 		}
-		err := a.Open(b)
 		if a.Close != nil { // after Open, so that it runs before the connections that Open has made are closed
 			n.closers = append(n.closers, a.Close)
 		}

@@ -190,6 +190,7 @@ func TestNode_TakesAddonsThroughTheirSteps(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			o := optionsOf(t, new(memnet.Network), 1)[0]
+			o.Prepares = true
 			o.Prepared = make(chan struct{})
 			var taken steps
 			n := node.New(o)

@@ -35,6 +35,12 @@ func (n *Node) bindEndpoints() error {
 			_ = listener.Close() // its server has closed it, unless the start failed before there was one
 			return nil
 		})
+		if a.Endpoint.Check == nil {
+			continue
+		}
+		if err := a.Endpoint.Check(); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ type Node struct {
 	peers        listenerGroup // controller listeners; server is nil if there are none
 	*role                      // nil on a controller-only node
 
-	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
+	ready      atomic.Bool                     // set once the node is open, before prepare; cleared by StopServing and by a fatal error
 	hasStarted atomic.Bool                     // set with ready, and never cleared
 	diverged   atomic.Bool                     // the metadata log has stopped, because the leader has another history
 	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins

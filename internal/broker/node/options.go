@@ -32,8 +32,9 @@ type Options struct {
 	LogLevel                     *zap.AtomicLevel
 	// InstanceID is the value of report.InstanceID.
 	InstanceID string
-	// Prepared is shared by the nodes of a process, and closed by the one whose add-ons have a Prepare. Until
-	// then they are not ready, and keep clients waiting. It is nil if none has.
+	// Prepares is set in one start of one node of a process. That runs each addon.Parts.Prepare, and then closes
+	// Prepared. Until then the nodes are not ready, and keep clients waiting. With nil they do not wait.
+	Prepares bool
 	Prepared chan struct{}
 	// ClusterSize is the number of nodes if this process runs them all as one cluster, and otherwise 0.
 	ClusterSize int

@@ -16,7 +16,9 @@ const brokerGrace = 15 * time.Second
 
 // prepare runs each addon.Parts.Prepare, between the start of the services and the report of readiness.
 func (n *Node) prepare(ctx context.Context) error {
-	prepared := false
+	if !n.options.Prepares {
+		return nil
+	}
 	for _, a := range n.addons {
 		if a.Prepare == nil {
 			continue
@@ -27,9 +29,8 @@ func (n *Node) prepare(ctx context.Context) error {
 		if err := a.Prepare(ctx); err != nil {
 			return err
 		}
-		prepared = true
 	}
-	if prepared {
+	if n.options.Prepared != nil {
 		close(n.options.Prepared)
 	}
 	return nil

@@ -54,7 +54,7 @@ func (n *Node) Serving() error {
 // Running reports whether the node has started and has neither begun to stop nor failed.
 func (n *Node) Running() bool { return n.ready.Load() }
 
-// Started reports whether Start has succeeded. It stays true after a stop.
+// Started reports whether Start has opened the node. It stays true after a stop, or if prepare fails.
 func (n *Node) Started() bool { return n.hasStarted.Load() }
 
 // announce logs the ready line.

@@ -1,5 +1,5 @@
 // Package report defines how a node tells clients about its own state, and has the reports of the
-// broker itself. An add-on defines its reports in its own folder.
+// broker itself. An add-on defines its reports in its own folder, unless a lower layer reads them.
 //
 // A report travels as read-only broker configs, which DescribeConfigs returns only to a request that
 // names them. So it needs no API besides Kafka's, and the right DESCRIBE_CONFIGS on the cluster. One
@@ -128,7 +128,8 @@ func LongText(name string) Report[string] {
 	}
 }
 
-// JSON returns a report in one config. Its values must keep to MaxBytes.
+// JSON returns a report in one config, for values that keep to MaxBytes. T must hold nothing that JSON
+// cannot express, such as a NaN; that report would be absent.
 func JSON[T any](name string) Report[T] { return asJSON[T](Text(name)) }
 
 // LongJSON returns a report of any size, in the pieces of LongText.
@@ -149,8 +150,7 @@ func asJSON[T any](text Report[string]) Report[T] {
 	}
 }
 
-// marshal cannot fail, because reports have only strings, integers and booleans.
 func marshal(value any) []byte {
-	text, _ := json.Marshal(value)
+	text, _ := json.Marshal(value) // see JSON
 	return text
 }

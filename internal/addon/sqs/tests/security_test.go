@@ -167,3 +167,12 @@ func TestQuotas(t *testing.T) {
 		c.receive("q", "a")
 	})
 }
+
+// The admin port opens before the metadata log, whose opening can use up an operator's consent to discard it.
+func TestListenerName_IsCheckedBeforeTheAdminPortOpens(t *testing.T) {
+	config := broker.Config{SQS: "localhost:0", Admin: "no address", Overrides: map[string]string{"sluice.sqs.listener.name": "OTHER"}}
+	_, err := brokertest.TryStart(t, 1, config)
+	if want := "sluice.sqs.listener.name=OTHER: this node has no such listener"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

@@ -40,9 +40,9 @@ func New(host addon.Host, file *setup.File, clients Clients) *Addon {
 	return &Addon{env: host.Environment(), file: file, clients: clients}
 }
 
-// Parts returns what the node runs. Of the nodes of a process, only one applies the file at its start.
-func (a *Addon) Parts(atStart bool) addon.Parts {
-	if a.file == nil || !atStart {
+// Parts returns what the node runs.
+func (a *Addon) Parts() addon.Parts {
+	if a.file == nil {
 		return addon.Parts{}
 	}
 	return addon.Parts{Prepare: a.prepare}
