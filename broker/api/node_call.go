@@ -80,6 +80,8 @@ func (h *Handlers) handlerOf(method noderpc.Method) noderpc.Handler {
 	return h.releasedHandlerOf(method)
 }
 
+func (h *Handlers) servesConsoles() bool { return h.handlerOf(noderpc.Report) != nil }
+
 // checkCaller keeps a client with CLUSTER_ACTION from acting as a node or in a user's name. On a
 // controller listener, Kafka lets it do that too.
 func (h *Handlers) checkCaller(c *Context, call *noderpc.Request) error {
@@ -138,7 +140,7 @@ func (h *Handlers) callAsUser(c *Context, payload []byte) Reply {
 	if err != nil {
 		return Respond(c.callResponse(nil, err))
 	}
-	if inner.ClientID == noderpc.ConsoleClientID && h.handlerOf(noderpc.Report) == nil {
+	if inner.ClientID == noderpc.ConsoleClientID && !h.servesConsoles() {
 		return Respond(c.callResponse(nil, errConsoleOff))
 	}
 	defer inner.chargeRequestTime()

@@ -18,7 +18,7 @@ var consoleEnvelopeRow = route(kmsg.Envelope, 0, 0, (*Handlers).consoleEnvelope,
 
 // compatRow returns the row for a key that only an older node sends to this listener, or nil.
 func (h *Handlers) compatRow(key int16, listener string) *row {
-	if key == consoleEnvelopeRow.key && h.ConsoleReport != nil && h.servesNodes(listener) && h.hasEarlierBroker() {
+	if key == consoleEnvelopeRow.key && h.servesConsoles() && h.servesNodes(listener) && h.hasEarlierBroker() {
 		return &consoleEnvelopeRow
 	}
 	return nil

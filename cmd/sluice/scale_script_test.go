@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -125,13 +126,24 @@ func TestScaleScript_IsComplete(t *testing.T) {
 		}
 	}
 
-	// The table of services belongs to a running node, which knows only those that are on.
-	table, err := os.ReadFile("../../internal/broker/node/services.go")
-	if err != nil {
-		t.Fatal(err)
-	}
 	jobs := slices.DeleteFunc(covered, func(name string) bool { return !strings.HasPrefix(name, "job ") })
-	if services := strings.Count(string(table), "service.Service{"); services != len(jobs) {
+	if services := countServices(t); services != len(jobs) {
 		t.Errorf("a node has %d services, and %s has %d jobs", services, scaleScript, len(jobs))
 	}
+}
+
+// countServices reads the source of the node and the add-ons, because a running node knows only the
+// services that are on.
+func countServices(t *testing.T) (services int) {
+	for _, pattern := range []string{"broker/node/services.go", "addon/*/addon.go", "addon/*/*/addon.go"} {
+		files, _ := filepath.Glob("../../internal/" + pattern) // the patterns are valid
+		for _, file := range files {
+			source, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			services += strings.Count(string(source), "Step: ")
+		}
+	}
+	return services
 }
