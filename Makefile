@@ -14,6 +14,9 @@ TAGS := nethttpomithttp2
 export GOFLAGS := -trimpath -tags=$(TAGS) $(GOFLAGS)
 export CGO_ENABLED := 0
 MAKEFLAGS += --no-print-directory
+# The compiler, the linker, the linter and the unit tests trade memory for time. The parts do not, because
+# the brokers that they start must collect garbage as a user's do.
+build test lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
 
 # The last release, whose API and data every later revision must support, and those before it.
 export RELEASE := $(lastword $(RELEASE_COMMITS))
@@ -77,6 +80,13 @@ race: export GORACE ?= atexit_sleep_ms=0
 .PHONY: race
 race: ## run the unit tests with the race detector
 	@CGO_ENABLED=1 go test -race -vet=off -timeout 30m $(RACE_FLAGS) $(RACE_PACKAGES)
+
+STRESS_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/internal\/brokertest/ { print $$1 }')
+RUN ?= .
+COUNT ?= 4
+.PHONY: stress
+stress: bin/stress ## repeat the cluster tests, or RUN in STRESS_PACKAGES, COUNT (4) times in four processes at once
+	go test -vet=off -count=1 -p 1 -timeout 0 -exec '"$(CURDIR)/bin/stress" -p 4 -count $(COUNT) -timeout 1h' -run '$(RUN)' $(STRESS_PACKAGES)
 
 FUZZTIME ?= 10s
 .PHONY: fuzz
@@ -148,7 +158,7 @@ console-screenshots: build console-install ## retake the pictures in docs/guides
 .PHONY: system-packages console-install smoke-install race-build release-source release-binary
 
 # Each of these modules pins one tool. It is built for this machine.
-TOOLS := $(addprefix bin/,actionlint cyclonedx-gomod golangci-lint govulncheck)
+TOOLS := $(addprefix bin/,actionlint cyclonedx-gomod golangci-lint govulncheck stress)
 $(TOOLS): bin/%: tools/%/go.mod tools/%/go.sum
 	GOOS= GOARCH= go -C tools/$* build -ldflags=-s -o ../../$@ tool
 	@touch $@
