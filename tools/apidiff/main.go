@@ -43,10 +43,12 @@ const (
 	hiddenPrefix = "hidden·"
 )
 
-// unusable lists changes to members of internal types that an exported name reveals, but that no
-// program can have used. Only a node could make a validator that does not panic, and nothing gave one out.
+// unusable lists the removed members of an internal type that no working program can have used. The
+// field api.Deps.SchemaValidator reveals the type, but only a node could make a value that does not
+// panic, and no node gave one out. These members made package api import the schema registry.
 var unusable = []string{
-	"sluice/internal/addon/registry/validate.Validator.Schemas: removed",
+	"sluice/broker/internal/registry/validate.Validator.Schemas: removed",
+	"sluice/broker/internal/registry/validate.Validator.Store: removed",
 }
 
 func incompatibleChanges(oldDir, newDir string) ([]string, error) {

@@ -190,6 +190,11 @@ func unexpired(list lru[kept], now time.Duration) (all []report.Refusal) {
 	return all
 }
 
+// Report returns the text of report.OfRefusals. api.Deps has released the method.
+func (l *Log) Report() string {
+	return report.OfRefusals.Configs(l.Recent().Fit())[report.OfRefusals.Name()]
+}
+
 // Metrics yields the recent refusals. Those with equal labels are summed, because a page with a
 // repeated series is invalid.
 func (l *Log) Metrics(yield func(metrics.Refusal, int64) bool) {

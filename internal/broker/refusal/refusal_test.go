@@ -36,11 +36,6 @@ func newWorld() *world {
 	return w
 }
 
-// report returns the text that a client gets.
-func (w *world) report() string {
-	return report.OfRefusals.Configs(w.Recent().Fit())[report.OfRefusals.Name()]
-}
-
 func (w *world) expect(t *testing.T, refusals, lines int) {
 	t.Helper()
 	if r := w.Recent(); len(r.Latest)+r.More != refusals || w.lines.Len() != lines {
@@ -110,7 +105,7 @@ func TestFlood_IsBounded(t *testing.T) {
 	w.Note(Event{Kind: report.RefusedTopic, Err: kerr.InvalidTopicException})
 	w.expect(t, maxKept, maxLines+2)
 
-	text := w.report()
+	text := w.Report()
 	var reported report.Refusals
 	if err := json.Unmarshal([]byte(text), &reported); err != nil || len(text) > report.MaxBytes || len(reported.Latest)+reported.More != maxKept {
 		t.Fatalf("a report of %d bytes with %d and %d refusals: %v", len(text), len(reported.Latest), reported.More, err)
@@ -164,7 +159,7 @@ func TestCauses(t *testing.T) {
 		e := records("app", test.err)
 		e.Unanswered = true
 		w.Note(e)
-		if r := w.Recent().Latest[0]; r.Setting != test.setting || !strings.Contains(r.Reason, test.reason) || strings.Contains(w.report(), "secret") {
+		if r := w.Recent().Latest[0]; r.Setting != test.setting || !strings.Contains(r.Reason, test.reason) || strings.Contains(w.Report(), "secret") {
 			t.Errorf("%v: got %+v", test.err, r)
 		}
 	}
