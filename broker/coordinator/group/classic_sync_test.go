@@ -17,24 +17,26 @@ func (h *harness) awaitingAssignment(leader, follower who) (who, who) {
 	return ms[0], ms[1]
 }
 
+// wantSync sends a SyncGroup that names its protocol, and checks the error.
+func (h *harness) wantSync(w who, generation int32, protocolType, protocol string, want *kerr.Error) {
+	h.t.Helper()
+	h.token++
+	req := &kmsg.SyncGroupRequest{Group: "g", MemberID: w.id, Generation: generation, ProtocolType: &protocolType, Protocol: &protocol}
+	e, err := h.m.SyncGroup(h.nowMs, req, h.token)
+	h.wantErr(err, nil)
+	h.apply(e)
+	h.wantCode(h.synced(h.token).ErrorCode, want)
+}
+
 func TestSync_ChecksTheProtocolIfTheGroupHasOne(t *testing.T) {
 	h := newHarness(t)
 	w := who{id: h.newID(who{})}
-	wantSync := func(generation int32, protocolType, protocol string, want *kerr.Error) {
-		t.Helper()
-		h.token++
-		req := &kmsg.SyncGroupRequest{Group: "g", MemberID: w.id, Generation: generation, ProtocolType: &protocolType, Protocol: &protocol}
-		e, err := h.m.SyncGroup(h.nowMs, req, h.token)
-		h.wantErr(err, nil)
-		h.apply(e)
-		h.wantCode(h.synced(h.token).ErrorCode, want)
-	}
 	h.join(w)
-	wantSync(0, "consumer", "sticky", kerr.RebalanceInProgress)
+	h.wantSync(w, 0, "consumer", "sticky", kerr.RebalanceInProgress)
 	h.sleep(int64(h.cfg.InitialRebalanceDelayMs))
-	wantSync(1, "consumer", "sticky", kerr.InconsistentGroupProtocol)
-	wantSync(1, "connect", "range", kerr.InconsistentGroupProtocol)
-	wantSync(1, "consumer", "range", nil)
+	h.wantSync(w, 1, "consumer", "sticky", kerr.InconsistentGroupProtocol)
+	h.wantSync(w, 1, "connect", "range", kerr.InconsistentGroupProtocol)
+	h.wantSync(w, 1, "consumer", "range", nil)
 }
 
 func TestSync_AWaitingMemberNeedsNoHeartbeat(t *testing.T) {
