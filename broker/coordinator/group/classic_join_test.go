@@ -154,3 +154,13 @@ func TestJoin_ATieIsDecidedAsInKafka(t *testing.T) {
 		}
 	}
 }
+
+// A sweep for each new ID would make a flood of joins quadratic.
+func TestJoin_SweepsUnusedIDsInBatches(t *testing.T) {
+	h := newHarness(t)
+	h.leave(who{id: h.newID(who{})})
+	h.newID(who{})
+	if kept := len(h.m.classic("g").pendingOrder); kept != 2 {
+		t.Errorf("the group remembers %d IDs", kept)
+	}
+}
