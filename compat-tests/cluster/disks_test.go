@@ -49,9 +49,12 @@ func (n *nemesis) mount(t *testing.T, hosts []sluicetest.Host) error {
 // fill leaves less space than the next records need, at once or soon.
 func (n *nemesis) fill(t *testing.T, victims []*sluicetest.Process) {
 	t.Helper()
+	awaitFull := n.watchDisks(t, victims)
 	for _, p := range victims {
 		n.disks[n.index(p)].records.fill(t, n.random.Uint64N(64<<10))
 	}
+	awaitFull()
+	n.awaitElection(t)
 }
 
 func (n *nemesis) relieve(t *testing.T, victims []*sluicetest.Process) {
@@ -84,9 +87,10 @@ func (n *nemesis) fillMetadata(t *testing.T, victim *sluicetest.Process) {
 	disk := n.disks[n.index(victim)].metadata
 	disk.fill(t, 0)
 	n.wait(500, 7000)
+	n.exhaustMetadata(t, victim, disk)
 	ended := !victim.Running()
 	victim.Kill()
-	if ended && !strings.Contains(victim.Output(), "no space left on device") {
+	if ended && !strings.Contains(victim.Output(), noSpace) {
 		t.Fatalf("the node at %s ended for another reason than its full disk, -seed %d\n%s", victim.Address, *seed, victim.Output())
 	}
 	disk.relieve(t)

@@ -14,9 +14,10 @@ import (
 
 // jobLedger runs the consumers of TestGroupsUnderFaults and records what they observe.
 type jobLedger struct {
-	t     *testing.T
-	seeds []string
-	topic string
+	t        *testing.T
+	seeds    []string
+	topic    string
+	producer *kgo.Client // of produce
 
 	mu     sync.Mutex
 	jobs   []jobOutcome // by job ID
@@ -31,6 +32,18 @@ type jobOutcome struct {
 }
 
 func (j jobOutcome) finished() bool { return j.accepted || j.deadLettered }
+
+// produce adds jobs, and waits until the brokers have acknowledged them.
+func (l *jobLedger) produce(count int) error {
+	var records []*kgo.Record
+	l.mu.Lock()
+	for range count {
+		records = append(records, &kgo.Record{Topic: l.topic, Key: []byte(strconv.Itoa(len(l.jobs)))})
+		l.jobs = append(l.jobs, jobOutcome{})
+	}
+	l.mu.Unlock()
+	return l.producer.ProduceSync(l.t.Context(), records...).FirstErr()
+}
 
 func (l *jobLedger) count(match func(jobOutcome) bool) (n int) {
 	l.mu.Lock()

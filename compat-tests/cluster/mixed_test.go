@@ -62,11 +62,39 @@ func mixedProperties(bucket string) []string {
 	return properties
 }
 
-// mixed is three secured nodes with a bucket, on which every feature has a workload with an audit.
+// A load sizes the workloads of a mixed cluster.
+type load struct {
+	burstInterval                 time.Duration // of the trial's writers
+	shareMembers, consumerMembers int
+	sqsWorkers                    int
+	sqsPause                      time.Duration // of a sender after each message
+	registryClients, schemas      int
+	registryPause                 time.Duration // the longest before a request
+}
+
+// lightLoad can run for hours.
+var lightLoad = load{
+	burstInterval: mixedPace, shareMembers: 2, consumerMembers: 2,
+	sqsWorkers: 2, sqsPause: 6 * mixedPace,
+	registryClients: 2, registryPause: 4 * mixedPace, schemas: 20,
+}
+
+// mixedSetup is what differs between the tests of a mixed cluster.
+type mixedSetup struct {
+	hosts      []sluicetest.Host
+	testIP     string   // at which the nodes reach the bucket and the source of a mirror
+	binary     string   // of the nodes; "" for the one under test
+	properties []string // override mixedProperties
+	load       load
+	outages    bool // whether a commit of a group may fail
+}
+
+// mixed is a secured cluster with a bucket, on which every feature has a workload with an audit.
 type mixed struct {
 	*nemesis
 	t      *testing.T
-	hosts  []sluicetest.Host
+	setup  mixedSetup
+	s3     *sluicetest.S3
 	bucket string      // its URL
 	admin  *kgo.Client // a super user
 	// The user app has these clients for each node.
@@ -74,7 +102,10 @@ type mixed struct {
 	registries []*sr.Client
 
 	workloads []workload // in the order of their start
-	schemas   *registryHistory
+	// The records of three workloads, each set by its start.
+	schemas  *registryHistory
+	jobs     *jobLedger
+	messages *sqsLedger
 
 	// The loops of repeat run until stopLoops, and finish the round that they are in.
 	loops     sync.WaitGroup
@@ -88,19 +119,33 @@ type workload struct {
 	audit    func()       // ends the workload and checks all its records; nil if each round does that
 }
 
-// startMixed starts the nodes from a binary, "" for the one under test, and the workloads that the
-// last release supports too. Without outages, no commit of a group may fail.
+// startMixed starts three nodes on loopback from a binary, "" for the one under test, with a light
+// load. Without outages, no commit of a group may fail.
 func startMixed(t *testing.T, binary string, outages bool) *mixed {
+	t.Helper()
+	setup := mixedSetup{hosts: sluicetest.LoopbackHosts(t, 3), testIP: "127.0.0.1", binary: binary, load: lightLoad, outages: outages}
+	return startMixedOn(t, &nemesis{}, setup)
+}
+
+// startMixedOn starts the nodes, and the workloads that the last release supports too. The nemesis
+// brings only its network and disks, if it has any.
+func startMixedOn(t *testing.T, n *nemesis, setup mixedSetup) *mixed {
 	t.Helper()
 	*seed = cmp.Or(*seed, uint64(time.Now().UnixNano()))
 	t.Logf("-seed %d", *seed)
-	m := &mixed{t: t, hosts: sluicetest.LoopbackHosts(t, 3), bucket: sluicetest.StartS3(t).URL("mixed")}
-	layout := secured(t, sluicetest.Layout{Hosts: m.hosts, Properties: mixedProperties(m.bucket), Binary: binary})
+	m := &mixed{nemesis: n, t: t, setup: setup, s3: sluicetest.StartS3At(t, setup.testIP)}
+	m.bucket = m.s3.URL("mixed")
+	properties := append(mixedProperties(m.bucket), setup.properties...)
+	layout := secured(t, sluicetest.Layout{Hosts: setup.hosts, Properties: properties, Binary: setup.binary})
 	layout.Args = func(id int) []string {
 		return []string{"--schema-registry", m.address(id-1, registryPort), "--sqs", m.address(id-1, sqsPort)}
 	}
-	m.nemesis = &nemesis{trial: beginPaced(t, layout, mixedPace), random: rand.New(rand.NewPCG(*seed, 0))}
-	m.outages = outages
+	for _, host := range setup.hosts {
+		m.controllers = append(m.controllers, host.Controller())
+	}
+	m.random = rand.New(rand.NewPCG(*seed, 0))
+	m.trial = beginPaced(t, layout, setup.load.burstInterval)
+	m.outages = setup.outages
 	t.Cleanup(func() { m.keepData(t) })
 	m.admin = openAs(t, "admin", m.Bootstrap())
 	t.Cleanup(m.admin.Close)
@@ -121,7 +166,7 @@ func startMixed(t *testing.T, binary string, outages bool) *mixed {
 }
 
 func (m *mixed) address(node int, port string) string {
-	return net.JoinHostPort(m.hosts[node].IP, port)
+	return net.JoinHostPort(m.setup.hosts[node].IP, port)
 }
 
 func (m *mixed) registry(node int, user string) *sr.Client {
@@ -252,6 +297,13 @@ func (m *mixed) auditNewest() {
 // finish audits every workload, stops the nodes and verifies their files.
 func (m *mixed) finish() {
 	m.t.Helper()
+	m.audit()
+	m.stop()
+}
+
+// audit ends every workload and checks its records.
+func (m *mixed) audit() {
+	m.t.Helper()
 	m.awaitWorkloads()
 	m.stopLoops()
 	m.loops.Wait()
@@ -261,6 +313,11 @@ func (m *mixed) finish() {
 	}
 	m.awaitSync(m.t)
 	m.check()
+}
+
+// stop stops the nodes and verifies their files.
+func (m *mixed) stop() {
+	m.t.Helper()
 	for _, p := range m.Nodes {
 		p.Stop()
 	}

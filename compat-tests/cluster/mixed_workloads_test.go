@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -143,7 +144,11 @@ func (m *mixed) startTransactions() {
 		}
 	}
 	stopWriters := m.background(client("writer-1", (*txnclient.Client).Write), client("writer-2", (*txnclient.Client).Write))
-	stopOthers := m.background(client("copier", (*txnclient.Client).Copy),
+	copyLists := func(c *txnclient.Client, ctx context.Context) {
+		c.Pause = 2 * m.setup.load.burstInterval // It must catch up between faults.
+		c.Copy(ctx)
+	}
+	stopOthers := m.background(client("copier", copyLists),
 		client("reader", func(c *txnclient.Client, ctx context.Context) { c.Read(ctx, kgo.ReadCommitted()) }))
 
 	reads := func() int64 {
@@ -296,26 +301,24 @@ func (m *mixed) startJobs() {
 	const jobsTopic, perRound = "jobs", 20
 	createJobQueue(m.t, m.admin, jobsTopic)
 	l := &jobLedger{t: m.t, seeds: m.Bootstrap(), topic: jobsTopic, owners: map[int32]*kgo.Client{}}
+	l.producer = open(m.t, m.Bootstrap(), kgo.UnknownTopicRetries(-1))
+	m.t.Cleanup(l.producer.Close)
+	m.jobs = l
 	l.startDeadLetterReader()
-	l.startWorker()
-	l.startReader()
-	stopWorker, stopReader := l.startWorker(), l.startReader()
-	producer := open(m.t, m.Bootstrap(), kgo.UnknownTopicRetries(-1))
-	m.t.Cleanup(producer.Close)
+	var stopWorker, stopReader func()
+	for range m.setup.load.shareMembers {
+		stopWorker = l.startWorker()
+	}
+	for range m.setup.load.consumerMembers {
+		stopReader = l.startReader()
+	}
 	m.repeat("batches of jobs", 2*mixedPace, func(round int) error {
 		if round%20 == 19 {
 			stopWorker()
 			stopReader()
 			stopWorker, stopReader = l.startWorker(), l.startReader()
 		}
-		var records []*kgo.Record
-		l.mu.Lock()
-		for range perRound {
-			records = append(records, &kgo.Record{Topic: jobsTopic, Key: []byte(strconv.Itoa(len(l.jobs)))})
-			l.jobs = append(l.jobs, jobOutcome{})
-		}
-		l.mu.Unlock()
-		return producer.ProduceSync(m.t.Context(), records...).FirstErr()
+		return l.produce(perRound)
 	})
 	finished := cached(func() int64 { return int64(l.count(jobOutcome.finished)) })
 	m.workloads = append(m.workloads, workload{"jobs", finished, func() {
@@ -327,7 +330,8 @@ func (m *mixed) startJobs() {
 
 // startSQS runs the FIFO queue of TestSQSUnderFaults, which deletes its finished messages.
 func (m *mixed) startSQS() {
-	l := &sqsLedger{t: m.t, queue: "messages", pause: 6 * mixedPace, clients: m.sqs}
+	l := &sqsLedger{t: m.t, queue: "messages", pause: m.setup.load.sqsPause, clients: m.sqs}
+	m.messages = l
 	_, err := queue.NewClient(m.admin).Create(m.t.Context(), queue.Spec{
 		Name: l.queue, FIFO: true, Partitions: partitions, NoDeadLetters: true, DeleteOnAck: true,
 		Configs: map[string]string{
@@ -341,7 +345,9 @@ func (m *mixed) startSQS() {
 		senders = append(senders, func(ctx context.Context) { l.send(ctx, group) })
 	}
 	stopSenders := m.background(senders...)
-	m.background(func(context.Context) { l.work() }, func(context.Context) { l.work() })
+	for range m.setup.load.sqsWorkers {
+		m.background(func(context.Context) { l.work() })
+	}
 	deleted := func() (n int64) {
 		for _, group := range l.state() {
 			n += int64(group.deleted)
@@ -358,14 +364,15 @@ func (m *mixed) startSQS() {
 
 // startSchemas runs the clients of TestSchemasUnderFaults on a fixed number of schemas.
 func (m *mixed) startSchemas() {
-	h := &registryHistory{t: m.t, began: time.Now(), schemas: 20, pause: 4 * mixedPace, nodes: m.registries}
+	h := &registryHistory{t: m.t, began: time.Now(), schemas: m.setup.load.schemas, pause: m.setup.load.registryPause, nodes: m.registries}
 	m.schemas = h
 	m.must(m.registry(0, "admin").SetCompatibility(m.t.Context(), sr.SetCompatibility{Level: sr.CompatNone})[0].Err)
-	client := func(id int) func(context.Context) {
+	var clients []func(context.Context)
+	for id := range m.setup.load.registryClients {
 		random := rand.New(rand.NewPCG(m.random.Uint64(), 0))
-		return func(ctx context.Context) { h.work(ctx, id, random) }
+		clients = append(clients, func(ctx context.Context) { h.work(ctx, id, random) })
 	}
-	stop := m.background(client(0), client(1))
+	stop := m.background(clients...)
 	m.workloads = append(m.workloads, workload{"registry requests", h.completed.Load, func() {
 		stop()
 		h.judge()
@@ -376,16 +383,24 @@ func (m *mixed) startSchemas() {
 // and must find each record at the offset that the source has acknowledged.
 // The mirror, the topic and the group have the same name.
 func (m *mixed) startMirror(name string) (source string) {
-	h := newHistory()
-	h.topic, h.interval, h.outages = name, mixedPace, m.outages
-	source = sluicetest.Start(m.t, "--set", "log.roll.ms=20000").Address
+	source = net.JoinHostPort(m.setup.testIP, strconv.Itoa(sluicetest.FreePorts(m.t, 0)))
+	sluicetest.Start(m.t, "--set", "listeners=PLAINTEXT://"+source, "--set", "log.roll.ms=20000")
 	writer, err := kgo.NewClient(kgo.SeedBrokers(source), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	m.must(err)
 	configs := map[string]*string{"retention.ms": new(fmt.Sprint(mixedRetention.Milliseconds())), "segment.ms": new("20000")}
-	_, err = kadm.NewClient(writer).CreateTopic(m.t.Context(), partitions, 1, configs, h.topic)
+	_, err = kadm.NewClient(writer).CreateTopic(m.t.Context(), partitions, 1, configs, name)
 	m.must(err)
+	m.command("mirror", "create", name, "--from", source, "--topics", name)
+	m.startLog("mirrored records", name, mixedPace, writer)
+	return source
+}
+
+// startLog writes to a topic with the given client. A group of the same name reads the topic on the
+// mixed cluster, and must find each record at the offset that was acknowledged.
+func (m *mixed) startLog(what, topic string, interval time.Duration, writer *kgo.Client) {
+	h := newHistory()
+	h.topic, h.interval, h.outages = topic, interval, m.outages
 	stopWriter := m.background(func(ctx context.Context) { h.write(m.t.Context(), ctx, writer, 0) })
-	m.command("mirror", "create", name, "--from", source, "--topics", h.topic)
 	reader := open(m.t, m.Bootstrap(), kgo.ConsumerGroup(h.topic), kgo.ConsumeTopics(h.topic), kgo.DisableAutoCommit())
 	stopReader := m.background(func(ctx context.Context) { h.consume(ctx, reader, h.topic) })
 
@@ -394,7 +409,7 @@ func (m *mixed) startMirror(name string) (source string) {
 		m.awaitReader(h, h.topic)
 		stopReader()
 		for _, problem := range h.found() {
-			m.problem("the mirror: %s", problem)
+			m.problem("%s: %s", what, problem)
 		}
 	}
 	read := func() int64 {
@@ -403,6 +418,5 @@ func (m *mixed) startMirror(name string) (source string) {
 		next := h.groups[h.topic]
 		return next[0] + next[1] + next[2]
 	}
-	m.workloads = append(m.workloads, workload{"mirrored records", read, audit})
-	return source
+	m.workloads = append(m.workloads, workload{what, read, audit})
 }

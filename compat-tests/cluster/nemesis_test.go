@@ -88,6 +88,7 @@ type nemesis struct {
 	*network
 	controllers []string // their addresses
 	disks       []disks  // of each node; nil when they cannot be filled
+	effects     *effects // of the present fault; nil when the test does not look for them
 }
 
 // keepData copies what the nodes have on their disks, and what they have logged, after a failure: `sluice dump` shows by which producer, and under which leader, each record was written.
@@ -130,17 +131,17 @@ var harms = []harm{
 	{"pause a majority", func(n *nemesis, t *testing.T) { n.pause(t, n.some(len(n.Nodes)/2+1)) }},
 	{"pause one, kill another", func(n *nemesis, t *testing.T) {
 		two := n.some(2)
-		two[0].Pause()
+		n.suspend(t, two[0])
 		n.wait(500, 4000)
 		n.kill(t, two[1:])
 		two[0].Resume()
 	}},
 	{"restart one after another", func(n *nemesis, t *testing.T) {
 		for _, p := range n.some(len(n.Nodes)) {
-			p.Restart()
+			n.restart(t, p)
 		}
 	}},
-	{"restart a node", func(n *nemesis, t *testing.T) { n.some(1)[0].Restart() }},
+	{"restart a node", func(n *nemesis, t *testing.T) { n.restart(t, n.some(1)[0]) }},
 }
 
 // partitionHarms is what can be done besides with a network of its own.
@@ -153,20 +154,20 @@ var partitionHarms = []harm{
 		n.isolate(t, n.index(active[0]))
 		n.wait(500, 4000)
 		n.kill(t, active)
-		n.heal(t)
+		n.reconnect(t)
 	}},
 	{"isolate all", func(n *nemesis, t *testing.T) { n.isolateFor(t, n.Nodes) }},
 	{"cut two nodes off from each other", func(n *nemesis, t *testing.T) {
 		two := n.some(2)
 		n.cut(t, n.index(two[0]), n.index(two[1]))
 		n.wait(500, 7000)
-		n.heal(t)
+		n.reconnect(t)
 	}},
 	{"deafen a node to another", func(n *nemesis, t *testing.T) {
 		two := n.some(2)
 		n.deafen(t, n.index(two[0]), n.index(two[1]))
 		n.wait(500, 7000)
-		n.heal(t)
+		n.reconnect(t)
 	}},
 	{"deafen the others to the active controller", func(n *nemesis, t *testing.T) {
 		active := n.index(n.controller(t)[0])
@@ -176,7 +177,7 @@ var partitionHarms = []harm{
 			}
 		}
 		n.wait(500, 7000)
-		n.heal(t)
+		n.reconnect(t)
 	}},
 	{"deafen a leader to the others", func(n *nemesis, t *testing.T) {
 		leader := n.index(n.leader(t)[0])
@@ -186,7 +187,7 @@ var partitionHarms = []harm{
 			}
 		}
 		n.wait(500, 7000)
-		n.heal(t)
+		n.reconnect(t)
 	}},
 }
 
@@ -207,11 +208,16 @@ func (n *nemesis) isolateFor(t *testing.T, victims []*sluicetest.Process) {
 		n.isolate(t, n.index(p))
 	}
 	n.wait(500, 7000)
-	n.heal(t)
+	n.reconnect(t)
 }
 
 func (n *nemesis) harm(t *testing.T) string {
 	chosen := n.harms[n.random.IntN(len(n.harms))]
+	n.apply(t, chosen)
+	return chosen.name
+}
+
+func (n *nemesis) apply(t *testing.T, chosen harm) {
 	chosen.do(n, t)
 	n.wait(0, 1500)
 	for _, p := range n.Nodes {
@@ -219,7 +225,6 @@ func (n *nemesis) harm(t *testing.T) string {
 			t.Fatalf("%s: the node at %s ended by itself, -seed %d\n%s", chosen.name, p.Address, *seed, p.Output())
 		}
 	}
-	return chosen.name
 }
 
 // some is so many of the nodes, in random order.
@@ -237,7 +242,7 @@ func (n *nemesis) wait(least, most int64) {
 func (n *nemesis) kill(t *testing.T, victims []*sluicetest.Process) {
 	t.Helper()
 	for _, p := range victims {
-		p.Kill()
+		n.crash(t, p)
 	}
 	if n.random.IntN(2) == 0 {
 		n.wait(0, 5000)
@@ -250,9 +255,10 @@ func (n *nemesis) kill(t *testing.T, victims []*sluicetest.Process) {
 func (n *nemesis) pause(t *testing.T, victims []*sluicetest.Process) {
 	t.Helper()
 	for _, p := range victims {
-		p.Pause()
+		n.suspend(t, p)
 	}
 	n.wait(200, 7000)
+	n.awaitElection(t)
 	for _, p := range victims {
 		p.Resume()
 	}
@@ -262,6 +268,9 @@ func (n *nemesis) pause(t *testing.T, victims []*sluicetest.Process) {
 func (n *nemesis) leader(t *testing.T) []*sluicetest.Process {
 	t.Helper()
 	partition := n.random.IntN(partitions)
+	if n.effects != nil {
+		return n.target(t, partitionLeader(int32(partition)))
+	}
 	return n.ask(t, func(ctx context.Context) (int32, error) {
 		metadata, err := kadm.NewClient(n.client).Metadata(ctx, topic)
 		if err != nil {
@@ -274,6 +283,9 @@ func (n *nemesis) leader(t *testing.T) []*sluicetest.Process {
 // controller is the node whose controller is the active one.
 func (n *nemesis) controller(t *testing.T) []*sluicetest.Process {
 	t.Helper()
+	if n.effects != nil {
+		return n.target(t, quorumLeader)
+	}
 	return n.ask(t, func(ctx context.Context) (int32, error) { return activeController(ctx, n.client) })
 }
 

@@ -62,7 +62,7 @@ func (n *network) hosts() []sluicetest.Host {
 // deafen makes a node (from 0) lose every packet that another one sends it.
 func (n *network) deafen(t *testing.T, node, to int) {
 	t.Helper()
-	n.nodes[node].Run(t, "nft add rule ip cut in ip saddr "+n.ips[to]+" drop")
+	n.nodes[node].Run(t, "nft add rule ip cut in ip saddr "+n.ips[to]+" counter drop")
 }
 
 // cut keeps two nodes apart in both directions.

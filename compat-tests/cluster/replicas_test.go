@@ -11,11 +11,10 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
-// compareReplicas looks into the directories of all nodes, which have stopped with all replicas in sync: `sluice dump --verify` finds no fault in any,
-// and all replicas of a partition are the same bytes, wherever each has begun its segments.
-func (n *trial) compareReplicas(t *testing.T) {
+// compareReplicas looks into the directories of all nodes, which have stopped with all replicas in sync:
+// all replicas of a partition are the same bytes, wherever each has begun its segments.
+func (n *trial) compareReplicas(t *testing.T, topic string) {
 	t.Helper()
-	n.verifyFiles(t)
 	for partition := range partitions {
 		folder := fmt.Sprintf("%s-%d", topic, partition)
 		var first []byte

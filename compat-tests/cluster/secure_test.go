@@ -83,7 +83,9 @@ func httpEndpoint(address string) (url string, client *http.Client) {
 	if clientTLS != nil {
 		scheme = "https://"
 	}
-	return scheme + address, &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: clientTLS}}
+	// With the default of two idle connections, concurrent clients spend their time on handshakes.
+	transport := &http.Transport{TLSClientConfig: clientTLS, MaxIdleConnsPerHost: 32}
+	return scheme + address, &http.Client{Timeout: 30 * time.Second, Transport: transport}
 }
 
 // grantAccess creates the ACLs of node and app on a secured cluster, and waits until every broker has them.

@@ -31,15 +31,19 @@ const churnRecords = 6
 
 // startChurn keeps creating, using and removing things under new names, so that whatever a node
 // forgets to release adds up.
-func (m *mixed) startChurn(mirrorSource string) {
+func (m *mixed) startChurn() {
 	m.repeat("short-lived topics and groups", 3*time.Second, m.churnGroup)
 	m.repeat("short-lived tiered topics", 10*time.Second, m.churnTiered)
 	m.repeat("topics that the balancer has moved", 15*time.Second, m.churnLopsided)
 	m.repeat("short-lived SQS queues", 10*time.Second, m.churnQueue)
 	m.repeat("short-lived subjects", 5*time.Second, m.churnSubject)
+	m.repeat("rounds of abandoned connections", 3*time.Second, m.churnConnections)
+}
+
+// startMirrorChurn does the same with mirrors. The registry's audit must then accept gaps in its IDs.
+func (m *mixed) startMirrorChurn(mirrorSource string) {
 	m.schemas.idEpochs = true // by the deletion of a mirror that still copies
 	m.repeat("short-lived mirrors", 20*time.Second, func(round int) error { return m.churnMirror(mirrorSource, round) })
-	m.repeat("rounds of abandoned connections", 3*time.Second, m.churnConnections)
 }
 
 // churned matches the topics that the rounds create, including those of SQS queues.

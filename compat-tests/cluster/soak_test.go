@@ -18,7 +18,8 @@ func TestSoak(t *testing.T) {
 	m := startMixed(t, "", true)
 	g := newGauges(m)
 	defer g.judge() // also after a failed audit, so that a long run is not wasted
-	m.startChurn(m.startMirror("mirrored"))
+	m.startMirrorChurn(m.startMirror("mirrored"))
+	m.startChurn()
 	m.awaitWorkloads()
 	m.restartEach(t)
 

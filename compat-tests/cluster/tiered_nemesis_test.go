@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -53,7 +54,7 @@ func TestTieredUnderFaults(t *testing.T) {
 	}
 	n.awaitOffload(t)
 	n.endClients(t)
-	t.Logf("%d records acknowledged, %d objects", n.total(), len(topicObjects(t, s3)))
+	t.Logf("%d records acknowledged, %d objects", n.total(), len(topicObjects(t, s3.URL("nemesis"))))
 	for _, p := range n.Nodes {
 		p.Stop()
 		if out, code := sluicetest.Run(t, nil, "dump", "--verify", p.DataDir); code != 0 {
@@ -63,11 +64,17 @@ func TestTieredUnderFaults(t *testing.T) {
 
 	n.Launch()
 	n.WaitReady()
-	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
+	n.deleteFromBucket(t, s3.URL("nemesis"))
+}
+
+// deleteFromBucket deletes the topic. None of its objects may stay, not even those of interrupted uploads.
+func (n *trial) deleteFromBucket(t *testing.T, bucket string) {
+	t.Helper()
+	if _, err := kadm.NewClient(n.client).DeleteTopic(t.Context(), topic); err != nil {
 		t.Fatal(err)
 	}
 	sluicetest.Eventually(t, 3*progressLimit, func(context.Context) error {
-		if left := topicObjects(t, s3); len(left) > 0 {
+		if left := topicObjects(t, bucket); len(left) > 0 {
 			return fmt.Errorf("the deleted topic still has %d objects, such as %s", len(left), left[0])
 		}
 		return nil
@@ -78,12 +85,14 @@ func bucketHarms(s3 *sluicetest.S3) []harm {
 	return []harm{
 		{"kill the bucket and a leader", func(n *nemesis, t *testing.T) {
 			s3.Kill()
+			n.observe(t, "the bucket refused connections", failsWith(syscall.ECONNREFUSED, s3.Endpoint+"/status"))
 			n.kill(t, n.leader(t))
 			s3.Launch()
 			n.WaitReady() // the start waits some seconds for the bucket, and a SIGTERM would abort it
 		}},
 		{"pause the bucket, kill a leader", func(n *nemesis, t *testing.T) {
 			s3.Pause()
+			n.observe(t, "the bucket did not respond", failsWith(context.DeadlineExceeded, s3.Endpoint+"/status"))
 			n.wait(500, 5000) // its requests take effect late
 			n.kill(t, n.leader(t))
 			n.wait(0, 2000)
@@ -93,15 +102,23 @@ func bucketHarms(s3 *sluicetest.S3) []harm {
 			n.awaitSync(t)
 			n.awaitOffload(t)
 			victim := n.leader(t)[0]
-			victim.Kill()
-			for partition := range partitions {
-				if err := os.RemoveAll(filepath.Join(victim.DataDir, fmt.Sprintf("%s-%d", topic, partition))); err != nil {
+			n.crash(t, victim)
+			replicas, err := filepath.Glob(filepath.Join(victim.DataDir, topic+"-[0-9]"))
+			if err != nil || len(replicas) == 0 {
+				t.Fatalf("the leader has no replica to delete: %v", err)
+			}
+			for _, replica := range replicas {
+				if err := os.RemoveAll(replica); err != nil {
 					t.Fatal(err)
 				}
 			}
 			victim.Launch()
 			victim.WaitReady()
 			n.awaitSync(t)
+			n.observe(t, "a deleted replica was copied again", func(context.Context) error {
+				_, err := os.Stat(replicas[0])
+				return err
+			})
 		}},
 	}
 }
@@ -126,9 +143,9 @@ func (n *trial) awaitOffload(t *testing.T) {
 	})
 }
 
-func topicObjects(t *testing.T, s3 *sluicetest.S3) (keys []string) {
+func topicObjects(t *testing.T, bucket string) (keys []string) {
 	t.Helper()
-	for o, err := range sluicetest.OpenStore(t, s3.URL("nemesis")).List(t.Context(), topic+"-") {
+	for o, err := range sluicetest.OpenStore(t, bucket).List(t.Context(), topic+"-") {
 		if err != nil {
 			t.Fatal(err)
 		}

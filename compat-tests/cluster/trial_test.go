@@ -93,7 +93,8 @@ func (n *trial) end(t *testing.T) {
 	for _, p := range n.Nodes {
 		p.Stop()
 	}
-	n.compareReplicas(t)
+	n.verifyFiles(t)
+	n.compareReplicas(t, topic)
 }
 
 // endClients is the part of end that leaves the nodes running.
@@ -195,14 +196,19 @@ func (n *trial) judgeLogs(t *testing.T) {
 
 // activeController asks any broker who leads the metadata quorum.
 func activeController(ctx context.Context, cl *kgo.Client) (int32, error) {
+	quorum, err := describeQuorum(ctx, cl)
+	return quorum.LeaderID, err
+}
+
+func describeQuorum(ctx context.Context, cl kmsg.Requestor) (quorum kmsg.DescribeQuorumResponseTopicPartition, err error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return 0, err
+		return quorum, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
-		return 0, fmt.Errorf("the quorum is not known: %+v", resp)
+		return quorum, fmt.Errorf("the quorum is not known: %+v", resp)
 	}
-	return resp.Topics[0].Partitions[0].LeaderID, nil
+	return resp.Topics[0].Partitions[0], nil
 }

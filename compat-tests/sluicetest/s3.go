@@ -21,17 +21,22 @@ const (
 		{"name": "reader", "credentials": [{"accessKey": "reader", "secretKey": "secret"}], "actions": ["Read", "List"]}]}`
 )
 
-// S3 is SeaweedFS with one bucket. It listens on loopback only, and checks signatures. Its objects
-// outlive a Kill.
+// S3 is SeaweedFS with one bucket. It checks signatures. Its objects outlive a Kill.
 type S3 struct {
 	*Program
 	// Endpoint is http://HOST:PORT.
 	Endpoint string
 }
 
-// StartS3 starts $WEED, or else conda-forge's build. It puts the credentials into the environment,
-// from which the test's brokers inherit them, so the test cannot be parallel.
+// StartS3 starts $WEED, or else conda-forge's build, on loopback. It puts the credentials into the
+// environment, from which the test's brokers inherit them, so the test cannot be parallel.
 func StartS3(t testing.TB) *S3 {
+	t.Helper()
+	return StartS3At(t, "127.0.0.1")
+}
+
+// StartS3At is StartS3 at another address, which brokers in network namespaces can reach.
+func StartS3At(t testing.TB, ip string) *S3 {
 	t.Helper()
 	t.Setenv("AWS_ACCESS_KEY_ID", "key")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
@@ -42,14 +47,14 @@ func StartS3(t testing.TB) *S3 {
 		t.Fatal(err)
 	}
 	command := []string{
-		seaweed(t), "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.volumeSizeLimitMB=1024",
+		InstallS3(t), "server", "-dir=.", "-ip=" + ip, "-ip.bind=" + ip, "-master.telemetry=false", "-master.volumeSizeLimitMB=1024",
 		"-volume.max=100", "-volume.minFreeSpace=0", "-filer", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config=s3.json", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0",
 	}
 	urls := map[string]string{}
 	for _, part := range []string{"master", "volume", "filer", "s3"} {
 		port := strconv.Itoa(FreePorts(t, 0))
-		urls[part] = "http://127.0.0.1:" + port
+		urls[part] = "http://" + ip + ":" + port
 		command = append(command, "-"+part+".port="+port, fmt.Sprintf("-%s.port.grpc=%d", part, FreePorts(t, 0)))
 	}
 	s := &S3{Endpoint: urls["s3"], Program: StartProgram(t, Program{Name: "SeaweedFS", Dir: dir, Command: command})}
@@ -83,7 +88,8 @@ func OpenStore(t testing.TB, url string) objstore.Store {
 	return store
 }
 
-func seaweed(t testing.TB) string {
+// InstallS3 returns the path of SeaweedFS, which it installs if necessary.
+func InstallS3(t testing.TB) string {
 	t.Helper()
 	if program := os.Getenv("WEED"); program != "" {
 		return program
