@@ -27,7 +27,7 @@ func protected() *fixture {
 	for id := int32(1); id <= 3; id++ {
 		f.Brokers = append(f.Brokers, Broker{ID: id, Rack: itoa(id), Configs: map[string]string{services: "[]"}})
 		f.nodes = append(f.nodes, report.Node{
-			ID: id, Controller: true, Voters: []report.Voter{{1, "a"}, {2, "b"}, {3, "c"}}, Backup: &report.Backup{IntervalMs: 300_000, Begun: true},
+			ID: id, Controller: true, Voters: []report.Voter{{ID: 1, Directory: "a"}, {ID: 2, Directory: "b"}, {ID: 3, Directory: "c"}}, Backup: &report.Backup{IntervalMs: 300_000, Begun: true},
 			Certificates: []report.Certificate{{Listener: "SSL", Store: "key", NotAfterMs: nowMs + report.ExpiryWarning.Milliseconds(), Needed: true}},
 		})
 		f.Quorum.CurrentVoters = append(f.Quorum.CurrentVoters, fetching(id))
@@ -68,7 +68,7 @@ func TestProtection(t *testing.T) {
 	oneVoter := func(f *fixture) { f.Quorum.CurrentVoters = f.Quorum.CurrentVoters[:1] }
 	dev := func(f *fixture) { f.each(func(n *report.Node) { n.Dev = true }) }
 	refused := report.Contact{Origin: report.FromRegistration, ID: 3, Address: "h:1", Error: "refused", Bootstrap: true}
-	alone := &report.Node{ID: 4, Controller: true, Active: true, Voters: []report.Voter{{4, "d"}}}
+	alone := &report.Node{ID: 4, Controller: true, Active: true, Voters: []report.Voter{{ID: 4, Directory: "d"}}}
 	for _, test := range []struct {
 		name   string
 		change func(*fixture)
