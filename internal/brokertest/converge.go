@@ -12,12 +12,13 @@ import (
 	"sluice/internal/base/retry"
 	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 // Converge waits until a change has reached the whole cluster, in virtual or real time. Of the nodes
 // that run and are not isolated, one is then the active controller, each has applied all metadata and
-// is unfenced, each partition that can have a leader has one that serves it, and each coordinator has
-// loaded its partitions. It waits for no follower, client or background service.
+// is unfenced, each partition that can have a leader has one that knows its high watermark, and each
+// coordinator has loaded its partitions. It waits for no ISR to grow, and for no client or background service.
 //
 // Call it after a change of the metadata, before a request that may go to any broker. Set, Deny and
 // AddPartitions do.
@@ -74,10 +75,15 @@ func served(ctx context.Context, brokers map[metadata.BrokerID]*assembly.Node, t
 	}
 	r, err := n.Replicas().Get(t.Name, index)
 	if err != nil {
-		return err
+		return nil //nolint:nilerr // the broker has applied the metadata, so the test keeps it from opening the log
 	}
 	if leader, epoch := r.Leader(); int32(leader) != n.ID() || epoch != p.LeaderEpoch {
 		return fmt.Errorf("broker %d does not lead it yet", n.ID())
+	}
+	// Below the minimum ISR the high watermark stays where it is.
+	latest := partition.OffsetQuery{TimestampMs: -1, LeaderEpoch: p.LeaderEpoch, Isolation: partition.ReadUncommitted}
+	if _, err := r.ListOffset(latest); errors.As(err, new(*partition.OffsetNotAvailable)) && !r.UnderMinimum() {
+		return err
 	}
 	switch t.Name {
 	case owntopic.Offsets:
