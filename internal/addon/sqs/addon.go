@@ -20,7 +20,7 @@ func Parts(host addon.Host) addon.Parts {
 	var stateChanged wake.Signal
 	open := func(b *addon.Broker) error {
 		options = Options{
-			NodeID: int32(env.ID), Dev: env.Dev, Config: host.Config, Image: host.Image, CatchUp: b.CatchUp,
+			NodeID: int32(env.ID), Dev: env.Dev, Static: env.Static, Config: host.Config, Image: host.Image, CatchUp: b.CatchUp,
 			State: func() *topiclog.Table { return b.State }, Brokers: b.Clients, Memory: env.Memory, SetupDone: env.Prepared,
 			Authenticator: b.Web.Authenticator, Authorizer: b.Web.Authorizer, Audit: b.Web.Audit,
 			TLS: b.Web.TLS, MaxConnections: b.Web.MaxConnections,

@@ -40,7 +40,8 @@ const clientID = "sluice-sqs"
 // Options are the dependencies of a Server.
 type Options struct {
 	NodeID        int32
-	Dev           bool // the dev profile applies
+	Dev           bool           // the dev profile applies
+	Static        *config.Broker // chooses the listener, as it does for the admin port
 	Config        func() *config.Broker
 	Image         func() *metadata.Image
 	CatchUp       func(context.Context) error // that of service.Options
@@ -80,7 +81,7 @@ type Server struct {
 
 // New returns a server that owns listener, unless it fails. Serve starts it.
 func New(listener net.Listener, o Options) (*Server, error) {
-	accounts, err := accountsOf(o.Config())
+	accounts, err := accountsOf(o.Static)
 	if err != nil {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ type Endpoint struct {
 	Key string
 	// Check finds a mistake in the configs when the address is bound, before the start changes anything. It may be nil.
 	Check func() error
-	// Open creates the server, once the add-on is open.
+	// Open creates the server, once the add-on is open and the dynamic configs apply.
 	Open func(net.Listener) (Server, error)
 }
 

@@ -68,7 +68,7 @@ func (n *Node) openAddons(background context.Context, inspected *inspect.Node) e
 			return err
 		}
 	}
-	return n.openEndpoints()
+	return nil
 }
 
 func (n *Node) offer(background context.Context, inspected *inspect.Node) *addon.Broker {

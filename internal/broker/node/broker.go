@@ -88,6 +88,9 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.goRun(background, "broker heartbeats", n.registration.Run)
 	n.goRun(background, "log maintenance", n.replicas.Run)
 	upgrade := n.upgradeFeatures(ctx) // before the first client reads them
+	if err := n.openEndpoints(); err != nil {
+		return err
+	}
 	n.isOpen.Store(true)
 	if err := n.serveClients(inspected); err != nil {
 		return err

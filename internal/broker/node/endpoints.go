@@ -14,7 +14,7 @@ import (
 type endpoint struct {
 	*addon.Endpoint
 	listener net.Listener
-	server   addon.Server // nil until the add-ons are open
+	server   addon.Server // nil until openEndpoints
 }
 
 // maxEndpointConnections bounds the memory and descriptors of one endpoint's idle and polling clients.

@@ -164,13 +164,29 @@ func TestAccess_WebPagesAreRefused(t *testing.T) {
 
 // The open listener beside the one that requires certificates must not open the registry.
 func TestAccess_ClientCertificates(t *testing.T) {
-	const keys = "../../../../broker/ssl/testdata/"
-	w := brokertest.Start(t, 1, broker.Config{SchemaRegistry: "localhost:0", Overrides: map[string]string{
-		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",
-		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT", "controller.listener.names": "CONTROLLER",
+	expectCertificatesOnly(startBesideTLS(t, "required"))
+}
+
+// The registry chooses its listener when the broker starts, and must know the dynamic configs by then.
+func TestAccess_ClientCertificatesByDynamicConfig(t *testing.T) {
+	w := startBesideTLS(t, "none")
+	w.Set(kmsg.ConfigResourceTypeBroker, "1", "listener.name.ssl.ssl.client.auth", "required")
+	w.Restart(1)
+	expectCertificatesOnly(w)
+}
+
+const keys = "../../../../broker/ssl/testdata/"
+
+func startBesideTLS(t *testing.T, clientAuth string) *brokertest.Cluster {
+	return brokertest.Start(t, 1, broker.Config{SchemaRegistry: "localhost:0", Overrides: map[string]string{
+		"listeners":                      "PLAINTEXT://localhost:9092,OPEN://localhost:9095,SSL://localhost:9094,CONTROLLER://localhost:9093",
+		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OPEN:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT", "controller.listener.names": "CONTROLLER",
 		"ssl.keystore.location": keys + "broker.p12", "ssl.keystore.password": "opensesame", "ssl.keystore.type": "PKCS12",
-		"ssl.truststore.location": keys + "authority.pem", "ssl.truststore.type": "PEM",
+		"ssl.truststore.location": keys + "authority.pem", "ssl.truststore.type": "PEM", "ssl.client.auth": clientAuth,
 	}})
+}
+
+func expectCertificatesOnly(w *brokertest.Cluster) {
 	authority, err := os.ReadFile(keys + "authority.pem")
 	w.Must(err)
 	trusted := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "broker.test"}
@@ -181,12 +197,12 @@ func TestAccess_ClientCertificates(t *testing.T) {
 
 	client := http.Client{Transport: &http.Transport{DialContext: w.Network.DialContext, TLSClientConfig: trusted, DisableKeepAlives: true}}
 	for scheme, want := range map[string]int{"http": http.StatusUnauthorized, "https": http.StatusOK} {
-		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, strings.Replace(w.Nodes[0].SchemaRegistryURL(), "http", scheme, 1)+"/subjects", nil)
+		request, _ := http.NewRequestWithContext(w.Context(), http.MethodGet, strings.Replace(w.Nodes[0].SchemaRegistryURL(), "http", scheme, 1)+"/subjects", nil)
 		response, err := client.Do(request)
 		w.Must(err)
 		w.Must(response.Body.Close())
 		if response.StatusCode != want {
-			t.Errorf("%s: status %d, want %d", scheme, response.StatusCode, want)
+			w.Errorf("%s: status %d, want %d", scheme, response.StatusCode, want)
 		}
 	}
 }
