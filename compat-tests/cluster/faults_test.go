@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"math/rand/v2"
@@ -51,7 +52,7 @@ func TestInstallEveryFault(t *testing.T) {
 
 // TestEveryFault applies every kind of fault, in a seeded order, to a secured cluster that runs the
 // mixed workload. Each fault must take effect, the workloads must advance after it, and all audits
-// must pass. If -rounds exceeds the number of kinds, further permutations follow.
+// must pass. With -rounds 0, each kind comes once.
 func TestEveryFault(t *testing.T) {
 	if !*everyFault {
 		t.Skip("not asked for: docs/develop/testing.md has the command")
@@ -72,7 +73,7 @@ func TestEveryFault(t *testing.T) {
 
 	m.harms = slices.Concat(harms, partitionHarms, diskHarms, bucketHarms(m.s3))
 	m.chooseHarms(t)
-	order := permutations(m.harms, max(*rounds, len(m.harms)), *seed)
+	order := permutations(m.harms, cmp.Or(*rounds, len(m.harms)), *seed)
 	t.Logf("%d faults of %d kinds: -nodes %d -jobs %d -seed %d", len(order), len(m.harms), *nodes, *jobCount, *seed)
 	for round, fault := range order {
 		t.Logf("round %d: %s", round+1, fault.name)

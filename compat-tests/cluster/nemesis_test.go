@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +25,7 @@ var (
 	rounds = flag.Int("rounds", 3, "how many times something is done to the cluster")
 	nodes  = flag.Int("nodes", 3, "how many nodes the cluster has")
 	cuts   = flag.Bool("partitions", false, "cut nodes off from each other, too: each is in a network namespace of its own. Needs root and `unshare --net`")
-	only   = flag.String("harms", "", "does only what has this in its name, as \"disk\"")
+	only   = flag.String("harms", "", "a regular expression that selects kinds of fault by name, such as \"disk\"")
 	seed   = flag.Uint64("seed", 0, "chooses what is done, to whom and when; 0 takes one from the clock and prints it")
 )
 
@@ -194,7 +195,11 @@ var partitionHarms = []harm{
 // chooseHarms leaves what -harms asks for.
 func (n *nemesis) chooseHarms(t *testing.T) {
 	t.Helper()
-	n.harms = slices.DeleteFunc(n.harms, func(h harm) bool { return !strings.Contains(h.name, *only) })
+	wanted, err := regexp.Compile(*only)
+	if err != nil {
+		t.Fatalf("-harms: %v", err)
+	}
+	n.harms = slices.DeleteFunc(n.harms, func(h harm) bool { return !wanted.MatchString(h.name) })
 	if len(n.harms) == 0 {
 		t.Fatalf("nothing that can be done has %q in its name", *only)
 	}
