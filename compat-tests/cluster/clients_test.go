@@ -59,6 +59,7 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 			}
 			return
 		case <-tick.C:
+			tick.Reset(h.rush.shorten(h.interval))
 		}
 		for partition := range int32(partitions) {
 			for range burst {
@@ -120,7 +121,7 @@ func (h *history) follow(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
-func openReader(t testing.TB, seeds []string) *kgo.Client {
+func openReader(t testing.TB, seeds []string, topic string) *kgo.Client {
 	return open(t, seeds, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(200*time.Millisecond))
 }
 

@@ -10,14 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"sluice/compat-tests/eos/txnclient"
 	"sluice/compat-tests/sluicetest"
 )
 
 var (
 	everyFault = flag.Bool("every-fault", false, "run TestEveryFault; it needs root, and network and mount namespaces of its own")
+	jobCount   = flag.Int("jobs", 100_000, "jobs that the surges of TestEveryFault add up to")
 	pace       = flag.Duration("pace", 100*time.Millisecond, "interval between the bursts of each writer in TestEveryFault")
 )
 
@@ -37,10 +36,7 @@ var hastyProperties = append(slices.Clone(impatient),
 	"group.share.heartbeat.interval.ms=500", "group.share.min.heartbeat.interval.ms=500",
 	"group.share.record.lock.duration.ms=5000", "group.share.min.record.lock.duration.ms=5000",
 	"remote.log.manager.task.interval.ms=200", "remote.log.manager.task.retry.backoff.max.ms=1000",
-	"log.retention.check.interval.ms=200")
-
-// untieredTopic keeps all its records on the disks, so that its replicas can be compared.
-const untieredTopic = "untiered"
+	"log.retention.check.interval.ms=200", "sluice.tiered.delete.grace.ms=1000")
 
 // TestInstallEveryFault installs what TestEveryFault needs, because its network reaches no registry.
 func TestInstallEveryFault(t *testing.T) {
@@ -66,7 +62,8 @@ func TestEveryFault(t *testing.T) {
 	m.keepHistory()
 	m.probeAsGuest(t)
 	m.makeMarks(t)
-	m.startUntieredLog()
+	untiered := m.startUntieredLog()
+	m.startSQS("retained", false) // A queue that deletes its records could hide a lost acknowledgement.
 	m.startMirror("mirrored")
 	m.startChurn()
 	m.awaitWorkloads()
@@ -77,7 +74,7 @@ func TestEveryFault(t *testing.T) {
 	t.Logf("%d faults of %d kinds: -nodes %d -jobs %d -seed %d", len(order), len(m.harms), *nodes, *jobCount, *seed)
 	for round, fault := range order {
 		t.Logf("round %d: %s", round+1, fault.name)
-		m.survive(round+1, fault, *jobCount/len(order))
+		m.survive(round+1, fault, *jobCount/len(order), untiered)
 		// Without a calm period, a slow workload such as the balancer's could exceed stepLimit.
 		if round%4 == 3 {
 			m.awaitWorkloads()
@@ -89,7 +86,7 @@ func TestEveryFault(t *testing.T) {
 	m.judgeLogs(t)
 	m.check()
 	m.stop()
-	m.compareReplicas(t, untieredTopic)
+	untiered.compareReplicas(t)
 	m.Launch()
 	m.WaitReady()
 	m.deleteFromBucket(t, m.bucket)
@@ -108,13 +105,17 @@ func permutations(kinds []harm, count int, seed uint64) (order []harm) {
 }
 
 // survive applies one fault while clients change topics and workers are amid a surge of jobs.
-func (m *mixed) survive(round int, fault harm, jobs int) {
+func (m *mixed) survive(round int, fault harm, jobs int, untiered *trial) {
 	t, began := m.t, time.Now()
 	changes := m.beginChanges(t, round)
+	m.rush.extend()
+	sleep(t.Context(), m.setup.load.sqsPause) // The clients finish their long pauses.
 	m.surge(jobs)
+	m.rush.extend()
 
 	m.effects = &effects{}
 	m.apply(t, fault)
+	m.jobs.replaceMembers()
 	m.awaitElection(t) // A killed leader may start again before its successor is elected.
 	// A new kind of fault that looks for no effect would otherwise pass whatever it does.
 	if len(m.effects.seen) == 0 {
@@ -124,15 +125,16 @@ func (m *mixed) survive(round int, fault harm, jobs int) {
 
 	m.WaitReady()
 	m.awaitClients()
+	untiered.awaitProgress(t)
 	operations := changes.end(t, m.client)
 	m.check()
 	t.Logf("%v, then %v until all clients advanced; %d operations on topics; %s", applied.Sub(began).Round(time.Second),
 		time.Since(applied).Round(time.Second), operations, strings.Join(m.effects.seen, ", "))
 }
 
-// surge produces jobs at once, and returns when the workers have finished a quarter of them.
+// surge produces jobs at once, and returns when only three quarters as many are unfinished.
 func (m *mixed) surge(jobs int) {
-	before := m.jobs.count(jobOutcome.finished)
+	before := m.jobs.count(func(jobOutcome) bool { return true })
 	m.loops.Go(func() {
 		if err := m.jobs.produce(jobs); err != nil && m.t.Context().Err() == nil {
 			m.problem("producing jobs: %v", err)
@@ -146,34 +148,46 @@ func (m *mixed) surge(jobs int) {
 
 // awaitClients waits until every writer, SQS message group and the registry have advanced.
 func (m *mixed) awaitClients() {
-	messages, requests := m.messages.state(), m.schemas.completed.Load()
+	requests := m.schemas.completed.Load()
+	messages := map[*sqsLedger][messageGroups]groupProgress{}
+	for _, l := range m.queues {
+		messages[l] = l.state()
+	}
 	m.awaitProgress(m.t)
-	sluicetest.Until(m.t, stepLimit, "progress of every SQS message group", func() bool {
-		return m.messages.all(func(group int, now groupProgress) bool { return now.deleted > messages[group].deleted+5 })
-	})
+	for l, before := range messages {
+		sluicetest.Until(m.t, stepLimit, "progress of every message group in the SQS queue "+l.queue, func() bool {
+			return l.all(func(group int, now groupProgress) bool { return now.deleted > before[group].deleted+5 })
+		})
+	}
 	sluicetest.Until(m.t, stepLimit, "progress of the registry", func() bool { return m.schemas.completed.Load() > requests+50 })
 }
 
 // keepHistory makes the trial's topic keep every record, in small segments that move to the bucket
 // at once. A reader keeps starting again from offset 0.
 func (m *mixed) keepHistory() {
-	// A series of faults can delay the copier beyond mixedRetention, and it would then miss records.
-	m.setConfigs(txnclient.Lists, map[string]string{"retention.ms": "-1"})
+	// A series of faults can delay a consumer beyond mixedRetention, and it would then miss records.
+	for _, name := range []string{txnclient.Lists, txnclient.Copies, m.jobs.topic, deadLetterTopic, m.queues[0].queue} {
+		m.setConfigs(name, map[string]string{"retention.ms": "-1"})
+	}
 	m.setConfigs(topic, map[string]string{"retention.ms": "-1", "local.retention.bytes": "1", "internal.segment.bytes": "30000"})
 	m.also(func(_, ctx context.Context) {
 		for ctx.Err() == nil {
 			briefly, cancel := context.WithTimeout(ctx, 5*time.Second)
-			m.follow(briefly, openReader(m.t, m.Bootstrap()))
+			m.follow(briefly, openReader(m.t, m.Bootstrap(), topic))
 			cancel()
-			sleep(ctx, 5*time.Second)
 		}
 	})
 }
 
-func (m *mixed) startUntieredLog() {
-	_, err := kadm.NewClient(m.admin).CreateTopic(m.t.Context(), partitions, 3, map[string]*string{"retention.ms": new("-1")}, untieredTopic)
-	m.must(err)
-	m.startLog("records of an untiered topic", untieredTopic, m.setup.load.burstInterval, openWriter(m.t, m.Bootstrap()))
+// startUntieredLog runs a second trial, whose topic keeps all its records on the disks, so that its
+// replicas can be compared.
+func (m *mixed) startUntieredLog() *trial {
+	h := newHistory()
+	h.topic, h.interval, h.rush = "untiered", m.interval, m.rush
+	untiered := &trial{Cluster: m.Cluster, history: h, client: m.client}
+	untiered.startClients(m.t, map[string]*string{"retention.ms": new("-1")})
+	m.workloads = append(m.workloads, workload{"records of an untiered topic", h.total, func() { untiered.endClients(m.t) }})
+	return untiered
 }
 
 func TestPermutations(t *testing.T) {

@@ -9,10 +9,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// jobLedger runs the consumers of TestGroupsUnderFaults and records what they observe.
+const (
+	deadLetterTopic = "dlq.jobs"
+	shareGroup      = "workers"
+	consumerGroup   = "readers"
+)
+
+// jobLedger runs a share group and a KIP-848 group that consume the same jobs. It checks that:
+//   - every job is accepted or dead-lettered, and the brokers confirm no acceptance twice;
+//   - the consumer group reads and commits every job, and no partition ever has two owners.
 type jobLedger struct {
 	t        *testing.T
 	seeds    []string
@@ -22,6 +33,9 @@ type jobLedger struct {
 	mu     sync.Mutex
 	jobs   []jobOutcome // by job ID
 	owners map[int32]*kgo.Client
+
+	replacing              sync.Mutex
+	stopWorker, stopReader func() // end the newest member of each group
 }
 
 type jobOutcome struct {
@@ -93,6 +107,16 @@ func (l *jobLedger) consume(poll func(context.Context, *kgo.Client), opts ...kgo
 	})
 	l.t.Cleanup(running.Wait)
 	return cancel
+}
+
+// replaceMembers makes one member of each group leave, and a new one join.
+func (l *jobLedger) replaceMembers() {
+	l.replacing.Lock()
+	defer l.replacing.Unlock()
+	l.stopWorker()
+	l.stopReader()
+	l.stopWorker = l.startWorker()
+	l.stopReader = l.startReader()
 }
 
 // verdictOn makes a few jobs invalid, a few fail always, and a few fail once.
@@ -169,4 +193,52 @@ func (l *jobLedger) released(_ context.Context, cl *kgo.Client, assignment map[s
 			delete(l.owners, p)
 		}
 	}
+}
+
+func createJobQueue(t *testing.T, cl *kgo.Client, topic string) {
+	t.Helper()
+	for name, configs := range map[string]map[string]*string{topic: nil, deadLetterTopic: {"errors.deadletterqueue.group.enable": new("true")}} {
+		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), partitions, 3, configs, name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: shareGroup,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "share.auto.offset.reset", Value: new("earliest")},
+			{Name: "errors.deadletterqueue.topic.name", Value: new(deadLetterTopic)},
+			{Name: "errors.deadletterqueue.copy.record.enable", Value: new("true")},
+		},
+	}}}
+	resp, err := req.RequestWith(t.Context(), cl)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// groupsAtEnd checks that the offsets of both groups have passed every job.
+func groupsAtEnd(ctx context.Context, cl *kgo.Client, jobs int) error {
+	offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, consumerGroup)
+	if err != nil {
+		return err
+	}
+	var committed, started int64
+	offsets.Each(func(o kadm.OffsetResponse) { committed += o.At })
+	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}}}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			started += p.StartOffset
+		}
+	}
+	if want := int64(jobs); committed != want || started != want {
+		return fmt.Errorf("committed offsets add up to %d and share start offsets to %d, want %d", committed, started, want)
+	}
+	return nil
 }

@@ -30,6 +30,7 @@ type place struct {
 type history struct {
 	topic    string        // that its writers write to
 	interval time.Duration // between their bursts
+	rush     *rush         // shortens the interval of the Go writers
 	outages  bool          // whether a group may lose its session or a commit, as when all nodes are down
 
 	mu       sync.Mutex
@@ -55,7 +56,7 @@ type lane struct {
 }
 
 func newHistory() *history {
-	return &history{topic: topic, interval: interval, acked: map[lane]int32{}, early: map[lane]map[int32]bool{}, groups: map[string][partitions]int64{}}
+	return &history{topic: topic, interval: interval, rush: &rush{}, acked: map[lane]int32{}, early: map[lane]map[int32]bool{}, groups: map[string][partitions]int64{}}
 }
 
 func (h *history) problem(format string, args ...any) {

@@ -102,10 +102,10 @@ type mixed struct {
 	registries []*sr.Client
 
 	workloads []workload // in the order of their start
-	// The records of three workloads, each set by its start.
-	schemas  *registryHistory
-	jobs     *jobLedger
-	messages *sqsLedger
+	// The records of some workloads, each set by its start.
+	schemas *registryHistory
+	jobs    *jobLedger
+	queues  []*sqsLedger
 
 	// The loops of repeat run until stopLoops, and finish the round that they are in.
 	loops     sync.WaitGroup
@@ -160,7 +160,7 @@ func startMixedOn(t *testing.T, n *nemesis, setup mixedSetup) *mixed {
 	m.startTransactions()
 	m.startTable()
 	m.startJobs()
-	m.startSQS()
+	m.startSQS("messages", true)
 	m.startSchemas()
 	return m
 }

@@ -295,8 +295,7 @@ func (w *transactor) close() {
 	}
 }
 
-// startJobs runs the share group and the KIP-848 group of TestGroupsUnderFaults, and keeps replacing
-// a member of each.
+// startJobs runs the groups of a jobLedger, and keeps replacing a member of each.
 func (m *mixed) startJobs() {
 	const jobsTopic, perRound = "jobs", 20
 	createJobQueue(m.t, m.admin, jobsTopic)
@@ -305,18 +304,15 @@ func (m *mixed) startJobs() {
 	m.t.Cleanup(l.producer.Close)
 	m.jobs = l
 	l.startDeadLetterReader()
-	var stopWorker, stopReader func()
 	for range m.setup.load.shareMembers {
-		stopWorker = l.startWorker()
+		l.stopWorker = l.startWorker()
 	}
 	for range m.setup.load.consumerMembers {
-		stopReader = l.startReader()
+		l.stopReader = l.startReader()
 	}
 	m.repeat("batches of jobs", 2*mixedPace, func(round int) error {
 		if round%20 == 19 {
-			stopWorker()
-			stopReader()
-			stopWorker, stopReader = l.startWorker(), l.startReader()
+			l.replaceMembers()
 		}
 		return l.produce(perRound)
 	})
@@ -328,17 +324,20 @@ func (m *mixed) startJobs() {
 	}})
 }
 
-// startSQS runs the FIFO queue of TestSQSUnderFaults, which deletes its finished messages.
-func (m *mixed) startSQS() {
-	l := &sqsLedger{t: m.t, queue: "messages", pause: m.setup.load.sqsPause, clients: m.sqs}
-	m.messages = l
-	_, err := queue.NewClient(m.admin).Create(m.t.Context(), queue.Spec{
-		Name: l.queue, FIFO: true, Partitions: partitions, NoDeadLetters: true, DeleteOnAck: true,
-		Configs: map[string]string{
-			queuewire.LockMs: "5000", queuewire.MaxDeliveries: "-1", "sluice.share.dedup.window.ms": fmt.Sprint(mixedRetention.Milliseconds()),
-		},
-		TopicConfigs: map[string]string{"segment.ms": "20000"},
-	})
+// startSQS runs the clients of an sqsLedger on a new queue.
+func (m *mixed) startSQS(name string, deleteOnAck bool) {
+	l := &sqsLedger{t: m.t, queue: name, pause: m.setup.load.sqsPause, rush: m.rush, clients: m.sqs}
+	m.queues = append(m.queues, l)
+	spec := queue.Spec{
+		Name: name, FIFO: true, Partitions: partitions, NoDeadLetters: true, DeleteOnAck: deleteOnAck,
+		Configs:      map[string]string{queuewire.LockMs: "5000", queuewire.MaxDeliveries: "-1"},
+		TopicConfigs: map[string]string{"retention.ms": "-1"},
+	}
+	if deleteOnAck { // Such a queue must stop growing within minutes.
+		spec.Configs["sluice.share.dedup.window.ms"] = fmt.Sprint(mixedRetention.Milliseconds())
+		spec.TopicConfigs = map[string]string{"segment.ms": "20000"}
+	}
+	_, err := queue.NewClient(m.admin).Create(m.t.Context(), spec)
 	m.must(err)
 	var senders []func(context.Context)
 	for group := range messageGroups {
@@ -354,7 +353,7 @@ func (m *mixed) startSQS() {
 		}
 		return n
 	}
-	m.workloads = append(m.workloads, workload{"SQS messages", deleted, func() {
+	m.workloads = append(m.workloads, workload{"deletions from the SQS queue " + name, deleted, func() {
 		stopSenders()
 		sluicetest.Until(m.t, stepLimit, "the delivery of every SQS message", func() bool {
 			return l.all(func(_ int, now groupProgress) bool { return now.finished == now.sent })
@@ -362,9 +361,9 @@ func (m *mixed) startSQS() {
 	}})
 }
 
-// startSchemas runs the clients of TestSchemasUnderFaults on a fixed number of schemas.
+// startSchemas runs the clients of a registryHistory on a fixed number of schemas.
 func (m *mixed) startSchemas() {
-	h := &registryHistory{t: m.t, began: time.Now(), schemas: m.setup.load.schemas, pause: m.setup.load.registryPause, nodes: m.registries}
+	h := &registryHistory{t: m.t, began: time.Now(), schemas: m.setup.load.schemas, pause: m.setup.load.registryPause, rush: m.rush, nodes: m.registries}
 	m.schemas = h
 	m.must(m.registry(0, "admin").SetCompatibility(m.t.Context(), sr.SetCompatibility{Level: sr.CompatNone})[0].Err)
 	var clients []func(context.Context)
@@ -391,15 +390,9 @@ func (m *mixed) startMirror(name string) (source string) {
 	_, err = kadm.NewClient(writer).CreateTopic(m.t.Context(), partitions, 1, configs, name)
 	m.must(err)
 	m.command("mirror", "create", name, "--from", source, "--topics", name)
-	m.startLog("mirrored records", name, mixedPace, writer)
-	return source
-}
 
-// startLog writes to a topic with the given client. A group of the same name reads the topic on the
-// mixed cluster, and must find each record at the offset that was acknowledged.
-func (m *mixed) startLog(what, topic string, interval time.Duration, writer *kgo.Client) {
 	h := newHistory()
-	h.topic, h.interval, h.outages = topic, interval, m.outages
+	h.topic, h.interval, h.outages = name, mixedPace, m.outages
 	stopWriter := m.background(func(ctx context.Context) { h.write(m.t.Context(), ctx, writer, 0) })
 	reader := open(m.t, m.Bootstrap(), kgo.ConsumerGroup(h.topic), kgo.ConsumeTopics(h.topic), kgo.DisableAutoCommit())
 	stopReader := m.background(func(ctx context.Context) { h.consume(ctx, reader, h.topic) })
@@ -409,7 +402,7 @@ func (m *mixed) startLog(what, topic string, interval time.Duration, writer *kgo
 		m.awaitReader(h, h.topic)
 		stopReader()
 		for _, problem := range h.found() {
-			m.problem("%s: %s", what, problem)
+			m.problem("mirrored records: %s", problem)
 		}
 	}
 	read := func() int64 {
@@ -418,5 +411,6 @@ func (m *mixed) startLog(what, topic string, interval time.Duration, writer *kgo
 		next := h.groups[h.topic]
 		return next[0] + next[1] + next[2]
 	}
-	m.workloads = append(m.workloads, workload{what, read, audit})
+	m.workloads = append(m.workloads, workload{"mirrored records", read, audit})
+	return source
 }

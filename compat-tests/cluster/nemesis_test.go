@@ -24,7 +24,6 @@ import (
 var (
 	rounds = flag.Int("rounds", 3, "how many times something is done to the cluster")
 	nodes  = flag.Int("nodes", 3, "how many nodes the cluster has")
-	cuts   = flag.Bool("partitions", false, "cut nodes off from each other, too: each is in a network namespace of its own. Needs root and `unshare --net`")
 	only   = flag.String("harms", "", "a regular expression that selects kinds of fault by name, such as \"disk\"")
 	seed   = flag.Uint64("seed", 0, "chooses what is done, to whom and when; 0 takes one from the clock and prints it")
 )
@@ -37,13 +36,7 @@ func TestNemesis(t *testing.T) {
 	}
 	t.Logf("-nodes %d -rounds %d -seed %d", *nodes, *rounds, *seed)
 	n := &nemesis{random: rand.New(rand.NewPCG(*seed, 0)), harms: slices.Clone(harms)}
-	var hosts []sluicetest.Host
-	if *cuts {
-		n.network = newNetwork(t, *nodes)
-		hosts, n.harms = n.network.hosts(), append(n.harms, partitionHarms...)
-	} else {
-		hosts = sluicetest.LoopbackHosts(t, *nodes)
-	}
+	hosts := sluicetest.LoopbackHosts(t, *nodes)
 	if err := n.mount(t, hosts); err != nil {
 		sluicetest.Missing(t, "full disks, for which each node needs file systems of its own. Run this as root. %v", err)
 	} else {
@@ -53,12 +46,7 @@ func TestNemesis(t *testing.T) {
 	for _, host := range hosts {
 		n.controllers = append(n.controllers, host.Controller())
 	}
-	if layout := (sluicetest.Layout{Hosts: hosts, Properties: impatient}); *secure {
-		n.trial = begin(t, secured(t, layout))
-		n.probeAsGuest(t)
-	} else {
-		n.trial = begin(t, layout)
-	}
+	n.trial = begin(t, sluicetest.Layout{Hosts: hosts, Properties: impatient})
 	t.Cleanup(func() { n.keepData(t) })
 	n.makeMarks(t)
 

@@ -25,7 +25,7 @@ func newNetwork(t *testing.T, count int) *network {
 	sluicetest.Need(t, "nft", "nftables")
 	interfaces, err := net.Interfaces()
 	if err != nil || len(interfaces) != 1 {
-		t.Fatalf("this network is in use (%d interfaces, %v): run the test under `unshare --net`, as make test-full PART=partitions does", len(interfaces), err)
+		t.Fatalf("this network is in use (%d interfaces, %v): run the test under `unshare --net`, as make test-full PART=faults does", len(interfaces), err)
 	}
 	here := func(args ...string) {
 		if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {

@@ -13,10 +13,10 @@ import (
 
 // compareReplicas looks into the directories of all nodes, which have stopped with all replicas in sync:
 // all replicas of a partition are the same bytes, wherever each has begun its segments.
-func (n *trial) compareReplicas(t *testing.T, topic string) {
+func (n *trial) compareReplicas(t *testing.T) {
 	t.Helper()
 	for partition := range partitions {
-		folder := fmt.Sprintf("%s-%d", topic, partition)
+		folder := fmt.Sprintf("%s-%d", n.topic, partition)
 		var first []byte
 		var of string
 		replicas := 0

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"flag"
 	"fmt"
 	"net/http"
 	"os"
@@ -22,8 +21,6 @@ import (
 
 	"sluice/compat-tests/sluicetest"
 )
-
-var secure = flag.Bool("secure", false, "run TestNemesis with SASL_SSL and ACLs")
 
 // clientTLS is set while a secured cluster runs. Its clients are the user app, who depends on ACLs.
 var clientTLS *tls.Config

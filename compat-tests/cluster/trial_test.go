@@ -50,7 +50,6 @@ func begin(t *testing.T, l sluicetest.Layout) *trial {
 // beginPaced is begin with another interval between the writers' bursts.
 func beginPaced(t *testing.T, l sluicetest.Layout, interval time.Duration) *trial {
 	t.Helper()
-	programs := installWriters(t)
 	n := &trial{Cluster: sluicetest.NewCluster(t, l), history: newHistory()}
 	n.interval = interval
 	n.Launch()
@@ -58,7 +57,15 @@ func beginPaced(t *testing.T, l sluicetest.Layout, interval time.Duration) *tria
 	n.client = open(t, n.Bootstrap())
 	t.Cleanup(n.client.Close)
 	n.grantAccess(t)
-	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), partitions, 3, nil, topic); err != nil {
+	n.startClients(t, nil)
+	return n
+}
+
+// startClients creates the history's topic, and returns when all its writers have made progress.
+func (n *trial) startClients(t *testing.T, configs map[string]*string) {
+	t.Helper()
+	programs := installWriters(t)
+	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), partitions, 3, configs, n.topic); err != nil {
 		t.Fatal(err)
 	}
 	life, end := context.WithCancel(t.Context())
@@ -79,11 +86,10 @@ func beginPaced(t *testing.T, l sluicetest.Layout, interval time.Duration) *tria
 	}
 	n.also = func(reader func(life, ctx context.Context)) { n.reading.Go(func() { reader(life, read) }) }
 	for range readers {
-		cl := openReader(t, n.Bootstrap())
+		cl := openReader(t, n.Bootstrap(), n.topic)
 		n.also(func(_, ctx context.Context) { n.follow(ctx, cl) })
 	}
 	n.awaitProgress(t)
-	return n
 }
 
 // end lets the writers finish, and judges what is there, and what the clients were told.
@@ -94,7 +100,7 @@ func (n *trial) end(t *testing.T) {
 		p.Stop()
 	}
 	n.verifyFiles(t)
-	n.compareReplicas(t, topic)
+	n.compareReplicas(t)
 }
 
 // endClients is the part of end that leaves the nodes running.
@@ -124,7 +130,7 @@ func (n *trial) awaitProgress(t *testing.T) {
 		for writer := range uint8(writers) {
 			for partition := range int32(partitions) {
 				if l := (lane{writer, partition}); now[l] <= before[l] {
-					return fmt.Errorf("partition %d: writer %d has made no progress since record %d", partition, writer, now[l])
+					return fmt.Errorf("%s-%d: writer %d has made no progress since record %d", n.topic, partition, writer, now[l])
 				}
 			}
 		}
@@ -158,7 +164,7 @@ func (n *trial) judgeLogs(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	ends, err := kadm.NewClient(n.client).ListEndOffsets(ctx, topic)
+	ends, err := kadm.NewClient(n.client).ListEndOffsets(ctx, n.topic)
 	if err == nil {
 		err = ends.Error()
 	}
@@ -167,11 +173,11 @@ func (n *trial) judgeLogs(t *testing.T) {
 	}
 	logs, left := map[int32][]written{}, map[int32]bool{}
 	for partition := range int32(partitions) {
-		if end, ok := ends.Lookup(topic, partition); ok && end.Offset > 0 {
+		if end, ok := ends.Lookup(n.topic, partition); ok && end.Offset > 0 {
 			left[partition] = true
 		}
 	}
-	cl := openReader(t, n.Bootstrap())
+	cl := openReader(t, n.Bootstrap(), n.topic)
 	defer cl.Close()
 	for len(left) > 0 {
 		fetches := cl.PollFetches(ctx)
@@ -184,7 +190,7 @@ func (n *trial) judgeLogs(t *testing.T) {
 				n.problem("partition %d: %q at offset %d, after %d records", r.Partition, r.Value, r.Offset, len(logs[r.Partition]))
 			}
 			logs[r.Partition] = append(logs[r.Partition], w)
-			if end, _ := ends.Lookup(topic, r.Partition); r.Offset+1 >= end.Offset {
+			if end, _ := ends.Lookup(n.topic, r.Partition); r.Offset+1 >= end.Offset {
 				delete(left, r.Partition)
 			}
 		})

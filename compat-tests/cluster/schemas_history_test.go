@@ -1,80 +1,24 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
-	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sr"
-
-	"sluice/compat-tests/sluicetest"
 )
 
 const (
-	registryClients  = 5
 	registrySubjects = 3
 	idsPerEpoch      = 1_000_000 // that the registry skips when it may have lost the record of an ID
 )
-
-// TestSchemasUnderFaults kills brokers while clients, which choose a node at random for each request,
-// register schemas and count versions. The history must be linearizable: as if one registry, which
-// forgets nothing, had served each request at one moment.
-func TestSchemasUnderFaults(t *testing.T) {
-	seed := cmp.Or(*seed, uint64(time.Now().UnixNano()))
-	t.Logf("-rounds %d -seed %d", *rounds, seed)
-	hosts := sluicetest.LoopbackHosts(t, 3)
-	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: impatient})
-	h := &registryHistory{t: t, began: time.Now(), schemas: math.MaxInt, pause: 40 * time.Millisecond}
-	for i, p := range cluster.Nodes {
-		address := net.JoinHostPort(hosts[i].IP, "8081")
-		p.Args = append(p.Args, "--schema-registry", address)
-		client, err := sr.NewClient(sr.URLs("http://" + address))
-		if err != nil {
-			t.Fatal(err)
-		}
-		h.nodes = append(h.nodes, client)
-	}
-	cluster.Launch()
-	cluster.WaitReady()
-	kills := slices.DeleteFunc(slices.Clone(harms), func(h harm) bool { return !strings.HasPrefix(h.name, "kill") })
-	n := &nemesis{trial: &trial{Cluster: cluster, client: open(t, cluster.Bootstrap())}, random: rand.New(rand.NewPCG(seed, 0)), harms: kills}
-	t.Cleanup(n.client.Close)
-	t.Cleanup(func() { n.keepData(t) })
-	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), partitions, 3, nil, topic); err != nil { // "kill a leader" looks at it
-		t.Fatal(err)
-	}
-	if result := h.nodes[0].SetCompatibility(t.Context(), sr.SetCompatibility{Level: sr.CompatNone}); result[0].Err != nil {
-		t.Fatal(result[0].Err)
-	}
-
-	var clients sync.WaitGroup
-	t.Cleanup(clients.Wait)
-	working, stop := context.WithCancel(t.Context())
-	defer stop()
-	for id := range registryClients {
-		clients.Go(func() { h.work(working, id, rand.New(rand.NewPCG(seed, uint64(id)+1))) })
-	}
-	for round := range *rounds {
-		before := h.completed.Load()
-		sluicetest.Until(t, 3*progressLimit, "progress", func() bool { return h.completed.Load() > before+50 })
-		t.Logf("round %d: %s", round+1, n.harm(t))
-	}
-	stop()
-	clients.Wait()
-	h.judge()
-}
 
 // A registryRequest registers a numbered schema or, with schema 0, counts a subject's versions.
 type registryRequest struct{ subject, schema int }
@@ -111,6 +55,9 @@ func numberIn(list *[]int, schema int) int {
 	return slices.Index(*list, schema) + 1
 }
 
+// registryHistory runs clients that register schemas and count versions, and choose a node at random
+// for each request. The history must be linearizable: as if one registry, which forgets nothing, had
+// served each request at one moment.
 type registryHistory struct {
 	t         *testing.T
 	began     time.Time
@@ -118,6 +65,7 @@ type registryHistory struct {
 	schemas   int           // the most that the clients register
 	pause     time.Duration // the longest before an attempt
 	idEpochs  bool          // something else begins ID epochs during the run
+	rush      *rush
 	completed atomic.Int64
 
 	mu         sync.Mutex
@@ -162,7 +110,7 @@ func (h *registryHistory) work(working context.Context, id int, random *rand.Ran
 			select {
 			case <-h.t.Context().Done():
 				return
-			case <-time.After(time.Duration(random.Int64N(int64(h.pause)))):
+			case <-time.After(time.Duration(random.Int64N(int64(h.rush.shorten(h.pause))))):
 			}
 			response, err = h.send(h.nodes[random.IntN(len(h.nodes))], request)
 		}

@@ -1,71 +1,18 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/compat-tests/sluicetest"
 )
-
-// TestTieredUnderFaults is TestNemesis for a topic that offloads to an S3 server within seconds, and
-// harms that server too. Readers keep starting again from offset 0. In the end, the deletion of the
-// topic must leave none of its objects, not even those of interrupted uploads.
-func TestTieredUnderFaults(t *testing.T) {
-	*seed = cmp.Or(*seed, uint64(time.Now().UnixNano()))
-	t.Logf("-rounds %d -seed %d", *rounds, *seed)
-	s3 := sluicetest.StartS3(t)
-	n := &nemesis{random: rand.New(rand.NewPCG(*seed, 0))}
-	n.trial = begin(t, sluicetest.Layout{Hosts: sluicetest.LoopbackHosts(t, 3), Properties: append(slices.Clone(impatient),
-		"sluice.tiered.storage="+s3.URL("nemesis"), "rlmm.config.remote.log.metadata.topic.num.partitions=2",
-		"remote.log.manager.task.interval.ms=200", "remote.log.manager.task.retry.backoff.max.ms=1000",
-		"log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0", "sluice.tiered.delete.grace.ms=1000")})
-	t.Cleanup(func() { n.keepData(t) })
-	admin := kadm.NewClient(n.client)
-	altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
-		{Name: "remote.storage.enable", Value: new("true")}, {Name: "local.retention.bytes", Value: new("1")}, {Name: "internal.segment.bytes", Value: new("30000")},
-	}, topic)
-	if err != nil || altered[0].Err != nil {
-		t.Fatal(err, altered)
-	}
-	n.also(func(_, ctx context.Context) {
-		for ctx.Err() == nil {
-			briefly, cancel := context.WithTimeout(ctx, 5*time.Second)
-			n.follow(briefly, openReader(t, n.Bootstrap()))
-			cancel()
-		}
-	})
-
-	kinds := [][]harm{bucketHarms(s3), harms}
-	for round := range *rounds {
-		n.harms = kinds[round%len(kinds)]
-		t.Logf("round %d: %s", round+1, n.harm(t))
-		n.awaitProgress(t)
-	}
-	n.awaitOffload(t)
-	n.endClients(t)
-	t.Logf("%d records acknowledged, %d objects", n.total(), len(topicObjects(t, s3.URL("nemesis"))))
-	for _, p := range n.Nodes {
-		p.Stop()
-		if out, code := sluicetest.Run(t, nil, "dump", "--verify", p.DataDir); code != 0 {
-			t.Errorf("%s: dump --verify: exit code %d\n%s", p.Address, code, out)
-		}
-	}
-
-	n.Launch()
-	n.WaitReady()
-	n.deleteFromBucket(t, s3.URL("nemesis"))
-}
 
 // deleteFromBucket deletes the topic. None of its objects may stay, not even those of interrupted uploads.
 func (n *trial) deleteFromBucket(t *testing.T, bucket string) {

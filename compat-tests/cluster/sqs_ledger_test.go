@@ -1,86 +1,22 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
-	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
-	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
-	"sluice/internal/contract/queuewire"
 )
 
 const (
 	messageGroups = 8
-	sqsWorkers    = 6
 	// sqsAttemptTimeout makes a client turn away from a paused node.
 	sqsAttemptTimeout = 5 * time.Second
 )
-
-// TestSQSUnderFaults kills, pauses and restarts brokers while SQS clients, which choose a node at random
-// for each request, work through a FIFO queue. It checks that:
-//   - every message whose send was confirmed is delivered;
-//   - no message is delivered before a worker has finished its predecessor;
-//   - no message is delivered again once its deletion is confirmed, although senders repeat sends.
-func TestSQSUnderFaults(t *testing.T) {
-	seed := cmp.Or(*seed, uint64(time.Now().UnixNano()))
-	t.Logf("-rounds %d -seed %d", *rounds, seed)
-	hosts := sluicetest.LoopbackHosts(t, 3)
-	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: append(slices.Clone(impatient),
-		"offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3")})
-	l := &sqsLedger{t: t, queue: topic, pause: 50 * time.Millisecond}
-	for i, p := range cluster.Nodes {
-		address := net.JoinHostPort(hosts[i].IP, "9324")
-		p.Args = append(p.Args, "--sqs", address)
-		l.clients = append(l.clients, openSQS(address))
-	}
-	cluster.Launch()
-	cluster.WaitReady()
-	n := &nemesis{trial: &trial{Cluster: cluster, client: open(t, cluster.Bootstrap())}, random: rand.New(rand.NewPCG(seed, 0)), harms: harms}
-	t.Cleanup(n.client.Close)
-	t.Cleanup(func() { n.keepData(t) })
-	spec := queue.Spec{
-		Name: topic, FIFO: true, Partitions: partitions, NoDeadLetters: true,
-		Configs: map[string]string{queuewire.LockMs: "5000", queuewire.MaxDeliveries: "-1"},
-	}
-	if _, err := queue.NewClient(n.client).Create(t.Context(), spec); err != nil {
-		t.Fatal(err)
-	}
-
-	var senders, workers sync.WaitGroup
-	t.Cleanup(senders.Wait)
-	t.Cleanup(workers.Wait)
-	sending, stopSending := context.WithCancel(t.Context())
-	defer stopSending()
-	for group := range messageGroups {
-		senders.Go(func() { l.send(sending, group) })
-	}
-	for range sqsWorkers {
-		workers.Go(l.work)
-	}
-	for round := range *rounds {
-		before := l.state()
-		sluicetest.Until(t, 3*progressLimit, "progress of every message group", func() bool {
-			return l.all(func(group int, now groupProgress) bool { return now.deleted > before[group].deleted+5 })
-		})
-		t.Logf("round %d: %s", round+1, n.harm(t))
-	}
-	stopSending()
-	senders.Wait()
-	sluicetest.Until(t, 3*progressLimit, "the delivery of every message", func() bool {
-		return l.all(func(_ int, now groupProgress) bool { return now.finished == now.sent })
-	})
-	t.Logf("by group: %+v", l.state())
-}
 
 func openSQS(address string) *sqs.Client {
 	url, client := httpEndpoint(address)
@@ -99,11 +35,17 @@ type groupProgress struct {
 	deleted  int // confirmed
 }
 
+// sqsLedger runs the clients of a FIFO queue, which choose a node at random for each request. It
+// checks that:
+//   - every message whose send was confirmed is delivered;
+//   - no message is delivered before a worker has finished its predecessor;
+//   - no message is delivered again once its deletion is confirmed, although senders repeat sends.
 type sqsLedger struct {
 	t       *testing.T
 	clients []*sqs.Client
 	queue   string
 	pause   time.Duration // of a sender after each message
+	rush    *rush
 
 	mu     sync.Mutex
 	groups [messageGroups]groupProgress
@@ -155,7 +97,7 @@ func (l *sqsLedger) send(sending context.Context, group int) {
 			})
 		}
 		l.update(group, func(g *groupProgress) { g.sent = number })
-		<-time.After(l.pause)
+		<-time.After(l.rush.shorten(l.pause))
 	}
 }
 
@@ -182,7 +124,7 @@ func (l *sqsLedger) finish(body string, handle *string, before [messageGroups]gr
 	}
 	l.update(group, func(g *groupProgress) {
 		if number > g.finished+1 || number <= before[group].deleted {
-			l.t.Errorf("received %q in state %+v; before the receive it was %+v", body, *g, before[group])
+			l.t.Errorf("%s: received %q in state %+v; before the receive it was %+v", l.queue, body, *g, before[group])
 		}
 		g.finished = max(g.finished, number)
 	})
