@@ -38,7 +38,12 @@ func shareConfig() broker.Config {
 
 // newQueue gives the topic a partition and a replica for each node.
 func newQueue(c *brokertest.Cluster, configs ...string) *queue {
-	q, nodes := &queue{Cluster: c, epochs: map[string]int32{}}, len(c.Nodes)
+	return newQueueOn(c, len(c.Nodes), configs...)
+}
+
+// newQueueOn is newQueue for a cluster in which only so many nodes run.
+func newQueueOn(c *brokertest.Cluster, nodes int, configs ...string) *queue {
+	q := &queue{Cluster: c, epochs: map[string]int32{}}
 	q.configure(append(configs, "share.auto.offset.reset=earliest")...)
 	topic, err := q.Admin.CreateTopic(c.Context(), int32(nodes), int16(nodes), nil, "t")
 	q.Must(err)
@@ -207,6 +212,42 @@ func TestShareGroups_DeadLetters(t *testing.T) {
 		if ends, err := q.Admin.ListEndOffsets(t.Context(), "dlq.closed"); err != nil || ends["dlq.closed"][0].Offset != 0 {
 			t.Errorf("a topic that did not opt in has %v, %v", ends, err)
 		}
+	})
+}
+
+// A leader that has crashed starts with an old high watermark, until its follower fetches again.
+func TestShareGroups_DeadLetterHasItsCopyAfterACrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)
+		s.Configure(map[string]string{
+			"offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "1",
+			"share.coordinator.state.topic.replication.factor": "1", "share.coordinator.state.topic.num.partitions": "1",
+			"min.insync.replicas": "2", "unclean.leader.election.enable": "true", "replica.high.watermark.checkpoint.interval.ms": "3600000",
+		})
+		s.StartNodes(1) // It gets both coordinators.
+		q := newQueueOn(s.Cluster, 1, "errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
+		s.StartNodes(2)
+		s.Must(s.Admin.AlterPartitionAssignments(t.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: {1, 2}}}))
+		s.CreateAssigned("dlq.t", [][]int32{{2}}, "errors.deadletterqueue.group.enable=true")
+		s.Pass(10 * time.Second)
+		q.produce(q.Kafka, 1)
+		q.fetch("a", 1, "0-0x1")
+
+		s.StopNode(2) // The dead letter must wait for it.
+		q.fetch("a", 0, "", acked(0, 0, delivery.Reject))
+		s.Crash(1)
+		s.StartNodes(1)
+		s.Pass(10 * time.Second)
+		q.fetch("b", 1, "") // loads the share partition
+		s.Pass(time.Second)
+		s.StartNodes(2)
+		s.Pass(time.Minute)
+
+		var got []string
+		for _, r := range s.CommittedRecords("dlq.t") {
+			got = append(got, fmt.Sprintf("%s=%s", r.Key, r.Value))
+		}
+		s.Equal(got, "[0=0]")
 	})
 }
 

@@ -24,7 +24,7 @@ const (
 	ReadUncommitted Isolation = 0
 	// ReadCommitted sees up to the last stable offset.
 	ReadCommitted Isolation = 1
-	// ReadLogEnd reads up to the log end offset. Only replicas use it.
+	// ReadLogEnd reads up to the log end offset. Only brokers use it.
 	ReadLogEnd Isolation = 2
 )
 

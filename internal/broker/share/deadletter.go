@@ -22,6 +22,7 @@ import (
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 const (
@@ -222,7 +223,11 @@ func (w *letterWriter) write(due []delivery.Dead, withCopy bool) {
 }
 
 func (w *letterWriter) addCopies(due []delivery.Dead) error {
-	log := newLogReader(w.source.replica, w.source.query(0, readAheadBytes, false))
+	query := w.source.query(0, readAheadBytes, false)
+	// The records are committed, because the group has read them. A new leader's high watermark can
+	// still be below them, and their dead letters would then get no copies.
+	query.Isolation = partition.ReadLogEnd
+	log := newLogReader(w.source.replica, query)
 	defer log.close()
 	ranges := make([]delivery.Range, len(due))
 	for i, d := range due {
