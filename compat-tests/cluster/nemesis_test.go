@@ -86,6 +86,9 @@ func (n *nemesis) keepData(t *testing.T) {
 		return
 	}
 	kept, err := os.MkdirTemp("", "sluice-nemesis-")
+	for _, p := range n.Nodes {
+		p.Kill() // A running node deletes files, which would end the copy.
+	}
 	for i, p := range n.Nodes {
 		if err == nil {
 			err = os.CopyFS(filepath.Join(kept, fmt.Sprintf("node-%d", i+1)), os.DirFS(p.DataDir))
