@@ -73,15 +73,18 @@ lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main
 check: test lint ## run test and lint; use it before a commit
 
 RACE_PACKAGES := ./...
-# The packages that import sync or context, and those named "tests", which start whole brokers.
-CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ || $$1 ~ /\/tests$$/ { print $$1 }')
+# The packages that import sync or context, and those whose tests start whole brokers.
+CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
+WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/internal\/brokertest/ { print $$1 }')
+# Whole brokers are slow under the race detector, so CI starts only those of one package.
+RACE_SHORT_PACKAGES = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT)) ./broker/internal/tests
 # By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.
 race: export GORACE ?= atexit_sleep_ms=0
 .PHONY: race
 race: ## run the unit tests with the race detector
 	@CGO_ENABLED=1 go test -race -vet=off -timeout 30m $(RACE_FLAGS) $(RACE_PACKAGES)
 
-STRESS_PACKAGES = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/internal\/brokertest/ { print $$1 }')
+STRESS_PACKAGES = $(WITH_CLUSTERS)
 RUN ?= .
 COUNT ?= 4
 .PHONY: stress
@@ -180,7 +183,7 @@ smoke-install:
 
 # Compiles what PART=race-short links and runs.
 race-build:
-	@CGO_ENABLED=1 go list -race -test -export $(CONCURRENT) > /dev/null
+	@CGO_ENABLED=1 go list -race -test -export $(RACE_SHORT_PACKAGES) > /dev/null
 
 RELEASES := $(RELEASE)
 $(addprefix $(RELEASE_PREFIX),$(RELEASES)): $(RELEASE_PREFIX)%:
