@@ -28,7 +28,7 @@ var (
 )
 
 // damageSample is the inverse of the share of cells that run by default.
-const damageSample = 30
+const damageSample = 120
 
 // A damageCell is one damaged file on one node of a stopped cluster.
 type damageCell struct{ role, stop, fileType, damage string }

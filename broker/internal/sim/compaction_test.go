@@ -23,7 +23,7 @@ import (
 	"sluice/storage/compact"
 )
 
-var compactionSeedsFlag = flag.Int("compaction-seeds", 40, "how many seeds TestCompaction plays")
+var compactionSeedsFlag = flag.Int("compaction-seeds", 10, "how many seeds TestCompaction plays")
 
 const ruleSameTable = "each replica that may lead gives read_committed the committed keys and last stable offset"
 

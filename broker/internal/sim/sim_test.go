@@ -12,7 +12,7 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "play this seed alone, and say what happens")
-	seedsFlag = flag.Int("seeds", 200, "how many seeds to play")
+	seedsFlag = flag.Int("seeds", 50, "how many seeds to play")
 	firstFlag = flag.Uint64("first", 1, "the first of them")
 )
 

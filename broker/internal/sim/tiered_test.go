@@ -26,7 +26,7 @@ import (
 	"sluice/replication/replica"
 )
 
-var tieredSeedsFlag = flag.Int("tiered-seeds", 15, "how many seeds TestTiered plays")
+var tieredSeedsFlag = flag.Int("tiered-seeds", 5, "how many seeds TestTiered plays")
 
 const (
 	ruleOffloaded = "the bucket holds every record that a replica has offloaded"

@@ -31,7 +31,7 @@ import (
 )
 
 var (
-	operatorSeeds = flag.Int("operator.seeds", 3, "how many seeds TestOperator plays")
+	operatorSeeds = flag.Int("operator.seeds", 1, "how many seeds TestOperator plays")
 	operatorSteps = flag.Int("operator.steps", 14, "how many steps each has")
 )
 

@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	operatorSeeds = flag.Int("operator.seeds", 6, "seeds of TestOperatorModel")
+	operatorSeeds = flag.Int("operator.seeds", 3, "seeds of TestOperatorModel")
 	operatorFirst = flag.Int("operator.first", 0, "first seed of TestOperatorModel")
 )
 

@@ -25,12 +25,12 @@ type restoredMajority struct {
 func restoreMajority(t *testing.T) *restoredMajority {
 	c := &restoredMajority{Separate: brokertest.NewReplicated(t, brokertest.NewDisks(3))}
 	c.StartNodes()
-	c.CreateAndWait("events")
+	c.CreateTopic("events", 1)
 	c.backedUp = c.WriteKeys(c.Client(), "events", "a", "b")
 	c.StopNodes()
 	backup := brokertest.CloneDisks(c.Disks)
 	c.StartNodes()
-	c.CreateAndWait("last")
+	c.CreateTopic("last", 1)
 	c.later = slices.Concat(c.WriteKeys(c.Client(), "events", "c"), c.WriteKeys(c.Client(), "last", "d"))
 	c.StopNodes()
 	copy(c.Disks, backup[:2])
@@ -123,13 +123,13 @@ func TestRestoredMajority_RecordsOnBothSides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
 		c.StartNodes()
-		c.CreateAndWait("events")
+		c.CreateTopic("events", 1)
 		want := c.WriteKeys(c.Client(), "events", "a")
 		c.StopNodes()
 		// Node 3 runs in both histories, so that each goes through the same elections.
 		backup := brokertest.CloneDisks(c.Disks)
 		c.StartNodes()
-		c.CreateAndWait("last")
+		c.CreateTopic("last", 1)
 		time.Sleep(10 * time.Second) // for a full ISR
 		c.Must(c.Lead(1))
 		c.WriteKeys(c.Client(), "events", "discarded")
