@@ -59,8 +59,8 @@ func buildDamageFixtures(t *testing.T, nodes int) map[string]*damageFixture {
 		f := damageFixture{disks: brokertest.NewDisks(nodes)}
 		c := newDamageCluster(t, f.disks)
 		c.StartNodes()
-		c.CreateAndWait("events", "cleanup.policy=delete")
-		c.CreateAndWait("table", "cleanup.policy=compact")
+		c.CreateTopic("events", 1, "cleanup.policy=delete")
+		c.CreateTopic("table", 1, "cleanup.policy=compact")
 		var acknowledged []string
 		for round := range damageRounds {
 			time.Sleep(10 * time.Second)
@@ -75,7 +75,7 @@ func buildDamageFixtures(t *testing.T, nodes int) map[string]*damageFixture {
 			acknowledged = append(acknowledged, c.writeRound(round)...)
 			f.older = append(f.older, brokertest.CloneDisks(c.Disks))
 		}
-		c.CreateAndWait("last", "cleanup.policy=delete")
+		c.CreateTopic("last", 1, "cleanup.policy=delete")
 		acknowledged = append(acknowledged, c.WriteKeys(c.Client(), "last", "only")...)
 		c.WriteKeys(c.transaction("open"), "events", "uncommitted")
 		f.controller = c.controller()

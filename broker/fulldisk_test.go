@@ -91,7 +91,7 @@ func TestFullDisk_CanBeFreed(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/%d/%s", name, nodes, restart), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						c := smallDisks(t, nodes)
-						c.CreateAndWait("other")
+						c.CreateTopic("other", 1)
 						_, err := queueclient.NewClient(c.Client()).Create(t.Context(), queueclient.Spec{Name: "jobs", Partitions: 1, DeleteOnAck: true, NoDeadLetters: true})
 						c.Must(err)
 						records := c.fill("jobs")
@@ -134,7 +134,7 @@ func TestCaseInsensitiveDisk_RefusesASecondSpelling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := smallDisks(t, 1)
 		admin := kadm.NewClient(c.Client())
-		c.CreateAndWait("orders")
+		c.CreateTopic("orders", 1)
 		c.WriteKeys(c.Client(), "orders", "a", "b", "c")
 		created, err := admin.CreateTopics(t.Context(), 1, 1, nil, "Orders", "__Consumer_Offsets", "__CLUSTER_METADATA", "new", "NEW")
 		c.Must(err)
@@ -148,7 +148,7 @@ func TestCaseInsensitiveDisk_RefusesASecondSpelling(t *testing.T) {
 		}
 		_, err = admin.DeleteTopic(t.Context(), "orders")
 		c.Must(err)
-		c.CreateAndWait("Orders")
+		c.CreateTopic("Orders", 1)
 		if got := brokertest.FetchCommitted(t.Context(), c.Client(), "Orders"); len(got) != 0 {
 			t.Errorf("the new topic has %d records", len(got))
 		}
@@ -163,8 +163,8 @@ func TestCaseInsensitiveDisk_OfOneBroker(t *testing.T) {
 		c.Disk(3).SetRules(vfs.Rules{FoldCase: true})
 		c.StartNodes(1, 2) // one of these becomes the active controller
 		c.StartNodes()
-		c.CreateAndWait("orders")
-		c.CreateAndWait("Orders")
+		c.CreateTopic("orders", 1)
+		c.CreateTopic("Orders", 1)
 		c.WriteKeys(c.Client(), "orders", "a", "b", "c")
 		c.WriteKeys(c.Client(), "Orders", "d")
 		wantEnd := func(topic string, want int64) {
@@ -192,7 +192,7 @@ func TestWindowsSharing_AnyFileMayBeOpen(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := smallDisks(t, 1)
 				admin := kadm.NewClient(c.Client())
-				c.CreateAndWait("t")
+				c.CreateTopic("t", 1)
 				for range 3 {
 					c.WriteKeys(c.Client(), "t", "old")
 					time.Sleep(time.Minute) // rolls and checkpoints
@@ -206,7 +206,7 @@ func TestWindowsSharing_AnyFileMayBeOpen(t *testing.T) {
 				}
 				_, err = admin.DeleteTopic(t.Context(), "t")
 				c.Must(err)
-				c.CreateAndWait("t")
+				c.CreateTopic("t", 1)
 				c.Must(scanner.Close())
 				c.WriteKeys(c.Client(), "t", "recreated")
 				c.StopNodes()

@@ -34,7 +34,7 @@ func TestFullFollower_DoesNotStallProducers(t *testing.T) {
 				}
 				c.StartNodes()
 				full.Store(topic == "created later")
-				c.CreateAndWait("events")
+				c.CreateTopic("events", 1)
 				if topic == "events" {
 					c.Must(c.Lead(1))
 					c.WriteKeys(c.Client(), "events", "a")
@@ -66,7 +66,7 @@ func TestFullFollower_AllReplicasFull(t *testing.T) {
 		}
 		c.StartNodes()
 		full.Store(true)
-		c.CreateAndWait("events")
+		c.CreateTopic("events", 1)
 		time.Sleep(10 * time.Second)
 		full.Store(false)
 		time.Sleep(40 * time.Second)
@@ -87,7 +87,7 @@ func TestUnusableName_ReplicaGivesWay(t *testing.T) {
 			c.Disk(1).SetRules(vfs.Rules{FoldCase: true})
 			c.StartNodes(2, 3)
 			c.StartNodes()
-			c.CreateAndWait("events")
+			c.CreateTopic("events", 1)
 			c.CreateAssigned("Events", [][]int32{replicas})
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()

@@ -139,7 +139,7 @@ func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
 			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("sluice-console")}},
 			Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 20}},
 		}}))
-		time.Sleep(time.Second)
+		c.Converge()
 		for range 2 { // the second export is throttled, and complete nevertheless
 			if exported := c.Get(1, "/api/v1/console/records/export?topic=t"); strings.Count(exported, "a job") != 3 {
 				c.Errorf("the console exports %s", exported)

@@ -64,7 +64,7 @@ type Cluster struct {
 	stop      func(context.Context) error
 
 	mu      sync.Mutex
-	clients []*kgo.Client // those made since the last disconnect
+	clients []*kgo.Client // those made since the last Disconnect
 }
 
 // smallTopics replace the 50 partitions of each internal topic, which dominate the cost of a test.

@@ -25,8 +25,8 @@ func (c *Cluster) connect() {
 	c.Queues = queue.NewClient(c.Kafka)
 }
 
-// disconnect closes all Kafka clients, so that connect makes new standing ones.
-func (c *Cluster) disconnect() {
+// Disconnect closes all Kafka clients. The next start of a Separate cluster makes new standing ones.
+func (c *Cluster) Disconnect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, client := range c.clients {

@@ -20,8 +20,8 @@ import (
 // is unfenced, each partition that can have a leader has one that knows its high watermark, and each
 // coordinator has loaded its partitions. It waits for no ISR to grow, and for no client or background service.
 //
-// Call it after a change of the metadata, before a request that may go to any broker. Set, Deny and
-// AddPartitions do.
+// Call it after a change of the metadata, before a request that may go to any broker. The methods that
+// create topics, partitions, configs or ACLs do.
 func (c *Cluster) Converge() {
 	c.Helper()
 	ctx, cancel := context.WithTimeout(c.Context(), patience)

@@ -166,7 +166,7 @@ func (s *Separate) StopNodes() {
 
 // TryStopNodes is StopNodes for a stop that may fail.
 func (s *Separate) TryStopNodes() error {
-	s.disconnect()
+	s.Disconnect()
 	ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
 	defer cancel()
 	failures := make([]error, len(s.Nodes))

@@ -12,7 +12,8 @@ import (
 	"sluice/internal/addon/queue/jobtext"
 )
 
-// CreateTopic creates a topic with the default replication factor and configs of the form KEY=VALUE.
+// CreateTopic creates a topic with the default replication factor and configs of the form KEY=VALUE,
+// and lets every broker learn of it.
 func (c *Cluster) CreateTopic(name string, partitions int32, configs ...string) {
 	c.Helper()
 	values := map[string]*string{}
@@ -20,12 +21,6 @@ func (c *Cluster) CreateTopic(name string, partitions int32, configs ...string) 
 		values[key] = &value
 	}
 	c.Must(c.Admin.CreateTopic(c.Context(), partitions, -1, values, name))
-}
-
-// CreateAndWait is CreateTopic with one partition. It lets every broker learn of the topic.
-func (c *Cluster) CreateAndWait(name string, configs ...string) {
-	c.Helper()
-	c.CreateTopic(name, 1, configs...)
 	c.Converge()
 }
 
@@ -44,6 +39,7 @@ func (c *Cluster) CreateAssigned(name string, replicas [][]int32, configs ...str
 	response, err := request.RequestWith(c.Context(), c.Kafka)
 	c.Must(err)
 	c.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
+	c.Converge()
 }
 
 // SumOf adds up the result of a call that lists offsets.

@@ -24,7 +24,6 @@ func recreateTopic(s *brokertest.Sequencer) {
 
 // leadOn makes a node the leader of t-0.
 func leadOn(c *brokertest.Cluster, node int32) {
-	c.Pass(time.Second)
 	c.Must(c.Controls.MoveLeader(c.Context(), "t", 0, node))
 	c.Converge()
 }
@@ -220,7 +219,7 @@ func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
 			response, err := request.RequestWith(c.Context(), s.Via.Broker(1))
 			c.Must(err)
 			c.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
-			c.Pass(2 * time.Second)
+			c.Converge()
 		}
 		create("t", 1)
 		s.SendSequence(1, 0, nil)

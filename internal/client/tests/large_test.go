@@ -41,13 +41,13 @@ func TestDeleteACLs_AFilterMatchesMoreThanARequestMayRemove(t *testing.T) {
 			bindings = append(bindings, b)
 		}
 		w.Must(access.CreateACLs(w.Context(), w.Kafka, bindings))
-		w.Pass(time.Second)
+		w.Converge()
 		filter := acl.Everything()
 		filter.Principal = new("User:a")
 		deleted, err := access.DeleteACLs(w.Context(), w.Kafka, []acl.Filter{filter})
 		w.Must(err)
 		w.Equal(len(deleted), fmt.Sprint(client.MaxChanges+1))
-		w.Pass(time.Second)
+		w.Converge()
 		w.Equal(fmt.Sprint(access.DescribeACLs(w.Context(), w.Kafka, acl.Everything())), fmt.Sprint([]acl.Binding{other}, nil))
 	}, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
 }

@@ -40,7 +40,7 @@ func TestBalancer_RelievesADisk(t *testing.T) {
 		c.StartNodes()
 		cl := c.Client()
 		for _, topic := range []string{"a", "b", "c", "d"} {
-			c.CreateAndWait(topic)
+			c.CreateTopic(topic, 1)
 			for range 10 {
 				c.WriteKeys(cl, topic, incompressible(4000))
 			}

@@ -86,7 +86,7 @@ func (s *site) copyOf(m machine) machine {
 }
 
 func (w *restoreWorld) halt() {
-	w.Kafka.Close()
+	w.Disconnect()
 	w.Stop()
 }
 

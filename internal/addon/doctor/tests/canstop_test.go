@@ -20,7 +20,7 @@ func TestCanStop_Routes(t *testing.T) {
 			}
 		}
 		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, map[string]*string{"min.insync.replicas": new("2")}, "orders"))
-		time.Sleep(time.Second)
+		c.Converge()
 		want(1, "/can-stop", "node 1 can stop")
 		want(1, "/in-sync", "in sync")
 		want(0, "/can-stop", "there are too few voters")

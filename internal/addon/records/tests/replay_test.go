@@ -161,7 +161,6 @@ func TestCopyReportsWhatItCannotCopy(t *testing.T) {
 
 		w.Must(w.Admin.DeleteTopic(w.Context(), "u"))
 		w.CreateTopic("u", 1)
-		w.Pass(time.Second)
 		w.Equal(errors.Is(job.Run(w.Context(), state), client.ErrRecreated), "true")
 	})
 }
@@ -176,7 +175,6 @@ func TestCopyKeepsAnyTimestamp(t *testing.T) {
 		}
 		batch, err := builder.Build()
 		w.Must(err)
-		w.Pass(time.Second)
 		topics, err := client.DescribeTopics(w.Context(), w.Kafka, "t")
 		w.Must(err)
 		w.Must(w.Kafka.Broker(1).Request(w.Context(), &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{

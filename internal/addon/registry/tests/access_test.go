@@ -31,6 +31,7 @@ func (w *registryWorld) addACL(p acl.Permission, op acl.Operation, pattern acl.P
 	b := acl.Binding{Type: acl.Topic, Pattern: pattern, Name: name, Principal: "User:app", Host: "*", Operation: op, Permission: p}
 	request := kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{b.Creation()}}
 	w.Must(request.RequestWith(w.Context(), w.Kafka))
+	w.Converge()
 }
 
 func TestAccess_EveryRouteNeedsItsRight(t *testing.T) {

@@ -47,7 +47,7 @@ func TestReceiveAttempt_ReturnsTheSameMessages(t *testing.T) {
 func TestReceiveAttempt_FindsItsLeaderThroughAnyBroker(t *testing.T) {
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q.fifo", FIFO: true, Partitions: 6}))
-		w.Pass(time.Second)
+		w.Converge()
 		for i := range 20 {
 			body := strings.Repeat("x", 70_000) // which takes a second call
 			c.do("SendMessage", "q.fifo", object{"MessageBody": body, "MessageGroupId": fmt.Sprint(i), "MessageDeduplicationId": fmt.Sprint(i)})
