@@ -59,6 +59,7 @@ func Load(settings config.SSLSettings) (*Context, error) {
 		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s: want https, or empty to disable the check", a)
 	}
 	c.server, c.base = common.Clone(), &common
+	c.base.GetClientCertificate = c.clientCertificate
 	c.server.ClientCAs = c.trusted
 	c.server.ClientAuth = map[string]tls.ClientAuthType{"required": tls.RequireAndVerifyClientCert, "requested": tls.VerifyClientCertIfGiven}[settings.ClientAuth]
 	return c, nil
@@ -151,9 +152,19 @@ func (c *Context) Client(host string) *tls.Config {
 	return to
 }
 
+// clientCertificate chooses as crypto/tls does by default: the first that the server accepts, or none.
+func (c *Context) clientCertificate(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	for i := range c.certificates {
+		if request.SupportsCertificate(&c.certificates[i]) == nil {
+			return &c.certificates[i], nil
+		}
+	}
+	return new(tls.Certificate), nil
+}
+
 // verify checks a peer's chain and, if endpoint identification is on, its host name.
 func (c *Context) verify(chain []*x509.Certificate, host string) error {
-	if err := c.verifyChain(chain); err != nil {
+	if err := c.verifyChain(chain, x509.ExtKeyUsageServerAuth); err != nil {
 		return err
 	}
 	if c.settings.EndpointIdentificationAlgorithm == "" {
@@ -167,60 +178,11 @@ func (c *Context) verify(chain []*x509.Certificate, host string) error {
 }
 
 // verifyChain checks a chain, leaf first, against the trust store.
-func (c *Context) verifyChain(chain []*x509.Certificate) error {
-	options := x509.VerifyOptions{Roots: c.trusted, Intermediates: x509.NewCertPool()}
+func (c *Context) verifyChain(chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
+	options := x509.VerifyOptions{Roots: c.trusted, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
 	for _, issuer := range chain[1:] {
 		options.Intermediates.AddCert(issuer)
 	}
 	_, err := chain[0].Verify(options)
 	return err
-}
-
-// checkTrusts returns why a node with c would reject a node with other, or nil.
-func (c *Context) checkTrusts(other *Context) error {
-	for _, one := range other.certificates {
-		chain := make([]*x509.Certificate, len(one.Certificate))
-		for i, der := range one.Certificate {
-			chain[i], _ = x509.ParseCertificate(der) // validated by Load
-		}
-		if err := c.verifyChain(chain); err != nil {
-			return fmt.Errorf("brokers would refuse each other: ssl.truststore.* does not trust the certificate of %s: %w", one.Leaf.Subject, err)
-		}
-	}
-	return nil
-}
-
-// checkReplaces returns why c may not replace old at run time, or nil. Peers rely on the old names.
-func (c *Context) checkReplaces(old *Context) error {
-	switch {
-	case len(old.certificates) == 0:
-		return nil
-	case len(c.certificates) == 0:
-		return errors.New("the key store of a listener cannot be removed while the broker runs")
-	}
-	was, is := old.certificates[0].Leaf, c.certificates[0].Leaf
-	if name := is.Subject.String(); !c.settings.AllowDNChanges && !strings.EqualFold(name, was.Subject.String()) {
-		return fmt.Errorf("the new certificate is for %s, the current one for %s (see ssl.allow.dn.changes)", name, was.Subject)
-	}
-	if c.settings.AllowSANChanges {
-		return nil
-	}
-	names := alternativeNames(is)
-	for _, name := range alternativeNames(was) {
-		if !slices.Contains(names, name) {
-			return fmt.Errorf("the new certificate lacks the alternative name %s of the current one (see ssl.allow.san.changes)", name)
-		}
-	}
-	return nil
-}
-
-func alternativeNames(c *x509.Certificate) []string {
-	names := slices.Concat(c.DNSNames, c.EmailAddresses)
-	for _, ip := range c.IPAddresses {
-		names = append(names, ip.String())
-	}
-	for _, uri := range c.URIs {
-		names = append(names, uri.String())
-	}
-	return names
 }

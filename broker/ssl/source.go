@@ -3,6 +3,7 @@ package ssl
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -27,6 +28,9 @@ type Source struct {
 
 	current atomic.Pointer[Context]
 	recheck atomic.Bool // check the files on the next connection
+	// These are never cleared.
+	dials    atomic.Bool // the node has a Dialer for this listener of other nodes
+	wasAsked atomic.Bool // one of those has requested its certificate
 
 	reloading sync.Mutex // held during a reload; other connections use current meanwhile
 	loaded    origin     // of current
@@ -63,7 +67,7 @@ func NewSource(use Use, settings func() config.SSLSettings, nowMs func() int64, 
 		err = errors.New("no certificate: set ssl.keystore.location and ssl.keystore.password, or ssl.keystore.type=PEM with a file that " +
 			"holds the private key and its certificates")
 	case use.Brokers:
-		err = first.checkTrusts(first)
+		err = first.checkTrusts(first, x509.ExtKeyUsageServerAuth)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listener %s: %w", use.Listener, err)
@@ -137,24 +141,6 @@ func (s *Source) reloadLocked() {
 	s.install(next)
 }
 
-// checkReplaces returns why next may not replace the current Context, or nil.
-func (s *Source) checkReplaces(next *Context) error {
-	current := s.current.Load()
-	if s.use.Brokers {
-		err := next.checkTrusts(next)
-		// Not all brokers change at once, so old and new stores must accept each other. That is moot
-		// once the old certificate has expired: no broker accepts it, and refusing the new one would
-		// keep it for good.
-		if err == nil && current.checkTrusts(current) == nil {
-			err = errors.Join(next.checkTrusts(current), current.checkTrusts(next))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return next.checkReplaces(current)
-}
-
 // Check validates proposed settings. It also schedules a check of the files, because operators
 // request a reload by setting the same location again.
 func (s *Source) Check(settings config.SSLSettings) error {
@@ -183,6 +169,7 @@ type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Dialer wraps dial in TLS. The handshake happens on the first write.
 func (s *Source) Dialer(dial Dialer) Dialer {
+	s.dials.Store(true)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
@@ -192,6 +179,12 @@ func (s *Source) Dialer(dial Dialer) Dialer {
 		if err != nil {
 			return nil, err
 		}
-		return tls.Client(conn, s.context().Client(host)), nil
+		to := s.context().Client(host)
+		choose := to.GetClientCertificate
+		to.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			s.wasAsked.Store(true)
+			return choose(request)
+		}
+		return tls.Client(conn, to), nil
 	}
 }
