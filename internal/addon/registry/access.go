@@ -32,10 +32,16 @@ func (s *Server) admit(r *http.Request) (audit.Actor, error) {
 		return s.logins.Actor(r, found.User), nil
 	case !s.logins.AdmitsAnonymous(s.Config().SchemaRegistryListenerName() != ""):
 		return audit.Actor{}, catalog.Errorf(http.StatusUnauthorized, "Unauthorized. Log in as on the broker: with a password, a token or a certificate.")
-	case web.FromBrowser(r) && web.PeerIsLocal(r) && !web.IsLoopback(web.HostOf(r.Host)): // DNS rebinding
-		return audit.Actor{}, catalog.Errorf(http.StatusForbidden, "A browser on this host must open the registry as localhost.")
+	case web.FromBrowser(r) && s.mayBeRebound(r.Host):
+		return audit.Actor{}, catalog.Errorf(http.StatusForbidden, "A browser must use localhost, an IP address or a name in sluice.admin.trusted.hosts.")
 	}
 	return s.logins.Actor(r, "ANONYMOUS"), nil
+}
+
+// mayBeRebound does not look at the peer, because behind a container's published port the local browser is a remote one.
+func (s *Server) mayBeRebound(host string) bool {
+	c := s.Config()
+	return !web.IsSingleLabel(host) && !web.TrustsHost(c, c.SchemaRegistryAddress(), web.HostOf(host))
 }
 
 // decide returns the action that settles an operation on a subject, and the decision about it. A DENY

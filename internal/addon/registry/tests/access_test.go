@@ -153,13 +153,19 @@ func TestAccess_AnACLOnEitherResourceClosesASubject(t *testing.T) {
 }
 
 func TestAccess_WebPagesAreRefused(t *testing.T) {
-	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
+	runRegistry(t, 1, broker.Config{Overrides: map[string]string{"sluice.admin.trusted.hosts": "listed.test"}}, func(w *registryWorld) {
 		w.header.Set("Origin", "http://other.test")
 		w.expect("POST /subjects/a/versions", avroRecord("R"), "403")
 		w.header = http.Header{"User-Agent": {"Mozilla/5.0 Gecko"}}
 		w.expect("GET /subjects", "", "200 []")
+		for _, host := range []string{"schema-registry:8081", "192.0.2.1:8081", "listed.test"} {
+			w.header.Set("Host", host)
+			w.expect("GET /subjects", "", "200 []")
+		}
 		w.header.Set("Host", "rebound.test")
 		w.expect("GET /subjects", "", "403")
+		w.header.Del("User-Agent")
+		w.expect("GET /subjects", "", "200 []")
 	})
 }
 

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
-	"strings"
 
 	"sluice/broker/config"
 	"sluice/internal/broker/web"
@@ -31,8 +29,8 @@ func (g Guard) Browsers(next http.Handler) http.Handler {
 // A page can make a GET that does not look like a browser's, so with alwaysCheckHost every caller
 // needs a name that cannot be rebound.
 func (g Guard) checkOrigin(c *config.Broker, r *http.Request, alwaysCheckHost bool) error {
-	needsTrust := web.FromBrowser(r) || alwaysCheckHost && !isSingleLabel(r.Host)
-	if host := web.HostOf(r.Host); needsTrust && !g.trusts(c, host) {
+	needsTrust := web.FromBrowser(r) || alwaysCheckHost && !web.IsSingleLabel(r.Host)
+	if host := web.HostOf(r.Host); needsTrust && !web.TrustsHost(c, g.options.Address, host) {
 		return fmt.Errorf("host %q is not trusted: use localhost or an IP address, or add it to sluice.admin.trusted.hosts", host)
 	}
 	if err := new(http.CrossOriginProtection).Check(r); err != nil && !trustsOrigin(c, r) {
@@ -40,10 +38,6 @@ func (g Guard) checkOrigin(c *config.Broker, r *http.Request, alwaysCheckHost bo
 	}
 	return nil
 }
-
-// isSingleLabel reports whether the host has no dot, like a container's name. Only the local network
-// resolves such a name, so no site on the internet can rebind it.
-func isSingleLabel(host string) bool { return host != "" && !strings.Contains(host, ".") }
 
 // trustsOrigin accepts a page behind a proxy that rewrites Host. Over plain HTTP a browser sends no
 // Sec-Fetch-Site, so only the operator's list can tell that page from another site's. If the header
@@ -58,14 +52,4 @@ func trustsOrigin(c *config.Broker, r *http.Request) bool {
 		_, port, _ := net.SplitHostPort(entry) // empty if the entry has none
 		return web.HostOf(entry) == web.HostOf(origin.Host) && (port == "" || port == originPort)
 	})
-}
-
-// trusts reports whether the host cannot be rebound, or was named by the operator.
-func (g Guard) trusts(c *config.Broker, host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || strings.HasSuffix(host, ".localhost") {
-		return true
-	}
-	is := func(name string) bool { return host != "" && web.HostOf(name) == host }
-	return is(g.options.Address) || slices.ContainsFunc(c.AdminTrustedHosts, is) ||
-		slices.ContainsFunc(c.AdvertisedListeners, func(l config.Listener) bool { return is(l.Host) })
 }
