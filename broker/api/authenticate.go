@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker/server"
 	"sluice/internal/broker/security/authn"
+	"sluice/internal/broker/security/authn/bearer"
 )
 
 // peer is the authentication state of a connection.
@@ -134,7 +135,8 @@ func (c *Context) stepLogin(session *authn.Session, token []byte) ([]byte, error
 		c.Request.Conn.CloseAfterReply()
 		return nil, errLoginDropped
 	}
-	challenge, err := session.Step(c, token)
+	// Tokens that kept their turns while the identity provider is silent would delay every login.
+	challenge, err := session.Step(bearer.BeforeWait(c, endTurn), token)
 	endTurn()
 	if err != nil {
 		c.failLogin(session, err)

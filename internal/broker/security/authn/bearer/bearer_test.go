@@ -100,6 +100,24 @@ func TestKeySet_Rotation(t *testing.T) {
 	expect(t, v, p.Token("alice", nil), "")
 }
 
+func TestBeforeWait_PrecedesOnlyARequestForKeys(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	v := newValidator(t, p.JWKSURL, clock.NewAdjustable())
+	releases := 0
+	ctx := BeforeWait(t.Context(), func() {
+		releases++
+		if n := p.KeyRequests.Load(); n != 1 {
+			t.Errorf("released after %d requests for the keys", n)
+		}
+	})
+	for want := range 2 {
+		if _, _, err := v.Validate(ctx, p.Token("alice", nil), time.Now()); err != nil || releases != want {
+			t.Errorf("%d releases, want %d: %v", releases, want, err)
+		}
+		p.Rotate()
+	}
+}
+
 func TestKeySet_RefreshesAFile(t *testing.T) {
 	p, path := oauthtest.Start(t, time.Hour), filepath.Join(t.TempDir(), "keys.json")
 	synctest.Test(t, func(t *testing.T) {

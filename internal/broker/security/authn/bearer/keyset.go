@@ -85,10 +85,20 @@ func (s *KeySet) Step(ctx context.Context) (_ service.Due, err error) {
 	return service.After(s.Interval()), err
 }
 
+type beforeWaitKey struct{}
+
+// BeforeWait returns a context with which Validate calls release before it waits for the identity provider.
+func BeforeWait(ctx context.Context, release func()) context.Context {
+	return context.WithValue(ctx, beforeWaitKey{}, release)
+}
+
 // find returns the keys with the given id. An unknown id may mean a rotation, so it reloads.
 func (s *KeySet) find(ctx context.Context, id string) []jose.JSONWebKey {
 	if keys := s.cached(id); len(keys) > 0 {
 		return keys
+	}
+	if release, found := ctx.Value(beforeWaitKey{}).(func()); found {
+		release()
 	}
 	s.locked(ctx, func() {
 		if s.options.Clock.Elapsed() >= s.nextOnDemand {
