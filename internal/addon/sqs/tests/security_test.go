@@ -77,7 +77,7 @@ func TestSignatures(t *testing.T) {
 		for range 10 {
 			c.refused("SignatureDoesNotMatch", "SendMessage", "q", send)
 		}
-		s.as("admin").refused("AccessDenied", "SendMessage", "q", send) // guessing is limited
+		s.as("admin").send("q", "b") // the wrong key does not lock out the right one
 		if metrics := scrape(c, s.Nodes[0].AdminAddress()); !strings.Contains(metrics, `port="sqs"`) {
 			t.Error("the metrics do not count the endpoint's responses")
 		}

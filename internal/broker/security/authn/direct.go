@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"sluice/internal/auth/scram"
+	"sluice/internal/base/clock"
 )
 
 // A Login is the result of checking credentials outside SASL, for the admin port.
@@ -57,6 +58,14 @@ func (a *Authenticator) CheckToken(ctx context.Context, listener, token string) 
 	e := bearerExchange{validator: m.validator, clock: a.clock}
 	err := e.verify(ctx, token)
 	return Login{Identity: m.limit(e.identity)}, err
+}
+
+// DelayFailure slows down guessing. It blocks for the listener's connection.failed.authentication.delay.ms,
+// or until ctx ends.
+func (a *Authenticator) DelayFailure(ctx context.Context, listener string) {
+	if l := a.listeners[listener]; l != nil {
+		_ = clock.Sleep(ctx, a.clock, l.failureDelay) // fails only if the client is gone
+	}
 }
 
 func (a *Authenticator) mechanisms(listener string) map[string]*mechanism {

@@ -33,7 +33,7 @@ const (
 )
 
 // The limits that docs/reference/limits.md states.
-const maxAccountFailures, maxSessionsPerUser = 10, 16
+const maxSessionsPerUser = 16
 
 // port is an admin port on which every user has the same password.
 type port struct {
@@ -168,19 +168,15 @@ func TestLogins_AdmitWhomTheListenerWould(t *testing.T) {
 	starting.expect(t, "GET /own", "503", alice)
 }
 
-func TestLogins_AreLimitedAndAudited(t *testing.T) {
+func TestLogins_AreAudited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, admin := newPort(t, withSASL+withACLs), basic("admin", "hunter2")
-		for i := range maxAccountFailures {
-			p.expect(t, "GET /own", "200", admin, from("[2001:db8::1]:1")) // does not reset the count
-			p.expect(t, "GET /own", "401", basic("admin", "hunter3"), from(fmt.Sprintf("[2001:db8::%d]:1", i)))
+		for range 12 {
+			p.expect(t, "GET /own", "401", basic("admin", "hunter3"))
 		}
-		p.expect(t, "GET /own", "429", admin, from("[2001:db8::99]:1"))
 		p.expect(t, "POST /cluster", "200", admin)
 		p.expect(t, "POST /cluster", "403", basic("alice", "hunter2"))
-		<-time.After(time.Minute)
-		p.expect(t, "GET /own", "200", admin, from("[2001:db8::99]:1"))
-		for message, want := range map[string]int{"login failed": maxAccountFailures + 1, "administrative change": 1, "access denied": 1} {
+		for message, want := range map[string]int{"login failed": 12, "administrative change": 1, "access denied": 1} {
 			if got := p.logs.FilterMessage(message).Len(); got != want {
 				t.Errorf("%d lines of %q, want %d", got, message, want)
 			}

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"encoding/base64"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -56,23 +55,6 @@ func TestRemoteCallers_NeedALoginIfAnyListenerDoes(t *testing.T) {
 		newPort(t, "").expect(t, "POST /cluster", "200 ANONYMOUS", local, proxy) // a dev broker behind a port forwarder
 		newPort(t, withACLs).expect(t, "POST /cluster", "403", local, proxy)
 	}
-}
-
-func TestFailedLogins_OfOneUserDoNotLockOutOthers(t *testing.T) {
-	p := newPort(t, withSASL)
-	for i := range 200 {
-		p.expect(t, "GET /own", map[bool]string{true: "401", false: "429"}[i < 10], basic("bob", "wrong"))
-	}
-	p.expect(t, "GET /own", "429", basic("bob", "hunter2"))
-	p.expect(t, "GET /own", "200 bob", basic("bob", "hunter2"), from("192.0.2.2:1"))
-	p.expect(t, "GET /own", "200 alice", basic("alice", "hunter2"))
-
-	cookie := p.logIn(t)
-	for i := range 90 { // guessing across users has a limit too
-		p.expect(t, "GET /own", "401", basic(fmt.Sprint("user", i), ""))
-	}
-	p.expect(t, "GET /own", "429", basic("carol", "hunter2"))
-	p.expect(t, "GET /own", "200 alice", cookie)
 }
 
 func TestSessions_WorkBehindAProxyWithItsOwnLogin(t *testing.T) {

@@ -54,7 +54,7 @@ func (g Guard) runSessionAction(act sessionAction, w http.ResponseWriter, r *htt
 
 func (g Guard) currentUser(_ http.ResponseWriter, r *http.Request) (string, error) {
 	found, err := g.logins.Identify(r)
-	if web.FromBrowser(r) && (errors.Is(err, login.ErrInvalid) || errors.Is(err, login.ErrTooManyFailures)) {
+	if web.FromBrowser(r) && errors.Is(err, login.ErrInvalid) {
 		return "", nil // the Authorization header is a proxy's: let the console show its login form
 	}
 	return found.User, err

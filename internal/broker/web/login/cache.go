@@ -1,9 +1,11 @@
 package login
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"runtime"
 	"sync"
 	"weak"
 
@@ -19,6 +21,8 @@ const maxCachedUsers = 4096
 // after a change of password or the user's deletion is verified in full.
 type passwordCache struct {
 	key []byte // of the digests; random, so that they mean nothing outside this process
+	// hashing has a token for each verification in progress, so that guesses get at most half of the cores.
+	hashing chan struct{}
 
 	mu     sync.Mutex
 	byUser map[string]verifiedPassword // has at most maxCachedUsers entries
@@ -33,15 +37,22 @@ type verifiedPassword struct {
 }
 
 func newPasswordCache() *passwordCache {
-	return &passwordCache{key: []byte(rand.Text()), byUser: map[string]verifiedPassword{}}
+	hashing := make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
+	return &passwordCache{key: []byte(rand.Text()), hashing: hashing, byUser: map[string]verifiedPassword{}}
 }
 
 // check is a.CheckPassword. A cache serves one listener.
-func (p *passwordCache) check(a *authn.Authenticator, listener, user, password string) (authn.Login, error) {
+func (p *passwordCache) check(ctx context.Context, a *authn.Authenticator, listener, user, password string) (authn.Login, error) {
 	digest := p.digest(user, password)
 	cached := p.get(user)
 	if hmac.Equal(cached.digest, digest) && cached.by.Value() == a && !a.Revoked(cached.login) {
 		return cached.login, nil
+	}
+	select {
+	case p.hashing <- struct{}{}:
+		defer func() { <-p.hashing }()
+	case <-ctx.Done():
+		return authn.Login{}, ctx.Err()
 	}
 	found, err := a.CheckPassword(listener, user, password)
 	if err == nil {

@@ -1,17 +1,18 @@
 // Package login authenticates the callers of an HTTP port as one Kafka listener would: by password,
 // access token or client certificate, or by the cookie of an earlier login.
 //
-// Unlike a Kafka connection, every HTTP request brings its credentials again, and any number of them
-// may be guesses. So a Checker limits failed attempts, and caches the passwords that it has verified.
-// It runs on the requests' goroutines; the attempts, the cache and the sessions each have their own
-// lock, and none is held while credentials are verified.
+// Unlike a Kafka connection, every HTTP request brings its credentials again, so a Checker caches the
+// passwords that it has verified. It delays a failure as the listener does, and locks nobody out: an
+// instance with an old password often has the same address as one with the new password.
+//
+// It runs on the requests' goroutines; the cache and the sessions each have their own lock, and none
+// is held while credentials are verified.
 //
 // A refusal is an error, with a status from web.Errorf unless it is 403. The caller writes the response.
 package login
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -26,10 +27,16 @@ import (
 
 // The refusals of credentials. The cause of a failure goes only to the log.
 var (
-	ErrInvalid         = web.Errorf(http.StatusUnauthorized, "login failed: invalid credentials")
-	ErrTooManyFailures = web.Errorf(http.StatusTooManyRequests, "too many failed logins from your address: retry in a minute")
+	ErrInvalid = web.Errorf(http.StatusUnauthorized, "login failed: invalid credentials")
 
 	errStarting = web.Errorf(http.StatusServiceUnavailable, "the node is starting and cannot check credentials yet")
+)
+
+// The mechanisms, as the audit log names them.
+const (
+	byPassword    = "Basic"
+	byToken       = "Bearer"
+	byCertificate = "TLS"
 )
 
 // Options are the dependencies of a Checker. It calls the functions for each request, because the
@@ -46,14 +53,13 @@ type Options struct {
 // Checker authenticates the callers of one port. It is safe for concurrent use.
 type Checker struct {
 	options   Options
-	attempts  *attempts
 	passwords *passwordCache
 	sessions  sessions
 }
 
 // NewChecker returns a Checker without sessions or cached passwords.
 func NewChecker(o Options) *Checker {
-	return &Checker{options: o, attempts: newAttempts(), passwords: newPasswordCache()}
+	return &Checker{options: o, passwords: newPasswordCache()}
 }
 
 // Credentials are a user and a password, or an access token.
@@ -148,7 +154,7 @@ func (c *Checker) Identify(r *http.Request) (Login, error) {
 
 func (c *Checker) checkCertificate(r *http.Request) (Login, error) {
 	certificate := r.TLS.VerifiedChains[0][0]
-	return c.check(r, claim{byCertificate, string(certificate.RawSubject)}, func(a *authn.Authenticator) (authn.Login, error) {
+	return c.check(r, byCertificate, func(a *authn.Authenticator) (authn.Login, error) {
 		user, err := a.CertificateUser(c.options.Listener.Name, certificate)
 		return authn.Login{Identity: authn.Identity{User: user}}, err
 	})
@@ -157,21 +163,18 @@ func (c *Checker) checkCertificate(r *http.Request) (Login, error) {
 func (c *Checker) checkCredentials(r *http.Request, given Credentials) (Login, error) {
 	listener := c.options.Listener.Name
 	if given.Token != "" {
-		return c.check(r, claim{byToken, given.Token}, func(a *authn.Authenticator) (authn.Login, error) {
+		return c.check(r, byToken, func(a *authn.Authenticator) (authn.Login, error) {
 			return a.CheckToken(r.Context(), listener, given.Token)
 		})
 	}
-	// The cache is consulted within the limit on attempts. Ahead of it, a blocked caller could go on
-	// guessing, and recognize the right password by its success.
-	return c.check(r, claim{byPassword, given.User}, func(a *authn.Authenticator) (authn.Login, error) {
-		return c.passwords.check(a, listener, given.User, given.Password)
+	return c.check(r, byPassword, func(a *authn.Authenticator) (authn.Login, error) {
+		return c.passwords.check(r.Context(), a, listener, given.User, given.Password)
 	})
 }
 
-// check runs verify within the limit on failed attempts, and audits a failure. The conditions that
-// do not depend on the credentials come first, so that they neither count as failures nor reveal
-// whether the credentials were right.
-func (c *Checker) check(r *http.Request, claimed claim, verify func(*authn.Authenticator) (authn.Login, error)) (Login, error) {
+// check runs verify, and audits and delays a failure. The conditions that do not depend on the
+// credentials come first, so that they do not reveal whether the credentials were right.
+func (c *Checker) check(r *http.Request, mechanism string, verify func(*authn.Authenticator) (authn.Login, error)) (Login, error) {
 	if err := checkConnection(c.options.Config(), c.options.Listener, r); err != nil {
 		return Login{}, err
 	}
@@ -179,13 +182,11 @@ func (c *Checker) check(r *http.Request, claimed claim, verify func(*authn.Authe
 	if !started {
 		return Login{}, errStarting
 	}
-	found, err := c.attempts.try(r.Context(), web.PeerAddr(r), claimed, func() (authn.Login, error) { return verify(authenticator) })
+	found, err := verify(authenticator)
 	if err == nil {
 		return Login{Login: found}, nil
 	}
-	authenticator.LogFailure(c.Actor(r, found.User), claimed.mechanism, err)
-	if errors.Is(err, ErrTooManyFailures) {
-		return Login{}, err
-	}
+	authenticator.LogFailure(c.Actor(r, found.User), mechanism, err)
+	authenticator.DelayFailure(r.Context(), c.options.Listener.Name)
 	return Login{}, ErrInvalid
 }

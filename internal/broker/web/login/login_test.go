@@ -1,14 +1,15 @@
 package login
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -108,14 +109,32 @@ func TestCache_FollowsTheAccounts(t *testing.T) {
 	n.expect("bob", "changed", nil)
 }
 
-func TestCache_DoesNotLiftTheLimitOnFailures(t *testing.T) {
+func TestFailures_AreDelayedAndLockNobodyOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, began := newNode(t), time.Now()
+		for range 200 {
+			n.expect("bob", "previous", ErrInvalid)
+			n.expect("bob", "hunter2", nil)
+		}
+		if passed := time.Since(began); passed != 200*100*time.Millisecond {
+			t.Errorf("200 failures took %v of virtual time", passed)
+		}
+	})
+}
+
+func TestCache_ServesWhileGuessesAreVerified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		n.expect("bob", "hunter2", nil)
-		for range maxAccountFailures {
-			n.expect("bob", "guess", ErrInvalid)
+		n.expect("alice", "hunter2", nil)
+		for range cap(n.passwords.hashing) {
+			n.passwords.hashing <- struct{}{}
 		}
-		n.expect("bob", "hunter2", ErrTooManyFailures)
+		n.expect("alice", "hunter2", nil)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := n.passwords.check(ctx, n.authenticator, n.Listener().Name, "alice", "guess"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a further guess did not wait: %v", err)
+		}
 	})
 }
 
@@ -127,26 +146,4 @@ func TestCache_IsBounded(t *testing.T) {
 			t.Fatalf("%d entries after user %d", len(p.byUser), i)
 		}
 	}
-}
-
-func TestAttempts_AreBoundedAndStayLimited(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := newAttempts()
-		fail := func(source int) error {
-			from := netip.AddrFrom4([4]byte{10, byte(source >> 16), byte(source >> 8), byte(source)})
-			_, err := a.try(t.Context(), from, claim{byPassword, "alice"}, func() (authn.Login, error) { return authn.Login{}, ErrInvalid })
-			return err
-		}
-		for source := range maxTracked + maxAccountFailures {
-			if err := fail(source); !errors.Is(err, ErrInvalid) {
-				t.Fatalf("source %d: %v", source, err)
-			}
-		}
-		if err := fail(2 * maxTracked); !errors.Is(err, ErrTooManyFailures) {
-			t.Errorf("a source that is not tracked: %v", err)
-		}
-		if len(a.byAccount) != maxTracked || len(a.bySource) != maxTracked+1 {
-			t.Errorf("%d accounts and %d sources", len(a.byAccount), len(a.bySource))
-		}
-	})
 }

@@ -11,7 +11,7 @@ const bySignature = "SigV4"
 
 // CheckSignature authenticates a signed request; see authn.Authenticator.CheckSignature.
 func (c *Checker) CheckSignature(r *http.Request, name string, signedWith func(secret string) bool) (Login, error) {
-	return c.check(r, claim{bySignature, name}, func(a *authn.Authenticator) (authn.Login, error) {
+	return c.check(r, bySignature, func(a *authn.Authenticator) (authn.Login, error) {
 		return a.CheckSignature(c.options.Listener.Name, name, signedWith)
 	})
 }
