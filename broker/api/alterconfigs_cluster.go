@@ -29,7 +29,8 @@ func (h *Handlers) alterOnController(c *Context, a *alteration) Reply {
 		case named[r.ConfigResource] > 1:
 			verdicts[i] = &verdict{invalidRequest("Duplicate resource.")}
 		default:
-			if denied := cmp.Or(c.requireConfig(acl.AlterConfigs, r.ConfigResource), r.authorizeMirrors(c)); denied != nil {
+			denied := cmp.Or(c.requireConfig(acl.AlterConfigs, r.ConfigResource), r.authorizeMirrors(c), h.authorizeDeadLetters(c, r))
+			if denied != nil {
 				verdicts[i] = &verdict{denied}
 			}
 		}

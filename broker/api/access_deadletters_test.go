@@ -1,0 +1,48 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/auth/acl"
+	"sluice/internal/contract/queuewire"
+	"sluice/replication/metadata"
+)
+
+func TestDeadLetters_NeedARightOrTheOwnersConsent(t *testing.T) {
+	denied := kerr.TopicAuthorizationFailed.Code
+	toA := edit{set, queuewire.DeadLetterTopic, "a"}
+	for name, c := range map[string]struct {
+		owner, sources, before string
+		right                  acl.Operation
+		change                 edit
+		want                   int16
+	}{
+		"another queue's topic":    {"blue", "green", "b", acl.Read, toA, denied},
+		"its name between spaces":  {"blue", "green", "b", acl.Read, edit{set, toA.name, " a\t"}, denied},
+		"with WRITE":               {"blue", "green", "b", acl.Write, toA, 0},
+		"with ALTER_CONFIGS":       {"blue", "green", "b", acl.AlterConfigs, toA, 0},
+		"a listed source":          {"blue", "green,red", "b", acl.Read, toA, 0},
+		"the group's own topic":    {"red", "green", "b", acl.Read, toA, 0},
+		"a topic without an owner": {"", "green", "b", acl.Read, toA, 0},
+		"the value that it has":    {"blue", "green", "a", acl.Read, toA, 0},
+		"a removal":                {"blue", "green", "a", acl.Read, edit{remove, toA.name, ""}, 0},
+		"another config":           {"blue", "green", "b", acl.Read, edit{set, queuewire.DelayHeader, "a"}, 0},
+	} {
+		onGroup := acl.AlterConfigs.On(acl.Group, "red")
+		h := securedHandlers(t, onGroup, acl.AlterConfigs.On(acl.Topic, "a"))
+		expect := func(want int16, kind metadata.ResourceType, resource string, edits ...edit) {
+			request := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
+			request.Resources = append(request.Resources, altered(int8(kind), resource, edits...))
+			if got := ask[*kmsg.IncrementalAlterConfigsResponse](serveOn(t, h, "PLAINTEXT")(), request).Resources[0]; got.ErrorCode != want {
+				t.Errorf("%s: %v got code %d (%s), want %d", name, edits, got.ErrorCode, nullable(got.ErrorMessage), want)
+			}
+		}
+		expect(0, metadata.GroupResource, "red", edit{set, toA.name, c.before})
+		expect(0, metadata.TopicResource, "a", edit{set, queuewire.Owner, c.owner}, edit{set, queuewire.DeadLetterSources, c.sources})
+		h.Authorizer = allowing(onGroup, c.right.On(acl.Topic, "a"))
+		expect(c.want, metadata.GroupResource, "red", c.change)
+	}
+}
