@@ -1,13 +1,16 @@
 package console
 
 import (
+	"net/http"
+
 	"sluice/internal/auth/scram"
+	"sluice/internal/broker/web"
 	"sluice/internal/client/access"
 )
 
 type credentialName struct {
 	User      string `json:"user"`
-	Mechanism string `json:"mechanism" doc:"SCRAM-SHA-256 or SCRAM-SHA-512."`
+	Mechanism string `json:"mechanism" doc:"SCRAM-SHA-256 or SCRAM-SHA-512. A change without it applies to all that the user has."`
 }
 
 type credential struct {
@@ -40,15 +43,36 @@ type passwordChange struct {
 }
 
 func (c *call) setUser(q passwordChange) (empty, error) {
-	mechanism, known := access.Mechanism(q.Mechanism)
-	if !known || q.Password == "" {
-		return empty{}, badRequest("a user needs a password and the mechanism SCRAM-SHA-256 or SCRAM-SHA-512")
+	if q.Password == "" {
+		return empty{}, badRequest("a user needs a password")
 	}
-	wanted := access.Credential{User: q.User, Mechanism: mechanism, Iterations: scram.MinIterations}
-	return empty{}, refusal(access.SetCredential(c, c.client, wanted, q.Password))
+	chosen, err := c.credentialsOf(q.credentialName)
+	if err != nil {
+		return empty{}, err
+	}
+	return empty{}, refusal(access.SetPassword(c, c.client, chosen, q.Password))
 }
 
 func (c *call) deleteUser(q credentialName) (empty, error) {
-	mechanism, _ := access.Mechanism(q.Mechanism) // the broker refuses an unknown one
-	return empty{}, refusal(access.DeleteCredential(c, c.client, q.User, mechanism))
+	chosen, err := c.credentialsOf(q)
+	if err != nil {
+		return empty{}, err
+	}
+	return empty{}, refusal(access.DeleteCredentials(c, c.client, chosen))
+}
+
+// credentialsOf returns the named credential, which need not exist, or all of an existing user.
+func (c *call) credentialsOf(q credentialName) ([]access.Credential, error) {
+	if q.Mechanism == "" {
+		all, err := access.ListCredentials(c, c.client, q.User)
+		if err == nil && len(all) == 0 {
+			return nil, web.Errorf(http.StatusNotFound, "the user %s does not exist; a new one needs a mechanism", q.User)
+		}
+		return all, refusal(err)
+	}
+	mechanism, known := access.Mechanism(q.Mechanism)
+	if !known {
+		return nil, badRequest("the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512")
+	}
+	return []access.Credential{{User: q.User, Mechanism: mechanism, Iterations: scram.MinIterations}}, nil
 }

@@ -58,6 +58,27 @@ func SetCredential(ctx context.Context, cl *kgo.Client, c Credential, password s
 	return client.Failed(attempt, cmp.Or(err, altered[c.User].Err), altered[c.User].ErrMessage)
 }
 
+// SetPassword stores a password in each credential. A change of password must name all of a user's
+// credentials, or the old password still logs in with the others.
+func SetPassword(ctx context.Context, cl *kgo.Client, credentials []Credential, password string) error {
+	for _, c := range credentials {
+		if err := SetCredential(ctx, cl, c, password); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeleteCredentials deletes each credential.
+func DeleteCredentials(ctx context.Context, cl *kgo.Client, credentials []Credential) error {
+	for _, c := range credentials {
+		if err := DeleteCredential(ctx, cl, c.User, c.Mechanism); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // DeleteCredential deletes a credential. It fails with RESOURCE_NOT_FOUND if there is none.
 func DeleteCredential(ctx context.Context, cl *kgo.Client, user string, mechanism kadm.ScramMechanism) error {
 	deletion := kadm.DeleteSCRAM{User: user, Mechanism: mechanism}

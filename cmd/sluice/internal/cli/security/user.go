@@ -85,10 +85,8 @@ func newDeleteUserCommand() *cobra.Command {
 				case bool(dryRun):
 					credentials = nil
 				}
-				for _, credential := range credentials {
-					if err := access.DeleteCredential(ctx, c.Client, name, credential.Mechanism); err != nil {
-						return connect.Failure(c, err)
-					}
+				if err := access.DeleteCredentials(ctx, c.Client, credentials); err != nil {
+					return connect.Failure(c, err)
 				}
 				return f.Print(cmd.OutOrStdout(), changedUser{User: name, Changed: len(credentials) > 0}, output.Line(outcome))
 			})

@@ -90,11 +90,11 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 					return err
 				}
 			}
-			for _, credential := range credentials {
-				credential.Iterations = cmp.Or(p.iterations, credential.Iterations)
-				if err := access.SetCredential(ctx, c.Client, credential, p.password); err != nil {
-					return connect.Failure(c, err)
-				}
+			for i := range credentials {
+				credentials[i].Iterations = cmp.Or(p.iterations, credentials[i].Iterations)
+			}
+			if err := access.SetPassword(ctx, c.Client, credentials, p.password); err != nil {
+				return connect.Failure(c, err)
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), success, name)
 			if p.file == "" {

@@ -20,16 +20,16 @@ export default (page) => page.show({
       { label: 'User', value: (c) => c.user },
       { label: 'Mechanism', value: (c) => c.mechanism },
       numeric('Iterations', (c) => c.iterations),
-      actions(({ user, mechanism }) => page.writable && [
-        button('Change password', () => setPassword(page, { user, mechanism })),
-        dangerButton(page, 'Delete', `Delete ${user}?`, `The user can no longer log in with ${mechanism}.`,
-          () => api('DELETE /console/user', { body: { user, mechanism } })),
+      actions(({ user }) => page.writable && [
+        button('Change password', () => setPassword(page, { user })),
+        dangerButton(page, 'Delete', `Delete ${user}?`, 'The user can no longer log in with any SCRAM mechanism.',
+          () => api('DELETE /console/user', { body: { user } })),
       ]),
     ],
   }),
 })
 
-/** @param {Page} page @param {{ user: string, mechanism: string }} [existing] */
+/** @param {Page} page @param {{ user: string }} [existing] */
 const setPassword = (page, existing) => ask(page, {
   title: existing ? `Change the password of ${existing.user}` : 'Create a user',
   verb: 'Save',
