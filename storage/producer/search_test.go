@@ -334,3 +334,21 @@ func TestTable_HoldsNoMoreThanASnapshot(t *testing.T) {
 		t.Errorf("%d producers, and the transaction is open: %v", h.Len(), h.HasOpenTransaction(0, 0))
 	}
 }
+
+func TestSearch_LeavesNoExpectedSequenceBehind(t *testing.T) {
+	h := &history{t: t}
+	for sequence := range int32(3) {
+		h.Expect(5, 0, sequence, 1000)
+		b := h.build(record.BuilderOptions{ProducerID: 5, BaseSequence: sequence, Transactional: true}, record.Record{TimestampMs: 1000})
+		decision := h.decide(b)
+		if err := h.CheckVerified(b, record.Client, record.Verification{}); err != nil {
+			t.Fatalf("sequence %d (%s): %v", sequence, decision, err)
+		}
+		h.add(b)
+		h.mark(5, 0)
+		h.Trim(0)
+		if sequence == 1 {
+			h.batches = nil // the first search has found the producer, and the next one will not
+		}
+	}
+}

@@ -257,8 +257,10 @@ func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	if e == nil {
 		e = newEntry()
 		t.insert(u.id, e)
-		delete(t.expected, u.id)
 	}
+	// A search may have restored the entry since Expect. If that sequence stayed, the table would refuse
+	// every later one after forgetting the producer again.
+	delete(t.expected, u.id)
 	if len(t.txns.ended) > 0 {
 		t.txns.forget(t.seen.Load())
 	}
