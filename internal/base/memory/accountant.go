@@ -49,13 +49,24 @@ func (a *Accountant) Track(s Share, t Tracker) {
 // because the other shares do not use it.
 func (a *Accountant) ConnectionRoom() int64 {
 	part := Assume(a.nodeBytes) / whole
-	unused := sharedParts * part
+	unused, besideQueues := sharedParts*part, maxBorrowerParts*part
 	for u := range a.Usage {
 		if u.Share != Connections {
 			unused -= u.UsedBytes
 		}
+		if u.Share == QueueIndex {
+			besideQueues -= u.UsedBytes
+		}
 	}
-	return max(Connections.Of(a.nodeBytes), min(unused, maxConnectionParts*part))
+	return max(Connections.Of(a.nodeBytes), min(unused, besideQueues, maxConnectionParts*part))
+}
+
+// QueueIndexRoom is ConnectionRoom for the indexes of queues. It ignores the other shares, because a burst
+// of requests would otherwise make a queue forget its deduplication IDs.
+func (a *Accountant) QueueIndexRoom() int64 {
+	part := Assume(a.nodeBytes) / whole
+	besideConnections := maxBorrowerParts*part - a.pools[Connections].Used()
+	return max(QueueIndex.Of(a.nodeBytes), min(besideConnections, maxQueueIndexParts*part, shares[QueueIndex].maxBytes))
 }
 
 // Usage is the state of one share.

@@ -30,9 +30,11 @@ const (
 	whole = 128
 	// sharedParts is the sum of all shares.
 	sharedParts = 96
-	// maxConnectionParts bounds connections with what they borrow. They return memory slowly, so the
+	// Connections and the indexes of queues may borrow up to these parts. They return memory slowly, so the
 	// shares that can fill in an instant must still fit beside them.
 	maxConnectionParts = 64
+	maxQueueIndexParts = 32
+	maxBorrowerParts   = 68 // of both together
 	// assumedBytes stands for a memory of unknown size.
 	assumedBytes = 4096 * mib
 	// minBytes is the least memory that is divided. Smaller shares would not hold a default-sized batch.

@@ -64,6 +64,19 @@ func TestAccountant_LendsUnusedSharesToConnections(t *testing.T) {
 	}
 }
 
+func TestAccountant_DividesWhatItLends(t *testing.T) {
+	for _, test := range []struct{ node, connections, index, wantConnections, wantIndex int64 }{ // in MiB
+		{256, 0, 0, 128, 64}, {256, 100, 8, 128, 36}, {256, 200, 0, 128, 8}, {256, 0, 64, 72, 64}, {8192, 0, 0, 4096, 512},
+	} {
+		a := NewAccountant(test.node * mib)
+		a.Pool(Connections).Charge(test.connections * mib)
+		a.Pool(QueueIndex).Charge(test.index * mib)
+		if connections, index := a.ConnectionRoom()/mib, a.QueueIndexRoom()/mib; connections != test.wantConnections || index != test.wantIndex {
+			t.Errorf("%+v: got %d and %d MiB", test, connections, index)
+		}
+	}
+}
+
 func TestRead_TreatsAnUnusableLimitAsUnknown(t *testing.T) {
 	for _, test := range []struct {
 		limit uint64

@@ -80,7 +80,7 @@ func (l *Leader) Inspect(ctx context.Context, groupID string, id ID, peek int) (
 		p.advanceLocked(false)
 		status = p.statusLocked(min(peek, queuewire.MaxPeek))
 		target = cmp.Or(target, p.readable-max(0, status.Unscanned-delivery.LookAhead))
-		_, incomplete := p.queue.NextScan(target, l.pressure())
+		_, incomplete := p.queue.NextScan(target, p.pressure())
 		if !incomplete && saved == nil {
 			saved = make(chan error, 1)
 			p.notifySavedLocked(saved)

@@ -73,6 +73,7 @@ type Leader struct {
 	duplicates, expired, forgottenIDs          atomic.Int64
 	// indexBytes is the sum of queueState.indexBytes over all share partitions.
 	indexBytes atomic.Int64
+	memory     *memory.Accountant // constant; nil without UseMemory
 
 	holds            atomic.Pointer[map[ID]Hold] // as of the last sweep; nil before it
 	hints            hintLimiter
@@ -92,6 +93,7 @@ type shareGroup struct {
 	sessions   map[string]*Session    // by member ID; none of them is closed
 	partitions map[ID]*sharePartition // open adds one; a closed one stays until evict or open
 	users      map[ID]int             // the sessions that fetch each partition; never 0
+	indexBytes atomic.Int64           // the sum over the partitions that were opened in it; needs no lock
 }
 
 // firstKey keeps the purgatory keys of share partitions apart from replica serials.
@@ -102,13 +104,6 @@ func NewLeader(o Options) *Leader {
 	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: wake.NewSignal()}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
-}
-
-// UseMemory makes the queues take their memory from a node's shares. Call it before any other method.
-func (l *Leader) UseMemory(a *memory.Accountant) {
-	l.excerpts.MaxBytes = int(a.Pool(memory.QueueCache).Limit())
-	a.Track(memory.QueueCache, l.excerpts.Usage)
-	a.Track(memory.QueueIndex, func() (int64, int64) { return l.indexBytes.Load(), l.Config().QueueIndexMaxBytes() })
 }
 
 // Lifetime returns a context that ends with Close.
@@ -173,7 +168,7 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 	l.lastKey++
 	p := &sharePartition{
 		leader: l, key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index},
-		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey,
+		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey, groupIndexBytes: &g.indexBytes,
 	}
 	p.sends = newSendLog()
 	p.ctx, p.cancel = context.WithCancelCause(l.ctx)

@@ -91,7 +91,7 @@ func (r *receiver) catchUpWith(p *sharePartition) (err error) {
 		loaded = true
 		p.advanceLocked(true)
 		target = cmp.Or(target, p.readable)
-		scan, scanning := q.NextScan(target, r.leader.pressure())
+		scan, scanning := q.NextScan(target, p.pressure())
 		// Under key order, a short scan is worth the wait: it may find more records of the first key.
 		enough := q.Ready() >= r.MaxRecords && (!q.Policy.KeyOrder || r.MaxRecords <= 1 || target-scan.From > shortScan)
 		switch {

@@ -32,7 +32,7 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 	saved := make(chan error, 1)
 	// After a leader change, a change may have to wait until the queue has scanned its record.
 	proceed := func(q *delivery.Queue) {
-		_, scanning := q.NextScan(p.readable, l.pressure())
+		_, scanning := q.NextScan(p.readable, p.pressure())
 		for _, c := range call.Changes[len(outcomes):] {
 			if replaced[c.Lease] {
 				outcomes = append(outcomes, jobcall.Lost)

@@ -20,16 +20,6 @@ const lookAheadBytes = 1 << 20
 
 var itemBuffers = sync.Pool{New: func() any { return new([delivery.MaxScan]delivery.Item) }}
 
-func (l *Leader) pressure() delivery.Pressure {
-	switch used, budget := l.indexBytes.Load(), l.Config().QueueIndexMaxBytes(); {
-	case used >= budget:
-		return delivery.Full
-	case used >= budget/2:
-		return delivery.Tight
-	}
-	return delivery.Relaxed
-}
-
 // lookAhead performs one step of a queue's scan. After a failure, scheduleLocked starts it again.
 func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, committed bool) {
 	l := p.leader
@@ -54,7 +44,7 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 		case p.queue != q: // the items were classified for another queue
 		case !scan.Recall:
 			q.Trim(logStart)                                      // before Index takes the deleted offsets for unwanted ones
-			q.Index(l.Clock.NowMs(), items, offset, l.pressure()) // also those before an error
+			q.Index(l.Clock.NowMs(), items, offset, p.pressure()) // also those before an error
 		case err == nil:
 			q.Rewind(offset)
 		}

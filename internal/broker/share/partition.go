@@ -54,8 +54,10 @@ type sharePartition struct {
 	leaderEpoch record.LeaderEpoch
 	replica     backend.Replica
 	wakeKey     delayed.Key
-	ctx         context.Context // ends with close
-	cancel      context.CancelCauseFunc
+	// groupIndexBytes is shareGroup.indexBytes.
+	groupIndexBytes *atomic.Int64
+	ctx             context.Context // ends with close
+	cancel          context.CancelCauseFunc
 
 	// What the coordinator held after the last load or save. Only the sync goroutine uses them.
 	stateEpoch int32

@@ -38,7 +38,7 @@ type queueState struct {
 	// The errors of the last scan and of the last write of lossless dead letters. A success clears
 	// them, and so does having no dead letter to write.
 	scanErr, deadLetterErr error
-	indexBytes             int64 // its part of Leader.indexBytes; accountLocked keeps the two in step
+	indexBytes             int64 // its part of the leader's and the group's; accountLocked keeps them in step
 	retention              retention
 	// recheckAtMs is IdleInterval after the last comparison with the saved state. recheckSkipped
 	// means that Refresh has left that out since then, so a receive must make up for it.
@@ -100,18 +100,6 @@ func (p *sharePartition) advanceLocked(forFetch bool) {
 	p.accountLocked()
 }
 
-// accountLocked charges the queue's memory to the broker's budget.
-func (p *sharePartition) accountLocked() {
-	var bytes int64
-	if p.queue != nil {
-		bytes = p.queue.Bytes()
-	}
-	if bytes != p.indexBytes {
-		p.leader.indexBytes.Add(bytes - p.indexBytes)
-		p.indexBytes = bytes
-	}
-}
-
 func (p *sharePartition) scheduleQueueLocked() {
 	p.advanceLocked(false)
 	l, q := p.leader, p.queue
@@ -124,7 +112,7 @@ func (p *sharePartition) scheduleQueueLocked() {
 	if p.scanning {
 		return
 	}
-	if scan, ok := q.NextScan(p.readable, l.pressure()); ok {
+	if scan, ok := q.NextScan(p.readable, p.pressure()); ok {
 		committed := p.settings.ReadCommitted
 		p.spawnLocked(&p.scanning, func() { p.lookAhead(q, scan, committed) })
 	}

@@ -75,7 +75,7 @@ func (p *sharePartition) statusLocked(peek int) queuewire.Status {
 	if status.Uncommitted > 0 && l.nowMs()-p.flowingAtMs >= longTransaction.Milliseconds() {
 		status.Report(queuewire.OpenTransaction, "records wait for the transaction that is open at offset %d", p.readable)
 	}
-	p.queue.Explain(&status, p.queueRulesLocked(false), l.pressure())
+	p.queue.Explain(&status, p.queueRulesLocked(false), p.pressure())
 	p.checkRetentionLocked(&status)
 	if h, held := l.currentHolds()[ID{p.key.Topic, p.key.Partition}]; held && h.Group != p.key.Group && h.Offset < p.window.StartOffset() {
 		status.HeldBy = []byte(h.Group)

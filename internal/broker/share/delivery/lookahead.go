@@ -8,7 +8,7 @@ const (
 	MaxScan = 8_192
 )
 
-// Pressure is how much of the broker's memory budget for queues is in use.
+// Pressure is how little of the broker's memory budget for queues is left for this one.
 type Pressure int8
 
 // The levels of Pressure.
