@@ -88,7 +88,8 @@ func (m *mixed) churnGroup(round int) error {
 	case 3:
 		use, expires = func(ctx context.Context) error { return m.joinShareGroup(ctx, name) }, false
 	}
-	steps := []step{m.createTopic(name, nil), m.fill(name), use, m.deleteTopic(name)}
+	configs := map[string]*string{"retention.ms": new("-1")} // A step may last longer than mixedRetention.
+	steps := []step{m.createTopic(name, configs), m.fill(name), use, m.deleteTopic(name)}
 	if !expires {
 		steps = slices.Insert(steps, 3+round/8%2, deleteGroup) // before or after the topic
 	}
