@@ -89,6 +89,10 @@ func (n *trial) startClients(t *testing.T, configs map[string]*string) {
 		cl := openReader(t, n.Bootstrap(), n.topic)
 		n.also(func(_, ctx context.Context) { n.follow(ctx, cl) })
 	}
+	// The start of a JVM takes seconds of CPU time, which must not count as a stall of the cluster.
+	sluicetest.Until(t, stepLimit, "the first records of every writer of "+n.topic, func() bool {
+		return len(n.lanes()) == writers*partitions || len(n.found()) > 0
+	})
 	n.awaitProgress(t)
 }
 
