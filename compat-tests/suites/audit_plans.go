@@ -44,16 +44,10 @@ KAFKA_HOST=$BOOTSTRAP KAFKA_VERSION=4.4.0 timeout "$AUDIT_TIMEOUT" "${binary:?}"
 }
 
 var librdkafkaAudit = auditPlan{
-	method: "Each test runs in its own process. The suite uses quick mode (`-Q`), in which a subtest " +
-		"declared with `SUB_TEST` returns immediately. A test is empty if its file has such subtests " +
-		"and it passes without starting any subtest. A test that calls Kafka's tools needs a broker.",
+	method:  "Each test runs in its own process. A test that calls Kafka's tools needs a broker.",
 	timeout: 3 * time.Minute,
 	prepare: `echo "metadata.broker.list=$BOOTSTRAP" > "$OUT/test.conf"`,
-	single: librdkafkaSetup + `log=$OUT/$TEST.log number=${TEST%%_*}
-TESTS=$number timeout -s KILL "$AUDIT_TIMEOUT" ./test-runner -L -Q -p9 > "$log" 2>&1 || true
-cat "$log"
-if grep -q "Test $TEST PASSED" "$log" && grep -q 'SUB_TEST(' "$number"-*.c* &&
-  ! grep -qE "\[$TEST */.*\[ \w+:[0-9]+" "$log"; then echo "=== Test $TEST EMPTY"; fi`,
+	single:  librdkafkaSetup + `TESTS=${TEST%%_*} timeout -s KILL "$AUDIT_TIMEOUT" ./test-runner -L -p9`,
 }
 
 var pytestAudit = auditPlan{method: "The suite runs unchanged.", timeout: 10 * time.Second}
