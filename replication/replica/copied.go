@@ -170,8 +170,8 @@ func (r *Replica) CheckRewind(keep, end int64) error {
 	switch {
 	case l.LogEndOffset() > end:
 		return ErrGrown
-	case l.LogEndOffset() > keep && (keep < l.LocalLogStartOffset() || keep < max(r.cleanedTo.Load(), r.removals.compactedTo.Load())):
-		return ErrRewritten // a compacted log would lack the values that the discarded records replaced
+	case l.LogEndOffset() > keep && (keep < l.LocalLogStartOffset() || 0 < keep && keep < max(r.cleanedTo.Load(), r.removals.compactedTo.Load())):
+		return ErrRewritten // what stays of a compacted log would lack the values that the discarded records replaced
 	}
 	return writable
 }

@@ -390,7 +390,7 @@ func TestRemoval_NoRewindIntoACopiedCompactedRange(t *testing.T) {
 	w := newRemovalWorld(t, vfs.NewMem(), 2)
 	w.must(w.follow(4, 5))
 	w.must(w.follow(5, 6))
-	for keep, want := range map[int64]error{4: ErrRewritten, 5: ErrNotMirrored} {
+	for keep, want := range map[int64]error{0: ErrNotMirrored, 4: ErrRewritten, 5: ErrNotMirrored} {
 		if err := w.r().CheckRewind(keep, 6); !errors.Is(err, want) {
 			t.Errorf("to offset %d: %v, want %v", keep, err, want)
 		}

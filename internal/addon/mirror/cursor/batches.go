@@ -100,7 +100,7 @@ func (c *Cursor) take(out *output, b record.Batch, r Response) {
 	case c.rules.Checksums && !b.ValidCRC(): // the log would refuse it together with the intact batches before it
 		c.halt(status.Unreadable.Because("the source's batch at offset %d has a wrong checksum", b.BaseOffset()))
 	case c.missesDeletes(b, r.SentMs):
-		c.halt(c.missedDeletes())
+		c.haltForDeletes(r.Start)
 	case afterHole && len(c.doubtful(r.SentMs)) > 0:
 		c.beginProbe(r)
 	case holdsOwnMarker || empty && len(c.abortable(nil)) > 0: // it may be all that is left of a marker
@@ -182,6 +182,22 @@ func (c *Cursor) missesDeletes(b record.Batch, nowMs int64) bool {
 	hasKeys := c.log.End > c.Start
 	late := c.log.DeleteRetentionMs >= 0 && nowMs-c.CaughtUpMs > c.log.DeleteRetentionMs
 	return compacted && hasKeys && late && !slices.Contains(c.rules.Accepted, c.missedDeletes().Loss)
+}
+
+var outdated = status.Starting.Because("the copy may keep keys that the source has deleted, so the mirror copies the partition again")
+
+// haltForDeletes asks for a new copy or, where that cannot replace the log, for the operator.
+func (c *Cursor) haltForDeletes(sourceStart int64) {
+	// Otherwise the log may have records that a new copy would lack, or the reverse.
+	replaceable := c.log.OnlyCompacted && sourceStart == 0 && c.log.Start == 0 && c.rules.StartMs == 0
+	// A first copy that is too slow would begin again for ever.
+	if !replaceable || c.log.End < c.FirstEnd {
+		c.halt(c.missedDeletes())
+		return
+	}
+	c.Outdated = true
+	c.Changed = true
+	c.halt(outdated)
 }
 
 func (c *Cursor) missedDeletes() status.Condition {

@@ -30,6 +30,8 @@ type Log struct {
 	Producers []producer.State
 	// DeleteRetentionMs is how long the source keeps tombstones, or -1 if it is not compacted.
 	DeleteRetentionMs int64
+	// OnlyCompacted means that the log is meant to keep the last value of each key, and no history.
+	OnlyCompacted bool
 	// SourceLeader differs for each leader and leader epoch of the source's partition.
 	SourceLeader string
 }
@@ -92,7 +94,8 @@ type Cursor struct {
 	Progress
 	// Changed means that Progress must be stored before the next append. The driver clears it.
 	Changed bool
-	// Condition is Starting until the checks have passed, then Running, and a failed one after a halt.
+	// Condition is Starting until the checks have passed, then Running. After a halt it is a failed
+	// one, unless the log is Outdated.
 	Condition status.Condition
 	// SourceEnd is the source's high watermark in the last response, or -1.
 	SourceEnd int64
@@ -143,6 +146,8 @@ func (c *Cursor) begin() {
 	switch {
 	case c.Diverged != "":
 		c.halt(status.Diverged.Because("%s", c.Diverged))
+	case c.Outdated:
+		c.halt(outdated)
 	case !c.Begun && c.rules.StartMs > 0:
 		c.step = findEnd
 	case !c.Begun:

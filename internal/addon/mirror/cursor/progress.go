@@ -25,6 +25,9 @@ type Progress struct {
 	CaughtUpMs int64 `json:"caughtUpMs,omitempty"`
 	// Diverged says how the logs were found to differ. It is final, because the source can lose the evidence.
 	Diverged string `json:"diverged,omitempty"`
+	// Outdated means that the log may have missed tombstones, and that a new copy loses nothing. The
+	// supervisor then empties the log, and clears the whole Progress.
+	Outdated bool `json:"outdated,omitempty"`
 
 	// FirstSourceStart is the first log start offset that the source has told, or nil. It never changes.
 	FirstSourceStart *int64 `json:"firstSourceStart,omitempty"`

@@ -86,9 +86,10 @@ func (c *partitionCopy) prepare(d *definition.Definition, now time.Duration, now
 	if c.cursor != nil && now-c.answeredAt < longSilence {
 		return nil
 	}
+	policy := c.retention()
 	log := cursor.Log{
 		Start: c.replica.LogStartOffset(), End: c.replica.LogEndOffset(), DeleteRetentionMs: c.deleteRetentionMs(),
-		SourceLeader: fmt.Sprintf("%d/%d", c.route.connection.broker, c.route.epoch),
+		SourceLeader: fmt.Sprintf("%d/%d", c.route.connection.broker, c.route.epoch), OnlyCompacted: policy.Compact && !policy.Delete,
 	}
 	var err error
 	log.Last, err = c.replica.LastBatch()

@@ -1,7 +1,8 @@
 package mirroring
 
 // The repair of a diverged copy. With the operator's consent, it discards the records from where the logs part,
-// by the steps of rewind.go, and the copy goes on from there.
+// by the steps of rewind.go, and the copy goes on from there. An outdated copy discards all its records in the
+// same way. That needs no consent, because the source has them.
 
 import (
 	"cmp"
@@ -28,10 +29,18 @@ func (p *pass) repairDiverged(ctx context.Context) {
 	forks := map[string]*rewindPlan{}
 	for _, t := range p.copying() {
 		causes := map[int32]string{}
+		var outdated []int32
 		for index, s := range p.entry(t.Topic).Partitions {
 			if s.Diverged != "" {
 				causes[index] = s.Diverged
 			}
+			if s.Outdated {
+				outdated = append(outdated, index)
+			}
+		}
+		if len(outdated) > 0 {
+			p.began("topic "+t.Name, p.copyAgain(ctx, t, outdated))
+			continue
 		}
 		if len(causes) == 0 {
 			continue
@@ -56,10 +65,9 @@ func (p *pass) repairDiverged(ctx context.Context) {
 // planRepair returns nil if a partition has no common record within reach.
 func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]string) (*rewindPlan, error) {
 	theirs, ours := offsets.Read(ctx, p.source, []string{t.Name})[t.Name], offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
-	repair := &rewindPlan{Repair: true, Discard: map[int32]status.Range{}}
+	repair := emptyRepair(t)
 	for index := range int32(len(t.Partitions)) {
-		if causes[index] == "" { // it may still grow, and keeps everything
-			repair.Discard[index] = status.Range{From: math.MaxInt64, To: math.MaxInt64}
+		if causes[index] == "" {
 			continue
 		}
 		original, local := theirs.Partitions[index], ours.Partitions[index]
@@ -108,6 +116,37 @@ func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *rewindPla
 	if !slices.Contains(p.definition.Accepted, loss.Loss) {
 		return loss
 	}
+	return p.rewindCopy(ctx, t, repair)
+}
+
+// copyAgain empties the partitions whose leaders have found them outdated.
+func (p *pass) copyAgain(ctx context.Context, t markedTopic, outdated []int32) error {
+	logs, err := offsets.Select(ctx, p.local, offsets.Selection{t.Name: outdated}, offsets.HighWatermark)
+	if err == nil {
+		repair := emptyRepair(t)
+		repair.Again = true
+		for _, index := range outdated {
+			repair.Discard[index] = status.Range{To: logs[t.Name][index].End}
+		}
+		err = p.rewindCopy(ctx, t, repair)
+	}
+	if err != nil { // in a state that passes, the topic would hold back the offsets of all groups
+		return status.Stale.Because("the mirror copies the topic again as soon as all its replicas run and are upgraded: %v", err)
+	}
+	return nil
+}
+
+// emptyRepair returns a plan in which each partition keeps everything, and may still grow.
+func emptyRepair(t markedTopic) *rewindPlan {
+	repair := &rewindPlan{Repair: true, Discard: map[int32]status.Range{}}
+	for index := range int32(len(t.Partitions)) {
+		repair.Discard[index] = status.Range{From: math.MaxInt64, To: math.MaxInt64}
+	}
+	return repair
+}
+
+// rewindCopy is step 1 of rewind.go for a topic that is being copied.
+func (p *pass) rewindCopy(ctx context.Context, t markedTopic, repair *rewindPlan) error {
 	if err := p.checkCuts(ctx, t.Topic, repair, nil); err != nil {
 		return err
 	}

@@ -45,8 +45,10 @@ type rewindPlan struct {
 	Discard map[int32]status.Range `json:"discard"`
 	// Checked means that step 2 has passed, so a replica may have discarded records.
 	Checked bool `json:"checked,omitempty"`
-	// Repair means that the topic is a diverged copy, which must stay read-only if the plan is given up.
+	// Repair means that the topic is a copy already, which must stay read-only if the plan is given up.
 	Repair bool `json:"repair,omitempty"`
+	// Again means that the discarded offsets get the same records again, so the groups keep theirs.
+	Again bool `json:"again,omitempty"`
 }
 
 // origin is what the source knows about having copied a topic of this cluster.
@@ -353,7 +355,9 @@ func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
 
 // endRewind is step 4.
 func (p *pass) endRewind(ctx context.Context, t markedTopic, plan *rewindPlan) error {
-	if lost := plan.losses(); len(lost) > 0 {
+	if lost := plan.losses(); plan.Again {
+		p.o.Log.Warn("mirror may have missed tombstones; it copies the records again", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
+	} else if len(lost) > 0 {
 		if err := p.lowerGroups(ctx, t.Name, plan); err != nil {
 			return err
 		}
@@ -379,6 +383,9 @@ func (p *pass) resume(ctx context.Context, t markedTopic, plan *rewindPlan) erro
 			s.Stop, s.Sealed = nil, false
 			if discard := plan.Discard[index]; discard.From < discard.To {
 				s.Diverged = "" // the leader finds a remaining divergence again
+			}
+			if s.Outdated && plan.Discard[index].From == 0 {
+				s.Progress = cursor.Progress{}
 			}
 			entry.Partitions[index] = s
 		}

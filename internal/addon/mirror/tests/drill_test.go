@@ -199,3 +199,26 @@ func TestMirrorRejoin_ManyTopics(t *testing.T) {
 		}
 	})
 }
+
+func TestMirrorDrill_GoingBackLateRevivesNoKey(t *testing.T) {
+	runMirror(t, 3, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1, "cleanup.policy=compact", "delete.retention.ms=20000", "max.compaction.lag.ms=1000")
+		sendEach(l.source, "t", "deleted:1", "kept:1", "kept:2")
+		l.create("t")
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Must(l.Kafka.ProduceSync(l.Context(), &kgo.Record{Topic: "t", Key: []byte("deleted")}).FirstErr())
+		for i := range 5 {
+			l.Pass(20 * time.Second)
+			l.Send("t", fmt.Sprint("other", i, ":1"))
+		}
+		commitOffset(l.source, "only here", "t", 3)
+
+		back := l.back()
+		back.create("t")
+		back.awaitCopy("t")
+		back.switchOver(mirrors.Stop{})
+		l.Equal(committedValues(l.source, "t"), committedValues(l.Cluster, "t"))
+		l.Equal(committedOffset(l.source, "only here", "t"), "3")
+	})
+}

@@ -266,8 +266,13 @@ func TestMirror_MissedTombstones(t *testing.T) {
 					l.source.Send("t", fmt.Sprint("other:", i))
 				}
 				l.resume()
-				l.accept(l.awaitState(status.Stale))
+				keepsHistory := key == "cleanup.policy" // which a new copy would lose
+				if keepsHistory {
+					l.accept(l.awaitState(status.Stale))
+				}
 				l.awaitCopy("t")
+				_, kept := recordsByOffset(l.Cluster, "t", 0)[0]
+				l.Equal(kept, fmt.Sprint(keepsHistory))
 			})
 		})
 	}

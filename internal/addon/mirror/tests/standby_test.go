@@ -257,6 +257,7 @@ func TestMirror_MissedAbortMarker(t *testing.T) {
 		if marker, kept := recordsByOffset(l.source, "t", 0)[1]; kept {
 			t.Fatal("the source has kept ", marker)
 		}
+		l.Set(kmsg.ConfigResourceTypeTopic, "t", "cleanup.policy", "delete") // or the mirror would copy it again
 		l.resume()
 		l.accept(l.awaitState(status.Stale))
 		l.awaitCopy("t")
