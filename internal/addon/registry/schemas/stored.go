@@ -11,10 +11,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"sluice/internal/addon/registry/schema"
+	"sluice/internal/base/retry"
 )
 
 // Stored is a version with all that another registry needs to hold the same one.
@@ -40,7 +43,7 @@ type slot struct {
 
 func (s Stored) slot() slot { return slot{s.Subject, s.Version} }
 
-// listed is a version in a response. Older registries do not say whether it is deleted.
+// listed is a version in a response. Some registries do not say whether it is deleted.
 type listed struct {
 	Stored
 	Deleted *bool `json:"deleted"`
@@ -54,16 +57,45 @@ type Contents struct {
 	Unreadable []string
 }
 
-// Contents returns every version, also those that are deleted softly. That usually takes three requests.
+// throttled paces a request that the registry refuses for its rate limit.
+var throttled = retry.Policy{First: 250 * time.Millisecond, Max: 2 * time.Second, Patience: 10 * time.Second}
+
+// patiently repeats one request. Beginning a whole reading again would meet the same rate limit.
+func patiently[T any](ctx context.Context, request func(context.Context) (T, error)) (result T, _ error) {
+	isThrottled := func(err error) bool {
+		refused, ok := errors.AsType[*sr.ResponseError](err)
+		return ok && refused.StatusCode == http.StatusTooManyRequests
+	}
+	err := throttled.Do(ctx, isThrottled, func() (err error) {
+		result, err = request(ctx)
+		return err
+	})
+	return result, err
+}
+
+func getPatiently[T any](ctx context.Context, c *Client, path string) (T, error) {
+	return patiently(ctx, func(ctx context.Context) (body T, err error) {
+		err = c.api.Do(ctx, http.MethodGet, path, nil, &body)
+		return body, err
+	})
+}
+
+func (c *Client) listNumbers(ctx context.Context, subject string) ([]int, error) {
+	return patiently(ctx, func(ctx context.Context) ([]int, error) { return c.VersionNumbers(ctx, subject) })
+}
+
+// Contents returns every version, also those that are deleted softly. That usually takes three to five
+// requests. Each waits up to ten seconds for a registry that responds with status 429.
 func (c *Client) Contents(ctx context.Context) (Contents, error) {
-	subjects, err := c.Subjects(sr.WithParams(ctx, sr.ShowDeleted))
+	subjects, err := patiently(sr.WithParams(ctx, sr.ShowDeleted), c.Subjects)
 	if err != nil {
 		return Contents{}, err
 	}
 	var contents Contents
-	bulk := c.listAll(ctx)
+	bulk := c.listAll(ctx, sr.ShowDeleted)
+	live := sync.OnceValue(func() map[string]map[int]listed { return c.listAll(ctx) })
 	for _, subject := range subjects {
-		versions, err := c.storedUnder(ctx, subject, bulk[subject])
+		versions, err := c.storedUnder(ctx, subject, bulk[subject], func() map[int]listed { return live()[subject] })
 		switch refused, _ := errors.AsType[*Error](err); {
 		case err == nil:
 			contents.Versions = append(contents.Versions, versions...)
@@ -78,12 +110,11 @@ func (c *Client) Contents(ctx context.Context) (Contents, error) {
 }
 
 // listAll returns the versions by subject and number, or nil if the registry cannot list them all at once.
-func (c *Client) listAll(ctx context.Context) map[string]map[int]listed {
+func (c *Client) listAll(ctx context.Context, params ...sr.Param) map[string]map[int]listed {
 	all := map[string]map[int]listed{}
 	for offset, grew := 0, true; grew; {
-		var page []listed
-		query := sr.WithParams(ctx, sr.ShowDeleted, sr.Offset(offset))
-		if err := c.api.Do(query, http.MethodGet, "/schemas", nil, &page); err != nil {
+		page, err := getPatiently[[]listed](sr.WithParams(ctx, append(params, sr.Offset(offset))...), c, "/schemas")
+		if err != nil {
 			return nil
 		}
 		offset += len(page)
@@ -100,8 +131,9 @@ func (c *Client) listAll(ctx context.Context) map[string]map[int]listed {
 	return all
 }
 
-// storedUnder asks for whatever listAll has not revealed of a subject.
-func (c *Client) storedUnder(ctx context.Context, subject string, known map[int]listed) (versions []Stored, err error) {
+// storedUnder asks for whatever listAll has not revealed of a subject. listedLive returns its part of
+// the list without deleted versions.
+func (c *Client) storedUnder(ctx context.Context, subject string, known map[int]listed, listedLive func() map[int]listed) (versions []Stored, err error) {
 	if len(known) == 0 {
 		known, err = c.listSingly(sr.WithParams(ctx, sr.ShowDeleted), subject)
 		if err != nil {
@@ -110,7 +142,11 @@ func (c *Client) storedUnder(ctx context.Context, subject string, known map[int]
 	}
 	var live []int
 	if slices.ContainsFunc(slices.Collect(maps.Values(known)), func(v listed) bool { return v.Deleted == nil }) {
-		live, err = c.VersionNumbers(ctx, subject)
+		live = slices.Sorted(maps.Keys(listedLive()))
+		// Absence from that list proves no deletion: its pages shift when another version is deleted.
+		if !slices.Equal(live, slices.Sorted(maps.Keys(known))) {
+			live, err = c.listNumbers(ctx, subject)
+		}
 		if err != nil && !IsNotFound(err) {
 			return nil, err
 		}
@@ -126,14 +162,13 @@ func (c *Client) storedUnder(ctx context.Context, subject string, known map[int]
 
 // listSingly leaves out what is deleted permanently meanwhile.
 func (c *Client) listSingly(ctx context.Context, subject string) (map[int]listed, error) {
-	numbers, err := c.VersionNumbers(ctx, subject)
+	numbers, err := c.listNumbers(ctx, subject)
 	if err != nil && !IsNotFound(err) {
 		return nil, err
 	}
 	versions := map[int]listed{}
 	for _, number := range numbers {
-		var v listed
-		err := c.api.Do(ctx, http.MethodGet, fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(subject), number), nil, &v)
+		v, err := getPatiently[listed](ctx, c, fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(subject), number))
 		switch err := failed(err, "get %s", describeVersion(subject, number)); {
 		case err == nil && v.Subject == subject: // else the subject is an alias
 			versions[number] = v
