@@ -16,6 +16,7 @@ import (
 	"sluice/internal/client/access"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
+	"sluice/internal/contract/owntopic"
 )
 
 var errNoAuthorizer = errors.New("the source has no ACLs to copy, because it has no authorizer")
@@ -53,11 +54,19 @@ func (p *pass) planACLs(ctx context.Context) (_ plan.ACLPlan, v plan.ACLView, er
 		t, exists := image.Topic(name)
 		return !exists || markOf(image, t).Phase == mirror.Copying && !stored.hasMoved(name) // as after a rejoin
 	})
+	v.Selected = slices.DeleteFunc(slices.Sorted(maps.Keys(p.view.topics)), func(name string) bool { return !v.Selects(name) })
+	switched := sortedSet(v.Switched)
+	for t := range image.TopicsFrom("") {
+		mark := markOf(image, t)
+		isCopy := mark.Mirror != "" && mark.Cluster == p.view.cluster || switched(t.Name)
+		if !isCopy && !v.Selects(t.Name) && !owntopic.Is(t.Name) {
+			v.Foreign = append(v.Foreign, t.Name)
+		}
+	}
 	planned, err := v.Plan()
 	return planned, v, err
 }
 
-// copyACLs keeps every ACL of the mirror's making in the stored list, whichever step fails.
 func (p *pass) copyACLs(ctx context.Context, notes *findings) error {
 	if !p.definition.Spec.ACLs {
 		return nil
@@ -79,20 +88,29 @@ func (p *pass) copyACLs(ctx context.Context, notes *findings) error {
 	for _, b := range planned.Restored {
 		p.o.Log.Warn("an ACL of the source is missing here; the mirror creates it again", zap.String("mirror", p.name), zap.Stringer("acl", b))
 	}
-	if err := p.deleteACLs(ctx, planned.Delete); err != nil {
+	return p.applyACLs(ctx, planned, before)
+}
+
+// applyACLs creates before it deletes, so that no consumer is refused while one right replaces another.
+// It keeps every ACL of the mirror's making in the stored list, whichever step fails.
+func (p *pass) applyACLs(ctx context.Context, planned plan.ACLPlan, before plan.ACLView) (err error) {
+	look := plan.LookAt(before.NowMs, p.definition.Spec)
+	store := func(owned []string) error {
+		_, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.ACLs, m.Fences, m.ACLLook = owned, planned.Fences, look })
 		return err
 	}
-	look := plan.LookAt(before.NowMs, p.definition.Spec)
-	if p.stored.ACLLook.Outdated(look) || !slices.Equal(planned.Owned, before.Owned) || !maps.Equal(planned.Fences, before.Fences) {
-		_, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.ACLs, m.Fences, m.ACLLook = planned.Owned, planned.Fences, look })
-		if err != nil {
-			return err
-		}
+	both := slices.Compact(slices.Sorted(slices.Values(slices.Concat(before.Owned, planned.Owned))))
+	if p.stored.ACLLook.Outdated(look) || len(both) > len(before.Owned) || !maps.Equal(planned.Fences, before.Fences) {
+		err = store(both)
 	}
-	if len(planned.Create) > 0 {
+	if err == nil && len(planned.Create) > 0 {
 		_, err = access.CreateACLs(ctx, p.local, planned.Create)
 	}
-	return err
+	undeleted := p.deleteACLs(ctx, planned.Delete) // no failure above may delay a revocation
+	if undeleted == nil && len(planned.Owned) < len(both) {
+		return errors.Join(err, store(planned.Owned))
+	}
+	return errors.Join(err, undeleted)
 }
 
 func (p *pass) deleteACLs(ctx context.Context, bindings []acl.Binding) error {

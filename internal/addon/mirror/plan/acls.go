@@ -3,6 +3,7 @@ package plan
 import (
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"sluice/internal/addon/mirror/status"
@@ -17,10 +18,13 @@ type ACLView struct {
 	Source, Local []acl.Binding
 	Owned         []string // digests of those that the mirror has created, and may therefore delete
 	Selects       func(topic string) bool
-	Switched      []string // the topics that any mirror has made writable, sorted
-	Login         string   // the mirror's principal on the source, if it is known
-	Scope         Scope
-	LiftFences    bool // the operator has asked the Scope's stop to lift them
+	// Selected are the source's topics that Selects passes. Foreign are this cluster's topics that it
+	// does not pass, and that are no copies from the same source. Both are sorted.
+	Selected, Foreign []string
+	Switched          []string // the topics that any mirror has made writable, sorted
+	Login             string   // the mirror's principal on the source, if it is known
+	Scope             Scope
+	LiftFences        bool // the operator has asked the Scope's stop to lift them
 	// AllowIfNoACL means that a resource without ACLs is open to everyone here.
 	AllowIfNoACL bool
 	// Fences are those of the last plan. Undated means that no other DENY is known to be new.
@@ -41,6 +45,8 @@ type ACLPlan struct {
 	Copied         []acl.Binding // the source's that are here already
 	// OnlyHere concern what is copied, and are neither the source's nor of the mirror's making.
 	OnlyHere []acl.Binding
+	// Narrowed would reach a foreign topic, so each selected topic gets that right by name instead.
+	Narrowed []acl.Binding
 	// OfLogin are the rights that the mirror's login has only to do its work. They are not copied.
 	OfLogin []acl.Binding
 	// Fences has the digest of each recent DENY that shuts clients out, and the time at which it was first seen.
@@ -64,19 +70,10 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 		present[digestOf(b)] = true
 	}
 	p.login, p.Fences, p.liftable = v.Login, map[string]int64{}, map[acl.Binding]bool{}
-	onlyMirrors, mayFence, stopping := v.onlyMirrors(), shutsOut(v.Source), v.stopping()
+	mayFence, stopping := shutsOut(v.Source), v.stopping()
 	withholds := v.withholds(present)
-	for _, b := range slices.SortedFunc(slices.Values(v.Source), acl.Binding.Compare) {
+	for _, b := range v.choose(&p, present, wasOwned) {
 		digest := digestOf(b)
-		if v.leavesOut(b) {
-			p.LeftOut = append(p.LeftOut, b)
-			continue
-		}
-		// The login's right may be the only ACL of its resource, and so the one that keeps everyone else out.
-		if b.Principal == v.Login && b.Permission == acl.Allow && onlyMirrors && !v.AllowIfNoACL && !present[digest] {
-			p.OfLogin = append(p.OfLogin, b)
-			continue
-		}
 		seenMs, isFence := v.Fences[digest]
 		if !isFence && !v.Undated && !present[digest] && !wasOwned[digest] && !moved(b) {
 			seenMs, isFence = v.NowMs, mayFence(b)
@@ -132,13 +129,45 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 
 func digestOf(b acl.Binding) string { return status.Digest(b.String()) }
 
-// leavesOut reports whether an ACL would give the source's users rights over this cluster, or over a topic
-// that it names and the mirror does not copy.
-func (v ACLView) leavesOut(b acl.Binding) bool {
-	if b.Type == acl.Topic {
-		return b.Pattern == acl.Literal && b.Name != acl.Wildcard && !v.Selects(b.Name)
+// choose returns the ACLs that stand for the source's here, sorted, and lists the others in the plan.
+func (v ACLView) choose(p *ACLPlan, present, owned map[string]bool) (chosen []acl.Binding) {
+	onlyMirrors, moved := v.onlyMirrors(), v.moved()
+	for _, b := range slices.SortedFunc(slices.Values(v.Source), acl.Binding.Compare) {
+		digest := digestOf(b)
+		// The operator has granted it here, or decides about it since a stage.
+		settled := present[digest] && !owned[digest] || owned[digest] && moved(b)
+		switch {
+		case v.leavesOut(b):
+			p.LeftOut = append(p.LeftOut, b)
+		// The login's right may be the only ACL of its resource, and so the one that keeps everyone else out.
+		case b.Principal == v.Login && b.Permission == acl.Allow && onlyMirrors && !v.AllowIfNoACL && !present[digest]:
+			p.OfLogin = append(p.OfLogin, b)
+		case b.Type == acl.Topic && b.Permission == acl.Allow && !settled && len(covered(b, v.Foreign)) > 0:
+			p.Narrowed = append(p.Narrowed, b)
+			for _, topic := range covered(b, v.Selected) {
+				named := b
+				named.Pattern, named.Name = acl.Literal, topic
+				chosen = append(chosen, named)
+			}
+		default:
+			chosen = append(chosen, b)
+		}
 	}
-	return b.Type != acl.Group && b.Type != acl.TransactionalID
+	slices.SortFunc(chosen, acl.Binding.Compare)
+	return slices.Compact(chosen)
+}
+
+// leavesOut reports whether an ACL is about this cluster, or only about topics that the mirror does not copy.
+func (v ACLView) leavesOut(b acl.Binding) bool {
+	switch {
+	case b.Type != acl.Topic:
+		return b.Type != acl.Group && b.Type != acl.TransactionalID
+	case b.Pattern == acl.Literal:
+		return b.Name != acl.Wildcard && !v.Selects(b.Name)
+	}
+	// An application may create its first topic only after the switch-over. A DENY grants nothing.
+	const anySuffix = "x"
+	return b.Permission == acl.Allow && len(covered(b, v.Selected)) == 0 && !v.Selects(b.Name+anySuffix)
 }
 
 // onlyMirrors reports whether the login has no right that an application needs and a mirror does not. Otherwise
@@ -180,10 +209,16 @@ func (v ACLView) moved() func(acl.Binding) bool {
 	return func(b acl.Binding) bool { return principals[b.Principal] || b.Type == acl.Topic && v.coversSwitched(b) }
 }
 
-func (v ACLView) coversSwitched(b acl.Binding) bool {
-	i, found := slices.BinarySearch(v.Switched, b.Name)
-	if b.Pattern == acl.Literal {
-		return found || b.Name == acl.Wildcard && len(v.Switched) > 0
+func (v ACLView) coversSwitched(b acl.Binding) bool { return len(covered(b, v.Switched)) > 0 }
+
+// covered returns those of the sorted topics that an ACL's name matches.
+func covered(b acl.Binding, topics []string) []string {
+	if b.Pattern == acl.Literal && b.Name == acl.Wildcard {
+		return topics
 	}
-	return i < len(v.Switched) && strings.HasPrefix(v.Switched[i], b.Name)
+	first, _ := slices.BinarySearch(topics, b.Name)
+	rest := topics[first:]
+	return rest[:sort.Search(len(rest), func(i int) bool {
+		return rest[i] != b.Name && (b.Pattern == acl.Literal || !strings.HasPrefix(rest[i], b.Name))
+	})]
 }

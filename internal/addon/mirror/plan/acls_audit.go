@@ -24,6 +24,7 @@ func (p ACLPlan) Findings() (found []status.Finding) {
 	found = append(found, p.keptFenceFindings()...)
 	add(status.LeftOut, p.OfLogin, "is a right of the mirror's login")
 	add(status.Different, p.Kept, "is revoked on the source, and stays here for what has switched over")
+	add(status.Different, p.Narrowed, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics")
 	isDeny := func(b acl.Binding) bool { return b.Permission == acl.Deny }
 	add(status.LeftOut, slices.DeleteFunc(slices.Clone(p.Withheld), isDeny), "concerns what has switched over")
 	for _, b := range p.Copied {

@@ -337,8 +337,9 @@ func (s *script) bindings(name string) (all []acl.Binding) {
 func (s *script) acls() []string {
 	v := ACLView{
 		Source: s.bindings("source"), Local: append(s.bindings("local"), s.bindings("copied")...), Switched: s.words("switched"),
-		Selects: func(topic string) bool { return topic == "t" || topic == "orders" },
-		Login:   "User:mirror", Undated: !s.HasArg("later"), NowMs: number(s.arg("minute")) * 60_000,
+		Selects:  func(topic string) bool { return topic == "t" || topic == "orders" || strings.HasPrefix(topic, "shop.") },
+		Selected: []string{"orders", "t"}, Foreign: s.words("foreign"),
+		Login: "User:mirror", Undated: !s.HasArg("later"), NowMs: number(s.arg("minute")) * 60_000,
 		Scope: Scope{Goal: mirror.Goal(s.arg("goal")), Topics: s.list("topics")}, Fences: map[string]int64{},
 		AllowIfNoACL: s.HasArg("allow-if-no-acl"), LiftFences: s.HasArg("lift-fences"),
 	}

@@ -471,3 +471,18 @@ func TestMirrorAudit_SourceWithoutDescribeConfigs(t *testing.T) {
 		}
 	})
 }
+
+func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("orders", 1)
+		prefixed := mirrorACL("bob", acl.Topic, "payroll.", acl.Allow)
+		prefixed.Pattern = acl.Prefixed
+		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{prefixed, mirrorACL("bob", acl.Topic, "*", acl.Allow)}))
+		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{"orders"}, ACLs: true})
+		l.awaitCopy("orders")
+		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
+		l.CreateTopic("payroll.salaries", 1)
+		l.Contains(l.switchOver(mirrors.Stop{}).Audit.Findings, "holds only for the copies")
+		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:orders]")
+	}, withAuthorizers)
+}
