@@ -15,18 +15,18 @@ import (
 	"sluice/internal/client"
 )
 
-func (c *Cluster) lookAtBucket(ctx context.Context) plan.Bucket {
+func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) plan.Bucket {
 	if c.rejection != "" { // the broker would retry for minutes
 		return plan.Bucket{Unreadable: c.rejection}
 	}
-	b, err := c.dryRuns(ctx)
+	b, err := c.dryRuns(ctx, view)
 	if err != nil {
 		return plan.Bucket{Unreadable: err.Error()}
 	}
 	return b
 }
 
-func (c *Cluster) dryRuns(ctx context.Context) (b plan.Bucket, err error) {
+func (c *Cluster) dryRuns(ctx context.Context, view *plan.Cluster) (b plan.Bucket, err error) {
 	if c.Verify {
 		verified, err := c.Restore(ctx, backup.Request{Selection: c.Selection, Verify: true})
 		if err != nil {
@@ -44,7 +44,7 @@ func (c *Cluster) dryRuns(ctx context.Context) (b plan.Bucket, err error) {
 		b.Confirmation, err = c.Restore(ctx, backup.Request{Confirm: true, DryRun: true})
 	}
 	// What the cluster has lost comes first, and would otherwise look deleted.
-	if err != nil || len(b.Repair.Missing) > 0 || b.Repair.LiveWriter != "" || len(c.choices) > 0 {
+	if err != nil || len(b.Repair.Missing) > 0 || b.Repair.LiveWriter != "" || view.AwaitsLeader() {
 		return b, err
 	}
 	if c.Selection.Whole() {

@@ -50,7 +50,7 @@ type Cluster struct {
 	// The fields below belong to the last look.
 	quorum    quorum.Quorum
 	choices   []partitions.Choice
-	topics    []string
+	topics    []string // those that the plan concerns
 	hanging   []transactions.Producer
 	rejection string // why a broker cannot log in to another, or ""
 
@@ -64,10 +64,10 @@ var lossCodes = []string{"damaged-records", "replicas-diverged", "two-clusters",
 
 // Plan implements Subject.
 func (c *Cluster) Plan(ctx context.Context) (*plan.Plan, error) {
-	view := &plan.Cluster{Commands: c.Commands}
+	view := &plan.Cluster{Commands: c.Commands, Only: c.Selection.Topics}
 	hasBucket, err := c.look(ctx, view)
 	if err == nil && hasBucket {
-		view.Bucket = c.lookAtBucket(ctx)
+		view.Bucket = c.lookAtBucket(ctx, view)
 	}
 	if err == nil && !hasBucket && c.Stored != nil {
 		view.Stored, err = c.Stored(ctx)
@@ -80,7 +80,7 @@ func (c *Cluster) Plan(ctx context.Context) (*plan.Plan, error) {
 	}
 	// An election or a repair can end open transactions, or bring more.
 	repairs := view.Bucket.Repair != nil && len(view.Bucket.Repair.Missing) > 0
-	if view.Unreachable == "" && len(view.Offline) == 0 && !repairs {
+	if view.Unreachable == "" && !view.AwaitsLeader() && !repairs {
 		c.addGroupsAhead(ctx, view)
 		c.addHanging(ctx, view)
 	}
@@ -275,7 +275,7 @@ func (c *Cluster) addPartitions(ctx context.Context, view *plan.Cluster, seen he
 		}
 	}
 	slices.Sort(view.Lagging)
-	c.topics = slices.Sorted(maps.Keys(visible))
+	c.topics = slices.DeleteFunc(slices.Sorted(maps.Keys(visible)), func(topic string) bool { return !view.Concerns(topic) })
 	view.Hidden, err = c.hiddenTopics(ctx, seen, visible)
 	c.choices = nil
 	if err == nil && len(offline) > 0 {

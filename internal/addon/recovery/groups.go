@@ -24,7 +24,7 @@ func (c *Cluster) addGroupsAhead(ctx context.Context, view *plan.Cluster) {
 	defer cancel()
 	positions, err := c.positions(ctx)
 	var ends kadm.ListedOffsets
-	if err == nil && len(positions) > 0 {
+	if err == nil && len(positions) > 0 && len(c.topics) > 0 { // without topics, kadm would list all of them
 		ends, err = kadm.NewClient(c.client).ListEndOffsets(ctx, c.topics...)
 	}
 	if err != nil {

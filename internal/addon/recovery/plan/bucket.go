@@ -94,8 +94,7 @@ func (p *clusterPlanner) fromBucket() {
 		p.offerUndeletions(b.Whole)
 	}
 	if b.Confirmation != nil {
-		p.happened("the cluster has been restored, and deletes nothing from the bucket yet")
-		p.add(Step{Action: Confirm, Text: "let the cluster apply its retention to the bucket", Losses: lossesOf(b.Confirmation, nil)})
+		p.confirm(b.Confirmation)
 	}
 	for _, partition := range b.Repair.Unreadable {
 		p.happened("the bucket cannot supply segments of %s, where consumers stop", partition)
@@ -103,6 +102,16 @@ func (p *clusterPlanner) fromBucket() {
 	if len(b.Damage)+len(b.Repair.Unreadable) > 0 && len(p.Steps) == 0 {
 		p.add(Step{Action: Fix, Text: "put the objects back or restore them from the archive, delete a damaged copy of a compacted topic, or purge a tiered topic past its damage"})
 	}
+}
+
+func (p *clusterPlanner) confirm(r *backup.Report) {
+	p.happened("the cluster has been restored, and deletes nothing from the bucket yet")
+	step := Step{Action: Confirm, Text: "let the cluster apply its retention to the bucket", Losses: lossesOf(r, nil)}
+	if len(step.Losses) > 0 && len(p.cluster.Only) > 0 { // retention applies to every topic
+		p.referToWhole("to " + step.Text)
+		return
+	}
+	p.add(step)
 }
 
 func (p *clusterPlanner) repair(r *backup.Report) {
@@ -143,6 +152,10 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 	}
 	for _, failure := range r.Failures { // the repair would meet them too
 		p.add(Step{Action: Fix, Text: failure})
+	}
+	if others := p.unnamedIn(r); len(others) > 0 && len(losses) > 0 {
+		p.referToWhole("to restore " + some(others) + " from the bucket first")
+		return
 	}
 	p.add(Step{Action: Repair, Text: text, Losses: losses})
 }

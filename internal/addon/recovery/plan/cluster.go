@@ -13,6 +13,8 @@ import (
 // Cluster is what the command sees through the brokers.
 type Cluster struct {
 	Commands Commands
+	// Only are the topics that the operator has named. If there are any, no step gives up records of another.
+	Only []string
 	// Unreachable says why no broker, or no active controller, has answered. Only Stored is then set.
 	Unreachable string
 	// Stored is what a bucket that the operator has named holds, if the cluster does not use it.
@@ -44,6 +46,16 @@ type Cluster struct {
 	Bucket Bucket
 	// Findings are those of the health checks that are about lost or changed records.
 	Findings []Finding
+}
+
+// Concerns reports whether the plan may give up records of a topic.
+func (c *Cluster) Concerns(topic string) bool {
+	return len(c.Only) == 0 || slices.Contains(c.Only, topic)
+}
+
+// AwaitsLeader reports whether a partition that the plan needs is offline.
+func (c *Cluster) AwaitsLeader() bool {
+	return slices.ContainsFunc(c.Offline, func(e Election) bool { return c.Concerns(e.Topic) || owntopic.Is(e.Topic) })
 }
 
 // A Member is a controller in the quorum.
@@ -99,11 +111,18 @@ func ForCluster(c *Cluster) *Plan {
 		p.add(Step{Action: Fix, Text: "log in as a user who may describe every topic"})
 	}
 	p.checkBucket()
-	p.elections()
+	passedOver := p.elections()
+	if slices.ContainsFunc(passedOver, owntopic.Is) { // the later steps write to the internal topics
+		p.referToWhole("to recover " + some(passedOver))
+		return p.Plan
+	}
 	p.awaitInternalTopics()
 	p.fromBucket()
 	p.groups()
 	p.hanging()
+	if len(passedOver) > 0 {
+		p.referToWhole("to recover " + some(passedOver))
+	}
 	p.settle()
 	for _, f := range c.Findings {
 		p.happened("%s", f.Problem)
@@ -200,8 +219,9 @@ func (p *clusterPlanner) voters() {
 	}
 }
 
-// elections gives a leader to each offline partition for which the bucket has nothing better.
-func (p *clusterPlanner) elections() {
+// elections gives a leader to each offline partition for which the bucket has nothing better. It
+// returns the topics that it passes over, because the operator has not named them.
+func (p *clusterPlanner) elections() (passedOver []string) {
 	step := Step{Action: Elect}
 	var names, stranded []string
 	for _, e := range p.cluster.Offline {
@@ -209,6 +229,8 @@ func (p *clusterPlanner) elections() {
 		switch {
 		case e.Leader == Unknown:
 			stranded = append(stranded, e.name())
+		case e.Risk != "" && !p.cluster.Concerns(e.Topic):
+			passedOver = append(passedOver, e.Topic)
 		// A leader would take writes at offsets for which the bucket has records. The repair elects it instead.
 		case p.cluster.Bucket.continues(e):
 		default:
@@ -226,6 +248,7 @@ func (p *clusterPlanner) elections() {
 		p.note("these partitions wait for one of their brokers, or for a new machine with its ID: %s", some(stranded))
 	}
 	p.addElection(step)
+	return slices.Compact(passedOver)
 }
 
 func (p *clusterPlanner) addElection(step Step) {

@@ -24,6 +24,21 @@ type Named struct {
 	Refusal string
 }
 
+// referToWhole takes the place of a step that would lose something of a topic that the operator has not named.
+func (p *clusterPlanner) referToWhole(purpose string) {
+	p.add(Step{Action: Fix, Text: purpose + ", run `sluice recover` without a topic"})
+}
+
+// unnamedIn returns the other topics whose logs a repair would change. A repair cannot leave them out.
+func (p *clusterPlanner) unnamedIn(r *backup.Report) (topics []string) {
+	for _, m := range r.Missing {
+		if (m.Kind == backup.MissingRecords || m.Kind == backup.MissingObjects) && !p.cluster.Concerns(m.Topic) {
+			topics = append(topics, m.Topic)
+		}
+	}
+	return slices.Compact(topics)
+}
+
 // offerUndeletions notes what the bucket could bring back by name.
 func (p *clusterPlanner) offerUndeletions(r *backup.Report) {
 	const text = "%s can be brought back until about %s: sluice recover %s"
@@ -54,8 +69,9 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 		}
 	case n.Absent:
 		p.happened("topic %s has been deleted", n.Topic)
-		p.undelete(n, Loss{"topic " + n.Topic, fmt.Sprintf("the records of topic %s that had not been uploaded; new records reuse their offsets, "+
-			"and an application that has produced them does not go back", n.Topic)})
+		p.note("the records of topic %s that had not been uploaded stay deleted; new records reuse their offsets, "+
+			"and an application that has produced them does not go back", n.Topic)
+		p.undelete(n)
 	case r.ExpiredAgain > 0 && r.Undeleted == 0:
 		p.happened("the retention of topic %s would delete its %s again", n.Topic, units.Count(r.ExpiredAgain, "deleted offset"))
 		p.add(Step{Action: Fix, Text: "raise the retention of topic " + n.Topic})
@@ -73,13 +89,14 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 	}
 }
 
-func (p *clusterPlanner) undelete(n Named, losses ...Loss) {
+func (p *clusterPlanner) undelete(n Named) {
 	for _, t := range n.Report.Topics {
 		p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
 	}
 	for _, note := range n.Report.Notes {
 		p.note("%s", note)
 	}
+	var losses []Loss
 	// What the report only states has happened already, so of those losses only damage needs consent.
 	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {
 		if loss.Of == ofBucket {

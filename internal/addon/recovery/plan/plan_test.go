@@ -187,6 +187,8 @@ func parseCluster(t *testing.T, input string) *Cluster {
 		switch f.kind {
 		case "unreachable":
 			c.Unreachable = "no broker answers"
+		case "only":
+			c.Only = f.list("topics")
 		case "brokers":
 			c.Down, c.FailedDisks, c.Hidden, c.Lagging = f.ids("down"), f.ids("failed"), f.list("hidden"), f.list("lagging")
 		case "voters":

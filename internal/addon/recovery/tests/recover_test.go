@@ -291,3 +291,29 @@ func TestRecover_MovesGroupsBackToTheEnd(t *testing.T) {
 		})
 	})
 }
+
+func TestRecover_ConsentReachesOnlyTheNamedTopic(t *testing.T) {
+	atDisaster(t, 5, false, true, func(d *disaster) {
+		d.create("payments", 1, 4, 5)
+		d.create("notes", 2, 1, 2, 3)
+		d.alter("notes", "remote.storage.enable", "true")
+		d.send("early", "payments", "notes")
+		d.Settle(30 * time.Second)
+		d.admin(func(ctx context.Context, admin *kadm.Client) { d.Must(admin.DeleteTopic(ctx, "notes")) })
+		d.Halt(5)
+		d.await("the ISR to shrink", func() bool { return len(d.partitions()["payments"].ISR) == 1 })
+		d.send("late", "payments")
+		d.Halt(4)
+		d.run(5)
+		d.Settle(20 * time.Second)
+
+		d.topics = []string{"notes"}
+		status := d.command(anywhere, "--apply", "--accept-loss").Status
+		d.run(4)
+		d.await("the leader's return", d.healthy)
+		const want = "needs-operator [] [early] [early late]"
+		if got := fmt.Sprint(status, " ", d.named, d.read("notes"), d.read("payments")); got != want {
+			d.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
