@@ -7,10 +7,12 @@ package backup
 // offsets from the newest state of whose partitions every record has come back.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/base/units"
@@ -24,10 +26,23 @@ type Reach func(t *Topic, index int32) (offset int64, counts bool)
 // Rewound is the groups of a state, at offsets that are not ahead of their output.
 type Rewound struct {
 	Groups []Group
-	// Moved names the groups that go back, and Short the partitions for whose sake they do.
-	Moved, Short []string
+	// Moved has the groups that go back, and Short the partitions for whose sake they do.
+	Moved []Move
+	Short []string
 	// Uncovered names the partitions that lack records of every stored state, so that going back does not help.
 	Uncovered []string
+}
+
+// A Move says how far a group goes back, over all its partitions. It may count offsets that have expired.
+type Move struct {
+	Group   string
+	Offsets int64
+}
+
+// KeepNewestOffsets makes the survey, and each later Rewind, leave the groups where its state has them.
+func (s *Survey) KeepNewestOffsets() {
+	s.newestOffsets = true
+	s.rewound = Rewound{Groups: s.State.Groups}
 }
 
 // A checkpoint is a state with the partitions that lack some of the records which they had then.
@@ -55,8 +70,8 @@ func checkpointOf(state *State, reach Reach) checkpoint {
 // Rewind reads the states before the survey's until one has all its records back. reachOf is called once for
 // each.
 func (s *Survey) Rewind(ctx context.Context, store objstore.Store, reachOf func(*State) Reach) (Rewound, error) {
-	if len(s.State.Groups) == 0 {
-		return Rewound{}, nil
+	if len(s.State.Groups) == 0 || s.newestOffsets {
+		return Rewound{Groups: s.State.Groups}, nil
 	}
 	checkpoints := []checkpoint{checkpointOf(s.State, reachOf(s.State))}
 	for _, e := range s.earlier {
@@ -139,14 +154,15 @@ func positionsOf(state, newest *State) map[position]Offset {
 
 // add lowers a group to its earlier offsets. Where it had none, it may have read any record since.
 func (r *Rewound) add(g Group, earlier map[position]Offset) {
-	lowered := slices.Clone(g.Offsets)
+	lowered, move := slices.Clone(g.Offsets), Move{Group: g.Name}
 	for i, o := range lowered {
 		if then := earlier[position{g.Name, o.Topic, o.Partition}]; then.Offset < o.Offset {
 			lowered[i].Offset, lowered[i].Metadata = then.Offset, then.Metadata
+			move.Offsets += o.Offset - then.Offset
 		}
 	}
-	if !slices.Equal(lowered, g.Offsets) {
-		r.Moved = append(r.Moved, g.Name)
+	if move.Offsets > 0 {
+		r.Moved = append(r.Moved, move)
 	}
 	g.Offsets = lowered
 	r.Groups = append(r.Groups, g)
@@ -154,9 +170,15 @@ func (r *Rewound) add(g Group, earlier map[position]Offset) {
 
 // Describe adds the result to a report, for the groups that are restored.
 func (r Rewound) Describe(report *Report, restored func(group string) bool) {
-	if moved := slices.DeleteFunc(slices.Clone(r.Moved), func(g string) bool { return !restored(g) }); len(moved) > 0 {
-		report.Notes = append(report.Notes, fmt.Sprintf("these groups go back to earlier offsets, because lost records of %s may be their output: %s",
-			Some(r.Short), Some(moved)))
+	var moved []string
+	for _, m := range slices.SortedStableFunc(slices.Values(r.Moved), func(a, b Move) int { return cmp.Compare(b.Offsets, a.Offsets) }) {
+		if restored(m.Group) {
+			moved = append(moved, m.Group+" by up to "+units.Count(m.Offsets, "offset"))
+		}
+	}
+	if len(moved) > 0 {
+		report.Notes = append(report.Notes, fmt.Sprintf("without --newest-offsets, these groups go back and repeat work, because lost records of %s may be their output: %s",
+			units.Some(r.Short, 3), strings.Join(moved, ", ")))
 	}
 	if len(r.Uncovered) > 0 && slices.ContainsFunc(r.Groups, func(g Group) bool { return restored(g.Name) }) {
 		report.Losses = append(report.Losses, fmt.Sprintf("a group that has produced to %s does not produce the lost records again: "+

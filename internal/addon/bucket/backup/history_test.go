@@ -212,12 +212,12 @@ func TestRewind(t *testing.T) {
 		want        string
 	}{
 		"everything is back":          {[]checkpoint{at(g{"a": 9})}, "[9] [] []"},
-		"back to a covered state":     {[]checkpoint{at(g{"a": 9}, "out"), at(g{"a": 7}, "out"), at(g{"a": 5})}, "[5] [a] []"},
+		"back to a covered state":     {[]checkpoint{at(g{"a": 9}, "out"), at(g{"a": 7}, "out"), at(g{"a": 5})}, "[5] [{a 4}] []"},
 		"never forward":               {[]checkpoint{at(g{"a": 2}, "out"), at(g{"a": 5})}, "[2] [] []"},
-		"a new group starts over":     {[]checkpoint{at(g{"a": 9}, "out"), at(g{})}, "[0] [a] []"},
-		"so does one in a new topic":  {[]checkpoint{at(g{"a": 9}, "out"), replaced}, "[0] [a] []"},
-		"no state covers a partition": {[]checkpoint{at(g{"a": 9}, "out", "stuck"), at(g{"a": 7}, "stuck"), at(g{"a": 5}, "stuck")}, "[7] [a] [stuck]"},
-		"a lost group has older ends": {[]checkpoint{lost, at(g{"a": 9, "b": 1}, "out"), at(g{"a": 5, "b": 1})}, "[5 9] [a] []"},
+		"a new group starts over":     {[]checkpoint{at(g{"a": 9}, "out"), at(g{})}, "[0] [{a 9}] []"},
+		"so does one in a new topic":  {[]checkpoint{at(g{"a": 9}, "out"), replaced}, "[0] [{a 9}] []"},
+		"no state covers a partition": {[]checkpoint{at(g{"a": 9}, "out", "stuck"), at(g{"a": 7}, "stuck"), at(g{"a": 5}, "stuck")}, "[7] [{a 2}] [stuck]"},
+		"a lost group has older ends": {[]checkpoint{lost, at(g{"a": 9, "b": 1}, "out"), at(g{"a": 5, "b": 1})}, "[5 9] [{a 4}] []"},
 	} {
 		r := rewind(test.checkpoints)
 		var offsets []int64

@@ -25,6 +25,8 @@ type Request struct {
 	TakeOver   bool `json:"takeOver,omitempty" doc:"Instead of restoring, let a fenced cluster write to the store with its own records."`
 	Repair     bool `json:"repair,omitempty" doc:"Bring back exactly what the cluster has lost, and nothing that was deleted on purpose."`
 	List       bool `json:"list,omitempty" doc:"Instead of restoring, list the stored states."`
+
+	NewestOffsets bool `json:"newestOffsets,omitempty" doc:"Give the groups their newest stored offsets, although they then do not produce lost output again."`
 }
 
 // Check returns why the fields of a request do not fit together, or nil.

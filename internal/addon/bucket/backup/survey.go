@@ -51,6 +51,8 @@ type Survey struct {
 	// TopicsOnly leaves out the users, ACLs, quotas and cluster-wide configs, as a selection of topics does.
 	TopicsOnly bool
 
+	newestOffsets bool // set by KeepNewestOffsets
+
 	history    history // of State
 	inventory  Inventory
 	earlier    []Entry            // the states of the source's generation before it, the newest first

@@ -51,6 +51,9 @@ func (s *Service) repair(ctx context.Context, request backup.Request, progress f
 	if err := r.surveyForRepair(ctx, request.At); err != nil {
 		return nil, err
 	}
+	if request.NewestOffsets {
+		r.survey.KeepNewestOffsets()
+	}
 	r.view = s.view(request, r.survey)
 	r.view.Repair = r.repair.age
 	if err := r.findMissing(ctx); err != nil {

@@ -84,6 +84,9 @@ func (r *run) findLostGroups(ctx context.Context, logs internalLogs) error {
 	if len(r.lost.unchecked) > 0 {
 		r.miss(backup.MissingGroups, "any offsets that a partition without a leader has lost of the groups "+backup.Some(r.lost.unchecked))
 	}
+	if r.view.DryRun {
+		return r.foreseeRewind(ctx)
+	}
 	return nil
 }
 
@@ -212,9 +215,7 @@ func (r *run) lostGroups(ctx context.Context) error {
 			r.settled.groups[g.Name] = true
 		}
 	}
-	said := backup.NewReport() // a dry run cannot know these, so they are no losses
-	limits.rewound.Describe(said, func(group string) bool { return r.settled.groups[group] })
-	r.report.Notes = slices.Concat(r.report.Notes, said.Notes, said.Losses)
+	r.noteRewind(limits.rewound, r.settled.groups)
 	return nil
 }
 
@@ -229,11 +230,7 @@ var errUnanswered = errors.New("the leader of a partition does not respond")
 
 func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
 	image, state := r.Image(), r.survey.State
-	var names []string
-	for _, t := range state.Topics {
-		names = append(names, t.Name)
-	}
-	topics := existing(image, names...)
+	topics := topicsOf(state, image)
 	led := ledPartitions(topics)
 	l.starts = r.listOffsets(ctx, led, logread.Earliest)
 	l.ends = r.listOffsets(ctx, led, logread.Latest)
@@ -252,21 +249,7 @@ func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
 			l.ends[k] = offset
 		}
 	}
-	heads := map[catalog.Key]*backup.Head{}
-	for _, h := range allHeads(r.survey.Topics...) {
-		heads[catalog.Key{TopicID: h.Topic.ID, Index: h.Index}] = h
-	}
-	l.rewound, err = r.survey.Rewind(ctx, r.Tiered.Store(), func(earlier *backup.State) backup.Reach {
-		offsets := surviving(earlier.Ends)
-		return func(t *backup.Topic, index int32) (int64, bool) {
-			k := catalog.Key{TopicID: t.ID, Index: index}
-			offset, known := offsets[k]
-			if h := heads[k]; h != nil && !r.intact[h] {
-				offset = min(offset, h.StableEnd())
-			}
-			return offset, known
-		}
-	})
+	l.rewound, err = r.rewind(ctx, surviving)
 	if err == nil && !answered {
 		err = errUnanswered
 	}

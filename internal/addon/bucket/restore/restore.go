@@ -125,6 +125,9 @@ func (s *Service) restore(ctx context.Context, request backup.Request, progress 
 	if err != nil {
 		return nil, err
 	}
+	if request.NewestOffsets {
+		survey.KeepNewestOffsets()
+	}
 	if request.Verify {
 		return survey.Report(s.Clock.NowMs()), nil
 	}

@@ -342,3 +342,32 @@ acls: [{user: joiner, allow: consume, topics: late, groups: h}]`)
 		})
 	}
 }
+
+func TestRepair_SaysBeforehandHowFarGroupsGoBack(t *testing.T) {
+	for _, test := range []struct{ newCluster, newest bool }{{false, false}, {false, true}, {true, true}} {
+		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				disks := machine{dir: s.TempDir()}
+				w := s.start(disks)
+				w.apply("topics: [{name: in, values: [a, b, c], configs: {" + tiered + "}}, {name: out, configs: {remote.storage.enable: true}}]")
+				w.commit("g", "in", 1)
+				w.settle()
+				w.produce("out", 0, "not uploaded")
+				w.commit("g", "in", 3)
+				w.settle()
+				if test.newCluster {
+					w.halt()
+					w = s.start(machine{})
+				} else {
+					w = s.withoutLogs(w, disks, "__consumer_offsets", "in", "out")
+				}
+				w.Contains(w.command(backup.Request{Repair: true, DryRun: true}).Notes, "records of out-0 may be their output: g by up to 2 offsets")
+				if !test.newCluster {
+					w.electUnclean("__consumer_offsets", "out")
+				}
+				w.Equal(w.command(backup.Request{Repair: true, AcceptLoss: true, NewestOffsets: test.newest}).Failures, "[]")
+				w.Equal(w.position("g", "in"), map[bool]string{false: "1", true: "3"}[test.newest])
+			})
+		})
+	}
+}

@@ -35,6 +35,7 @@ type command struct {
 	verify  bool
 	history bool
 	state   string
+	newest  bool
 
 	client *connect.Client // nil until a broker has answered
 }
@@ -73,6 +74,7 @@ Run it so on the node's machine, as the user that owns the files.`,
 	flags.BoolVar(&c.history, "history", false, "only list the states that the bucket has, the newest first")
 	flags.StringVar(&c.at, "at", "", "restore the topics, or a new cluster, as they were at `TIME`, such as \"2027-01-15 09:00\"")
 	flags.StringVar(&c.state, "state", "", "restore the topics from the stored state with this `KEY`")
+	flags.BoolVar(&c.newest, "newest-offsets", false, "give restored groups their newest stored offsets, although they then do not produce lost output again")
 	flags.DurationVar(&c.options.MaxWait, "max-wait", 10*time.Minute, "with --apply, wait this `TIME` for an election or for replicas to catch up")
 	c.format.AddFlag(cmd)
 	c.admin.Add(cmd)
@@ -176,6 +178,7 @@ func (c *command) cluster(cmd *cobra.Command, selection backup.Selection, comman
 		Connect:     func(ctx context.Context) (*kgo.Client, error) { return c.connect(ctx, nil) },
 		Unreachable: func(err error) bool { return exit.Code(err) == exit.Unreachable },
 		Restore: func(_ context.Context, request backup.Request) (*backup.Report, error) {
+			request.NewestOffsets = c.newest
 			progress := cmd.ErrOrStderr()
 			if request.DryRun {
 				progress = io.Discard
@@ -191,7 +194,7 @@ func (c *command) cluster(cmd *cobra.Command, selection backup.Selection, comman
 	}
 	if c.from != "" {
 		cluster.Stored = func(ctx context.Context) (*backup.Report, error) {
-			return restore.Survey(ctx, c.from, backup.Request{Selection: selection, Verify: c.verify})
+			return restore.Survey(ctx, c.from, backup.Request{Selection: selection, Verify: c.verify, NewestOffsets: c.newest})
 		}
 	}
 	return cluster
@@ -227,7 +230,7 @@ func commandsOf(flags *pflag.FlagSet, topics []string) plan.Commands {
 		switch {
 		case slices.Contains([]string{"config", "data", "set"}, f.Name):
 			commands.Node = append(commands.Node, spell(f)...)
-		case f.Annotations[connect.Annotation] != nil, slices.Contains([]string{"admin", "from", "state", "verify"}, f.Name):
+		case f.Annotations[connect.Annotation] != nil, slices.Contains([]string{"admin", "from", "newest-offsets", "state", "verify"}, f.Name):
 			commands.Shared = append(commands.Shared, spell(f)...)
 		}
 	})

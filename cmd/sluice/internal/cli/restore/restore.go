@@ -72,6 +72,7 @@ To try a restore while the cluster runs, use "sluice serve --drill URL".`,
 	cmd.Flags().StringVar(&c.request.State, "state", "", "use the stored state with this `KEY` instead of the newest")
 	cmd.Flags().StringVar(&c.at, "at", "", "restore the cluster as it was at `TIME`, such as \"2027-01-15 09:00\", or 3h for three hours ago")
 	cmd.Flags().BoolVar(&c.request.List, "list", false, "only list the stored states, the newest first")
+	cmd.Flags().BoolVar(&c.request.NewestOffsets, "newest-offsets", false, "give restored groups their newest stored offsets, although they then do not produce lost output again")
 	c.format.AddFlag(cmd)
 	c.admin.Add(cmd)
 	return cmd
@@ -139,6 +140,9 @@ func Survey(ctx context.Context, url string, request backup.Request) (*backup.Re
 	}
 	if err != nil {
 		return nil, err
+	}
+	if request.NewestOffsets {
+		survey.KeepNewestOffsets()
 	}
 	return survey.Report(clock.System().NowMs()), nil
 }

@@ -1,0 +1,102 @@
+package restore
+
+// How far the groups go back whose offsets the internal topics have lost.
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+// topicsOf returns those of a state's topics that exist.
+func topicsOf(state *backup.State, image *metadata.Image) iter.Seq[*metadata.Topic] {
+	var names []string
+	for _, t := range state.Topics {
+		names = append(names, t.Name)
+	}
+	return existing(image, names...)
+}
+
+// restoredEnds returns up to which offset the run brings back the committed records of each partition.
+func (r *run) restoredEnds() partitionOffsets {
+	ends := partitionOffsets{}
+	for _, h := range allHeads(r.survey.Topics...) {
+		if !r.intact[h] {
+			ends[catalog.Key{TopicID: h.Topic.ID, Index: h.Index}] = h.StableEnd()
+		}
+	}
+	return ends
+}
+
+// rewind fits the state's groups to the records that the cluster has after the run. surviving is as
+// Service.surviving at that time.
+func (r *run) rewind(ctx context.Context, surviving func(map[uuid.UUID][]backup.LogEnd) partitionOffsets) (backup.Rewound, error) {
+	restored := r.restoredEnds()
+	return r.survey.Rewind(ctx, r.Tiered.Store(), func(earlier *backup.State) backup.Reach {
+		offsets := surviving(earlier.Ends)
+		return func(t *backup.Topic, index int32) (int64, bool) {
+			k := catalog.Key{TopicID: t.ID, Index: index}
+			offset, known := offsets[k]
+			if end, isRestored := restored[k]; isRestored {
+				offset = min(offset, end)
+			}
+			return offset, known
+		}
+	})
+}
+
+// foreseeRewind tells in a dry run what lostGroups will do, once the offline partitions have leaders.
+func (r *run) foreseeRewind(ctx context.Context) error {
+	groups := map[string]bool{}
+	for _, g := range r.lost.groups {
+		groups[g.Name] = true
+	}
+	for _, name := range r.lost.unchecked {
+		groups[name] = true
+	}
+	if len(groups) == 0 { // spares a healthy cluster the reading of earlier states
+		return nil
+	}
+	topics := topicsOf(r.survey.State, r.Image())
+	expected := r.offlineEnds(ctx, topics)
+	maps.Copy(expected, r.restoredEnds())
+	rewound, err := r.rewind(ctx, func(ends map[uuid.UUID][]backup.LogEnd) partitionOffsets {
+		offsets := r.surviving(ctx, topics, ends)
+		maps.Copy(offsets, expected)
+		return offsets
+	})
+	r.noteRewind(rewound, groups)
+	return err
+}
+
+// offlineEnds returns where the best live replica of each partition without a leader ends.
+func (r *run) offlineEnds(ctx context.Context, topics iter.Seq[*metadata.Topic]) partitionOffsets {
+	var heads []*backup.Head // without records, since the store may have none of these partitions
+	for t := range topics {
+		for index, p := range t.Partitions {
+			if p.Leader == metadata.NoBroker {
+				heads = append(heads, &backup.Head{Topic: &backup.Recoverable{Topic: backup.Topic{Name: t.Name, ID: t.ID}}, Index: int32(index)})
+			}
+		}
+	}
+	ends := partitionOffsets{}
+	for _, v := range r.look(ctx, heads...) {
+		if best := v.Assess().Best.Log; best != nil {
+			ends[catalog.Key{TopicID: v.head.Topic.ID, Index: v.head.Index}] = best.EndOffset
+		}
+	}
+	return ends
+}
+
+// noteRewind adds no losses, because a dry run can only estimate them.
+func (r *run) noteRewind(rewound backup.Rewound, groups map[string]bool) {
+	said := backup.NewReport()
+	rewound.Describe(said, func(group string) bool { return groups[group] })
+	r.report.Notes = slices.Concat(r.report.Notes, said.Notes, said.Losses)
+}
