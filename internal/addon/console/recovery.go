@@ -66,12 +66,9 @@ func (c *call) recoveryPlan(empty) (recoveryPlan, error) {
 }
 
 func summarizeRecovery(p *plan.Plan) recoveryPlan {
-	out := recoveryPlan{Happened: p.Events, Notes: p.Notes}
+	out := recoveryPlan{Happened: p.Events, Losses: p.LossSummary(), Notes: p.Notes}
 	for _, best := range p.BestCopies {
 		out.BestCopies = append(out.BestCopies, bestCopy{best.Of, best.Where})
-	}
-	for _, loss := range p.Losses() {
-		out.Losses = append(out.Losses, loss.Text)
 	}
 	for _, s := range p.Steps {
 		// The words need no quoting, because the console passes none of its own to the planner.

@@ -144,7 +144,8 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 	}
 	for _, e := range p.cluster.Offline {
 		if e.Leader != Unknown && e.Risk != "" && p.cluster.Bucket.continues(e) {
-			losses = append(losses, Loss{e.name(), fmt.Sprintf("the records of %s that had not been uploaded (%s)", e.name(), e.Risk)})
+			loss := Loss{e.name(), fmt.Sprintf("the records of %s that had not been uploaded (%s)", e.name(), e.Risk)}
+			losses = append(losses, p.inPartition(loss, p.cluster.Bucket.afterRepair(e.Topic), storedEnd(r, e)))
 		}
 	}
 	for _, note := range r.Notes {
@@ -158,6 +159,15 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 		return
 	}
 	p.add(Step{Action: Repair, Text: text, Losses: losses})
+}
+
+// storedEnd returns the offset at which a repair continues a partition, or Unknown.
+func storedEnd(r *backup.Report, e Election) int64 {
+	i := slices.IndexFunc(r.Topics, func(t backup.TopicReport) bool { return t.Name == e.Topic })
+	if i < 0 || int(e.Partition) >= len(r.Topics[i].Ends) {
+		return Unknown
+	}
+	return r.Topics[i].Ends[e.Partition]
 }
 
 // lossesOf gives each piece of damage a subject of its own, so that consent to one report does not cover

@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/base/units"
@@ -237,7 +236,7 @@ func (p *clusterPlanner) elections() (passedOver []string) {
 			p.best(e.name(), fmt.Sprintf("broker %d, whose log ends at offset %d", e.Leader, e.EndOffset))
 			step.Elections = append(step.Elections, e)
 			if e.Risk != "" {
-				step.Losses = append(step.Losses, lossOf(e))
+				step.Losses = append(step.Losses, p.inPartition(lossOf(e), p.cluster.Bucket.afterRepair(e.Topic), e.EndOffset))
 			}
 		}
 	}
@@ -311,7 +310,10 @@ func (p *clusterPlanner) hanging() {
 // awaitInternalTopics precedes a repair, whose writes to those topics would fail for want of in-sync replicas.
 func (p *clusterPlanner) awaitInternalTopics() {
 	c := p.cluster
-	internal := func(partition string) bool { return owntopic.Is(partition[:strings.LastIndexByte(partition, '-')]) }
+	internal := func(partition string) bool {
+		topic, _ := splitPartition(partition)
+		return owntopic.Is(topic)
+	}
 	if c.Bucket.Repair != nil && len(c.Bucket.Repair.Missing) > 0 && slices.ContainsFunc(c.Lagging, internal) {
 		p.add(Step{Action: Wait, Text: "wait for the replicas of the internal topics to catch up"})
 	}

@@ -23,6 +23,8 @@ type Plan struct {
 	BestCopies []Copy   `json:"bestCopies"`
 	Steps      []Step   `json:"steps"` // in order; empty if nothing needs recovery
 	Notes      []string `json:"notes"`
+
+	partitions map[Loss]partitionLoss // has those of the steps' losses that inPartition has noted
 }
 
 // A Copy says where the most complete copy of something is.
@@ -129,7 +131,7 @@ func (p *Plan) Losses() (all []Loss) {
 }
 
 func newPlan() *Plan {
-	return &Plan{Events: []string{}, BestCopies: []Copy{}, Steps: []Step{}, Notes: []string{}}
+	return &Plan{Events: []string{}, BestCopies: []Copy{}, Steps: []Step{}, Notes: []string{}, partitions: map[Loss]partitionLoss{}}
 }
 
 func (p *Plan) happened(format string, args ...any) {

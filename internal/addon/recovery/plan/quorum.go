@@ -243,10 +243,12 @@ func (n *nodePlanner) continueQuorum(newest Node) error {
 	losses := append([]Loss{{"the end of the metadata", "the changes to topics, configs, users and ACLs that had not reached " + newest.String() +
 		", except those that the bucket has"}}, n.silentLosses()...)
 	for _, partition := range preview.Offline {
-		losses = append(losses, Loss{partition, fmt.Sprintf("acknowledged records of %s, which has no surviving in-sync replica", partition)})
+		loss := Loss{partition, fmt.Sprintf("acknowledged records of %s, which has no surviving in-sync replica", partition)}
+		losses = append(losses, n.inPartition(loss, "acknowledged records, since no in-sync replica has survived", Unknown))
 	}
 	for _, partition := range preview.AtRisk {
-		losses = append(losses, Loss{partition, fmt.Sprintf("acknowledged records of %s that only its lost replicas had", partition)})
+		loss := Loss{partition, fmt.Sprintf("acknowledged records of %s that only its lost replicas had", partition)}
+		losses = append(losses, n.inPartition(loss, "any records that only the lost replicas had", Unknown))
 	}
 	if preview.Topics > 0 {
 		n.best(units.Count(preview.Topics, "topic")+" that this metadata lacks", "the data directories")

@@ -10,36 +10,56 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/base/units"
 )
 
-// shownCopies limits the list of best copies. Losses are never left out, because the operator accepts them.
-const shownCopies = 20
+// Without --details, these limit what a plan shows. No topic's loss is left out, because the operator
+// accepts it.
+const shownEvents, shownCopies, shownNoteRunes = 10, 5, 500
 
 // printer writes a run as text.
 type printer struct {
-	out    io.Writer
-	repeat []string   // this command, without --apply and --accept-loss
-	shown  *plan.Plan // the plan that was printed last
+	out     io.Writer
+	details bool
+	repeat  []string   // this command, without --apply and --accept-loss
+	shown   *plan.Plan // the plan that was printed last
 }
 
 func (p *printer) planned(first *plan.Plan) {
 	p.shown = first
-	p.list("What has happened:", first.Events)
-	var copies []string
-	for _, c := range first.BestCopies[:min(len(first.BestCopies), shownCopies)] {
-		copies = append(copies, c.Of+": "+c.Where)
-	}
-	if more := len(first.BestCopies) - shownCopies; more > 0 {
-		copies = append(copies, fmt.Sprintf("and %d more, which -o json lists", more))
-	}
-	p.list("Best copies:", copies)
-	var losses []string
+	var losses, copies []string
 	for _, loss := range first.Losses() {
 		losses = append(losses, loss.Text)
 	}
+	for _, c := range first.BestCopies {
+		copies = append(copies, c.Of+": "+c.Where)
+	}
+	events, notes := first.Events, first.Notes
+	if !p.details {
+		losses = first.LossSummary()
+		events = units.FirstOf(events, shownEvents)
+		notes = shortened(notes)
+		if len(copies) > shownCopies {
+			copies = []string{fmt.Sprintf("--details lists all %d", len(copies))}
+		}
+	}
 	p.list("What would be lost:", losses)
+	p.list("What has happened:", events)
+	p.list("Best copies:", copies)
 	p.steps(first.Steps)
-	p.list("Notes:", first.Notes)
+	p.list("Notes:", notes)
+}
+
+// shortened cuts the long lists in notes after an item.
+func shortened(notes []string) []string {
+	notes = slices.Clone(notes)
+	for i, note := range notes {
+		start := fmt.Sprintf("%.*s", shownNoteRunes, note)
+		if end := strings.LastIndex(start, ", "); start != note && end > 0 {
+			notes[i] = start[:end] + ", and more that --details lists"
+		}
+	}
+	return notes
 }
 
 func (p *printer) list(heading string, lines []string) {

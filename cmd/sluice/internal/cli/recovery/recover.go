@@ -34,6 +34,7 @@ type command struct {
 	at      string
 	verify  bool
 	history bool
+	details bool
 	state   string
 	newest  bool
 
@@ -49,8 +50,8 @@ func NewCommand(parseSettings func([]string) (map[string]string, error)) *cobra.
 		Long: `Recover from any loss: a disk, a node, the quorum, the metadata log, the bucket, or everything.
 With TOPIC, also bring back those topics or their records if they were deleted.
 
-Without --apply, the command changes nothing. It says what has happened, where the best copies are,
-what would be lost, and its plan. It exits with 0 only if nothing needs recovery.
+Without --apply, the command changes nothing. It says what would be lost, what has happened,
+and its plan. It exits with 0 only if nothing needs recovery.
 
 With --apply, it carries out the plan. It stops before a step that can make a loss final, unless you
 add --accept-loss, and that consent covers only the losses that the same run has printed first.
@@ -68,6 +69,7 @@ Run it so on the node's machine, as the user that owns the files.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&c.options.Apply, "apply", false, "carry out the plan")
 	flags.BoolVar(&c.options.AcceptLoss, "accept-loss", false, "with --apply, also take the steps whose losses the plan names")
+	flags.BoolVar(&c.details, "details", false, "print the loss and the best copy of each partition, and every event and note in full")
 	c.node.add(flags)
 	flags.StringVar(&c.from, "from", "", "the bucket's `URL`, if no broker runs or the configuration does not name it")
 	flags.BoolVar(&c.verify, "verify", false, "first read and check every object of the bucket that a restore would use")
@@ -113,7 +115,7 @@ func (c *command) run(cmd *cobra.Command, topics []string) error {
 		subject = recovery.InOrder(node, cluster)
 	}
 	defer c.close()
-	printer := printer{out: cmd.OutOrStdout(), repeat: slices.Concat([]string{"sluice", "recover"}, commands.Node, commands.Shared, c.node.repeated())}
+	printer := printer{out: cmd.OutOrStdout(), details: c.details, repeat: slices.Concat([]string{"sluice", "recover"}, commands.Node, commands.Shared, c.node.repeated())}
 	// JSON is one document at the end, so the plan that precedes the steps goes to the standard error.
 	if c.format == output.JSON {
 		printer.out = io.Discard

@@ -1,0 +1,35 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/contract/owntopic"
+)
+
+func TestLossSummary(t *testing.T) {
+	c := &Cluster{}
+	for _, topic := range []string{owntopic.Offsets, owntopic.Catalog} {
+		for index := range int32(50) {
+			c.Offline = append(c.Offline, Election{Topic: topic, Partition: index, Leader: 1, Risk: "lost"})
+		}
+	}
+	c.Offline = append(c.Offline, Election{"my-orders", 0, 1, 3, "lost"}, Election{"my-orders", 1, 1, 0, "lost"})
+	if lines := ForCluster(c).LossSummary(); len(lines) != 3 || strings.Contains(lines[1], "bucket") {
+		t.Errorf("without a bucket: %q", lines)
+	}
+
+	c.Bucket.Repair = &backup.Report{
+		State: &backup.Entry{}, Topics: []backup.TopicReport{{Name: "my-orders", Ends: []int64{0, 10}}}, Losses: []string{"something else"},
+		Missing: []backup.Missing{{Kind: backup.MissingRecords, Topic: "my-orders", Partition: 1}},
+	}
+	const want = `topic my-orders: any later records and open transactions, in partition 0 from offset 3 on, partition 1 from offset 10 on
+something else
+topic __consumer_offsets (the members and committed offsets of all groups): the changes since the bucket's state, in 50 partitions
+topic __remote_log_metadata (the list of remote segments, without which tiered records cannot be read): nothing that the bucket still has, in 50 partitions`
+	p := ForCluster(c)
+	if got := strings.Join(p.LossSummary(), "\n"); got != want || len(p.Losses()) != 103 {
+		t.Errorf("%d losses:\n%s", len(p.Losses()), got)
+	}
+}
