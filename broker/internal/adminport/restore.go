@@ -8,9 +8,9 @@ import (
 	"sluice/internal/broker/web/route"
 )
 
-// restoreRoute has the highest access level, because a restore creates users and ACLs.
+// restoreRoute deletes no topic, so delete.topic.enable=false must not forbid it.
 func (p *Port) restoreRoute() route.Route {
-	return route.Stream("POST /restore", guard.Destroy, "Restore topics or the cluster from tiered storage",
+	return route.Stream("POST /restore", guard.Write, "Restore topics or the cluster from tiered storage",
 		func(ctx context.Context, request backup.Request, events *route.Events[backup.RestoreEvent]) error {
 			report, err := p.slot.Node().Restore(ctx, request, func(step string) {
 				_ = events.Send(backup.RestoreEvent{Progress: step}) // a caller that has gone also ends ctx

@@ -371,3 +371,15 @@ func TestRepair_SaysBeforehandHowFarGroupsGoBack(t *testing.T) {
 		})
 	}
 }
+
+func TestRepair_NeedsNoTopicDeletion(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		disks := machine{dir: s.TempDir(), settings: map[string]string{"delete.topic.enable": "false"}}
+		w := s.start(disks)
+		w.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		w.settle()
+		w = s.withoutLogs(w, disks, "t")
+		w.repair(true)
+		w.Equal(w.committed("t", 0), "[0=a]")
+	})
+}
