@@ -32,7 +32,8 @@ func (p *pass) auditSettings(ctx context.Context) []status.Finding {
 		return found
 	}
 	topics := slices.DeleteFunc(namesOf(p.copying()), func(name string) bool { return !p.scope.Has(name) })
-	return slices.Concat(found, p.auditTopicConfigs(ctx, topics), p.auditQueueSettings(ctx, topics), p.auditACLs(ctx), p.auditSchemas(ctx), p.auditLeftovers(ctx))
+	return slices.Concat(found, p.auditAccounts(ctx), p.auditTopicConfigs(ctx, topics), p.auditQueueSettings(ctx, topics),
+		p.auditACLs(ctx), p.auditSchemas(ctx), p.auditLeftovers(ctx))
 }
 
 func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []status.Finding) {

@@ -486,3 +486,24 @@ func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
 		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:orders]")
 	}, withAuthorizers)
 }
+
+func TestMirrorAudit_UsersAndQuotas(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		addShop := func(c *brokertest.Cluster) {
+			l.Must(access.SetCredential(l.Context(), c.Kafka, access.Credential{User: "shop", Mechanism: kadm.ScramSha256, Iterations: 4096}, "secret"))
+			l.Must(access.AlterQuotas(l.Context(), c.Kafka, access.Entity{"user": new("shop")}, map[string]float64{"producer_byte_rate": 1e6}, nil))
+		}
+		addShop(l.source)
+		l.source.CreateTopic("t", 1)
+		l.create("t")
+		l.Pass(10 * time.Second)
+		audit := l.verify(false)
+		l.Contains(audit.Findings, "shop (SCRAM-SHA-256)")
+		l.Contains(audit.Findings, `producer_byte_rate=1000000 for user "shop"`)
+		l.Equal(audit.Loses, "false")
+		addShop(l.Cluster)
+		l.Equal(l.verify(false).Findings, "[]")
+		l.Must(l.source.Controls.AddFault(broker.Fault{API: "DescribeClientQuotas", Error: "CLUSTER_AUTHORIZATION_FAILED"}))
+		l.Contains(l.switchOver(mirrors.Stop{}).Audit.Findings, "quotas are not copied, and the source does not show them")
+	})
+}

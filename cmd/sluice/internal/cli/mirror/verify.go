@@ -22,8 +22,8 @@ func newVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify NAME",
 		Short: "Compare the two clusters, and say what a switch-over now would lose",
-		Long: `Compare topics, offsets, configs, replica counts, groups, queue settings, schemas and ACLs, and change nothing.
-The command exits with 1 if a finding is missing, and otherwise with 0.
+		Long: `Compare topics, offsets, configs, replica counts, groups, queue settings, schemas, ACLs, users and quotas.
+The command changes nothing. It exits with 1 if a finding is missing, and otherwise with 0.
 
   missing    a switch-over now would lose it
   pending    it would lose nothing, but a planned stop waits for this
