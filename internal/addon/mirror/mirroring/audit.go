@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,7 @@ import (
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/retry"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
@@ -41,7 +43,9 @@ func (p *pass) auditData(ctx context.Context, problems []status.Problem) dataAud
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
 	result := dataAudit{audit: status.Audit{AtMs: p.o.Clock.NowMs()}, ends: map[topicpartition.Name]int64{}, activeThere: map[string]bool{}}
-	// The groups come first: one that is seen empty has also written its last output.
+	// If the groups here were read later, the mirror could meanwhile move them past those of the source.
+	here, unreadHere := readGroups(ctx, p.local)
+	// The groups precede the topics: one that is seen empty has also written its last output.
 	there, unread := p.sourceGroups(ctx)
 	// The source is read later than the copies, so that a purge that they have followed shows there too.
 	logs := p.localLogs(ctx, slices.DeleteFunc(p.copying(), func(t markedTopic) bool { return !p.scope.Has(t.Name) }))
@@ -57,7 +61,11 @@ func (p *pass) auditData(ctx context.Context, problems []status.Problem) dataAud
 			}
 		}
 	}
-	groups, err := p.auditGroups(ctx, there, logs, &result)
+	var groups []status.Finding
+	err := unreadHere
+	if err == nil {
+		groups, err = p.auditGroups(ctx, here, there, logs, &result)
+	}
 	if err := cmp.Or(atSource(unread), err); err != nil {
 		groups = append(groups, uncompared("the groups", err))
 	}
@@ -106,20 +114,41 @@ func (p *pass) auditTopics(ctx context.Context, problems []status.Problem, logs 
 	return topics, append(found, plan.Uncopied(others, p.definition.Spec)...)
 }
 
-// readTopics reads the last stable offsets before the ends, so that no open transaction hides between them.
-func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.Logs) (topics []plan.Topic, _ error) {
+// catchingUp is how long verify lets the copies and the open transactions reach the ends that it has read.
+var catchingUp = retry.Policy{First: 100 * time.Millisecond, Max: time.Second, Patience: 5 * time.Second}
+
+// readTopics reads the source's ends first. Whatever it reads later is below an end only if it lags.
+func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.Logs) (topics []plan.Topic, err error) {
 	var shown []string
 	for _, t := range audited {
 		if _, err := p.view.original(t.Name, t.mark); err == nil {
 			shown = append(shown, t.Name)
 		}
 	}
-	var stable kadm.ListedOffsets
-	var unlisted error
 	var originals map[string]offsets.Topic
 	if len(shown) > 0 { // no names would stand for all topics
-		stable, unlisted = kadm.NewClient(p.source).ListCommittedOffsets(ctx, shown...)
 		originals = offsets.Read(ctx, p.source, shown)
+	}
+	for range catchingUp.On(p.o.Clock).Loop(ctx) {
+		topics, err = p.readCopies(ctx, audited, originals, logs)
+		if p.scope.Goal != "" || !slices.ContainsFunc(topics, plan.Topic.CatchesUp) { // a stop repeats its whole audit
+			break
+		}
+	}
+	for i, t := range topics {
+		if err := p.readUnexpired(ctx, t); err != nil {
+			topics[i].Failure = conditionOf(atSource(err))
+		}
+	}
+	return topics, err
+}
+
+// readCopies joins the source's logs with their last stable offsets and the progress of their copies.
+func (p *pass) readCopies(ctx context.Context, audited []markedTopic, originals map[string]offsets.Topic, logs plan.Logs) (topics []plan.Topic, _ error) {
+	var stable kadm.ListedOffsets
+	var unlisted error
+	if len(originals) > 0 {
+		stable, unlisted = kadm.NewClient(p.source).ListCommittedOffsets(ctx, slices.Collect(maps.Keys(originals))...)
 	}
 	described, err := mirrors.Describe(ctx, p.local, p.name)
 	if err != nil {
@@ -150,9 +179,6 @@ func (p *pass) readTopics(ctx context.Context, audited []markedTopic, logs plan.
 			at := topicpartition.Of(t.Name, index)
 			own := wasWritable || plan.OwnRetentionExplains(p.localConfigs(t.Name), entry.Configs, logs[at])
 			topic.Copies = append(topic.Copies, plan.Copy{Original: o, Report: reports[at], Begin: entry.Partitions[index].Start, Start: logs[at].Start, OwnDeletions: own})
-		}
-		if err := p.readUnexpired(ctx, topic); err != nil {
-			topic.Failure = conditionOf(atSource(err))
 		}
 		topics = append(topics, topic)
 	}
@@ -186,7 +212,7 @@ func (p *pass) readUnexpired(ctx context.Context, t plan.Topic) error {
 }
 
 // auditGroups compares the groups that have offsets in the audited copies on either cluster.
-func (p *pass) auditGroups(ctx context.Context, there clusterGroups, logs plan.Logs, result *dataAudit) (found []status.Finding, failed error) {
+func (p *pass) auditGroups(ctx context.Context, here, there clusterGroups, logs plan.Logs, result *dataAudit) (found []status.Finding, failed error) {
 	var names []string
 	firsts := map[topicpartition.Name]int64{}
 	for _, t := range result.topics {
@@ -205,10 +231,6 @@ func (p *pass) auditGroups(ctx context.Context, there clusterGroups, logs plan.L
 		}
 	}
 	has := sortedSet(names)
-	here, err := readGroups(ctx, p.local)
-	if err != nil {
-		return nil, err
-	}
 	unlisted := slices.DeleteFunc(here.sorted(), func(g plan.Group) bool {
 		_, listed := there.states[g]
 		return listed || len(within(here.positions[g], has)) == 0

@@ -18,7 +18,7 @@ import (
 
 // Original is a partition of the source.
 type Original struct {
-	Start, Stable, End int64
+	Start, Stable, End int64 // Stable is read last, so it can exceed End
 	Err                error // why those are unknown
 }
 
@@ -84,6 +84,13 @@ type Topic struct {
 	Copies                   []Copy // one for each partition of the source
 }
 
+// CatchesUp reports whether a running copy, or a transaction on the source, has yet to reach the source's end.
+func (t Topic) CatchesUp() bool {
+	return slices.ContainsFunc(t.Copies, func(c Copy) bool {
+		return c.Report.State == status.Running && min(c.Report.End, c.Original.Stable) < c.Original.End
+	})
+}
+
 // Findings compares the topic.
 func (t Topic) Findings() (found []status.Finding) {
 	subject := "topic " + t.Name
@@ -127,7 +134,7 @@ func (c Copy) findings(subject string) (found []status.Finding) {
 		found = append(found, status.Missing.Found(subject, "has an unknown end on the source: %v", c.Original.Err))
 	case c.Report.End < c.Original.End:
 		found = append(found, status.Missing.Found(subject, "has reached offset %d of %d", c.Report.End, c.Original.End))
-	case c.Original.Stable != c.Original.End:
+	case c.Original.Stable < c.Original.End:
 		found = append(found, status.Missing.Found(subject, "has an open transaction on the source"))
 	case state != status.Running: // its leader has not compared the last records
 		found = append(found, status.Pending.Found(subject, "is %s", state))

@@ -526,3 +526,23 @@ func TestCheckpoints_CoverATopicOnceItsCopyHasCaughtUp(t *testing.T) {
 		}
 	}
 }
+
+func TestTopic_UnderLoad(t *testing.T) {
+	for _, test := range []struct {
+		state          status.State
+		copied, stable int64
+		want           string
+	}{
+		{status.Running, 10, 12, "false []"},
+		{status.Running, 10, 10, "false []"},
+		{status.Running, 10, 9, "true [t-0 has an open transaction on the source]"},
+		{status.Running, 9, 12, "true [t-0 has reached offset 9 of 10]"},
+		{status.Paused, 9, 12, "false [t-0 has reached offset 9 of 10]"},
+	} {
+		report := status.Partition{Condition: status.Condition{State: test.state}, End: test.copied}
+		topic := Topic{Name: "t", Copies: []Copy{{Original: Original{Stable: test.stable, End: 10}, Report: report}}}
+		if got := fmt.Sprint(topic.CatchesUp(), topic.Findings()); got != test.want {
+			t.Errorf("%+v: %s", test, got)
+		}
+	}
+}

@@ -507,3 +507,16 @@ func TestMirrorAudit_UsersAndQuotas(t *testing.T) {
 		l.Contains(l.switchOver(mirrors.Stop{}).Audit.Findings, "quotas are not copied, and the source does not show them")
 	})
 }
+
+func TestMirrorAudit_AShortTransactionIsNoLoss(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		l.create("t")
+		l.Pass(10 * time.Second)
+		producer := openTransaction(l.source, "x", "t", "a")
+		committed := make(chan error, 1)
+		time.AfterFunc(2*time.Second, func() { committed <- producer.EndTransaction(l.Context(), kgo.TryCommit) })
+		l.Equal(l.verify(false).Loses, "false")
+		l.Must(<-committed)
+	})
+}
