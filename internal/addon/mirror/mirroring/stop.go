@@ -15,6 +15,7 @@ import (
 	"sluice/internal/addon/bucket/restore"
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/units"
 	"sluice/internal/contract/idepoch"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/uuid"
@@ -41,8 +42,8 @@ func (p *pass) stayedQuiet(ctx context.Context, settings bool) bool {
 	}
 	blocked := p.hurried || slices.ContainsFunc(audit.Findings, status.Finding.Blocks)
 	steady, grown := p.memory.quiet.Observe(result.ends, blocked, p.o.Clock.Elapsed())
-	if grown {
-		p.wait("the source still receives records")
+	if len(grown) > 0 {
+		p.wait("the source still receives records in %s", units.Some(grown, 10))
 	}
 	return steady
 }

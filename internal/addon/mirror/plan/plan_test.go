@@ -387,7 +387,9 @@ func (s *script) observe() []string {
 	elapsed := s.quiet.Elapsed(mirror.Drain, now)
 	ends := map[topicpartition.Name]int64{}
 	if s.HasArg("end") {
-		ends[topicpartition.Name{}] = number(s.arg("end"))
+		ends[topicpartition.Of("idle", 0)] = 7
+		ends[topicpartition.Of("t", 0)] = number(s.arg("end"))
+		ends[topicpartition.Of("t", 1)] = number(s.arg("end"))
 	}
 	steady, grown := s.quiet.Observe(ends, s.HasArg("blocked"), now)
 	return []string{fmt.Sprintf("elapsed=%v steady=%v grown=%v", elapsed, steady, grown)}

@@ -64,18 +64,23 @@ func (q *Quiet) Elapsed(goal mirror.Goal, now time.Duration) bool {
 }
 
 // Observe takes the result of an audit. steady means that the previous one had the same ends, and neither was
-// blocked. grown means that the source has received records in between.
-func (q *Quiet) Observe(ends map[topicpartition.Name]int64, blocked bool, now time.Duration) (steady, grown bool) {
+// blocked. grown names the topics that have received records in between, sorted.
+func (q *Quiet) Observe(ends map[topicpartition.Name]int64, blocked bool, now time.Duration) (steady bool, grown []string) {
 	switch {
 	case blocked:
 		*q = Quiet{}
-		return false, false
+		return false, nil
 	case q.ends != nil && maps.Equal(ends, q.ends):
-		return true, false
+		return true, nil
 	}
-	grown = q.ends != nil
+	for at, end := range ends {
+		if q.ends != nil && end != q.ends[at] {
+			grown = append(grown, at.Topic)
+		}
+	}
+	slices.Sort(grown)
 	*q = Quiet{ends: ends, since: now}
-	return false, grown
+	return false, slices.Compact(grown)
 }
 
 // Accept marks the findings whose loss the operator has accepted.
