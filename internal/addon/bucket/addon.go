@@ -59,6 +59,8 @@ type Addon struct {
 	store   objstore.Store
 	tiered  *tier.Service
 	backups *restore.Service
+
+	truncations restore.Truncations
 }
 
 // New returns the add-on of a node that has not started.
@@ -87,7 +89,10 @@ func (a *Addon) Parts() addon.Parts {
 	parts.Services = a.services
 	parts.Metrics = func(s *metrics.State) { s.Tiered = a.metrics }
 	parts.Registered = a.registered
-	parts.Apply = func(d *metadata.Delta) { a.tiered.Apply(d) }
+	parts.Apply = func(d *metadata.Delta) {
+		a.truncations.Apply(d)
+		a.tiered.Apply(d)
+	}
 	parts.Stop = func() { a.tiered.Close() }
 	parts.Backup = a.backup
 	return parts
@@ -140,7 +145,7 @@ func (a *Addon) registered(ctx context.Context) {
 	a.checkStoreOwner(ctx)
 	a.backups = restore.New(restore.Options{
 		Tiered: a.tiered, Config: a.host.Config, Image: a.host.Image, Controller: a.broker.Channel, Brokers: a.broker.Connect("restore"),
-		Schemas: a.options.Schemas(), Client: a.options.Client, CreateCatalog: a.createCatalog,
+		Schemas: a.options.Schemas(), Client: a.options.Client, CreateCatalog: a.createCatalog, Truncations: &a.truncations,
 		Clock: a.env.Clock, Log: a.env.Log.Named("tiered"),
 	})
 }

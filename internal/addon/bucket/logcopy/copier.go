@@ -30,8 +30,6 @@ type Round struct {
 	// Pace waits until an upload of that size may begin.
 	Pace  func(ctx context.Context, bytes int64) error
 	Clock clock.Clock
-	// ReplaceLost gives up the records that a copy has and its partition has lost, instead of failing with ErrLost.
-	ReplaceLost bool
 }
 
 // Copier renews copies, round by round. Each round starts from the store's newest state and a listing,

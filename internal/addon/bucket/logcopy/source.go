@@ -32,6 +32,8 @@ type Source struct {
 	LogBytes    int64 // the size of the leader's log, or -1 if it is unknown
 	// Request sends a Fetch or ListOffsets request to the leader.
 	Request logread.Sender
+	// ReplaceLost gives up the records that a copy has and its partition has lost, instead of failing with ErrLost.
+	ReplaceLost bool
 }
 
 // fetch reads the committed records that follow a copy. The leader checks, as for a follower, that its

@@ -74,11 +74,15 @@ func (s *Service) needsBackup(image *metadata.Image) bool {
 // but its state may be worth storing. After err, it must not be stored.
 func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *metadata.Image, stored backup.Stored, state *backup.State) (behind, err error) {
 	own, store := tier.Generation(image), s.Tiered.Store()
-	round := &logcopy.Round{Store: store, Prefix: backup.CopiesPrefix(own), PruneDelay: PruneDelay, Pace: s.pace, Clock: s.Clock, ReplaceLost: s.uploads.settled.copies}
+	round := &logcopy.Round{Store: store, Prefix: backup.CopiesPrefix(own), PruneDelay: PruneDelay, Pace: s.pace, Clock: s.Clock}
 	if stored.Latest.History == state.History { // the copies of another history may have other records
 		round.Stored = stored.Latest.Copies()
 	}
 	sources := s.sources(ctx, admin, image, state.Topics)
+	for i, source := range sources {
+		byMirror := markOf(image, source.Name).Mirror != "" || s.Truncations.follow(source.ID, round.Stored[source.ID])
+		sources[i].ReplaceLost = byMirror || s.uploads.settled.copies
+	}
 	present, err := logcopy.List(ctx, store, round.Prefix)
 	if err != nil || len(sources)+len(present) == 0 {
 		return nil, err

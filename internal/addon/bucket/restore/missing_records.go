@@ -13,6 +13,7 @@ import (
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/restore/logplan"
 	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
 )
 
 // lostRecords is what the cluster's topics lack, and the store has.
@@ -25,7 +26,7 @@ type lostRecords struct {
 }
 
 // findLostRecords compares the survey's topics that exist with the store. Afterwards, r.topics leaves alone
-// those of their partitions that lack nothing or have diverged. It waits for no leader.
+// those of their partitions that lack nothing, have diverged or are a mirror's. It waits for no leader.
 func (r *run) findLostRecords(ctx context.Context) (lostRecords, error) {
 	views := r.look(ctx, allHeads(r.survey.Topics...)...)
 	catalogOf := r.Tiered.ReadCatalog(ctx)
@@ -44,8 +45,17 @@ func (r *run) findLostRecords(ctx context.Context) (lostRecords, error) {
 	}
 	lost := lostRecords{topics: map[uuid.UUID]bool{}}
 	r.intact = map[*backup.Head]bool{}
+	var mirrored []string
 	for _, v := range views {
 		f, h := v.Assess(), v.head
+		// The store may have the records of a drill, and the markers of open transactions come from the source.
+		if markOf(r.Image(), h.Topic.Name).Mirror != "" && (f.Relation != logplan.Holds || f.Abort) {
+			r.intact[h] = true
+			if f.Relation == logplan.Behind && v.Leader == metadata.NoBroker {
+				mirrored = append(mirrored, h.Name())
+			}
+			continue
+		}
 		repaired := lost.addRecords(h, f)
 		if l := f.Best.Log; f.Relation == logplan.Holds && catalogOf.Lacks(h.Segments, l.StartOffset, l.LocalStartOffset) {
 			lost.add(h, backup.Missing{Kind: backup.MissingCatalog, Detail: "the list of the remote segments of topic " + h.Topic.Name})
@@ -53,6 +63,7 @@ func (r *run) findLostRecords(ctx context.Context) (lostRecords, error) {
 		}
 		r.intact[h] = !repaired
 	}
+	r.noteMirrored(mirrored)
 	return lost, nil
 }
 

@@ -41,12 +41,13 @@ const (
 
 // Options are the dependencies of a Service.
 type Options struct {
-	Tiered     *tier.Service
-	Config     func() *config.Broker
-	Image      func() *metadata.Image
-	Controller backend.Channel
-	Brokers    backend.Peers // reaches this broker too
-	Schemas    topiclog.Log
+	Tiered      *tier.Service
+	Config      func() *config.Broker
+	Image       func() *metadata.Image
+	Controller  backend.Channel
+	Brokers     backend.Peers // reaches this broker too
+	Schemas     topiclog.Log
+	Truncations *Truncations
 	// Client returns a client with every right, which the caller closes.
 	Client func(context.Context) (*kgo.Client, error)
 	// CreateCatalog creates catalog.Topic, unless it exists.

@@ -136,12 +136,13 @@ func (p *tracked) recordLocked(v *situation, due bool) {
 	if len(p.lost) > 0 {
 		p.status.LostObject = layout.ObjectKey(p.lost[0], layout.LogSuffix)
 	}
+	mirrored := v.replica.Config != nil && v.replica.Config.Mirrored // a mirror discards records on purpose
 	for _, c := range v.Remote.Segments {
 		p.status.Topic = c.Topic
 		if c.State == catalog.Copied {
 			p.status.RemoteSegments++
 			p.status.RemoteBytes += int64(c.Bytes)
-			p.status.Restorable = p.status.Restorable || v.ContinuedBy(c)
+			p.status.Restorable = p.status.Restorable || !mirrored && v.ContinuedBy(c)
 		}
 	}
 	for _, part := range v.Parts {

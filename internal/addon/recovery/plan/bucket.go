@@ -115,6 +115,9 @@ func (p *clusterPlanner) confirm(r *backup.Report) {
 }
 
 func (p *clusterPlanner) repair(r *backup.Report) {
+	for _, note := range r.Notes {
+		p.note("%s", note)
+	}
 	if len(r.Missing) == 0 {
 		for _, loss := range r.Losses {
 			p.note("the bucket cannot bring back: %s", loss)
@@ -147,9 +150,6 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 			loss := Loss{e.name(), fmt.Sprintf("the records of %s that had not been uploaded (%s)", e.name(), e.Risk)}
 			losses = append(losses, p.inPartition(loss, p.cluster.Bucket.afterRepair(e.Topic), storedEnd(r, e)))
 		}
-	}
-	for _, note := range r.Notes {
-		p.note("%s", note)
 	}
 	for _, failure := range r.Failures { // the repair would meet them too
 		p.add(Step{Action: Fix, Text: failure})

@@ -1,0 +1,102 @@
+package tests
+
+// A mirror into a cluster that has a bucket.
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/broker"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/brokertest"
+)
+
+func withBucket(t *testing.T, interval time.Duration) func(_, destination *broker.Config) {
+	bucket := brokertest.NewBucket(t)
+	return func(_, destination *broker.Config) {
+		destination.Admin, destination.TieredStorage = "new:9644", bucket.URL()
+		destination.Overrides["sluice.tiered.state.interval.ms"] = fmt.Sprint(interval.Milliseconds())
+		destination.Overrides["rlmm.config.remote.log.metadata.topic.num.partitions"] = "1"
+	}
+}
+
+func (l mirrorLink) restore(request backup.Request) *backup.Report {
+	l.Helper()
+	body, err := json.Marshal(request)
+	l.Must(err)
+	post, err := http.NewRequestWithContext(l.Context(), http.MethodPost, "http://new:9644/api/v1/restore", bytes.NewReader(body))
+	l.Must(err)
+	post.Header.Set("Content-Type", "application/json")
+	response, err := l.HTTP().Do(post)
+	l.Must(err)
+	defer response.Body.Close()
+	events, err := io.ReadAll(response.Body)
+	l.Must(err)
+	for line := range strings.Lines(string(events)) {
+		var event backup.RestoreEvent
+		if json.Unmarshal([]byte(strings.TrimPrefix(line, "data: ")), &event) == nil && event.Report != nil {
+			return event.Report
+		}
+	}
+	l.Fatalf("no report in %s", events)
+	return nil
+}
+
+func (l mirrorLink) storedEnds() (ends []int64) {
+	l.Helper()
+	for _, topic := range l.restore(backup.Request{DryRun: true}).Topics {
+		ends = append(ends, topic.Ends...)
+	}
+	return ends
+}
+
+func TestMirrorBucket_ADrillIsNoLoss(t *testing.T) {
+	for name, test := range map[string]struct {
+		then func(mirrorLink) // before the next upload
+		want string
+	}{
+		"the broker restarts": {func(l mirrorLink) { l.Restart(1) }, "1"},
+		"a failover follows":  {func(l mirrorLink) { l.switchOver(mirrors.Stop{Force: true}) }, "2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const interval = 2 * time.Minute
+			runMirror(t, 1, func(l mirrorLink) {
+				l.source.CreateTopic("table", 1, "cleanup.policy=compact")
+				l.source.CreateTopic("tiered", 1)
+				l.CreateTopic("tiered", 1, "remote.storage.enable=true", "sluice.remote.upload.max.age.ms=1000")
+				l.source.Send("table", "a:real")
+				l.source.Send("tiered", "real")
+				l.create(".*")
+				l.awaitCopy("table", "tiered")
+				l.switchOver(mirrors.Stop{Force: true})
+				l.Send("table", "b:drill")
+				l.Send("tiered", "drill")
+				l.Pass(interval + 30*time.Second)
+				l.Equal(l.storedEnds(), "[3 3]")
+
+				l.accept(l.rejoin())
+				l.awaitCopy("table", "tiered")
+				l.Equal(l.restore(backup.Request{Repair: true, AcceptLoss: true}).Missing, "[]")
+				l.sameRecords("table", "tiered")
+				l.Pass(35 * time.Second)
+				described, err := health.ReadBroker(l.Context(), l.Kafka, 1, health.Reading{Configs: true})
+				l.Must(err)
+				findings := health.Check(health.Cluster{Brokers: []health.Broker{described}, HasController: true})
+				l.Equal(strings.Contains(fmt.Sprint(findings), "records-restorable"), "false")
+
+				l.Equal(l.storedEnds(), "[3 3]")
+				test.then(l)
+				l.Pass(interval)
+				l.Equal(l.storedEnds()[0], test.want)
+			}, withBucket(t, interval))
+		})
+	}
+}
