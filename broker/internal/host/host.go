@@ -22,6 +22,8 @@ import (
 type Host struct {
 	slots []*Slot // in order of node ID; immutable
 	turn  chan struct{}
+	// startEnded is closed by Start, once every node has started or failed to.
+	startEnded chan struct{}
 
 	// Instruments are set before Start.
 	Instruments Instruments
@@ -37,7 +39,7 @@ type Instruments interface {
 
 // New returns a host whose nodes have not started.
 func New(specs []Spec) *Host {
-	h := &Host{turn: make(chan struct{}, 1)}
+	h := &Host{turn: make(chan struct{}, 1), startEnded: make(chan struct{})}
 	for _, spec := range specs {
 		h.slots = append(h.slots, newSlot(h, spec))
 	}
@@ -65,8 +67,14 @@ func (h *Host) neighbours() (nodes []*node.Node) {
 	return nodes
 }
 
-// Started reports whether every node has started once.
-func (h *Host) Started() bool { return len(h.Nodes()) == len(h.slots) }
+// AwaitStart waits until Start is over or ctx ends, and reports whether every node has started once.
+func (h *Host) AwaitStart(ctx context.Context) bool {
+	select {
+	case <-h.startEnded:
+	case <-ctx.Done():
+	}
+	return len(h.Nodes()) == len(h.slots)
+}
 
 // Start runs the nodes concurrently, because none is ready before a majority runs. If one fails, it
 // stops the others and returns that node's error.
@@ -84,6 +92,7 @@ func (h *Host) Start(ctx context.Context) error {
 		})
 	}
 	all.Wait()
+	close(h.startEnded)
 	if err := errors.Join(failures...); err != nil {
 		_ = h.Retire(starting, h.slots...) // aborts at once; the start error is the one to report
 		return cmp.Or(firstCause(failures), err)

@@ -26,8 +26,8 @@ func (c *Controls) Clear(ctx context.Context, s *host.Slot) error {
 	if !s.Options().Dev {
 		return ErrResetRefused
 	}
-	if !c.host.Started() {
-		return errStarting
+	if err := c.awaitStart(); err != nil {
+		return err
 	}
 	err := c.host.Exclusively(ctx, func() error { return c.clearLocked(ctx, s) })
 	if err != nil {

@@ -81,10 +81,24 @@ func (c *Controls) Enabled() error {
 
 // usable returns nil if the controls are enabled and every node has started once.
 func (c *Controls) usable() error {
-	if !c.host.Started() {
+	if err := c.Enabled(); err != nil {
+		return err
+	}
+	return c.awaitStart()
+}
+
+// startPatience bounds awaitStart, because a start can take any time to recover logs or find a quorum.
+const startPatience = 15 * time.Second
+
+// awaitStart holds a control back until every node has started. A node serves clients and logs
+// "ready" a little earlier, so a test's first control can arrive in between.
+func (c *Controls) awaitStart() error {
+	ctx, cancel := context.WithTimeout(context.Background(), startPatience)
+	defer cancel()
+	if !c.host.AwaitStart(ctx) {
 		return errStarting
 	}
-	return c.Enabled()
+	return nil
 }
 
 // exclusively runs f while it holds the host's turn, if the controls are usable.
