@@ -31,6 +31,7 @@ import (
 //     never responds to the first.
 //   - A group keeps at most 10,000 pending member ids and evicts the oldest, whose client must
 //     retry.
+//   - With sluice.group.disconnect.grace.ms, it does not wait out the session of a killed member.
 //   - Of protocols with the same name, the first wins.
 //   - A client id or group.instance.id that makes the member id too long to encode gets
 //     INVALID_REQUEST. Kafka returns UNKNOWN_SERVER_ERROR and keeps a member that breaks
@@ -80,7 +81,9 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 	}
 	reply, complete := c.Pending()
 	h.parkGroup(request.Group, func(m *group.Machine, nowMs int64, t machine.Token) (machine.Effects, error) {
-		return m.JoinGroup(nowMs, join, t)
+		effects, err := m.JoinGroup(nowMs, join, t)
+		h.watchMember(c, m, request.Group, request.MemberID) // only now is a new member known
+		return effects, err
 	}, func(answer any, err error) {
 		if err != nil {
 			complete(failed("", err))

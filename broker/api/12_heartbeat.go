@@ -27,6 +27,7 @@ func (h *Handlers) heartbeat(c *Context, request *kmsg.HeartbeatRequest) Reply {
 	}
 	reply, complete := c.Pending()
 	h.submitGroup(request.Group, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
+		h.watchMember(c, m, request.Group, request.MemberID)
 		return m.Heartbeat(nowMs, request)
 	}, func(err error) {
 		if !errors.Is(err, kerr.CoordinatorLoadInProgress) {

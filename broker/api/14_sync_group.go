@@ -43,6 +43,7 @@ func (h *Handlers) syncGroup(c *Context, request *kmsg.SyncGroupRequest) Reply {
 	c.release() // the response may take minutes
 	reply, complete := c.Pending()
 	h.parkGroup(request.Group, func(m *group.Machine, nowMs int64, t machine.Token) (machine.Effects, error) {
+		h.watchMember(c, m, request.Group, request.MemberID)
 		return m.SyncGroup(nowMs, request, t)
 	}, func(answer any, err error) {
 		if err != nil {

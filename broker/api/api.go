@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,9 @@ type Deps struct {
 	// Clock schedules timers. If nil, New uses the system clock.
 	Clock clock.Clock
 
+	// DisconnectGraceMs is sluice.group.disconnect.grace.ms.
+	DisconnectGraceMs int64
+
 	// Faults, Trace and Cleared belong to the test controls. They may be nil.
 	Cleared *cleared.Set
 	Faults  *fault.Set
@@ -161,6 +165,7 @@ type Handlers struct {
 	controllerLogins   controllerLogins
 	streamsTopics      autocreate.StreamsTopics
 	creationLog        autocreate.Log
+	groupConnections   sync.Map     // has each groupConnection as a key, from watchMember until it closes
 	flushing           atomic.Int32 // Produce requests whose batches are being flushed in the background
 	stopping           atomic.Bool
 	stopped            chan struct{} // closed when stopping is set

@@ -90,7 +90,8 @@ dev profile with controllers in other processes logs a warning at start.
 		fmt.Fprintf(out, "| `%s` | `%s` | %s | %s |\n", s.key, s.value, row.shownDefault(), why)
 	}
 	fmt.Fprint(out, `
-Consumers in classic groups choose their own session timeout, 45 s in most clients: `+"`session.timeout.ms`"+` of the client shortens it.
+Consumers in classic groups choose their own session timeout, 45 s in most clients. In the dev profile, the successor of
+a killed consumer [waits only 5 s](../guides/groups.md#restarting-a-classic-consumer).
 
 ## Internal topics in the dev profile
 

@@ -41,6 +41,8 @@ var sluiceRows = []Row{
 		Doc: "Enables the test controls: faults, node controls, the clock, snapshots and the trace; if unset, only in the dev profile."},
 	{Name: "sluice.dynamic.advertised.listeners", Type: Boolean, Default: "false", Internal: true,
 		Doc: "Allows advertised.listeners as a per-broker dynamic config, as Kafka did with ZooKeeper. For a single broker: other nodes keep advertising its static addresses."},
+	{Name: "sluice.group.disconnect.grace.ms", Type: Int, NoDefault: true, Valid: AtLeast(0), Internal: true,
+		Doc: "Milliseconds that a rebalance of a classic group waits for a dynamic member whose client has closed its connection. With 0, it waits for the session timeout, as in Kafka. If unset, 5000 in the dev profile and otherwise 0."},
 	{Name: KafkaVersionKey, Type: String, NoDefault: true, Valid: validFunc{"", checkKafkaVersion}, Internal: true,
 		Doc: "For the dev profile: the release of Kafka, from 2.8 on, whose APIs, features and configs clients get. --kafka-version sets it."},
 	{Name: LenientKey, Type: Boolean, Default: "false", Internal: true,

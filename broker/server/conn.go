@@ -40,6 +40,8 @@ type Conn struct {
 	frameCap    atomic.Int64 // the frame limit before login; 0 afterwards
 	client      atomic.Pointer[ClientSoftware]
 
+	closedByClient atomic.Bool // set by close, before ctx ends
+
 	upload upload
 
 	mutedUntil atomic.Int64 // nanoseconds after stats.openedAt; 0 if never muted
@@ -96,6 +98,9 @@ func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 
 // Context ends when the connection is closed.
 func (c *Conn) Context() context.Context { return c.ctx }
+
+// ClosedByClient reports whether the connection has ended without the server having a reason to end it.
+func (c *Conn) ClosedByClient() bool { return c.closedByClient.Load() }
 
 // Listener is the name of the listener that accepted the connection.
 func (c *Conn) Listener() string { return c.listener }
@@ -428,6 +433,7 @@ func (c *Conn) close(reason error) {
 	}
 	q.changed.Broadcast()
 	q.Unlock()
+	c.closedByClient.Store(reason == nil && !c.server.draining.Load())
 	c.cancel()
 	c.socket.Close()
 	for _, r := range dropped {

@@ -43,10 +43,15 @@ func (g *classicGroup) expireHeartbeat(o *op, member *member) {
 	if member.hasSatisfiedHeartbeat() {
 		return
 	}
+	g.evict(o, member, sessionTimedOut)
+}
+
+// evict removes a member that has not asked to leave, and lets the others rebalance without it.
+func (g *classicGroup) evict(o *op, member *member, event string) {
 	g.removeMember(o, member, kerr.UnknownMemberID)
 	switch g.state {
 	case stateStable, stateCompletingRebalance:
-		g.rebalanceOrCompleteJoin(o, cause{event: sessionTimedOut, memberID: member.id})
+		g.rebalanceOrCompleteJoin(o, cause{event: event, memberID: member.id})
 	case statePreparingRebalance:
 		if g.hasAllMembersJoined() {
 			g.completeJoin(o)

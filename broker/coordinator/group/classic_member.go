@@ -31,6 +31,9 @@ type member struct {
 	pendingSync bool          // has joined this generation, and not sent SyncGroup yet
 	isNew       bool          // has not been through a completed join yet
 	heartbeat   timer
+
+	connection   any  // of its last request; nil unless the driver calls MemberConnected
+	disconnected bool // its client has closed connection; cleared by a request on another one
 }
 
 // keepProtocols converts a request's protocols, keeping the first of duplicate names.

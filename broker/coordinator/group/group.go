@@ -101,6 +101,7 @@ const (
 	memberReplaced      = "static member replaced"
 	memberLeft          = "member left"
 	sessionTimedOut     = "session timed out"
+	memberDisconnected  = "member disconnected"
 	revocationTimedOut  = "revocation timed out"
 	joinTimedOut        = "JoinGroup timed out"
 	syncTimedOut        = "SyncGroup timed out"

@@ -245,6 +245,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
 	deps.Activity = &n.activity
 	deps.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
+	deps.DisconnectGraceMs = n.static.GroupDisconnectGraceMs(n.options.Dev)
 	deps.Refusals = n.refusals
 	deps.SetupDone = n.options.Prepared
 	deps.SchemaValidator = n.schemaValidator()
