@@ -20,6 +20,19 @@ func (b *Broker) WaitForGroup(ctx context.Context, group string) error {
 	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Group(ctx, kafka, group, "") })
 }
 
+// WaitForAssignment returns once a group will get a record that is sent now to a topic, also with
+// auto.offset.reset=latest. The topic "" stands for all that its current members subscribe to.
+func (b *Broker) WaitForAssignment(ctx context.Context, group, topic string) error {
+	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Assigned(ctx, kafka, group, topic) })
+}
+
+// WaitForIdle returns once, at one moment, every group with members is stable and has committed all that
+// they subscribe to, no queue with workers has a due job, and no transaction is open. It cannot know of a
+// consumer that has not joined yet, so call WaitForAssignment first.
+func (b *Broker) WaitForIdle(ctx context.Context) error {
+	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Idle(ctx, kafka) })
+}
+
 // WaitForQueue returns once a queue has no unfinished record. Dead letters do not count.
 func (b *Broker) WaitForQueue(ctx context.Context, queue string) error {
 	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Queue(ctx, kafka, queue) })
@@ -63,5 +76,5 @@ func (b *Broker) wait(ctx context.Context, until func(*kgo.Client, *schemas.Clie
 		return err
 	}
 	defer kafka.Close()
-	return until(kafka, registry)
+	return await.Explain(ctx, kafka, until(kafka, registry))
 }

@@ -75,6 +75,7 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 		return Hangup("large fetch session while responses use too much memory (queued.max.request.bytes)")
 	}
 	f.read()
+	f.noteFetched()
 	f.extendForRemote()
 	if f.respondsNow() {
 		if f.isLegacy() {

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"sluice/broker/coordinator/group"
 )
 
 // ConsumerGroupDescribe, versions 0 to 1: the epochs, members and assignments of consumer groups.
@@ -20,7 +18,7 @@ func (h *Handlers) consumerGroupDescribe(c *Context, request *kmsg.ConsumerGroup
 	type result = kmsg.ConsumerGroupDescribeResponseGroup
 	return groupDescriber[result]{
 		enabled: h.consumerGroupsEnabled(), includeOperations: request.IncludeAuthorizedOperations,
-		describe: (*group.Machine).DescribeConsumerGroup,
+		describe: c.describeConsumerGroup,
 		fields: func(g *result) groupFields {
 			return groupFields{&g.Group, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}
 		},

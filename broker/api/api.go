@@ -44,6 +44,7 @@ import (
 	"sluice/internal/broker/telemetry"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/fetching"
 	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/kafkaversion"
@@ -110,10 +111,11 @@ type Deps struct {
 	// DisconnectGraceMs is sluice.group.disconnect.grace.ms.
 	DisconnectGraceMs int64
 
-	// Faults, Trace and Cleared belong to the test controls. They may be nil.
-	Cleared *cleared.Set
-	Faults  *fault.Set
-	Trace   *trace.Hub
+	// These belong to the test controls. They may be nil.
+	Cleared  *cleared.Set
+	Faults   *fault.Set
+	Fetching *fetching.Set
+	Trace    *trace.Hub
 
 	// Refusals records the errors that clients could miss. May be nil.
 	Refusals *refusal.Log

@@ -23,6 +23,7 @@ var stages = []stage{
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
 	{origins: originNetwork, onRequest: noteUnattended, onReply: reportErrors},
 	{origins: originNetwork, onRequest: watchProduce},
+	{origins: originNetwork, onReply: watchAssignment},
 	{origins: originNetwork, onRequest: reserveEstimated},
 	{origins: originNetwork, onRequest: freezeFeatures},
 	{origins: clientOrigins, onRequest: forwardToController},

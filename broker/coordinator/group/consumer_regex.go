@@ -102,6 +102,25 @@ func (g *consumerGroup) isUnresolved(regex string) bool {
 	return regex != "" && g.resolved[regex] == nil
 }
 
+// HasStaleRegexes reports whether a consumer group has yet to match a regex against the current topics.
+func (m *Machine) HasStaleRegexes(id string) bool {
+	g := m.consumer(id)
+	if g == nil {
+		return false
+	}
+	topics := m.env.Topics()
+	for regex := range g.regexes {
+		if g.isStale(regex, topics) {
+			return true
+		}
+	}
+	return false
+}
+
+func (g *consumerGroup) isStale(regex string, topics *Topics) bool {
+	return g.regexRefresh.version != topics.Version || g.isUnresolved(regex)
+}
+
 // refreshRegexes starts a job for the new regexes, or for all if the topics have changed.
 func (g *consumerGroup) refreshRegexes(o *op) {
 	refresh := &g.regexRefresh
@@ -110,7 +129,7 @@ func (g *consumerGroup) refreshRegexes(o *op) {
 	}
 	job := &RegexJob{group: g, topics: o.topics, viewer: refresh.viewer, matches: map[string][]string{}}
 	for regex := range g.regexes {
-		if refresh.version != o.topics.Version || g.isUnresolved(regex) {
+		if g.isStale(regex, o.topics) {
 			job.matches[regex] = nil
 		}
 	}

@@ -66,6 +66,7 @@ func (c *Controls) clearLocked(ctx context.Context, s *host.Slot) error {
 			return fmt.Errorf("node %d: %w", n.ID(), err)
 		}
 		n.Replicas().SaveLogStartOffsets()
+		n.ForgetRefusals()
 	}
 	if err := own.Setup.SeedAgain(ctx); err != nil {
 		return err

@@ -29,6 +29,7 @@ func (c instruments) Adapt(s *host.Slot, o *assembly.Options) {
 		return
 	}
 	o.KeepObjects = c.hasSnapshots
+	o.Test.Fetching = &c.fetching
 	o.Test.ExpiryClock = c.clock.Load()
 	o.Test.LogTime = agedLogTime{clock.OrSystem(o.Clock), c.Controls}
 	o.Test.WrapFetcher = func(client fetcher.Client) fetcher.Client { return slowClient{client, c.delays[s]} }

@@ -80,6 +80,7 @@ func (c *Controls) empty(ctx context.Context, s *host.Slot) error {
 			return fmt.Errorf("node %d: %w", n.ID(), err)
 		}
 		n.ForgetDeletedTopics()
+		n.ForgetRefusals()
 	}
 	if err := own.Setup.Apply(ctx); err != nil {
 		return err

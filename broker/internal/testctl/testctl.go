@@ -24,6 +24,7 @@ import (
 	"sluice/internal/broker/node/kraft"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/fetching"
 	"sluice/internal/broker/testhook/links"
 	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/broker/web"
@@ -50,6 +51,8 @@ type Controls struct {
 	// that this process has saved; the host's turn guards it.
 	cleared           cleared.Set
 	clearedAtSnapshot map[string]cleared.Offsets
+
+	fetching fetching.Set // stays empty unless the controls are enabled
 
 	// nextProducerID survives a restore, so that a new producer never shares the ID of an old one.
 	nextProducerID atomic.Int64

@@ -231,6 +231,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.Telemetry = n.telemetry
 	deps.Faults = n.options.Test.Faults
 	deps.Cleared = n.options.Test.Cleared
+	deps.Fetching = n.options.Test.Fetching
 	deps.TopicPeers = n.newPeers("topic-propagation")
 	deps.Peers = n.newPeers("transaction-partitions")
 	deps.Replicas = replicaTable{n.replicas}

@@ -14,6 +14,7 @@ import (
 	"sluice/internal/broker/share"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/broker/testhook/fault"
+	"sluice/internal/broker/testhook/fetching"
 	"sluice/internal/broker/testhook/trace"
 	"sluice/replication/fetcher"
 	"sluice/storage/vfs"
@@ -62,6 +63,8 @@ type TestHooks struct {
 	Trace  *trace.Hub
 	// Cleared has the offsets up to which a reset that keeps clients has emptied the partitions.
 	Cleared *cleared.Set
+	// Fetching records which consumers have begun to fetch.
+	Fetching *fetching.Set
 	// NextProducerID is a lower bound on the producer IDs that the node may still hand out.
 	NextProducerID *atomic.Int64
 	// ExpiryClock replaces Options.Clock for the coordinators and share partitions. LogTime relates

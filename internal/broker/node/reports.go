@@ -33,6 +33,12 @@ func (n *Node) reportTable() report.Table {
 			report.OfQueueFailures.From(func() queuewire.Failures { return n.shares.QueueFailures() }),
 			report.OfOversizeOperations.From(n.reportOversizeOperations),
 		)
+		if fetching := n.options.Test.Fetching; fetching != nil {
+			state = append(state,
+				report.OfFetchers.From(fetching.Report),
+				report.OfStartedShares.From(func() map[string][]string { return n.shares.Started() }),
+			)
+		}
 		for _, a := range n.addons {
 			state = append(state, a.Reports...)
 		}
@@ -45,6 +51,13 @@ func (n *Node) reportTable() report.Table {
 		}
 		return state.Describe(wanted)
 	})
+}
+
+// ForgetRefusals empties the report of refusals, so that a test sees only its own.
+func (n *Node) ForgetRefusals() {
+	if n.role != nil {
+		n.refusals.Clear()
+	}
 }
 
 // callTable returns a new table of the calls that a node of any role serves.

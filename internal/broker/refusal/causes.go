@@ -243,7 +243,10 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "the offset's metadata is too long", setting: "offset.metadata.max.bytes", change: "commit less metadata, or raise that config of the broker"}
 	case kerr.UnknownMemberID:
 		// A consumer joins again, but does not repeat a commit.
-		return cause{reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", change: checkTimeout, retried: kind == report.RefusedGroup}
+		return cause{
+			reason: "the consumer is not a member of the group, or no longer", setting: "max.poll.interval.ms", retried: kind == report.RefusedGroup,
+			change: checkTimeout + "; if its whole process has paused, as at a breakpoint, raise session.timeout.ms instead",
+		}
 	case kerr.FencedInstanceID, kerr.UnreleasedInstanceID:
 		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value"}
 	case kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.FencedMemberEpoch:

@@ -158,6 +158,16 @@ func (l *Log) takeLineLocked(now time.Duration) bool {
 	return true
 }
 
+// Clear forgets all refusals, so that the next occurrence of each is logged again.
+func (l *Log) Clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.recent.DeleteAll()
+	l.retried.DeleteAll()
+	l.logins.DeleteAll()
+	l.lines = 0
+}
+
 // Recent returns the latest refusals, lost records first and logins last.
 func (l *Log) Recent() report.Refusals {
 	l.mu.Lock()

@@ -52,7 +52,7 @@ type Member struct {
 	ID, ClientID, Host string
 	InstanceID         string // empty unless the member is static
 
-	Subscription []string       // the topics that a classic or consumer member names
+	Subscription []string       // the topics that it names; none in a streams group
 	Assignment   kadm.TopicsSet // in a streams group, the inputs of the active tasks
 
 	Epoch  int32          // Unknown except in a consumer group
@@ -118,6 +118,14 @@ func (g *Group) Stored() offsets.Selection {
 		}
 	}
 	return stored
+}
+
+// Position returns the entry of a partition, or one with unknown offsets if the group has none.
+func (g *Group) Position(topic string, partition int32) Partition {
+	if p := g.find(topic, partition); p != nil {
+		return *p
+	}
+	return newPartition(topic, partition)
 }
 
 // find returns the entry of a partition, or nil.

@@ -122,6 +122,7 @@ func (b batch) describeShare(ctx context.Context, coordinator kmsg.Requestor) er
 		g.Assignor = d.Assignor
 		for _, dm := range d.Members {
 			m := newMember(dm.MemberID, nil, dm.ClientID, dm.ClientHost)
+			m.Subscription = dm.SubscribedTopicNames
 			for _, t := range dm.Assignment.TopicPartitions {
 				m.Assignment.Add(t.Topic, t.Partitions...)
 			}

@@ -18,7 +18,17 @@ var (
 	OfScrubber           = JSON[Scrubber]("sluice.scrub.report")
 	OfQueueFailures      = JSON[queuewire.Failures]("sluice.queue.failures")
 	OfOversizeOperations = JSON[[]OversizeOperation]("sluice.coordinator.oversize.operations")
+
+	// OfFetchers is absent unless the test controls are on.
+	OfFetchers = LongJSON[Fetchers]("sluice.fetchers")
+	// OfStartedShares has, by share group, the partitions in which a broker has chosen a start offset, as in
+	// "orders-0". The coordinator learns that offset only with the first save. It too needs the test controls.
+	OfStartedShares = LongJSON[map[string][]string]("sluice.share.started")
 )
+
+// Fetchers counts the open connections to a node's process that have fetched a partition since the last
+// assignment to their client ID. Its keys are the client ID, and then the partition, as in "orders-0".
+type Fetchers map[string]map[string]int
 
 // Service is a background service that a node runs.
 type Service struct {

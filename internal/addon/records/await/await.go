@@ -1,5 +1,9 @@
-// Package await waits until a group has caught up, a queue is empty or a topic has records, for
-// `sluice wait` and for tests that embed a broker. The group, queue or topic need not exist yet.
+// Package await waits for a group, a queue, a topic's records or an idle application, for `sluice wait`
+// and for tests that embed a broker. The group, queue or topic need not exist yet.
+//
+// No request shows a whole cluster at one moment, so a wait orders its requests such that their results
+// prove its condition for one moment; see finished. The decisions read through the interface cluster,
+// which lets a seeded model act between any two requests.
 //
 // A wait changes nothing. It outlasts a failure that may pass, such as an election, and ends at once
 // at any other, such as a missing permission. If its context ends first, the error is an *Unmet.
@@ -9,16 +13,12 @@ package await
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/addon/queue"
 	"sluice/internal/base/retry"
-	"sluice/internal/base/units"
 )
 
 var pauses = retry.Policy{First: 10 * time.Millisecond, Max: 200 * time.Millisecond}
@@ -57,43 +57,4 @@ func ended(ctx context.Context) bool {
 func lasting(err error) bool {
 	code, refused := errors.AsType[*kerr.Error](err)
 	return refused && !code.Retriable || errors.Is(err, kgo.ErrClientClosed)
-}
-
-// Queue waits until a queue has no unfinished record. Dead letters do not count.
-func Queue(ctx context.Context, cl *kgo.Client, name string) error {
-	queues := queue.NewClient(cl)
-	return poll(ctx, func() error {
-		d, err := queues.Describe(ctx, name)
-		if err != nil {
-			return err
-		}
-		if len(d.Partitions) == 0 {
-			return fmt.Errorf("queue %s has no topic that the user may describe", name)
-		}
-		for _, p := range d.Partitions {
-			if p.Problem != "" {
-				return fmt.Errorf("queue %s cannot be counted: %s", name, p.Problem)
-			}
-		}
-		if d.Total() == 0 {
-			return nil
-		}
-		return fmt.Errorf("queue %s has %s (%s) and %s", name, units.Count(d.Total(), "record"), states(d.Counts), units.Count(d.Consumers, "consumer"))
-	})
-}
-
-func states(c queue.Counts) string {
-	var parts []string
-	add := func(n int64, state string) {
-		if n > 0 {
-			parts = append(parts, fmt.Sprint(n, " ", state))
-		}
-	}
-	add(c.Ready+c.Unscanned, "waiting")
-	add(c.InFlight, "in flight")
-	add(c.Delayed, "delayed")
-	add(c.Blocked, "behind the same key")
-	add(c.Dying, "becoming dead letters")
-	add(c.Uncommitted, "behind an open transaction")
-	return strings.Join(parts, ", ")
 }

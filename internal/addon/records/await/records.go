@@ -53,7 +53,7 @@ func Topic(ctx context.Context, cl *kgo.Client, want Records) error {
 	t := tally{Records: want}
 	for t.matches < want.Count {
 		if ctx.Err() != nil {
-			return &Unmet{t.describe(), context.Cause(ctx)}
+			return &Unmet{summarize([]error{t.describe(), heldBack(ctx, cl, want.Topic)}), context.Cause(ctx)}
 		}
 		if err := t.add(ctx, consumer.PollFetches(ctx)); err != nil && !ended(ctx) {
 			return err

@@ -1,6 +1,6 @@
 package probe
 
-// The conditions of `sluice wait` on a group, a queue or a topic.
+// The conditions of `sluice wait` on a group, a queue, a topic or the whole application.
 
 import (
 	"context"
@@ -24,12 +24,15 @@ import (
 
 type dataFlags struct {
 	group, queue, filter string
+	assigned, idle       bool
 	records              await.Records
 	decoding             schema.DecodeFlags
 }
 
 func (d *dataFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&d.group, "group", "g", "", "wait until the group `ID` has no lag; with --topic, in that topic")
+	cmd.Flags().BoolVar(&d.assigned, "assigned", false, "with --group, wait instead until a record that is sent now will reach it")
+	cmd.Flags().BoolVar(&d.idle, "idle", false, "wait until all running consumers have finished, and no transaction is open")
 	cmd.Flags().StringVar(&d.queue, "queue", "", "wait until the queue `NAME` has no unfinished record")
 	cmd.Flags().StringVarP(&d.records.Topic, "topic", "t", "", "wait until the topic `NAME` exists")
 	cmd.Flags().Int64VarP(&d.records.Count, "records", "n", 0, "and has at least `N` committed records (default 1 with --filter)")
@@ -57,7 +60,9 @@ func (v *givenOnce) Set(text string) error {
 	return v.Value.Set(text)
 }
 
-func (d *dataFlags) any() bool { return d.group != "" || d.queue != "" || d.records.Topic != "" }
+func (d *dataFlags) any() bool {
+	return d.idle || d.group != "" || d.queue != "" || d.records.Topic != ""
+}
 
 // check refuses an empty name, as from an unset variable, which must not pass for success.
 func (d *dataFlags) check(cmd *cobra.Command) error {
@@ -70,6 +75,8 @@ func (d *dataFlags) check(cmd *cobra.Command) error {
 	switch {
 	case d.records.Topic == "" && (counts || d.filter != ""):
 		return exit.Usagef("--records and --filter need --topic")
+	case d.assigned && d.group == "":
+		return exit.Usagef("--assigned needs --group")
 	case d.records.Count < 0:
 		return exit.Usagef("--records must not be negative")
 	case d.filter == "":
@@ -83,8 +90,7 @@ func (d *dataFlags) check(cmd *cobra.Command) error {
 	return nil
 }
 
-// await takes the topic first, because a group or a queue has nothing to do before its records arrive.
-// It returns what it has found true.
+// await returns what it has found true.
 func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Flags) (string, error) {
 	var c *connect.Client
 	err := untilReady(ctx, func() (err error) {
@@ -95,6 +101,12 @@ func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Fl
 		return "", &await.Unmet{Seen: err, Cause: ctx.Err()}
 	}
 	defer c.Close()
+	met, err := d.awaitEach(ctx, cmd, f, c)
+	return met, await.Explain(ctx, c.Client, err)
+}
+
+// awaitEach takes the topic first, because a group or a queue has nothing to do before its records arrive.
+func (d *dataFlags) awaitEach(ctx context.Context, cmd *cobra.Command, f *connect.Flags, c *connect.Client) (string, error) {
 	var met []string
 	if d.records.Topic != "" {
 		if err := d.awaitTopic(ctx, cmd, f, c); err != nil {
@@ -106,16 +118,26 @@ func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Fl
 		}
 	}
 	if d.group != "" {
-		if err := await.Group(ctx, c.Client, d.group, d.records.Topic); err != nil {
+		wait, result := await.Group, "has no lag"
+		if d.assigned {
+			wait, result = await.Assigned, "has its partitions"
+		}
+		if err := wait(ctx, c.Client, d.group, d.records.Topic); err != nil {
 			return "", err
 		}
-		met = append(met, fmt.Sprintf("group %s has no lag", d.group))
+		met = append(met, fmt.Sprintf("group %s %s", d.group, result))
 	}
 	if d.queue != "" {
 		if err := await.Queue(ctx, c.Client, d.queue); err != nil {
 			return "", err
 		}
 		met = append(met, fmt.Sprintf("queue %s is empty", d.queue))
+	}
+	if d.idle {
+		if err := await.Idle(ctx, c.Client); err != nil {
+			return "", err
+		}
+		met = append(met, "the application is idle")
 	}
 	return strings.Join(met, " and "), nil
 }

@@ -1,0 +1,189 @@
+package tests
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker"
+	"sluice/internal/addon/queue"
+	"sluice/internal/brokertest"
+)
+
+// listener returns a member that starts at the end of a topic, and commits only when it is told to.
+func listener(c *brokertest.Cluster, group, topic string, options ...kgo.Opt) *kgo.Client {
+	return c.Client(append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchMaxWait(100*time.Millisecond))...)
+}
+
+func mustWait(c *brokertest.Cluster, wait func(context.Context) error) {
+	c.Helper()
+	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+	defer cancel()
+	c.Must(wait(ctx))
+}
+
+func assignment(c *brokertest.Cluster, group string) func(context.Context) error {
+	return func(ctx context.Context) error { return c.Nodes[0].WaitForAssignment(ctx, group, "") }
+}
+
+func noLag(c *brokertest.Cluster, group string) func(context.Context) error {
+	return func(ctx context.Context) error { return c.Nodes[0].WaitForGroup(ctx, group) }
+}
+
+func TestAwait_RebalanceHidesASubscription(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("orders", 1)
+		c.CreateTopic("refunds", 1)
+		c.Send("refunds", "tea")
+		listener(c, "g", "orders", kgo.HeartbeatInterval(20*time.Second))
+		mustWait(c, assignment(c, "g"))
+		c.Pass(2 * time.Second)
+		listener(c, "g", "refunds")
+		c.Pass(time.Second)
+		c.Equal(within(c, noLag(c, "g")), "group g is in the state PreparingRebalance, with 2 members")
+		mustWait(c, assignment(c, "g"))
+		c.Contains(within(c, noLag(c, "g")), "in refunds-0 it has committed nothing")
+	})
+}
+
+func TestAwait_RegexHasYetToMatchANewTopic(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t1", 1)
+		commitAt(c, "g", "t1", 0)
+		request := kmsg.ConsumerGroupHeartbeatRequest{
+			Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000, SubscribedTopicRegex: new("t.*"),
+			Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		}
+		heartbeats := func() {
+			for range 3 {
+				response, err := request.RequestWith(c.Context(), c.Kafka)
+				c.Must(err)
+				c.Must(kerr.ErrorForCode(response.ErrorCode))
+				request.MemberEpoch = response.MemberEpoch
+				c.Pass(time.Second)
+			}
+		}
+		heartbeats()
+		c.Equal(within(c, noLag(c, "g")), "")
+		c.CreateTopic("t2", 1)
+		c.Send("t2", "tea")
+		c.Contains(within(c, noLag(c, "g")), "is in the state Assigning")
+		heartbeats()
+		c.Contains(within(c, noLag(c, "g")), "in t2-0 it has committed nothing")
+	})
+}
+
+func TestAwait_AssignedNeedsAPosition(t *testing.T) {
+	for name, protocol := range map[string]kgo.Opt{
+		"eager":       kgo.Balancers(kgo.RangeBalancer()),
+		"cooperative": kgo.Balancers(kgo.CooperativeStickyBalancer()),
+		"consumer":    kgo.ServerSideBalancer(),
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+				c.CreateTopic("t", 3)
+				listener(c, "other", "t", protocol)
+				mustWait(c, assignment(c, "other"))
+				c.Must(c.Controls.AddFault(broker.Fault{API: "ListOffsets", DelayMs: 8000}))
+				member := listener(c, "g", "t", protocol)
+				c.Pass(2 * time.Second)
+				c.Equal(within(c, assignment(c, "g")), `group g has not begun to fetch t-0, or group other has not: both have the client ID "kgo"`)
+				mustWait(c, assignment(c, "g"))
+				c.Send("t", "tea")
+				c.Equal(len(c.Poll(member)), "1")
+			})
+		})
+	}
+}
+
+func TestAwait_AssignedIgnoresFetchesFromBeforeARebalance(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 2)
+		listener(c, "g", "t")
+		mustWait(c, assignment(c, "g"))
+		c.Must(c.Controls.AddFault(broker.Fault{API: "ListOffsets", Error: "OFFSET_NOT_AVAILABLE"}))
+		listener(c, "g", "t")
+		c.Pass(10 * time.Second)
+		c.Contains(within(c, assignment(c, "g")), "group g has not begun to fetch t-")
+		c.Controls.ClearFaults()
+		mustWait(c, assignment(c, "g"))
+	})
+}
+
+func TestAwait_AssignedWithoutControlsNeedsACommit(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 1)
+		commitAt(c, "old", "t", 0)
+		listener(c, "old", "t")
+		listener(c, "new", "t")
+		mustWait(c, assignment(c, "old"))
+		c.Contains(within(c, assignment(c, "new")), "only a broker with test controls")
+	}, "sluice.controls.enable=false")
+}
+
+func TestAwait_IdleFollowsAChain(t *testing.T) {
+	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+		idle := c.Nodes[0].WaitForIdle
+		c.Equal(within(c, idle), "")
+		c.CreateTopic("orders", 1)
+		c.CreateTopic("mail", 1)
+		c.CreateTopic("audit", 1)
+		c.CreateQueue(queue.Spec{Name: "jobs"})
+		commitAt(c, "stopped", "orders", 0)
+		commitAt(c, "billing", "audit", 0) // a topic that it no longer reads
+		billing, mailer, worker := listener(c, "billing", "orders"), c.Worker("mailers", "mail"), c.Worker("jobs", "jobs")
+		for _, group := range []string{"billing", "mailers", "jobs"} {
+			mustWait(c, assignment(c, group))
+		}
+
+		c.Send("orders", "tea")
+		c.Contains(within(c, idle), "group billing has a lag of 1")
+		c.Send("mail", "bill")
+		c.Must(billing.CommitRecords(c.Context(), c.Poll(billing)...))
+		c.Contains(within(c, idle), "group mailers has a lag of 1")
+		c.Send("jobs", "pack")
+		c.Take(mailer, "bill", kgo.AckAccept)
+		c.Contains(within(c, idle), "queue jobs has 1 record")
+		auditor := c.Begin("auditor", "audit")
+		c.Take(worker, "pack", kgo.AckAccept)
+		c.Equal(within(c, idle), "transaction auditor is open")
+		c.Must(auditor.EndTransaction(c.Context(), kgo.TryCommit))
+		tomorrow := &kgo.Record{Topic: "jobs", Value: []byte("remind"), Headers: []kgo.RecordHeader{{Key: "delay-ms", Value: []byte("86400000")}}}
+		c.Must(c.Kafka.ProduceSync(c.Context(), tomorrow).FirstErr())
+		c.Equal(within(c, idle), "")
+	})
+}
+
+func TestAwait_IdleNeedsEveryCoordinator(t *testing.T) {
+	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 1)
+		commitAt(c, "g", "t", 0)
+		c.Must(c.Controls.StopNode(c.Context(), 3))
+		c.Pass(20 * time.Second)
+		c.Contains(within(c, c.Nodes[0].WaitForIdle), "has no leader")
+	}, "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=3")
+}
+
+func TestAwait_NamesTheCausesSinceTheLastReset(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		record := func(ctx context.Context) error { return c.Nodes[0].WaitForRecords(ctx, "t", 1, "") }
+		refuse := func() {
+			c.Contains(c.Client().ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr(), "INVALID_RECORD")
+			c.Contains(within(c, record), `topic t has 0 of 1 record; broker 1 has refused the client "kgo" in topic t: `)
+		}
+		c.CreateTopic("t", 1, "cleanup.policy=compact")
+		refuse()
+		c.Clear()
+		c.Equal(within(c, record), "topic t has 0 of 1 record")
+		refuse()
+		c.Must(c.Nodes[0].Reset(c.Context()))
+		c.CreateTopic("t", 1)
+		c.Begin("left", "t")
+		c.Equal(within(c, record), "topic t has 0 of 1 record; the open transaction left hides all later records")
+	})
+}
