@@ -57,6 +57,7 @@ type serveFlags struct {
 	clusterID string
 	kafkaLog  bool
 	withStdin bool
+	fixture   bool
 	image     bool
 	adminSet  bool // --admin was given
 
@@ -96,6 +97,9 @@ the environment over the file, and the file over the profile.`,
 					return exit.Usagef("name one properties file, as an argument or with --config")
 				}
 				f.config = args[0]
+			}
+			if f.fixture {
+				f.applyFixtureDefaults(cmd.Flags().Changed)
 			}
 			f.adminSet = cmd.Flag("admin").Changed
 			if flag := cmd.Flag("data"); flag.Changed && f.data == "" {
@@ -140,6 +144,7 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.logFormat, "log-format", "console", "log `FORMAT`: console or json")
 	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print Apache Kafka's startup log lines, for tools that wait for them")
 	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input closes, such as when the parent process exits")
+	flags.BoolVar(&f.fixture, "fixture", false, "run for a test fixture: in memory, on free ports, with --stop-with-stdin, and with a JSON log\nthat has only warnings and errors after the start")
 	addImageFlag(flags, &f.image)
 	addImageArgumentsFlag(flags, &f.imageArguments)
 	return cmd
@@ -180,6 +185,9 @@ func serve(ctx context.Context, f serveFlags) error {
 			return errors.New("stopped before the broker had started")
 		}
 		return err
+	}
+	if f.fixture { // a test that is not reading the log would let the other lines fill the pipe, and stall the broker
+		level.SetLevel(max(level.Level(), zap.WarnLevel))
 	}
 	finishImageStart(asked, b.Nodes()[0], image, log)
 	if f.redpanda != nil {

@@ -9,8 +9,8 @@ import org.springframework.kafka.core.KafkaTemplate;
 import sluice.Broker;
 import sluice.spring.EmbeddedSluice;
 
-/** The example of docs/guides/jvm.md. */
-@SpringBootTest
+/** The example of docs/guides/jvm.md, with the default that application.properties overrides. */
+@SpringBootTest(properties = "spring.kafka.consumer.auto-offset-reset=latest")
 @EmbeddedSluice(topics = "orders", partitions = 3)
 class OrdersTest {
     @Autowired KafkaTemplate<String, String> kafka;
@@ -19,8 +19,9 @@ class OrdersTest {
 
     @Test
     void billsAnOrder() throws Exception {
+        broker.waitForAssignment("billing", "orders");
         kafka.send("orders", "tea").get();
-        broker.waitForGroup("billing");
+        broker.waitForIdle();
         assertThat(shop.billed).containsExactly("tea");
     }
 }
