@@ -1,7 +1,21 @@
 """Points the pytest plugin at this wheel's binary, which is not on PATH in an inactive venv."""
 
 import os
+from importlib import import_module
 from importlib.metadata import files
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from sluice_kafka.sluice_broker import Broker as Broker
+    from sluice_kafka.sluice_broker import ControlError as ControlError
+    from sluice_kafka.sluice_broker import Controls as Controls
+
+
+def __getattr__(name: str) -> object:
+    """Import the fixture's classes on first use, because they need pytest and binary() does not."""
+    if name in ("Broker", "ControlError", "Controls"):
+        return getattr(import_module("sluice_kafka.sluice_broker"), name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 def binary() -> str:
