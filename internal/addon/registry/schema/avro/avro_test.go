@@ -170,6 +170,7 @@ func TestEncodeAndDecode(t *testing.T) {
 		{schema: "'bytes'", document: `'a\u00ff'`, payload: "0461ff"},
 		{schema: "'float'", document: "0.1", payload: "cdcccc3d"},
 		{schema: "'double'", document: "'-Infinity'", payload: "000000000000f0ff"},
+		{schema: "'double'", document: "'NaN'", payload: "000000000000f87f"},
 		{schema: decimal, document: "-1.28", payload: "0280"},
 		{schema: decimal, document: "1.28", payload: "040080"},
 		{schema: "{'type':'fixed','name':'F','size':3,'logicalType':'decimal','precision':5}", document: "-2", payload: "fffffe"},
@@ -205,7 +206,7 @@ func TestEncodeErrorsNameTheField(t *testing.T) {
 		"{'items':[],'itmes':1}":          "field itmes: record R has no such field",
 		"{'items':[{'n':1,'p':0.25}]}":    "field items[0].p: 0.25 does not fit a decimal of precision 3 and scale 1",
 		"{'items':[{'n':1,'p':1e99999}]}": "field items[0].p: 1e99999 does not fit a decimal of precision 3 and scale 1",
-		"{'items':[{'n':1,'p':'2.5'}]}":   `field items[0].p: write the decimal "2.5" without quotes`,
+		"{'items':[{'n':1,'p':'2,5'}]}":   `field items[0].p: expected a decimal, such as 12.5, got "2,5"`,
 	} {
 		if _, err := s.Encode([]byte(quote(document)), ""); err == nil || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", document, err, want)

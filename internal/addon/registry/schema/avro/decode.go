@@ -246,6 +246,10 @@ func (d *decoder) binary(n *node) error {
 			d.print(text)
 			return nil
 		}
+		if len(data) <= maxDecimalText { // without escapes, Encode might take the bytes for text
+			d.out = appendEscaped(d.out, data)
+			return nil
+		}
 	}
 	// Avro's JSON encoding has one code point for each byte. Those outside ASCII's printable range
 	// are escaped, because some are control characters to a terminal.

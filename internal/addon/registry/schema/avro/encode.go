@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +20,7 @@ func (s *Schema) Encode(document []byte, _ string) ([]byte, error) {
 		return nil, err
 	}
 	// Defaults come from the schema, so its size counts too.
-	e := encoder{budget: schema.PayloadBudget(len(document) + len(s.canonical)), out: []byte{}}
+	e := encoder{document: document, budget: schema.PayloadBudget(len(document) + len(s.canonical)), out: []byte{}}
 	if err := e.value(s.root, v, 0); err != nil {
 		return nil, err
 	}
@@ -29,10 +28,13 @@ func (s *Schema) Encode(document []byte, _ string) ([]byte, error) {
 }
 
 type encoder struct {
-	budget schema.Budget
+	document []byte // the text of every value that is not in a default
+	budget   schema.Budget
 	// inDefault is set while a field's default is encoded. There a union's value has no wrapper.
 	inDefault bool
-	out       []byte
+	// inAvroJSON is set inside the wrapper of an optional value, which only Avro's JSON encoding has.
+	inAvroJSON bool
+	out        []byte
 }
 
 func mismatch(n *node, v *jsontree.Value) error {
@@ -105,7 +107,7 @@ func (e *encoder) integer(n *node, v *jsontree.Value) error {
 func specialFloat(v *jsontree.Value) (float64, bool) {
 	switch v.Text {
 	case "NaN":
-		return math.NaN(), true
+		return math.Float64frombits(0x7ff8 << 48), true // as in Java; math.NaN has other bits
 	case "Infinity":
 		return math.Inf(1), true
 	case "-Infinity":
@@ -132,7 +134,11 @@ func (e *encoder) float(n *node, v *jsontree.Value) error {
 }
 
 func (e *encoder) binary(n *node, v *jsontree.Value) error {
-	data, err := bytesOf(n, v)
+	convert := bytesOf
+	if n.logical.precision > 0 {
+		convert = e.decimal
+	}
+	data, err := convert(n, v)
 	switch {
 	case err != nil:
 		return err
@@ -146,18 +152,8 @@ func (e *encoder) binary(n *node, v *jsontree.Value) error {
 }
 
 func bytesOf(n *node, v *jsontree.Value) ([]byte, error) {
-	if v.Kind == jsontree.Number && n.logical.precision > 0 {
-		if n.kind == kindFixed {
-			return n.logical.parseDecimal(v, n.size)
-		}
-		return n.logical.parseDecimal(v, -1)
-	}
 	if v.Kind != jsontree.String {
 		return nil, mismatch(n, v)
-	}
-	// Read as bytes, "12.50" would silently become another number.
-	if _, err := strconv.ParseFloat(v.Text, 64); err == nil && n.logical.precision > 0 && strings.Contains(v.Text, ".") {
-		return nil, fmt.Errorf("write the decimal %s without quotes", v.Describe())
 	}
 	if n.logical.isUUID {
 		if data, ok := parseUUID(v.Text); ok {
@@ -194,57 +190,6 @@ func listOf[T any](elements []T, name func(T) string) string {
 		names = append(names, "...")
 	}
 	return strings.Join(names, ", ")
-}
-
-// A reading is one way to take a JSON value as a union's: a branch, and the value for it.
-type reading struct {
-	branch int
-	value  *jsontree.Value
-}
-
-// readings returns the ways to take v, with the one that Decode prints first.
-func (e *encoder) readings(union *node, v *jsontree.Value) (all []reading, wrapped bool) {
-	for i, branch := range union.branches {
-		if (branch.kind == kindNull) == (v.Kind == jsontree.Null) {
-			all = append(all, reading{i, v})
-		}
-	}
-	if e.inDefault || v.Kind != jsontree.Object || len(v.Items) != 1 {
-		return all, false
-	}
-	branch, wrapped := union.positions[v.Items[0].Key]
-	switch {
-	case !wrapped:
-		return all, false
-	case union.isOptional():
-		return append(all, reading{branch, &v.Items[0]}), true
-	default:
-		return slices.Insert(all, 0, reading{branch, &v.Items[0]}), true
-	}
-}
-
-func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
-	if !e.budget.Spend(len(n.branches)) {
-		return schema.ErrPayloadSteps
-	}
-	readings, wrapped := e.readings(n, v)
-	start := len(e.out)
-	var cause error // of the reading that the user most likely meant
-	for _, r := range readings {
-		e.varint(r.branch)
-		err := e.value(n.branches[r.branch], r.value, depth)
-		if err == nil || errors.Is(err, schema.ErrTooComplex) {
-			return err
-		}
-		e.out = e.out[:start]
-		if len(readings) == 1 || wrapped && r.value != v {
-			cause = err
-		}
-	}
-	if cause != nil {
-		return cause
-	}
-	return fmt.Errorf("%s fits no branch of the union (%s)", v.Describe(), listOf(n.branches, (*node).label))
 }
 
 func (e *encoder) record(n *node, v *jsontree.Value, depth int) error {

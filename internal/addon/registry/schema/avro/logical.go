@@ -11,10 +11,6 @@ import (
 	"sluice/internal/addon/registry/schema/jsontree"
 )
 
-// maxDecimalDigits bounds the precision of a decimal that is shown as a number. Conversion takes
-// more than linear time, so a longer one is treated as plain bytes.
-const maxDecimalDigits = 1000
-
 // logical is a type's logical type. The zero value stands for none, or an unknown or invalid one,
 // which the specification says to ignore.
 type logical struct {
@@ -118,58 +114,6 @@ func (l logical) parseTime(v *jsontree.Value) (int64, error) {
 		return 0, fmt.Errorf("%s is outside the type's range", v.Describe())
 	}
 	return count.Int64(), nil
-}
-
-// formatDecimal returns big-endian two's complement bytes as a JSON number, or false if they are no
-// decimal of the type.
-func (l logical) formatDecimal(data []byte) (string, bool) {
-	if len(data) == 0 || len(data) > maxDecimalDigits {
-		return "", false
-	}
-	unscaled := new(big.Int).SetBytes(data)
-	if data[0] >= 0x80 {
-		unscaled.Sub(unscaled, powerOf(256, len(data)))
-	}
-	if unscaled.CmpAbs(powerOf(10, l.precision)) >= 0 {
-		return "", false
-	}
-	return new(big.Rat).SetFrac(unscaled, powerOf(10, l.scale)).FloatString(l.scale), true
-}
-
-// parseDecimal returns a JSON number as size bytes, or as few as possible if size is negative.
-func (l logical) parseDecimal(v *jsontree.Value, size int) ([]byte, error) {
-	doesNotFit := func() error {
-		return fmt.Errorf("%s does not fit a decimal of precision %d and scale %d", v.Describe(), l.precision, l.scale)
-	}
-	_, exponent, _ := strings.Cut(strings.ToLower(v.Text), "e")
-	if len(v.Text) > 2*maxDecimalDigits || len(exponent) > len("+999") {
-		return nil, doesNotFit()
-	}
-	number, ok := new(big.Rat).SetString(v.Text)
-	if !ok {
-		return nil, doesNotFit()
-	}
-	number.Mul(number, new(big.Rat).SetInt(powerOf(10, l.scale)))
-	unscaled := number.Num()
-	if !number.IsInt() || unscaled.CmpAbs(powerOf(10, l.precision)) >= 0 {
-		return nil, doesNotFit()
-	}
-	magnitude := unscaled
-	if unscaled.Sign() < 0 {
-		magnitude = new(big.Int).Not(unscaled)
-	}
-	needed := magnitude.BitLen()/8 + 1
-	if size < 0 {
-		size = needed
-	}
-	if needed > size {
-		return nil, doesNotFit()
-	}
-	return new(big.Int).Mod(unscaled, powerOf(256, size)).FillBytes(make([]byte, size)), nil
-}
-
-func powerOf(base int64, exponent int) *big.Int {
-	return new(big.Int).Exp(big.NewInt(base), big.NewInt(int64(exponent)), nil)
 }
 
 func formatUUID(data []byte) string {
