@@ -6,6 +6,7 @@ package recordfilter
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,8 @@ func (e *Expression) holds(a any, op gojq.Operator, b any) any {
 	a, b = asTypeOf(a, b), asTypeOf(b, a)
 	ordering := op != gojq.OpEq && op != gojq.OpNe
 	switch {
+	case isNaN(a) || isNaN(b): // jq would put it below every number
+		return op == gojq.OpNe
 	case !ordering || gojq.TypeOf(a) == gojq.TypeOf(b):
 	case a == nil || b == nil: // a missing field, or a tombstone, is neither small nor large
 		return false
@@ -51,6 +54,9 @@ func asTypeOf(v, other any) any {
 	}
 	switch gojq.TypeOf(other) {
 	case "number":
+		if text == "NaN" || text == "Infinity" || text == "-Infinity" { // as the decoders print a float
+			return parseNumber(text)
+		}
 		return numeric(v)
 	case "boolean":
 		if text == "true" || text == "false" {
@@ -64,14 +70,20 @@ func asTypeOf(v, other any) any {
 // with leading zeros or an exponent is more often a postcode or a hash, and stays text.
 func numeric(v any) any {
 	text, isText := v.(string)
-	if !isText || len(text) > maxExactDigits {
-		return v
-	}
-	whole, fraction, hasPoint := strings.Cut(strings.TrimPrefix(text, "-"), ".")
-	if !isDigits(whole) || len(whole) > 1 && whole[0] == '0' || hasPoint && !isDigits(fraction) {
+	if !isText || len(text) > maxExactDigits || !spellsNumber(text) {
 		return v
 	}
 	return parseNumber(text)
+}
+
+func spellsNumber(text string) bool {
+	whole, fraction, hasPoint := strings.Cut(strings.TrimPrefix(text, "-"), ".")
+	return isDigits(whole) && (len(whole) == 1 || whole[0] != '0') && (!hasPoint || isDigits(fraction))
+}
+
+func isNaN(v any) bool {
+	number, isFloat := v.(float64)
+	return isFloat && math.IsNaN(number)
 }
 
 func isDigits(text string) bool { return text != "" && strings.Trim(text, "0123456789") == "" }

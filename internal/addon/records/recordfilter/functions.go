@@ -69,6 +69,10 @@ const (
 	numberFunction  = "_number"  // _number(TEXT) returns a literal with all its digits
 	summandFunction = "_summand" // _summand(X; Y) is `X | _numeric` if Y is a number, and else X
 	absentFunction  = "_absent"  // _absent(X...) returns null if an X is, and else fails with its input
+
+	secondsFunction  = "_seconds"   // returns a date or a timestamp as seconds since 1970, or else null
+	allTimesFunction = "_all_times" // reports whether an array has times of one kind, and otherwise only nulls
+	timeKeyFunction  = "_time_key"  // returns a value by which jq can order a time, or else null
 )
 
 // replacement returns the name to call instead of a function. jq's tonumber and fromjson parse
@@ -106,6 +110,9 @@ func (e *Expression) natives() []gojq.CompilerOption {
 		gojq.WithFunction(numericFunction, 0, 0, func(v any, _ []any) any { return numeric(v) }),
 		gojq.WithFunction(summandFunction, 2, 2, summand),
 		gojq.WithFunction(absentFunction, 1, 2, absent),
+		gojq.WithFunction(secondsFunction, 0, 0, epochSeconds),
+		gojq.WithFunction(allTimesFunction, 0, 0, allTimes),
+		gojq.WithFunction(timeKeyFunction, 0, 0, timeKey),
 		gojq.WithFunction(numberFunction, 1, 1, func(_ any, args []any) any { return parseNumber(args[0].(string)) }),
 		gojq.WithFunction(operandFunction, 0, 0, func(v any, _ []any) any { return operand(numeric(v)) }),
 		gojq.WithFunction(subscriptFunction, 0, 0, func(v any, _ []any) any {

@@ -282,6 +282,7 @@ func (m *meterer) function(t *gojq.Term) {
 		f.Args[i] = arg
 	}
 	f.Name = replacement(f.Name)
+	extendToTimes(t)
 	if c.weight > 0 && !c.values {
 		replace(t, pipe(pay(c.weight), queryOf(t)))
 	}

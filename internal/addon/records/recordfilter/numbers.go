@@ -42,8 +42,11 @@ func parseNumber(text string) any {
 	return f
 }
 
-// compare orders two values as jq does, but keeps every digit of numbers.
+// compare orders two values as jq does, but keeps every digit of numbers, and understands times.
 func (e *Expression) compare(a, b any) (int, error) {
+	if order, areTimes := e.compareTimes(a, b); areTimes {
+		return order, nil
+	}
 	if !isWide(a) && !isWide(b) {
 		return gojq.Compare(a, b), nil
 	}

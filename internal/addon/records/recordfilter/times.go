@@ -1,0 +1,146 @@
+package recordfilter
+
+// The decoders print times and durations as text, whose order is not that of its meaning: "10:00:00.25Z"
+// sorts before "10:00:00Z", and "10s" before "9s".
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/itchyny/gojq"
+)
+
+// timeKind says what a text spells.
+type timeKind uint8
+
+const (
+	noTime         timeKind = iota
+	zonedTimestamp          // RFC 3339
+	localTimestamp          // the same without a zone
+	date
+	timeOfDay
+	duration // in seconds, as Protobuf's JSON has it
+)
+
+const (
+	localLayout = "2006-01-02T15:04:05"
+	// timeUnits pays for parsing two times.
+	timeUnits = 256
+)
+
+// parseTime returns the time that v spells, in UTC unless it has a zone. A duration counts from 1970.
+// The separators select the layout, so that other text costs no attempt to parse it.
+func parseTime(v any) (time.Time, timeKind) {
+	text, _ := v.(string)
+	var layout string
+	var kind timeKind
+	switch {
+	case len(text) > len(time.RFC3339Nano):
+		return time.Time{}, noTime
+	case strings.HasSuffix(text, "s"):
+		return parseSeconds(strings.TrimSuffix(text, "s"))
+	case len(text) >= len(localLayout) && text[len(time.DateOnly)] == 'T':
+		layout, kind = localLayout, localTimestamp
+		if strings.ContainsAny(text[len(localLayout):], "Z+-") {
+			layout, kind = time.RFC3339, zonedTimestamp
+		}
+	case len(text) == len(time.DateOnly) && text[len("2006")] == '-':
+		layout, kind = time.DateOnly, date
+	case len(text) >= len(time.TimeOnly) && text[len("15")] == ':':
+		layout, kind = time.TimeOnly, timeOfDay
+	default:
+		return time.Time{}, noTime
+	}
+	t, err := time.ParseInLocation(layout, text, time.UTC)
+	if err != nil {
+		return time.Time{}, noTime
+	}
+	return t, kind
+}
+
+// parseSeconds reads a duration. Those of Protobuf reach 10,000 years, which a time.Duration cannot hold.
+func parseSeconds(text string) (time.Time, timeKind) {
+	const secondDigits, nanoDigits = 12, 9
+	magnitude, negative := strings.CutPrefix(text, "-")
+	whole, fraction, _ := strings.Cut(magnitude, ".")
+	if !spellsNumber(text) || len(whole) > secondDigits || len(fraction) > nanoDigits {
+		return time.Time{}, noTime
+	}
+	seconds, _ := strconv.ParseInt(whole, 10, 64) // both have few enough digits
+	nanos, _ := strconv.ParseInt(fraction+strings.Repeat("0", nanoDigits-len(fraction)), 10, 64)
+	if negative {
+		return time.Unix(-seconds, -nanos), duration
+	}
+	return time.Unix(seconds, nanos), duration
+}
+
+func (k timeKind) isTimestamp() bool { return k == zonedTimestamp || k == localTimestamp }
+
+// compareTimes orders two times of one kind. A timestamp without a zone is in the zone of the other.
+func (e *Expression) compareTimes(a, b any) (order int, areTimes bool) {
+	right, rightKind := parseTime(b)
+	if rightKind == noTime {
+		return 0, false
+	}
+	e.budget.spend(timeUnits) // run notices an exhausted budget
+	left, leftKind := parseTime(a)
+	switch {
+	case leftKind == rightKind:
+		return left.Compare(right), true
+	case leftKind.isTimestamp() && rightKind.isTimestamp():
+		return wallClock(left).Compare(wallClock(right)), true
+	}
+	return 0, false
+}
+
+func wallClock(t time.Time) time.Time {
+	_, offset := t.Zone()
+	return t.Add(time.Duration(offset) * time.Second)
+}
+
+// extendToTimes rewrites the call t if jq's function would misread or refuse a time.
+func extendToTimes(t *gojq.Term) {
+	switch name := t.Func.Name; name {
+	case "fromdate":
+		replace(t, &gojq.Query{Left: call(secondsFunction), Op: gojq.OpAlt, Right: queryOf(t)})
+	case "sort", "unique", "min", "max":
+		choice := &gojq.If{Cond: call(allTimesFunction), Then: call(name+"_by", call(timeKeyFunction)), Else: queryOf(t)}
+		*t = gojq.Term{Type: gojq.TermTypeIf, If: choice}
+	}
+}
+
+// epochSeconds implements secondsFunction.
+func epochSeconds(v any, _ []any) any {
+	t, kind := parseTime(v)
+	if !kind.isTimestamp() && kind != date {
+		return nil
+	}
+	return float64(t.Unix()) + float64(t.Nanosecond())/float64(time.Second)
+}
+
+// allTimes implements allTimesFunction.
+func allTimes(v any, _ []any) any {
+	elements, _ := v.([]any)
+	common := noTime
+	for _, element := range elements {
+		if element == nil {
+			continue
+		}
+		_, kind := parseTime(element)
+		if kind == noTime || common != noTime && kind != common {
+			return false
+		}
+		common = kind
+	}
+	return common != noTime
+}
+
+// timeKey implements timeKeyFunction.
+func timeKey(v any, _ []any) any {
+	t, kind := parseTime(v)
+	if kind == noTime {
+		return nil
+	}
+	return []any{float64(t.Unix()), t.Nanosecond()}
+}
