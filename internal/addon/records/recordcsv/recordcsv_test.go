@@ -159,3 +159,28 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestTimestampCells(t *testing.T) {
+	const timestamp = `{"type":"long","logicalType":"timestamp-micros"}`
+	for _, c := range []struct{ typ, cell, want string }{
+		{timestamp, "1767225600250", `"2026-01-01T00:00:00.25Z"`},
+		{`["null",` + timestamp + `]`, "1767225600000", `"2026-01-01T00:00:00Z"`},
+		{timestamp, "202601311000", `"202601311000"`},
+		{timestamp, "20260131100000", `"20260131100000"`},
+		{timestamp, "1767225600", `"1767225600"`}, // seconds, which the encoder refuses
+		{timestamp, "46023", `"46023"`},           // likewise a spreadsheet's days
+		{`["string",` + timestamp + `]`, "1767225600250", `"1767225600250"`},
+	} {
+		s, err := avro.Parse(schema.Source{Text: c.typ})
+		if err != nil {
+			t.Fatal(err)
+		}
+		outline, err := s.Outline("")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := typeOf(outline).toJSON(c.cell); err != nil || string(got) != c.want {
+			t.Errorf("%+v: got %s, %v", c, got, err)
+		}
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -18,22 +20,26 @@ const maxChoices = 100
 
 // A cellType says how a cell becomes JSON. Nothing is guessed from the cell: 01234 may be a postcode.
 type cellType struct {
-	text     bool // a string; otherwise the cell is JSON
-	time     bool // a string, never a count: a spreadsheet counts from another day
-	nullable bool // an empty cell is null
+	text      bool // a string; otherwise the cell is JSON
+	time      bool // a string, never a count of the field's unit: a spreadsheet counts from another day
+	timestamp bool // the field takes only RFC 3339 or null, so a number can only be a time
+	nullable  bool // an empty cell is null
 }
 
 func typeOf(o schema.Outline) (t cellType) {
 	pending := []schema.Outline{o}
+	takesOthers := false
 	for i := 0; i < len(pending) && i < maxChoices; i++ {
 		o := pending[i]
 		t.nullable = t.nullable || o.Kind == schema.KindNull
 		t.time = t.time || o.Layout != ""
 		t.text = t.text || o.Kind == schema.KindString
+		takesOthers = takesOthers || o.Layout != time.RFC3339Nano && o.Kind != schema.KindNull && o.Kind != schema.KindChoice
 		for _, choice := range o.Choices {
 			pending = append(pending, choice())
 		}
 	}
+	t.timestamp = t.time && !takesOthers
 	return t
 }
 
@@ -47,6 +53,8 @@ func (t cellType) toJSON(cell string) ([]byte, error) {
 		return jsontree.AppendString(nil, cell), nil
 	case trimmed == "":
 		return nil, nil
+	case t.timestamp:
+		return jsontree.AppendString(nil, spellMilliseconds(trimmed)), nil
 	case t.time:
 		return jsontree.AppendString(nil, trimmed), nil
 	case strings.EqualFold(trimmed, "true"), strings.EqualFold(trimmed, "false"): // spreadsheets write TRUE
@@ -55,6 +63,16 @@ func (t cellType) toJSON(cell string) ([]byte, error) {
 		return nil, fmt.Errorf("%q is not JSON, such as 1234.5, true or [1]", schema.Abbreviate(cell))
 	}
 	return []byte(trimmed), nil
+}
+
+// spellMilliseconds returns milliseconds since 1970 in RFC 3339, and any other cell as it is. A number of
+// another length is more likely in another unit, or a date such as 202601311000.
+func spellMilliseconds(cell string) string {
+	ms, err := strconv.ParseInt(cell, 10, 64)
+	if err != nil || ms < 1e12 || ms >= 1e13 {
+		return cell
+	}
+	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
 }
 
 // tableForm returns the conversion of a row into a record whose value is a JSON object.
