@@ -175,7 +175,11 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 
 func (o inputOptions) parse(line []byte) (recordjson.Decoded, error) {
 	if o.json {
-		return recordjson.Parse(line, recordjson.InputOptions{KeepPartition: o.keepPartition, KeyIsJSON: o.keyIsJSON, ValueIsJSON: o.valueIsJSON})
+		record, err := recordjson.Parse(line, recordjson.InputOptions{KeepPartition: o.keepPartition, KeyIsJSON: o.keyIsJSON, ValueIsJSON: o.valueIsJSON})
+		if err != nil && strings.Contains(err.Error(), "unknown field") { // encoding/json has no type for it
+			err = fmt.Errorf("%w; if each line is a value, omit --input json", err)
+		}
+		return record, err
 	}
 	record := &kgo.Record{Partition: -1}
 	value := line

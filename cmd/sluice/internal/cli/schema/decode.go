@@ -56,6 +56,7 @@ type Decoder struct {
 	codec    *schemas.Codec
 	attached map[string]bool // the topics whose configs codec has; set by attachLocked
 	warned   bool            // set by the first record that has a warning
+	checks   []messageCheck  // set by Open, and cleared by the first warning of one
 }
 
 // Open returns a decoder. Without --decode or a schema file it leaves every record as it is. With
@@ -83,6 +84,7 @@ func (f *DecodeFlags) Open(cluster *connect.Flags, warnings io.Writer) (*Decoder
 		}
 		d.parts = append(d.parts, part)
 	}
+	d.checks = messageChecks(files)
 	if err := f.openCodec(d, files); err != nil {
 		return nil, err
 	}
@@ -133,6 +135,12 @@ func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) (decoded recordjson
 	if decoded.Warning != "" && !d.warned {
 		d.warned = true
 		fmt.Fprintf(d.warnings, "sluice: %s; give --schema-registry, or --trust-schema-file if the file is that schema\n", decoded.Warning) //nolint:errcheck // a warning
+	}
+	for _, check := range d.checks {
+		if warning := check.warning(r, decoded); warning != "" {
+			d.checks = nil
+			fmt.Fprintln(d.warnings, "sluice:", warning) //nolint:errcheck // a warning
+		}
 	}
 	return decoded, advise(r, fault), d.registry.Explain(err)
 }

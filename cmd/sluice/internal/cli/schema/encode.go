@@ -19,9 +19,9 @@ import (
 // EncodeHelp explains the flags of EncodeFlags.
 const EncodeHelp = `With --value-schema, each value is JSON and is written in the format of a schema; likewise --key-schema.
 SCHEMA is a schema id, SUBJECT, SUBJECT@VERSION, or "latest": the schema that is attached to the
-topic, or else the latest version of TOPIC-value or TOPIC-key. A null key or value stays null. A
-record from "consume --decode" is encoded with the schema that it names, unless SCHEMA is another,
-or "none" to write the JSON itself. Without SCHEMA, the schema that is attached to the topic applies:
+topic, or else the latest version of TOPIC-value or TOPIC-key. A null key or value stays null.
+The SCHEMA "none" writes the JSON itself. Without SCHEMA, a record from "consume --decode" is encoded
+with the schema that it names. For other records, the schema that is attached to the topic applies:
 JSON that fits it is encoded. Other data stays as it is, with a warning if it does not fit.`
 
 // noSchema is the SCHEMA that leaves JSON as it is.

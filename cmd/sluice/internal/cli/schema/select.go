@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,8 @@ func (f *DecodeFlags) Selector(cmd *cobra.Command, cluster *connect.Flags, filte
 		text := "sluice: " + failure.Error()
 		if failure.Encoded {
 			text += "; it has a schema ID, so try --decode"
+		} else if failure == s.Unfiltered.First && !errors.Is(failure, recordfilter.ErrTooExpensive) { // ? does not catch that
+			text += "; to leave such records out, write (FILTER)?"
 		}
 		fmt.Fprintln(cmd.ErrOrStderr(), output.Clean(text)) //nolint:errcheck // a warning
 	}}
