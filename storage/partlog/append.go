@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"sluice/protocol/record"
+	"sluice/storage/producer"
 	"sluice/storage/segment"
 )
 
@@ -93,7 +94,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 		info.LogAppendTimeMs = info.MaxTimestampMs
 	}
 	verified := t.origin != Client || l.recallProducerLocked(b)
-	update, duplicate, isDuplicate, err := l.producers.Prepare(b, t.origin, t.transactionVersion)
+	update, duplicate, isDuplicate, err := l.prepareLocked(b, t.origin, t.transactionVersion)
 	if t.transactional && !isDuplicate {
 		if unverified := l.producers.CheckVerified(b, t.origin, t.verification); unverified != nil {
 			err = unverified
@@ -130,6 +131,20 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 		l.reportUnverifiedLocked(b)
 	}
 	return info, nil
+}
+
+// prepareLocked is producer.Table.Prepare. It also recognizes a batch that was in flight to the last leader.
+func (l *Log) prepareLocked(b record.Batch, origin record.Origin, transactionVersion int16) (producer.Update, producer.Duplicate, bool, error) {
+	update, duplicate, isDuplicate, err := l.producers.Prepare(b, origin, transactionVersion)
+	if _, outOfOrder := errors.AsType[*producer.OutOfOrderSequence](err); !outOfOrder {
+		return update, duplicate, isDuplicate, err
+	}
+	latest, _ := l.epochs.Latest()
+	duplicate, isDuplicate = l.producers.DuplicateBefore(latest.StartOffset, b, l.visitFrom)
+	if isDuplicate {
+		err = nil
+	}
+	return producer.Update{}, duplicate, isDuplicate, err
 }
 
 // appendedLocked publishes the active segment's batches below end.

@@ -51,14 +51,9 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 // duplicate.
 func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
 	s := search{producer: b.ProducerID(), to: t.end}
-	for length := int64(firstSearchOffsets); s.goesOn(t.forgotten.from); length *= 2 {
-		if err := s.readBack(read, max(s.to-length, 0)); err != nil {
-			return false, err
-		}
-	}
-	var replayed Table
-	for _, u := range s.found {
-		replayed.Apply(u)
+	replayed, err := s.run(read, t.forgotten.from)
+	if err != nil {
+		return false, err
 	}
 	found, known := replayed.producers[s.producer], t.producers[s.producer]
 	switch {
@@ -80,6 +75,26 @@ func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
 	return true, nil
 }
 
+// DuplicateBefore looks for a batch that is out of order among its producer's last ones before an offset,
+// at which the leader has changed.
+//
+// The Java client limits the batches in flight to each broker, not to each partition. While the last leader
+// owes it a response, it can therefore fill the window on the new one. It would then retry in vain until its
+// delivery timeout, and send nothing else to the partition.
+func (t *Table) DuplicateBefore(offset int64, b record.Batch, read Reader) (d Duplicate, found bool) {
+	// Otherwise the window is still that of the offset, or the batch follows a gap. A search would find nothing.
+	if e := t.producers[b.ProducerID()]; e == nil || e.lastOffset() < offset || b.BaseSequence() > e.window.lastSeq() {
+		return Duplicate{}, false
+	}
+	s := search{producer: b.ProducerID(), to: offset}
+	replayed, err := s.run(read, 0)
+	if err != nil {
+		return Duplicate{}, false // the batch stays refused
+	}
+	_, d, found, _ = replayed.Prepare(b, record.Client, 0) // likewise
+	return d, found
+}
+
 // search is the state of one Search.
 type search struct {
 	producer       record.ProducerID
@@ -87,6 +102,20 @@ type search struct {
 	found          []Update // the producer's batches among those, oldest first
 	headers, bytes int64    // of the batches that were visited
 	blocked        bool     // the offsets before to cannot be seen
+}
+
+// run returns a table with the batches that it has found. It looks for the newest only down to from.
+func (s *search) run(read Reader, from int64) (*Table, error) {
+	for length := int64(firstSearchOffsets); s.goesOn(from); length *= 2 {
+		if err := s.readBack(read, max(s.to-length, 0)); err != nil {
+			return nil, err
+		}
+	}
+	replayed := new(Table)
+	for _, u := range s.found {
+		replayed.Apply(u)
+	}
+	return replayed, nil
 }
 
 // goesOn reports whether older batches could add to the producer's window. If the search has found none

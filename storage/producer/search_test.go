@@ -352,3 +352,26 @@ func TestSearch_LeavesNoExpectedSequenceBehind(t *testing.T) {
 		}
 	}
 }
+
+func TestDuplicateBefore_SearchesOnlyIfTheWindowHasMoved(t *testing.T) {
+	for name, c := range map[string]struct {
+		id              record.ProducerID
+		sequence        int32
+		offset          int64
+		found, searches bool
+	}{
+		"pushed out by one batch": {5, 1, 6, true, true},
+		"pushed out earlier":      {5, 0, 6, false, true},
+		"overlaps the last batch": {5, 6, 6, false, true},
+		"no batch since":          {5, 1, 7, false, false},
+		"after a gap":             {5, 8, 6, false, false},
+		"an unknown producer":     {6, 1, 6, false, false},
+	} {
+		h := &history{t: t}
+		h.write(5, 0, 1, 2, 3, 4, 5, 6)
+		d, found := h.DuplicateBefore(c.offset, h.batch(c.id, c.sequence, 1000), h.read)
+		if found != c.found || found && d.FirstOffset != int64(c.sequence) || (h.visited > 0) != c.searches {
+			t.Errorf("%s: %+v, %t, after %d batches", name, d, found, h.visited)
+		}
+	}
+}
