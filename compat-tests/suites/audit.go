@@ -76,8 +76,8 @@ func audit(ctx context.Context, here string, s *suite) error {
 	for _, name := range tests {
 		counts[k.finding(name)]++
 	}
-	fmt.Printf("%s: %d tests need a broker, %d pass without one, %d are empty, %d were not reached\n",
-		s.name, counts[needsBroker], counts[brokerless], counts[emptyTest], counts[unaudited])
+	fmt.Printf("%s: %d tests need a broker, %d pass without one, %d were not reached\n",
+		s.name, counts[needsBroker], counts[brokerless], counts[unaudited])
 	return r.write(filepath.Join(here, "audits", s.name+".txt"))
 }
 

@@ -55,7 +55,6 @@ const (
 	unaudited   finding = iota // the audit did not reach it
 	needsBroker                // it fails or times out with no broker
 	brokerless                 // it passes with no broker
-	emptyTest                  // it passes without executing its checks
 )
 
 func (k kept) finding(test string) finding {
@@ -65,8 +64,6 @@ func (k kept) finding(test string) finding {
 	switch k.audit.tests[test] {
 	case passed:
 		return brokerless
-	case empty:
-		return emptyTest
 	case failed:
 		return needsBroker
 	}

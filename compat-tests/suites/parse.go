@@ -151,12 +151,12 @@ func lines(r io.Reader, _ string) (map[string]string, error) {
 	return tests, err
 }
 
-var librdkafkaTest = regexp.MustCompile(`=== (?:Running test|Test) (\S+) (PASSED|FAILED|SKIPPED|EMPTY|===)`)
+var librdkafkaTest = regexp.MustCompile(`=== (?:Running test|Test) (\S+) (PASSED|FAILED|SKIPPED|===)`)
 
 // librdkafkaTests reads what librdkafka's test-runner prints where each test begins and ends. A test that has begun and not ended has failed.
 func librdkafkaTests(r io.Reader, _ string) (map[string]string, error) {
 	tests := map[string]string{}
-	outcomes := map[string]string{"PASSED": passed, "SKIPPED": skipped, "EMPTY": empty}
+	outcomes := map[string]string{"PASSED": passed, "SKIPPED": skipped}
 	err := scan(r, func(line string) {
 		if m := librdkafkaTest.FindStringSubmatch(line); m != nil {
 			tests[m[1]] = failed

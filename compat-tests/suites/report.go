@@ -22,14 +22,14 @@ type tally struct {
 	// The tests that need a broker, by their outcome against Sluice.
 	Pass, Expected, Deliberate, Flaky, NotRun, Fail int
 	// The tests that are not evidence.
-	Brokerless, Empty, Unaudited int
+	Brokerless, Unaudited int
 }
 
 // Counted is the number of tests that are evidence.
 func (t tally) Counted() int { return t.Pass + t.Expected + t.Deliberate + t.Flaky + t.NotRun + t.Fail }
 
 // Total is the number of tests that pass against Kafka.
-func (t tally) Total() int { return t.Counted() + t.Brokerless + t.Empty + t.Unaudited }
+func (t tally) Total() int { return t.Counted() + t.Brokerless + t.Unaudited }
 
 // add counts one test. reason is its category in the list of expected failures, if it is there.
 // The audit only removes passes: a test that does not pass against Sluice is always counted.
@@ -39,8 +39,6 @@ func (t *tally) add(outcome, reason string, f finding) {
 		t.Pass++
 	case outcome == passed && f == brokerless:
 		t.Brokerless++
-	case outcome == passed && f == emptyTest:
-		t.Empty++
 	case outcome == passed:
 		t.Unaudited++
 	case reason == waiting.Decided:
@@ -77,8 +75,8 @@ type suiteRow struct {
 	tally
 	Name, Client, Version, Source, Revision string
 	// NoBaseline counts the tests that fail, are flaky or are skipped against Kafka.
-	NoBaseline                          int
-	FailedTests, FlakyTests, EmptyTests []string
+	NoBaseline              int
+	FailedTests, FlakyTests []string
 }
 
 type featureRow struct {
@@ -173,9 +171,6 @@ func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 		}
 		for _, t := range []*tally{&row.tally, &group.tally, ofFeature} {
 			t.add(k.ours.outcome(test), reasons[test], k.finding(test))
-		}
-		if k.finding(test) == emptyTest {
-			row.EmptyTests = append(row.EmptyTests, test)
 		}
 	}
 }

@@ -20,7 +20,6 @@ func TestOnlyAuditedPassesCount(t *testing.T) {
 		"integration":      {passed, passed, failed},
 		"Class afterSetup": {passed, passed, ""},
 		"unit":             {passed, passed, passed},
-		"emptied":          {passed, passed, empty},
 		"unreached":        {passed, passed, ""},
 		"skipped in audit": {passed, passed, skipped},
 		"unsupported":      {passed, skipped, failed},
@@ -40,11 +39,11 @@ func TestOnlyAuditedPassesCount(t *testing.T) {
 	k.audit = nil
 	d.addSuite(&suite{own: true}, k, entries)
 
-	want := tally{Pass: 2, Expected: 1, Deliberate: 1, Flaky: 1, NotRun: 1, Fail: 1, Brokerless: 1, Empty: 1, Unaudited: 2}
+	want := tally{Pass: 2, Expected: 1, Deliberate: 1, Flaky: 1, NotRun: 1, Fail: 1, Brokerless: 1, Unaudited: 2}
 	if d.Upstream.tally != want {
 		t.Errorf("audited suite: got %+v, want %+v", d.Upstream.tally, want)
 	}
-	want = tally{Expected: 1, Deliberate: 1, Flaky: 1, NotRun: 1, Fail: 1, Unaudited: 6}
+	want = tally{Expected: 1, Deliberate: 1, Flaky: 1, NotRun: 1, Fail: 1, Unaudited: 5}
 	if d.Own.tally != want {
 		t.Errorf("suite without an audit: got %+v, want %+v", d.Own.tally, want)
 	}

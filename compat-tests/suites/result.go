@@ -17,8 +17,6 @@ const (
 	failed  = "fail"
 	skipped = "skip"
 	flaky   = "flaky"
-	// empty occurs only in audits: the test passed without executing its checks.
-	empty = "empty"
 )
 
 // result is what a suite said about one server: a file of baselines/ (Apache Kafka) or of results/ (Sluice).
@@ -110,7 +108,7 @@ func readResult(path string) (*result, error) {
 			if *numbers[key], err = strconv.Atoi(value); err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", path, n, err)
 			}
-		case !head && slices.Contains([]string{passed, failed, skipped, flaky, empty}, key) && value != "":
+		case !head && slices.Contains([]string{passed, failed, skipped, flaky}, key) && value != "":
 			r.tests[value] = key
 		default:
 			return nil, fmt.Errorf("%s:%d: not understood: %s", path, n, lines.Text())
