@@ -87,10 +87,12 @@ func (s *Source) install(c *Context) {
 const CheckInterval = pollIntervalMs * time.Millisecond
 
 // Refresh checks the files. Connections do so too, but a quiet listener should report a bad renewal
-// while the old certificate is still valid.
+// while the old certificate is still valid. Unlike a connection, Refresh waits for a reload in progress.
 func (s *Source) Refresh() {
+	s.reloading.Lock()
+	defer s.reloading.Unlock()
 	s.recheck.Store(true)
-	s.context()
+	s.reloadLocked()
 }
 
 func originOf(settings config.SSLSettings) origin {

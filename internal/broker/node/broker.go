@@ -82,6 +82,8 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	// Open the logs only now that the metadata includes this broker's registration. With older
 	// metadata, newer partitions on disk would be marked as strays.
 	n.controller.Subscribe(n.apply)
+	// Connections do not wait for a reload, so the first ones could miss a dynamic ssl.client.auth.
+	n.tls.Refresh()
 	if err := n.registration.Unfence(ctx); err != nil {
 		return err
 	}

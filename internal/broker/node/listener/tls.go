@@ -54,11 +54,16 @@ func (s TLS) settings(c *config.Broker, listener string) config.SSLSettings {
 // InUse reports whether the node has any certificate or trust store.
 func (s TLS) InUse() bool { return len(s.sources) > 0 }
 
-// Step reloads the stores that have changed.
-func (s TLS) Step(context.Context) (service.Due, error) {
+// Refresh reloads the stores and settings that have changed.
+func (s TLS) Refresh() {
 	for _, source := range s.sources {
 		source.Refresh()
 	}
+}
+
+// Step is Refresh as a service.
+func (s TLS) Step(context.Context) (service.Due, error) {
+	s.Refresh()
 	return service.After(ssl.CheckInterval), nil
 }
 
