@@ -25,7 +25,7 @@ func (h *Handlers) authorizeDeadLetters(c *Context, r *alteredResource) *metadat
 			continue
 		}
 		// The group's configs are parsed without the spaces and control characters around a value.
-		topic := strings.TrimFunc(*e.value, func(c rune) bool { return c <= ' ' || c > '~' })
+		topic := strings.TrimFunc(*e.value, func(c rune) bool { return c <= ' ' })
 		target := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
 		consents := slices.Contains([]string{"", r.Name}, target[queuewire.Owner]) || h.Config().NamesDeadLetterSource(target, r.Name)
 		if consents || c.may(acl.AlterConfigs, acl.Topic, topic) || c.authorize(acl.Write, acl.Topic, topic) {

@@ -44,5 +44,7 @@ func TestDeadLetters_NeedARightOrTheOwnersConsent(t *testing.T) {
 		expect(0, metadata.TopicResource, "a", edit{set, queuewire.Owner, c.owner}, edit{set, queuewire.DeadLetterSources, c.sources})
 		h.Authorizer = allowing(onGroup, c.right.On(acl.Topic, "a"))
 		expect(c.want, metadata.GroupResource, "red", c.change)
+		h.Authorizer = allowing(acl.AlterConfigs.On(acl.Topic, "b"))
+		expect(kerr.InvalidConfig.Code, metadata.TopicResource, "b", toA) // only a group has that config
 	}
 }

@@ -64,6 +64,17 @@ func TestRegex_MatchesOnlyTopicsThatTheClientMayDescribe(t *testing.T) {
 	}
 }
 
+func TestRegex_IsStaleUntilItHasBeenMatched(t *testing.T) {
+	h := newConsumerHarness(t)
+	absent := h.m.HasStaleRegexes("g")
+	h.beat(&consumer{id: "x", regex: ".*"}, "1:")
+	joined := h.m.HasStaleRegexes("g")
+	h.drain()
+	if matched := h.m.HasStaleRegexes("g"); absent || !joined || matched {
+		t.Errorf("stale without the group: %t, after the join: %t, after the match: %t", absent, joined, matched)
+	}
+}
+
 func TestRegexJob_StopsWhenAsked(t *testing.T) {
 	h := newConsumerHarness(t)
 	h.beat(&consumer{id: "x", regex: ".*"}, "1:")

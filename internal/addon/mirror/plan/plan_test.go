@@ -120,6 +120,28 @@ func TestACLPlan_AShortAuditNamesWhatIsLifted(t *testing.T) {
 	}
 }
 
+func TestACLView_NarrowsOnlyWhatReachesAForeignTopic(t *testing.T) {
+	for name, c := range map[string]struct {
+		pattern           acl.PatternType
+		topic             string
+		narrowed, leftOut int
+	}{
+		"a new wildcard after a stage":       {acl.Literal, acl.Wildcard, 1, 0},
+		"a prefix that is no wildcard":       {acl.Prefixed, acl.Wildcard, 0, 1},
+		"a name that begins a foreign one":   {acl.Literal, "orders", 0, 0},
+		"a selected topic that is yet to be": {acl.Literal, "later", 0, 0},
+	} {
+		p, err := ACLView{
+			Source:   []acl.Binding{{Type: acl.Topic, Pattern: c.pattern, Name: c.topic, Principal: "User:a", Operation: acl.Read, Permission: acl.Allow}},
+			Selects:  func(topic string) bool { return topic == "orders" || topic == "later" },
+			Selected: []string{"orders"}, Switched: []string{"orders"}, Foreign: []string{"orders-archive"},
+		}.Plan()
+		if err != nil || len(p.Narrowed) != c.narrowed || len(p.LeftOut) != c.leftOut {
+			t.Errorf("%s: narrows %v, and leaves out %v: %v", name, p.Narrowed, p.LeftOut, err)
+		}
+	}
+}
+
 func TestACLLook(t *testing.T) {
 	spec := mirror.Spec{Topics: []string{"a.*"}, Exclude: []string{"ab"}}
 	for _, c := range []struct {

@@ -1,0 +1,90 @@
+package group
+
+import "testing"
+
+const graceMs = 1000
+
+// kill closes the connection of a member, which has the member's ID.
+func (h *harness) kill(w who) {
+	h.m.MemberConnected("g", w.id, w.id)
+	h.m.ClientDisconnected("g", w.id, h.nowMs+graceMs)
+}
+
+func TestDisconnect_DropsOnlyAMemberThatHoldsUpAnother(t *testing.T) {
+	for name, c := range map[string]struct {
+		instance string
+		then     func(h *harness, killed, other who)
+		dropped  bool
+	}{
+		"no rebalance":     {"", func(*harness, who, who) {}, false},
+		"a waiting member": {"", func(h *harness, _, other who) { h.join(other) }, true},
+		"a later rebalance": {"", func(h *harness, _, other who) {
+			h.sleep(2 * graceMs)
+			h.join(other)
+		}, true},
+		"a static member": {"static", func(h *harness, _, other who) { h.join(other) }, false},
+		"it has returned": {"", func(h *harness, killed, other who) {
+			h.m.MemberConnected("g", killed.id, "another")
+			h.join(other)
+		}, false},
+		"the other was killed too": {"", func(h *harness, _, other who) {
+			h.kill(other)
+			h.join(other) // a request that was queued behind the close
+			h.m.MemberConnected("g", other.id, other.id)
+		}, false},
+		"killed at the join barrier": {"", func(h *harness, killed, other who) {
+			h.join(other)
+			h.join(killed)
+			h.sync(other, 2, nil)
+		}, true},
+		"killed while the assignment is written": {"", func(h *harness, killed, other who) {
+			h.join(other)
+			h.join(killed)
+			h.holdCommits = true
+			h.sync(killed, 2, nil)
+			h.sync(other, 2, nil)
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			members, _ := h.stable(who{}, who{instance: c.instance})
+			leader, killed := members[0], members[1]
+			h.kill(killed)
+			c.then(h, killed, leader)
+			h.sleep(2 * graceMs)
+			if g := h.m.classic("g"); (g.byID[killed.id] == nil) != c.dropped || g.byID[leader.id] == nil {
+				t.Errorf("%d members are left", len(g.members))
+			}
+		})
+	}
+}
+
+func TestDisconnect_IgnoresWhatIsGone(t *testing.T) {
+	h := newHarness(t)
+	h.kill(who{id: "of no group"})
+	members, _ := h.stable(who{}, who{}, who{})
+	h.kill(who{id: "no member"})
+	h.kill(members[2])
+	h.leave(members[2])
+	h.join(members[0])
+	h.join(members[1])
+	waiting := h.sync(members[1], 2, nil)
+	h.sleep(2 * graceMs)
+	h.waits(waiting)
+}
+
+func TestDisconnect_LapsesWhenTheGroupIsUpgraded(t *testing.T) {
+	h := newConsumerHarness(t)
+	members, _ := h.stable(who{}, who{})
+	h.join(members[0])
+	h.join(members[1])
+	h.sync(members[0], 2, nil)
+	h.kill(members[1])
+	replaced := h.m.classic("g")
+	h.beatAt(*onA("x"), joinEpoch, nil)
+	h.drain()
+	h.sleep(2 * graceMs)
+	if h.m.consumer("g") == nil || len(replaced.members) != 2 {
+		t.Errorf("the replaced group has %d members", len(replaced.members))
+	}
+}
