@@ -49,7 +49,7 @@ func (f *fetchCall) noteFetched() {
 	f.handlers.Fetching.Note(c.Request.Conn.Context(), c.ClientID, session, read)
 }
 
-// watchAssignment discards the fetches of a client that may now choose its positions anew.
+// watchAssignment discards the fetches of a client that may now choose its positions again.
 func watchAssignment(c *Context, reply Reply, _ replyPath) Reply {
 	if c.handlers.Fetching != nil && changesAssignment(reply.response) {
 		c.handlers.Fetching.Forget(c.ClientID)
