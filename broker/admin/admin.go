@@ -32,7 +32,7 @@ type Options struct {
 	TLS *tls.Config
 	// Middleware wraps all routes. May be nil.
 	Middleware func(http.Handler) http.Handler
-	// MaxConnections limits open connections; further ones are closed on arrival. 0 is no limit.
+	// MaxConnections limits open connections; a further one evicts another or is closed. 0 is no limit.
 	MaxConnections int
 	// API serves the paths under /api/ and enforces its own body limits. May be nil.
 	API http.Handler

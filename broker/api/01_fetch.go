@@ -49,7 +49,8 @@ import (
 // OFFSET_MOVED_TO_TIERED_STORAGE for them.
 //
 // Differences from Apache Kafka: total session memory is limited, and beyond the limit clients get
-// no session. A sessionless request with more than 1,000 unknown partitions does not wait.
+// no session. A sessionless request does not wait if it has more than 1,000 unknown partitions, or
+// there is no memory for the wait (waiting_memory.go).
 
 // fetchMetadata serves the followers and observers of the metadata quorum.
 func (h *Handlers) fetchMetadata(c *Context, request *kmsg.FetchRequest) Reply {
@@ -114,8 +115,9 @@ type fetchCall struct {
 	loading bool        // some partition's records are being downloaded from tiered storage
 	readers int         // number of readable partitions
 
-	watching []watchedPart // while parked
-	complete func(Reply)
+	watching    []watchedPart // while parked
+	releaseWait func()        // nil unless the wait has reserved memory
+	complete    func(Reply)
 }
 
 // fetchPart is the result of reading one partition.
@@ -392,8 +394,8 @@ func (f *fetchCall) respondsNow() bool {
 		f.session.SessionID() == fetchsession.NoSession && len(f.parts.all)-f.readers > maxParkedUnknown
 }
 
-// maxParkedUnknown limits the unknown partitions of a parked sessionless fetch, whose memory is
-// otherwise unbounded.
+// maxParkedUnknown limits the unknown partitions of a parked sessionless fetch. They would take the
+// memory of fetches that can get records.
 const maxParkedUnknown = 1000
 
 // watchedPart is one partition of a parked fetch.
@@ -433,6 +435,12 @@ func (f *fetchCall) wait() (delayed.Operation, []delayed.Key) {
 }
 
 func (f *fetchCall) park() Reply {
+	if reserved := f.reserveWait(); !reserved {
+		if f.isLegacy() {
+			return f.finishLegacy(false)
+		}
+		return f.finish()
+	}
 	operation, keys := f.wait()
 	f.parts.free()
 	f.parts = nil
@@ -505,6 +513,9 @@ func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 // Finish implements delayed.Operation.
 func (f *fetchCall) Finish(o delayed.Outcome) {
 	f.watching = nil
+	if f.releaseWait != nil {
+		defer f.releaseWait()
+	}
 	if o == delayed.Cancelled && f.context.Err() != nil {
 		f.complete(Hangup("client disconnected")) // skip the read
 		return

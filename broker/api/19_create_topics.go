@@ -20,7 +20,7 @@ import (
 
 func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) Reply {
 	request = h.topicCreator().CapReplicas(request, c.ClientID)
-	return h.change(c, request, int64(request.TimeoutMillis), metadata.CreateTopicsWithin(request, c.mutationQuota(6)))
+	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(metadata.CreateTopicsWithin(request, c.mutationQuota(6))))
 }
 
 // awaitCreatedTopics delays a forwarded CreateTopics response until the brokers serve its topics.

@@ -13,7 +13,7 @@ import (
 )
 
 func (h *Handlers) createPartitions(c *Context, request *kmsg.CreatePartitionsRequest) Reply {
-	return h.change(c, request, int64(request.TimeoutMillis), metadata.CreatePartitionsWithin(request, c.mutationQuota(3)))
+	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(metadata.CreatePartitionsWithin(request, c.mutationQuota(3))))
 }
 
 func createPartitionsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {

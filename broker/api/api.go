@@ -92,6 +92,8 @@ type Deps struct {
 
 	// Responses is the memory of the responses that grow with the cluster. If nil, it is unlimited.
 	Responses *memory.Pool
+	// Memory limits waiting requests and new partitions. It may be nil.
+	Memory *memory.Accountant
 
 	// Quotas throttles clients. If nil, there are no quotas.
 	Quotas *quota.Enforcer

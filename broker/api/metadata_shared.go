@@ -117,6 +117,7 @@ func (h *Handlers) sharedMetadata(m *metadataBuilder, request *kmsg.MetadataRequ
 
 func (h *Handlers) buildTopicList(m *metadataBuilder, list *topicList, encodedBytes int64) {
 	defer close(list.built)
+	// The list belongs to no user, or all its readers would wait for the first one's other responses.
 	if m.context.Request.Reserve(h.Responses, encodedBytes*buildFactor) != nil {
 		return
 	}

@@ -56,7 +56,11 @@ func (p *produceCall) completeOrWait() {
 // batches, which no longer count against the memory budget.
 func (p *produceCall) wait() {
 	p.request.Topics, p.held = nil, nil
-	p.complete = func() { p.context.complete(p.reply()) }
+	p.memory.Charge(waitingBytes(len(p.waiting)))
+	p.complete = func() {
+		p.memory.Release(waitingBytes(len(p.waiting)))
+		p.context.complete(p.reply())
+	}
 	if !slices.ContainsFunc(p.waiting, func(w committing) bool { return w.flusher != nil }) {
 		p.awaitCommit()
 		return

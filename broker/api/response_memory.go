@@ -75,6 +75,8 @@ func (c *Context) reservesResponses() bool {
 	return c.origin == originNetwork && c.handlers.Responses != nil
 }
 
+func (c *Context) responsePool() *memory.Pool { return c.ownPart(c.handlers.Responses) }
+
 // reserveEstimated is the stage that reserves the memory of an estimated response.
 func reserveEstimated(c *Context, in inbound) (Reply, bool) {
 	estimate := c.row.response.estimate
@@ -94,7 +96,7 @@ func (c *Context) reserveResponse(encodedBytes int64) error {
 		return nil
 	}
 	defer c.beginWait()()
-	if err := c.Request.Reserve(c.handlers.Responses, encodedBytes*buildFactor); err != nil {
+	if err := c.Request.Reserve(c.responsePool(), encodedBytes*buildFactor); err != nil {
 		return err
 	}
 	c.holdReserved(encodedBytes)
@@ -121,7 +123,7 @@ func (c *Context) holdReserved(encodedBytes int64) { c.hold(encodedBytes, encode
 // hold takes over reserved memory. A request that gets no response, as after a panic, releases it with
 // its connection.
 func (c *Context) hold(encodedBytes, reservedBytes int64) {
-	pool := c.handlers.Responses
+	pool := c.responsePool()
 	keep := context.AfterFunc(c.Context, func() { pool.Release(reservedBytes) })
 	c.reserved = &reservation{pool: pool, encodedBytes: encodedBytes, reservedBytes: reservedBytes, keep: keep}
 }
@@ -146,7 +148,7 @@ func (h *Handlers) buildMeasured(c *Context, request kmsg.Request) Reply {
 	if encodedBytes <= smallResponseBytes {
 		return reply
 	}
-	if h.Responses.TryReserve(encodedBytes * buildFactor) {
+	if reserved := c.responsePool().TryReserve(encodedBytes * buildFactor); reserved {
 		c.holdReserved(encodedBytes)
 		return reply
 	}

@@ -27,7 +27,7 @@ func (c *Context) sendReserved(reply Reply) {
 	go func() {
 		ctx, cancel := context.WithTimeout(c.Context, ownStatePatience)
 		defer cancel()
-		if c.handlers.Responses.Reserve(ctx, reservedBytes) != nil {
+		if c.responsePool().Reserve(ctx, reservedBytes) != nil {
 			c.send(Hangup("no memory for a large response became free in time"))
 			return
 		}

@@ -43,7 +43,7 @@ func (b *Broker) WithRuntime(r Runtime) *Broker {
 	return &next
 }
 
-// MemoryBytes returns the memory that the node divides into shares, or 0 if it is unknown.
+// MemoryBytes returns the memory that the node shares out, or 0 if it is unknown.
 func (b *Broker) MemoryBytes() int64 {
 	return cmp.Or(b.layers.runtime.SoftMemoryBytes, b.layers.runtime.MemoryBytes)
 }
@@ -78,8 +78,9 @@ func (b *Broker) fitMemory() {
 	if !b.IsSet("socket.request.max.bytes") && memory.Assume(b.layers.runtime.MemoryBytes) < holdsAnyRequestBytes {
 		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), quarter))
 	}
-	if share := memory.Requests.Of(b.MemoryBytes()); b.QueuedMaxRequestBytes <= 0 && share < defaultRequestBudget {
-		b.QueuedMaxRequestBytes = share
+	// Requests borrow beyond this. It sizes the reserve of replication, and the limits that refuse requests.
+	if eighth := memory.Assume(b.MemoryBytes()) / 8; b.QueuedMaxRequestBytes <= 0 && eighth < defaultRequestBudget {
+		b.QueuedMaxRequestBytes = eighth
 	}
 	remote := *b.remote // an earlier snapshot shares it
 	remote.CacheBytes = max(b.shareUnlessSet(memory.TieredCache, "sluice.tiered.cache.bytes"), minTieredCacheBytes)
@@ -87,22 +88,26 @@ func (b *Broker) fitMemory() {
 	b.LogCleanerDedupeBufferSize = b.shareUnlessSet(memory.Cleaner, "log.cleaner.dedupe.buffer.size")
 }
 
-// ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, its share.
+// ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, the memory that
+// producer state keeps under any pressure.
 func (b *Broker) ProducerStateMaxBytes() int64 {
-	return b.shareUnlessSet(memory.Producers, "sluice.producer.state.max.bytes")
+	const key = "sluice.producer.state.max.bytes"
+	if b.IsSet(key) {
+		return b.values.int64(key)
+	}
+	return memory.Assume(b.MemoryBytes()) / 16
 }
 
-// MetricsMaxSeries returns sluice.metrics.max.series. If that is not set, it rises to as many series as
-// the share for scrapes holds.
+// MetricsMaxSeries returns sluice.metrics.max.series. If that is not set, it rises with the memory.
 func (b *Broker) MetricsMaxSeries() int {
 	const key = "sluice.metrics.max.series"
 	if b.IsSet(key) {
 		return b.values.int(key)
 	}
-	return max(b.values.int(key), int(memory.Scrapes.Of(b.MemoryBytes())/memory.SeriesBytes))
+	return max(b.values.int(key), int(memory.Assume(b.MemoryBytes())/128/memory.SeriesBytes))
 }
 
-// HTTPMemoryBytes returns the memory for the bodies of HTTP requests and responses.
+// HTTPMemoryBytes returns the most memory for the bodies of HTTP requests and responses.
 func (b *Broker) HTTPMemoryBytes() int64 {
 	if queued := b.values.int64("queued.max.request.bytes"); queued > 0 {
 		return 2 * min(max(queued, 16<<20), 256<<20) // for requests, and as much for responses
@@ -110,7 +115,7 @@ func (b *Broker) HTTPMemoryBytes() int64 {
 	return memory.HTTP.Of(b.MemoryBytes())
 }
 
-// shareUnlessSet returns the size of a share in bytes, or the value of the config that overrides it.
+// shareUnlessSet returns the most bytes that a share can hold, or the value of the config that overrides it.
 func (b *Broker) shareUnlessSet(share memory.Share, key string) int64 {
 	if b.IsSet(key) {
 		return b.values.int64(key)

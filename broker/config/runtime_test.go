@@ -13,8 +13,8 @@ func TestWithRuntime_FitsDefaultsToMemory(t *testing.T) {
 		settings map[string]string
 		want     [4]int64
 	}{
-		"160 MiB":  {160 * mib, nil, [4]int64{40 * mib, 20 * mib, 40 * mib, 5 * mib}},
-		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 100 * mib, 8 * mib}},
+		"160 MiB":  {160 * mib, nil, [4]int64{40 * mib, 20 * mib, 40 * mib, 40 * mib}},
+		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 100 * mib, 64 * mib}},
 		"16 GiB":   {16384 * mib, nil, [4]int64{4096 * mib, -1, 100 * mib, 128 * mib}},
 		"unknown":  {0, nil, [4]int64{1024 * mib, -1, 100 * mib, 128 * mib}},
 		"explicit": {256 * mib, explicit, [4]int64{200 * mib, 200 * mib, 100 * mib, 128 * mib}},
@@ -37,8 +37,8 @@ func TestWithRuntime_ASoftLimitLowersTheSharesButRefusesNothing(t *testing.T) {
 		settings map[string]string
 		want     [6]int64
 	}{
-		"default":  {nil, [6]int64{4096 * mib, 100 * mib, 8 * mib, 4 * mib, 2 * mib, 8 * mib}},
-		"explicit": {explicit, [6]int64{4096 * mib, 100 * mib, 100 * mib, 200 * mib, 1 * mib, 8 * mib}},
+		"default":  {nil, [6]int64{4096 * mib, 100 * mib, 8 * mib, 16 * mib, 16 * mib, 16 * mib}},
+		"explicit": {explicit, [6]int64{4096 * mib, 100 * mib, 100 * mib, 200 * mib, 1 * mib, 16 * mib}},
 	} {
 		b := load(t, test.settings).WithRuntime(Runtime{MemoryBytes: 16384 * mib, SoftMemoryBytes: 64 * mib})
 		got := [6]int64{

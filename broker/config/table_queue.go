@@ -10,7 +10,7 @@ import (
 
 var queueBrokerRows = []Row{
 	{Name: "sluice.queue.index.max.bytes", Type: Long, Default: "536870912", Valid: AtLeast(1 << 20), Update: ClusterWide, Internal: true,
-		Doc: "The memory for the look-ahead and the deduplication IDs of all queues on a broker. The default is lower on a node with less than 16 GiB."},
+		Doc: "The memory for the look-ahead and the deduplication IDs of all queues on a broker. If unset, it follows the free memory, up to this default."},
 	{Name: "sluice.queue.sweep.interval.ms", Type: Int, Default: "5000", Valid: AtLeast(10), Update: ClusterWide, Internal: true,
 		Doc: "How often a broker refreshes the queues that have no consumers, and deletes acknowledged records."},
 }

@@ -8,7 +8,9 @@ package fetchsession
 import (
 	"container/list"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -74,7 +76,23 @@ func New(slots int, randomID func() int32) *Cache {
 }
 
 // UseMemory limits the sessions of consumers to a pool. Call it before any other method.
-func (c *Cache) UseMemory(pool *memory.Pool) { c.memory = pool }
+func (c *Cache) UseMemory(pool *memory.Pool) {
+	c.memory = pool
+	pool.OnPressure(c.shrink)
+}
+
+// shrink evicts the largest sessions of consumers until the rest fit their memory.
+func (c *Cache) shrink() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	largestFirst := func(a, b *session) int { return b.size - a.size }
+	for _, s := range slices.SortedFunc(maps.Values(c.mu.sessions), largestFirst) {
+		if !s.privileged && c.memory.Used() > c.memory.Limit() {
+			c.removeLocked(s)
+			c.mu.evictions++
+		}
+	}
+}
 
 // hasRoomLocked reports whether s may grow to size partitions. Only the cache uses its pool.
 func (c *Cache) hasRoomLocked(s *session, size int) bool {

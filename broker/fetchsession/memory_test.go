@@ -31,3 +31,15 @@ func TestCache_ConsumersStayWithinTheirMemory(t *testing.T) {
 		t.Errorf("a session grew beyond the memory, of which %d bytes are used", pool.Used())
 	}
 }
+
+func TestCache_ShrinksByItsLargestConsumers(t *testing.T) {
+	pool := memory.NewPool(100 * partitionBytes)
+	c := New(10, counting())
+	c.UseMemory(pool)
+	small, large, follower := c.add(&session{}, 2, 0), c.add(&session{}, 50, 0), c.add(&session{privileged: true}, 60, 0)
+	pool.SetLimit(2 * partitionBytes)
+	c.shrink()
+	if c.find(small) == nil || c.find(large) != nil || c.find(follower) == nil {
+		t.Errorf("%+v is left", c.Stats())
+	}
+}

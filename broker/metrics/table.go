@@ -351,7 +351,7 @@ var table = [rowCount]Row{
 	memoryUsed: {"sluice_memory_used_bytes", Gauge, "bytes", []string{"share"},
 		"Memory that is reserved in one share of the node's memory.", ""},
 	memoryLimit: {"sluice_memory_limit_bytes", Gauge, "bytes", []string{"share"},
-		"Size of that share.", ""},
+		"Present size of that share, which follows what the others hold.", ""},
 	memoryWaiting: {"sluice_memory_waiting", Gauge, "reservations", []string{"share"},
 		"Reservations that wait for room in that share.", ""},
 	serviceFailing: {"sluice_service_failing_seconds", Gauge, "seconds", []string{"service"},

@@ -13,6 +13,12 @@ import (
 const acceptRetry = 50 * time.Millisecond
 
 func (s *Server) acceptLoop(l *listener, bound net.Listener) {
+	var waiting chan<- net.Conn // nil until a socket has had to wait for memory
+	defer func() {
+		if waiting != nil {
+			close(waiting)
+		}
+	}()
 	for {
 		socket, err := bound.Accept()
 		if err != nil {
@@ -47,16 +53,18 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 			return
 		}
 		wait := s.admission.creationDelay(&l.config, time.Now(), s.limits.Load())
-		got := roomNone
-		if wait <= 0 || s.pause(wait) {
-			got = s.reserveConnection(&l.config, socket)
-		}
-		if got == roomNone {
-			s.admission.release(&l.config, ip)
-			socket.Close()
+		if wait > 0 && !s.pause(wait) {
+			s.start(l, socket, roomNone)
 			return
 		}
-		s.start(l, socket, ip, got)
+		if hasMemory := s.admitToMemory(&l.config, socket); !hasMemory {
+			if waiting == nil {
+				waiting = s.startWaitingSockets(l)
+			}
+			s.queueSocket(l, socket, waiting)
+			continue
+		}
+		s.start(l, socket, roomReserved)
 		if l.config.InterBroker {
 			s.evictExcess()
 		}
@@ -75,8 +83,14 @@ func (s *Server) pause(d time.Duration) bool {
 	}
 }
 
-// start serves one accepted socket.
-func (s *Server) start(l *listener, socket net.Conn, ip string, got room) {
+// start serves one accepted socket, or closes it if it has no room.
+func (s *Server) start(l *listener, socket net.Conn, got room) {
+	ip := remoteIP(socket)
+	if got == roomNone {
+		s.admission.release(&l.config, ip)
+		socket.Close()
+		return
+	}
 	if tcp, ok := socket.(*net.TCPConn); ok && l.config.SendBufferBytes > 0 {
 		tcp.SetWriteBuffer(l.config.SendBufferBytes) // best effort
 	}
@@ -87,6 +101,8 @@ func (s *Server) start(l *listener, socket net.Conn, ip string, got room) {
 	if got == roomSpare {
 		c.spare = true
 		s.spares.add(c)
+	} else {
+		c.allowEviction()
 	}
 	s.open.Lock()
 	s.open.conns[c] = struct{}{}

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/base/memory"
 )
 
 // A lane is a share of a budget with its own admission rule. Normally only laneShared is used. The
@@ -29,19 +31,28 @@ const (
 
 // A budget limits the memory of one class of requests across all connections.
 type budget struct {
-	limit     atomic.Int64
+	limit     func() int64 // constant
+	pool      *memory.Pool // constant; charged for all of held; may be nil
 	ceiling   atomic.Int64 // for memory that cannot wait; see take
 	held      [lanes]atomic.Int64
 	contended atomic.Bool  // memory ran out since shed last checked
 	waiting   atomic.Int64 // waiters.Len()
 
 	mu       sync.Mutex
-	waiters  list.List // of *reservation, oldest first
-	backNext bool      // laneFallback serves the back of waiters next
+	waiters  list.List        // of *reservation, oldest first
+	backNext bool             // laneFallback serves the back of waiters next
+	byUser   map[holder]int64 // the bytes of granted reservations; no value is 0
+}
+
+// A holder is one user in one lane.
+type holder struct {
+	user string
+	lane lane
 }
 
 // A reservation is a claim on the memory for a whole frame.
 type reservation struct {
+	user        string
 	bytes       int
 	established bool
 	since       time.Time
@@ -50,8 +61,7 @@ type reservation struct {
 	waiter      *list.Element // nil once granted
 }
 
-func (b *budget) setLimits(limit, ceiling int64) {
-	b.limit.Store(limit)
+func (b *budget) setCeiling(ceiling int64) {
 	b.ceiling.Store(ceiling)
 	b.wake()
 }
@@ -63,19 +73,25 @@ func (b *budget) used() (bytes int64) {
 	return bytes
 }
 
-func (b *budget) overdrawn() bool { return b.used() > b.limit.Load() }
+func (b *budget) overdrawn() bool { return b.used() > b.limit() }
+
+func (b *budget) laneBytes(l lane) int64 { return b.limit() / 8 * laneEighths[l] }
 
 // take charges memory that cannot wait, and reports whether the total is below the ceiling.
-func (b *budget) take(n int) bool { return b.held[laneShared].Add(int64(n)) < b.ceiling.Load() }
+func (b *budget) take(n int) bool {
+	b.pool.Charge(int64(n))
+	return b.held[laneShared].Add(int64(n)) < b.ceiling.Load()
+}
 
 // tryTake charges n bytes if they fit the lane. An empty laneFallback fits any size.
 func (b *budget) tryTake(l lane, n int) bool {
 	for {
 		held := b.held[l].Load()
-		if held+int64(n) > b.limit.Load()/8*laneEighths[l] && (l != laneFallback || held > 0) {
+		if held+int64(n) > b.laneBytes(l) && (l != laneFallback || held > 0) {
 			return false
 		}
 		if b.held[l].CompareAndSwap(held, held+int64(n)) {
+			b.pool.Charge(int64(n))
 			return true
 		}
 	}
@@ -84,6 +100,7 @@ func (b *budget) tryTake(l lane, n int) bool {
 // release returns bytes to laneShared.
 func (b *budget) release(n int) {
 	b.held[laneShared].Add(-int64(n))
+	b.pool.Release(int64(n))
 	b.wake()
 }
 
@@ -96,8 +113,8 @@ func (b *budget) wake() {
 }
 
 // reserve queues a reservation, which may be granted at once. The caller must cancel it eventually.
-func (b *budget) reserve(bytes int, established bool) *reservation {
-	r := &reservation{bytes: bytes, established: established, since: time.Now(), granted: make(chan struct{})}
+func (b *budget) reserve(user string, bytes int, established bool) *reservation {
+	r := &reservation{user: user, bytes: bytes, established: established, since: time.Now(), granted: make(chan struct{})}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r.waiter = b.waiters.PushBack(r)
@@ -114,6 +131,8 @@ func (b *budget) cancel(r *reservation) {
 		b.dequeueLocked(r)
 	} else {
 		b.held[r.lane].Add(-int64(r.bytes))
+		b.pool.Release(int64(r.bytes))
+		b.countLocked(holder{r.user, r.lane}, -r.bytes)
 	}
 	b.grantLocked()
 }
@@ -147,13 +166,29 @@ func (b *budget) grantLocked() {
 }
 
 func (b *budget) tryGrantLocked(r *reservation, l lane) bool {
-	if !b.tryTake(l, r.bytes) {
+	h := holder{r.user, l}
+	// Without this limit, one user's slow uploads could fill every lane.
+	if own := b.byUser[h]; own > 0 && own+int64(r.bytes) > memory.UserLimit(b.laneBytes(l), b.held[l].Load()-own) {
 		return false
 	}
+	if taken := b.tryTake(l, r.bytes); !taken {
+		return false
+	}
+	b.countLocked(h, r.bytes)
 	b.dequeueLocked(r)
 	r.lane = l
 	close(r.granted)
 	return true
+}
+
+func (b *budget) countLocked(h holder, bytes int) {
+	if b.byUser == nil {
+		b.byUser = map[holder]int64{}
+	}
+	b.byUser[h] += int64(bytes)
+	if b.byUser[h] == 0 {
+		delete(b.byUser, h)
+	}
 }
 
 func (b *budget) dequeueLocked(r *reservation) {

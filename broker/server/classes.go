@@ -3,18 +3,39 @@ package server
 // Each class of requests has a budget of its own, so that neither large uploads nor unauthenticated
 // clients can delay ordinary requests, and none of those can delay replication.
 
-import "bytes"
+import (
+	"bytes"
+
+	"sluice/internal/base/memory"
+)
 
 // largeFrame is the length above which a frame is charged to the budget for large requests.
 const largeFrame = 2 << 20
 
-// divideMemory splits Limits.QueuedBytes between the classes.
-func (s *Server) divideMemory(total, ceiling int64) {
-	total, ceiling = min(total, 1<<60), min(ceiling, 1<<60)
-	s.budget.setLimits(total/2, 2*ceiling)
-	s.large.setLimits(total/16*6, ceiling)
-	s.replication.setLimits(total/16, 2*ceiling)
-	s.preLogin.setLimits(total/16, ceiling)
+// initClasses lets the classes of clients borrow from pool, which may be nil. Replication keeps its
+// reserve when that pool shrinks.
+func (s *Server) initClasses(pool *memory.Pool) {
+	fixed := func() int64 { return s.limits.Load().QueuedBytes }
+	borrowed := fixed
+	if pool != nil {
+		borrowed = pool.Limit
+	}
+	s.budget.limit = func() int64 { return borrowed() / 2 }
+	s.large.limit = func() int64 { return borrowed() / 16 * 6 }
+	s.replication.limit = func() int64 { return fixed() / 16 }
+	s.preLogin.limit = func() int64 { return fixed() / 16 }
+	for _, b := range s.budgets() {
+		b.pool = pool
+	}
+}
+
+// setCeilings follows a change of the Limits.
+func (s *Server) setCeilings(ceiling int64) {
+	ceiling = min(ceiling, 1<<60)
+	s.budget.setCeiling(2 * ceiling)
+	s.large.setCeiling(ceiling)
+	s.replication.setCeiling(2 * ceiling)
+	s.preLogin.setCeiling(ceiling)
 }
 
 func (s *Server) budgets() []*budget {
@@ -48,7 +69,7 @@ func (c *Conn) budgetFor(head []byte, frameLength int) *budget {
 // served, so in one budget each kind could wait for the other. For the same reason, a request of this
 // class must release its frame before it waits.
 //
-// The client ID proves nothing. It selects a smaller budget, with the same rules.
+// The client ID proves nothing. It selects a smaller budget, in which one user cannot crowd out another.
 func replicates(head []byte) bool {
 	rest, ofBroker := bytes.CutPrefix(head[min(clientIDAt, len(head)):], []byte(brokerClientIDPrefix))
 	if !ofBroker {

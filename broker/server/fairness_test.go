@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/internal/base/memory"
 	"sluice/protocol/frame"
 )
 
@@ -179,6 +180,36 @@ func TestShed_UnreadResponsesOverdrawTheBudget(t *testing.T) {
 		time.Sleep(3 * shedInterval) // fake time
 		if held := s.memoryHeld(); held > limit {
 			t.Errorf("%d bytes held", held)
+		}
+	})
+}
+
+// The uploads are those of established connections, which may use every lane.
+func TestBudget_OneUserLeavesRoomForAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := memory.NewPool(1 << 20)
+		dial := startWithHosts(t, Options{Dispatcher: acknowledging, RequestMemory: pool}, ListenerConfig{})
+		var noisy []client
+		for range 100 {
+			c := dial(1)
+			c.roundTrip(8000)
+			noisy = append(noisy, c)
+		}
+		for _, c := range noisy {
+			stall(func() client { return c }, 1, 8000, 5000)
+		}
+		if used := pool.Used(); used < pool.Limit()/4 || used > pool.Limit()/2 {
+			t.Errorf("the uploads hold %d bytes", used)
+		}
+		if waited := dial(2).roundTrip(8000); waited > 0 {
+			t.Errorf("another user waited %v", waited)
+		}
+		for _, c := range noisy {
+			c.Close()
+		}
+		synctest.Wait()
+		if pool.Used() != 0 {
+			t.Errorf("%d bytes leaked", pool.Used())
 		}
 	})
 }

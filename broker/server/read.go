@@ -57,6 +57,7 @@ func (r *reader) init(socket net.Conn) {
 func (r *reader) room() []byte {
 	// A connection keeps the large buffer while it waits for memory, so thousands could hold one.
 	enlarge := r.more && r.recentLength <= burstBytes/2 && len(r.buffer) < burstBytes
+	enlarge = enlarge && r.memory.Used() <= r.memory.Limit()/2 // or buffers would evict connections
 	if enlarge {
 		enlarge = r.memory.TryReserve(burstBytes)
 	}

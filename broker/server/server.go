@@ -93,11 +93,14 @@ type Options struct {
 	Log        *zap.Logger
 	Observer   Observer // may be nil
 
-	// ConnectionMemory is charged for each connection. While it is full, new clients wait. It may be nil.
+	// ConnectionMemory is charged for each connection. While it is full, a new client evicts another or
+	// waits. It may be nil.
 	ConnectionMemory *memory.Pool
-	// ResizeConnectionMemory updates that pool's limit. The server calls it every second while the pool is
-	// in heavy use. It may be nil.
+	// ResizeConnectionMemory may update that pool's limit before each new client. It may be nil.
 	ResizeConnectionMemory func()
+	// RequestMemory is charged for requests and unsent responses. For the clients that have logged in, its
+	// limit replaces Limits.QueuedBytes. It may be nil.
+	RequestMemory *memory.Pool
 
 	// ThrottleIP counts a new connection from an address. If it returns a positive delay, the
 	// connection is closed unread after that delay. It may be nil.
@@ -124,32 +127,32 @@ type Timing struct {
 
 // Server owns the listeners and the connections.
 type Server struct {
-	dispatcher  Dispatcher
-	orderer     Orderer // the dispatcher, or nil if it is not one
-	log         *zap.Logger
-	closeLog    *zap.Logger // sampled to closeLogsPerSecond
-	observer    Observer
-	limits      atomic.Pointer[Limits]
-	budget      budget // ordinary requests and all responses
-	large       budget // requests above largeFrame
-	replication budget // requests of brokers for which other requests wait
-	preLogin    budget // requests of unauthenticated clients
-	connMemory  *memory.Pool
-	relief      relief
-	spares      spares
-	logins      turns // at the cryptography of logins
-	trials      turns // at building a response of unknown size
-	cohort      cohort
-	shedding    atomic.Bool
-	admission   admission
-	throttleIP  func(ip string) time.Duration
-	throttled   chan struct{} // one element per socket that closeAfter holds
-	listeners   []*listener
-	listen      func(address string) (net.Listener, error)
-	draining    atomic.Bool
-	stop        chan struct{} // closed when accepting ends
-	wait        sync.WaitGroup
-	open        struct {
+	dispatcher       Dispatcher
+	orderer          Orderer // the dispatcher, or nil if it is not one
+	log              *zap.Logger
+	closeLog         *zap.Logger // sampled to closeLogsPerSecond
+	observer         Observer
+	limits           atomic.Pointer[Limits]
+	budget           budget // ordinary requests and all responses
+	large            budget // requests above largeFrame
+	replication      budget // requests of brokers for which other requests wait
+	preLogin         budget // requests of unauthenticated clients
+	connMemory       *memory.Pool
+	resizeConnMemory func() // may be nil
+	spares           spares
+	logins           turns // at the cryptography of logins
+	trials           turns // at building a response of unknown size
+	cohort           cohort
+	shedding         atomic.Bool
+	admission        admission
+	throttleIP       func(ip string) time.Duration
+	throttled        chan struct{} // one element per socket that closeAfter holds
+	listeners        []*listener
+	listen           func(address string) (net.Listener, error)
+	draining         atomic.Bool
+	stop             chan struct{} // closed when accepting ends
+	wait             sync.WaitGroup
+	open             struct {
 		sync.Mutex
 		conns map[*Conn]struct{}
 	}
@@ -183,7 +186,8 @@ func New(o Options) *Server {
 	}))
 	s.throttleIP, s.throttled = o.ThrottleIP, make(chan struct{}, maxThrottledSockets)
 	s.connMemory = o.ConnectionMemory
-	s.relief.resize = o.ResizeConnectionMemory
+	s.resizeConnMemory = o.ResizeConnectionMemory
+	s.initClasses(o.RequestMemory)
 	s.logins = turns{lapse: loginLapse, free: max(1, runtime.GOMAXPROCS(0)/2)}
 	s.trials = turns{lapse: trialLapse, free: trialTurns}
 	s.admission.init()
@@ -200,7 +204,7 @@ func New(o Options) *Server {
 func (s *Server) SetLimits(l Limits) {
 	limits := l.withDefaults()
 	s.limits.Store(limits)
-	s.divideMemory(limits.QueuedBytes, limits.CeilingBytes)
+	s.setCeilings(limits.CeilingBytes)
 	s.admission.limitsChanged()
 	s.evictExcess()
 }

@@ -40,7 +40,7 @@ func (u *upload) end() { u.budget.Store(nil) }
 func (c *Conn) awaitMemory(r *Request, length int) error {
 	c.flush()
 	c.upload.end()
-	r.reserved = r.budget.reserve(capacity(length), length <= growth*c.reader.recentLength)
+	r.reserved = r.budget.reserve(c.user(), capacity(length), length <= growth*c.reader.recentLength)
 	if r.budget.waiting.Load() > 0 {
 		c.server.startShedding(r.budget)
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/base/memory"
 )
 
 // ConnSnapshot describes an open connection. ClientID and Software are untrusted client input.
@@ -35,6 +37,15 @@ func (c *Conn) Identify(principalType, principalName, clientID string) {
 	if current := c.stats.identity.Load(); current == nil || *current != next {
 		c.stats.identity.Store(new(next))
 	}
+}
+
+// user names the holder of the connection's requests.
+func (c *Conn) user() string {
+	name := ""
+	if id := c.stats.identity.Load(); id != nil {
+		name = id.principalName
+	}
+	return memory.UserOf(name, c.RemoteAddr())
 }
 
 // Snapshot returns the open connections, oldest first.

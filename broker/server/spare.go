@@ -1,15 +1,14 @@
 package server
 
 // Where other brokers share the clients' listener, busy clients could hold all the memory for connections
-// and keep a follower in the accept backlog for ever. Only its first request shows who has connected. So
-// while that memory is full, the acceptor gives new connections one of a few spare places. A broker keeps
+// and keep a follower waiting for ever. Only its first request shows who has connected. So
+// while that memory is full, a connection that can evict none gets one of a few spare places. A broker keeps
 // its place. A client waits there for memory, and gives way to a later connection if no place is free.
 //
 // The client ID proves nothing, so it earns no more than a place.
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -26,8 +25,6 @@ const (
 	brokerClientIDPrefix = "broker-" // also in Kafka
 	clientIDAt           = 10        // in a request's header, after the key, version, correlation ID and length
 )
-
-var errGaveWay = errors.New("connections use all of their memory (add memory, or set max.connections)")
 
 type spareState uint8
 
@@ -83,7 +80,7 @@ func (s *spares) makeRoom() bool {
 	c := s.places[i].conn
 	s.places = slices.Delete(s.places, i, i+1)
 	s.mu.Unlock()
-	c.close(errGaveWay)
+	c.close(errNoConnectionMemory)
 	return true
 }
 
@@ -98,14 +95,14 @@ func (p sparePlace) mustGiveWay() bool {
 	}
 }
 
-// awaitSparePlace blocks the acceptor until a place is free. It returns false if the server stops first.
-func (s *Server) awaitSparePlace() bool {
+// awaitSparePlace blocks until a place is free, or the server stops.
+func (s *Server) awaitSparePlace() room {
 	for !s.spares.makeRoom() {
 		if !s.pause(acceptRetry) {
-			return false
+			return roomNone
 		}
 	}
-	return true
+	return roomSpare
 }
 
 // awaitConnectionMemory runs before the first request of a connection in a spare place, whose frame has
@@ -123,13 +120,13 @@ func (c *Conn) awaitConnectionMemory(length int) error {
 		return nil
 	}
 	s.spares.set(c, spareWaiting)
-	granted := make(chan struct{})
-	claim := s.connMemory.Claim(c.memoryBytes, func() { close(granted) })
-	if err := c.awaitGrant(granted, nil); err != nil && claim.Withdraw() {
-		return err
+	if admitted := s.awaitAdmission(remoteIP(c.socket), c.memoryBytes, c.ctx.Done()); !admitted {
+		return errDisconnected
 	}
+	c.reader.activeAt = time.Now() // the client was not idle
 	c.spare = false
 	s.spares.remove(c)
+	c.allowEviction()
 	return nil
 }
 

@@ -53,6 +53,7 @@ func TestSpare_AClientWaitsForMemory(t *testing.T) {
 		waiting.sendAs("application")
 		gone.Close()
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		if pool.Waiting() != 1 {
 			t.Fatal("the client does not wait")
 		}

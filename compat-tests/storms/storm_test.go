@@ -1,5 +1,5 @@
-// Package storms sends a node with little memory the requests of thousands of clients at once, and checks
-// its peak resident memory. It needs Linux.
+// Package storms drives nodes with little memory to their limits. It checks their peak resident memory,
+// and that another application does not notice. It needs Linux.
 package storms
 
 import (
@@ -27,11 +27,15 @@ const (
 	patience     = 5 * time.Minute
 )
 
-// startNode gives the Go runtime the part of limitMiB that it would get in a container.
+// containerEnv gives the Go runtime the part of limitMiB that it would get in a container.
+func containerEnv(limitMiB int) []string {
+	return []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", limitMiB*4/5)}
+}
+
 func startNode(t *testing.T, limitMiB int, args ...string) *sluicetest.Process {
 	t.Helper()
 	p := sluicetest.New(t, args...)
-	p.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", limitMiB*4/5)}
+	p.Env = containerEnv(limitMiB)
 	p.Launch()
 	p.WaitReady()
 	return p
@@ -67,9 +71,14 @@ func createTopics(t *testing.T, p *sluicetest.Process, topics int, partitions in
 
 func peakMiB(t *testing.T, p *sluicetest.Process) int {
 	t.Helper()
+	return statusMiB(t, p, "VmHWM")
+}
+
+func statusMiB(t *testing.T, p *sluicetest.Process, field string) int {
+	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	must(t, err)
-	kib, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
+	kib, err := strconv.Atoi(string(regexp.MustCompile(field + `:\s*(\d+)`).FindSubmatch(status)[1]))
 	must(t, err)
 	return kib >> 10
 }
@@ -78,7 +87,7 @@ func peakMiB(t *testing.T, p *sluicetest.Process) int {
 // the node must stay within limitMiB.
 func storm(t *testing.T, p *sluicetest.Process, limitMiB, clients int, client func() error) {
 	t.Helper()
-	stopProducer := startProducer(t, p.Address)
+	stopProducer := startNeighbour(t, producerVariable, p.Address)
 	before, began := peakMiB(t, p), time.Now()
 	failures := make(chan error, clients)
 	var all sync.WaitGroup

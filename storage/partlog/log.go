@@ -107,6 +107,7 @@ type Log struct {
 	closed           atomic.Bool
 	lastFlushMs      atomic.Int64
 	countedProducers atomic.Int64 // the log's part of the budget's entries
+	producerBytes    int64        // its part of the budget's memory; guarded by mu
 	epochs           *epoch.Cache // readers may read it
 
 	// flushing is held to sync files or remove files that may be syncing. It is taken before mu.

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"sluice/internal/base/memory"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 	"sluice/storage/segment"
@@ -218,6 +219,7 @@ func TestProducerBudget_ReportsWhatItCannotVerify(t *testing.T) {
 			}
 			b.roll()
 			flood(t, b.Log, 100, 20)
+			b.restart(nil) // which loses the note on the producer
 			hide(b)
 			info := mustAppend(t, b.Log, idempotent(t, 1, 3, 1000), 1000)
 			expect(t, "reports", b.unverified, []UnverifiedBatch{{"/t-0", info.BaseOffset, 1}})
@@ -234,6 +236,7 @@ func TestProducerBudget_TrustsNoBatchBeforeAGap(t *testing.T) {
 	mustAppend(t, b.Log, idempotent(t, 1, 1, 1000), 1000)
 	b.roll()
 	flood(t, b.Log, 100, 10)
+	b.restart(nil) // which loses the note on the producer
 	b.must(b.Extent(0).Rewrite(1000, func(write func([]byte) error) error { return write(first) }))
 	mustAppend(t, b.Log, idempotent(t, 1, 2, 1000), 1000)
 	expect(t, "reports", len(b.unverified), 1)
@@ -382,4 +385,28 @@ func TestRetry_OutlastsTheWindowAfterALeaderChange(t *testing.T) {
 		expect(t, "never in flight to the last leader", send(sequence, 1), []any{"*producer.OutOfOrderSequence"})
 	}
 	expect(t, "end", r.LogEndOffset(), int64(30))
+}
+
+func TestProducerBudget_ProducersThatTakeTurnsAreSearchedOnce(t *testing.T) {
+	const limit, producers = 20, 100
+	b := newBounded(t, limit)
+	for sequence := range int32(6) {
+		for id := range record.ProducerID(producers) {
+			mustAppend(t, b.Log, idempotent(t, id, sequence, 1000), 1000)
+		}
+	}
+	expect(t, "searches", b.budget.Stats().Searches, producers)
+}
+
+func TestProducerBudget_BorrowsFreeMemory(t *testing.T) {
+	pool := memory.NewPool(2 * 40 * producer.EntryBytes)
+	b := newBounded(t, 8)
+	b.restart(func() { b.budget.UseMemory(pool) })
+	flood(t, b.Log, 1, 40)
+	expect(t, "stats and bytes", []any{b.budget.Stats(), pool.Used()}, []any{ProducerStats{Entries: 40, Limit: 40}, 40 * producer.EntryBytes})
+	pool.SetLimit(1)
+	flood(t, b.Log, 100, 1)
+	expect(t, "entries under pressure", b.budget.Stats().Entries, 6)
+	b.must(b.Close())
+	expect(t, "bytes after closing", pool.Used(), 0)
 }

@@ -21,6 +21,7 @@ type forgotten struct {
 	from        int64             // none of their windows begins before this offset
 	maxID       record.ProducerID // none has a higher ID
 	timestampMs int64             // none of those batches is later
+	notes       notes             // on some of them; a snapshot has none
 }
 
 func (f *forgotten) add(id record.ProducerID, e *entry) {
@@ -67,6 +68,10 @@ func (t *Table) insert(id record.ProducerID, e *entry) {
 		t.producers = make(map[record.ProducerID]*entry)
 	}
 	t.producers[id] = e
+	// The note would otherwise take a later retry for the next batch.
+	if n := t.forgotten.notes.find(id); n != nil {
+		n.outdated = true
+	}
 }
 
 // Trim forgets the least recently active producers until keep are left. Those with an open transaction
@@ -92,9 +97,15 @@ func (t *Table) Trim(keep int) {
 		return cmp.Or(cmp.Compare(a.lastOffset, b.lastOffset), cmp.Compare(a.id, b.id))
 	})
 	excess := min(len(t.producers)-keep, len(idle))
+	var noted []note
 	for _, c := range idle[:excess] {
-		t.forgotten.add(c.id, t.producers[c.id])
+		e := t.producers[c.id]
+		t.forgotten.add(c.id, e)
+		if e.deservesNote() {
+			noted = append(noted, e.note(c.id))
+		}
 	}
+	t.forgotten.notes.add(noted, keep*notesPerEntry)
 	for _, c := range idle[excess:] {
 		kept[c.id] = t.producers[c.id]
 	}

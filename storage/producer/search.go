@@ -27,6 +27,9 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 	}
 	switch e := t.producers[b.ProducerID()]; {
 	case e == nil:
+		if t.forgotten.notes.find(b.ProducerID()).expects(b) {
+			return false
+		}
 	case e.epoch != b.ProducerEpoch():
 		return false
 	case e.window.count > 0:
@@ -57,6 +60,10 @@ func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
 	}
 	found, known := replayed.producers[s.producer], t.producers[s.producer]
 	switch {
+	case known != nil && known.window.count == 0 && b.BaseSequence() > 0 && s.missedBatches(found, t.forgotten.from):
+		// A marker has made the entry. With its empty window, the table would refuse the next sequence.
+		delete(t.producers, s.producer)
+		return false, nil
 	case found == nil:
 		return s.to <= t.forgotten.from, nil
 	case known != nil:
@@ -116,6 +123,12 @@ func (s *search) run(read Reader, from int64) (*Table, error) {
 		replayed.Apply(u)
 	}
 	return replayed, nil
+}
+
+// missedBatches reports whether the search has found no records of a producer that may have written some
+// from an offset on.
+func (s *search) missedBatches(found *entry, from int64) bool {
+	return s.blocked && s.to > from && (found == nil || found.window.count == 0)
 }
 
 // goesOn reports whether older batches could add to the producer's window. If the search has found none

@@ -118,6 +118,7 @@ func (h *history) ids() (ids []record.ProducerID) {
 
 func TestSearch(t *testing.T) {
 	forget := func(h *history) { h.write(5, 0, 1, 2); h.Trim(0) }
+	noted := func(h *history) { h.write(5, 0, 1, 2); h.write(9, 0); h.Trim(1) }
 	for _, c := range []struct {
 		name        string
 		before      func(*history)
@@ -191,6 +192,20 @@ func TestSearch(t *testing.T) {
 		}, 5, 2, 1000, "sure: *producer.OutOfOrderSequence"},
 		{"its marker compacted", func(h *history) { forget(h); h.pad(100); h.mark(5, 0); h.emptyLast(); h.Trim(0) }, 5, 1, 1000, "sure: duplicate of 1"},
 		{"a negative offset in the trailer", func(h *history) { forget(h); h.forgotten.from = -1; h.reload(1000) }, 5, 1, 1000, "unsearched: new"},
+		{"the next batch of a note", noted, 5, 3, 1000, "unsearched: new"},
+		{"a retry despite a note", noted, 5, 2, 1000, "sure: duplicate of 2"},
+		{"a gap despite a note", noted, 5, 4, 1000, "sure: *producer.OutOfOrderSequence"},
+		{"an outdated note", func(h *history) { noted(h); h.write(5, 3); h.write(9, 1); h.Trim(1) }, 5, 3, 1000, "sure: duplicate of 4"},
+		{"a second note", func(h *history) { noted(h); h.write(5, 3); h.write(9, 1); h.Trim(1) }, 5, 4, 1000, "unsearched: new"},
+		{"no note on a first batch", func(h *history) { h.write(5, 0); h.write(9, 0); h.Trim(1) }, 5, 1, 1000, "sure: new"},
+		{"a note on a later epoch", func(h *history) {
+			h.add(h.build(record.BuilderOptions{ProducerID: 5, ProducerEpoch: 1, BaseSequence: 2}, record.Record{}))
+			h.write(9, 0)
+			h.Trim(1)
+		}, 5, 3, 1000, "sure: *producer.InvalidProducerEpoch"},
+		{"a marker hides batches that are gone", func(h *history) { forget(h); h.mark(5, 0); h.remove(2) }, 5, 3, 1000, "unsure: new"},
+		{"that marker is gone too", func(h *history) { forget(h); h.mark(5, 0); h.remove(3) }, 5, 3, 1000, "unsure: new"},
+		{"a gap after a first marker", func(h *history) { h.pad(2); forget(h); h.mark(4, 0); h.remove(1) }, 4, 3, 1000, "sure: *producer.OutOfOrderSequence"},
 		{"too far back", func(h *history) { forget(h); h.pad(maxSearchBatches) }, 5, 2, 1000, "unsure: new"},
 	} {
 		h := &history{t: t}
@@ -372,6 +387,44 @@ func TestDuplicateBefore_SearchesOnlyIfTheWindowHasMoved(t *testing.T) {
 		d, found := h.DuplicateBefore(c.offset, h.batch(c.id, c.sequence, 1000), h.read)
 		if found != c.found || found && d.FirstOffset != int64(c.sequence) || (h.visited > 0) != c.searches {
 			t.Errorf("%s: %+v, %t, after %d batches", name, d, found, h.visited)
+		}
+	}
+}
+
+func TestNotes_KeepWhatVerifiesATransaction(t *testing.T) {
+	h := &history{t: t}
+	h.transact(5, 0)
+	h.transact(5, 1)
+	h.mark(5, 0)
+	h.write(9, 0)
+	h.Trim(1)
+	b := h.build(record.BuilderOptions{ProducerID: 5, BaseSequence: 2, Transactional: true}, record.Record{})
+	before := h.CheckVerified(b, record.Client, record.Verification{Required: true, AsOf: 2})
+	after := h.CheckVerified(b, record.Client, record.Verification{Required: true, AsOf: 3})
+	if start := h.CheckStart(b, record.StartLater); before == nil || after != nil || start != nil {
+		t.Errorf("verified before the marker: %v; after it: %v; the start: %v", before, after, start)
+	}
+	h.add(b)
+	if got := h.Active()[0]; got.CoordinatorEpoch != 0 {
+		t.Errorf("%+v has lost its coordinator epoch", got)
+	}
+}
+
+func TestNotes_KeepTheNewestWithinTheirLimits(t *testing.T) {
+	for _, c := range []struct{ lists, each, limit, want int }{{1, 10, 4, 4}, {5, 2, 4, 4}, {100, 1, 1000, maxNoteLists}} {
+		var ns notes
+		id := record.ProducerID(1000)
+		for range c.lists {
+			var list []note
+			for range c.each {
+				id--
+				list = append(list, note{id: id})
+			}
+			ns.add(list, c.limit)
+			ns.add(nil, c.limit)
+		}
+		if ns.count != c.want || ns.find(id) == nil || ns.find(id+record.ProducerID(c.want)) != nil {
+			t.Errorf("%+v: %v", c, ns)
 		}
 	}
 }

@@ -12,7 +12,7 @@ var ErrOvertakes = errors.New("an earlier batch of the producer must be appended
 // CheckStart validates a client's batch against start, if the table does not know its producer.
 func (t *Table) CheckStart(b record.Batch, start record.Start) error {
 	switch {
-	case !b.HasProducerID() || t.producers[b.ProducerID()] != nil:
+	case !b.HasProducerID() || t.entryFor(b) != nil:
 		return nil
 	case start == record.StartLater:
 		return ErrOvertakes

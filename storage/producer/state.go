@@ -255,7 +255,7 @@ func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	}
 	e := t.producers[u.id]
 	if e == nil {
-		e = newEntry()
+		e = t.forgotten.notes.find(u.id).entry()
 		t.insert(u.id, e)
 	}
 	// A search may have restored the entry since Expect. If that sequence stayed, the table would refuse
@@ -362,7 +362,7 @@ func (t *Table) HasOpenTransaction(id record.ProducerID, epoch record.ProducerEp
 // verification. A transaction already open here needs none.
 func (t *Table) CheckVerified(b record.Batch, origin record.Origin, v record.Verification) error {
 	id, epoch := b.ProducerID(), b.ProducerEpoch()
-	e := t.producers[id]
+	e := t.entryFor(b)
 	if e != nil && e.txnFirstOffset != noTxn && e.epoch == epoch {
 		return nil
 	}

@@ -102,11 +102,7 @@ func (a *Addon) open(b *addon.Broker) error {
 	a.broker = b
 	a.idSkip = restore.NewIDSkip(b.Channel.Request, a.host.Image, a.env.Log)
 	b.Go(a.idSkip.Run)
-	if err := a.openTiered(); err != nil {
-		return err
-	}
-	a.env.Memory.Track(memory.TieredCache, a.cacheBytes) // the metrics show it also without a store
-	return nil
+	return a.openTiered()
 }
 
 func (a *Addon) openTiered() error {
@@ -124,17 +120,10 @@ func (a *Addon) openTiered() error {
 		NodeID: a.env.ID, ClusterID: b.ClusterID, Store: store, Replicas: b.Replicas, Image: a.host.Image,
 		Config: func() tier.Config { return tierConfig(a.host.Config()) }, Topic: b.ReplicaTopic,
 		Request: brokers.Request, PeerTimeMs: restore.PeerTime(brokers), SwapClaim: restore.ClaimSwapper(b.Channel, a.host.Image),
-		ReadOnly: remote.ReadOnly, PreviousOwner: a.env.Static.TieredPreviousOwner(),
+		ReadOnly: remote.ReadOnly, PreviousOwner: a.env.Static.TieredPreviousOwner(), CacheMemory: a.env.Memory.Pool(memory.TieredCache),
 		CreateTopic: a.createCatalog, KeepObjects: a.options.KeepObjects, Clock: a.env.Clock, Random: cryptorand.Reader, Log: a.env.Log.Named("tiered"),
 	})
 	return nil
-}
-
-func (a *Addon) cacheBytes() (used, limit int64) {
-	if a.tiered != nil {
-		used = a.tiered.Stats().Reads.CachedBytes
-	}
-	return used, a.host.Config().Remote().CacheBytes
 }
 
 func (a *Addon) createCatalog(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/registry/store"
 	"sluice/internal/addon/registry/validate"
+	"sluice/internal/base/memory"
 	"sluice/internal/broker/addon"
 	"sluice/internal/broker/security/audit"
 	"sluice/internal/broker/topiclog"
@@ -55,7 +56,8 @@ func (a *Addon) open(b *addon.Broker) error {
 	env := a.host.Environment()
 	a.broker = b
 	a.log = store.Partition{Partition: b.Partition(store.Topic, "schema"), Config: a.host.Config}
-	a.validator = validate.Validator{Store: store.New(a.log, env.Clock.NowMs, env.Log), Schemas: format.NewCache(env.Memory)}
+	schemas := store.New(a.log, env.Memory.Pool(memory.Schemas), env.Clock.NowMs, env.Log)
+	a.validator = validate.Validator{Store: schemas, Schemas: format.NewCache(env.Memory)}
 	return nil
 }
 

@@ -54,7 +54,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, actor audit.Actor
 	stop := context.AfterFunc(s.stopping, cancel)
 	defer stop()
 	c := &call{Server: s, ctx: ctx, request: r, actor: actor, context: catalog.DefaultContext}
-	c.metered = web.MeteredBody{From: r.Body, Pool: s.Memory.Pool(memory.HTTP), Busy: errBusy}
+	c.metered = web.MeteredBody{From: r.Body, Pool: s.Memory.Pool(memory.HTTP).For(web.HostOf(r.RemoteAddr)), Busy: errBusy}
 	defer c.metered.Release()
 	body, err := c.run()
 	if len(c.ignored) > 0 {

@@ -105,7 +105,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	pool := s.Memory.Pool(memory.HTTP)
-	body := &web.MeteredBody{From: r.Body, Pool: pool, Busy: errBusy}
+	body := &web.MeteredBody{From: r.Body, Pool: pool.For(web.HostOf(r.RemoteAddr)), Busy: errBusy}
 	defer body.Release()
 	response := &charge{budget: &s.responses, pool: pool}
 	defer response.set(0)

@@ -7,20 +7,20 @@ import (
 
 // An Accountant holds the shares of one node. A nil Accountant has nil pools, which limit nothing.
 type Accountant struct {
-	nodeBytes int64 // constant; 0 if unknown
-	pools     [shareCount]*Pool
+	nodeBytes int64                               // constant; positive
+	pools     [shareCount]*Pool                   // constant
+	held      [rankCount]atomic.Int64             // the sum of the pools of each rank
 	trackers  [shareCount]atomic.Pointer[Tracker] // nil where the pool has the count
 }
 
-// A Tracker reports a share whose owner keeps the count, as a cache does. The limit is the share's size
-// unless a config overrides it.
+// A Tracker reports a share whose owner keeps the count.
 type Tracker func() (usedBytes, limitBytes int64)
 
-// NewAccountant divides the memory of a node, which is 0 if it is unknown.
+// NewAccountant returns the accountant of a node with so much memory, which is 0 if it is unknown.
 func NewAccountant(nodeBytes int64) *Accountant {
-	a := &Accountant{nodeBytes: nodeBytes}
+	a := &Accountant{nodeBytes: Assume(nodeBytes)}
 	for s := range shareCount {
-		a.pools[s] = NewPool(s.Of(nodeBytes))
+		a.pools[s] = &Pool{account: &account{node: a, share: s}}
 	}
 	a.pools[Decompression] = DecompressionPool()
 	return a
@@ -39,34 +39,60 @@ func (a *Accountant) Pool(s Share) *Pool {
 }
 
 // Track makes Usage ask t about a share, instead of its pool.
+//
+// Deprecated: The other shares do not see such memory. Charge the pool.
 func (a *Accountant) Track(s Share, t Tracker) {
 	if a != nil {
 		a.trackers[s].Store(&t)
 	}
 }
 
-// ConnectionRoom returns the bytes that connections may use now: their share, and what they can borrow
-// because the other shares do not use it.
-func (a *Accountant) ConnectionRoom() int64 {
-	part := Assume(a.nodeBytes) / whole
-	unused, besideQueues := sharedParts*part, maxBorrowerParts*part
-	for u := range a.Usage {
-		if u.Share != Connections {
-			unused -= u.UsedBytes
-		}
-		if u.Share == QueueIndex {
-			besideQueues -= u.UsedBytes
-		}
+// ConnectionRoom returns the bytes that connections may use now.
+//
+// Deprecated: Use the Limit of their pool.
+func (a *Accountant) ConnectionRoom() int64 { return a.Pool(Connections).Limit() }
+
+// limit applies the rule to a share that holds ownBytes.
+func (a *Accountant) limit(s Share, ownBytes int64) int64 {
+	var others [rankCount]int64
+	for r := range shares[s].rank + 1 {
+		others[r] = a.held[r].Load()
 	}
-	return max(Connections.Of(a.nodeBytes), min(unused, besideQueues, maxConnectionParts*part))
+	others[shares[s].rank] -= ownBytes
+	return s.beside(a.nodeBytes, others[stored], others[lasting]+others[working]+others[cached])
 }
 
-// QueueIndexRoom is ConnectionRoom for the indexes of queues. It ignores the other shares, because a burst
-// of requests would otherwise make a queue forget its deduplication IDs.
-func (a *Accountant) QueueIndexRoom() int64 {
-	part := Assume(a.nodeBytes) / whole
-	besideConnections := maxBorrowerParts*part - a.pools[Connections].Used()
-	return max(QueueIndex.Of(a.nodeBytes), min(besideConnections, maxQueueIndexParts*part, shares[QueueIndex].maxBytes))
+// count records that a share has grown by bytes, which may be negative.
+func (a *Accountant) count(s Share, bytes int64) {
+	after := a.held[shares[s].rank].Add(bytes)
+	// Asking the caches at each change would slow down every request.
+	if after/mib > (after-bytes)/mib {
+		for _, p := range a.pools {
+			p.shrinkIfDue()
+		}
+	}
+}
+
+// OnPressure names the function that brings a cache back within its pool's limit, which falls as other
+// shares grow. It runs on a goroutine of its own, because the share that grows may hold any lock.
+func (p *Pool) OnPressure(shrink func()) {
+	if p != nil {
+		p.shrink.Store(&shrink)
+	}
+}
+
+func (p *Pool) shrinkIfDue() {
+	shrink := p.shrink.Load()
+	if shrink == nil || p.Used() <= p.Limit() {
+		return
+	}
+	if running := p.shrinking.Swap(true); running {
+		return
+	}
+	go func() {
+		defer p.shrinking.Store(false)
+		(*shrink)()
+	}()
 }
 
 // Usage is the state of one share.

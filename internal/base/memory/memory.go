@@ -1,12 +1,12 @@
-// Package memory finds how much memory a node may use, divides it into shares, and accounts for the use
-// of each.
+// Package memory finds how much memory a node may use, and shares it out by one rule: a holder may take a
+// fixed part of what the others leave. The holders are the uses of the node's memory (shares.go), and
+// within one use the users (users.go). Some memory thus stays free, and the largest holder waits first.
 //
-// Invariants: shares.go is the only list of shares, and they leave a quarter of the memory to the state
-// of the cluster and the runtime. A Pool grants no reservation beyond its limit, except a single one to
-// an otherwise empty pool.
+// Invariants: shares.go is the only list of shares. A Pool grants no reservation beyond its limit, except
+// a single one to an otherwise empty pool. So no waiter depends on a release in another share.
 //
 // Concurrency: everything is safe for concurrent use. To rule out deadlocks, a goroutine never waits for
-// a pool in which it holds memory, and waits for pools only in the order of the table.
+// a pool in which it holds memory, and waits for pools only in the order of their constants.
 package memory
 
 import (

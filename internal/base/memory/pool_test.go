@@ -166,7 +166,10 @@ func TestPool_NilGrantsEverythingAndCountsNothing(t *testing.T) {
 	var p *Pool
 	p.SetLimit(1)
 	p.Charge(5)
-	if !p.TryReserve(math.MaxInt64) {
+	p.Set(5)
+	p.OnPressure(nil)
+	p.List(nil)()
+	if !p.For("a").TryReserve(math.MaxInt64) {
 		t.Error("a reservation was refused")
 	}
 	if p.Limit() != math.MaxInt64 || p.Used() != 0 || p.Waiting() != 0 {

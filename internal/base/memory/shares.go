@@ -1,18 +1,22 @@
 package memory
 
-// A Share is one use of a node's memory.
+import "math"
+
+// A Share is one use of a node's memory. Its size follows what the other uses hold.
 type Share uint8
 
-// The shares, in the order in which a goroutine may wait for them.
+// The shares. A goroutine may wait for one only while it holds memory of none that follows it.
 const (
 	Connections Share = iota
 	Requests
 	ControllerRequests
 	HTTP
 	Scrapes
+	WaitingProduces
 	Responses
 	SchemaParsing
 	Decompression
+	WaitingFetches
 	Producers
 	FetchSessions
 	Cleaner
@@ -20,59 +24,98 @@ const (
 	QueueIndex
 	QueueCache
 	SchemaCache
+	Partitions
+	Schemas
 	shareCount
 )
 
-const (
-	mib = 1 << 20
+// A rank says how hard it is to give memory back. A share yields to those of its own and of earlier
+// ranks. If it yielded to later ones, a burst of requests would make a queue forget its IDs.
+type rank uint8
 
-	// whole is the number of parts of a node's memory. A part is 2 MiB on a node with 256 MiB.
-	whole = 128
-	// sharedParts is the sum of all shares.
-	sharedParts = 96
-	// Connections and the indexes of queues may borrow up to these parts. They return memory slowly, so the
-	// shares that can fill in an instant must still fit beside them.
-	maxConnectionParts = 64
-	maxQueueIndexParts = 32
-	maxBorrowerParts   = 68 // of both together
+const (
+	stored   rank = iota // until a user deletes it
+	lasting              // as long as a client or a backlog
+	working              // as long as a request or a job
+	cached               // until the memory is needed
+	reserved             // has a fixed size, in the quarter that the others leave free
+	rankCount
+)
+
+const (
+	mib       = 1 << 20
+	unlimited = math.MaxInt64
+
 	// assumedBytes stands for a memory of unknown size.
 	assumedBytes = 4096 * mib
-	// minBytes is the least memory that is divided. Smaller shares would not hold a default-sized batch.
+	// minBytes is the least memory that is assumed. With less, a share would not hold a default-sized batch.
 	minBytes = 64 * mib
 )
 
-// SeriesBytes is what a scrape takes from the share Scrapes for each series that it holds.
-const SeriesBytes = 128
+const (
+	// SeriesBytes is what a scrape takes from the share Scrapes for each series that it holds.
+	SeriesBytes = 128
+	// ReplicaBytes is what a replica takes from the share Partitions. It is the live heap of an empty one,
+	// so that a node refuses none that it could hold.
+	ReplicaBytes = 2300
+)
 
 // shares is the only list of shares. docs/reference/limits.md says what happens when one is full.
 var shares = [shareCount]struct {
 	name     string // the label of the metrics
-	parts    int64  // of whole
-	maxBytes int64  // more would not help; 0 if it would
+	rank     rank
+	maxBytes int64 // more would not help
 }{
-	Connections:        {"connections", 20, 0},
-	Requests:           {"requests", 16, 512 * mib},
-	ControllerRequests: {"controller_requests", 3, 512 * mib},
-	HTTP:               {"http", 8, 512 * mib},
-	Scrapes:            {"scrapes", 1, 0},
-	Responses:          {"responses", 8, 1024 * mib},
-	SchemaParsing:      {"schema_parsing", 2, 140 * mib},
-	Decompression:      {"decompression", 6, 512 * mib},
-	Producers:          {"producers", 8, 0},
-	FetchSessions:      {"fetch_sessions", 2, 400 * mib},
-	Cleaner:            {"cleaner", 4, 128 * mib},
-	TieredCache:        {"tiered_cache", 8, 128 * mib},
-	QueueIndex:         {"queue_index", 4, 512 * mib},
-	QueueCache:         {"queue_cache", 2, 32 * mib},
-	SchemaCache:        {"schema_cache", 4, 256 * mib},
+	Partitions:         {"partitions", stored, unlimited},
+	Schemas:            {"schemas", stored, 512 * mib},
+	Connections:        {"connections", lasting, unlimited},
+	Producers:          {"producers", lasting, 512 * mib},
+	QueueIndex:         {"queue_index", lasting, 512 * mib},
+	Requests:           {"requests", working, 512 * mib},
+	WaitingProduces:    {"waiting_produces", working, unlimited},
+	WaitingFetches:     {"waiting_fetches", working, unlimited},
+	Responses:          {"responses", working, 1024 * mib},
+	HTTP:               {"http", working, 512 * mib},
+	Scrapes:            {"scrapes", working, 1024 * mib},
+	SchemaParsing:      {"schema_parsing", working, 140 * mib},
+	Cleaner:            {"cleaner", working, 128 * mib},
+	FetchSessions:      {"fetch_sessions", cached, 400 * mib},
+	TieredCache:        {"tiered_cache", cached, 128 * mib},
+	QueueCache:         {"queue_cache", cached, 32 * mib},
+	SchemaCache:        {"schema_cache", cached, 256 * mib},
+	ControllerRequests: {"controller_requests", reserved, 512 * mib},
+	Decompression:      {"decompression", reserved, 512 * mib},
 }
 
 func (s Share) String() string { return shares[s].name }
 
-// Of returns the share's size in bytes on a node with so much memory, which is 0 if it is unknown.
-func (s Share) Of(nodeBytes int64) int64 {
-	return lowest(Assume(nodeBytes)/whole*shares[s].parts, shares[s].maxBytes)
+// Of returns the bytes that the share may hold on an otherwise empty node with so much memory, which is 0
+// if it is unknown.
+func (s Share) Of(nodeBytes int64) int64 { return s.beside(Assume(nodeBytes), 0, 0) }
+
+// beside is the rule. It returns the bytes that the share may hold while the other shares to which it
+// yields hold storedBytes and otherBytes.
+func (s Share) beside(nodeBytes, storedBytes, otherBytes int64) int64 {
+	// The runtime needs the last quarter, mostly for garbage.
+	left := (nodeBytes-storedBytes)/4*3 - otherBytes
+	var bytes int64
+	switch {
+	case shares[s].rank == reserved:
+		bytes = nodeBytes / 24
+	case shares[s].rank == stored:
+		bytes = nodeBytes/3*2 - storedBytes
+	case s == Connections: // a client cannot do anything without one
+		bytes = left / 4 * 3
+	default:
+		bytes = left / 3
+	}
+	// Without a minimum, the other shares could stop this one altogether.
+	return min(max(bytes, nodeBytes/64), shares[s].maxBytes)
 }
+
+// UserLimit returns the bytes of a share that one user may hold beside the others. It always leaves room,
+// so the largest holder stops first.
+func UserLimit(shareBytes, otherBytes int64) int64 { return (shareBytes - otherBytes) / 4 * 3 }
 
 // Assume returns the memory from which limits are derived on a node with so much, or 0 if it is unknown.
 func Assume(nodeBytes int64) int64 {

@@ -3,22 +3,22 @@ package memory
 import (
 	"errors"
 	"math"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 )
 
-func TestShares_LeaveAQuarterOfTheMemory(t *testing.T) {
-	for _, nodeBytes := range []int64{0, 1, 64 * mib, 100*mib + 1, 256 * mib, 4096 * mib, 1 << 40} {
-		var sum int64
-		names := map[string]bool{"": true}
-		for s := range shareCount {
-			if s.Of(nodeBytes) <= 0 || names[s.String()] {
-				t.Errorf("share %d has %d of %d bytes and the name %q", s, s.Of(nodeBytes), nodeBytes, s)
-			}
-			names[s.String()] = true
-			sum += s.Of(nodeBytes)
+func TestShares_OfAnEmptyNode(t *testing.T) {
+	names := map[string]bool{"": true}
+	for s := range shareCount {
+		if s.Of(1) <= 0 || names[s.String()] {
+			t.Errorf("share %d has %d bytes and the name %q", s, s.Of(1), s)
 		}
-		if sum > Assume(nodeBytes)/4*3 {
-			t.Errorf("the shares of %d bytes add up to %d", nodeBytes, sum)
+		names[s.String()] = true
+	}
+	for s, wantMiB := range map[Share]int64{Partitions: 256, Connections: 216, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
+		if got := s.Of(384 * mib); got != wantMiB*mib {
+			t.Errorf("%s: %d bytes", s, got)
 		}
 	}
 }
@@ -47,34 +47,73 @@ func TestAccountant_ReportsPoolsAndTrackers(t *testing.T) {
 	for u := range a.Usage {
 		got[u.Share] = u
 	}
-	if len(got) != int(shareCount) || got[Responses] != (Usage{Responses, 7, 16 * mib, 0}) || got[TieredCache] != (Usage{TieredCache, 3, 5, 0}) {
+	if len(got) != int(shareCount) || got[Responses] != (Usage{Responses, 7, 64 * mib, 0}) || got[TieredCache] != (Usage{TieredCache, 3, 5, 0}) {
 		t.Errorf("got %v", got)
 	}
 }
 
-func TestAccountant_LendsUnusedSharesToConnections(t *testing.T) {
-	for _, test := range []struct{ othersMiB, wantMiB int64 }{{0, 128}, {64, 128}, {100, 92}, {200, 40}} {
-		a := NewAccountant(256 * mib)
-		a.Pool(Connections).Charge(100 * mib)
-		a.Pool(Responses).Charge(test.othersMiB / 2 * mib)
-		a.Track(TieredCache, func() (int64, int64) { return test.othersMiB / 2 * mib, 0 })
-		if got := a.ConnectionRoom() / mib; got != test.wantMiB {
-			t.Errorf("%+v: got %d MiB", test, got)
+func TestAccountant_AShareYieldsToItsOwnAndEarlierRanks(t *testing.T) {
+	for _, test := range []struct {
+		share, other      Share
+		otherMiB, wantMiB int64
+	}{
+		{Partitions, Schemas, 100, 156}, {Partitions, Connections, 100, 256},
+		{Connections, Partitions, 128, 144}, {Connections, QueueIndex, 88, 150}, {Connections, Requests, 88, 216},
+		{QueueIndex, Connections, 198, 30}, {QueueIndex, Responses, 90, 96},
+		{Requests, Connections, 198, 30}, {Requests, Responses, 90, 66}, {Requests, SchemaCache, 90, 96},
+		{TieredCache, Requests, 90, 66}, {TieredCache, SchemaCache, 90, 66}, {TieredCache, Connections, 1000, 6},
+		{ControllerRequests, Connections, 1000, 16}, {Requests, ControllerRequests, 90, 96},
+	} {
+		a := NewAccountant(384 * mib)
+		a.Pool(test.share).TryReserve(50 * mib)
+		a.Pool(test.other).Set(1)
+		a.Pool(test.other).Set(test.otherMiB * mib)
+		if got := a.Pool(test.share).Limit(); got != test.wantMiB*mib {
+			t.Errorf("%+v: got %d bytes", test, got)
 		}
 	}
 }
 
-func TestAccountant_DividesWhatItLends(t *testing.T) {
-	for _, test := range []struct{ node, connections, index, wantConnections, wantIndex int64 }{ // in MiB
-		{256, 0, 0, 128, 64}, {256, 100, 8, 128, 36}, {256, 200, 0, 128, 8}, {256, 0, 64, 72, 64}, {8192, 0, 0, 4096, 512},
-	} {
-		a := NewAccountant(test.node * mib)
-		a.Pool(Connections).Charge(test.connections * mib)
-		a.Pool(QueueIndex).Charge(test.index * mib)
-		if connections, index := a.ConnectionRoom()/mib, a.QueueIndexRoom()/mib; connections != test.wantConnections || index != test.wantIndex {
-			t.Errorf("%+v: got %d and %d MiB", test, connections, index)
+func TestAccountant_AConfigOverridesTheRule(t *testing.T) {
+	a := NewAccountant(256 * mib)
+	p := a.Pool(Connections)
+	p.Charge(1)
+	p.Claim(200*mib, func() {})
+	for _, step := range []struct{ fixedMiB, minimumMiB, wantMiB, waiting int64 }{{5, 0, 5, 1}, {0, 5, 144, 1}, {0, 500, 500, 0}} {
+		p.SetLimit(step.fixedMiB * mib)
+		p.SetMinimum(step.minimumMiB * mib)
+		if got := a.ConnectionRoom(); got != step.wantMiB*mib || p.Waiting() != int(step.waiting) {
+			t.Errorf("%+v: got %d bytes, and %d claims wait", step, got, p.Waiting())
 		}
 	}
+}
+
+func TestAccountant_AsksACacheToShrinkOnceAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewAccountant(384 * mib)
+		var calls atomic.Int64
+		proceed := make(chan struct{})
+		a.Pool(TieredCache).OnPressure(func() {
+			calls.Add(1)
+			<-proceed
+		})
+		a.Pool(TieredCache).Set(66 * mib)
+		grow := func(bytes, wantCalls int64) {
+			t.Helper()
+			synctest.Wait()
+			a.Pool(Requests).Charge(bytes)
+			synctest.Wait()
+			if calls.Load() != wantCalls {
+				t.Errorf("%d calls, want %d", calls.Load(), wantCalls)
+			}
+		}
+		grow(90*mib, 0)
+		grow(100, 0)
+		grow(mib, 1)
+		grow(mib, 1)
+		close(proceed)
+		grow(mib, 2)
+	})
 }
 
 func TestRead_TreatsAnUnusableLimitAsUnknown(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/internal/broker/movejournal"
+	"sluice/internal/broker/node/listener"
 	"sluice/replication/metadata"
 )
 
@@ -21,7 +22,7 @@ func (n *Node) apply(d *metadata.Delta) {
 	if brokerChanged {
 		n.resizeShares()
 		for _, f := range n.listenerGroups() {
-			f.server.SetLimits(n.serverLimits(f == n.peers))
+			f.server.SetLimits(listener.Limits(n.settings.Broker()))
 		}
 	}
 	if n.role == nil {
@@ -30,6 +31,7 @@ func (n *Node) apply(d *metadata.Delta) {
 	if brokerChanged {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
 	}
+	n.countReplicasLocked(d)
 	n.replicas.Apply(d)
 	for _, a := range n.addons {
 		if a.Apply != nil {

@@ -55,11 +55,10 @@ func (n *Node) bindGroup(listeners []server.ListenerConfig, share memory.Share, 
 	f := listenerGroup{handlers: &dispatcher{}}
 	f.server = server.New(server.Options{
 		Dispatcher: f.handlers, Listeners: listeners, Listen: n.options.Listen,
-		Limits:           n.serverLimits(share == memory.ControllerRequests),
-		ConnectionMemory: n.memory.Pool(memory.Connections), ResizeConnectionMemory: n.resizeConnectionShare,
+		Limits:           listener.Limits(n.settings.Broker()),
+		ConnectionMemory: n.memory.Pool(memory.Connections), RequestMemory: n.memory.Pool(share),
 		Log: n.log, Observer: n.metrics, ThrottleIP: throttleIP,
 	})
-	n.memory.Track(share, f.server.QueuedBytes)
 	if err := f.listen(); err != nil {
 		return listenerGroup{}, err
 	}

@@ -1,39 +1,64 @@
 package node
 
 import (
+	"slices"
+
 	"sluice/broker/server"
 	"sluice/internal/base/memory"
-	"sluice/internal/broker/node/listener"
+	"sluice/replication/metadata"
 )
 
 // Memory returns the accountant of the node's memory.
 func (n *Node) Memory() *memory.Accountant { return n.memory }
 
-// resizeShares lets the configs that the operator has set override the sizes of pools.
+// resizeShares gives a fixed size to the shares whose configs the operator has set.
 func (n *Node) resizeShares() {
 	c := n.settings.Broker()
-	n.resizeConnectionShare()
-	n.memory.Pool(memory.HTTP).SetLimit(c.HTTPMemoryBytes())
-	n.memory.Pool(memory.Cleaner).SetLimit(c.LogCleanerDedupeBufferSize)
+	queued := c.IsSet("queued.max.request.bytes") && c.QueuedMaxRequestBytes > 0
+	for share, size := range map[memory.Share]struct {
+		fixed bool
+		bytes int64
+	}{
+		memory.Requests:           {queued, c.QueuedMaxRequestBytes},
+		memory.ControllerRequests: {queued, c.QueuedMaxRequestBytes},
+		memory.HTTP:               {queued, c.HTTPMemoryBytes()},
+		memory.Producers:          {c.IsSet("sluice.producer.state.max.bytes"), c.ProducerStateMaxBytes()},
+		memory.Cleaner:            {c.IsSet("log.cleaner.dedupe.buffer.size"), c.LogCleanerDedupeBufferSize},
+		memory.TieredCache:        {c.IsSet("sluice.tiered.cache.bytes"), c.Remote().CacheBytes},
+		memory.QueueIndex:         {c.IsSet("sluice.queue.index.max.bytes"), c.QueueIndexMaxBytes()},
+	} {
+		if !size.fixed {
+			size.bytes = 0
+		}
+		n.memory.Pool(share).SetLimit(size.bytes)
+	}
+	var connectionBytes int64
+	if c.IsSet("max.connections") {
+		connectionBytes = int64(c.MaxConnections) * server.MaxConnectionBytes
+	}
+	n.memory.Pool(memory.Connections).SetMinimum(connectionBytes)
+	n.memory.Pool(memory.Producers).SetMinimum(c.ProducerStateMaxBytes())
 }
 
-// resizeConnectionShare follows max.connections and the use of the other shares.
-func (n *Node) resizeConnectionShare() {
-	bytes := n.memory.ConnectionRoom()
-	if c := n.settings.Broker(); c.IsSet("max.connections") {
-		bytes = max(bytes, int64(c.MaxConnections)*server.MaxConnectionBytes)
+// countReplicasLocked charges the node's memory for its replicas. It visits only what has changed.
+func (n *Node) countReplicasLocked(d *metadata.Delta) {
+	hosted := func(t *metadata.Topic) (count int64) {
+		for i := range t.Partitions {
+			if slices.Contains(t.Partitions[i].Replicas, n.nodeID()) {
+				count++
+			}
+		}
+		return count
 	}
-	n.memory.Pool(memory.Connections).SetLimit(bytes)
-}
-
-// serverLimits returns the current limits of the controller listeners or of the client listeners.
-func (n *Node) serverLimits(controller bool) server.Limits {
-	c := n.settings.Broker()
-	limits := listener.Limits(c)
-	if controller && !c.IsSet("queued.max.request.bytes") {
-		// Only the waiting follows the smaller share. The controller must not refuse what a broker accepted.
-		limits.CeilingBytes = memory.Requests.Of(c.MemoryBytes())
-		limits.QueuedBytes = memory.ControllerRequests.Of(c.MemoryBytes())
+	for _, t := range d.TopicsCreated {
+		n.applied.replicas += hosted(t)
 	}
-	return limits
+	for _, t := range d.TopicsDeleted {
+		n.applied.replicas -= hosted(t)
+	}
+	for _, change := range d.TopicsChanged {
+		before, _ := d.Prev.TopicByID(change.Topic.ID)
+		n.applied.replicas += hosted(change.Topic) - hosted(before)
+	}
+	n.memory.Pool(memory.Partitions).Set(n.applied.replicas * memory.ReplicaBytes)
 }

@@ -94,7 +94,8 @@ type Node struct {
 
 	applied struct { // the last applied metadata
 		sync.Mutex
-		image *metadata.Image
+		image    *metadata.Image
+		replicas int64 // that image assigns to this broker
 	}
 }
 

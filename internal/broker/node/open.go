@@ -177,6 +177,7 @@ func (n *Node) sharedDeps() api.Deps {
 		Audit:       n.audit,
 		Metrics:     n.metrics,
 		Responses:   n.memory.Pool(memory.Responses),
+		Memory:      n.memory,
 		Controller:  clusterController{n.controller}, KRaftVersion: n.controller.KRaftVersion,
 		Features:  feature.Served(),
 		Reports:   n.reports,

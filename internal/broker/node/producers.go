@@ -10,7 +10,6 @@ import (
 	"sluice/internal/base/memory"
 	"sluice/internal/contract/report"
 	"sluice/storage/partlog"
-	"sluice/storage/producer"
 )
 
 // unverifiedLogged is how many unverified batches a node logs in a second. The metric counts them all.
@@ -26,7 +25,7 @@ func (n *Node) newProducerBudget() *partlog.ProducerBudget {
 		log.Warn("appended a batch that may be a duplicate, because its producer was forgotten; raise sluice.producer.state.max.bytes",
 			zap.String("dir", b.Dir), zap.Int64("offset", b.Offset), zap.Int64("producer_id", int64(b.ProducerID)))
 	})
-	n.memory.Track(memory.Producers, func() (int64, int64) { return budget.Stats().Entries * producer.EntryBytes, bytes })
+	budget.UseMemory(n.memory.Pool(memory.Producers))
 	return budget
 }
 

@@ -7,34 +7,29 @@ import (
 
 // UseMemory makes the queues take their memory from a node's shares. Call it before any other method.
 func (l *Leader) UseMemory(a *memory.Accountant) {
-	l.memory = a
-	l.excerpts.MaxBytes = int(a.Pool(memory.QueueCache).Limit())
-	a.Track(memory.QueueCache, l.excerpts.Usage)
-	a.Track(memory.QueueIndex, func() (int64, int64) { return l.indexBytes.Load(), l.indexBudget() })
-}
-
-// indexBudget returns the bytes that the indexes of all queues may use now.
-func (l *Leader) indexBudget() int64 {
-	if c := l.Config(); l.memory == nil || c.IsSet("sluice.queue.index.max.bytes") {
-		return c.QueueIndexMaxBytes()
-	}
-	return l.memory.QueueIndexRoom()
+	l.indexMemory = a.Pool(memory.QueueIndex)
+	l.excerpts.Memory = a.Pool(memory.QueueCache)
+	l.excerpts.Memory.OnPressure(l.excerpts.Shrink)
 }
 
 func (p *sharePartition) pressure() delivery.Pressure {
-	return pressureOn(p.groupIndexBytes.Load(), p.leader.indexBytes.Load(), p.leader.indexBudget())
+	l := p.leader
+	most := l.Config().QueueIndexMaxBytes()
+	return pressureOn(p.groupIndexBytes.Load(), l.indexBytes.Load(), min(l.indexMemory.Limit(), most), most)
 }
 
-// maxPerFree is how many times the free memory one queue may hold. The largest queue thus stops growing
-// first, and leaves room for the others. With one level for all, its backlog would end their deduplication.
-const maxPerFree = 8
-
-// pressureOn returns the pressure on a queue that holds own of the used bytes.
-func pressureOn(own, used, budget int64) delivery.Pressure {
-	switch free := budget - used; {
-	case own/maxPerFree >= free:
+// pressureOn returns the pressure on a queue that holds own of the used bytes. All queues may hold limit
+// now, and most on an otherwise empty node. The largest queue stops growing first. With one level for all,
+// its backlog would end the others' deduplication.
+func pressureOn(own, used, limit, most int64) delivery.Pressure {
+	// A backlog gives no memory back when other shares grow. A small queue must not pay for that.
+	if own < limit/16 {
+		limit = most
+	}
+	switch {
+	case own >= memory.UserLimit(limit, used-own):
 		return delivery.Full
-	case used >= budget/2:
+	case used >= limit/2:
 		return delivery.Tight
 	}
 	return delivery.Relaxed
@@ -48,6 +43,7 @@ func (p *sharePartition) accountLocked() {
 	}
 	if bytes != p.indexBytes {
 		p.leader.indexBytes.Add(bytes - p.indexBytes)
+		p.leader.indexMemory.Charge(bytes - p.indexBytes)
 		p.groupIndexBytes.Add(bytes - p.indexBytes)
 		p.indexBytes = bytes
 	}

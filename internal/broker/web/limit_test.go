@@ -4,10 +4,13 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 type closeRecorder struct {
 	net.Conn
+	host   byte
 	closed bool
 }
 
@@ -17,7 +20,7 @@ func (c *closeRecorder) Close() error {
 }
 
 func TestLimitConnections(t *testing.T) {
-	track := limitConnections(1)
+	track := newAdmission(Options{MaxConnections: 1}).follow
 	var first, excess, later closeRecorder
 	track(&first, http.StateNew)
 	track(&excess, http.StateNew)
@@ -26,5 +29,31 @@ func TestLimitConnections(t *testing.T) {
 	track(&later, http.StateNew)
 	if first.closed || !excess.closed || later.closed {
 		t.Errorf("closed: first %v, excess %v, later %v", first.closed, excess.closed, later.closed)
+	}
+}
+
+func (c *closeRecorder) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IP{127, 0, 0, c.host}} }
+
+// The newcomer may be a health check.
+func TestLimitConnections_ANewcomerEvicts(t *testing.T) {
+	for _, test := range []struct {
+		state    http.ConnState
+		host     byte
+		admitted bool
+	}{{http.StateActive, 0, false}, {http.StateActive, 1, true}, {http.StateIdle, 0, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			track := newAdmission(Options{MaxConnections: 2}).follow
+			var held [2]closeRecorder
+			for i := range held {
+				track(&held[i], http.StateNew)
+				track(&held[i], test.state)
+				time.Sleep(time.Minute)
+			}
+			newcomer := closeRecorder{host: test.host}
+			track(&newcomer, http.StateNew)
+			if newcomer.closed == test.admitted || held[0].closed != test.admitted || held[1].closed {
+				t.Errorf("%+v: %+v beside %+v", test, newcomer, held)
+			}
+		})
 	}
 }

@@ -31,7 +31,7 @@ func TestMeteredBody_RefusesOnlyLargeBodiesBesideOthers(t *testing.T) {
 
 func TestChargeConnections_ClosesThoseBeyondThePool(t *testing.T) {
 	pool := memory.NewPool(connectionBytes)
-	track := chargeConnections(pool, nil)
+	track := newAdmission(Options{ConnectionMemory: pool}).follow
 	var first, excess closeRecorder
 	track(&first, http.StateNew)
 	track(&excess, http.StateNew)

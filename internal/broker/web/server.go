@@ -13,7 +13,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -38,9 +37,9 @@ type Options struct {
 	Log      *zap.Logger
 	// TLS, if set, makes the port accept HTTPS as well as HTTP.
 	TLS *tls.Config
-	// MaxConnections limits open connections; further ones are closed on arrival. 0 is no limit.
+	// MaxConnections limits open connections; a further one evicts another or is closed. 0 is no limit.
 	MaxConnections int
-	// ConnectionMemory, if set, is charged for each connection. While it is full, new ones are closed.
+	// ConnectionMemory, if set, is charged for each connection. While it is full, the same happens.
 	ConnectionMemory *memory.Pool
 	// Responded, if set, is called with the status of each request that Handler has finished.
 	Responded func(status int)
@@ -66,6 +65,7 @@ func NewServer(o Options) *Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytes,
 		ErrorLog:          zap.NewStdLog(o.Log),
+		ConnState:         newAdmission(o).follow,
 	}
 	if o.Responded != nil {
 		s.http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -75,28 +75,7 @@ func NewServer(o Options) *Server {
 	if o.TLS != nil {
 		s.acceptTLS(o.TLS)
 	}
-	if o.MaxConnections > 0 {
-		s.http.ConnState = limitConnections(o.MaxConnections)
-	}
-	if o.ConnectionMemory != nil {
-		s.http.ConnState = chargeConnections(o.ConnectionMemory, s.http.ConnState)
-	}
 	return s
-}
-
-func limitConnections(limit int) func(net.Conn, http.ConnState) {
-	var open atomic.Int64 // includes a refused connection until it reaches StateClosed
-	return func(conn net.Conn, state http.ConnState) {
-		switch state {
-		case http.StateNew:
-			count := open.Add(1)
-			if count > int64(limit) {
-				_ = conn.Close()
-			}
-		case http.StateClosed, http.StateHijacked:
-			open.Add(-1)
-		}
-	}
 }
 
 // Addr returns the bound address.

@@ -85,7 +85,7 @@ type Options struct {
 	NowMs      func() int64
 	Clock      clock.Clock // for timers
 
-	// Memory is charged for the offset map of each compaction in progress. It may be nil.
+	// Memory limits the offset maps of the compactions in progress. It may be nil.
 	Memory *memory.Pool
 }
 

@@ -27,7 +27,7 @@ func (c *Cleaner) clean(ctx context.Context, worker *compact.Cleaner, j *job) bo
 	}
 	config := c.options.Config()
 	threads := max(config.Threads, 1)
-	j.task.MapBytes, j.task.LoadFactor = config.DedupeBufferBytes/int64(threads), config.LoadFactor
+	j.task.MapBytes, j.task.LoadFactor = min(config.DedupeBufferBytes, c.options.Memory.Limit())/int64(threads), config.LoadFactor
 	c.options.Memory.Charge(j.task.MapBytes)
 	defer c.options.Memory.Release(j.task.MapBytes)
 	worker.BufferBytes = config.IOBufferBytes / threads / 2

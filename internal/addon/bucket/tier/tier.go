@@ -31,6 +31,7 @@ import (
 	"sluice/internal/addon/bucket/tier/ownership"
 	"sluice/internal/addon/bucket/tier/reader"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/memory"
 	"sluice/internal/base/rate"
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/service"
@@ -59,6 +60,8 @@ type Options struct {
 	ClusterID string
 	Store     objstore.Store
 	Replicas  *replica.Set
+	// CacheMemory is the reader's. It may be nil.
+	CacheMemory *memory.Pool
 	// ReadOnly is sluice.tiered.read.only, and PreviousOwner is sluice.tiered.previous.owner.
 	ReadOnly      bool
 	PreviousOwner string
@@ -143,7 +146,7 @@ func New(o Options) *Service {
 	s.checks = s.newQueue(task{"check", s.confirm, func(c Config) int { return c.Threads }, &s.counts.checkErrors})
 	s.reader = reader.New(s.ctx, reader.Options{
 		Store: o.Store, Catalog: s.journal.lookup, Refresh: s.refreshSoon, Limits: func() reader.Limits { return o.Config().Limits },
-		Clock: o.Clock, Go: s.spawn, Log: o.Log,
+		Clock: o.Clock, Go: s.spawn, Log: o.Log, Memory: o.CacheMemory,
 	})
 	replica.AttachRemote(o.Replicas, s.reader)
 	return s

@@ -44,8 +44,9 @@ type Catalog struct {
 	modes     table[string, Mode]   // by scope
 
 	// keys holds every key that has a value in the log, with an estimate of the bytes that its state takes.
-	keys  table[keyDigest, int32]
-	bytes int // the sum of those estimates
+	keys      table[keyDigest, int32]
+	bytes     int // the sum of those estimates
+	roomBytes int // 0, except in the result of Within
 	// spellings lists those of a key in keys, unless this registry's own is the only one.
 	spellings table[key, []string]
 

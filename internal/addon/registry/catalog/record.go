@@ -117,10 +117,24 @@ func encode(v any) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
+// Bytes returns the estimated memory of the catalog.
+func (c *Catalog) Bytes() int64 { return int64(c.bytes) }
+
+// Within returns the same catalog for a node whose memory holds so many bytes of it.
+func (c *Catalog) Within(bytes int64) *Catalog {
+	limited := *c
+	limited.roomBytes = int(min(bytes, MaxBytes))
+	return &limited
+}
+
 // checkRoom refuses a change that adds to a full catalog.
 func (c *Catalog) checkRoom() error {
-	if c.bytes < MaxBytes {
-		return nil
+	switch {
+	case c.bytes >= MaxBytes:
+		return Errorf(NotPermitted, "The registry is full: its limit is %d MiB. Delete unused subjects permanently.", MaxBytes>>20)
+	case c.roomBytes > 0 && c.bytes >= c.roomBytes:
+		return Errorf(NotPermitted,
+			"The registry is full: the node's memory holds %d MiB of schemas. Add memory, or delete unused subjects permanently.", c.roomBytes>>20)
 	}
-	return Errorf(NotPermitted, "The registry is full: its limit is %d MiB. Delete unused subjects permanently.", MaxBytes>>20)
+	return nil
 }

@@ -1,21 +1,25 @@
 package schema
 
-import "sync"
+import (
+	"sync"
+
+	"sluice/internal/base/memory"
+)
 
 const (
 	// MemoryPerTextByte is about how much memory a parsed schema keeps for each byte of its text.
 	MemoryPerTextByte = 32
-	// MaxRecentBytes is the most memory that a Recent keeps.
-	MaxRecentBytes = 256 << 20
+	// maxRecentBytes is the most memory that a Recent keeps.
+	maxRecentBytes = 256 << 20
 	bytesPerEntry  = 512
 )
 
 // Recent keeps what was made lately of schema texts, within a limit on its memory. The zero value is
 // empty, and safe for concurrent use.
 type Recent[K comparable, V any] struct {
-	// MaxBytes lowers the limit if it is positive. It must not change after the first Put. Each of the two
-	// generations may exceed its half with a single entry, which would otherwise be made again for each use.
-	MaxBytes int
+	// Memory is charged for the entries, and may lower the limit. It is constant, and may be nil. Each of the
+	// two generations may exceed its half with a single entry, which would otherwise be made again for each use.
+	Memory *memory.Pool
 
 	mu sync.Mutex
 	// recent holds the entries used since it replaced old, which happens when bytes would exceed half the limit.
@@ -50,24 +54,30 @@ func (r *Recent[K, V]) Put(key K, value V, weight int) {
 	r.putLocked(key, sized[V]{value, (bytesPerEntry + weight) * MemoryPerTextByte})
 }
 
-// Bytes returns at least the memory of the entries.
-func (r *Recent[K, V]) Bytes() int {
+// Shrink drops the generations beyond the present limit, unless only two entries are left.
+func (r *Recent[K, V]) Shrink() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.bytes + r.oldBytes
+	for r.bytes+r.oldBytes > r.limit() && len(r.recent)+len(r.old) > 2 {
+		r.ageLocked()
+	}
+	r.Memory.Set(int64(r.bytes + r.oldBytes))
 }
 
+func (r *Recent[K, V]) limit() int { return int(min(r.Memory.Limit(), maxRecentBytes)) }
+
 func (r *Recent[K, V]) putLocked(key K, e sized[V]) {
-	limit := MaxRecentBytes
-	if r.MaxBytes > 0 {
-		limit = min(limit, r.MaxBytes)
-	}
-	if r.recent == nil || r.bytes+e.bytes > limit/2 {
-		r.old = r.recent
-		r.recent = map[K]sized[V]{}
-		r.oldBytes = r.bytes
-		r.bytes = 0
+	if r.recent == nil || r.bytes+e.bytes > r.limit()/2 {
+		r.ageLocked()
 	}
 	r.recent[key] = e
 	r.bytes += e.bytes
+	r.Memory.Set(int64(r.bytes + r.oldBytes))
+}
+
+func (r *Recent[K, V]) ageLocked() {
+	r.old = r.recent
+	r.recent = map[K]sized[V]{}
+	r.oldBytes = r.bytes
+	r.bytes = 0
 }

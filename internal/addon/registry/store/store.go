@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/registry/catalog"
+	"sluice/internal/base/memory"
 	"sluice/internal/broker/topiclog"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
@@ -24,15 +25,25 @@ const Topic = owntopic.Schemas
 // Store is one node's access to the catalog.
 type Store struct {
 	*topiclog.Follower[catalog.Catalog]
+	memory *memory.Pool // constant; charged for the latest catalog; may be nil
 }
 
 // New returns a Store that has read nothing yet.
-func New(log topiclog.Log, nowMs func() int64, logger *zap.Logger) *Store {
-	edit := func(c *catalog.Catalog) topiclog.Editor[catalog.Catalog] { return editor{c.Edit()} }
-	return &Store{topiclog.Follow(log, edit, nowMs, logger)}
+func New(log topiclog.Log, pool *memory.Pool, nowMs func() int64, logger *zap.Logger) *Store {
+	edit := func(c *catalog.Catalog) topiclog.Editor[catalog.Catalog] { return editor{c.Edit(), pool} }
+	return &Store{topiclog.Follow(log, edit, nowMs, logger), pool}
 }
 
-type editor struct{ catalog.Editor }
+type editor struct {
+	catalog.Editor
+	memory *memory.Pool
+}
+
+func (e editor) Done() *catalog.Catalog {
+	c := e.Editor.Done()
+	e.memory.Set(c.Bytes())
+	return c
+}
 
 func (e editor) Apply(r record.Record) error {
 	return e.Editor.Apply(catalog.Record{Key: r.Key, Value: r.Value}, r.TimestampMs)
@@ -58,7 +69,7 @@ type Plan func(*catalog.Catalog) ([]catalog.Record, error)
 // change was made.
 func (s *Store) Write(ctx context.Context, plan Plan) error {
 	return worded(s.Follower.Write(ctx, func(c *catalog.Catalog) ([]topiclog.Record, error) {
-		planned, err := plan(c)
+		planned, err := plan(c.Within(s.memory.Limit()))
 		records := make([]topiclog.Record, len(planned))
 		for i, r := range planned {
 			records[i] = topiclog.Record(r)

@@ -6,7 +6,6 @@
 package excerpt
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -17,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/internal/base/memory"
 	"sluice/internal/broker/share/delivery"
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
@@ -156,8 +156,8 @@ const (
 // Cache keeps the most recently used Sources. Under key order, many fetches take a few records each
 // from the same batch. The zero value is empty.
 type Cache struct {
-	// MaxBytes replaces maxCacheBytes if it is positive. It must not change after the first Put.
-	MaxBytes int
+	// Memory is charged for the entries, and may lower maxCacheBytes. It is constant, and may be nil.
+	Memory *memory.Pool
 
 	mu      sync.Mutex
 	entries []cached // least recently used first
@@ -182,22 +182,28 @@ func (c *Cache) Get(log uint64, offset int64) *Source {
 	return nil
 }
 
-// Usage returns the bytes of the entries, and their limit.
-func (c *Cache) Usage() (usedBytes, limitBytes int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return int64(c.bytes), int64(cmp.Or(c.MaxBytes, maxCacheBytes))
-}
-
 // Put adds a Source.
 func (c *Cache) Put(log uint64, s *Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.entries = append(c.entries, cached{log, s})
 	c.bytes += s.bytes()
+	c.shrinkLocked()
+}
+
+// Shrink drops the entries beyond the present limit.
+func (c *Cache) Shrink() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.shrinkLocked()
+}
+
+func (c *Cache) shrinkLocked() {
+	limit := int(min(c.Memory.Limit(), maxCacheBytes))
 	// The newest stays, or each fetch from a large batch would decompress it again.
-	for len(c.entries) > maxCached || len(c.entries) > 1 && c.bytes > cmp.Or(c.MaxBytes, maxCacheBytes) {
+	for len(c.entries) > maxCached || len(c.entries) > 1 && c.bytes > limit {
 		c.bytes -= c.entries[0].bytes()
 		c.entries = slices.Delete(c.entries, 0, 1)
 	}
+	c.Memory.Set(int64(c.bytes))
 }

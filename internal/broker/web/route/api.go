@@ -92,7 +92,7 @@ func (a *API) serve(route Route, w http.ResponseWriter, r *http.Request) error {
 			return web.Errorf(http.StatusTooManyRequests, "%d requests with a large body are already in progress", maxLargeBodies)
 		}
 		if a.Memory != nil {
-			body := &web.MeteredBody{From: r.Body, Pool: a.Memory(), Busy: web.ErrBusy}
+			body := &web.MeteredBody{From: r.Body, Pool: a.Memory().For(web.HostOf(r.RemoteAddr)), Busy: web.ErrBusy}
 			defer body.Release()
 			r.Body = io.NopCloser(body) // the server closes the original
 		}

@@ -26,6 +26,8 @@ const (
 	logEvery = 10 * time.Second
 	// smallBytes is charged for a failure, and for indexes until their size is known.
 	smallBytes = 4 << 10
+	// minCacheBytes stays under any pressure. With less, blocks would be evicted before they are read.
+	minCacheBytes = 8 << 20
 )
 
 // item names what is downloaded: a block of a segment, or one of the two values below.
@@ -95,7 +97,7 @@ func (r *Reader) get(t replica.Tiered, it item, bytes int64, d download) (conten
 	}
 	if e == nil {
 		// Downloads take at most half of the cache, so that what they fetch can be read before it is evicted.
-		if limits := r.o.Limits(); !r.admitsLocked(bytes, limits.Threads+limits.MaxPending, limits.CacheBytes/2) {
+		if limits := r.limits(); !r.admitsLocked(bytes, limits.Threads+limits.MaxPending, limits.CacheBytes/2) {
 			r.changed.replicas[t.Serial()] = t
 			return content{}, r.changed
 		}
@@ -127,7 +129,7 @@ func (r *Reader) prefetch(it item, bytes int64, d download) (content, bool) {
 		return e.content, true
 	}
 	bytes = max(bytes, smallBytes)
-	limits := r.o.Limits()
+	limits := r.limits()
 	// Prefetched blocks must not evict each other before they are read.
 	keeps := bytes <= r.charge(bytes) && r.unreadBytes+r.pendingBytes+bytes <= limits.CacheBytes/2
 	if !keeps || !r.admitsLocked(bytes, (limits.Threads+limits.MaxPending)/2, limits.aheadBytes()) {
@@ -140,7 +142,7 @@ func (r *Reader) prefetch(it item, bytes int64, d download) (content, bool) {
 // charge returns what an item counts for. A huge batch counts for less than it holds: otherwise it and
 // its index would evict each other, and it could never be read.
 func (r *Reader) charge(bytes int64) int64 {
-	return max(min(bytes, r.o.Limits().CacheBytes/4), smallBytes)
+	return max(min(bytes, r.limits().CacheBytes/4), smallBytes)
 }
 
 // admitsLocked reports whether another download keeps the pending ones within the limits. A single
@@ -155,7 +157,7 @@ func (r *Reader) startLocked(it item, bytes int64, d download) *entry {
 	r.pending++
 	r.pendingBytes += bytes
 	r.queue = append(r.queue, e)
-	if r.workers < r.o.Limits().requests() {
+	if r.workers < r.limits().requests() {
 		r.workers++
 		r.o.Go(r.work)
 	}
@@ -183,7 +185,7 @@ func (r *Reader) work() {
 }
 
 func (r *Reader) run(e *entry) (content, int64, error) {
-	limits := r.o.Limits()
+	limits := r.limits()
 	if wait := r.pacer.Reserve(e.bytes, limits.BytesPerSecond, r.o.Clock.Elapsed()); wait >= time.Millisecond {
 		_ = clock.Sleep(r.ctx, r.o.Clock, wait) // the download sees the cancellation
 	}
@@ -213,10 +215,21 @@ func (r *Reader) finish(e *entry, c content, bytes int64, err error) []*signal {
 	} else {
 		r.stats.DownloadedBytes += bytes
 	}
-	for limit := r.o.Limits().CacheBytes; r.stats.CachedBytes+r.pendingBytes > limit && r.recent.Len() > 1; {
+	r.shrinkLocked()
+	return signals
+}
+
+func (r *Reader) shrink() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.shrinkLocked()
+}
+
+func (r *Reader) shrinkLocked() {
+	for limit := r.limits().CacheBytes; r.stats.CachedBytes+r.pendingBytes > limit && r.recent.Len() > 1; {
 		r.evictLocked(r.recent.Back().Value.(*entry))
 	}
-	return signals
+	r.o.Memory.Set(r.stats.CachedBytes)
 }
 
 func (r *Reader) evictLocked(e *entry) {
@@ -282,5 +295,5 @@ func (r *Reader) deadline(waitMs int64) time.Duration {
 }
 
 func (r *Reader) searchDeadline(waitMs int64) time.Duration {
-	return r.deadline(cmp.Or(waitMs, r.o.Limits().SearchTimeoutMs))
+	return r.deadline(cmp.Or(waitMs, r.limits().SearchTimeoutMs))
 }

@@ -32,7 +32,7 @@ func (r *Reader) Head(t replica.Tiered, leader partition.TieredOffsets) (partlog
 		}
 		l.History = state.History
 		l.LogEndOffset = s.EndOffset
-		if span, found := l.WholeAt(leader.LocalLogStartOffset - 1); found && !r.o.Limits().FromLastTiered {
+		if span, found := l.WholeAt(leader.LocalLogStartOffset - 1); found && !r.limits().FromLastTiered {
 			s = span.Segment
 			state, err = r.state(t, s)
 			if err != nil {

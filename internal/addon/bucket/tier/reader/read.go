@@ -97,7 +97,7 @@ func (at place) fit(q partition.ReadQuery, upTo int64) int {
 // readAhead starts the downloads that follow a place, also in later segments. An index takes two
 // requests in turn, so it looks twice as far for indexes as for blocks, and one segment further.
 func (r *Reader) readAhead(l catalog.Lineage, at place, local int64) {
-	limits := r.o.Limits()
+	limits := r.limits()
 	window := limits.aheadBytes()
 	// A block counts for at least this much, so the window has no more blocks than can be requested.
 	step := window/int64(limits.requests()) + 1

@@ -22,6 +22,7 @@ import (
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/memory"
 	"sluice/internal/base/rate"
 	"sluice/replication/replica"
 )
@@ -53,7 +54,9 @@ type Options struct {
 	// Refresh asks for the latest metadata. It must not block.
 	Refresh func()
 	Limits  func() Limits
-	Clock   clock.Clock
+	// Memory is charged for the cache, and may lower Limits.CacheBytes. It may be nil.
+	Memory *memory.Pool
+	Clock  clock.Clock
 	// Go runs work in the background, never on the caller's stack.
 	Go  func(work func())
 	Log *zap.Logger
@@ -96,7 +99,16 @@ var (
 
 // New returns a reader whose downloads and waits end with ctx.
 func New(ctx context.Context, o Options) *Reader {
-	return &Reader{o: o, ctx: ctx, entries: map[item]*entry{}, changed: newSignal()}
+	r := &Reader{o: o, ctx: ctx, entries: map[item]*entry{}, changed: newSignal()}
+	o.Memory.OnPressure(r.shrink)
+	return r
+}
+
+// limits returns the settings, with a cache that fits the node's memory.
+func (r *Reader) limits() Limits {
+	l := r.o.Limits()
+	l.CacheBytes = min(l.CacheBytes, max(r.o.Memory.Limit(), minCacheBytes))
+	return l
 }
 
 // Stats returns the present counts.

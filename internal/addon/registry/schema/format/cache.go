@@ -36,9 +36,8 @@ type Cache struct {
 // NewCache returns a cache that takes its memory from a node's shares.
 func NewCache(a *memory.Accountant) *Cache {
 	c := &Cache{parsing: a.Pool(memory.SchemaParsing)}
-	limit := a.Pool(memory.SchemaCache).Limit()
-	c.entries.MaxBytes = int(min(limit, schema.MaxRecentBytes))
-	a.Track(memory.SchemaCache, func() (int64, int64) { return int64(c.entries.Bytes()), limit })
+	c.entries.Memory = a.Pool(memory.SchemaCache)
+	c.entries.Memory.OnPressure(c.entries.Shrink)
 	return c
 }
 

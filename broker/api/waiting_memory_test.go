@@ -1,0 +1,89 @@
+package api_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/base/memory"
+	"sluice/protocol/uuid"
+)
+
+func waitingBytes(partitions int64) int64 { return 1024 + 400*partitions }
+
+func (w *partitionsWorld) limit(share memory.Share, bytes int64) *memory.Pool {
+	w.handlers.Memory = memory.NewAccountant(0)
+	pool := w.handlers.Memory.Pool(share)
+	pool.SetLimit(bytes)
+	return pool
+}
+
+// Each case sends its fetch twice, while a wide one waits. The times are virtual.
+func TestFetch_WaitsOnlyWithMemory(t *testing.T) {
+	const wide, wait = 20, 2 * time.Second
+	const consumer, uncountedPartitions, maxFetchPause = -1, 8, 500 * time.Millisecond
+	for name, test := range map[string]struct {
+		version    int16
+		replicaID  int32
+		partitions int
+		room       int64 // in wide fetches
+		want       time.Duration
+	}{
+		"with room":           {12, consumer, wide, 3, 2 * wait},
+		"at its user's limit": {12, consumer, wide, 2, maxFetchPause},
+		"an old version":      {3, consumer, wide, 1, maxFetchPause},
+		"a few partitions":    {12, consumer, uncountedPartitions, 1, 2 * wait},
+		"a follower":          {12, 2, wide, 1, 2 * wait},
+	} {
+		world(t, nil, func(w *partitionsWorld) {
+			w.createFollowed(wide)
+			pool := w.limit(memory.WaitingFetches, test.room*waitingBytes(wide))
+			holder := fetchRequest(12, "t", uuid.UUID{}, make([]int64, wide)...)
+			holder.MaxWaitMillis, holder.MinBytes = 10_000, 1
+			other := w.dial()
+			other.send(holder)
+			w.pass(time.Second)
+
+			q := fetchRequest(test.version, "t", uuid.UUID{}, make([]int64, test.partitions)...)
+			q.ReplicaID, q.MaxWaitMillis, q.MinBytes = test.replicaID, int32(wait.Milliseconds()), 1
+			c, began := w.dial(), time.Now()
+			ask[*kmsg.FetchResponse](c, q)
+			ask[*kmsg.FetchResponse](c, q)
+			took := time.Since(began)
+			await[*kmsg.FetchResponse](other, holder)
+			w.pass(time.Second)
+			if took != test.want || pool.Used() != 0 {
+				t.Errorf("%s: took %v, and left %d bytes", name, took, pool.Used())
+			}
+		})
+	}
+}
+
+func TestProduce_AwaitsRoomToWait(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createFollowed(1) // its follower never fetches
+		pool := w.limit(memory.WaitingProduces, 5*waitingBytes(1))
+		q := produceRequest(11, -1, "t", newBatch(t, "v"))
+		q.TimeoutMillis = 1000
+		var clients []*client
+		for range 6 {
+			clients = append(clients, w.dial())
+			clients[len(clients)-1].send(q)
+			w.pass(time.Millisecond)
+		}
+		response := ask[*kmsg.ProduceResponse](w.dial(), produceRequest(11, 1, "t", newBatch(t, "v")))
+		if offset := response.Topics[0].Partitions[0].BaseOffset; offset != 4 || pool.Waiting() != 2 {
+			t.Errorf("acks=1 got offset %d, while %d requests wait", offset, pool.Waiting())
+		}
+		if other := pool.For("other"); other.Waiting() > 0 {
+			t.Error("another user would wait too")
+		}
+		for _, c := range clients {
+			await[*kmsg.ProduceResponse](c, q)
+		}
+		if pool.Used() != 0 {
+			t.Errorf("%d bytes are left", pool.Used())
+		}
+	})
+}
