@@ -12,9 +12,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// authorizeDeadLetters checks a change that sends a group's dead letters to another queue's topic. The
-// brokers write them without ACLs, so anybody with a group could otherwise write to that topic. A topic
-// without an owner takes the letters of every group once it enables them, as in Kafka.
+// authorizeDeadLetters checks a change of a group's dead-letter topic. The brokers write the letters
+// without ACLs, so anybody with a group could otherwise write to another queue's topic.
 func (h *Handlers) authorizeDeadLetters(c *Context, r *alteredResource) *metadata.Error {
 	if r.Type != metadata.GroupResource {
 		return nil
@@ -26,13 +25,31 @@ func (h *Handlers) authorizeDeadLetters(c *Context, r *alteredResource) *metadat
 		}
 		// The group's configs are parsed without the spaces and control characters around a value.
 		topic := strings.TrimFunc(*e.value, func(c rune) bool { return c <= ' ' })
-		target := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
-		consents := slices.Contains([]string{"", r.Name}, target[queuewire.Owner]) || h.Config().NamesDeadLetterSource(target, r.Name)
-		if consents || c.may(acl.AlterConfigs, acl.Topic, topic) || c.authorize(acl.Write, acl.Topic, topic) {
+		if h.isOpenToDeadLetters(image, topic, r.Name) || c.may(acl.AlterConfigs, acl.Topic, topic) {
+			continue
+		}
+		_, exists := image.Topic(topic)
+		mayCreate := !exists && (c.may(acl.Create, acl.Topic, topic) || c.mayCluster(acl.Create))
+		if mayCreate || c.authorize(acl.Write, acl.Topic, topic) {
 			continue
 		}
 		return &metadata.Error{Code: kerr.TopicAuthorizationFailed.Code, Message: fmt.Sprintf(
-			"Topic %s belongs to another queue. You need WRITE on it, or its config %s must list this group.", topic, queuewire.DeadLetterSources)}
+			"Topic %s belongs to another queue, or does not exist yet. You need WRITE on it, or its config %s must list this group.",
+			topic, queuewire.DeadLetterSources)}
 	}
 	return nil
+}
+
+// isOpenToDeadLetters reports whether a group may name a topic without any right on it.
+func (h *Handlers) isOpenToDeadLetters(image *metadata.Image, topic, group string) bool {
+	if _, exists := image.Topic(topic); exists {
+		// A topic without an owner takes the letters of every group once it enables them, as in Kafka.
+		configs := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
+		return slices.Contains([]string{"", group}, configs[queuewire.Owner]) || h.Config().NamesDeadLetterSource(configs, group)
+	}
+	// Nobody can consent for a missing topic, which another queue may create later. With automatic
+	// creation, however, the operator has given all unused names with the prefix to every group.
+	policy := h.Config().Share()
+	rest, prefixed := strings.CutPrefix(topic, policy.DeadLetterPrefix)
+	return topic == "" || prefixed && (rest == group || policy.DeadLetterAutoCreate)
 }

@@ -22,6 +22,7 @@ func TestDeadLetters_NeedARightOrTheOwnersConsent(t *testing.T) {
 	}{
 		"another queue's topic":    {"blue", "green", "b", acl.Read, toA, denied},
 		"its name between spaces":  {"blue", "green", "b", acl.Read, edit{set, toA.name, " a\t"}, denied},
+		"with CREATE":              {"blue", "green", "b", acl.Create, toA, denied},
 		"with WRITE":               {"blue", "green", "b", acl.Write, toA, 0},
 		"with ALTER_CONFIGS":       {"blue", "green", "b", acl.AlterConfigs, toA, 0},
 		"a listed source":          {"blue", "green,red", "b", acl.Read, toA, 0},
@@ -46,5 +47,30 @@ func TestDeadLetters_NeedARightOrTheOwnersConsent(t *testing.T) {
 		expect(c.want, metadata.GroupResource, "red", c.change)
 		h.Authorizer = allowing(acl.AlterConfigs.On(acl.Topic, "b"))
 		expect(kerr.InvalidConfig.Code, metadata.TopicResource, "b", toA) // only a group has that config
+	}
+}
+
+func TestDeadLetters_ForAMissingTopicNeedARight(t *testing.T) {
+	for name, c := range map[string]struct {
+		topic, autoCreate string
+		right             acl.Action
+		want              int16
+	}{
+		"without a right":            {"dlq.later", "false", acl.Read.On(acl.Topic, "dlq.later"), kerr.TopicAuthorizationFailed.Code},
+		"with WRITE":                 {"dlq.later", "false", acl.Write.On(acl.Topic, "dlq.later"), 0},
+		"with CREATE":                {"dlq.later", "false", acl.Create.On(acl.Topic, "dlq.later"), 0},
+		"with CREATE on the cluster": {"dlq.later", "false", acl.Create.On(acl.Cluster, acl.ClusterName), 0},
+		"that the brokers create":    {"dlq.later", "true", acl.Read.On(acl.Topic, "a"), 0},
+		"that they would not create": {"later", "true", acl.Read.On(acl.Topic, "a"), kerr.TopicAuthorizationFailed.Code},
+		"named after the group":      {"dlq.red", "false", acl.Read.On(acl.Topic, "a"), 0},
+		"no topic":                   {"", "false", acl.Read.On(acl.Topic, "a"), 0},
+	} {
+		h := adminHandlers(t, map[string]string{"errors.deadletterqueue.auto.create.topics.enable": c.autoCreate})
+		h.Authorizer = allowing(acl.AlterConfigs.On(acl.Group, "red"), c.right)
+		request := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
+		request.Resources = append(request.Resources, altered(int8(metadata.GroupResource), "red", edit{set, queuewire.DeadLetterTopic, c.topic}))
+		if got := ask[*kmsg.IncrementalAlterConfigsResponse](serveOn(t, h, "PLAINTEXT")(), request).Resources[0]; got.ErrorCode != c.want {
+			t.Errorf("%s: got code %d (%s), want %d", name, got.ErrorCode, nullable(got.ErrorMessage), c.want)
+		}
 	}
 }
