@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"sluice/internal/addon/sqs/attribute"
 	"sluice/internal/addon/sqs/sqswire"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/owntopic"
@@ -26,7 +25,7 @@ var errNoTask = sqswire.ResourceNotFound.Errorf("Task does not exist.")
 
 // findByARN is find for the ARN in a parameter.
 func (c *call) findByARN(parameter, arn string) (*queue, error) {
-	name, ok := attribute.QueueOfARN(arn)
+	name, ok := queuewire.QueueOfARN(arn)
 	if !ok {
 		return nil, sqswire.Invalid(parameter, arn, "It must be the ARN of a queue.")
 	}

@@ -36,6 +36,8 @@ const (
 	headerOverhead = 10
 )
 
+var errSourceDenied = errors.New("the RedriveAllowPolicy of the dead-letter queue does not allow this queue")
+
 var causes = [...]string{
 	delivery.Exhausted: "Offset delivery count exceeded the threshold.",
 	delivery.Rejected:  "Offset rejected by client.",
@@ -76,7 +78,7 @@ func (p *sharePartition) writeDeadLetters(from *delivery.Window, due []delivery.
 	switch {
 	case out.err == nil:
 		p.reportLost(out.missing(due), due[0].First)
-	case out.lossless:
+	case out.lossless, errors.Is(out.err, errSourceDenied): // another user's policy must not drop records
 		finished = written
 		held = fmt.Errorf("cannot write dead letters to %s: %w", out.topic, out.err)
 	default:
@@ -163,6 +165,11 @@ func (w *letterWriter) prepare(ctx context.Context) error {
 	invited := broker.NamesDeadLetterSource(l.Image().Configs(target), w.source.key.Group)
 	if w.topic == "" || strings.HasPrefix(w.topic, "__") || !invited && !strings.HasPrefix(w.topic, policy.DeadLetterPrefix) {
 		return fmt.Errorf("the topic name must start with %q, and not with two underscores", policy.DeadLetterPrefix)
+	}
+	// The list keeps a source for good, so the queue's policy is how its owner withdraws that consent.
+	queue := l.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: w.topic})
+	if invited && !queuewire.PolicyAllows(queuewire.AllowPolicyIn(queue), w.source.key.Group) {
+		return errSourceDenied
 	}
 	if _, exists := l.Image().Topic(w.topic); !exists {
 		if !policy.DeadLetterAutoCreate {

@@ -1,5 +1,11 @@
 package queuewire
 
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
 // Group configs in which the SQS endpoint keeps what has no meaning for a Kafka client.
 const (
 	SQSAttributes = GroupPrefix + "sqs.attributes"
@@ -20,3 +26,42 @@ type Expect struct {
 
 // DeadLetterSources is the topic config that admits the dead letters of other queues to a queue.
 const DeadLetterSources = "sluice.queue.dead.letter.sources"
+
+// AllowPolicy is the RedriveAllowPolicy of an SQS queue.
+type AllowPolicy struct {
+	Permission string   `json:"redrivePermission"`
+	Sources    []string `json:"sourceQueueArns"`
+}
+
+// AllowPolicyIn returns the JSON of the AllowPolicy in a queue's group configs, or "".
+func AllowPolicyIn(configs map[string]string) string {
+	var attributes struct {
+		Policy string `json:"redriveAllowPolicy"`
+	}
+	_ = json.Unmarshal([]byte(configs[SQSAttributes]), &attributes) // unset, or edited by hand
+	return attributes.Policy
+}
+
+// PolicyAllows reports whether the JSON of an AllowPolicy, which may be empty, admits a queue's dead letters.
+func PolicyAllows(policy, queue string) bool {
+	if policy == "" {
+		return true
+	}
+	var p AllowPolicy
+	if json.Unmarshal([]byte(policy), &p) != nil {
+		return false
+	}
+	return p.Permission == "allowAll" || slices.ContainsFunc(p.Sources, func(arn string) bool {
+		source, _ := QueueOfARN(arn)
+		return source == queue
+	})
+}
+
+// QueueOfARN returns the queue that an ARN names, whatever its partition, region and account.
+func QueueOfARN(arn string) (queue string, ok bool) {
+	parts := strings.SplitN(arn, ":", 6)
+	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" || parts[5] == "" {
+		return "", false
+	}
+	return parts[5], true
+}

@@ -30,7 +30,7 @@ func getRedrive(s *Settings, region string) string {
 		return ""
 	}
 	arn := s.TargetARN
-	if named, _ := QueueOfARN(arn); s.Redrive.Target != "" && named != s.Redrive.Target { // a Kafka client or release 0.3 has set it
+	if named, _ := queuewire.QueueOfARN(arn); s.Redrive.Target != "" && named != s.Redrive.Target { // a Kafka client or release 0.3 has set it
 		arn = ARN(region, s.Redrive.Target)
 	}
 	policy, _ := json.Marshal(redrivePolicy{arn, json.Number(strconv.FormatInt(receives, 10))}) // plain data
@@ -48,7 +48,7 @@ func setRedrive(s *Settings, value string) error {
 	if json.Unmarshal([]byte(value), &policy) != nil {
 		return errors.New("it must be a JSON object with deadLetterTargetArn and maxReceiveCount")
 	}
-	target, ok := QueueOfARN(policy.Target)
+	target, ok := queuewire.QueueOfARN(policy.Target)
 	if !ok {
 		return errors.New("deadLetterTargetArn must be the ARN of a queue")
 	}
@@ -80,13 +80,8 @@ func storeRedrive(s *Settings, configs map[string]string) {
 	}
 }
 
-type allowPolicy struct {
-	Permission string   `json:"redrivePermission"`
-	Sources    []string `json:"sourceQueueArns"`
-}
-
 func checkAllowPolicy(value string) error {
-	var p allowPolicy
+	var p queuewire.AllowPolicy
 	switch {
 	case value == "":
 		return nil
@@ -100,15 +95,5 @@ func checkAllowPolicy(value string) error {
 
 // AllowsSource reports whether the queue's RedriveAllowPolicy lets another queue name it as its target.
 func (s Settings) AllowsSource(queue string) bool {
-	var p allowPolicy
-	if s.AllowPolicy == "" {
-		return true
-	}
-	if json.Unmarshal([]byte(s.AllowPolicy), &p) != nil {
-		return false
-	}
-	return p.Permission == "allowAll" || slices.ContainsFunc(p.Sources, func(arn string) bool {
-		source, _ := QueueOfARN(arn)
-		return source == queue
-	})
+	return queuewire.PolicyAllows(s.AllowPolicy, queue)
 }

@@ -7,7 +7,6 @@ package attribute
 
 import (
 	"encoding/json"
-	"strings"
 
 	"sluice/broker/config"
 	"sluice/internal/addon/sqs/sqswire"
@@ -96,7 +95,7 @@ func FromConfigs(broker *config.Broker, configs map[string]string, isQueue func(
 	if features.TTLMs == 0 {
 		s.Retention = maxRetention // the nearest to "for ever" that clients expect
 	}
-	named, ok := QueueOfARN(s.TargetARN)
+	named, ok := queuewire.QueueOfARN(s.TargetARN)
 	toQueue := ok && named == delivery.DeadLetterTopic || isQueue(delivery.DeadLetterTopic)
 	if toQueue && delivery.DeliveryLimit <= queuewire.MaxDeliveryCount {
 		s.Redrive = Redrive{Target: delivery.DeadLetterTopic, MaxReceives: int64(delivery.DeliveryLimit)}
@@ -106,12 +105,3 @@ func FromConfigs(broker *config.Broker, configs map[string]string, isQueue func(
 
 // ARN returns the ARN of a queue.
 func ARN(region, queue string) string { return "arn:aws:sqs:" + region + ":" + Account + ":" + queue }
-
-// QueueOfARN returns the queue that an ARN names, whatever its partition, region and account.
-func QueueOfARN(arn string) (queue string, ok bool) {
-	parts := strings.SplitN(arn, ":", 6)
-	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" || parts[5] == "" {
-		return "", false
-	}
-	return parts[5], true
-}

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/brokertest"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestDeadLetters_KeepTheOrderOfTheirGroup(t *testing.T) {
@@ -100,4 +102,33 @@ func TestLastDelivery_MovesAtOnceIfItsHolderReleasesIt(t *testing.T) {
 		}
 		c.receiveWith("dead.fifo", object{"WaitTimeSeconds": 5}, "a1") // a2 had to wait for it
 	})
+}
+
+func TestDeadLetters_WaitWhileTheAllowPolicyExcludesTheirSource(t *testing.T) {
+	for _, lossless := range []string{"true", "false"} {
+		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+			allow := func(policy string) {
+				c.do("SetQueueAttributes", "dead", object{"Attributes": texts{"RedriveAllowPolicy": policy}})
+				w.Pass(5 * time.Second)
+			}
+			c.create("dead", "VisibilityTimeout", "3600")
+			for _, source := range []string{"red", "blue"} {
+				c.create(source, "RedrivePolicy", redriveTo("dead", 1))
+			}
+			w.Set(kmsg.ConfigResourceTypeGroupConfig, "red", queuewire.Lossless, lossless)
+			w.Set(kmsg.ConfigResourceTypeGroupConfig, "red", "errors.deadletterqueue.copy.record.enable", "true")
+
+			allow(`{"redrivePermission":"denyAll"}`)
+			kill(w, c, "red", "r")
+			kill(w, c, "blue", "b")
+			w.Pass(time.Minute)
+			c.receive("dead", "")
+			w.Contains(w.Problems("red", "dead_letter"), "RedriveAllowPolicy")
+
+			allow(fmt.Sprintf(`{"redrivePermission":"byQueue","sourceQueueArns":[%q]}`, arn("blue")))
+			c.receive("dead", "b")
+			allow(`{"redrivePermission":"allowAll"}`)
+			c.receive("dead", "r")
+		})
+	}
 }
