@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -249,6 +250,41 @@ func TestShareGroups_DeadLetterHasItsCopyAfterACrash(t *testing.T) {
 		}
 		s.Equal(got, "[0=0]")
 	})
+}
+
+func TestShareGroups_DeadLetterRetriesTheReadOfItsCopy(t *testing.T) {
+	for unreadable, want := range map[time.Duration]string{2 * time.Second: "[0=0 0=0]", time.Minute: "[0=0 =]"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := brokertest.NewOnDisks(t, brokertest.NewDisks(1), 1)
+			s.Configure(map[string]string{
+				"offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "1",
+				"share.coordinator.state.topic.replication.factor": "1", "share.coordinator.state.topic.num.partitions": "1",
+			})
+			s.StartNodes(1)
+			q := newQueueOn(s.Cluster, 1, "errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
+			s.CreateAssigned("dlq.t", [][]int32{{1}}, "errors.deadletterqueue.group.enable=true")
+			q.produce(q.Kafka, 1)
+			q.produce(q.Kafka, 1)
+			q.fetch("a", 2, "0-1x1")
+
+			segment, err := s.Disks[0].OpenFile(brokertest.DataDir+"/t-0/00000000000000000000.log", os.O_RDWR, 0)
+			s.Must(err)
+			size, err := segment.Size()
+			s.Must(err)
+			s.Must(segment.WriteAt([]byte{0xff}, size-1)) // the second record's number of headers
+			q.fetch("a", 0, "", acked(0, 1, delivery.Reject))
+			s.Pass(unreadable)
+			s.Must(segment.WriteAt([]byte{0}, size-1))
+			s.Must(segment.Close())
+			s.Pass(time.Minute)
+
+			var got []string
+			for _, r := range s.CommittedRecords("dlq.t") {
+				got = append(got, fmt.Sprintf("%s=%s", r.Key, r.Value))
+			}
+			s.Equal(got, want)
+		})
+	}
 }
 
 func (q *queue) awaitLag(want int64) {

@@ -213,7 +213,10 @@ func (w *letterWriter) create(ctx context.Context) error {
 
 func (w *letterWriter) write(due []delivery.Dead, withCopy bool) {
 	if withCopy {
-		err := w.addCopies(due)
+		err := w.retry(func(context.Context) error { return w.addCopies(due) })
+		if w.source.ctx.Err() != nil {
+			return // the next leader can read the records
+		}
 		if err == nil || w.lossless {
 			w.flush()
 			w.err = cmp.Or(w.err, err)
@@ -229,6 +232,7 @@ func (w *letterWriter) write(due []delivery.Dead, withCopy bool) {
 	w.flush()
 }
 
+// addCopies continues after the letters that an earlier attempt has added.
 func (w *letterWriter) addCopies(due []delivery.Dead) error {
 	query := w.source.query(0, readAheadBytes, false)
 	// The records are committed, because the group has read them. A new leader's high watermark can
@@ -238,7 +242,7 @@ func (w *letterWriter) addCopies(due []delivery.Dead) error {
 	defer log.close()
 	ranges := make([]delivery.Range, len(due))
 	for i, d := range due {
-		ranges[i] = d.Range
+		ranges[i] = delivery.Range{First: max(d.First, w.added), Last: d.Last}
 	}
 	return log.records(ranges, func(i int, r record.Record) bool {
 		w.add(due[i], r)
