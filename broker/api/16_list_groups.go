@@ -21,7 +21,7 @@ import (
 // It lists the groups of which this node is the coordinator: clients ask all brokers.
 //
 // Differences from Apache Kafka: the tagged field queuewire.Using narrows the list, and the response then
-// has queuewire.HiddenUse if ACLs hide such a group.
+// has queuewire.HiddenUse if ACLs hide such a group, or it has members that may not have committed.
 
 func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply {
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
@@ -101,7 +101,8 @@ func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, using *que
 func (c *Context) hiddenUse(users []topicUser) (use queuewire.HiddenUse) {
 	for _, u := range users {
 		described := c.may(acl.Describe, acl.Group, u.listing.Group)
-		if !described {
+		mayLackOffsets := u.listing.ProtocolType != "share" && u.listing.GroupState != "Empty"
+		if !described || mayLackOffsets {
 			use.Read = append(use.Read, u.reads...)
 		}
 		if u.deadLetters != "" && (!described || !c.may(acl.DescribeConfigs, acl.Group, u.listing.Group)) {

@@ -37,8 +37,8 @@ func (m *Machine) Readers(topics []string) (readers []Reader) {
 	return readers
 }
 
-// Reads reports whether a group has offsets or share state in one of the topics. It reads no config, so
-// it is cheap enough to ask of every group.
+// Reads reports whether a group has offsets, share state or a subscribed member in one of the topics. It
+// reads no config, so it is cheap enough to ask of every group.
 func (m *Machine) Reads(id string, topics []string) bool {
 	if g, ok := m.groups[id].(*shareGroup); ok {
 		for _, set := range []shareTopics{g.partitions.initializing, g.partitions.initialized, g.partitions.deleting} {
@@ -49,7 +49,17 @@ func (m *Machine) Reads(id string, topics []string) bool {
 			}
 		}
 	}
-	return slices.ContainsFunc(topics, func(topic string) bool { return len(m.offsets.byGroup[id][topic]) > 0 })
+	return slices.ContainsFunc(topics, func(topic string) bool {
+		return len(m.offsets.byGroup[id][topic]) > 0 || hasSubscriber(m.groups[id], topic)
+	})
+}
+
+// hasSubscriber reports whether a member is known to subscribe to a topic. g may be nil.
+func hasSubscriber(g group, topic string) bool {
+	if classic, ok := g.(*classicGroup); ok && classic.subscribed == nil {
+		return false // isSubscribedTo would claim every topic, and none could be deleted with its queue
+	}
+	return g != nil && !isEmpty(g) && g.isSubscribedTo(topic)
 }
 
 func (m *Machine) appendShareReaders(readers []Reader, g *shareGroup, topics []string) []Reader {

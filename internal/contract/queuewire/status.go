@@ -50,7 +50,8 @@ type Using struct {
 }
 
 // HiddenUse is set on the response to Using. It names the topics of the request that are used by groups which
-// ACLs hide from the caller, and never those groups. Kafka and release 0.4 do not send it.
+// ACLs hide from the caller, or whose members may not have committed yet. It never names those groups.
+// Kafka and release 0.4 do not send it.
 type HiddenUse struct {
 	Read        []string `json:"read,omitempty"`
 	DeadLetters []string `json:"deadLetters,omitempty"`

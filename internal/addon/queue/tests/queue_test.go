@@ -115,6 +115,21 @@ func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
 	})
 }
 
+func TestDelete_KeepsTheTopicOfAMemberWithoutOffsets(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		for _, name := range []string{"read", "left", "unread"} {
+			w.CreateQueue(queue.Spec{Name: name, NoDeadLetters: true})
+		}
+		w.Client(kgo.ConsumerGroup("audit"), kgo.ConsumeTopics("read"), kgo.DisableAutoCommit())
+		former := w.Client(kgo.ConsumerGroup("former"), kgo.ConsumeTopics("left"), kgo.DisableAutoCommit())
+		w.Pass(10 * time.Second)
+		former.Close()
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "read")), "{read [] [read]} <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "left")), "{left [left] []} <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "unread")), "{unread [unread] []} <nil>")
+	})
+}
+
 func TestPurge_DoesNotCountWhatAnOpenTransactionHolds(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
