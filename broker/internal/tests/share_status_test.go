@@ -3,6 +3,7 @@ package tests
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/queue/jobtext"
 	"sluice/internal/brokertest"
@@ -129,4 +131,30 @@ func TestQueue_HintsAtAnOrdinaryConsumer(t *testing.T) {
 		w.Must(join.RequestWith(w.Context(), w.Kafka))
 		w.Logged("share consumer", "group", "q r")
 	})
+}
+
+func TestStatus_AMalformedHeaderIsLoggedAndFound(t *testing.T) {
+	for _, header := range []string{"delay-ms=5s", "delay-ms=60000.0", "ttl-ms=1h"} {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			found := func() bool {
+				b, err := health.ReadBroker(w.Context(), w.Kafka.Broker(1), 1, health.Reading{Configs: true})
+				w.Must(err)
+				return strings.Contains(fmt.Sprint(health.Check(health.Cluster{Brokers: []health.Broker{b}})), "queue-header-ignored")
+			}
+			w.CreateQueue(queue.Spec{Name: "q"}, queuewire.TTLHeader+"=ttl-ms")
+			w.Send("q", "plain", "overdue delay-ms=-20", "now delay-ms=0", "never delay-ms=99999999999999999999")
+			w.Counts("q", "ready=3 delayed=1")
+			w.Equal(found(), "false")
+
+			w.Send("q", "first "+header)
+			w.Counts("q", "ready=4 delayed=1")
+			w.Send("q", "second "+header)
+			w.Counts("q", "ready=5 delayed=1")
+			w.Equal(found(), "true")
+			w.Logged("ignoring the header", "offset", "4")
+			w.Problems("q", "") // a problem would keep `sluice wait` from succeeding
+			w.Pass(11 * time.Minute)
+			w.Equal(found(), "false")
+		})
+	}
 }

@@ -35,6 +35,7 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	case offset == scan.From:
 		items, offset, err = p.classify(q.Policy, offset, committed, buffer[:0])
 	}
+	p.reportBadHeader(items)
 	var previousErr error
 	p.update(func(*delivery.Window) {
 		previousErr = p.scanErr

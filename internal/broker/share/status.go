@@ -4,13 +4,19 @@ import (
 	"maps"
 	"time"
 
+	"go.uber.org/zap"
+
 	"sluice/broker/config"
+	"sluice/internal/broker/share/delivery"
 	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
 )
 
 // longTransaction is how long an open transaction may hold a queue up before that is a problem.
 const longTransaction = 10 * time.Second
+
+// badHeaderReport is how long a malformed header is reported, and keeps further ones out of the log.
+const badHeaderReport = 10 * time.Minute
 
 // Hold is a group that makes no progress and so keeps a partition from deleting on ack.
 type Hold struct {
@@ -29,12 +35,28 @@ func (l *Leader) currentHolds() map[ID]Hold {
 	return nil
 }
 
+// reportBadHeader warns of a record whose delay or TTL has no effect. That is no queuewire.Problem,
+// because a wait does not succeed while its queue has one.
+func (p *sharePartition) reportBadHeader(items []delivery.Item) {
+	offset, found := delivery.FirstBadHeader(items)
+	if !found || p.hasBadHeader() {
+		return
+	}
+	p.badHeaderUntilMs.Store(p.leader.nowMs() + badHeaderReport.Milliseconds())
+	p.logger().Warn("a job's delay or TTL is not a whole number of milliseconds; ignoring the header", zap.Int64("offset", offset))
+}
+
+func (p *sharePartition) hasBadHeader() bool { return p.leader.nowMs() < p.badHeaderUntilMs.Load() }
+
 // QueueFailures counts the queues that fail on any partition that this broker leads.
 func (l *Leader) QueueFailures() queuewire.Failures {
-	deadLetter, scan, save := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	deadLetter, scan, save, badHeader := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, p := range l.loaded() {
 		if p.ctx.Err() != nil || l.QueueSettings(p.key.Group) == nil {
 			continue
+		}
+		if p.hasBadHeader() {
+			badHeader[p.key.Group] = true
 		}
 		p.mu.Lock()
 		if p.deadLetterErr != nil {
@@ -48,7 +70,7 @@ func (l *Leader) QueueFailures() queuewire.Failures {
 		}
 		p.mu.Unlock()
 	}
-	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save)}
+	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save), BadHeader: len(badHeader)}
 }
 
 // countsLocked is the part of statusLocked that looks for no problems.

@@ -153,6 +153,8 @@ type Failures struct {
 	DeadLetter int `json:"deadLetter"`
 	Scan       int `json:"scan"`
 	Save       int `json:"save"`
+	// BadHeader counts those in which it has recently ignored a malformed delay or TTL header.
+	BadHeader int `json:"badHeader,omitempty"`
 }
 
 // Pending is an unfinished record.

@@ -3,10 +3,11 @@ package health
 import (
 	"fmt"
 
+	"sluice/internal/base/units"
 	"sluice/internal/contract/report"
 )
 
-// checkQueues finds brokers on which an error holds up the jobs of a queue.
+// checkQueues finds brokers on which an error holds up the jobs of a queue, or that ignore their delays.
 func checkQueues(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		failures := report.OfQueueFailures.In(b.Configs)
@@ -14,15 +15,15 @@ func checkQueues(c Cluster, f *findings) {
 			if queues == 0 {
 				return
 			}
-			noun := "queues"
-			if queues == 1 {
-				noun = "queue"
-			}
-			f.add(Warning, "queue-failing", fmt.Sprintf("broker %d cannot %s of %d %s", b.ID, step, queues, noun),
+			f.add(Warning, "queue-failing", fmt.Sprintf("broker %d cannot %s of %s", b.ID, step, units.Count(queues, "queue")),
 				"find the queue whose jobs wait in `sluice queue list`, and its error in `sluice queue describe`")
 		}
 		warn(failures.DeadLetter, "write the dead letters")
 		warn(failures.Scan, "read the records")
 		warn(failures.Save, "read or save the delivery state")
+		if failures.BadHeader > 0 {
+			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d has ignored a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),
+				"write whole milliseconds as text, such as delay-ms=5000; the broker's log names the queue and the offset")
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"hash/maphash"
 	"math"
 	"slices"
@@ -39,6 +40,18 @@ type Item struct {
 	traits
 	offset int64
 	id     digest // zero if the record is not deduplicated
+	// badHeader means that the record's delay or TTL header is not an integer, and has no effect.
+	badHeader bool
+}
+
+// FirstBadHeader returns the offset of the first item with a delay or TTL header that is not an integer.
+func FirstBadHeader(items []Item) (offset int64, found bool) {
+	for i := range items {
+		if items[i].badHeader {
+			return items[i].offset, true
+		}
+	}
+	return 0, false
 }
 
 // Classify reduces a record to an Item, or returns false if it is not routed to the queue.
@@ -51,6 +64,7 @@ func (p *Policy) Classify(nowMs int64, r *record.Record) (Item, bool) {
 		return Item{}, false
 	}
 	item := Item{offset: r.Offset, traits: p.times(nowMs, r)}
+	item.badHeader = malformed(header(r, p.DelayHeader)) || malformed(header(r, p.TTLHeader))
 	if p.KeyOrder && r.Key != nil {
 		item.key = maphash.Bytes(p.seeds[0], r.Key) | 1
 	}
@@ -138,6 +152,11 @@ func header(r *record.Record, name string) []byte {
 		}
 	}
 	return nil
+}
+
+// malformed accepts a negative number, which is what a producer computes for a job that is overdue.
+func malformed(text []byte) bool {
+	return len(text) > 0 && duration(bytes.TrimPrefix(text, []byte("-")), -1) < 0
 }
 
 // duration parses decimal milliseconds, capped at MaxDurationMs.
