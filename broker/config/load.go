@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -212,7 +213,7 @@ func (b *Broker) usable(stored map[string]string, perBroker bool, warnings *[]Wa
 			*warnings = append(*warnings, Warning{Key: key, Source: sourceDynamic, Message: err.Error()})
 			continue
 		}
-		if why := removal(b.layers.release.broker, false, key); why != "" {
+		if why := cmp.Or(removal(b.layers.release.broker, false, key), staticOnly(key)); why != "" {
 			*warnings = append(*warnings, Warning{Key: key, Source: sourceDynamic, Message: "has no effect: " + why})
 		}
 		kept[key] = stored[key]

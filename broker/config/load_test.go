@@ -440,3 +440,21 @@ func TestFormatDouble(t *testing.T) {
 		}
 	}
 }
+
+func TestDynamicSASLConfig_IsAcceptedAndReported(t *testing.T) {
+	b, _, err := Load(Sources{Profile: DevProfile()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const key = "listener.name.client.plain.sasl.jaas.config"
+	stored := map[string]string{key: "M required user_a=secret;", "log.retention.ms": "1", "listener.name.sasl.max.connections": "5"}
+	if _, err := b.CheckDynamic(stored, true); err != nil {
+		t.Error(err)
+	}
+	_, logged := b.WithDynamic(nil, stored)
+	for _, warnings := range [][]Warning{logged, b.DynamicWithoutEffect(stored)} {
+		if len(warnings) != 1 || warnings[0].Key != key || strings.Contains(warnings[0].Message, "secret") {
+			t.Errorf("got %v", warnings)
+		}
+	}
+}

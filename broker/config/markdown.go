@@ -92,6 +92,9 @@ func writeIgnored(out *bufio.Writer, title string, rows []*Row) {
 }
 
 func (r *Row) updateMode() string {
+	if staticOnly(r.Name) != "" {
+		return "restart"
+	}
 	return map[Update]string{ReadOnly: "restart", PerBroker: "one broker", ClusterWide: "cluster"}[r.Update]
 }
 

@@ -1,12 +1,14 @@
 package config
 
-// The metadata keeps the configs that were set under another release of Kafka. This file finds those
-// that the present release skips.
+// The metadata keeps configs that have no effect, such as those that were set under another release of
+// Kafka. This file finds them.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"sluice/internal/contract/kafkaversion"
 )
@@ -23,7 +25,7 @@ func (b *Broker) DynamicWithoutEffect(stored map[string]string) []Warning {
 
 func withoutEffect(t *table, ofTopic bool, stored map[string]string) (all []Warning) {
 	for _, key := range slices.Sorted(maps.Keys(stored)) {
-		problem := removal(t, ofTopic, key)
+		problem := cmp.Or(removal(t, ofTopic, key), staticOnly(key))
 		if row := t.byName[key]; row != nil && row.Type != Password { // the message would quote the password
 			if _, why := row.parse(stored[key]); why != nil {
 				problem = why.Error()
@@ -46,4 +48,12 @@ func removal(t *table, ofTopic bool, key string) string {
 		return ""
 	}
 	return fmt.Sprintf("Kafka %v removed it: %s", in, removed.Advice)
+}
+
+// staticOnly says why a broker config that Kafka accepts as dynamic is not applied, or returns "".
+func staticOnly(key string) string {
+	if row := brokerRow(key); row == nil || !strings.HasPrefix(row.Name, "sasl.") {
+		return ""
+	}
+	return "a node reads the SASL configs only from its static settings, also after a restart"
 }
