@@ -3,11 +3,14 @@ package config
 import (
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// notConfigs are the KAFKA_ variables that the apache/kafka image uses for the JVM and its logging.
+// notConfigs are the KAFKA_ variables that the apache/kafka image and Kafka's scripts use for the
+// installation, the JVM and its logging.
 var notConfigs = map[string]bool{
+	"KAFKA_HOME":                 true,
 	"KAFKA_VERSION":              true,
 	"KAFKA_HEAP_OPTS":            true,
 	"KAFKA_LOG4J_OPTS":           true,
@@ -51,4 +54,22 @@ func FromEnv(environ []string) map[string]string {
 
 func envKey(name string) string {
 	return strings.NewReplacer("___", "-", "__", "_", "_", ".").Replace(strings.ToLower(name))
+}
+
+// nodeKeys are the keys of which an environment that is written for a broker has at least one.
+var nodeKeys = []string{"node.id", "broker.id", "process.roles", "listeners", "advertised.listeners"}
+
+// sharesEnv reports whether Env may have the variables of an application in the same shell or CI job.
+// Beside a file or a node's own variables, an unusable one is more likely a mistake.
+func (s Sources) sharesEnv() bool {
+	return len(s.File) == 0 && !slices.ContainsFunc(nodeKeys, func(key string) bool { return s.Env[key] != "" })
+}
+
+// brokerEnv returns Env without a producer's name for no compression, which would stop the start.
+func (s Sources) brokerEnv() map[string]string {
+	env := maps.Clone(s.Env)
+	if s.sharesEnv() && strings.EqualFold(env["compression.type"], "none") {
+		delete(env, "compression.type")
+	}
+	return env
 }

@@ -75,7 +75,7 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 	ranked := []struct {
 		name   string
 		values map[string]string
-	}{{sourceProfile, sources.Profile}, {sourceFile, sources.File}, {sourceEnv, sources.Env}, {sourceOverrides, sources.Overrides}}
+	}{{sourceProfile, sources.Profile}, {sourceFile, sources.File}, {sourceEnv, sources.brokerEnv()}, {sourceOverrides, sources.Overrides}}
 	merged := map[string]string{}
 	for _, s := range ranked {
 		maps.Copy(merged, s.values)
@@ -86,6 +86,7 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 			row := l.release.brokerRow(key)
 			switch {
 			case row == nil && pluginKey(key):
+			case row == nil && s.name == sourceEnv && sources.sharesEnv() && !resemblesConfig(key):
 			case row == nil && s.name == sourceOverrides:
 				errs = append(errs, &KeyError{Key: key, Source: sourceOverrides, Message: unknownKey(key)})
 				continue

@@ -7,6 +7,9 @@ import (
 	"sluice/internal/contract/kafkaversion"
 )
 
+// noAdvice is the result of unknownKey for a key that resembles no config.
+const noAdvice = "unknown config"
+
 // unknownKey returns advice for an unknown broker key.
 func unknownKey(key string) string {
 	if removed, _, ok := kafkaversion.Removal(false, key); ok {
@@ -24,7 +27,12 @@ func unknownKey(key string) string {
 	if name := nearest(key); name != "" {
 		return "unknown config; did you mean " + name + "?"
 	}
-	return "unknown config"
+	return noAdvice
+}
+
+// resemblesConfig reports whether an unknown key was probably meant for a broker.
+func resemblesConfig(key string) bool {
+	return strings.HasPrefix(key, listenerPrefix) || unknownKey(key) != noAdvice
 }
 
 // mistaken maps keys that settings often have, although no release of Kafka does, to advice.
