@@ -70,21 +70,43 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader) (*
 	return response, nil
 }
 
-func (c *Client) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
-	scheme, hostPort, explicit := strings.Cut(strings.TrimSuffix(c.Address, "/"), "://")
-	if !explicit {
-		hostPort = scheme
-		scheme = "http"
-		if c.Security.TLS {
-			scheme = "https"
-		}
+// endpoint splits the address, which may be invalid.
+func (c *Client) endpoint() (scheme, hostPort string) {
+	address := strings.TrimSuffix(c.Address, "/")
+	if scheme, hostPort, explicit := strings.Cut(address, "://"); explicit {
+		return scheme, hostPort
 	}
+	if c.Security.TLS {
+		return "https", address
+	}
+	return "http", address
+}
+
+// WarnOfPassword warns if requests will carry a SCRAM password to another host without TLS. Its user
+// expects that it never travels, but the port has only Basic authentication.
+func (c *Client) WarnOfPassword(w io.Writer) {
+	scheme, hostPort := c.endpoint()
+	host, _, _ := net.SplitHostPort(hostPort) // newRequest reports an error
+	local := host == "localhost" || net.ParseIP(host).IsLoopback()
+	if scheme == "http" && !local && c.sendsLogin(scheme) && strings.HasPrefix(c.Security.Mechanism, "SCRAM-") {
+		fmt.Fprintf(w, "sluice: the admin port has no SCRAM, so the password goes to %s unencrypted; use TLS, or run the command on that host\n", hostPort) //nolint:errcheck // a warning
+	}
+}
+
+// sendsLogin withholds the credentials that are meant for encrypted connections from a plain one, and
+// the secret of a delegation token, which the port does not accept.
+func (c *Client) sendsLogin(scheme string) bool {
+	return !c.Security.DelegationToken && (scheme == "https" || !c.Security.TLS)
+}
+
+func (c *Client) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
+	scheme, hostPort := c.endpoint()
 	request, err := http.NewRequestWithContext(ctx, method, scheme+"://"+hostPort+path, body)
 	if _, port, splitErr := net.SplitHostPort(hostPort); err != nil || splitErr != nil || port == "" || scheme != "http" && scheme != "https" {
 		return nil, exit.Usagef("--admin %s: want HOST:PORT", c.Address)
 	}
-	if c.Security.TLS && scheme == "http" {
-		return request, nil // these credentials are meant for encrypted connections
+	if !c.sendsLogin(scheme) {
+		return request, nil
 	}
 	return request, c.Security.Authorize(request)
 }

@@ -41,7 +41,7 @@ func (f *Flags) Add(cmd *cobra.Command) {
 
 // Resolve returns the address of the admin port that Open selects.
 func (f *Flags) Resolve(cmd *cobra.Command) (address string, err error) {
-	c, err := f.Open(cmd)
+	c, err := f.find(cmd)
 	if err != nil {
 		return "", err
 	}
@@ -52,6 +52,14 @@ func (f *Flags) Resolve(cmd *cobra.Command) (address string, err error) {
 // context. In every other case where a cluster is named, the port must report the same instance id
 // as one of that cluster's bootstrap servers.
 func (f *Flags) Open(cmd *cobra.Command) (*Client, error) {
+	c, err := f.find(cmd)
+	if err == nil {
+		c.WarnOfPassword(cmd.ErrOrStderr())
+	}
+	return c, err
+}
+
+func (f *Flags) find(cmd *cobra.Command) (*Client, error) {
 	for _, name := range []string{"admin", "bootstrap-server", "context"} {
 		if err := rejectEmpty(cmd, name); err != nil {
 			return nil, err

@@ -44,6 +44,7 @@ type bundler struct {
 	cpuSeconds int
 	version    string // of this program
 	flags      *connect.Flags
+	warnings   io.Writer // safe for concurrent use
 }
 
 func (b *bundler) addFlags(cmd *cobra.Command) {
@@ -117,6 +118,7 @@ func (b *bundler) describeQuorum(ctx context.Context) ([]byte, error) {
 }
 
 func (b *bundler) addNode(ctx context.Context, a *archive, dir string, port *adminport.Client) {
+	port.WarnOfPassword(b.warnings)
 	for i, file := range nodeFiles {
 		content, err := fetch(ctx, port, file.path, b.flags.Timeout)
 		if i == 0 && err != nil { // no other file would fare better

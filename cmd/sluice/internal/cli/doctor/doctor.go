@@ -71,6 +71,7 @@ records. With ACLs it needs Alter and DescribeConfigs on the cluster. It exits 0
 				return err
 			}
 			if bundle.path != "" {
+				bundle.warnings = cmd.ErrOrStderr()
 				return bundle.save(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), target, r)
 			}
 			if err := f.Print(cmd.OutOrStdout(), r, r.write); err != nil {
