@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 )
 
@@ -17,7 +18,7 @@ func checkSkippedConfigs(c Cluster, f *findings) {
 		}
 		for _, s := range n.SkippedConfigs.First {
 			f.add(Warning, code, fmt.Sprintf("the stored config %s of %s has no effect (%s)", s.Key, s.Resource, s.Problem),
-				fmt.Sprintf("set a valid value or the config that replaces it; `sluice config delete %s %s` removes it", s.Resource, s.Key))
+				fmt.Sprintf("set a valid value or the config that replaces it; `sluice config delete %s %s` removes it", s.Resource, shell.Operand(s.Key)))
 		}
 		if more := n.SkippedConfigs.More; more > 0 {
 			f.add(Warning, code, fmt.Sprintf("broker %d has %s without effect", b.ID, units.Count(more, "more stored config")), "read the warnings of its start")

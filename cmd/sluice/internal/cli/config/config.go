@@ -20,6 +20,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/internal/client"
 )
@@ -70,7 +71,7 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
 			}
 			for _, key := range keys {
 				if !slices.ContainsFunc(configs, func(c kadm.Config) bool { return c.Key == key }) {
-					return exit.With(exit.NotFound, fmt.Errorf("a %s has no config %s; `sluice config get %s %s --all` lists those that it has", kind, key, kind, name))
+					return exit.With(exit.NotFound, fmt.Errorf("a %s has no config %s; `sluice config get --all %s %s` lists those that it has", kind, key, kind, shell.Operand(name)))
 				}
 			}
 			shown := []shownConfig{}

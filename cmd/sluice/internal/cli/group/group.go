@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/shell"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 )
@@ -94,7 +95,7 @@ func refusedGroup(c *connect.Client, verb, group string, err error, message stri
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist; `sluice group list` shows those that do", group))
 	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.UnknownMemberID):
-		return fmt.Errorf("cannot %s the group %s while it has members: stop its consumers first; `sluice group describe %s` shows them", verb, group, group)
+		return fmt.Errorf("cannot %s the group %s while it has members: stop its consumers first; `sluice group describe %s` shows them", verb, group, shell.Operand(group))
 	}
 	return c.Refused(verb+" the group "+group, err, message)
 }

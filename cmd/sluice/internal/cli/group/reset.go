@@ -12,6 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
@@ -104,8 +105,8 @@ func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offset
 	moves, err := g.PlanReset(ctx, c.Client, chosen, to)
 	switch {
 	case errors.Is(err, groups.ErrActive):
-		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %[1]s` shows them",
-			id, units.Count(len(g.Members), "member"))
+		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %s` shows them",
+			id, units.Count(len(g.Members), "member"), shell.Operand(id))
 	case err != nil:
 		return nil, connect.Failure(c, err)
 	case len(moves) == 0 && !g.Exists():

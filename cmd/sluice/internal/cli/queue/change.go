@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/queue"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/shell"
 	"sluice/internal/base/timespan"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
@@ -50,7 +51,7 @@ The header ` + queue.DelayHeader + ` delays a single record. To change a queue l
 			case *ifNotExists:
 				return created{Created: queue.Created{Name: name, Topic: strings.Join(d.Topics, ","), DeadLetterTopic: d.DeadLetterTopic}}, nil
 			}
-			return created{}, fmt.Errorf("queue %s already exists; `sluice config set group %s` changes it", name, name)
+			return created{}, fmt.Errorf("queue %s already exists; `sluice config set group %s` changes it", name, shell.Operand(name))
 		},
 		text: func(w io.Writer, q created) error {
 			switch {
