@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -134,11 +136,25 @@ func (c *connection) open(ctx context.Context, s settings, options ...kgo.Opt) (
 	}
 	ctx, cancel := client.Bound(ctx)
 	defer cancel()
-	if err := untilAnswered(ctx, client.Ping); err != nil {
+	if err := untilAnswered(ctx, c.pingWithAdvice(client)); err != nil {
 		client.Close()
 		return nil, client.Explain(err)
 	}
 	return client, nil
+}
+
+// pingWithAdvice explains the first closed connection at once, because a missing login is the usual cause.
+// The tool must still wait: a container's published port also closes connections until its broker is up.
+func (c *connection) pingWithAdvice(client *connect.Client) func(context.Context) error {
+	advised := false
+	return func(ctx context.Context) error {
+		err := client.Ping(ctx)
+		if errors.Is(err, io.EOF) && !advised {
+			advised = true
+			fmt.Fprintf(c.in.Err, "%s: retrying for up to %v: %v\n", c.in.flags.Name(), c.timeout, client.Explain(err))
+		}
+		return err
+	}
 }
 
 func splitServers(list string) (servers []string) {
@@ -178,9 +194,16 @@ func (c *connection) configure(s settings, target *connect.Target, options ...kg
 	}, nil
 }
 
-// untilAnswered calls attempt until it succeeds, fails permanently or ctx ends. It returns the last error.
+// untilAnswered calls attempt until it succeeds, fails permanently or ctx ends. It returns the last error,
+// unless the end of ctx has cut that attempt short: its timeout would hide why the others have failed.
 func untilAnswered(ctx context.Context, attempt func(context.Context) error) error {
-	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error { return attempt(ctx) })
+	var last error
+	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error {
+		if err := attempt(ctx); err == nil || last == nil || ctx.Err() == nil {
+			last = err
+		}
+		return last
+	})
 }
 
 func mayPass(err error) bool {

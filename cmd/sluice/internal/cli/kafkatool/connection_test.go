@@ -7,6 +7,7 @@ import (
 	"net"
 	"regexp"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,5 +41,26 @@ func TestAdviceNamesOnlyTheToolsFlags(t *testing.T) {
 func TestCheckClasses_RefusesAnUnresolvedPlaceholder(t *testing.T) {
 	if err := checkClasses(settings{"config.providers": "env", "ssl.key.password": "${env:KEY}"}); err == nil {
 		t.Error("the placeholder would become the password")
+	}
+}
+
+func TestUntilAnswered_ReturnsTheErrorOfTheLastWholeAttempt(t *testing.T) {
+	for whole, want := range []error{context.DeadlineExceeded, io.EOF} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			attempts := 0
+			err := untilAnswered(ctx, func(ctx context.Context) error {
+				attempts++
+				if attempts <= whole {
+					return io.EOF
+				}
+				<-ctx.Done()
+				return ctx.Err()
+			})
+			if !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		})
 	}
 }
