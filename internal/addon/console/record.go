@@ -51,7 +51,9 @@ func (p *payload) setDecoded(d *readable.Decoded) {
 	p.Format = d.Format
 	p.SchemaID = d.SchemaID
 	p.Message = d.Message
-	p.Warning = shorten([]byte(d.Warning))
+	if d.Warning != nil {
+		p.Warning = shorten([]byte(d.Warning.Error()))
+	}
 	if d.Err != nil {
 		p.Problem = shorten([]byte(d.Err.Error()))
 	}

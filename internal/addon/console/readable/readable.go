@@ -18,7 +18,7 @@ type Decoded struct {
 	Message  string // of a Protobuf schema
 	JSON     []byte // nil if Err is set
 	Err      error
-	Warning  string // why JSON may be wrong, or ""
+	Warning  error // why JSON may be wrong, or nil
 	// ForFilter returns JSON as expressions should see it. If it is nil, they see JSON.
 	ForFilter func() []byte
 	Gist      *Summary // for a list; nil if it is that of JSON

@@ -281,3 +281,15 @@ func TestTimeIsThatOfARecord(t *testing.T) {
 		c.expect(0, "POST records/copy"+query+` {"target":"u"}`, 200, `"copied":"1"`)
 	})
 }
+
+func TestSchemaFile_WarnsOfAnotherMessage(t *testing.T) {
+	shop := []byte(`syntax = "proto3"; message Order { int32 id = 1; } message Refund { int32 cents = 5; }`)
+	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
+		c.expect(0, "POST topic?topic=t", 200)
+		c.expect(0, upload("shop.proto", shop, `,"message":"Order"`), 200)
+		c.expect(0, encoded("t", `{"id":7}`, ""), 200, "!warning")
+		c.expect(0, encoded("t", `{}`, ""), 200, "!warning")
+		c.expect(0, upload("shop.proto", shop, `,"message":"Refund"`), 200)
+		c.expect(0, "GET record?topic=t&partition=0&offset=0", 200, `"warning":"the value has only fields that Refund lacks`)
+	})
+}

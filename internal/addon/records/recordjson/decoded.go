@@ -26,8 +26,8 @@ type Decoded struct {
 	FromTable bool
 	// DropsPartition means that the input names a partition other than 0, and the record lacks it.
 	DropsPartition bool
-	// Warning is the first that Decode has got for a part, or "".
-	Warning string
+	// Warning is the first that Decode has got for a part, or nil.
+	Warning error
 
 	// Decode sets these if it decodes a part.
 	stored     *kgo.Record

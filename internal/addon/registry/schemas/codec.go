@@ -135,8 +135,9 @@ type Origin struct {
 type Decoded struct {
 	JSON []byte
 	Origin
-	// Warning is set if an Avro file has stood in for the schema that the record names.
-	Warning string
+	// Warning is set if an Avro file has stood in for the schema that the record names, or else
+	// wraps ErrOtherMessage.
+	Warning error
 
 	schema  schema.Schema
 	payload []byte // as it is stored, after the schema's id

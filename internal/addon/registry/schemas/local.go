@@ -15,12 +15,16 @@ import (
 // ErrWhichMessage means that a Protobuf schema has several messages, and none was named.
 var ErrWhichMessage = errors.New("name one of its messages")
 
+// ErrOtherMessage is in the warning for Protobuf data that has none of the fields of a Local's message.
+var ErrOtherMessage = errors.New("it is probably another message")
+
 // Local is a schema that no registry holds. Its payloads are whole keys or values, without a schema
 // id or message indexes. It also reads those that have them.
 type Local struct {
 	schema.Schema
 	message string // the full name of the Protobuf message, or ""
 	indexes []byte // of that message
+	empty   []byte // its JSON without any field; nil for other formats, and if a field is required
 	imports []schema.Import
 }
 
@@ -42,9 +46,19 @@ func NewLocal(source schema.Source, message string) (*Local, error) {
 		return nil, fmt.Errorf("%w: %s", ErrWhichMessage, schema.Abbreviate(strings.Join(file.Messages(), ", ")))
 	}
 	name, indexes, err := file.Message(message)
+	if err != nil {
+		return nil, err
+	}
 	l.message = name
 	l.indexes = schemawire.AppendIndexes(nil, indexes)
-	return l, err
+	l.empty, _ = l.Decode(nil) // fails if a field is required
+	return l, nil
+}
+
+// lacksAllFields reports whether data, which Decode has turned into document, has only fields that the
+// Protobuf message lacks. Decoding skips those, so the data looks like an empty message.
+func (l *Local) lacksAllFields(data, document []byte) bool {
+	return bytes.Equal(document, l.empty) && l.Validate(data) != nil
 }
 
 // payload returns a key or value in the form that the embedded schema reads.

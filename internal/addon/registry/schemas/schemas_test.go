@@ -106,7 +106,7 @@ func TestAvroFileStandsInForTheWritersSchema(t *testing.T) {
 		t.Helper()
 		registry.requests = 0
 		got, err := codec.Decode(t.Context(), &kgo.Record{Value: append(schemawire.Ref{ID: id}.Append(nil), 0)}, Value)
-		if err != nil || string(got.JSON) != want || (got.Warning != "") != warns || registry.requests != requests {
+		if err != nil || string(got.JSON) != want || (got.Warning != nil) != warns || registry.requests != requests {
 			t.Errorf("id %d: got %s, %q, %v after %d requests", id, got.JSON, got.Warning, err, registry.requests)
 		}
 	}

@@ -33,7 +33,7 @@ func (p Part) NamesSchema(r *kgo.Record) bool {
 func (c *Codec) decodeLocal(ctx context.Context, r *kgo.Record, part Part, l *Local) (Decoded, error) {
 	data := *part.Of(r)
 	ref, _, framed := part.split(r)
-	var warning string
+	var warning error
 	// Avro data without an ID can begin with the bytes of one.
 	if framed && !c.trusted[part] && (part.header(r) != nil || !l.readsWhole(data)) {
 		if c.needsRegistry && l.Type() == schema.Avro {
@@ -44,12 +44,15 @@ func (c *Codec) decodeLocal(ctx context.Context, r *kgo.Record, part Part, l *Lo
 			return decoded, nil
 		}
 		if l.Type() == schema.Avro { // the other formats name or number their fields
-			warning = fmt.Sprintf("no registry has supplied the %s's schema with %s, and the schema file may be another version", part, ref)
+			warning = fmt.Errorf("no registry has supplied the %s's schema with %s, and the schema file may be another version", part, ref)
 		}
 	}
 	decoded, err := decode(l, data)
 	if err != nil {
 		return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema file: %w", err)}
+	}
+	if l.lacksAllFields(data, decoded.JSON) {
+		warning = fmt.Errorf("the %s has only fields that %s lacks, so %w", part, decoded.Message, ErrOtherMessage)
 	}
 	decoded.Warning = warning
 	return decoded, nil

@@ -55,8 +55,8 @@ type Decoder struct {
 	mu       sync.Mutex // guards the rest
 	codec    *schemas.Codec
 	attached map[string]bool // the topics whose configs codec has; set by attachLocked
-	warned   bool            // set by the first record that has a warning
-	checks   []messageCheck  // set by Open, and cleared by the first warning of one
+	// Each is set by the first record that has its warning.
+	warnedOfMessage, warnedOfVersion bool
 }
 
 // Open returns a decoder. Without --decode or a schema file it leaves every record as it is. With
@@ -84,7 +84,6 @@ func (f *DecodeFlags) Open(cluster *connect.Flags, warnings io.Writer) (*Decoder
 		}
 		d.parts = append(d.parts, part)
 	}
-	d.checks = messageChecks(files)
 	if err := f.openCodec(d, files); err != nil {
 		return nil, err
 	}
@@ -132,17 +131,20 @@ func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) (decoded recordjson
 		return recordjson.Decoded{Record: r}, nil, err
 	}
 	decoded, fault, err = recordjson.Decode(ctx, d.codec, r, d.parts...)
-	if decoded.Warning != "" && !d.warned {
-		d.warned = true
-		fmt.Fprintf(d.warnings, "sluice: %s; give --schema-registry, or --trust-schema-file if the file is that schema\n", decoded.Warning) //nolint:errcheck // a warning
-	}
-	for _, check := range d.checks {
-		if warning := check.warning(r, decoded); warning != "" {
-			d.checks = nil
-			fmt.Fprintln(d.warnings, "sluice:", warning) //nolint:errcheck // a warning
-		}
-	}
+	d.warnLocked(r, decoded.Warning)
 	return decoded, advise(r, fault), d.registry.Explain(err)
+}
+
+// warnLocked prints the first warning of each kind. warning may be nil.
+func (d *Decoder) warnLocked(r *kgo.Record, warning error) {
+	switch ofMessage := errors.Is(warning, schemas.ErrOtherMessage); {
+	case ofMessage && !d.warnedOfMessage:
+		d.warnedOfMessage = true
+		fmt.Fprintf(d.warnings, "sluice: %s-%d offset %d: %v\n", r.Topic, r.Partition, r.Offset, warning) //nolint:errcheck // a warning
+	case warning != nil && !ofMessage && !d.warnedOfVersion:
+		d.warnedOfVersion = true
+		fmt.Fprintf(d.warnings, "sluice: %v; give --schema-registry, or --trust-schema-file if the file is that schema\n", warning) //nolint:errcheck // a warning
+	}
 }
 
 // attachLocked gives the codec the configs of a record's topic, once it needs them.
