@@ -60,7 +60,11 @@ func (c *call) createACL(a acl) (empty, error) {
 	if err := a.validate(); err != nil {
 		return empty{}, err
 	}
-	_, err := access.CreateACLs(c, c.home, []rules.Binding{a.binding()})
+	binding, err := access.Effective(a.binding())
+	if err != nil {
+		return empty{}, badRequest("%w", err)
+	}
+	_, err = access.CreateACLs(c, c.home, []rules.Binding{binding})
 	return empty{}, refusal(err)
 }
 

@@ -38,12 +38,21 @@ type config struct {
 	Doc        string  `json:"doc"`
 }
 
+// checkBroker fails if the resource is a broker that no request can reach.
+func (c *call) checkBroker(r configResource) error {
+	if r.Kind != "broker" || r.Name == "" { // "" is the cluster's default
+		return nil
+	}
+	_, err := c.runningBroker(r.Name)
+	return err
+}
+
 func (c *call) describeConfigs(q configResource) (configs []config, err error) {
 	kind, known := configKinds[q.Kind]
 	if !known {
 		return nil, errConfigKind
 	}
-	if _, err := c.runningBroker(q.Name); q.Kind == "broker" && q.Name != "" && err != nil { // "" is the cluster's default
+	if err := c.checkBroker(q); err != nil {
 		return nil, err
 	}
 	request := kmsg.DescribeConfigsRequest{
@@ -108,6 +117,9 @@ func (c *call) configLosses(q configChange) ([]string, error) {
 func (c *call) alterConfig(q configChange) (empty, error) {
 	change, err := q.parse()
 	if err != nil {
+		return empty{}, err
+	}
+	if err := c.checkBroker(q.configResource); err != nil {
 		return empty{}, err
 	}
 	return empty{}, refusal(kafkaclient.AlterConfigs(c, c.client, configKinds[q.Kind].resource, q.Name, change))

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/client/partitions"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -191,7 +191,7 @@ type topicCreation struct {
 }
 
 func (c *call) createTopic(q topicCreation) (empty, error) {
-	partitions, replicas := *cmp.Or(q.Partitions, new(int32(-1))), *cmp.Or(q.ReplicationFactor, new(int16(-1)))
+	count, replicas := *cmp.Or(q.Partitions, new(int32(-1))), *cmp.Or(q.ReplicationFactor, new(int16(-1)))
 	for key, text := range q.Configs {
 		value, err := configValue(key, textOf(text))
 		if err != nil {
@@ -201,7 +201,7 @@ func (c *call) createTopic(q topicCreation) (empty, error) {
 			*text = value
 		}
 	}
-	created, err := c.admin.CreateTopic(c, partitions, replicas, q.Configs, q.Topic)
+	created, err := c.admin.CreateTopic(c, count, replicas, q.Configs, q.Topic)
 	return empty{}, explain(err, created.ErrMessage)
 }
 
@@ -244,8 +244,13 @@ func (c *call) deleteRecords(q recordDeletion) (empty, error) {
 	if err != nil || len(ends[q.Topic]) == 0 {
 		return empty{}, err
 	}
-	results, err := c.admin.DeleteRecords(c, kadm.Offsets{q.Topic: ends[q.Topic]})
-	err = cmp.Or(err, results.Error())
+	before := map[int32]int64{}
+	for index, end := range ends[q.Topic] {
+		before[index] = end.At
+	}
+	for _, deletion := range partitions.DeleteRecords(c, c.client, map[string]map[int32]int64{q.Topic: before}) {
+		err = cmp.Or(err, deletion.Err)
+	}
 	if errors.Is(err, kerr.PolicyViolation) {
 		err = explain(err, "Records can be deleted only if the topic's cleanup.policy includes delete.")
 	}

@@ -108,16 +108,11 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 func checkEffective(b acl.Binding) error {
 	first, rest, hasComma := strings.Cut(b.Principal, ",")
 	isDistinguishedName := strings.Contains(first, "=") && !strings.Contains(rest, "User:")
-	switch {
-	case hasComma && !isDistinguishedName:
+	if hasComma && !isDistinguishedName {
 		return exit.Usagef("%q looks like a list: give one principal, or use `sluice kafka-acls` for a name with a comma", b.Principal)
-	case b.Type != acl.Topic:
-	case strings.Contains(b.Name, acl.Wildcard) && (b.Pattern == acl.Prefixed || b.Name != acl.Wildcard):
-		return exit.Usagef("--topic %q would match no topic: use * alone, or --prefixed without *", b.Name)
-	case strings.ContainsAny(b.Name, ",; "):
-		return exit.Usagef("--topic %q would match no topic: repeat --topic for each name", b.Name)
 	}
-	return nil
+	_, err := access.Effective(b) // a grant has the right spelling already
+	return usage(err)
 }
 
 // filters returns the filters for the ACLs to remove.

@@ -1,0 +1,34 @@
+package tests
+
+// The console's operations follow the same rules as the commands.
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestACL_IsWrittenAsBrokersMatchIt(t *testing.T) {
+	deny := func(principal, host, topic string) string {
+		return fmt.Sprintf(`POST acl {"principal":%q,"host":%q,"resource":%q,"operation":"READ","permission":"DENY","resource_type":"TOPIC","pattern":"LITERAL"}`,
+			principal, host, topic)
+	}
+	withCluster(t, secured, func(c consoleWorld) {
+		admin := c.as("admin")
+		admin.expect(1, deny("User:bob", "localhost", "t"), 400, "IP address")
+		admin.expect(1, deny("user:bob", "*", "t"), 400, "case-sensitive")
+		admin.expect(1, deny("User:bob", "*", "orders*"), 400, "no topic")
+		admin.expect(1, deny("User:bob", "*", "a,b"), 400, "no topic")
+		admin.expect(1, deny("User:Doe, Jane", "*", "*"), 200)
+		admin.expect(1, deny("bob", "::1", "t"), 200)
+		admin.expect(1, "GET acls", 200, `"principal":"User:bob","host":"0:0:0:0:0:0:0:1"`)
+	})
+}
+
+func TestChanges_NameWhatIsMissing(t *testing.T) {
+	withCluster(t, secured, func(c consoleWorld) {
+		admin := c.as("admin")
+		admin.expect(1, `PUT configs?kind=broker&name=99 {"key":"log.retention.ms","value":"1d"}`, 404, "Broker 99")
+		admin.expect(1, `PUT configs?kind=broker&name= {"key":"log.retention.ms","value":"1d"}`, 200)
+		admin.expect(1, `DELETE records?topic=missing {}`, 404)
+	})
+}
