@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -37,10 +36,9 @@ type recordChoice struct {
 type matcher struct {
 	ctx     context.Context
 	decoder readable.Decoder
-	text    []byte // in lower case
-	in      string
-	key     []byte            // nil for any key
-	filter  pipeline.Selector // without Decode, because decoder also knows the internal topics
+	text    *recordfilter.Search // nil for any text
+	key     []byte               // nil for any key
+	filter  pipeline.Selector    // without Decode, because decoder also knows the internal topics
 	columns []*recordfilter.Expression
 	forms   [][]byte // of a key that was given as text
 
@@ -53,7 +51,7 @@ type matcher struct {
 }
 
 func newMatcher(ctx context.Context, q recordChoice, decoder readable.Decoder) (m *matcher, err error) {
-	m = &matcher{ctx: ctx, decoder: decoder, text: bytes.ToLower([]byte(q.Text)), in: q.In}
+	m = &matcher{ctx: ctx, decoder: decoder, text: recordfilter.NewSearch(q.Text, q.In)}
 	switch {
 	case !slices.Contains([]string{"", "key", "value", "headers"}, q.In):
 		return nil, badRequest("in must be key, value or headers")
@@ -85,7 +83,7 @@ func newMatcher(ctx context.Context, q recordChoice, decoder readable.Decoder) (
 }
 
 // selects reports whether the matcher can reject a record.
-func (m *matcher) selects() bool { return m.key != nil || len(m.text) > 0 || m.filter.Filter != nil }
+func (m *matcher) selects() bool { return m.key != nil || m.text != nil || m.filter.Filter != nil }
 
 // evaluates reports whether the matcher runs any expression.
 func (m *matcher) evaluates() bool { return m.filter.Filter != nil || len(m.columns) > 0 }
@@ -103,15 +101,15 @@ func (m *matcher) matches(r *kgo.Record) bool {
 	if m.key != nil && !m.hasKey(r) {
 		return false
 	}
-	if len(m.text) == 0 && m.filter.Filter == nil {
+	if m.text == nil && m.filter.Filter == nil {
 		return true
 	}
 	view := m.decoder.View(r)
 	if d := view.Value; d != nil && d.Err != nil && !d.Doubtful && m.problem == "" {
 		m.problem = fmt.Sprintf("Searched the bytes of values that could not be decoded, such as offset %d of partition %d: %.200v", r.Offset, r.Partition, d.Err)
 	}
-	if len(m.text) > 0 && !m.contains(view.Shown) {
-		m.noteRejection(r, view, m.searchesIn)
+	if m.text != nil && !m.text.Match(view.Shown) {
+		m.noteRejection(r, view, m.text.Reads)
 		return false
 	}
 	failedBefore := m.filter.Unfiltered.Count
@@ -142,21 +140,9 @@ func (m *matcher) noteRejection(r *kgo.Record, view readable.View, reads func(pa
 	}
 }
 
-// searchesIn reports whether the text is looked for in a part of the records.
-func (m *matcher) searchesIn(part string) bool { return m.in == "" || m.in == part }
-
 // withoutValue spares a search by key the decoding of values.
 func withoutValue(r *kgo.Record) *kgo.Record {
 	return &kgo.Record{Topic: r.Topic, Key: r.Key, Headers: r.Headers}
-}
-
-func (m *matcher) contains(r *kgo.Record) bool {
-	has := func(part string, b []byte) bool {
-		return m.searchesIn(part) &&
-			(bytes.Contains(bytes.ToLower(b), m.text) || bytes.Contains(bytes.ToLower(readable.Unescaped(b)), m.text))
-	}
-	inHeader := func(h kgo.RecordHeader) bool { return has("headers", []byte(h.Key)) || has("headers", h.Value) }
-	return has("key", r.Key) || has("value", r.Value) || slices.ContainsFunc(r.Headers, inHeader)
 }
 
 func (m *matcher) passes(r *kgo.Record) bool {

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/addon/console/readable"
 	"sluice/internal/addon/console/scan"
+	"sluice/internal/addon/records/recordfilter"
 	"sluice/internal/broker/web"
 )
 
@@ -69,7 +70,7 @@ func previewPayload(raw, shown []byte, d *readable.Decoded) *payload {
 	if d != nil && d.Gist != nil {
 		gist = *d.Gist
 	}
-	if unescaped := readable.Unescaped(gist.Text); unescaped != nil {
+	if unescaped := recordfilter.Unescaped(gist.Text); unescaped != nil {
 		gist.Text = unescaped
 	}
 	if p != nil && (gist.Label != "" || !bytes.Equal(gist.Text, raw)) {

@@ -94,32 +94,6 @@ func (d *Decoded) or(raw []byte) []byte {
 	return d.JSON
 }
 
-// Unescaped returns a JSON document with escapes such as \u00eb replaced by their characters, and
-// its numbers and spaces unchanged. It returns nil if b has no such escapes, or is not JSON.
-func Unescaped(b []byte) []byte {
-	if !bytes.Contains(b, []byte(`\u`)) && !bytes.Contains(b, []byte(`\/`)) || !jsontext.Value(b).IsValid(lenient()...) {
-		return nil
-	}
-	out := make([]byte, 0, len(b))
-	var text []byte
-	for {
-		start := bytes.IndexByte(b, '"')
-		if start < 0 {
-			return append(out, b...)
-		}
-		end := start + 1
-		for ; b[end] != '"'; end++ { // the document is valid, so the string ends
-			if b[end] == '\\' {
-				end++
-			}
-		}
-		// Both fail only for invalid Unicode, which they replace.
-		text, _ = jsontext.AppendUnquote(text[:0], b[start:end+1])
-		out, _ = jsontext.AppendQuote(append(out, b[:start]...), text)
-		b = b[end+1:]
-	}
-}
-
 // lenient accepts the JSON that most parsers accept.
 func lenient() []jsontext.Options {
 	return []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}

@@ -8,21 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/records/recordfilter"
 	"sluice/protocol/logrecord"
 )
-
-func TestUnescaped(t *testing.T) {
-	for document, want := range map[string]string{
-		`{"name": "Zo\u00eb", "n": 1.50}`: `{"name": "Zoë", "n": 1.50}`,
-		`["\ud83d\ude00\/", "\"\\u00eb"]`: `["😀/", "\"\\u00eb"]`,
-		`{"a":"plain"}`:                   "",
-		`not JSON: "\u00eb`:               "",
-	} {
-		if got := string(Unescaped([]byte(document))); got != want {
-			t.Errorf("%s: got %s, want %s", document, got, want)
-		}
-	}
-}
 
 func TestSummarize(t *testing.T) {
 	const source = `"source":{"connector":"postgresql","table":"orders"}`
@@ -65,7 +53,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add([]byte(`"\u00eb"`), []byte(`{"op":"u","source":{"table":"\ud800"},"before":{"a":1},"after":{"a":2}}`))
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		Summarize(value)
-		if text := Unescaped(value); text != nil && !json.Valid(text) {
+		if text := recordfilter.Unescaped(value); text != nil && !json.Valid(text) {
 			t.Errorf("invalid JSON: %s", text)
 		}
 		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state"} {

@@ -39,6 +39,7 @@ func DecodeWith(codec *schemas.Codec) Decoder {
 // A Selector decodes and filters records. The zero value chooses every record as it is.
 type Selector struct {
 	Decode Decoder                  // may be nil
+	Search *recordfilter.Search     // may be nil
 	Filter *recordfilter.Expression // may be nil
 	// Report, unless it is nil, receives the first failures of each step, and one warning if the filter
 	// looks for fields in a value that is not decoded.
@@ -91,6 +92,9 @@ func (s *Selector) Select(ctx context.Context, r *kgo.Record) (c Choice, err err
 		if fault != nil {
 			c.Failure = s.count(&s.Undecoded, r, fault, false)
 		}
+	}
+	if s.Search != nil && !s.Search.Match(c.Record) {
+		return c, nil
 	}
 	if s.Filter == nil {
 		c.Chosen = true

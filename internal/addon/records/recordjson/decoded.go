@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/records/recordfilter"
@@ -115,7 +116,20 @@ type decodedLine struct {
 
 // AppendDecoded is Append for a record that may have been decoded.
 func AppendDecoded(to []byte, d Decoded) ([]byte, error) {
-	if d.KeySchema == nil && d.ValueSchema == nil {
+	return appendMixed(to, d, d.ValueSchema != nil)
+}
+
+// AppendWithJSONValue is AppendDecoded, but also prints an object or an array without a schema as JSON,
+// which drops its white space. Other values stay strings, or Parse could not tell "a" from a.
+func AppendWithJSONValue(to []byte, d Decoded) ([]byte, error) {
+	value := jsontext.Value(d.Value)
+	nested := value.Kind() == '{' || value.Kind() == '['
+	return appendMixed(to, d, d.ValueSchema != nil || nested && value.IsValid())
+}
+
+// appendMixed appends a line in which the key and the value may each be JSON or a string.
+func appendMixed(to []byte, d Decoded, valueIsJSON bool) ([]byte, error) {
+	if d.KeySchema == nil && !valueIsJSON {
 		return Append(to, d.Record)
 	}
 	d = d.Exact()
@@ -125,7 +139,7 @@ func AppendDecoded(to []byte, d Decoded) ([]byte, error) {
 	} else if j.Line.Key != nil {
 		j.Key = j.Line.Key
 	}
-	if d.ValueSchema != nil {
+	if valueIsJSON {
 		j.Value = json.RawMessage(d.Value)
 	} else if j.Line.Value != nil {
 		j.Value = j.Line.Value

@@ -35,7 +35,8 @@ type consumeFlags struct {
 	group                      string
 	shareGroup                 string
 	layout                     string
-	filter                     string
+	jsonValues                 bool
+	filter, contains           string
 	committed                  bool
 	decoding                   schema.DecodeFlags
 	format                     recordFormat
@@ -113,6 +114,8 @@ partition, nor from one that cannot be decoded.`,
 	flags.StringVarP(&o.layout, "format", "f", "", "print each record with `LAYOUT`")
 	flags.BoolVar(&o.committed, "read-committed", false, "skip records of aborted and open transactions")
 	flags.StringVar(&o.filter, "filter", "", "print only the records for which the jq `EXPRESSION` is true")
+	flags.StringVar(&o.contains, "contains", "", "print only the records with `TEXT` in their key, value or headers, ignoring case")
+	flags.BoolVar(&o.jsonValues, "json-values", false, "with -o json, print a value that is an object or an array as JSON, not as a string")
 	flags.StringArrayVar(&o.columns, "column", nil, "with -o csv, add a column with the value of the jq `EXPRESSION`; may be given several times")
 	o.format.add(cmd)
 	f.Add(cmd)
@@ -132,13 +135,15 @@ func (o consumeFlags) check(position connect.Position) error {
 		return exit.Usagef("--spreadsheet needs -o csv")
 	case o.layout != "" && o.format != formatText:
 		return exit.Usagef("--format cannot be combined with -o %s", o.format)
+	case o.jsonValues && o.format != formatJSON:
+		return exit.Usagef("--json-values needs -o json")
 	case len(o.columns) > 0 && o.format != formatCSV:
 		return exit.Usagef("--column needs -o csv")
 	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || len(o.partitions) > 0):
 		return exit.Usagef("--share-group excludes --group, --partition, --to, --until-end, --from and --read-committed; " +
 			"for the last two, set the group's share.auto.offset.reset and share.isolation.level")
-	case o.shareGroup != "" && o.filter != "":
-		return exit.Usagef("--filter cannot be combined with --share-group, which would accept records unseen")
+	case o.shareGroup != "" && (o.filter != "" || o.contains != ""):
+		return exit.Usagef("--contains and --filter cannot be combined with --share-group, which would accept records unseen")
 	case o.group != "" && len(o.partitions) > 0:
 		return exit.Usagef("--partition cannot be combined with --group: the group assigns partitions")
 	case o.group != "" && !position.IsBeginning() && !position.IsEnd():

@@ -66,6 +66,8 @@ func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags) (p *printe
 		p.tail = &pipeline.Tail{Count: o.tail}
 	}
 	switch {
+	case o.jsonValues:
+		p.format = recordjson.AppendWithJSONValue
 	case o.format == formatJSON:
 		p.format = recordjson.AppendDecoded
 	case o.format == formatCSV:
@@ -86,7 +88,11 @@ func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags) (p *printe
 		}
 	}
 	p.Selector, err = o.decoding.Selector(cmd, f, o.filter)
-	return p, err
+	if err != nil {
+		return nil, err
+	}
+	p.Search = recordfilter.NewSearch(o.contains, "")
+	return p, nil
 }
 
 func (p *printer) useCSV(ctx context.Context, table recordcsv.Writer, texts []string) (err error) {
