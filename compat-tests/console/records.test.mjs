@@ -139,3 +139,20 @@ test('a Long key is shown and found as a number, and another key takes its own p
   assert.notEqual(placed.first[0], placed.other[0])
   assert.deepEqual(placed.moved, placed.other)
 })
+
+test('the headers of a Spring dead letter are readable', async (tab, sluice) => {
+  const trace = `java.lang.IllegalStateException\n${'\tat com.example.Listener.on(Listener.java:1)\n'.repeat(50)}Caused by: the root`
+  const binary = (key, hex) => ({ key, valueBase64: Buffer.from(hex, 'hex').toString('base64') })
+  await fill(sluice, 'orders-dlt', 1, [{ value: 'v', headers: [
+    { key: 'kafka_dlt-exception-stacktrace', value: trace },
+    binary('kafka_dlt-original-partition', '00000002'),
+    binary('kafka_dlt-original-offset', '0000000000000141'),
+    binary('retry_topic-original-timestamp', '019b76daa800'),
+    binary('other', '019b76daa800'),
+    { key: 'retry_topic-attempts', value: '3' },
+  ] }])
+  await tab.go('/topic?name=orders-dlt&record=0-0')
+  await tab.sees('Caused by: the root')
+  assert.deepEqual(await tab.page.locator('dialog tbody td:nth-child(2)').allTextContents(), [trace, '2', '321', '1767225600000', '01 9b 76 da a8 00', '3'])
+  await tab.accessible()
+})

@@ -48,10 +48,18 @@ const NUMBER_BYTES = { Long: 8, Integer: 4 }
  */
 export function toNumber(bytes) {
   const type = Object.entries(NUMBER_BYTES).find(([, length]) => length === bytes.length)?.[0]
-  if (!type || toText(bytes) !== undefined) return undefined
-  const unsigned = bytes.reduce((n, byte) => n << 8n | BigInt(byte), 0n)
-  return { type, text: String(BigInt.asIntN(8 * bytes.length, unsigned)) }
+  return type && toText(bytes) === undefined ? { type, text: toDecimal(bytes) } : undefined
 }
+
+/** Reads a signed big-endian number. @param {Uint8Array} bytes */
+const toDecimal = (bytes) => String(BigInt.asIntN(8 * bytes.length, bytes.reduce((n, byte) => n << 8n | BigInt(byte), 0n)))
+
+/** The headers in which Spring for Apache Kafka writes a binary number. Those of retry topics vary in length. */
+const NUMBER_HEADER = /^(kafka_(dlt-)?original-(partition|offset|timestamp)|retry_topic-(attempts|(backoff|original)-timestamp))$/
+
+/** Returns undefined unless the header is known to hold a binary number. @param {string} name @param {Uint8Array} bytes */
+export const headerNumber = (name, bytes) =>
+  NUMBER_HEADER.test(name) && bytes.length <= NUMBER_BYTES.Long && toText(bytes) === undefined ? toDecimal(bytes) : undefined
 
 /** @param {'Long' | 'Integer'} type @param {string} text */
 export function fromNumber(type, text) {

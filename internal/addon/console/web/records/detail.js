@@ -7,9 +7,9 @@ import { copyButton, iconButton } from '../ui/copy.js'
 import { drawer } from '../ui/dialog.js'
 import { actions, table } from '../ui/table.js'
 import { badge, button, card, href, loading, muted, notice, row, stats, toggle } from '../ui/widgets.js'
-import { fromBase64, hexDump, toHex, toNumber, toText } from './codec.js'
+import { fromBase64, headerNumber, hexDump, toHex, toNumber, toText } from './codec.js'
 import { parseJSON, pathOf, stepTo, unescaped } from './json.js'
-import { inline, transactionBadge } from './list.js'
+import { MAX_INLINE_BYTES, inline, transactionBadge } from './list.js'
 import { resend } from './produce.js'
 import { jsonTree } from './tree.js'
 
@@ -78,7 +78,7 @@ function recordView(record, topic, origin, leave) {
     const data = fromBase64(value?.base64 ?? '')
     const text = toText(data)
     const path = `.headers${stepTo(key)}`
-    return h('span.tools', {}, copyButton('Copy', () => text ?? toHex(data)), text !== undefined && fieldButtons(path, JSON.stringify(value && text)))
+    return h('span.tools', {}, copyButton('Copy', () => text ?? headerNumber(key, data) ?? toHex(data)), text !== undefined && fieldButtons(path, JSON.stringify(value && text)))
   }
   return [
     stats({
@@ -91,10 +91,19 @@ function recordView(record, topic, origin, leave) {
     payloadView('Value', record.value, { topic, subject: `${topic}-value` }, under('.value')),
     record.headers.length > 0 && card(table('Headers', record.headers.slice(0, MAX_HEADERS), [
       { label: 'Header', value: (header) => header.key, classes: 'mono' },
-      { label: 'Value', cell: (header) => inline(header.value), classes: 'mono.wrap' },
+      { label: 'Value', cell: headerView, classes: 'mono.wrap' },
       actions(headerButtons),
     ])),
   ]
+}
+
+/** Shows a text such as a stack trace whole, and with its lines. @param {import('../types.js').Header} header */
+function headerView({ key, value }) {
+  const data = fromBase64(value?.base64 ?? '')
+  const number = headerNumber(key, data)
+  if (number) return h('span.json-literal', { title: `Its bytes are ${toHex(data)}.` }, number)
+  const text = toText(data)
+  return text && (data.length > MAX_INLINE_BYTES || text.includes('\n')) ? textView(text) : inline(value)
 }
 
 /** @typedef {{ topic: string, subject: string }} Scope What tells the registry the context of a schema ID. */

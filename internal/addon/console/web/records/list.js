@@ -16,7 +16,7 @@ import { fieldsOf, parseJSON, pathOf, stepTo } from './json.js'
 /** @import { Field } from '../ui/form.js' */
 /** @import { Position } from './detail.js' */
 
-const MAX_INLINE_BYTES = 400
+export const MAX_INLINE_BYTES = 400
 /** The dialog offers the fields of this many records, and at most that many of each. */
 const SAMPLED_RECORDS = 5
 const MAX_OFFERED = 30
