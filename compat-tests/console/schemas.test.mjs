@@ -90,3 +90,14 @@ test('a Protobuf message is chosen, and kept by an edit', async (tab, demo) => {
   await tab.submit('Produce', { Value: '{"id": "c"}' })
   await until(async () => String(await tab.column(5)) === '{"id":"c"},{"reason":"lost"},{"reason":"late"}')
 })
+
+test('Produce offers a sample value', async (tab, demo) => {
+  await demo.api('POST', '/console/topic?topic=guests', {})
+  await demo.api('POST', '/console/subject?subject=guests-value', { type: 'AVRO', text: person() })
+  await tab.go('/topic?name=guests')
+  await tab.press('Produce')
+  await tab.press('Fill in a sample value')
+  const sample = await until(() => tab.page.locator('dialog').getByLabel('Value', { exact: true }).inputValue())
+  await tab.press('Produce')
+  await tab.row(JSON.parse(sample).name).waitFor()
+})

@@ -79,6 +79,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "POST /console/records/search", reads, "Read a page of records", (*call).searchRecords).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "GET /console/record", reads, "Read one whole record", (*call).readRecord),
 		callRoute(c, "POST /console/record", writes, "Produce a record", (*call).produce).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "POST /console/record/sample", reads, "Generate a value from a schema", (*call).generateSample),
 		callRoute(c, "POST /console/records/copy", writes, "Copy the next matches to a topic", (*call).copyRecords).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords).WithBodyLimit(largeBodyBytes),
 		c.restrict(reads, route.Raw("GET /console/records/export", guard.Read, "Export records", "application/jsonl",

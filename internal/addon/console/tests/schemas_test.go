@@ -192,3 +192,16 @@ func TestExternalRegistry(t *testing.T) {
 		}
 	}
 }
+
+func TestSample_NeedsTheRightToSeeTheSchema(t *testing.T) {
+	withCluster(t, secured, func(c consoleWorld) {
+		admin, alice := c.as("admin"), c.as("alice")
+		admin.expect(1, "POST topic?topic=t", 200)
+		admin.expect(1, "POST record/sample?topic=t {}", 404)
+		admin.expect(1, upload("person.avsc", []byte(personV1), ""), 200)
+		admin.grant("alice", "TOPIC", "t", "DESCRIBE")
+		alice.expect(1, "POST record/sample?topic=t {}", 403)
+		admin.grant("alice", "TOPIC", "t", "DESCRIBE_CONFIGS")
+		alice.expect(1, "POST record/sample?topic=t {}", 200, `{\"name\":\"`)
+	})
+}

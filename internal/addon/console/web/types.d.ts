@@ -74,6 +74,7 @@ export type Routes = {
   'POST /console/queue/letter/redrive': Progress
   'POST /console/queue/redrive': Progress
   'POST /console/record': KafkaRecord
+  'POST /console/record/sample': SampleRecord
   'POST /console/records/copy': CopyStep
   'POST /console/records/search': RecordPage
   'POST /console/subject': SchemaVersion
@@ -783,6 +784,10 @@ export type Report = {
 export type RestoreEvent = {
   progress?: string
   report?: Report
+}
+
+export type SampleRecord = {
+  value: string
 }
 
 export type SchemaReference = {

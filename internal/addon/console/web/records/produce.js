@@ -1,9 +1,11 @@
 // The dialog that produces a new record, or an edited copy of one.
 
 import { api, messageOf } from '../lib/api.js'
+import { find, h, patch } from '../lib/dom.js'
 import { integer } from '../lib/format.js'
 import { ask, toast } from '../ui/dialog.js'
-import { optionalNumber, parsePairs } from '../ui/form.js'
+import { optionalNumber, parsePairs, valuesOf } from '../ui/form.js'
+import { button, notice, row } from '../ui/widgets.js'
 import { fromBase64, fromHex, fromNumber, indentJSON, toBase64, toHex, toNumber, toText } from './codec.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -123,8 +125,27 @@ function submitted(topic, part, values, initial, original) {
   const sameSchema = schema === initial.schema
   const message = values[`${part}Message`]?.trim() ?? (sameSchema ? initial.message : undefined)
   if (original && sameSchema && message === initial.message && text === initial.text) return { payload: { base64: original.base64 }, ...(values.topic === topic && { schema: { none: true } }) }
-  const choice = /^\d+$/.test(schema) ? { id: Number(schema) } : { subject: schema }
-  return { payload: encode('text', text), schema: { ...choice, message } }
+  return { payload: encode('text', text), schema: schemaChoice(schema, message) }
+}
+
+/** @param {string} schema a subject, an ID, or empty for the topic's @param {string} [message] */
+const schemaChoice = (schema, message) => /^\d+$/.test(schema) ? { id: Number(schema), message } : { subject: schema, message }
+
+/** A button that replaces the value in its form by one that fits the chosen schema. */
+function sampleButton() {
+  const problem = h('div.slot')
+  async function fill() {
+    const form = /** @type {HTMLFormElement} */ (problem.closest('form'))
+    const { topic, valueFormat, valueSchema = '', valueMessage } = valuesOf(form)
+    if (valueFormat !== 'schema') throw new Error('A sample needs the value format “JSON, encoded with a schema”.')
+    const body = { value_schema: schemaChoice(valueSchema.trim(), valueMessage?.trim()) }
+    const sample = await api('POST /console/record/sample', { query: { topic }, body })
+    const input = /** @type {HTMLTextAreaElement} */ (find('[name="value"]', form))
+    input.value = indentJSON(sample.value)
+    patch(problem)
+  }
+  const onclick = () => fill().catch((error) => patch(problem, notice('warn', messageOf(error))))
+  return [row(button('Fill in a sample value', onclick, 'small')), problem]
 }
 
 /** @param {Page} page @param {string} topic @param {() => void} produced @param {Draft} [draft] */
@@ -145,6 +166,7 @@ export async function produce(page, topic, produced, { original, letter } = {}) 
   ask(page, {
     title: original ? 'Edit and resend' : 'Produce a record',
     text: letter && `The record goes back to the queue ${letter.queue}. Other queues on ${topic} skip it.`,
+    details: !original && value.format === 'schema' && sampleButton(),
     verb: 'Produce',
     fields(values) {
       forgetPartitionIfMoved(values)
