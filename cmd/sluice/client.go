@@ -20,15 +20,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/transaction"
 )
 
-// The groups of commands in `sluice --help`.
-const (
-	brokerGroup  = "broker"
-	clusterGroup = "cluster"
-)
-
 // newClientCommands are the commands that talk to a broker, Sluice's or Apache Kafka's.
 func newClientCommands() []*cobra.Command {
-	commands := []*cobra.Command{
+	return []*cobra.Command{
 		topic.NewCommand(),
 		record.NewProduceCommand(),
 		record.NewConsumeCommand(),
@@ -51,8 +45,4 @@ func newClientCommands() []*cobra.Command {
 		probe.NewWaitCommand(),
 		connect.NewContextCommand(),
 	}
-	for _, cmd := range commands {
-		cmd.GroupID = clusterGroup
-	}
-	return commands
 }

@@ -63,11 +63,7 @@ func newRootCommand() *cobra.Command { return newRootCommandWith(newOtherCommand
 // newOtherCommands returns all commands but serve.
 func newOtherCommands() []*cobra.Command {
 	own := []*cobra.Command{newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), recovery.NewCommand(parseSettings), newRecoverQuorumCommand(), restore.NewCommand(), control.NewResetCommand()}
-	own = append(own, control.NewCommands()...)
-	for _, cmd := range own {
-		cmd.GroupID = brokerGroup
-	}
-	return slices.Concat(own, newClientCommands(), []*cobra.Command{newDocsCommand(), newVersionCommand(), kubernetes.NewCommand()})
+	return slices.Concat(own, control.NewCommands(), newClientCommands(), []*cobra.Command{newDocsCommand(), newVersionCommand(), kubernetes.NewCommand()})
 }
 
 func newRootCommandWith(others []*cobra.Command) *cobra.Command {
@@ -76,16 +72,8 @@ func newRootCommandWith(others []*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "sluice",
 		Short: "A Kafka-compatible broker in one binary",
-		Long: `Sluice is a broker that existing Kafka clients and tools use unchanged.
-
-Without a command it runs one node on localhost:9092, with nothing to configure.
-With --config it reads an Apache Kafka server.properties.
-
-Client commands work with any Kafka-compatible broker. They connect to localhost:9092 unless -b,
-$SLUICE_BOOTSTRAP or a context selects another.
-
-Exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached, 4 no such topic, group or
-broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.`,
+		Long: `Sluice is a broker that existing Kafka clients and tools use unchanged. Without a command it runs
+one node on localhost:9092, with a web console on http://localhost:9644.`,
 		Args:          exit.Args(cobra.NoArgs),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -100,8 +88,6 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 	// cobra's Version uses text/template, which stops the linker from removing unused methods: a
 	// sixth of the binary.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
-	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "Broker commands:"}, &cobra.Group{ID: clusterGroup, Title: "Client commands:"}, &cobra.Group{Title: "Other commands:"})
-	serve.GroupID = brokerGroup
 	root.AddCommand(serve)
 	root.AddCommand(others...)
 	addGenerated(root)

@@ -126,7 +126,7 @@ the environment over the file, and the file over the profile.`,
 	flags.Lookup("published-port").DefValue = "" // the environment is not part of the help text
 	flags.StringVar(&f.forwarded, "forwarded-port", os.Getenv("SLUICE_FORWARDED_PORT"), "the local `PORT` of a tunnel to the listener, such as kubectl port-forward\n($SLUICE_FORWARDED_PORT)")
 	flags.Lookup("forwarded-port").DefValue = ""
-	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve metrics and health on `HOST:PORT`, or off")
+	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve the web console, metrics and health on `HOST:PORT`, or off")
 	flags.StringVar(&f.sqs, "sqs", os.Getenv("SLUICE_SQS"), "also serve the queues to Amazon SQS clients on `HOST:PORT` ($SLUICE_SQS)")
 	flags.Lookup("sqs").DefValue = ""
 	flags.StringVar(&f.registry, "schema-registry", os.Getenv("SLUICE_SCHEMA_REGISTRY"), "also serve the schema registry on `HOST:PORT` ($SLUICE_SCHEMA_REGISTRY)")

@@ -13,9 +13,12 @@ import (
 // usage prints a command's usage. Unlike cobra's default, it keeps commands in definition order and
 // lists the connection flags separately.
 func usage(cmd *cobra.Command) error {
+	if !cmd.HasParent() {
+		return overview(cmd)
+	}
 	var b strings.Builder
 	b.WriteString("Usage:\n")
-	if cmd.Runnable() && !(cmd.HasParent() && cmd.HasAvailableSubCommands()) {
+	if cmd.Runnable() && !cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(&b, "  %s\n", cmd.UseLine())
 	}
 	if cmd.HasAvailableSubCommands() {
@@ -39,16 +42,10 @@ func writeCommands(b *strings.Builder, cmd *cobra.Command) {
 	if !cmd.HasAvailableSubCommands() {
 		return
 	}
-	groups := cmd.Groups()
-	if len(groups) == 0 {
-		groups = []*cobra.Group{{Title: "Commands:"}}
-	}
-	for _, group := range groups {
-		fmt.Fprintf(b, "\n%s\n", group.Title)
-		for _, sub := range cmd.Commands() {
-			if sub.IsAvailableCommand() && sub.GroupID == group.ID {
-				fmt.Fprintf(b, "  %-*s  %s\n", sub.NamePadding(), sub.Name(), sub.Short)
-			}
+	b.WriteString("\nCommands:\n")
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			fmt.Fprintf(b, "  %-*s  %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 		}
 	}
 }
