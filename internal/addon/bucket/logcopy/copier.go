@@ -48,7 +48,7 @@ type unusedPart struct {
 }
 
 // Renew returns a copy for each source. One that could not be brought up to date is Behind, and the error
-// then says why. If ctx ends, the next round continues the work.
+// then says why, unless its rule is Keep. If ctx ends, the next round continues the work.
 func (c *Copier) Renew(ctx context.Context, round *Round, present Listing, sources []Source) (map[ID]Copy, error) {
 	drafts := make(map[ID]*draft, len(sources))
 	var first, last []*renewal // a long replacement must not hold up the other partitions in every round
@@ -83,6 +83,9 @@ func (c *Copier) Renew(ctx context.Context, round *Round, present Listing, sourc
 		copies[r.ID] = r.best
 		if errors.Is(failures[i], ErrLost) || failures[i] == nil && r.best.same(r.stored) {
 			delete(drafts, r.ID)
+		}
+		if errors.Is(failures[i], ErrLost) && r.OnLoss == Keep {
+			failures[i] = nil
 		}
 	}
 	c.drafts = drafts

@@ -42,6 +42,8 @@ type Copy struct {
 	Parts []Part `json:"parts,omitempty"`
 	// Behind is set if the copy could not be brought up to date for the state that names it.
 	Behind bool `json:"behind,omitempty"`
+	// Writable is set if the topic was no mirror's in that state. Release 0.5 does not store it.
+	Writable bool `json:"writable,omitempty"`
 }
 
 // Part is an object with whole batches.

@@ -59,7 +59,7 @@ func (r *renewal) run(ctx context.Context) error {
 	}
 	if r.next == nil {
 		switch err := r.extend(ctx); {
-		case errors.Is(err, ErrLost) && r.ReplaceLost:
+		case errors.Is(err, ErrLost) && r.OnLoss == Replace:
 			r.best = Copy{}
 		case !errors.Is(err, errOutdated):
 			return err

@@ -32,9 +32,18 @@ type Source struct {
 	LogBytes    int64 // the size of the leader's log, or -1 if it is unknown
 	// Request sends a Fetch or ListOffsets request to the leader.
 	Request logread.Sender
-	// ReplaceLost gives up the records that a copy has and its partition has lost, instead of failing with ErrLost.
-	ReplaceLost bool
+	OnLoss  LossRule
 }
+
+// A LossRule says what becomes of a copy that has records which its partition lacks.
+type LossRule int
+
+// The rules.
+const (
+	Fail    LossRule = iota // the copy stays, and the round fails with ErrLost
+	Keep                    // the copy stays, and is only marked as Behind
+	Replace                 // the records are given up
+)
 
 // fetch reads the committed records that follow a copy. The leader checks, as for a follower, that its
 // log has the copy's history. The error is ErrLost if not, and errOutdated if retention or compaction

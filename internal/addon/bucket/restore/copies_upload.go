@@ -17,6 +17,7 @@ import (
 	"sluice/broker/config"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
@@ -80,8 +81,13 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 	}
 	sources := s.sources(ctx, admin, image, state.Topics)
 	for i, source := range sources {
-		byMirror := markOf(image, source.Name).Mirror != "" || s.Truncations.follow(source.ID, round.Stored[source.ID])
-		sources[i].ReplaceLost = byMirror || s.uploads.settled.copies
+		log := plan.CopiedLog{Stored: round.Stored[source.ID], Mirror: markOf(image, source.Name).Phase, GivenUp: s.uploads.settled.copies}
+		log.Rewound = s.Truncations.follow(source.ID, log.Stored)
+		// A partition that has not responded has its end from before the loss.
+		if ends := state.Ends[source.Topic]; int(source.Index) < len(ends) && ends[source.Index].LeaderEpoch == int32(source.LeaderEpoch) {
+			log.EndOffset = ends[source.Index].Offset
+		}
+		sources[i].OnLoss = log.OnLoss()
 	}
 	present, err := logcopy.List(ctx, store, round.Prefix)
 	if err != nil || len(sources)+len(present) == 0 {
@@ -96,6 +102,7 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 	for i, t := range state.Topics {
 		for index := range t.Partitions {
 			if c, has := copies[logcopy.ID{Topic: t.ID, Index: index}]; has {
+				c.Writable = markOf(image, t.Name).Mirror == ""
 				state.Topics[i].Copies = append(state.Topics[i].Copies, c)
 			}
 		}

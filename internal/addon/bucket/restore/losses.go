@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/broker/topiclog"
 	"sluice/internal/contract/owntopic"
@@ -115,15 +116,21 @@ func (s *Service) keepLostSchemas(ctx context.Context, state *backup.State, logs
 
 // lossError tells the operator what a state keeps. It is nil if the cluster has lost nothing.
 func lossError(state *backup.State) error {
-	if state.Lost == nil {
-		return nil
-	}
 	var parts []string
-	if len(state.Lost.Groups) > 0 {
+	if len(state.LostGroups()) > 0 {
 		parts = append(parts, "the offsets of the groups "+backup.Some(groupNames(state.Lost.Groups)))
 	}
-	if state.Lost.Schemas != "" {
+	if lostSchemas(state) != "" {
 		parts = append(parts, "schemas")
+	}
+	for _, t := range state.Topics {
+		if slices.ContainsFunc(t.Copies, func(c logcopy.Copy) bool { return c.Behind && !c.Writable }) {
+			parts = append(parts, "records of mirrored topics such as "+t.Name)
+			break
+		}
+	}
+	if len(parts) == 0 {
+		return nil
 	}
 	return fmt.Errorf("the cluster has lost %s, which the backup keeps: run `sluice recover`", strings.Join(parts, ", and "))
 }

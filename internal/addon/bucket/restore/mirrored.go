@@ -1,7 +1,6 @@
 package restore
 
-// A mirror owns the logs that it copies to. It discards records on purpose, and fetches lost ones again
-// from its source, so neither the backup nor a repair takes a shorter log for a loss.
+// A mirror owns the logs that it copies to, and discards records on purpose (plan.CopiedLog).
 
 import (
 	"fmt"

@@ -51,7 +51,7 @@ func (r *run) findLostRecords(ctx context.Context) (lostRecords, error) {
 		// The store may have the records of a drill, and the markers of open transactions come from the source.
 		if markOf(r.Image(), h.Topic.Name).Mirror != "" && (f.Relation != logplan.Holds || f.Abort) {
 			r.intact[h] = true
-			if f.Relation == logplan.Behind && v.Leader == metadata.NoBroker {
+			if f.Relation == logplan.Behind && (v.Leader == metadata.NoBroker || h.Copy != nil && h.Copy.Behind) {
 				mirrored = append(mirrored, h.Name())
 			}
 			continue

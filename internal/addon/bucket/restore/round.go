@@ -94,8 +94,8 @@ func (s *Service) upload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.uploads.loss = lossError(&state)
 	behind, err := s.addCopies(ctx, admin, image, stored, &state)
+	s.uploads.loss = lossError(&state)
 	if anyBehind(&state) {
 		state.CompleteMs = cmp.Or(stored.Latest.LastCompleteMs(), state.DateMs())
 	}

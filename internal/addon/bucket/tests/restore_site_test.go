@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/broker/memnet"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
@@ -47,7 +48,8 @@ type machine struct {
 	dir, id  string
 	settings map[string]string
 	drill    bool
-	at       time.Time // of a drill
+	at       time.Time       // of a drill
+	network  *memnet.Network // nil for one of its own
 }
 
 func (s *site) try(m machine) (*restoreWorld, error) {
@@ -57,6 +59,9 @@ func (s *site) try(m machine) (*restoreWorld, error) {
 		c.Overrides["log.initial.task.delay.ms"] = "0"
 		c.Overrides["remote.log.manager.task.retry.backoff.max.ms"] = "1000"
 		maps.Copy(c.Overrides, m.settings)
+		if m.network != nil {
+			c.Network = m.network
+		}
 		if m.drill {
 			c.Drill, c.DrillAt = c.TieredStorage, m.at
 		}

@@ -8,12 +8,15 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
+
+	"sluice/internal/addon/bucket/logcopy"
 )
 
 // commands has what testdata/*.txt can run. Each returns the lines of its result.
 var commands = map[string]func(*testing.T, *datadriven.TestData) []string{
 	"restore":  runRestore,
 	"fit":      runFit,
+	"copy":     runCopy,
 	"age":      runAge,
 	"groups":   runGroups,
 	"schemas":  runSchemas,
@@ -83,4 +86,12 @@ func runFit(t *testing.T, d *datadriven.TestData) (lines []string) {
 		lines = append(lines, fmt.Sprintf("restore %s replicas=%d", name, fit.Replicas[name]))
 	}
 	return slices.Concat(lines, fit.Failures, fit.Losses)
+}
+
+// runCopy describes a log that lacks records of its copy, which ends at offset 10.
+func runCopy(t *testing.T, d *datadriven.TestData) []string {
+	l := CopiedLog{Stored: logcopy.Copy{EndOffset: 10, Writable: d.HasArg("was-writable")}, Rewound: d.HasArg("rewound"), GivenUp: d.HasArg("given-up")}
+	d.MaybeScanArgs(t, "mirror", (*string)(&l.Mirror))
+	d.MaybeScanArgs(t, "end", &l.EndOffset)
+	return []string{map[logcopy.LossRule]string{logcopy.Fail: "fail", logcopy.Keep: "keep", logcopy.Replace: "replace"}[l.OnLoss()]}
 }

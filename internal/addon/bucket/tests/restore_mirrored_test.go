@@ -1,0 +1,64 @@
+package tests
+
+// A standby that loses the log of a mirrored compacted topic.
+
+import (
+	"testing"
+	"time"
+
+	"sluice/broker"
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/brokertest"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
+)
+
+// startStandby mirrors the topic "table", which has two records.
+func (s *site) startStandby() (source *brokertest.Cluster, w *restoreWorld, disks machine) {
+	source = brokertest.Start(s.T, 1, broker.Config{Listen: "source:19092"})
+	source.CreateTopic("table", 1, "cleanup.policy=compact")
+	source.Send("table", "a:1", "b:1")
+	disks = machine{dir: s.TempDir(), network: source.Network}
+	w = s.start(disks)
+	w.Must(mirrors.Create(w.Context(), w.Kafka, "m", definition.Source{Seeds: source.Addresses()}, mirror.Spec{Topics: []string{"table"}}))
+	w.sleep(15 * time.Second)
+	w.Equal(w.storedEnds(), "[2]")
+	return source, w, disks
+}
+
+func (w *restoreWorld) storedEnds() []int64 {
+	return w.command(backup.Request{DryRun: true}).Topics[0].Ends
+}
+
+func TestMirroredCopy_OutlivesTheLogAndItsSource(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		source, w, disks := s.startStandby()
+		w.apply("topics: [{name: z, values: [a], configs: {" + tiered + "}}]")
+		w.settle()
+		source.Stop()
+		w = s.withoutLogs(w, disks, "table", "z")
+		w.electUnclean("table")
+		w.Equal(w.storedEnds(), "[2]")
+
+		w.Contains(w.repair(true).Notes, "`sluice restore TOPIC`: table-0") // the consent is for topic z
+		w.settle()
+		w.Equal(w.storedEnds(), "[2]")
+		w.Contains(w.findings(), "backup-failing")
+
+		w.Equal(w.restore("table").Failures, "[]")
+		w.Equal(w.pairs("table", 0), "[0:a=1 1:b=1 2]")
+	})
+}
+
+func TestMirroredCopy_FollowsALogThatIsFetchedAgain(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		source, w, disks := s.startStandby()
+		w = s.withoutLogs(w, disks, "table")
+		w.electUnclean("table")
+		w.Equal(w.findings(), "")
+		source.Send("table", "c:1")
+		w.settle()
+		w.Equal(w.storedEnds(), "[3]")
+	})
+}
