@@ -33,6 +33,9 @@ import (
 // ClientID is that of the client with which backups and restores read and change the cluster.
 const ClientID = "sluice-backup"
 
+// OpenStore opens a broker's store. Only tests change it.
+var OpenStore = objstore.Open
+
 // Options are what the add-on needs besides its host.
 type Options struct {
 	// Drill makes the broker restore a staging copy during its start: the newest state, or that of DrillAt.
@@ -110,7 +113,7 @@ func (a *Addon) openTiered() error {
 	if remote.Store == nil {
 		return nil
 	}
-	store, err := objstore.Open(*remote.Store, vfs.OS(), a.env.Getenv) // also for an ephemeral node
+	store, err := OpenStore(*remote.Store, vfs.OS(), a.env.Getenv) // also for an ephemeral node
 	if err != nil {
 		return fmt.Errorf("tiered storage: %w", err)
 	}

@@ -116,7 +116,7 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 		}
 		s.copying.withheldSinceMs = s.Clock.NowMs()
 	}
-	return cmp.Or(behind, pruneErr), s.Tiered.CheckOwner(ctx) // again, since copying may take minutes
+	return cmp.Or(behind, pruneErr), nil
 }
 
 // withhold reports whether a state with a copy that is behind is better not stored. One is stored after

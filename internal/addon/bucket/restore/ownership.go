@@ -38,7 +38,7 @@ func (l *lostOwnership) diverged(topic string, id uuid.UUID, index int32) bool {
 
 // inspectOwnership returns nil if the cluster may write to the store, or never does. Otherwise it adds the
 // loss to the report, with the damage of a take-over or else the live writer. It changes nothing, and works
-// while partitions are offline. Survey the store afterwards, because it may wait for half a minute.
+// while partitions are offline. Survey the store afterwards, because it may wait for three heartbeats.
 func (s *Service) inspectOwnership(ctx context.Context, request backup.Request, report *backup.Report) (*lostOwnership, error) {
 	if s.Tiered.ReadOnly() {
 		return nil, nil

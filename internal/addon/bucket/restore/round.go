@@ -123,6 +123,11 @@ func (s *Service) storedTopics(ctx context.Context, previous *backup.State, hist
 
 func (s *Service) put(ctx context.Context, own uuid.UUID, claim term.Claim, stored backup.Stored, state backup.State) error {
 	store := s.Tiered.Store()
+	if len(state.Copies()) > 0 { // copying may have taken minutes since the round's first check
+		if err := s.Tiered.CheckOwner(ctx); err != nil {
+			return err
+		}
+	}
 	// A state that another broker has stored meanwhile may be newer, whichever has the higher key.
 	current, err := backup.ReadStored(ctx, store, own)
 	if err != nil {

@@ -20,10 +20,12 @@ const (
 	// cluster's until the controller fences it.
 	heartbeatBrokers = 3
 	samplePause      = 500 * time.Millisecond
+	// answerMargin is what WatchWriter leaves of its caller's time.
+	answerMargin = 5 * time.Second
 )
 
-func (s *Service) heartbeatPeriod() time.Duration {
-	return ownership.HeartbeatPeriod(time.Duration(s.o.Config().StateIntervalMs) * time.Millisecond)
+func (s *Service) stateInterval() time.Duration {
+	return time.Duration(s.o.Config().StateIntervalMs) * time.Millisecond
 }
 
 // Heartbeat is the step of a service that every broker runs. It needs no quorum, because a cluster without
@@ -31,12 +33,15 @@ func (s *Service) heartbeatPeriod() time.Duration {
 func (s *Service) Heartbeat(ctx context.Context) (service.Due, error) {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
-	period, image := s.heartbeatPeriod(), s.o.Image()
+	period, image := ownership.HeartbeatPeriod(s.stateInterval()), s.o.Image()
 	var err error
 	switch generation := Generation(image); {
 	case generation.IsZero() && s.OwnershipError() != nil:
 		_ = s.CheckUnused(ctx) // OwnershipError has the result
-	case !generation.IsZero() && slices.Contains(service.FirstBrokers(image, heartbeatBrokers, MayWrite), s.o.NodeID):
+	case generation.IsZero():
+	// A cluster that has been replaced would keep every other from taking the store over.
+	case !s.checkedLately() && s.verifyOwner(ctx) != nil: // OwnershipError reports why
+	case slices.Contains(service.FirstBrokers(image, heartbeatBrokers, MayWrite), s.o.NodeID):
 		err = s.beat(ctx, term.Heartbeat{Generation: generation, PeriodMs: period.Milliseconds()})
 	}
 	if IsFenced(s.OwnershipError()) { // so that a repair need not begin its watch with the command
@@ -46,10 +51,6 @@ func (s *Service) Heartbeat(ctx context.Context) (service.Due, error) {
 }
 
 func (s *Service) beat(ctx context.Context, h term.Heartbeat) (err error) {
-	// A cluster that has been replaced would keep every other from taking the store over.
-	if mayWrite := s.verifyOwner(ctx) == nil; !mayWrite {
-		return nil // OwnershipError reports why
-	}
 	h.Token, err = uuid.New(s.o.Random)
 	if err != nil {
 		return err
@@ -74,13 +75,21 @@ func (s *Service) sample(ctx context.Context) (ownership.Observation, error) {
 }
 
 // WatchWriter waits until it is clear whether the store's writer is alive, and returns its newest term.
+// For a caller that cannot wait that long, such as the console, the writer counts as alive.
 func (s *Service) WatchWriter(ctx context.Context, dryRun bool) (newest term.Term, alive bool, err error) {
+	patience := ctx
+	if deadline, has := ctx.Deadline(); has {
+		var cancel context.CancelFunc
+		patience, cancel = context.WithDeadline(ctx, deadline.Add(-answerMargin))
+		defer cancel()
+	}
 	o, err := s.sample(ctx)
 	before := o.Changes
 	for err == nil && o.Judge(before, dryRun) == ownership.Undecided {
-		if err = clock.Sleep(ctx, s.o.Clock, samplePause); err == nil {
-			o, err = s.sample(ctx)
+		if err := clock.Sleep(patience, s.o.Clock, samplePause); err != nil {
+			return o.Last.Newest, true, ctx.Err()
 		}
+		o, err = s.sample(ctx)
 	}
 	return o.Last.Newest, o.Judge(before, dryRun) == ownership.Alive, err
 }

@@ -173,7 +173,8 @@ func (s *Service) decide(ctx context.Context, stored string, newest term.Term, p
 	image := s.o.Image()
 	v := ownership.View{
 		ClusterID: s.o.ClusterID, PreviousOwner: s.o.PreviousOwner, Generation: Generation(image), NowMs: s.o.Clock.NowMs(),
-		Claim: term.ParseClaim(stored), Newest: newest, ClaimChanged: StoredClaim(image) != stored, HeartbeatMs: s.heartbeatPeriod().Milliseconds(),
+		Claim: term.ParseClaim(stored), Newest: newest, ClaimChanged: StoredClaim(image) != stored,
+		HeartbeatMs: ownership.HeartbeatPeriod(s.stateInterval()).Milliseconds(),
 	}
 	if step := plan(v); step.Action != ownership.ReadContents {
 		return step, nil

@@ -11,32 +11,28 @@ import (
 	"sluice/internal/addon/bucket/tier/ownership"
 )
 
-const (
-	// renewPause bounds how long a copy of the cluster's disks stays current after a change to the store,
-	// and how fast claims fill the metadata log.
-	renewPause = 10 * time.Second
-	// watchPause is how often a broker without work checks that it can still use the store.
-	watchPause = time.Minute
-)
+// renewPause bounds how long a copy of the cluster's disks stays current after a change to the store,
+// and how fast claims fill the metadata log.
+const renewPause = 10 * time.Second
 
 // watcher is the state of the task that renews the term and checks the store. Service.mu guards it.
 type watcher struct {
-	running bool
-	ran     bool          // it has run since the start, and since the last restore or take-over
-	endedAt time.Duration // on Options.Clock; of the last run
-	err     error         // of the last check of the owner by any task; nil if that has passed
+	running   bool
+	ran       bool          // it has run since the start, and since the last restore or take-over
+	endedAt   time.Duration // on Options.Clock; of the last run
+	err       error         // of the last check of the owner by any task; nil if that has passed
+	checkedAt time.Duration // on Options.Clock; of that check
 }
 
-// watchIfDue starts the task at once after the start, and from then on after a pause.
+// watchIfDue starts the task at once after the start, and again after a change or a failure.
+// Heartbeat makes the checks of an idle broker.
 func (s *Service) watchIfDue() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := &s.watcher
-	pause := watchPause
-	if s.changed.Load() || !s.renewed.Load() || w.err != nil {
-		pause = renewPause
-	}
-	if s.o.ReadOnly || w.running || w.ran && s.o.Clock.Elapsed()-w.endedAt < pause {
+	needed := s.changed.Load() || !s.renewed.Load() || w.err != nil
+	due := !w.ran || needed && s.o.Clock.Elapsed()-w.endedAt >= renewPause
+	if s.o.ReadOnly || w.running || !due {
 		return
 	}
 	w.running = true
@@ -64,10 +60,19 @@ func (s *Service) noteOwnership(err error) {
 	s.mu.Lock()
 	was := s.watcher.err
 	s.watcher.err = err
+	s.watcher.checkedAt = s.o.Clock.Elapsed()
 	s.mu.Unlock()
 	if IsFenced(err) && !IsFenced(was) {
 		s.o.Log.Error("tiered storage has another writer; records stay on the local disks", zap.Error(err))
 	}
+}
+
+// checkedLately reports whether the last check of the owner has passed, and is recent.
+func (s *Service) checkedLately() bool {
+	pause := ownership.CheckPause(s.stateInterval())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.renewed.Load() && s.watcher.err == nil && s.o.Clock.Elapsed()-s.watcher.checkedAt < pause
 }
 
 // OwnershipError returns the error of the last check of the owner, or nil.

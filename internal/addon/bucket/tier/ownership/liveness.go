@@ -13,7 +13,10 @@ import (
 
 const (
 	minHeartbeatPeriod = time.Second
-	maxHeartbeatPeriod = 10 * time.Second
+	// maxHeartbeatPeriod trades an idle cluster's requests against the wait of a take-over. Release 0.5
+	// honours a period only up to maxStatedPeriod.
+	maxHeartbeatPeriod = 30 * time.Second
+	maxCheckPause      = 2 * time.Minute
 	// A writer is gone after missedHeartbeats periods and heartbeatSlack, which is for its requests.
 	missedHeartbeats = 3
 	heartbeatSlack   = 2 * time.Second
@@ -24,6 +27,12 @@ const (
 // HeartbeatPeriod returns the pause between the heartbeats of a broker that uploads states at an interval.
 func HeartbeatPeriod(stateInterval time.Duration) time.Duration {
 	return min(max(stateInterval, minHeartbeatPeriod), maxHeartbeatPeriod)
+}
+
+// CheckPause returns for how long a check of the owner spares an idle broker the next one. It covers
+// only heartbeats: every other write has a check of its own.
+func CheckPause(stateInterval time.Duration) time.Duration {
+	return min(stateInterval-HeartbeatPeriod(stateInterval), maxCheckPause)
 }
 
 // Sample is one reading of the objects that a live writer changes.

@@ -1,0 +1,110 @@
+package tests
+
+// What a cluster asks of its bucket, which bills each request.
+
+import (
+	"context"
+	"io"
+	"iter"
+	"maps"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	addon "sluice/internal/addon/bucket"
+	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/contract/bucket"
+	"sluice/storage/vfs"
+)
+
+// counters has an *atomic.Int64 for the directory of each bucket whose requests a test counts.
+var counters sync.Map
+
+func init() {
+	addon.OpenStore = func(l bucket.Location, fsys vfs.FS, getenv func(string) string) (objstore.Store, error) {
+		store, err := objstore.Open(l, fsys, getenv)
+		if requests, counted := counters.Load(filepath.Clean(l.Dir)); counted {
+			store = countingStore{store, requests.(*atomic.Int64)}
+		}
+		return store, err
+	}
+}
+
+type countingStore struct {
+	objstore.Store
+	requests *atomic.Int64
+}
+
+func (c countingStore) Put(ctx context.Context, key string, content io.ReaderAt, size int64) error {
+	c.requests.Add(1)
+	return c.Store.Put(ctx, key, content, size)
+}
+
+func (c countingStore) Create(ctx context.Context, key string, content []byte) error {
+	c.requests.Add(1)
+	return c.Store.Create(ctx, key, content)
+}
+
+func (c countingStore) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
+	c.requests.Add(1)
+	return c.Store.Get(ctx, key, position, length)
+}
+
+func (c countingStore) Delete(ctx context.Context, key string) error {
+	c.requests.Add(1)
+	return c.Store.Delete(ctx, key)
+}
+
+func (c countingStore) List(ctx context.Context, prefix string) iter.Seq2[objstore.Object, error] {
+	c.requests.Add(1)
+	return c.Store.List(ctx, prefix)
+}
+
+var defaultInterval = map[string]string{"sluice.tiered.state.interval.ms": "300000"}
+
+func TestIdleCluster_SendsItsBucketFewRequests(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		var requests atomic.Int64
+		counters.Store(s.bucket.Dir, &requests)
+		w := s.start(machine{settings: defaultInterval})
+		w.apply(`
+schemas: [{subject: s, schema: '"int"'}]
+topics: [{name: t, values: [a], configs: {` + tiered + `}}, {name: keys, configs: {` + compacted + `}}]`)
+		w.set("keys", 0, "k=v")
+		w.sleep(6*time.Minute + 5*time.Second)
+
+		const window = 10 * time.Minute // a multiple of the periods of heartbeats, checks and states
+		requests.Store(0)
+		w.sleep(window)
+		perDay := requests.Load() * int64(24*time.Hour/window)
+		s.Logf("%d requests a day", perDay)
+		if heartbeats := int64(3 * 2880); perDay < heartbeats || perDay > 21_000 {
+			s.Errorf("want %d to 21,000", heartbeats)
+		}
+	})
+}
+
+func TestReplacedIdleCluster_StoresNoRecordsAndEndsItsHeartbeats(t *testing.T) {
+	for name, values := range map[string][]string{"it stays idle": nil, "it gets a record": {"late"}} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				old := s.start(machine{id: oldID, settings: defaultInterval})
+				old.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+				old.sleep(time.Minute)
+				next := s.start(successorOf(oldID))
+				next.Equal(next.restore().Failures, "[]")
+				next.halt()
+
+				old.fill("t", values...)
+				old.sleep(150 * time.Second)
+				old.Equal(len(old.objects("t-*/0/*.log")), "1")
+				old.Equal(old.fenced(), "true")
+				before := s.bucket.Objects()
+				old.sleep(time.Minute)
+				old.Equal(maps.Equal(s.bucket.Objects(), before), "true")
+			})
+		})
+	}
+}
