@@ -47,9 +47,6 @@ func (c *Cluster) dryRuns(ctx context.Context, view *plan.Cluster) (b plan.Bucke
 	if err != nil || len(b.Repair.Missing) > 0 || b.Repair.LiveWriter != "" || view.AwaitsLeader() {
 		return b, err
 	}
-	if c.Selection.Whole() {
-		b.Whole, _ = c.Restore(ctx, backup.Request{DryRun: true}) // only for the notes, and it fails while the bucket is empty
-	}
 	for _, topic := range c.Selection.Topics {
 		named, err := c.lookAtNamed(ctx, topic)
 		if err != nil {

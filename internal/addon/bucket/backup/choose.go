@@ -23,7 +23,7 @@ func (s *Survey) candidates(ctx context.Context, store objstore.Store, own uuid.
 	if err := cmp.Or(begunErr, restoredErr); err != nil {
 		return nil, err
 	}
-	if restored[own] || s.prefersOwn {
+	if restored[own] || s.PrefersOwn {
 		return slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Generation != own }), nil
 	}
 	others := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Generation == own })
@@ -64,7 +64,7 @@ func (s *Survey) chooseState(ctx context.Context, store objstore.Store, own uuid
 	if err != nil {
 		return err
 	}
-	if key := cmp.Or(s.Selection.State, s.required); key != "" {
+	if key := cmp.Or(s.Selection.State, s.Resumed); key != "" {
 		candidates = slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Key != key })
 		if len(candidates) == 0 {
 			return fmt.Errorf("%s is not a stored state", store.URL(key))

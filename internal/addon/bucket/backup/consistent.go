@@ -39,12 +39,6 @@ type Move struct {
 	Offsets int64
 }
 
-// KeepNewestOffsets makes the survey, and each later Rewind, leave the groups where its state has them.
-func (s *Survey) KeepNewestOffsets() {
-	s.newestOffsets = true
-	s.rewound = Rewound{Groups: s.State.Groups}
-}
-
 // A checkpoint is a state with the partitions that lack some of the records which they had then.
 type checkpoint struct {
 	*State
@@ -70,7 +64,7 @@ func checkpointOf(state *State, reach Reach) checkpoint {
 // Rewind reads the states before the survey's until one has all its records back. reachOf is called once for
 // each.
 func (s *Survey) Rewind(ctx context.Context, store objstore.Store, reachOf func(*State) Reach) (Rewound, error) {
-	if len(s.State.Groups) == 0 || s.newestOffsets {
+	if len(s.State.Groups) == 0 || s.NewestOffsets {
 		return Rewound{Groups: s.State.Groups}, nil
 	}
 	checkpoints := []checkpoint{checkpointOf(s.State, reachOf(s.State))}

@@ -149,7 +149,7 @@ func (v Inventory) Divide(previous string, own func(StoredSegment) bool) (f Fork
 // Fork returns the fork with which a cluster continues the survey's history, in the topics that it does not
 // have yet. has reports whether it has the topic with a layout.TopicPrefix.
 func (s *Survey) Fork(has func(topicPrefix string) bool) (f Fork, needed bool) {
-	assert.That(!s.preview, "a fork needs the segments of all topics")
+	assert.That(!s.Preview, "a fork needs the segments of all topics")
 	return s.inventory.Divide(s.Newest.History, func(c StoredSegment) bool {
 		if has(c.TopicPrefix) {
 			return c.Current

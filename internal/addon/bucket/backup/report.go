@@ -109,6 +109,21 @@ type Missing struct {
 // NewReport returns a report without topics or losses.
 func NewReport() *Report { return &Report{Topics: []TopicReport{}, Losses: []string{}} }
 
+// Note adds a note.
+func (r *Report) Note(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
+// Lose adds a loss that is no damage.
+func (r *Report) Lose(format string, args ...any) {
+	r.Losses = append(r.Losses, fmt.Sprintf(format, args...))
+}
+
+// Fail adds a failure.
+func (r *Report) Fail(format string, args ...any) {
+	r.Failures = append(r.Failures, fmt.Sprintf(format, args...))
+}
+
 // Harm adds losses that are damage.
 func (r *Report) Harm(losses ...string) {
 	r.Losses = append(r.Losses, losses...)
@@ -137,13 +152,18 @@ type TopicReport struct {
 
 // Report describes the survey. nowMs decides what retention will delete.
 func (s *Survey) Report(nowMs int64) *Report {
-	r := &Report{ClusterID: s.State.ClusterID, State: s.Source, Others: s.Others, Topics: []TopicReport{}, Losses: append([]string{}, s.Losses...), Schemas: len(s.Schemas)}
-	r.Damage = slices.Clone(s.Damage)
+	r := NewReport()
+	s.Describe(r, nowMs)
+	return r
+}
+
+// Describe is Report for a report that has findings already.
+func (s *Survey) Describe(r *Report, nowMs int64) {
+	r.ClusterID, r.State, r.Others, r.Schemas = s.State.ClusterID, s.Source, s.Others, len(s.Schemas)
+	r.Losses = append(r.Losses, s.Losses...)
+	r.Damage = append(r.Damage, s.Damage...)
 	r.Verified = s.verified
-	r.Deleted = slices.DeleteFunc(slices.Clone(s.State.Deleted), func(d Deletion) bool {
-		return !s.Selection.includes(d.Name) || d.UntilRunMs == 0 && d.Until.UnixMilli() < nowMs
-	})
-	r.DeletedRecords = s.deletedRecords(nowMs)
+	r.Deleted, r.DeletedRecords = s.Undoable(nowMs)
 	var untiered []string
 	for _, t := range s.Topics {
 		r.addTopic(t, nowMs)
@@ -175,7 +195,13 @@ func (s *Survey) Report(nowMs int64) *Report {
 		}
 	}
 	r.Users, r.Quotas = len(users), len(quotas)
-	return r
+}
+
+// Undoable returns the deletions of topics and of records that a restore can still take back.
+func (s *Survey) Undoable(nowMs int64) ([]Deletion, []DeletedRecords) {
+	return slices.DeleteFunc(slices.Clone(s.State.Deleted), func(d Deletion) bool {
+		return !s.Selection.includes(d.Name) || d.UntilRunMs == 0 && d.Until.UnixMilli() < nowMs
+	}), s.deletedRecords(nowMs)
 }
 
 func entityName(entity []logrecord.QuotaEntity) string {

@@ -34,11 +34,11 @@ type Selection struct {
 
 // Survey is what a store can bring back.
 type Survey struct {
-	Selection Selection
-	State     *State // empty if the store has none
-	Source    *Entry // of State, or nil
-	Topics    []*Recoverable
-	Schemas   []SchemaRecord
+	Query          // a selected time is resolved to its state
+	State   *State // empty if the store has none
+	Source  *Entry // of State, or nil
+	Topics  []*Recoverable
+	Schemas []SchemaRecord
 	// Others has the newest state of each generation but the source's.
 	Others []Entry
 	// Losses say what cannot be brought back, apart from the records that had not been uploaded.
@@ -51,21 +51,16 @@ type Survey struct {
 	// TopicsOnly leaves out the users, ACLs, quotas and cluster-wide configs, as a selection of topics does.
 	TopicsOnly bool
 
-	newestOffsets bool // set by KeepNewestOffsets
-
-	history    history // of State
-	inventory  Inventory
-	earlier    []Entry            // the states of the source's generation before it, the newest first
-	leftOut    map[uuid.UUID]bool // the segments that are later than the selected time
-	part       *Part              // nil unless the survey has been narrowed
-	rewound    Rewound            // the groups of State
-	pinned     bool               // the topics are those of State, even if later ones have their names
-	required   string             // the key of the state to use, if Selection names none
-	prefersOwn bool
-	preview    bool // inventory has only the selected topics
-	verified   bool
-	archived   map[string]objstore.Object // the segments' objects of such a storage class, by key
-	unusable   []string                   // the keys, without suffix, of the segments that lack an object or a valid manifest
+	history   history // of State
+	inventory Inventory
+	earlier   []Entry            // the states of the source's generation before it, the newest first
+	leftOut   map[uuid.UUID]bool // the segments that are later than the selected time
+	part      *Part              // nil unless the survey has been narrowed
+	rewound   Rewound            // the groups of State
+	pinned    bool               // the topics are those of State, even if later ones have their names
+	verified  bool
+	archived  map[string]objstore.Object // the segments' objects of such a storage class, by key
+	unusable  []string                   // the keys, without suffix, of the segments that lack an object or a valid manifest
 }
 
 // Recoverable is a topic with what the store has of its partitions.
@@ -108,28 +103,24 @@ const tieredKey = "remote.storage.enable"
 // ErrEmpty is wrapped by the error of a survey that finds nothing.
 var ErrEmpty = errors.New("neither a cluster's state nor remote segments")
 
-// TakeOwn is Take for a cluster that lacks nothing of its predecessors, and so prefers its own states.
-func TakeOwn(ctx context.Context, store objstore.Store, own uuid.UUID) (*Survey, error) {
-	return take(ctx, store, own, &Survey{prefersOwn: true})
+// A Query says which state a survey starts from, and what it leaves out.
+type Query struct {
+	Selection Selection
+	Own       uuid.UUID // the generation of the cluster that asks, or zero
+	// PrefersOwn is for a cluster that lacks nothing of its predecessors.
+	PrefersOwn bool
+	// Resumed is the key of the state that was the newest when a repair began, or "". Unlike a selected
+	// state, it does not bring back the records that have been deleted since.
+	Resumed string
+	// Preview lists only the selected topics, so the survey has no Fork.
+	Preview bool
+	// NewestOffsets leaves the groups where the state has them, also in each later Rewind.
+	NewestOffsets bool
 }
 
-// TakeState is Take for a state that was the newest when a repair began. Unlike a selected state, it does not
-// bring back the records that have been deleted since.
-func TakeState(ctx context.Context, store objstore.Store, own uuid.UUID, key string) (*Survey, error) {
-	return take(ctx, store, own, &Survey{required: key})
-}
-
-// Take surveys a store. own is the generation of the cluster that asks, or zero.
-func Take(ctx context.Context, store objstore.Store, own uuid.UUID, selection Selection) (*Survey, error) {
-	return take(ctx, store, own, &Survey{Selection: selection})
-}
-
-// Preview is Take for a dry run. It lists only the selected topics, so the result has no Fork.
-func Preview(ctx context.Context, store objstore.Store, own uuid.UUID, selection Selection) (*Survey, error) {
-	return take(ctx, store, own, &Survey{Selection: selection, preview: !selection.Whole()})
-}
-
-func take(ctx context.Context, store objstore.Store, own uuid.UUID, s *Survey) (*Survey, error) {
+// Take surveys a store.
+func Take(ctx context.Context, store objstore.Store, q Query) (*Survey, error) {
+	s := &Survey{Query: q}
 	ctx = objstore.Patient(ctx)
 	newest, err := term.Newest(ctx, store)
 	if err != nil {
@@ -137,7 +128,7 @@ func take(ctx context.Context, store objstore.Store, own uuid.UUID, s *Survey) (
 	}
 	s.State = &State{History: newest.History}
 	s.Newest = newest
-	if err := s.chooseState(ctx, store, own); err != nil {
+	if err := s.chooseState(ctx, store, q.Own); err != nil {
 		return nil, err
 	}
 	segments, err := s.describeSegments(ctx, store)
@@ -280,7 +271,7 @@ func (s *Survey) describeSegments(ctx context.Context, store objstore.Store) (ma
 
 // list yields each object that the survey needs once.
 func (s *Survey) list(ctx context.Context, store objstore.Store) iter.Seq2[objstore.Object, error] {
-	if !s.preview {
+	if !s.Preview {
 		return store.List(ctx, "")
 	}
 	var prefixes []string

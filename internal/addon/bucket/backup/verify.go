@@ -34,14 +34,8 @@ func (s *Survey) Verify(ctx context.Context, store objstore.Store) error {
 			s.harm("%s-%d: offsets %d to %d cannot be read: %v", c.Topic, c.Index, c.StartOffset, c.EndOffset-1, failures[i])
 		}
 	}
-	err = s.CheckCopies(ctx, store)
-	s.verified = err == nil
-	return err
-}
-
-// CheckCopies is Verify for only the topics that are not tiered.
-func (s *Survey) CheckCopies(ctx context.Context, store objstore.Store) error {
 	problems, err := s.VerifyCopies(ctx, store)
+	s.verified = err == nil
 	for _, problem := range problems {
 		if !slices.Contains(s.Damage, problem) {
 			s.harm("%s", problem)

@@ -4,7 +4,6 @@ package restore
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 	"sync"
@@ -103,25 +102,6 @@ func (s *Service) listOffsets(ctx context.Context, partitions []ledPartition, ti
 			}
 		}
 	})
-}
-
-// awaitOffsets returns the partitions of the topics that have a leader, and their offsets by timestamp. It
-// retries, because a leader that has just been elected, or has just failed, does not respond.
-func (s *Service) awaitOffsets(ctx context.Context, topics []string, timestamps ...int64) (led []ledPartition, _ map[int64]partitionOffsets, _ error) {
-	offsets := map[int64]partitionOffsets{}
-	err := retryStep(ctx, func(ctx context.Context) error {
-		led = ledPartitions(existing(s.Image(), topics...))
-		for _, timestamp := range timestamps {
-			offsets[timestamp] = s.listOffsets(ctx, led, timestamp)
-			for _, p := range led {
-				if _, known := offsets[timestamp][p.key()]; !known {
-					return fmt.Errorf("the leader of %s-%d does not respond", p.topic.Name, p.index)
-				}
-			}
-		}
-		return nil
-	})
-	return led, offsets, err
 }
 
 // readEnds returns a state's ends. A partition that does not respond keeps its previous one.

@@ -23,6 +23,8 @@ type settled struct {
 	groups  map[string]bool
 	schemas bool
 	copies  bool // of the partitions that have been written to since they lost records
+	// predecessor is the state of another generation that the restore has used, or nil.
+	predecessor *backup.State
 }
 
 // compareGroups describes the state's groups and the live ones to the planner.

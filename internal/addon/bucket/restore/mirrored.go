@@ -3,10 +3,8 @@ package restore
 // A mirror owns the logs that it copies to, and discards records on purpose (plan.CopiedLog).
 
 import (
-	"fmt"
 	"sync"
 
-	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
@@ -56,12 +54,4 @@ func (t *Truncations) follow(id logcopy.ID, stored logcopy.Copy) bool {
 	defer t.mu.Unlock()
 	epochs := t.epochs[id.Topic]
 	return int(id.Index) < len(epochs) && stored.LeaderEpoch() < epochs[id.Index]
-}
-
-// noteMirrored names the offline partitions that a repair leaves to their mirrors, although the store has more.
-func (r *run) noteMirrored(partitions []string) {
-	if len(partitions) > 0 {
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("a mirror copies the lost records of these partitions again; if its source no longer has them, "+
-			"first run `sluice restore TOPIC`: %s", backup.Some(partitions)))
-	}
 }

@@ -5,7 +5,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -16,29 +15,19 @@ import (
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/restore/plan"
-	"sluice/internal/addon/bucket/term"
-	"sluice/internal/client/logread"
 )
 
-// findLostObjects reads in this order, so that no upload or deletion in between looks like a loss:
-//
-//  1. The catalog, whose copies were finished before the listing.
-//  2. The store.
-//  3. The start offsets, which move before a segment is deleted.
-func (r *run) findLostObjects(ctx context.Context) error {
+// findLostObjects returns, for a repair, all copies of each partition of which the store has lost one.
+func (r *run) findLostObjects(ctx context.Context) (map[catalog.Key][]plan.Copy, error) {
 	listed := r.Tiered.Segments()
-	if len(listed) == 0 {
-		return nil
+	if len(listed) == 0 || !r.Request.Repair {
+		return nil, nil
 	}
-	newest, err := term.Newest(ctx, r.Tiered.Store())
+	inventory, err := backup.TakeInventory(ctx, r.Tiered.Store(), "") // the history does not matter here
 	if err != nil {
-		return err
+		return nil, err
 	}
-	inventory, err := backup.TakeInventory(ctx, r.Tiered.Store(), newest.History)
-	if err != nil {
-		return err
-	}
-	copies, harmed := map[catalog.Key][]plan.Copy{}, map[string]bool{}
+	copies := map[catalog.Key][]plan.Copy{}
 	for _, c := range listed {
 		if c.State != catalog.Copied {
 			continue
@@ -47,37 +36,16 @@ func (r *run) findLostObjects(ctx context.Context) error {
 		// The listing shows the storage class, but not that the store has restored an object for a while.
 		found.Archived = inventory[c.ID].Archived && layout.IsLoss(layout.Probe(ctx, r.Tiered.Store(), c))
 		copies[c.Key] = append(copies[c.Key], found)
-		if !found.Stored || found.Archived {
-			harmed[c.Topic] = true
-		}
 	}
-	led, offsets, err := r.awaitOffsets(ctx, slices.Sorted(maps.Keys(harmed)), logread.Earliest, logread.EarliestLocal)
-	if err != nil {
-		return fmt.Errorf("the store has lost segments, and %w", err)
-	}
-	for _, p := range led {
-		start, localStart := offsets[logread.Earliest][p.key()], offsets[logread.EarliestLocal][p.key()]
-		r.reportUnreadable(p, start, plan.FindUnreadable(copies[p.key()], start, localStart))
-	}
-	return nil
-}
-
-func (r *run) reportUnreadable(p ledPartition, logStartOffset int64, u plan.Unreadable) {
-	name := fmt.Sprintf("%s-%d", p.topic.Name, p.index)
-	if u.Stops {
-		r.report.Unreadable = append(r.report.Unreadable, fmt.Sprintf("%s, from offset %d on", name, u.StopOffset))
-	}
-	if u.SkipTo == 0 {
-		return
-	}
-	r.repair.skipTo.AddOffset(p.topic.Name, p.index, u.SkipTo, -1)
-	r.report.Missing = append(r.report.Missing, backup.Missing{Kind: backup.MissingObjects, Topic: p.topic.Name, Detail: "the oldest remote segments of " + name})
-	r.report.Harm(fmt.Sprintf("offsets %d to %d of %s, which only the store's lost segments had", logStartOffset, u.SkipTo-1, name))
+	maps.DeleteFunc(copies, func(_ catalog.Key, all []plan.Copy) bool {
+		return !slices.ContainsFunc(all, func(c plan.Copy) bool { return !c.Stored || c.Archived })
+	})
+	return copies, nil
 }
 
 // skipLostObjects moves the log start offsets past the lost segments.
 func (r *run) skipLostObjects(ctx context.Context) error {
-	if len(r.repair.skipTo) == 0 {
+	if len(r.SkipTo) == 0 {
 		return nil
 	}
 	r.progress("giving up the records that the store has lost")
@@ -85,7 +53,7 @@ func (r *run) skipLostObjects(ctx context.Context) error {
 		admin := kadm.NewClient(r.kafka)
 		// The response waits for every live replica, but one that needs the lost segments follows only later.
 		admin.SetTimeoutMillis(0)
-		moved, err := admin.DeleteRecords(ctx, r.repair.skipTo)
+		moved, err := admin.DeleteRecords(ctx, kadmOffsets(r.SkipTo))
 		moved.Each(func(p kadm.DeleteRecordsResponse) {
 			if err == nil && !errors.Is(p.Err, kerr.RequestTimedOut) {
 				err = p.Err

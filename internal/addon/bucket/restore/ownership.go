@@ -36,13 +36,10 @@ func (l *lostOwnership) diverged(topic string, id uuid.UUID, index int32) bool {
 	return is
 }
 
-// inspectOwnership returns nil if the cluster may write to the store, or never does. Otherwise it adds the
+// inspectOwnership returns nil if the cluster may write to the store. Otherwise it adds the
 // loss to the report, with the damage of a take-over or else the live writer. It changes nothing, and works
 // while partitions are offline. Survey the store afterwards, because it may wait for three heartbeats.
 func (s *Service) inspectOwnership(ctx context.Context, request backup.Request, report *backup.Report) (*lostOwnership, error) {
-	if s.Tiered.ReadOnly() {
-		return nil, nil
-	}
 	own, err := s.ownSegments(ctx, request.DryRun)
 	if err != nil {
 		return nil, err
@@ -124,9 +121,6 @@ func (s *Service) describeWriter(ctx context.Context, newest term.Term, cause er
 // regainOwnership takes the store over, in place of takeStore. The cluster then deletes nothing there until
 // the operator confirms. survey is nil if the store has nothing to restore.
 func (s *Service) regainOwnership(ctx context.Context, lost *lostOwnership, survey *backup.Survey) error {
-	if err := s.createCatalog(ctx); err != nil {
-		return err
-	}
 	// follow checks this too, but by then sluice-owner would have fenced the other cluster.
 	newest, err := term.Newest(ctx, s.Tiered.Store())
 	if err != nil {
@@ -162,7 +156,7 @@ func (s *Service) followWithOwnState(ctx context.Context, seen term.Term, fork b
 	if err := s.follow(ctx, seen, &fork, true); err != nil {
 		return err
 	}
-	if err := s.uploadWhole(ctx); err != nil {
+	if err := s.uploadWhole(ctx, settled{}); err != nil {
 		return fmt.Errorf("the cluster has taken the store over, but its state could not be uploaded: %w", err)
 	}
 	return nil

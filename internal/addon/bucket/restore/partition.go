@@ -7,15 +7,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/restore/logplan"
+	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/broker/wire/codec"
-	"sluice/replication/metadata"
 )
 
 // maxLoads is how often a restore begins to load a copy that elections keep interrupting.
@@ -68,7 +67,7 @@ func (r *run) step(ctx context.Context, h *backup.Head) (*load, error) {
 		return nil, refusal{errors.New("it is offline, and no replica is in sync: start its brokers, or elect a leader first")}
 	case logplan.RefuseAbsent:
 		return nil, refusal{fmt.Errorf("the live replicas have the store's records, and it stays offline because %s may have later ones: "+
-			"start what is down, or give those records up with --accept-loss", brokerNames(step.Absent))}
+			"start what is down, or give those records up with --accept-loss", step.Absentees())}
 	case logplan.Finish:
 		return nil, r.finish(ctx, v, step)
 	case logplan.Fill:
@@ -86,14 +85,6 @@ func (r *run) step(ctx context.Context, h *backup.Head) (*load, error) {
 		change.Only = &step.Best.ID
 	}
 	return nil, cmp.Or(r.toController(ctx, call{Leader: &change}), errPending)
-}
-
-func brokerNames(ids []metadata.BrokerID) string {
-	names := make([]string, len(ids))
-	for i, id := range ids {
-		names[i] = fmt.Sprint("broker ", id)
-	}
-	return strings.Join(names, " or ")
 }
 
 // fill lets the targets continue after the store's segments. The partition stays offline after a failure.
@@ -132,8 +123,8 @@ func (r *run) bringOnline(ctx context.Context, h *backup.Head) error {
 func (r *run) finish(ctx context.Context, v *view, step logplan.Step) error {
 	h := v.head
 	// The leader has appeared during the restore, which would succeed with its later records in place.
-	if r.unchecked[h] && exceeds(step.Best.Log.EndOffset, h) {
-		return refusal{errors.New("it " + laterRecords)}
+	if r.Unchecked[h] && plan.Exceeds(step.Best.Log.EndOffset, h) {
+		return refusal{fmt.Errorf("it %w", plan.ErrLaterRecords)}
 	}
 	if step.Abort {
 		request := kmsg.NewPtrWriteTxnMarkersRequest()

@@ -20,21 +20,14 @@ import (
 	"sluice/replication/metadata"
 )
 
-// internalLosses is what the state has, and the internal topics lack.
-type internalLosses struct {
-	// groups has the offsets that each lacks or has lower. unchecked names the groups whose logs do not respond.
-	groups    []backup.Group
-	unchecked []string
-	schemas   schemaLoss
-	// schemasUnchecked means that _schemas does not respond.
-	schemasUnchecked bool
-}
-
-// findLosses changes nothing, and waits for no leader.
-func (r *run) findLosses(ctx context.Context) error {
-	logs := r.checkInternalLogs(ctx, r.Image(), r.survey.State)
-	logs.behind = r.repair != nil && r.repair.age == plan.Behind
-	if r.view.Repair != plan.Fresh { // a new cluster gets its groups with their topics
+// surveyInternalTopics sets Lost.
+func (r *run) surveyInternalTopics(ctx context.Context) error {
+	if !r.ChecksLosses() {
+		return nil
+	}
+	logs := r.checkInternalLogs(ctx, r.Image(), r.Store.State)
+	logs.behind = r.Age == plan.Behind
+	if r.Age != plan.Fresh { // a new cluster gets its groups with their topics
 		if err := r.findLostGroups(ctx, logs); err != nil {
 			return fmt.Errorf("compare the groups with the store: %w", err)
 		}
@@ -45,12 +38,6 @@ func (r *run) findLosses(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) miss(kind backup.MissingKind, detail string) {
-	if r.repair != nil {
-		r.report.Missing = append(r.report.Missing, backup.Missing{Kind: kind, Detail: detail})
-	}
-}
-
 func (r *run) findLostGroups(ctx context.Context, logs internalLogs) error {
 	view := logs.compareGroups(nil)
 	view.Stored = nil
@@ -58,7 +45,7 @@ func (r *run) findLostGroups(ctx context.Context, logs internalLogs) error {
 	for _, g := range logs.state.Groups {
 		switch status := logs.ofGroup(g); {
 		case status == logUnknown:
-			r.lost.unchecked = append(r.lost.unchecked, g.Name)
+			r.Lost.UncheckedGroups = append(r.Lost.UncheckedGroups, g.Name)
 		case status == logTruncated || logs.state.Lost.HasGroup(g.Name):
 			found, err := r.liveGroup(ctx, g)
 			if err != nil {
@@ -71,21 +58,12 @@ func (r *run) findLostGroups(ctx context.Context, logs internalLogs) error {
 		}
 	}
 	view.Live = slices.Collect(maps.Values(live))
-	merged, lost := view.Merge()
+	merged, _ := view.Merge()
 	for _, g := range merged {
 		g.Offsets = plan.Ahead(g.Offsets, live[g.Name].Offsets)
 		if len(g.Offsets) > 0 {
-			r.lost.groups = append(r.lost.groups, g)
+			r.Lost.Groups = append(r.Lost.Groups, g)
 		}
-	}
-	if len(lost) > 0 {
-		r.miss(backup.MissingGroups, "the offsets of the groups "+backup.Some(groupNames(lost)))
-	}
-	if len(r.lost.unchecked) > 0 {
-		r.miss(backup.MissingGroups, "any offsets that a partition without a leader has lost of the groups "+backup.Some(r.lost.unchecked))
-	}
-	if r.view.DryRun {
-		return r.foreseeRewind(ctx)
 	}
 	return nil
 }
@@ -103,16 +81,15 @@ func (r *run) liveGroup(ctx context.Context, g backup.Group) (found backup.Group
 
 func (r *run) findLostSchemas(ctx context.Context, logs internalLogs) error {
 	state := logs.state
-	if len(r.survey.Schemas) == 0 { // it has none, or has reported their object as damaged
+	if len(r.Store.Schemas) == 0 { // it has none, or has reported their object as damaged
 		return nil
 	}
 	loss, known := logs.schemaLoss()
-	if r.repair != nil && r.repair.age != plan.Current {
-		loss = logs.schemasAfter(r.repair.states.Base)
+	if r.Age == plan.Behind || r.Age == plan.Fresh {
+		loss = logs.schemasAfter(r.Base)
 	}
 	if t, exists := logs.image.Topic(owntopic.Schemas); !known || exists && t.Partitions[0].Leader == metadata.NoBroker {
-		r.lost.schemasUnchecked = true
-		r.miss(backup.MissingSchemas, "any schemas that "+owntopic.Schemas+" has lost, which has no leader")
+		r.Lost.UncheckedSchemas = true
 		return nil
 	}
 	if loss.key == "" {
@@ -133,10 +110,8 @@ func (r *run) findLostSchemas(ctx context.Context, logs internalLogs) error {
 	if err != nil || len(appends)+len(merged.Conflicts) == 0 {
 		return err
 	}
-	r.lost.schemas = loss
-	r.miss(backup.MissingSchemas, fmt.Sprintf("records of %s: %d", owntopic.Schemas, len(appends)))
-	r.report.Harm(merged.Conflicts...)
-	r.report.Notes = append(r.report.Notes, merged.Notes...)
+	r.schemaLoss = loss
+	r.Lost.Schemas, r.Lost.SchemaAppends = merged, len(appends)
 	return nil
 }
 
@@ -153,46 +128,12 @@ func (l internalLogs) schemasAfter(base *backup.State) schemaLoss {
 	return loss
 }
 
-// lostSchemas appends what _schemas has lost. Whatever has been registered or deleted since stays so.
-func (r *run) lostSchemas(ctx context.Context) error {
-	if r.lost.schemasUnchecked && r.repair != nil {
-		r.fail("schemas: %s has no leader", owntopic.Schemas)
-	}
-	if r.lost.schemas.key == "" {
-		return nil
-	}
-	r.progress("restoring the schemas")
-	// The controller does not see every loss of the log, and the state lacks its last IDs.
-	if err := r.skipIDs(ctx, highestProducerID(r.survey)); err != nil {
-		return err
-	}
-	err := retryStep(ctx, func(ctx context.Context) error {
-		if err := r.Schemas.Prepare(ctx); err != nil {
-			return err
-		}
-		head, err := r.Schemas.Head(ctx)
-		if err != nil {
-			return err
-		}
-		_, appends, err := r.mergeSchemas(ctx, head, r.lost.schemas)
-		if err != nil {
-			return err
-		}
-		return r.appendAt(ctx, head, appends)
-	})
-	if err != nil {
-		r.fail("schemas: %v", err)
-	}
-	r.settled.schemas = err == nil
-	return ctx.Err()
-}
-
-// lostGroups follows the topics, because how far a group may go depends on the records that have come back.
+// lostGroups restores the offsets that the internal topics have lost.
 func (r *run) lostGroups(ctx context.Context) error {
-	if len(r.lost.unchecked) > 0 && r.repair != nil {
-		r.fail("the groups %s: a partition of %s or %s has no leader", backup.Some(r.lost.unchecked), owntopic.Offsets, owntopic.ShareState)
+	if len(r.Lost.UncheckedGroups) > 0 && r.Request.Repair {
+		r.Report.Fail("the groups %s: a partition of %s or %s has no leader", backup.Some(r.Lost.UncheckedGroups), owntopic.Offsets, owntopic.ShareState)
 	}
-	if len(r.lost.groups) == 0 {
+	if len(r.Lost.Groups) == 0 {
 		return nil
 	}
 	r.progress("restoring the offsets of groups")
@@ -201,22 +142,15 @@ func (r *run) lostGroups(ctx context.Context) error {
 		limits, err = r.readGroupLimits(ctx)
 		return err
 	}); err != nil {
-		r.fail("groups: %v", err)
+		r.Report.Fail("groups: %v", err)
 		return ctx.Err()
 	}
 	r.settled.groups = map[string]bool{}
-	for _, g := range r.lost.groups {
-		switch err := retryStep(ctx, func(ctx context.Context) error { return r.raise(ctx, g, limits) }); {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err != nil:
-			r.fail("group %s: %v", g.Name, err)
-		default:
-			r.settled.groups[g.Name] = true
-		}
+	for _, g := range r.Lost.Groups {
+		r.settled.groups[g.Name] = r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return r.raise(ctx, g, limits) })
 	}
 	r.noteRewind(limits.rewound, r.settled.groups)
-	return nil
+	return ctx.Err()
 }
 
 // groupLimits is where the restored groups may stand.
@@ -229,7 +163,7 @@ type groupLimits struct {
 var errUnanswered = errors.New("the leader of a partition does not respond")
 
 func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
-	image, state := r.Image(), r.survey.State
+	image, state := r.Image(), r.Store.State
 	topics := topicsOf(state, image)
 	led := ledPartitions(topics)
 	l.starts = r.listOffsets(ctx, led, logread.Earliest)
@@ -289,7 +223,7 @@ func (r *run) raise(ctx context.Context, g backup.Group, limits groupLimits) err
 	g.Offsets = plan.Ahead(wanted, live.Offsets)
 	err = refuseIfActive(setOffsets(ctx, admin, g))
 	if errors.Is(err, errHasMembers) && len(plan.Lacking(wanted, live.Offsets)) == 0 {
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("group %s has members, and continues from earlier offsets than the store has", g.Name))
+		r.Report.Notes = append(r.Report.Notes, fmt.Sprintf("group %s has members, and continues from earlier offsets than the store has", g.Name))
 		return nil
 	}
 	return err

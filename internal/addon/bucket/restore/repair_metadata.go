@@ -18,10 +18,8 @@ import (
 )
 
 func (r *run) revoke(ctx context.Context) error {
-	for _, record := range r.repair.security.Revoke {
-		if err := retryStep(ctx, func(ctx context.Context) error { return refuseIfFinal(r.revokeOne(ctx, record)) }); err != nil {
-			r.fail("the deletion of a credential or ACL: %v", err)
-		}
+	for _, record := range r.Revoke {
+		r.attempt(ctx, "the deletion of a credential or ACL", func(ctx context.Context) error { return refuseIfFinal(r.revokeOne(ctx, record)) })
 	}
 	return ctx.Err()
 }
@@ -49,10 +47,8 @@ func (r *run) revokeOne(ctx context.Context, record logrecord.ClusterRecord) err
 }
 
 func (r *run) updateTopics(ctx context.Context) error {
-	for _, change := range r.repair.topics {
-		if err := retryStep(ctx, func(ctx context.Context) error { return refuseIfFinal(r.updateTopic(ctx, change)) }); err != nil {
-			r.fail("%v: %v", change, err)
-		}
+	for _, change := range r.TopicChanges {
+		r.attempt(ctx, change.String(), func(ctx context.Context) error { return refuseIfFinal(r.updateTopic(ctx, change)) })
 	}
 	return ctx.Err()
 }

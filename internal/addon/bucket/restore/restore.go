@@ -80,8 +80,12 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 		report := backup.NewReport()
 		report.States, err = backup.ListStates(ctx, s.Tiered.Store())
 		return report, err
+	case request.Repair && s.Tiered.ReadOnly():
+		report := backup.NewReport()
+		report.Note("a staging copy is not compared with the store, which is another cluster's")
+		return report, nil
 	case request.Repair && request.DryRun:
-		return s.repair(ctx, request, progress)
+		return s.restore(ctx, request, progress)
 	}
 	select {
 	case s.restoring <- struct{}{}:
@@ -98,194 +102,117 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 	case request.TakeOver:
 		progress("comparing the store with the cluster")
 		return s.takeOver(ctx, request)
-	case request.Repair:
-		return s.repair(ctx, request, progress)
 	}
 	return s.restore(ctx, request, progress)
 }
 
-func (s *Service) restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
+// A run is one restore.
+type run struct {
+	*Service
+	*plan.Plan // has only its View and its Report until the survey is complete
+	progress   func(string)
+	kafka      *kgo.Client
+
+	fence      *lostOwnership // set by the survey of a repair if the cluster may not write to the store
+	record     backup.Repair  // set by the survey for plan.Behind
+	schemaLoss schemaLoss     // set by the survey with Lost.Schemas
+	settled    settled        // set by the steps
+}
+
+// restore surveys the store and the cluster, has package plan decide, and carries that out.
+func (s *Service) restore(ctx context.Context, request backup.Request, progress func(string)) (_ *backup.Report, err error) {
 	if err := s.recordDeletions(ctx, request); err != nil {
 		return nil, err
 	}
-	progress("reading " + s.Tiered.Store().URL(""))
-	image := s.Image()
-	take := backup.Take
-	if request.DryRun { // `sluice recover` makes one for each topic that it names
-		take = backup.Preview
+	store := s.Tiered.Store()
+	progress("reading " + store.URL(""))
+	r := &run{Service: s, Plan: &plan.Plan{View: plan.View{Request: request}, Report: backup.NewReport()}, progress: progress}
+	if request.Repair {
+		r.fence, err = s.inspectOwnership(ctx, request, r.Report)
 	}
-	survey, err := take(ctx, s.Tiered.Store(), tier.Generation(image), request.Selection)
-	switch {
-	case err != nil:
-	case request.Verify:
-		progress("checking every object")
-		err = survey.Verify(ctx, s.Tiered.Store())
-	case !request.DryRun: // unlike a segment, a damaged part cannot be put back after the restore
-		err = survey.CheckCopies(ctx, s.Tiered.Store())
+	if err != nil || r.Report.LiveWriter != "" {
+		return r.Report, err
 	}
-	if err != nil {
+	if err := r.surveyStore(ctx); err != nil {
 		return nil, err
-	}
-	if request.NewestOffsets {
-		survey.KeepNewestOffsets()
 	}
 	if request.Verify {
-		return survey.Report(s.Clock.NowMs()), nil
-	}
-	view := s.view(request, survey)
-	survey.TopicsOnly = view.KeepsSecurity()
-	notes := keepRetention(survey, defaultsAfter(survey, s.Config(), image), image, s.Clock.NowMs())
-	if survey.TopicsOnly {
-		notes = append(notes, "the state is this cluster's own, so users, ACLs, quotas and cluster-wide configs stay as they are; --state "+survey.Source.Key+" adds those too")
-	}
-	r := &run{Service: s, view: view, survey: survey, report: survey.Report(s.Clock.NowMs()), progress: progress, acceptLoss: request.AcceptLoss}
-	r.report.Notes = append(r.report.Notes, notes...)
-	r.awaitBrokers(ctx)
-	r.compareWithCluster()
-	r.reportMissingDeadLetters()
-	if err := r.findUndeletions(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.reportDeletedRecords(ctx); err != nil {
-		return nil, err
+		progress("checking every object")
+		err := r.Store.Verify(ctx, store)
+		return r.Store.Report(s.Clock.NowMs()), err
 	}
 	r.kafka, err = s.Client(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer r.kafka.Close()
-	r.refuseLaterRecords(ctx)
-	if view.ChecksLosses() {
-		if err := r.findLosses(ctx); err != nil {
-			return nil, err
-		}
+	if err := r.surveyCluster(ctx); err != nil {
+		return nil, err
 	}
-	return r.conclude(ctx, request)
+	r.Plan = plan.Make(r.View, r.Report)
+	if err := cmp.Or(r.verifyCopies(ctx), r.foreseeRewind(ctx)); err != nil {
+		return nil, err
+	}
+	begins := r.Begin()
+	if begins {
+		err = r.carryOut(ctx)
+	}
+	r.Report.Unconfirmed = (begins || request.Repair) && s.Tiered.Claim().Held
+	return r.Report, err
 }
 
-// conclude refuses, or takes the steps.
-func (r *run) conclude(ctx context.Context, request backup.Request) (*backup.Report, error) {
-	if note := plan.UnenforcedACLs(r.report.ACLs, r.Config().AuthorizerClassName != ""); note != "" {
-		r.report.Notes = append(r.report.Notes, note)
-	}
-	r.view.Damaged = len(r.report.Damage) > 0
-	if r.view.Refused() {
-		r.report.Refuse(request)
-	}
-	if len(r.view.Steps()) == 0 {
-		return r.report, nil
-	}
-	r.Log.Info("restoring from tiered storage", zap.Any("state", r.survey.Source), zap.Strings("topics", request.Topics), zap.Bool("repair", request.Repair))
-	err := r.all(ctx)
-	r.report.Unconfirmed = r.Tiered.Claim().Held
-	return r.report, err
-}
-
-// view describes a request to the planner.
-func (s *Service) view(request backup.Request, survey *backup.Survey) plan.Restore {
-	return plan.Restore{
-		DryRun: request.DryRun, AcceptLoss: request.AcceptLoss, ReadOnly: s.Tiered.ReadOnly(), Whole: request.Whole(), Pinned: survey.Selection.State != "",
-		HasState: survey.Source != nil, OwnState: survey.Source != nil && survey.Source.Generation == tier.Generation(s.Image()),
-	}
-}
-
-// A run is one restore.
-type run struct {
-	*Service
-	view     plan.Restore
-	survey   *backup.Survey
-	report   *backup.Report
-	progress func(string)
-	kafka    *kgo.Client
-
-	acceptLoss bool                                   // of the request
-	intact     map[*backup.Head]bool                  // the partitions that findLostRecords has found nothing to bring back in
-	unchecked  map[*backup.Head]bool                  // the partitions in which refuseLaterRecords had no leader to ask
-	undeleted  map[*backup.Recoverable][]*backup.Head // the partitions that findUndeletions has found deleted records of
-	repair     *repair                                // nil unless the request is one
-	lost       internalLosses
-	settled    settled
-}
-
-func (r *run) fail(format string, args ...any) {
-	r.report.Failures = append(r.report.Failures, fmt.Sprintf(format, args...))
-}
-
-// awaitBrokers gives the brokers that are starting a moment, so that no topic gets fewer replicas for that.
-func (r *run) awaitBrokers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
-	defer cancel()
-	_ = retryStep(ctx, func(context.Context) error { // compareWithCluster reports those that are still missing
-		if slices.ContainsFunc(slices.Collect(r.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
-			return errPending
-		}
+// verifyCopies reads the copies that the plan uses: unlike a segment, a damaged part cannot be put back
+// after the restore. The dry run of a repair does so too, because consent covers only what it has named.
+func (r *run) verifyCopies(ctx context.Context) error {
+	if r.Request.DryRun && !r.Request.Repair {
 		return nil
-	})
+	}
+	problems, err := r.Store.VerifyCopies(ctx, r.Tiered.Store())
+	r.Report.Harm(slices.DeleteFunc(problems, func(problem string) bool { return slices.Contains(r.Report.Damage, problem) })...)
+	return err
 }
 
-// compareWithCluster drops the topics whose names are taken, and fits the others to the brokers.
-func (r *run) compareWithCluster() {
-	image := r.Image()
-	var topics []plan.Topic
-	for _, t := range r.survey.Topics {
-		existing, exists := image.Topic(t.Name)
-		topics = append(topics, plan.Topic{Name: t.Name, Replicas: t.Replicas, Exists: exists, SameID: exists && existing.ID == t.ID, Diverged: r.survey.Diverged(t)})
-	}
-	fit := r.view.Fit(topics, int16(len(image.ActiveBrokers())))
-	r.report.Failures = append(r.report.Failures, fit.Failures...)
-	r.report.Losses = append(r.report.Losses, fit.Losses...)
-	var kept []*backup.Recoverable
-	for _, t := range r.survey.Topics {
-		if replicas, fits := fit.Replicas[t.Name]; fits {
-			t.Replicas = replicas
-			kept = append(kept, t)
-		}
-	}
-	r.survey.Topics = kept
-}
-
-// all carries out the plan.
-func (r *run) all(ctx context.Context) error {
-	if err := r.carryOut(ctx, r.view.Steps()); err != nil {
-		return err
-	}
-	return r.carryOut(ctx, r.view.FinalSteps(len(r.report.Failures) > 0))
-}
-
-func (r *run) carryOut(ctx context.Context, steps []plan.Step) error {
-	actions := map[plan.Step]func(context.Context) error{
-		plan.CreateCatalog: r.createCatalog, plan.TakeOwnership: r.takeOwnership, plan.Security: r.security, plan.Schemas: r.schemas, plan.Topics: r.topics,
-		plan.Groups: r.groups, plan.DeferredConfigs: r.deferredConfigs, plan.UploadState: r.uploadState, plan.MarkRestored: r.markRestored,
-		plan.LostSchemas: r.lostSchemas, plan.LostGroups: r.lostGroups, plan.Revoke: r.revoke, plan.UpdateTopics: r.updateTopics, plan.EndRepair: r.endRepair,
-		plan.SkipLostObjects: r.skipLostObjects,
-	}
-	for _, step := range steps {
-		if err := actions[step](ctx); err != nil {
+// carryOut takes the same steps for every plan. A step does nothing if the plan has nothing for it.
+func (r *run) carryOut(ctx context.Context) error {
+	r.Log.Info("restoring from tiered storage", zap.Any("state", r.Store.Source), zap.Strings("topics", r.Request.Topics), zap.Bool("repair", r.Request.Repair))
+	for _, step := range []func(context.Context) error{
+		r.createCatalog,
+		r.takeOwnership,      // or the old cluster, or this one, could delete what is being restored
+		r.security, r.revoke, // before the topics, or those would be open to the wrong users for a while
+		r.updateTopics, // a partition must exist before its records come back
+		r.schemas,      // the validation of the topics needs them
+		r.topics, r.skipLostObjects,
+		r.lostGroups,      // after the topics, whose records decide how far a group may go
+		r.groups,          // after the lost ones, because it knows only the records in the store
+		r.deferredConfigs, // with one of two groups back, they would delete what the other has yet to read
+		r.markRestored,
+	} {
+		if err := step(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *run) uploadState(ctx context.Context) error {
-	r.progress("backing up the restored cluster")
-	r.settled.copies = r.repair != nil && r.acceptLoss
-	r.uploads.settled = r.settled
-	if r.view.HasState && !r.view.OwnState {
-		r.uploads.predecessor = r.survey.State
+// markRestored first uploads a state, which a marked cluster must have.
+func (r *run) markRestored(ctx context.Context) error {
+	if !r.Complete() {
+		return nil
 	}
-	defer func() {
-		r.uploads.settled = settled{}
-		r.uploads.predecessor = nil
-	}()
-	if err := r.uploadWhole(ctx); err != nil {
+	r.progress("backing up the restored cluster")
+	r.settled.copies = r.Request.Repair && r.Request.AcceptLoss
+	if r.Store.Source != nil && !r.OwnState {
+		r.settled.predecessor = r.Store.State
+	}
+	if err := r.uploadWhole(ctx, r.settled); err != nil {
 		return fmt.Errorf("the cluster is restored, but its state could not be uploaded: %w", err)
 	}
-	return nil
-}
-
-func (r *run) markRestored(ctx context.Context) error {
-	return backup.Restored.Set(ctx, r.Tiered.Store(), tier.Generation(r.Image()), cmp.Or(r.survey.Source, &backup.Entry{}).Key)
+	store, own := r.Tiered.Store(), tier.Generation(r.Image())
+	err := backup.Restored.Set(ctx, store, own, cmp.Or(r.Store.Source, &backup.Entry{}).Key)
+	if err != nil || r.Age != plan.Behind {
+		return err
+	}
+	return backup.EndRepair(ctx, store, own)
 }
 
 // createCatalog does not wait for a partition without a leader, which may have lost its files.
@@ -300,6 +227,15 @@ func (s *Service) createCatalog(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// attempt retries the restore of a part, and reports whether it is back. The others go on without it.
+func (r *run) attempt(ctx context.Context, part string, step func(context.Context) error) bool {
+	err := retryStep(ctx, step)
+	if err != nil {
+		r.Report.Fail("%s: %v", part, err)
+	}
+	return err == nil
 }
 
 // refusal is an error that another attempt would meet too.

@@ -26,9 +26,11 @@ func topicsOf(state *backup.State, image *metadata.Image) iter.Seq[*metadata.Top
 // restoredEnds returns up to which offset the run brings back the committed records of each partition.
 func (r *run) restoredEnds() partitionOffsets {
 	ends := partitionOffsets{}
-	for _, h := range allHeads(r.survey.Topics...) {
-		if !r.intact[h] {
-			ends[catalog.Key{TopicID: h.Topic.ID, Index: h.Index}] = h.StableEnd()
+	for _, t := range r.Store.Topics {
+		for _, h := range t.Heads {
+			if !r.Intact[h] {
+				ends[keyOf(h)] = h.StableEnd()
+			}
 		}
 	}
 	return ends
@@ -38,7 +40,7 @@ func (r *run) restoredEnds() partitionOffsets {
 // Service.surviving at that time.
 func (r *run) rewind(ctx context.Context, surviving func(map[uuid.UUID][]backup.LogEnd) partitionOffsets) (backup.Rewound, error) {
 	restored := r.restoredEnds()
-	return r.survey.Rewind(ctx, r.Tiered.Store(), func(earlier *backup.State) backup.Reach {
+	return r.Store.Rewind(ctx, r.Tiered.Store(), func(earlier *backup.State) backup.Reach {
 		offsets := surviving(earlier.Ends)
 		return func(t *backup.Topic, index int32) (int64, bool) {
 			k := catalog.Key{TopicID: t.ID, Index: index}
@@ -54,17 +56,21 @@ func (r *run) rewind(ctx context.Context, surviving func(map[uuid.UUID][]backup.
 // foreseeRewind tells in a dry run what lostGroups will do, once the offline partitions have leaders.
 func (r *run) foreseeRewind(ctx context.Context) error {
 	groups := map[string]bool{}
-	for _, g := range r.lost.groups {
-		groups[g.Name] = true
-	}
-	for _, name := range r.lost.unchecked {
+	for _, name := range append(r.Lost.GroupNames(), r.Lost.UncheckedGroups...) {
 		groups[name] = true
 	}
-	if len(groups) == 0 { // spares a healthy cluster the reading of earlier states
+	if len(groups) == 0 || !r.Request.DryRun { // spares a healthy cluster the reading of earlier states
 		return nil
 	}
-	topics := topicsOf(r.survey.State, r.Image())
-	expected := r.offlineEnds(ctx, topics)
+	topics := topicsOf(r.Store.State, r.Image())
+	expected := partitionOffsets{}
+	for t := range topics {
+		for _, p := range r.Partitions[t.ID] {
+			if p.Offline && p.Best.Log != nil {
+				expected[keyOf(p.Head)] = p.Best.Log.EndOffset
+			}
+		}
+	}
 	maps.Copy(expected, r.restoredEnds())
 	rewound, err := r.rewind(ctx, func(ends map[uuid.UUID][]backup.LogEnd) partitionOffsets {
 		offsets := r.surviving(ctx, topics, ends)
@@ -75,28 +81,9 @@ func (r *run) foreseeRewind(ctx context.Context) error {
 	return err
 }
 
-// offlineEnds returns where the best live replica of each partition without a leader ends.
-func (r *run) offlineEnds(ctx context.Context, topics iter.Seq[*metadata.Topic]) partitionOffsets {
-	var heads []*backup.Head // without records, since the store may have none of these partitions
-	for t := range topics {
-		for index, p := range t.Partitions {
-			if p.Leader == metadata.NoBroker {
-				heads = append(heads, &backup.Head{Topic: &backup.Recoverable{Topic: backup.Topic{Name: t.Name, ID: t.ID}}, Index: int32(index)})
-			}
-		}
-	}
-	ends := partitionOffsets{}
-	for _, v := range r.look(ctx, heads...) {
-		if best := v.Assess().Best.Log; best != nil {
-			ends[catalog.Key{TopicID: v.head.Topic.ID, Index: v.head.Index}] = best.EndOffset
-		}
-	}
-	return ends
-}
-
 // noteRewind adds no losses, because a dry run can only estimate them.
 func (r *run) noteRewind(rewound backup.Rewound, groups map[string]bool) {
 	said := backup.NewReport()
 	rewound.Describe(said, func(group string) bool { return groups[group] })
-	r.report.Notes = slices.Concat(r.report.Notes, said.Notes, said.Losses)
+	r.Report.Notes = slices.Concat(r.Report.Notes, said.Notes, said.Losses)
 }

@@ -29,11 +29,9 @@ type uploads struct {
 	// latest is the key of the newest state that this broker knows, and seenAt when it first did, on Options.Clock.
 	latest string
 	seenAt time.Duration
-	// settled is set by a restore, for its own uploads.
+	// settled is zero except during uploadWhole.
 	settled settled
-	// predecessor is the state of another generation that such a restore has used, or nil.
-	predecessor *backup.State
-	loss        error // as in schedule, of the last round that got that far
+	loss    error // as in schedule, of the last round that got that far
 }
 
 // since returns how long the broker has known a state.
@@ -81,7 +79,7 @@ func (s *Service) upload(ctx context.Context) error {
 	state.MetadataOffset = image.Offset()
 	state.Defaults = topicDefaults(s.Config())
 	state.NoteDeletions(stored.Latest, stored.Key, time.UnixMilli(nowMs), time.Duration(s.Config().Remote().DeleteGraceMs)*time.Millisecond)
-	if predecessor := s.uploads.predecessor; predecessor != nil {
+	if predecessor := s.uploads.settled.predecessor; predecessor != nil {
 		state.InheritDeletions(predecessor)
 	}
 	kafka, err := s.Client(ctx)

@@ -14,7 +14,6 @@ import (
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/restore/plan"
-	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/broker/topiclog"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
@@ -29,12 +28,12 @@ const (
 func (r *run) security(ctx context.Context) error {
 	// A cluster that restores from its own state knows every ID that it has issued, or has skipped some when
 	// it took the store over.
-	if !r.view.OwnState {
-		if err := r.skipIDs(ctx, highestProducerID(r.survey)); err != nil {
+	if !r.OwnState {
+		if err := r.skipIDs(ctx, highestProducerID(r.Store)); err != nil {
 			return err
 		}
 	}
-	return r.addRecords(ctx, r.survey.Records())
+	return r.addRecords(ctx, r.Store.Records())
 }
 
 func (r *run) addRecords(ctx context.Context, records []logrecord.ClusterRecord) error {
@@ -51,15 +50,23 @@ func (r *run) addRecords(ctx context.Context, records []logrecord.ClusterRecord)
 	return nil
 }
 
-// schemas appends the records that _schemas lacks. It must not have others, whose IDs could collide.
+// schemas appends the records that _schemas lacks.
 func (r *run) schemas(ctx context.Context) error {
-	if len(r.survey.Schemas) == 0 || r.lost.schemas.key != "" {
+	lost := r.Lost.HasSchemas()
+	switch {
+	case r.Request.Repair && r.Lost.UncheckedSchemas:
+		r.Report.Fail("schemas: %s has no leader", owntopic.Schemas)
+		return nil
+	case lost: // the controller does not see every loss of the log, and the state lacks its last IDs
+		if err := r.skipIDs(ctx, highestProducerID(r.Store)); err != nil {
+			return err
+		}
+	case r.Request.Repair, len(r.Store.Schemas) == 0:
 		return nil
 	}
 	r.progress("restoring the schemas")
-	if err := retryStep(ctx, r.appendSchemas); err != nil {
-		r.fail("schemas: %v", err)
-	}
+	appended := r.attempt(ctx, "schemas", r.appendSchemas)
+	r.settled.schemas = lost && appended
 	return ctx.Err()
 }
 
@@ -71,19 +78,22 @@ func (r *run) appendSchemas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	present, err := readSchemas(ctx, r.Schemas, head)
+	if r.Lost.HasSchemas() { // whatever has been registered or deleted since the loss stays so
+		_, appends, err := r.mergeSchemas(ctx, head, r.schemaLoss)
+		if err != nil {
+			return err
+		}
+		return r.appendAt(ctx, head, appends)
+	}
+	live, err := readSchemas(ctx, r.Schemas, head)
 	if err != nil {
 		return err
 	}
-	wanted := r.survey.Schemas
-	common := min(len(present), len(wanted))
-	if !slices.EqualFunc(present[:common], wanted[:common], backup.SchemaRecord.Equal) {
-		if r.survey.Source.Generation == tier.Generation(r.Image()) { // they have only changed since
-			return nil
-		}
-		return refusal{fmt.Errorf("the cluster has other schemas, whose IDs could collide: set %s=false on the topic %s, delete it, and restore again", owntopic.ProtectionKey, owntopic.Schemas)}
+	appends, err := plan.ContinueSchemas(r.Store.Schemas, live, r.OwnState)
+	if err != nil {
+		return refusal{err}
 	}
-	return r.appendAt(ctx, head, wanted[common:])
+	return r.appendAt(ctx, head, appends)
 }
 
 // appendAt fails if _schemas no longer ends at the head.
@@ -131,15 +141,10 @@ func schemaRecords(records []topiclog.Record) []backup.SchemaRecord {
 func (r *run) groups(ctx context.Context) error {
 	admin := kadm.NewClient(r.kafka)
 	r.progress("restoring the offsets of groups")
-	for _, g := range r.survey.Groups() {
-		switch err := retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) }); {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err != nil:
-			r.fail("group %s: %v", g.Name, err)
-		}
+	for _, g := range r.Store.Groups() {
+		r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) })
 	}
-	return nil
+	return ctx.Err()
 }
 
 var errHasMembers = errors.New("it has members: stop them, and restore again")
@@ -160,11 +165,15 @@ func addLacking(ctx context.Context, admin *kadm.Client, g backup.Group) error {
 	return setOffsets(ctx, admin, g)
 }
 
-func setOffsets(ctx context.Context, admin *kadm.Client, g backup.Group) error {
-	var offsets kadm.Offsets
-	for _, o := range g.Offsets {
+func kadmOffsets(all []backup.Offset) (offsets kadm.Offsets) {
+	for _, o := range all {
 		offsets.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata})
 	}
+	return offsets
+}
+
+func setOffsets(ctx context.Context, admin *kadm.Client, g backup.Group) error {
+	offsets := kadmOffsets(g.Offsets)
 	switch {
 	case len(offsets) == 0:
 		return nil

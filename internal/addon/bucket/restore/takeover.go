@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/layout"
+	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/term"
 	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/addon/bucket/tier/ownership"
@@ -56,37 +57,57 @@ func (s *Service) amend(ctx context.Context, r ownership.Request) error {
 	})
 }
 
-// takeStore makes the cluster the store's writer before the restore adds anything. If it restores another
-// cluster's records, it deletes none until the operator confirms.
-func (r *run) takeStore(ctx context.Context) error {
-	if r.Tiered.ReadOnly() {
+// takeOwnership makes the cluster the store's writer before the restore adds anything.
+func (r *run) takeOwnership(ctx context.Context) error {
+	switch {
+	case r.ReadOnly:
 		return nil
+	case r.fence == nil && (r.Age == plan.Current || r.Age == plan.Behind): // it continues its own history
+		return r.checkOwner(ctx)
+	case r.fence == nil:
+		return r.takeStore(ctx)
+	case r.Store.Source == nil && len(r.Store.Topics) == 0:
+		return r.regainOwnership(ctx, r.fence, nil)
+	case r.Age == plan.Behind:
+		store, own := r.Tiered.Store(), tier.Generation(r.Image())
+		// The cluster's states are whole, although it is about to be held like one whose restore has only begun.
+		if err := backup.Restored.Set(ctx, store, own, ""); err != nil {
+			return err
+		}
+		if err := r.record.Put(ctx, store, own); err != nil {
+			return err
+		}
 	}
+	return r.regainOwnership(ctx, r.fence, r.Store)
+}
+
+// takeStore begins a term for the restored history, if it needs one. A cluster that restores another's
+// records deletes none until the operator confirms.
+func (r *run) takeStore(ctx context.Context) error {
 	err := r.checkOwner(ctx)
 	fenced, _ := errors.AsType[*tier.FencedError](err)
 	if err != nil && fenced == nil {
 		return err
 	}
-	image := r.Image()
 	var fork *backup.Fork
-	if f, needed := r.survey.Fork(r.hasTopicPrefix()); needed {
+	if f, needed := r.Store.Fork(r.hasTopicPrefix()); needed {
 		fork = &f
 	}
-	plan := ownership.Restore{
+	decision := ownership.Restore{
 		Fenced: fenced != nil, Empty: fenced != nil && fenced.Empty, Forks: fork != nil,
-		StateFromOther: r.survey.Source != nil && r.survey.Source.Generation != tier.Generation(image),
+		StateFromOther: r.Store.Source != nil && !r.OwnState,
 	}.Plan()
-	if plan.Refuse {
+	if decision.Refuse {
 		return err
 	}
-	if !plan.BeginTerm {
+	if !decision.BeginTerm {
 		return nil
 	}
-	if last := r.survey.Newest; fenced != nil && last.Number > 0 {
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("the cluster that last used the store, at %s, can no longer write there. If it still runs and should, "+
+	if last := r.Store.Newest; fenced != nil && last.Number > 0 {
+		r.Report.Notes = append(r.Report.Notes, fmt.Sprintf("the cluster that last used the store, at %s, can no longer write there. If it still runs and should, "+
 			"stop this one and run `sluice restore --take-over` on it", time.UnixMilli(last.BeganMs).UTC().Format(time.RFC3339)))
 	}
-	return r.follow(ctx, r.survey.Newest, fork, plan.Hold)
+	return r.follow(ctx, r.Store.Newest, fork, decision.Hold)
 }
 
 // takeOver lets a fenced cluster, or one whose store was emptied, write again with its own records. The
@@ -102,7 +123,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 		if request.DryRun {
 			return report, nil
 		}
-		return report, s.uploadWhole(ctx) // an earlier run may have ended before that
+		return report, s.uploadWhole(ctx, settled{}) // an earlier run may have ended before that
 	case !mayNotWrite(err):
 		return nil, err
 	}
@@ -119,7 +140,8 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 	if err != nil {
 		return nil, err
 	}
-	fork, damage := ownership.TakeOver{Inventory: inventory, Catalog: own}.Plan(newest.History)
+	lost := &lostOwnership{newest, ownership.TakeOver{Inventory: inventory, Catalog: own}}
+	_, damage := lost.takeOver.Plan(newest.History)
 	report.Harm(damage...)
 	other, err := s.reportOtherState(ctx, report, newest)
 	if err != nil {
@@ -133,10 +155,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 			return nil, err
 		}
 	}
-	if err := s.takePrefix(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.followWithOwnState(ctx, newest, fork); err != nil {
+	if err := s.regainOwnership(ctx, lost, nil); err != nil {
 		return nil, err
 	}
 	report.Unconfirmed = true
@@ -181,7 +200,7 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 		report.Notes = append(report.Notes, "no restore waits for a confirmation")
 		return report, nil
 	}
-	survey, err := backup.Take(ctx, store, own, backup.Selection{})
+	survey, err := backup.Take(ctx, store, backup.Query{Own: own})
 	if err != nil && !errors.Is(err, backup.ErrEmpty) {
 		return nil, err
 	}
@@ -193,7 +212,7 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 		return report, nil
 	}
 	// The mark makes a later restore use this cluster's own state, so there must be one.
-	if err := s.uploadWhole(ctx); err != nil {
+	if err := s.uploadWhole(ctx, settled{}); err != nil {
 		return nil, fmt.Errorf("the cluster's state could not be uploaded: %w", err)
 	}
 	if err := backup.Restored.Set(ctx, store, own, ""); err != nil {

@@ -44,18 +44,18 @@ func (r *run) topics(ctx context.Context) error {
 	slots.lose = func(loss string) {
 		mu.Lock()
 		defer mu.Unlock()
-		if !slices.Contains(r.report.Losses, loss) {
-			r.report.Harm(loss)
+		if !slices.Contains(r.Report.Losses, loss) {
+			r.Report.Harm(loss)
 		}
 	}
-	failures := make([]error, len(r.survey.Topics))
+	failures := make([]error, len(r.Store.Topics))
 	var all errgroup.Group
 	all.SetLimit(backup.Parallel)
-	for i, t := range r.survey.Topics {
+	for i, t := range r.Store.Topics {
 		if ctx.Err() != nil {
 			break
 		}
-		r.progress(fmt.Sprintf("restoring topic %s (%d of %d)", t.Name, i+1, len(r.survey.Topics)))
+		r.progress(fmt.Sprintf("restoring topic %s (%d of %d)", t.Name, i+1, len(r.Store.Topics)))
 		all.Go(func() error {
 			failures[i] = r.topic(ctx, t, slots)
 			return nil
@@ -65,14 +65,14 @@ func (r *run) topics(ctx context.Context) error {
 		return err
 	}
 	var complete []*backup.Recoverable
-	for i, t := range r.survey.Topics {
+	for i, t := range r.Store.Topics {
 		if failures[i] != nil {
-			r.fail("topic %s: %v", t.Name, failures[i])
+			r.Report.Fail("topic %s: %v", t.Name, failures[i])
 		} else {
 			complete = append(complete, t)
 		}
 	}
-	r.survey.Topics = complete
+	r.Store.Topics = complete
 	return nil
 }
 
@@ -85,8 +85,9 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable, slots topicSlots
 		free = slots.copied
 	}
 	var all errgroup.Group
-	for _, h := range allHeads(t) {
-		if r.intact[h] {
+	for _, index := range slices.Sorted(maps.Keys(t.Heads)) {
+		h := t.Heads[index]
+		if r.Intact[h] {
 			continue
 		}
 		if err := free.Acquire(ctx, 1); err != nil {
@@ -139,9 +140,9 @@ func (r *run) createTopic(ctx context.Context, t *backup.Recoverable) error {
 
 func (r *run) deferredConfigs(ctx context.Context) error {
 	var records []logrecord.ClusterRecord
-	for _, t := range r.survey.Topics {
+	for _, t := range r.Store.Topics {
 		for _, key := range deferredKeys {
-			if value, set := t.Configs[key]; set && len(r.report.Failures) == 0 {
+			if value, set := t.Configs[key]; set && len(r.Report.Failures) == 0 {
 				records = append(records, &logrecord.ConfigRecord{ResourceType: int8(metadata.TopicResource), ResourceName: t.Name, Name: key, Value: &value})
 			}
 		}

@@ -9,15 +9,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 
 	"sluice/internal/addon/bucket/backup"
-	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/grace"
 	"sluice/internal/addon/bucket/restore/logplan"
 	"sluice/internal/addon/bucket/tier"
-	"sluice/internal/base/units"
 	"sluice/replication/metadata"
 )
 
@@ -28,72 +24,10 @@ type undeletion struct {
 	undone grace.Record
 }
 
-// findUndeletions adds to the report what a restore of some topics takes back. It changes nothing. A topic
-// that lacks anything else only gets that, so that the repair of a loss never brings back purged records.
-func (r *run) findUndeletions(ctx context.Context) error {
-	if !r.survey.Selection.Newest() || r.survey.Selection.Whole() || r.Tiered.ReadOnly() {
-		return nil
-	}
-	r.undeleted = map[*backup.Recoverable][]*backup.Head{}
-	known := r.Tiered.ReadCatalog(ctx)
-	for _, t := range r.survey.Topics {
-		lacksMore := func(v *view) bool {
-			f := v.Assess()
-			return f.Relation != logplan.Holds || f.Abort || known.Lacks(v.head.Segments, f.Best.Log.StartOffset, f.Best.Log.LocalStartOffset)
-		}
-		if !slices.ContainsFunc(r.look(ctx, allHeads(t)...), lacksMore) {
-			if err := r.findUndeletionsOf(ctx, t); err != nil {
-				return fmt.Errorf("look for the deleted records of topic %s: %w", t.Name, err)
-			}
-		}
-	}
-	return nil
-}
-
-func (r *run) findUndeletionsOf(ctx context.Context, t *backup.Recoverable) error {
-	var heads []*backup.Head // without records: the catalog decides here, not the survey
-	for index := range t.Partitions {
-		heads = append(heads, &backup.Head{Topic: t, Index: index})
-	}
-	var offsets, expired int64
-	for _, v := range r.look(ctx, heads...) {
-		u, err := r.planUndeletion(ctx, v)
-		if err != nil {
-			return err
-		}
-		expired += u.Expired
-		if len(u.Spans) == 0 {
-			continue
-		}
-		offsets += u.OffsetsBelow(math.MaxInt64)
-		promised := &r.report.Topics[slices.IndexFunc(r.report.Topics, func(p backup.TopicReport) bool { return p.Name == t.Name })]
-		promised.Offsets += u.OffsetsBelow(cmp.Or(t.Heads[v.head.Index], v.head).StartOffset)
-		r.undeleted[t] = append(r.undeleted[t], v.head)
-		r.report.Losses = slices.DeleteFunc(r.report.Losses, func(loss string) bool { return loss == t.Heads[v.head.Index].DeletionLoss() })
-		for _, span := range u.Spans {
-			if span.Segment == nil {
-				r.report.Losses = append(r.report.Losses, fmt.Sprintf("%s: offsets %d to %d were deleted before their upload, and consumers skip them", v.head.Name(), span.From, span.To-1))
-			}
-		}
-	}
-	r.report.Undeleted += offsets
-	r.report.ExpiredAgain += expired
-	if offsets > 0 {
-		r.report.DeletedRecords = slices.DeleteFunc(r.report.DeletedRecords, func(d backup.DeletedRecords) bool { return d.Topic == t.Name && !r.view.DryRun })
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("topic %s gets back %s, which retention or a purge had deleted",
-			t.Name, units.Count(offsets, "offset")))
-	}
-	if expired > 0 {
-		r.report.Notes = append(r.report.Notes, fmt.Sprintf("topic %s does not get back %s, which its retention would delete again: "+
-			"raise the retention, and restore again", t.Name, units.Count(expired, "offset")))
-	}
-	return nil
-}
-
 // planUndeletion plans from the replica that has deleted most, so that it completes an interrupted undeletion.
 func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ error) {
 	best := v.Assess().Best.Log
-	key, topic := catalog.Key{TopicID: v.head.Topic.ID, Index: v.head.Index}, r.Tiered.TopicConfig(v.head.Topic.Name)
+	key, topic := keyOf(v.head), r.Tiered.TopicConfig(v.head.Topic.Name)
 	graceMs := r.Config().Remote().DeleteGraceMs
 	if best == nil || !topic.Log.Tiered || topic.Remote.DeleteAtOnce || graceMs <= 0 {
 		return u, nil
@@ -130,9 +64,10 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 	return u, nil
 }
 
-// undelete carries out what findUndeletions has found for a topic.
+// undelete carries out the plan's undeletions in a topic.
 func (r *run) undelete(ctx context.Context, t *backup.Recoverable) error {
-	for _, h := range r.undeleted[t] {
+	for _, index := range r.Undelete[t] {
+		h := &backup.Head{Topic: t, Index: index} // without records: the catalog decides here, not the survey
 		var offline bool
 		err := retryStep(ctx, func(ctx context.Context) error { return r.undeleteStep(ctx, h, &offline) })
 		if offline { // also if the caller has gone
@@ -187,8 +122,7 @@ func (r *run) undeleteStep(ctx context.Context, h *backup.Head, offline *bool) e
 		}
 	}
 	// The record goes first. With the old one, the next purge of these segments would have a shorter grace period.
-	key := catalog.Key{TopicID: h.Topic.ID, Index: h.Index}
-	if err := backup.PutGrace(ctx, r.Tiered.Store(), tier.Generation(r.Image()), key, u.undone); err != nil {
+	if err := backup.PutGrace(ctx, r.Tiered.Store(), tier.Generation(r.Image()), keyOf(h), u.undone); err != nil {
 		return err
 	}
 	last := u.Spans[len(u.Spans)-1]

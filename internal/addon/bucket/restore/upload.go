@@ -154,7 +154,9 @@ func (s *Service) recordDeletions(ctx context.Context, request backup.Request) e
 
 // uploadWhole repeats the round while it is copying topics that take longer than one. The caller holds the
 // token.
-func (s *Service) uploadWhole(ctx context.Context) error {
+func (s *Service) uploadWhole(ctx context.Context, done settled) error {
+	s.uploads.settled = done
+	defer func() { s.uploads.settled = settled{} }()
 	for {
 		before := s.copying.bytes.Load()
 		err := s.upload(ctx)

@@ -19,7 +19,6 @@ import (
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/addon/queue"
 	"sluice/internal/base/clock"
-	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
 )
 
@@ -110,7 +109,7 @@ func (w *restoreWorld) configure(topic, key string, value *string) {
 func (w *restoreWorld) surveyOfBucket() (*backup.Survey, objstore.Store) {
 	w.Helper()
 	store := objstore.NewDirectory(vfs.OS(), strings.ReplaceAll(w.bucket.Dir, `\`, "/"), "")
-	survey, err := backup.Take(w.Context(), store, uuid.UUID{}, backup.Selection{})
+	survey, err := backup.Take(w.Context(), store, backup.Query{})
 	w.Must(err)
 	return survey, store
 }

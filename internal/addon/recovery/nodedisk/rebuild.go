@@ -16,7 +16,6 @@ import (
 	"sluice/internal/contract/idepoch"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
-	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )
@@ -96,7 +95,7 @@ func securityOf(image *metadata.Image) (records []logrecord.ClusterRecord) {
 // which would otherwise give up configs and users that the bucket has.
 func (n Node) readBucket(ctx context.Context) (stored *backup.Survey, _ error) {
 	err := n.withBucket(func(store objstore.Store) (err error) {
-		stored, err = backup.Take(ctx, store, uuid.Zero, backup.Selection{At: n.At})
+		stored, err = backup.Take(ctx, store, backup.Query{Selection: backup.Selection{At: n.At}})
 		return err
 	})
 	if err != nil && !errors.Is(err, backup.ErrEmpty) {

@@ -20,10 +20,8 @@ type Bucket struct {
 	// Damage is what a reading of every object has found. It is empty without one.
 	Damage []string
 
-	// Named are the topics that the operator has asked for. If there are none, Whole may be the dry run of a restore
-	// of everything. Both are empty while the cluster has losses to repair.
+	// Named are the topics that the operator has asked for. It is empty while the cluster has losses to repair.
 	Named []Named
-	Whole *backup.Report
 }
 
 // ofBucket is the subject of the losses that a restore only reports: they have happened already.
@@ -90,8 +88,8 @@ func (p *clusterPlanner) fromBucket() {
 	for _, named := range b.Named {
 		p.restoreNamed(named)
 	}
-	if b.Whole != nil {
-		p.offerUndeletions(b.Whole)
+	if len(p.cluster.Only)+len(b.Repair.Missing)+len(p.cluster.Offline) == 0 { // losses come first
+		p.offerUndeletions(b.Repair)
 	}
 	if b.Confirmation != nil {
 		p.confirm(b.Confirmation)

@@ -225,8 +225,6 @@ func parseCluster(t *testing.T, input string) *Cluster {
 				named.Report = nil
 			}
 			c.Bucket.Named = append(c.Bucket.Named, named)
-		case "whole":
-			c.Bucket.Whole = f.report()
 		default:
 			t.Fatalf("unknown fact %s", f.kind)
 		}

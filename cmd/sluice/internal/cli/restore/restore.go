@@ -22,7 +22,6 @@ import (
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/base/clock"
 	"sluice/internal/contract/bucket"
-	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
 )
 
@@ -134,15 +133,12 @@ func Survey(ctx context.Context, url string, request backup.Request) (*backup.Re
 		report.States, err = backup.ListStates(ctx, store)
 		return report, err
 	}
-	survey, err := backup.Take(ctx, store, uuid.UUID{}, request.Selection)
+	survey, err := backup.Take(ctx, store, backup.Query{Selection: request.Selection, NewestOffsets: request.NewestOffsets})
 	if err == nil && request.Verify {
 		err = survey.Verify(ctx, store)
 	}
 	if err != nil {
 		return nil, err
-	}
-	if request.NewestOffsets {
-		survey.KeepNewestOffsets()
 	}
 	return survey.Report(clock.System().NowMs()), nil
 }

@@ -7,7 +7,9 @@ package logplan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -43,6 +45,15 @@ type Finding struct {
 	Absent []metadata.BrokerID
 	// Abort means that the log ends with transactions whose markers will never come.
 	Abort bool
+}
+
+// Absentees names the brokers of Absent.
+func (f Finding) Absentees() string {
+	names := make([]string, len(f.Absent))
+	for i, id := range f.Absent {
+		names[i] = fmt.Sprint("broker ", id)
+	}
+	return strings.Join(names, " or ")
 }
 
 func (p Partition) where(keep func(Replica) bool) []Replica {

@@ -1,158 +1,190 @@
-// Package plan decides what a restore refuses, what it brings back and in which order. Package restore
-// reads the cluster and the store, calls these functions, and carries out the result.
+// Package plan decides what a restore refuses and what it brings back. Package restore surveys the
+// cluster and the store once, calls Make, and carries out the result.
+//
+// `sluice restore` asks for all that the store has of some topics, or of the cluster. `sluice recover`
+// asks for a repair, which is the same restore after it has been narrowed to what the cluster has lost.
 //
 // The functions are pure, so testdata has a text case for each guard.
 package plan
 
 import (
-	"fmt"
+	"errors"
+	"slices"
 	"strings"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
 )
 
-// Step is a part of a restore. Each only adds, and may be repeated.
-type Step string
+// View is a request, with what the store and the cluster have.
+type View struct {
+	Request backup.Request
+	Store   *backup.Survey // Make narrows it to what comes back
+	NowMs   int64
 
-// The steps. Steps says why they have this order.
-const (
-	CreateCatalog   Step = "create-catalog"
-	TakeOwnership   Step = "take-ownership"
-	Security        Step = "security" // users, ACLs, quotas, cluster-wide configs and the next producer ID
-	Schemas         Step = "schemas"
-	Topics          Step = "topics"
-	Groups          Step = "groups"
-	DeferredConfigs Step = "deferred-configs" // the topic configs that delete a queue's finished records
-	LostSchemas     Step = "lost-schemas"     // those that _schemas has lost
-	LostGroups      Step = "lost-groups"      // the offsets that the internal topics have lost
-	Revoke          Step = "revoke"           // the deletions of credentials and ACLs that older metadata lacks
-	UpdateTopics    Step = "update-topics"    // and its changes to topics
-	EndRepair       Step = "end-repair"
-	SkipLostObjects Step = "skip-lost-objects" // moves log start offsets past the segments that the store has lost
-	UploadState     Step = "upload-state"
-	MarkRestored    Step = "mark-restored"
-)
+	ReadOnly   bool  // the cluster is a staging copy
+	OwnState   bool  // it has uploaded the store's state
+	Authorizer bool  // it enforces ACLs
+	Running    int16 // counts its active brokers
+	Live       *backup.State
+	// Partitions are those of the cluster's selected topics, in order, by topic ID.
+	Partitions map[uuid.UUID][]Partition
+	// Defaults returns the LifetimeKeys of a topic without overrides, once some records are restored.
+	Defaults func([]logrecord.ClusterRecord) map[string]string
+	Lost     InternalLosses // zero unless ChecksLosses
 
-// Restore describes a request and the cluster that has received it.
-type Restore struct {
-	DryRun, AcceptLoss bool
-	ReadOnly           bool // the cluster is a staging copy
-	Whole              bool // the request names no topics
-	Pinned             bool // the request names a state or a time
-	HasState           bool // the store has a state to restore
-	OwnState           bool // this cluster has uploaded that state
-	Damaged            bool // the report lists damage
-
-	Repair         Age  // "" unless the request is a repair
-	NothingMissing bool // the repair has found no loss
+	// Only a repair has these.
+	Age  Age
+	Base *backup.State // as in States; without a Term if that is unknown
 }
 
-// KeepsSecurity reports whether the users, ACLs, quotas and cluster-wide configs of a whole restore stay
-// as they are. The cluster's metadata is newer than its own state, which may have rights that were since
-// revoked.
-func (r Restore) KeepsSecurity() bool { return r.Whole && r.OwnState && !r.Pinned }
-
-// ChecksLosses reports whether a restore compares the internal topics with the state. Only the cluster's own
-// newest state tells what they have lost.
-func (r Restore) ChecksLosses() bool { return r.Repair != "" || r.KeepsSecurity() && !r.ReadOnly }
-
-// Refused reports whether the restore must not begin. The first write after it would make the damage
-// final, except in a staging copy, which changes nothing in the store.
-func (r Restore) Refused() bool { return r.Damaged && !r.AcceptLoss && !r.DryRun && !r.ReadOnly }
-
-// Steps returns the steps that bring the cluster's parts back.
-func (r Restore) Steps() []Step {
-	if r.DryRun || r.Refused() || r.NothingMissing {
-		return nil
-	}
-	steps := []Step{CreateCatalog}
-	if !r.ReadOnly {
-		// Otherwise the old cluster, or this one, could delete what is being restored.
-		steps = append(steps, TakeOwnership)
-	}
-	// The rights precede the topics, or those would be open to the wrong users for a while.
-	steps = append(steps, Security)
-	if r.Repair == Behind {
-		steps = append(steps, Revoke, UpdateTopics) // a partition must exist before its records come back
-	}
-	// The schemas precede the topics, whose validation needs them.
-	if r.ChecksLosses() {
-		steps = append(steps, LostSchemas)
-	}
-	if r.Repair == "" { // it takes every schema that the cluster lacks for lost
-		steps = append(steps, Schemas)
-	}
-	// A coordinator takes offsets only for topics that exist.
-	steps = append(steps, Topics)
-	if r.Repair == Behind || r.Repair == Current {
-		steps = append(steps, SkipLostObjects)
-	}
-	if r.ChecksLosses() {
-		steps = append(steps, LostGroups) // first, because Groups knows only the records in the store
-	}
-	// With one of two groups back, the deferred configs would delete what the other has yet to read.
-	return append(steps, Groups, DeferredConfigs)
+// InternalLosses is what the state has, and the internal topics lack.
+type InternalLosses struct {
+	Groups []backup.Group // with the offsets that each lacks or has lower
+	// UncheckedGroups and UncheckedSchemas are in logs that do not respond.
+	UncheckedGroups  []string
+	UncheckedSchemas bool
+	Schemas          Merged // zero if none is lost
+	SchemaAppends    int
 }
 
-// FinalSteps returns the steps that follow Steps. failed means that a part has not come back.
-func (r Restore) FinalSteps(failed bool) []Step {
-	// The mark makes a later restore prefer this cluster's states, which would hide what it lacks.
-	incomplete := !r.Whole || failed || !r.HasState && r.Repair == ""
-	if len(r.Steps()) == 0 || incomplete || r.ReadOnly {
-		return nil
+// HasSchemas reports whether schemas are known to be lost.
+func (l InternalLosses) HasSchemas() bool { return l.SchemaAppends+len(l.Schemas.Conflicts) > 0 }
+
+// GroupNames returns the names of Groups.
+func (l InternalLosses) GroupNames() (names []string) {
+	for _, g := range l.Groups {
+		names = append(names, g.Name)
 	}
-	steps := []Step{UploadState, MarkRestored} // a marked cluster must have a state
-	if r.Repair == Behind {
-		steps = append(steps, EndRepair)
+	return names
+}
+
+// ownNewest reports whether the request is for the whole of the cluster's own newest state.
+func (v *View) ownNewest() bool { return v.OwnState && v.Request.Whole() && v.Request.Newest() }
+
+// ChecksLosses reports whether the internal topics are compared with the state. For a restore, only
+// the cluster's own newest state tells what they have lost.
+func (v *View) ChecksLosses() bool { return v.Request.Repair || v.ownNewest() && !v.ReadOnly }
+
+// Undeletes reports whether the request takes back what retention or a purge has deleted.
+func (v *View) Undeletes() bool { return v.Request.Newest() && !v.Request.Whole() && !v.ReadOnly }
+
+// A Plan is what a restore does: it adds what Store has left, and makes the changes below.
+type Plan struct {
+	View
+	Report *backup.Report
+
+	Intact map[*backup.Head]bool // the partitions that stay as they are
+	// Unchecked are the partitions that may turn out to have records from after the selected time.
+	Unchecked map[*backup.Head]bool
+	Undelete  map[*backup.Recoverable][]int32 // the partitions whose log start offsets move back
+	SkipTo    []backup.Offset                 // the log start offsets that move past lost segments
+	// Revoke and TopicChanges repeat what a cluster with older metadata has forgotten.
+	Revoke       []logrecord.ClusterRecord
+	TopicChanges []TopicChange
+
+	live map[uuid.UUID]backup.Topic // the topics of Live
+}
+
+// Make plans a restore, and adds its findings to a report, which has those about the store's writer.
+func Make(v View, report *backup.Report) *Plan {
+	p := &Plan{
+		View: v, Report: report, live: topicsByID(v.Live),
+		Intact: map[*backup.Head]bool{}, Unchecked: map[*backup.Head]bool{}, Undelete: map[*backup.Recoverable][]int32{},
 	}
-	return steps
+	switch {
+	case v.Request.Repair:
+		report.Deleted, report.DeletedRecords = v.Store.Undoable(v.NowMs)
+		p.narrowToLosses()
+	case v.ownNewest(): // the cluster's metadata is newer, and the state may have rights that were since revoked
+		v.Store.TopicsOnly = true
+		report.Note("the state is this cluster's own, so users, ACLs, quotas and cluster-wide configs stay as they are; "+
+			"--state %s adds those too", v.Store.Source.Key)
+	}
+	if p.needless() {
+		return p
+	}
+	report.Harm(v.Lost.Schemas.Conflicts...)
+	report.Notes = append(report.Notes, v.Lost.Schemas.Notes...)
+	p.keepRetention()
+	v.Store.Describe(report, v.NowMs)
+	p.fitTopics()
+	p.reportMissingDeadLetters()
+	if report.ACLs > 0 && !v.Authorizer {
+		report.Note("the ACLs have no effect, and every client may do anything, until you set authorizer.class.name on every node")
+	}
+	return p
 }
 
-// Topic compares a topic in the store with the cluster.
-type Topic struct {
-	Name     string
-	Replicas int16
-	Exists   bool // the cluster has a topic of that name
-	SameID   bool // and it is this topic
-	Diverged bool // the store's newest history lacks one of the segments to restore
+func (p *Plan) needless() bool { return p.Request.Repair && len(p.Report.Missing) == 0 }
+
+// Begin reports whether the restore goes on to change the cluster, and records a refusal. The first
+// write would make damage final, except in a staging copy, which changes nothing in the store.
+func (p *Plan) Begin() bool {
+	if p.Request.DryRun || p.needless() {
+		return false
+	}
+	return p.ReadOnly || !p.Report.Refuse(p.Request)
 }
 
-// Fit is how the topics in the store fit a cluster.
-type Fit struct {
-	// Replicas has the replication factor of each topic to restore, by name.
-	Replicas map[string]int16
-	// Failures has a line for each other topic.
-	Failures []string
-	Losses   []string
+// Complete reports, after the steps, whether the cluster is marked as restored. A later restore then
+// prefers its states, which would hide any part that it lacks.
+func (p *Plan) Complete() bool {
+	return p.Request.Whole() && len(p.Report.Failures) == 0 && !p.ReadOnly && (p.Store.Source != nil || p.Request.Repair)
 }
 
-// Fit drops the topics that the cluster cannot take, and fits the others to its running brokers.
-func (r Restore) Fit(topics []Topic, brokers int16) Fit {
-	fit := Fit{Replicas: map[string]int16{}}
+func (p *Plan) exists(t *backup.Recoverable) bool {
+	_, exists := p.live[t.ID]
+	return exists
+}
+
+// fitTopics drops the topics that the cluster cannot take, and fits the others to it.
+func (p *Plan) fitTopics() {
+	taken := map[string]bool{}
+	for _, t := range p.Live.Topics {
+		taken[t.Name] = true
+	}
+	var kept []*backup.Recoverable
 	var reduced []string
-	for _, t := range topics {
+	for i, t := range p.Store.Topics {
+		var err error
 		switch {
-		case t.Exists && !t.SameID:
-			fit.Failures = append(fit.Failures, fmt.Sprintf("topic %s exists with another ID: delete it, and restore again", t.Name))
-		case t.Exists && t.Diverged && !r.ReadOnly: // two histories would share the topic's offsets
-			fit.Failures = append(fit.Failures, fmt.Sprintf("topic %s has continued with other records since that state: "+
-				"restore it on another cluster, with `sluice.tiered.read.only=true`", t.Name))
-		case !t.Exists && t.Replicas > brokers: // the controller would refuse the topic
-			fit.Replicas[t.Name] = brokers
+		case p.exists(t):
+			err = p.fitExisting(t, &p.Report.Topics[i])
+		case taken[t.Name]:
+			err = errors.New("exists with another ID: delete it, and restore again")
+		case t.Replicas > p.Running: // the controller would refuse the topic
+			t.Replicas = p.Running
 			reduced = append(reduced, t.Name)
-		default:
-			fit.Replicas[t.Name] = t.Replicas
+		}
+		if err != nil {
+			p.Report.Fail("topic %s %v", t.Name, err)
+			continue
+		}
+		kept = append(kept, t)
+	}
+	p.Store.Topics = kept
+	if len(reduced) > 0 {
+		p.Report.Lose("the replication factor falls to %d, because no more brokers are running, in: %s", p.Running, strings.Join(reduced, ", "))
+	}
+}
+
+const deadLetterTopicKey = "errors.deadletterqueue.topic.name"
+
+// reportMissingDeadLetters names the dead-letter topics that a restore of some topics leaves out.
+func (p *Plan) reportMissingDeadLetters() {
+	if p.Request.Whole() {
+		return
+	}
+	for _, record := range p.Store.Records() {
+		c, isConfig := record.(*logrecord.ConfigRecord)
+		if !isConfig || c.Name != deadLetterTopicKey || c.Value == nil || *c.Value == "" {
+			continue
+		}
+		exists := slices.ContainsFunc(p.Live.Topics, func(t backup.Topic) bool { return t.Name == *c.Value })
+		if !exists && !slices.Contains(p.Request.Topics, *c.Value) {
+			p.Report.Lose("the dead letters of %s, and the place for new ones, until you restore the topic %s too", c.ResourceName, *c.Value)
 		}
 	}
-	if len(reduced) > 0 {
-		fit.Losses = append(fit.Losses, fmt.Sprintf("the replication factor falls to %d, because no more brokers are running, in: %s",
-			brokers, strings.Join(reduced, ", ")))
-	}
-	return fit
-}
-
-// UnenforcedACLs returns the note for ACLs that come back to brokers without an authorizer, or "".
-func UnenforcedACLs(acls int, authorizer bool) string {
-	if acls == 0 || authorizer {
-		return ""
-	}
-	return "the ACLs have no effect, and every client may do anything, until you set authorizer.class.name on every node"
 }

@@ -4,6 +4,7 @@ package plan
 // apart with a third state, the base: the last one whose contents the cluster has had.
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,26 +29,44 @@ const (
 
 // Standing is what a cluster's metadata and the store say about the cluster.
 type Standing struct {
-	Fenced   bool // it may not write to the store
-	Claimed  bool // it has begun a term
-	Held     bool // it waits for a confirmation
-	Restored bool // the store has its mark backup.Restored
-	Record   bool // the store has its backup.Repair
+	Fenced   bool           // it may not write to the store
+	Claimed  bool           // it has begun a term
+	Held     bool           // it waits for a confirmation
+	Restored bool           // the store has its mark backup.Restored
+	Record   *backup.Repair // that of its unfinished repair, or nil
 }
 
 // Resumes reports whether an earlier repair has taken the store over, and has not finished. A cluster that is
 // not held has been confirmed since, or is not the one that wrote the record.
-func (s Standing) Resumes() bool { return s.Record && s.Held && !s.Fenced }
+func (s Standing) Resumes() bool { return s.Record != nil && s.Held && !s.Fenced }
 
-// Established reports whether the cluster's own states are whole.
-func (s Standing) Established() bool { return s.Claimed && (!s.Held || s.Restored) }
+// established reports whether the cluster's own states are whole.
+func (s Standing) established() bool { return s.Claimed && (!s.Held || s.Restored) }
+
+// Query returns how a cluster of a generation surveys the store. Only a repair needs a standing.
+func (s Standing) Query(r backup.Request, own uuid.UUID) (backup.Query, error) {
+	q := backup.Query{Selection: r.Selection, Own: own, Preview: r.DryRun && !r.Whole(), NewestOffsets: r.NewestOffsets}
+	switch {
+	case !s.established() && !s.Resumes():
+	// A restore deletes nothing, so a cluster with a history of its own would keep whatever is later.
+	case !r.At.IsZero():
+		return q, errors.New("only a new cluster can be restored to a time as a whole: name the topics or, if it has been restored already, leave out --at")
+	case s.Resumes():
+		q.Resumed = s.Record.State
+	case s.Fenced: // the newest state may be a successor's
+		q.Own = uuid.Zero
+	default:
+		q.PrefersOwn = true
+	}
+	return q, nil
+}
 
 // Age takes whether the state to restore is the cluster's own.
 func (s Standing) Age(ownState bool) Age {
 	switch {
 	case s.Resumes():
 		return Behind
-	case !s.Established() && !ownState:
+	case !s.established() && !ownState:
 		return Fresh
 	case s.Fenced:
 		return Behind
@@ -55,10 +74,10 @@ func (s Standing) Age(ownState bool) Age {
 	return Current
 }
 
-// Metadata has the three states that a repair compares.
+// States has the three states that a repair compares.
 type States struct {
 	Stored *backup.State
-	Base   *backup.State // empty for a new cluster, and Stored if the cluster's metadata is current
+	Base   *backup.State // has only the deletions of a new cluster, and is Stored if the metadata is current
 	Live   *backup.State
 }
 
@@ -74,7 +93,7 @@ func topicsByID(state *backup.State) map[uuid.UUID]backup.Topic {
 // some of them from an interrupted repair.
 func (m States) Added(age Age, topics []uuid.UUID) map[uuid.UUID]bool {
 	added, base := map[uuid.UUID]bool{}, topicsByID(m.Base)
-	for _, d := range slices.Concat(m.Base.Deleted, m.Live.Deleted) {
+	for _, d := range m.Base.Deleted {
 		base[d.ID] = backup.Topic{}
 	}
 	for _, id := range topics {

@@ -16,9 +16,34 @@ import (
 	"sluice/protocol/uuid"
 )
 
+func standingOf(d *datadriven.TestData) Standing {
+	s := Standing{Fenced: d.HasArg("fenced"), Claimed: d.HasArg("claimed"), Held: d.HasArg("held"), Restored: d.HasArg("restored")}
+	if d.HasArg("record") {
+		s.Record = &backup.Repair{State: "KEY"}
+	}
+	return s
+}
+
 func runAge(_ *testing.T, d *datadriven.TestData) []string {
-	s := Standing{Fenced: d.HasArg("fenced"), Claimed: d.HasArg("claimed"), Held: d.HasArg("held"), Restored: d.HasArg("restored"), Record: d.HasArg("record")}
-	return []string{string(s.Age(d.HasArg("own-state")))}
+	return []string{string(standingOf(d).Age(d.HasArg("own-state")))}
+}
+
+func runQuery(t *testing.T, d *datadriven.TestData) []string {
+	q, err := standingOf(d).Query(requestOf(t, d), idOf("own"))
+	if err != nil {
+		return []string{err.Error()}
+	}
+	return []string{fmt.Sprintf("own=%t prefers-own=%t resumed=%q preview=%t", !q.Own.IsZero(), q.PrefersOwn, q.Resumed, q.Preview)}
+}
+
+// runContinue reads lines that begin with stored or live.
+func runContinue(_ *testing.T, d *datadriven.TestData) []string {
+	records := map[string][]backup.SchemaRecord{}
+	for _, words := range rows(d) {
+		records[words[0]] = append(records[words[0]], schemaRecord(words[1:]))
+	}
+	appends, err := ContinueSchemas(records["stored"], records["live"], d.HasArg("own-state"))
+	return []string{fmt.Sprintf("appends=%d refused=%t", len(appends), err != nil)}
 }
 
 // runGroups reads lines of the form stored|live GROUP [share] [lost] [existed] [truncated] TOPIC=OFFSET...

@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/registry/catalog"
+	"sluice/internal/contract/owntopic"
 )
 
 // recoveredSuffix ends the subject that takes a version whose number has been given out again.
@@ -179,4 +180,18 @@ func (m Merged) Appends(live []backup.SchemaRecord) (records []backup.SchemaReco
 		common++
 	}
 	return append(records, m.Records[common:]...)
+}
+
+// ContinueSchemas returns the stored records that follow those of _schemas, in a restore that has found
+// no loss. The cluster must have no others, unless the state is its own: then they have changed since.
+func ContinueSchemas(stored, live []backup.SchemaRecord, ownState bool) ([]backup.SchemaRecord, error) {
+	common := min(len(live), len(stored))
+	switch {
+	case slices.EqualFunc(live[:common], stored[:common], backup.SchemaRecord.Equal):
+		return stored[common:], nil
+	case ownState:
+		return nil, nil
+	}
+	return nil, fmt.Errorf("the cluster has other schemas, whose IDs could collide: set %s=false on the topic %s, delete it, and restore again",
+		owntopic.ProtectionKey, owntopic.Schemas)
 }

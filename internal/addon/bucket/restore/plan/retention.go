@@ -1,57 +1,24 @@
-package restore
+package plan
 
 // A topic inherits from its brokers how long it keeps records, and a new cluster's brokers may have other
 // defaults. A state therefore has the inherited values too, and a restore sets those that would change.
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"sluice/broker/config"
 	"sluice/internal/addon/bucket/backup"
-	"sluice/protocol/logrecord"
-	"sluice/replication/metadata"
 )
 
-// lifetimeKeys are the topic configs that decide when a record is deleted, or backed up.
-var lifetimeKeys = []string{
+// LifetimeKeys are the topic configs that decide when a record is deleted, or backed up.
+var LifetimeKeys = []string{
 	"cleanup.policy", "retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes",
 	"delete.retention.ms", "min.compaction.lag.ms", uploadMaxAgeKey,
 }
 
 const uploadMaxAgeKey = "sluice.remote.upload.max.age.ms"
-
-// topicDefaults returns the values of lifetimeKeys in a topic without overrides.
-func topicDefaults(b *config.Broker) map[string]string {
-	defaults := map[string]string{}
-	for _, e := range b.DescribeTopic(nil, lifetimeKeys) {
-		if e.Value != nil {
-			defaults[e.Name] = *e.Value
-		}
-	}
-	return defaults
-}
-
-// defaultsAfter returns topicDefaults once a restore has added its cluster-wide configs. A topic keeps following
-// those, and needs no override of its own.
-func defaultsAfter(survey *backup.Survey, b *config.Broker, image *metadata.Image) map[string]string {
-	cluster := map[string]string{}
-	for _, record := range survey.Records() {
-		c, isConfig := record.(*logrecord.ConfigRecord)
-		if isConfig && c.ResourceType == int8(metadata.BrokerResource) && c.ResourceName == "" && c.Value != nil {
-			cluster[c.Name] = *c.Value
-		}
-	}
-	if len(cluster) == 0 {
-		return topicDefaults(b)
-	}
-	maps.Copy(cluster, image.Configs(metadata.ConfigResource{Type: metadata.BrokerResource})) // what the cluster has set itself stays
-	after, _ := b.WithDynamic(cluster, nil)
-	return topicDefaults(after)
-}
 
 // weakensBackup reports whether an old default would lift the new brokers' bound on the age of records without
 // a copy. Earlier releases had none.
@@ -59,15 +26,16 @@ func weakensBackup(key, old string) bool { return key == uploadMaxAgeKey && old 
 
 // keepRetention gives each topic that the cluster lacks the lifetime that its records had. It precedes the
 // report, which then describes the result.
-func keepRetention(survey *backup.Survey, defaults map[string]string, image *metadata.Image, nowMs int64) (notes []string) {
+func (p *Plan) keepRetention() {
+	survey, defaults := p.Store, p.Defaults(p.Store.Records())
 	changed := map[string][]string{} // the topics, by KEY=VALUE
 	for _, t := range survey.Topics {
-		if _, exists := image.TopicByID(t.ID); exists {
+		if p.exists(t) {
 			continue
 		}
 		old := survey.State.Defaults
 		if old == nil {
-			old = assumeDefaults(t, defaults, nowMs)
+			old = assumeDefaults(t, defaults, p.NowMs)
 		}
 		configs := map[string]string{}
 		maps.Copy(configs, t.Configs)
@@ -84,9 +52,8 @@ func keepRetention(survey *backup.Survey, defaults map[string]string, image *met
 		reason = "as the old brokers' default is unknown, and the new ones' would delete records"
 	}
 	for _, setting := range slices.Sorted(maps.Keys(changed)) {
-		notes = append(notes, fmt.Sprintf("%s is set on %s, %s", setting, strings.Join(changed[setting], ", "), reason))
+		p.Report.Note("%s is set on %s, %s", setting, strings.Join(changed[setting], ", "), reason)
 	}
-	return notes
 }
 
 // assumeDefaults stands in for the defaults that a state of an earlier release lacks. It lifts each limit

@@ -1,0 +1,132 @@
+package plan
+
+// A restore into a topic that the cluster has. It deletes no record.
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/restore/logplan"
+	"sluice/internal/base/units"
+)
+
+// Partition compares a partition of the cluster with the store.
+type Partition struct {
+	logplan.Finding
+	Head     *backup.Head // without records unless Stored
+	Stored   bool         // the store has some of its log
+	Offline  bool
+	Mirrored bool
+	Unlisted bool // the catalog lacks segments that the log needs, and the store has
+
+	Copies     []Copy             // of a repair; nil unless the store has lost one of them
+	Undeletion logplan.Undeletion // zero unless View.Undeletes
+}
+
+// Led reports whether the partition's leader has described its log, which is then Best.
+func (p Partition) Led() bool { return !p.Offline && p.Best.Log != nil && p.Best.Log.Leads }
+
+// lacksRecords reports whether the partition is not known to have the store's log, with its markers.
+func (p Partition) lacksRecords() bool { return p.Stored && (p.Relation != logplan.Holds || p.Abort) }
+
+// ErrLaterRecords completes a sentence about a topic that cannot return to an earlier time.
+var ErrLaterRecords = errors.New("has later records: delete it and restore again, or read it as it was with `sluice serve --drill URL --at TIME`")
+
+// Exceeds reports whether a log that ends at an offset has records that came after a head.
+func Exceeds(end int64, h *backup.Head) bool {
+	return end > h.EndOffset+int64(len(h.Open)) // An earlier run has written a marker for each open transaction.
+}
+
+// fitExisting corrects what the report promises for a topic, or says why the topic is left alone.
+func (p *Plan) fitExisting(t *backup.Recoverable, promised *backup.TopicReport) error {
+	if p.Store.Diverged(t) && !p.ReadOnly { // two histories would share the topic's offsets
+		return errors.New("has continued with other records since that state: restore it on another cluster, with `sluice.tiered.read.only=true`")
+	}
+	if p.Request.Repair { // it leaves alone what was deleted or written on purpose
+		return nil
+	}
+	// A topic that lacks anything else gets only that, or the repair of a loss would bring back purged records.
+	if !slices.ContainsFunc(p.Partitions[t.ID], func(part Partition) bool { return part.lacksRecords() || part.Unlisted }) {
+		p.undelete(t, promised)
+	}
+	if len(p.Undelete[t]) == 0 {
+		p.reportDeletedRecords(t, promised)
+	}
+	if p.Request.At.IsZero() {
+		return nil
+	}
+	return p.checkEnds(t)
+}
+
+func (p *Plan) undelete(t *backup.Recoverable, promised *backup.TopicReport) {
+	r := p.Report
+	var offsets, expired int64
+	for _, part := range p.Partitions[t.ID] {
+		u, h := part.Undeletion, part.Head
+		expired += u.Expired
+		if len(u.Spans) == 0 {
+			continue
+		}
+		offsets += u.OffsetsBelow(math.MaxInt64)
+		promised.Offsets += u.OffsetsBelow(h.StartOffset)
+		p.Undelete[t] = append(p.Undelete[t], h.Index)
+		r.Losses = slices.DeleteFunc(r.Losses, func(loss string) bool { return loss == h.DeletionLoss() })
+		for _, span := range u.Spans {
+			if span.Segment == nil {
+				r.Lose("%s: offsets %d to %d were deleted before their upload, and consumers skip them", h.Name(), span.From, span.To-1)
+			}
+		}
+	}
+	r.Undeleted += offsets
+	r.ExpiredAgain += expired
+	if offsets > 0 {
+		r.DeletedRecords = slices.DeleteFunc(r.DeletedRecords, func(d backup.DeletedRecords) bool { return d.Topic == t.Name && !p.Request.DryRun })
+		r.Note("topic %s gets back %s, which retention or a purge had deleted", t.Name, units.Count(offsets, "offset"))
+	}
+	if expired > 0 {
+		r.Note("topic %s does not get back %s, which its retention would delete again: raise the retention, and restore again",
+			t.Name, units.Count(expired, "offset"))
+	}
+}
+
+// reportDeletedRecords names the store's offsets that are below the log start offsets. That is a
+// failure if the operator has asked for the topic as it was in a certain state.
+func (p *Plan) reportDeletedRecords(t *backup.Recoverable, promised *backup.TopicReport) {
+	var gone int64
+	for _, part := range p.Partitions[t.ID] {
+		if l, h := part.Best.Log, part.Head; l != nil {
+			gone += max(min(l.StartOffset, h.EndOffset)-h.StartOffset, 0)
+		}
+	}
+	if gone == 0 {
+		return
+	}
+	promised.Offsets = max(promised.Offsets-gone, 0)
+	text := fmt.Sprintf("%s of topic %s, which this cluster has deleted since that state", units.Count(gone, "offset"), t.Name)
+	if p.Request.Newest() || p.Request.Whole() {
+		p.Report.Lose("%s", text)
+		return
+	}
+	p.Report.Fail("%s: restore it on another cluster with `sluice.tiered.read.only=true`, or delete the topic with its newer records and restore again", text)
+}
+
+// checkEnds keeps a restore to a time from succeeding with later records in place.
+func (p *Plan) checkEnds(t *backup.Recoverable) error {
+	for _, part := range p.Partitions[t.ID] {
+		switch {
+		case part.Led() && Exceeds(part.Best.Log.EndOffset, part.Head):
+			return ErrLaterRecords
+		case part.Led():
+		case !part.Offline:
+			return fmt.Errorf("may have later records: the leader of %s does not respond", part.Head.Name())
+		case !part.Stored: // the restore has nothing for this partition, and will not look at it again
+			return fmt.Errorf("may have later records: %s has no leader", part.Head.Name())
+		default: // an interrupted restore leaves its partitions offline, and this one must complete them
+			p.Unchecked[part.Head] = true
+		}
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/addon/bucket/restore/logplan"
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+func requestOf(t *testing.T, d *datadriven.TestData) backup.Request {
+	r := backup.Request{DryRun: d.HasArg("dry-run"), AcceptLoss: d.HasArg("accept-loss"), Repair: d.HasArg("repair")}
+	d.MaybeScanArgs(t, "topics", &r.Topics)
+	d.MaybeScanArgs(t, "state", &r.State)
+	if d.HasArg("at") {
+		r.At = time.Unix(1, 0)
+	}
+	return r
+}
+
+// viewOf reads the lines of runMetadata, and those of addLog and addLost. Each stored topic has three
+// replicas, and the offsets 0 to 9 in its first partition.
+func viewOf(t *testing.T, d *datadriven.TestData) View {
+	brokers := 3
+	d.MaybeScanArgs(t, "brokers", &brokers)
+	v := View{
+		Request: requestOf(t, d), ReadOnly: d.HasArg("read-only"), OwnState: d.HasArg("own-state"), Authorizer: d.HasArg("authorizer"),
+		Running: int16(brokers), Live: &backup.State{}, Base: &backup.State{}, Partitions: map[uuid.UUID][]Partition{},
+		Defaults: func([]logrecord.ClusterRecord) map[string]string { return map[string]string{"retention.ms": "-1"} },
+	}
+	d.MaybeScanArgs(t, "repair", (*string)(&v.Age))
+	d.MaybeScanArgs(t, "base-term", &v.Base.Term)
+	retention := "-1"
+	d.MaybeScanArgs(t, "old-retention", &retention)
+	v.Store = &backup.Survey{Query: backup.Query{Selection: v.Request.Selection}, State: &backup.State{Defaults: map[string]string{"retention.ms": retention}}}
+	if !d.HasArg("no-state") {
+		v.Store.Source = &backup.Entry{Key: "KEY"}
+	}
+	states := map[string]*backup.State{"base": v.Base, "stored": v.Store.State, "live": v.Live}
+	for _, words := range rows(d) {
+		for name := range strings.SplitSeq(words[0], ",") {
+			if states[name] != nil {
+				add(states[name], words[1:])
+			}
+		}
+	}
+	topics := map[string]*backup.Recoverable{}
+	for _, stored := range v.Store.State.Topics {
+		topic := &backup.Recoverable{Topic: stored}
+		topic.Replicas, topic.Copies = 3, []logcopy.Copy{{}}
+		topic.Heads = map[int32]*backup.Head{0: {Topic: topic}}
+		topic.Heads[0].EndOffset = 10
+		topics[topic.Name] = topic
+		v.Store.Topics = append(v.Store.Topics, topic)
+	}
+	for _, words := range rows(d) {
+		switch words[0] {
+		case "log":
+			v.addLog(topics[words[1]], words[2:])
+		case "lost":
+			v.addLost(words[1])
+		case "namesake":
+			v.Live.Topics = append(v.Live.Topics, backup.Topic{Name: words[1]})
+		case "forked":
+			topics[words[1]].Heads[0].Segments = []*catalog.Segment{{}}
+		}
+	}
+	return v
+}
+
+// addLog adds a topic's next partition. Without facts, its leader has what the store has.
+func (v *View) addLog(topic *backup.Recoverable, facts []string) {
+	has := func(fact string) bool { return slices.Contains(facts, fact) }
+	index := int32(len(v.Partitions[topic.ID]))
+	p := Partition{
+		Head: cmp.Or(topic.Heads[index], &backup.Head{Topic: topic, Index: index}), Stored: index == 0,
+		Offline: has("offline"), Mirrored: has("mirrored"), Unlisted: has("unlisted"),
+	}
+	l := &logplan.Log{Leads: !p.Offline, LocalStartOffset: 8, EndOffset: p.Head.EndOffset}
+	p.Finding = logplan.Finding{Relation: logplan.Holds, Best: logplan.Replica{Log: l}, From: 4, Abort: has("open")}
+	for _, fact := range facts {
+		switch fact {
+		case "behind":
+			p.Relation = logplan.Behind
+		case "diverged":
+			p.Relation = logplan.Diverged
+		case "silent":
+			p.Finding = logplan.Finding{}
+		case "absent":
+			p.Absent = []metadata.BrokerID{2}
+		case "longer":
+			l.EndOffset++
+		case "purged":
+			l.StartOffset = 5
+		case "undoable":
+			if v.Undeletes() {
+				p.Undeletion = logplan.Undeletion{Expired: 1, Spans: []catalog.Span{{Segment: &catalog.Segment{}, From: 1, To: 3}, {From: 3, To: 5}}}
+			}
+		case "lost-objects":
+			p.Copies = []Copy{{EndOffset: 2}, {StartOffset: 2, EndOffset: 4, Stored: true}, {StartOffset: 4, EndOffset: 8}}
+		}
+	}
+	v.Partitions[topic.ID] = append(v.Partitions[topic.ID], p)
+}
+
+func (v *View) addLost(what string) {
+	switch {
+	case !v.ChecksLosses():
+	case what == "group":
+		v.Lost.Groups = []backup.Group{{Name: "g"}}
+	case what == "schema":
+		v.Lost.Schemas.Conflicts = []string{"a schema whose ID is taken"}
+	default:
+		v.Lost.UncheckedGroups, v.Lost.UncheckedSchemas = []string{"g"}, true
+	}
+}
+
+func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
+	r := backup.NewReport()
+	if d.HasArg("damaged") {
+		r.Harm("an object")
+	}
+	p := Make(viewOf(t, d), r)
+	begins := p.Begin()
+	say := func(kind string, texts ...string) {
+		for _, text := range texts {
+			lines = append(lines, kind+": "+text)
+		}
+	}
+	for _, m := range r.Missing {
+		say("missing "+string(m.Kind), m.Detail)
+	}
+	for _, topic := range p.Store.Topics {
+		say("restore", fmt.Sprintf("%s replicas=%d", topic.Name, topic.Replicas))
+		if len(p.Undelete[topic]) > 0 {
+			say("undelete", fmt.Sprint(topic.Name, p.Undelete[topic]))
+		}
+		if p.Unchecked[topic.Heads[0]] {
+			say("check later", topic.Name)
+		}
+	}
+	for _, o := range p.SkipTo {
+		say("skip", fmt.Sprintf("%s to %d", o.Topic, o.Offset))
+	}
+	say("unreadable", r.Unreadable...)
+	say("note", r.Notes...)
+	say("loss", slices.DeleteFunc(r.Losses, func(loss string) bool { return slices.Contains(r.Damage, loss) })...)
+	say("damage", r.Damage...)
+	say("failure", r.Failures...)
+	return append(lines, fmt.Sprintf("begins=%t complete=%t", begins, begins && p.Complete()))
+}
