@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/recovery/nodedisk"
+	"sluice/internal/addon/recovery/plan"
 	"sluice/internal/assembly/standin"
 	"sluice/internal/broker/node"
-	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )
 
@@ -63,7 +63,7 @@ func RecoverFromQuorumLoss(ctx context.Context, c Config, loss QuorumLoss) (Quor
 		return QuorumRecovery{}, err
 	}
 	request := nodedisk.Request{
-		Lost: convertIDs[metadata.BrokerID](loss.Lost), Skip: convertIDs[metadata.BrokerID](loss.Skip), Reports: reports,
+		Account: plan.Account{Lost: loss.Lost, Skip: loss.Skip}, Reports: reports,
 		Apply: loss.Apply, AcceptLoss: loss.AcceptLoss,
 	}
 	n, err := c.openDisks(ctx)

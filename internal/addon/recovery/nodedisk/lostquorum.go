@@ -5,19 +5,17 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
+	"sluice/internal/addon/recovery/plan"
 	"sluice/internal/broker/node/advertise"
 	"sluice/internal/broker/node/datadir"
 	"sluice/internal/broker/node/kraft"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
-	"sluice/replication/quorum"
 	"sluice/replication/replica"
 )
 
@@ -33,24 +31,23 @@ var ErrLoss = errors.New("the recovery can lose acknowledged records")
 
 // A Request is the operator's account of a lost quorum.
 type Request struct {
-	Lost              []metadata.BrokerID // gone for good
-	Skip              []metadata.BrokerID // surviving, but the recovery goes on if they do not answer or have diverged
-	Reports           []*Report           // of surviving nodes that cannot answer
+	plan.Account
+	Reports           []*Report // of surviving nodes that cannot answer
 	Apply, AcceptLoss bool
 }
 
 // A Result is a plan, and what became of it.
 type Result struct {
 	*controller.QuorumRecovery
-	Consulted []metadata.BrokerID // the other nodes whose logs were compared, ascending
-	Originals string              // the directory with the original files; empty unless they were changed
+	Consulted []int32 // the other nodes whose logs were compared, ascending
+	Originals string  // the directory with the original files; empty unless they were changed
 }
 
 // RecoverQuorum plans to continue the cluster from this controller's metadata, and does so if
 // q.Apply is set. The node must then be stopped. With ErrLoss, the result is the refused plan.
 //
 //  1. Check the request against the own log, so that a mistaken one waits for no network.
-//  2. Hear from every survivor, and refuse if one has other or newer metadata.
+//  2. Hear from every survivor, and let package plan check the request against their reports.
 //  3. Only then plan the partitions. No survivor can have followed a leader that the metadata lacks, so
 //     their logs are of one history and can be compared.
 func (n Node) RecoverQuorum(ctx context.Context, q Request) (r Result, err error) {
@@ -69,28 +66,27 @@ func (n Node) RecoverQuorum(ctx context.Context, q Request) (r Result, err error
 		}
 		defer func() { err = errors.Join(err, unlock()) }()
 	}
-	r.QuorumRecovery, err = controller.PlanQuorumRecovery(o, q.Lost)
+	r.QuorumRecovery, err = controller.PlanQuorumRecovery(o, brokerIDs(q.Lost))
 	if err != nil || r.Done {
 		return r, err
 	}
-	if err := n.checkGone(ctx, r.Voters, q.Lost); err != nil {
-		return r, err
-	}
-	own, err := n.report(false)
+	// Node.Survey would also need every data disk, and the newest survivor's log.
+	s := &Survey{node: n, members: n.members(r.Image, r.Voters), voters: r.Voters}
+	s.own, err = n.report(false)
 	if err != nil {
 		return r, err
 	}
-	reports, err := n.hearSurvivors(ctx, n.members(r.Image, r.Voters), own, q)
+	s.clusterID = s.own.ClusterID
+	if err := errors.Join(s.ask(ctx, q.Reports), ctx.Err()); err != nil {
+		return r, err
+	}
+	r.Consulted, err = q.Check(&s.Site)
 	if err != nil {
 		return r, err
 	}
-	if err := dropDiverged(own, reports, q.Skip); err != nil {
-		return r, err
-	}
-	r.Consulted = slices.Sorted(maps.Keys(reports))
-	reports[n.id()] = own
-	if err := checkNewest(own, reports); err != nil {
-		return r, err
+	reports := map[metadata.BrokerID]*Report{n.id(): s.own}
+	for _, id := range brokerIDs(r.Consulted) {
+		reports[id] = s.reports[id]
 	}
 	if err := r.Consider(compareCopies(reports)); err != nil || !q.Apply {
 		return r, err
@@ -111,26 +107,6 @@ func (n Node) controllerOptions() (controller.Options, error) {
 	return o, err
 }
 
-// checkGone fails if a voter that is said to be lost accepts connections. A recovery beside running
-// voters would split the cluster.
-func (n Node) checkGone(ctx context.Context, voters quorum.VoterSet, lost []metadata.BrokerID) error {
-	errs := make([]error, len(voters))
-	var dialing sync.WaitGroup
-	for i, v := range voters {
-		at, known := quorum.EndpointOf(v.Endpoints, kraft.Listener(n.Config))
-		if !known || !slices.Contains(lost, metadata.BrokerID(v.ID)) {
-			continue
-		}
-		dialing.Go(func() {
-			if a := (address{host: at.Host, port: int(at.Port)}).String(); n.accepts(ctx, a) {
-				errs[i] = fmt.Errorf("voter %d accepts connections at %s, so it may not be lost: if that is a new machine, stop it until the recovery is done", v.ID, a)
-			}
-		})
-	}
-	dialing.Wait()
-	return errors.Join(errors.Join(errs...), ctx.Err())
-}
-
 // accepts reports whether something listens at an address.
 func (n Node) accepts(ctx context.Context, address string) bool {
 	dial := n.Dial
@@ -145,29 +121,6 @@ func (n Node) accepts(ctx context.Context, address string) bool {
 	}
 	_ = conn.Close() // nothing was sent
 	return true
-}
-
-// hearSurvivors returns the reports of the other nodes. It fails unless each member has answered, has a
-// file, or is named in the request. An answer overrules the other two, because it is more recent.
-func (n Node) hearSurvivors(ctx context.Context, all members, own *Report, q Request) (map[metadata.BrokerID]*Report, error) {
-	reports, silent := n.askAll(ctx, all, query{ClusterID: own.ClusterID, From: own.Node})
-	errs := []error{ctx.Err(), addFiled(reports, own, q.Reports)}
-	for _, id := range q.Lost {
-		if reports[id] != nil {
-			errs = append(errs, fmt.Errorf("node %d has reported its logs, so it is not lost: if that is a new machine, stop it until the recovery is done", id))
-		}
-	}
-	var unheard []error
-	for _, id := range slices.Sorted(maps.Keys(silent)) {
-		if reports[id] == nil && !slices.Contains(q.Lost, id) && !slices.Contains(q.Skip, id) {
-			unheard = append(unheard, fmt.Errorf("node %d does not answer: %w", id, silent[id]))
-		}
-	}
-	if len(unheard) > 0 {
-		errs = append(errs, fmt.Errorf("%w\nSuch a node may have newer metadata or records. Run `sluice recover-quorum --config FILE --report` on it, "+
-			"and pass the output here with --survivor. Or name it in --lost if it is gone for good, or in --skip to go on without its logs", errors.Join(unheard...)))
-	}
-	return reports, errors.Join(errs...)
 }
 
 // addFiled adds the reports from files of the nodes that have not answered.
@@ -187,52 +140,6 @@ func addFiled(reports map[metadata.BrokerID]*Report, own *Report, files []*Repor
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// dropDiverged removes the reports of the skipped nodes that have another history, and fails for any other.
-// Its epochs mean other records, so neither its metadata nor its partitions can be compared.
-func dropDiverged(own *Report, reports map[metadata.BrokerID]*Report, skip []metadata.BrokerID) error {
-	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(reports)) {
-		if !reports[id].Metadata.Contradicts(own.Metadata) {
-			continue
-		}
-		delete(reports, id)
-		if !slices.Contains(skip, id) {
-			errs = append(errs, fmt.Errorf("node %d has another history than this node, as after a partial restore", id))
-		}
-	}
-	if len(errs) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w\nRecover on a controller with the history to keep, and name the nodes with the other in --skip. "+
-		"At its next start, each of those says how to discard its history, and what that loses", errors.Join(errs...))
-}
-
-// checkNewest fails if the recovery belongs on another node's metadata.
-func checkNewest(own *Report, reports map[metadata.BrokerID]*Report) error {
-	newest := own
-	for _, id := range slices.Sorted(maps.Keys(reports)) {
-		r := reports[id]
-		order := r.Metadata.Compare(newest.Metadata)
-		if order > 0 || order == 0 && r.Controller && !newest.Controller {
-			newest = r
-		}
-		// Two stopped controllers cannot see each other's recovery, so both must not pass.
-		if order == 0 && newest == own && r.Controller && r.fromFile && r.Node < own.Node {
-			return fmt.Errorf("node %d has the same metadata and a lower id: run this command there, or start that node so that it answers", r.Node)
-		}
-	}
-	if newest == own {
-		return nil
-	}
-	step := fmt.Sprintf("Run this command on node %d instead", newest.Node)
-	if !newest.Controller {
-		step = fmt.Sprintf("Stop this node, rename %s to %[1]s.old, copy %s from node %d in its place, and repeat this command",
-			datadir.MetadataLogPath(own.MetadataDir), datadir.MetadataLogPath(newest.MetadataDir), newest.Node)
-	}
-	return fmt.Errorf("node %d has newer metadata: its log ends in %s, and this node's in %s. A recovery from the older one could lose topics and acknowledged records. %s",
-		newest.Node, newest.Metadata.End(), own.Metadata.End(), step)
 }
 
 // compareCopies returns what the reports show of each partition.

@@ -266,7 +266,7 @@ func (s *Survey) describeReport(r *Report) plan.Node {
 		Running: !r.fromFile, Active: r.Active && !r.fromFile, Partitions: len(r.Copies),
 		Log: plan.Log{
 			Epoch: int32(r.Metadata.Epoch), EndOffset: r.Metadata.EndOffset, Damage: r.Condition.Damage,
-			Partial: r.Condition.Damage != "" && !r.Condition.Whole, Continued: r.Condition.Continued,
+			Partial: r.Condition.Damage != "" && !r.Condition.Whole, Continued: r.Condition.Continued, Path: datadir.MetadataLogPath(r.MetadataDir),
 		},
 		Diverged: r != s.own && diverged(s.own, r),
 	}

@@ -13,12 +13,22 @@ import (
 	"sluice/internal/addon/bucket/backup"
 )
 
-// TestPlan runs testdata/*.txt. A case is `node` or `cluster`, followed by one line for each fact of the view.
+// TestPlan runs testdata/*.txt. A case is `node`, `account` or `cluster`, followed by one line for each fact of the view.
 func TestPlan(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "cluster" {
 				return show(ForCluster(parseCluster(t, d.Input)))
+			}
+			if d.Cmd == "account" {
+				first, rest, _ := strings.Cut(d.Input, "\n")
+				site, _ := parseSite(t, rest)
+				said := parseFacts(first)[0]
+				consulted, err := Account{said.ids("lost"), said.ids("skip")}.Check(site)
+				if err != nil {
+					return "error: " + err.Error()
+				}
+				return fmt.Sprint("consulted: ", consulted)
 			}
 			p, err := ForNode(parseSite(t, d.Input))
 			if err != nil {
@@ -104,7 +114,7 @@ func (f fact) node() Node {
 		ID: f.number("id"), Address: f.fields["at"], Listening: f.has("listening"), OtherCluster: f.fields["cluster"], Broker: !f.has("dedicated") && !f.has("silent"), Controller: !f.has("broker") && !f.has("silent"),
 		Running: f.has("running") || f.has("active"), Active: f.has("active"), Partitions: int(f.number("partitions")),
 		Replaced: f.has("replaced"), Diverged: f.has("diverged"),
-		Log: Log{Missing: f.has("missing"), Partial: f.has("partial"), Continued: f.has("continued")},
+		Log: Log{Path: "/log" + f.fields["id"], Missing: f.has("missing"), Partial: f.has("partial"), Continued: f.has("continued")},
 	}
 	if f.has("silent") {
 		n.Silence = "refused"

@@ -56,6 +56,7 @@ const Unknown = -1
 
 // Log is the intact part of a metadata log.
 type Log struct {
+	Path      string // on its node's machine
 	Epoch     int32
 	EndOffset int64 // 0 if the node has no metadata
 	// Missing means that a controller cannot start, because its formatted directory has no log.
