@@ -34,14 +34,20 @@ func (s *Survey) Narrow(p Part) {
 	})
 	adds := len(p.Added)+len(p.Records) > 0
 	unrelated := func(loss string) bool {
-		// The loss of a partition begins with its name. Any other is about the state, or about a topic to add.
-		if subject, _, found := strings.Cut(loss, ": "); found && !strings.Contains(subject, " ") {
-			return !concerned[subject]
+		if partition, _, found := CutPartition(loss); found {
+			return !concerned[partition]
 		}
+		// Any other loss is about the state, or about a topic to add.
 		return !p.Whole && (!adds || slices.Contains(s.State.Omitted, loss))
 	}
 	s.Losses = slices.DeleteFunc(s.Losses, unrelated)
 	s.Damage = slices.DeleteFunc(s.Damage, unrelated)
+}
+
+// CutPartition splits the loss of a partition, which begins with its name, as in "orders-0: ".
+func CutPartition(loss string) (partition, what string, found bool) {
+	partition, what, found = strings.Cut(loss, ": ")
+	return partition, what, found && !strings.Contains(partition, " ")
 }
 
 // adds reports whether a topic of the survey comes back whole, with its groups.

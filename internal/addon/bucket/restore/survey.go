@@ -17,6 +17,7 @@ import (
 	"sluice/internal/addon/bucket/restore/logplan"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/broker/autocreate"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -85,10 +86,18 @@ func (r *run) surveyCluster(ctx context.Context) error {
 	image := r.Image()
 	r.Live = new(stateOf(image))
 	r.Running = int16(len(image.ActiveBrokers()))
+	r.Unregistered = r.unregisteredBrokers()
 	r.Authorizer = r.Config().AuthorizerClassName != ""
 	r.Defaults = r.defaultsAfter
 	r.NowMs = r.Clock.NowMs()
 	return nil
+}
+
+func (s *Service) unregisteredBrokers() int {
+	if !tier.Generation(s.Image()).IsZero() {
+		return 0
+	}
+	return int(autocreate.Template(catalog.Topic, s.Config()).ReplicationFactor) - len(slices.Collect(s.Image().Brokers()))
 }
 
 // awaitBrokers gives the brokers that are starting a moment, so that no topic gets fewer replicas for that.
@@ -96,7 +105,7 @@ func (s *Service) awaitBrokers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
 	defer cancel()
 	_ = retryStep(ctx, func(context.Context) error { // the plan names those that are still missing
-		if slices.ContainsFunc(slices.Collect(s.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
+		if s.unregisteredBrokers() > 0 || slices.ContainsFunc(slices.Collect(s.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
 			return errPending
 		}
 		return nil

@@ -167,3 +167,17 @@ func TestIDs_AreNotReusedAfterALoss(t *testing.T) {
 		w.Equal(w.register("s0", `{"type":"fixed","name":"F","size":1}`), "1")
 	})
 }
+
+func TestRepair_SaysBeforehandThatBrokersAreMissing(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		old := s.start(machine{id: oldID})
+		old.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+		old.fill("t", "a")
+		old.halt()
+		for replicas, want := range map[string]string{"1": "[]", "3": "needs 2 more brokers"} {
+			next := s.start(machine{settings: map[string]string{"offsets.topic.replication.factor": replicas}})
+			next.Contains(next.command(backup.Request{Repair: true, DryRun: true}).Failures, want)
+			next.halt()
+		}
+	})
+}

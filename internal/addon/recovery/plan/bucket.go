@@ -67,6 +67,7 @@ func (p *clusterPlanner) describeStored(r *backup.Report) {
 	for _, loss := range r.Losses {
 		p.note("a restore from the bucket would lose: %s", loss)
 	}
+	p.Notes = append(p.Notes, r.Notes...) // such as how far the groups go back
 }
 
 // DescribeState names the state of a report, which must have one.
@@ -113,9 +114,7 @@ func (p *clusterPlanner) confirm(r *backup.Report) {
 }
 
 func (p *clusterPlanner) repair(r *backup.Report) {
-	for _, note := range r.Notes {
-		p.note("%s", note)
-	}
+	p.Notes = append(p.Notes, r.Notes...)
 	if len(r.Missing) == 0 {
 		for _, loss := range r.Losses {
 			p.note("the bucket cannot bring back: %s", loss)

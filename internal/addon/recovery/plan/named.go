@@ -29,14 +29,21 @@ func (p *clusterPlanner) referToWhole(purpose string) {
 	p.add(Step{Action: Fix, Text: purpose + ", run `sluice recover` without a topic"})
 }
 
-// unnamedIn returns the other topics whose logs a repair would change. A repair cannot leave them out.
+// unnamedIn returns the other topics whose logs a repair would change, or whose damage it would make
+// final. A repair cannot leave them out.
 func (p *clusterPlanner) unnamedIn(r *backup.Report) (topics []string) {
 	for _, m := range r.Missing {
 		if (m.Kind == backup.MissingRecords || m.Kind == backup.MissingObjects) && !p.cluster.Concerns(m.Topic) {
 			topics = append(topics, m.Topic)
 		}
 	}
-	return slices.Compact(topics)
+	for _, damage := range r.Damage {
+		partition, _, found := backup.CutPartition(damage)
+		if topic, _ := splitPartition(partition); found && !p.cluster.Concerns(topic) {
+			topics = append(topics, topic)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
 
 // offerUndeletions notes what the bucket could bring back by name.
@@ -93,9 +100,7 @@ func (p *clusterPlanner) undelete(n Named) {
 	for _, t := range n.Report.Topics {
 		p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
 	}
-	for _, note := range n.Report.Notes {
-		p.note("%s", note)
-	}
+	p.Notes = append(p.Notes, n.Report.Notes...)
 	var losses []Loss
 	// What the report only states has happened already, so of those losses only damage needs consent.
 	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {

@@ -171,6 +171,9 @@ func (f fact) report() *backup.Report {
 		Undeleted: int64(f.number("undeleted")), ExpiredAgain: int64(f.number("expired")),
 		Unreadable: f.list("unreadable"), LiveWriter: f.fields["writer"], Notes: f.list("notes"), Failures: f.list("failures"),
 	}
+	for _, partition := range f.list("harmed") {
+		r.Harm(partition + ": some records")
+	}
 	if !f.has("stateless") {
 		r.State = &backup.Entry{Taken: time.Unix(0, 0)}
 	}

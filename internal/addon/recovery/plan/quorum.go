@@ -279,8 +279,7 @@ func (n *nodePlanner) rebuildMetadata() error {
 	// Only the metadata knew the brokers. One that joins without having reported sets its topics aside.
 	mayHaveBrokers := n.site.Self.Address != ""
 	if mayHaveBrokers {
-		n.add(Step{Action: Report, Command: n.site.Commands.onNode("--report", "broker.json"),
-			Text: "if the cluster has brokers without the controller role, describe the disks of each, and add its file with --survivor"})
+		n.askForBrokers()
 		losses = append(losses, Loss{"other brokers", "the topics and partitions that only brokers without a report have"})
 	}
 	// Only a user who can log in could add users later.
@@ -300,6 +299,19 @@ func (n *nodePlanner) rebuildMetadata() error {
 			Text: "prepare each other broker, if there is one, and start it"})
 	}
 	return nil
+}
+
+// askForBrokers comes first on a dedicated controller, whose brokers can make the rebuilding unnecessary.
+func (n *nodePlanner) askForBrokers() {
+	step := Step{Action: Report, Command: n.site.Commands.onNode("--report", "broker.json"),
+		Text: "if the cluster has brokers without the controller role, describe the disks of each, and add its file with --survivor"}
+	if slices.ContainsFunc(n.site.all(), func(heard Node) bool { return heard.Broker }) {
+		n.add(step)
+		return
+	}
+	n.happened("no broker has been asked, because only the metadata had their addresses")
+	step.Text = "each broker has a copy of the metadata, from which the cluster can continue: describe the disks of each, and add its file with --survivor"
+	n.Steps = slices.Insert(n.Steps, 0, step)
 }
 
 func (n *nodePlanner) afterRecovery() {

@@ -4,8 +4,12 @@ package plan
 
 import (
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/base/units"
 	"sluice/internal/contract/owntopic"
 )
@@ -13,10 +17,10 @@ import (
 // shownPartitions is the number of a topic's partitions that its line lists.
 const shownPartitions = 3
 
-// A partitionLoss is a Loss of the last records of one partition.
+// A partitionLoss is a Loss in one partition.
 type partitionLoss struct {
 	topic string
-	what  string // the same for the partitions that share a line
+	what  string
 	where string // such as "partition 0 from offset 5 on"
 }
 
@@ -37,34 +41,58 @@ func splitPartition(name string) (topic, index string) {
 	return name[:max(dash, 0)], name[dash+1:]
 }
 
-// LossSummary says what is lost after the whole plan. The partitions of a topic that have the same loss
-// share a line, and the internal topics come last.
-func (p *Plan) LossSummary() (lines []string) {
-	var order []partitionLoss // without where; any other loss has only what
-	places := map[partitionLoss][]string{}
+// LossSummary says what is lost after the whole plan. The losses of a topic's partitions share a line,
+// and the internal topics come last.
+func (p *Plan) LossSummary() []string {
+	var others []string
+	byTopic := map[string][]partitionLoss{}
 	for _, loss := range p.Losses() {
-		part, isPartition := p.partitions[loss]
-		line := partitionLoss{topic: part.topic, what: part.what}
-		if !isPartition {
-			line.what = loss.Text
+		part, noted := p.partitions[loss]
+		if partition, what, found := backup.CutPartition(loss.Text); found {
+			topic, index := splitPartition(partition)
+			part = partitionLoss{topic, what, "partition " + index}
+		} else if !noted {
+			others = append(others, loss.Text)
+			continue
 		}
-		if places[line] == nil {
-			order = append(order, line)
-		}
-		places[line] = append(places[line], part.where)
+		byTopic[part.topic] = append(byTopic[part.topic], part)
 	}
-	var internal []string
-	for _, line := range order {
-		switch holds := owntopic.Find(line.topic).Holds; {
-		case line.topic == "":
-			lines = append(lines, line.what)
-		case holds != "":
-			internal = append(internal, fmt.Sprintf("topic %s (%s): %s, in %s", line.topic, holds, line.what, units.Count(len(places[line]), "partition")))
-		default:
-			lines = append(lines, fmt.Sprintf("topic %s: %s, in %s", line.topic, line.what, units.Some(places[line], shownPartitions)))
+	var lines, internal []string
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		if holds := owntopic.Find(topic).Holds; holds != "" {
+			internal = append(internal, fmt.Sprintf("topic %s (%s): %s", topic, holds, sumUp(byTopic[topic])))
+		} else {
+			lines = append(lines, fmt.Sprintf("topic %s: %s", topic, sumUp(byTopic[topic])))
 		}
 	}
-	return append(lines, internal...)
+	return slices.Concat(lines, others, internal)
+}
+
+// sumUp joins the losses of one topic. Of those that differ only in their numbers, it shows the first.
+func sumUp(losses []partitionLoss) string {
+	var firsts []partitionLoss
+	figures := regexp.MustCompile(`\S*\d\S*`)
+	counts, places := map[string]int{}, map[string][]string{} // by what, without and with its figures
+	for _, loss := range losses {
+		kind := figures.ReplaceAllString(loss.what, "")
+		if counts[kind] == 0 {
+			firsts = append(firsts, loss)
+		}
+		counts[kind]++
+		places[loss.what] = append(places[loss.what], loss.where)
+	}
+	var parts []string
+	for _, first := range firsts {
+		where := units.Some(places[first.what], shownPartitions)
+		if owntopic.Is(first.topic) {
+			where = units.Count(len(places[first.what]), "partition")
+		}
+		if similar := counts[figures.ReplaceAllString(first.what, "")] - len(places[first.what]); similar > 0 {
+			where += fmt.Sprintf(", and %d more of that kind", similar)
+		}
+		parts = append(parts, first.what+", in "+where)
+	}
+	return strings.Join(parts, "; ")
 }
 
 // afterRepair says what a partition without an in-sync replica has lost once the bucket has been used.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -31,5 +32,17 @@ topic __remote_log_metadata (the list of remote segments, without which tiered r
 	p := ForCluster(c)
 	if got := strings.Join(p.LossSummary(), "\n"); got != want || len(p.Losses()) != 103 {
 		t.Errorf("%d losses:\n%s", len(p.Losses()), got)
+	}
+}
+
+func TestLossSummary_JoinsTheBucketsLosses(t *testing.T) {
+	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingGroups}}}
+	for index := range 50 {
+		r.Lose("orders-%d: offsets 0 to %d have expired", index, 9+index)
+	}
+	r.Harm("orders-7: its copy is skipped")
+	const want = "[topic orders: offsets 0 to 9 have expired, in partition 0, and 49 more of that kind; its copy is skipped, in partition 7]"
+	if got := fmt.Sprint(ForCluster(&Cluster{Bucket: Bucket{Repair: r}}).LossSummary()); got != want {
+		t.Error(got)
 	}
 }

@@ -41,6 +41,7 @@ func viewOf(t *testing.T, d *datadriven.TestData) View {
 	}
 	d.MaybeScanArgs(t, "repair", (*string)(&v.Age))
 	d.MaybeScanArgs(t, "base-term", &v.Base.Term)
+	d.MaybeScanArgs(t, "unregistered", &v.Unregistered)
 	retention := "-1"
 	d.MaybeScanArgs(t, "old-retention", &retention)
 	v.Store = &backup.Survey{Query: backup.Query{Selection: v.Request.Selection}, State: &backup.State{Defaults: map[string]string{"retention.ms": retention}}}

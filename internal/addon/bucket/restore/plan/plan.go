@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/base/units"
+	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -27,7 +29,9 @@ type View struct {
 	OwnState   bool  // it has uploaded the store's state
 	Authorizer bool  // it enforces ACLs
 	Running    int16 // counts its active brokers
-	Live       *backup.State
+	// Unregistered is how many more brokers must register before the catalog's topic can be created.
+	Unregistered int
+	Live         *backup.State
 	// Partitions are those of the cluster's selected topics, in order, by topic ID.
 	Partitions map[uuid.UUID][]Partition
 	// Defaults returns the LifetimeKeys of a topic without overrides, once some records are restored.
@@ -111,6 +115,10 @@ func Make(v View, report *backup.Report) *Plan {
 	v.Store.Describe(report, v.NowMs)
 	p.fitTopics()
 	p.reportMissingDeadLetters()
+	if v.Unregistered > 0 && v.Request.DryRun { // the restore itself waits for them, and then fails
+		report.Fail("%s needs %s: start the other brokers, or lower the replication factors of the internal topics",
+			owntopic.Catalog, units.Count(v.Unregistered, "more broker"))
+	}
 	if report.ACLs > 0 && !v.Authorizer {
 		report.Note("the ACLs have no effect, and every client may do anything, until you set authorizer.class.name on every node")
 	}
