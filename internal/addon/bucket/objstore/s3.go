@@ -35,6 +35,7 @@ type s3Store struct {
 	client       minio.Core
 	transport    *http.Transport
 	name, prefix string
+	express      bool // it is a directory bucket of S3 Express
 	identity     *identity
 	credentials  *credentials.Credentials // caches what identity returns
 	encryption   encrypt.ServerSide       // nil leaves it to the bucket's default
@@ -80,7 +81,7 @@ func openS3(l bucket.Location, getenv func(string) string) (Store, error) {
 	// By default the client turns Amazon's hosts into dual-stack ones, which bypass a VPC endpoint.
 	client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack.") || strings.EqualFold(getenv("AWS_USE_DUALSTACK_ENDPOINT"), "true"))
 	return &s3Store{
-		client: minio.Core{Client: client}, transport: transport, name: l.Bucket, prefix: l.Prefix,
+		client: minio.Core{Client: client}, transport: transport, name: l.Bucket, prefix: l.Prefix, express: s3utils.IsS3ExpressBucket(l.Bucket),
 		identity: identity, credentials: o.Creds, encryption: encryption, settle: defaultSettle,
 	}, nil
 }
@@ -120,13 +121,18 @@ func (b *s3Store) put(ctx context.Context, key string, content io.ReaderAt, size
 	}
 	o.DisableContentSha256 = true // not every server decodes signed chunks
 	o.ServerSideEncryption = b.encryption
-	return b.client.PutObject(ctx, b.name, b.prefix+key, io.NewSectionReader(content, 0, size), size, checksum, "", o)
+	var written minio.UploadInfo
+	err = sameKeyPolicy.Do(ctx, isRateLimited, func() (err error) {
+		written, err = b.client.PutObject(ctx, b.name, b.prefix+key, io.NewSectionReader(content, 0, size), size, checksum, "", o)
+		return err
+	})
+	return written, err
 }
 
 // contentMD5 returns the checksum that a bucket with Object Lock demands. It costs a second pass over
 // the content, but unlike a checksum in a trailer, other servers understand it too.
 func (b *s3Store) contentMD5(ctx context.Context, content io.ReaderAt, size int64) (string, error) {
-	if s3utils.IsS3ExpressBucket(b.name) { // supports neither Content-MD5 nor Object Lock
+	if b.express { // supports neither Content-MD5 nor Object Lock
 		return "", nil
 	}
 	hash := md5.New()
@@ -194,12 +200,18 @@ func (b *s3Store) Delete(ctx context.Context, key string) error {
 func (b *s3Store) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		options, stopped := minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}, false
+		if b.express { // it takes only a prefix that ends in a slash
+			options.Prefix = options.Prefix[:strings.LastIndexByte(options.Prefix, '/')+1]
+		}
 		err := persist(ctx, func() error {
 			for o := range b.client.ListObjectsIter(ctx, b.name, options) {
 				if o.Err != nil {
 					return o.Err
 				}
 				options.StartAfter = o.Key // for another attempt
+				if b.express && !strings.HasPrefix(o.Key, b.prefix+prefix) {
+					continue
+				}
 				archived := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
 				stopped = !yield(Object{Key: strings.TrimPrefix(o.Key, b.prefix), Bytes: o.Size, Archived: archived}, nil)
 				if stopped {

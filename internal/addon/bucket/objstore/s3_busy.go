@@ -14,6 +14,13 @@ import (
 // busyPolicy outlasts the time that Amazon S3 takes to adapt to a burst of requests.
 var busyPolicy = retry.Policy{First: 200 * time.Millisecond, Max: 5 * time.Second, Patience: time.Minute}
 
+// sameKeyPolicy is for a server that takes one write a second for each key, such as Cloudflare R2.
+var sameKeyPolicy = retry.Policy{First: 500 * time.Millisecond, Max: time.Second, Patience: 3 * time.Second}
+
+func isRateLimited(err error) bool {
+	return minio.ToErrorResponse(err).StatusCode == http.StatusTooManyRequests
+}
+
 type patientKey struct{}
 
 // Patient returns a context whose requests are repeated for a minute while the server says that it is busy or

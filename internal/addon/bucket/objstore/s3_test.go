@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -291,5 +292,32 @@ func TestS3_PatientRequestsOutlastABusyServer(t *testing.T) {
 				t.Errorf("without patience: %v; with it: %v", hasty, patient)
 			}
 		})
+	}
+}
+
+func TestS3_TestsConditionalWritesOnARateLimitedKey(t *testing.T) {
+	f := newFake(t)
+	var writes atomic.Int32
+	f.intercept = refusing(http.StatusTooManyRequests, "TooManyRequests", func(r *http.Request) bool {
+		return isConditional(r) && writes.Add(1) <= attempts
+	})
+	if found, err := f.open("", nil).capabilities(t.Context()); found.ConditionalWrites != Honoured {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
+
+func TestS3_ListsOnlyDirectoriesOfS3Express(t *testing.T) {
+	f := newFake(t)
+	f.objects["prefix/a/x1"], f.objects["prefix/a/y1"] = fakeObject{}, fakeObject{}
+	f.intercept = refusing(http.StatusBadRequest, "InvalidRequest", func(r *http.Request) bool { return r.URL.Query().Get("prefix") != "prefix/a/" })
+	b := f.open("", nil)
+	b.express = true
+	var keys []string
+	for o, err := range b.List(t.Context(), "a/x") {
+		expectError(t, err, "")
+		keys = append(keys, o.Key)
+	}
+	if !slices.Equal(keys, []string{"a/x1"}) {
+		t.Errorf("listed %q", keys)
 	}
 }
