@@ -109,7 +109,6 @@ func (h *Head) AllSegments() []*catalog.Segment {
 }
 
 // DeletionLoss returns the entry of Losses that names the offsets which were deleted after the state, or "".
-// The head may be nil.
 func (h *Head) DeletionLoss() string {
 	return h.deletionLoss
 }

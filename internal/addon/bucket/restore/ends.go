@@ -10,10 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/machine"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/catalog"
-	"sluice/internal/broker/sharestate"
+	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/client/logread"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
@@ -159,77 +158,6 @@ func (s *Service) surviving(ctx context.Context, topics iter.Seq[*metadata.Topic
 	return offsets
 }
 
-// internalLogs tells what the stateTopics have lost since a state.
-type internalLogs struct {
-	image     *metadata.Image
-	state     *backup.State
-	surviving partitionOffsets
-	// behind means that the cluster's metadata is older than the state. It has then never had an internal
-	// topic that it lacks, and otherwise the operator has deleted it.
-	behind bool
-}
-
-func (s *Service) checkInternalLogs(ctx context.Context, image *metadata.Image, state *backup.State) internalLogs {
-	return internalLogs{image: image, state: state, surviving: s.surviving(ctx, existing(image, stateTopics...), state.Ends)}
-}
-
-// logStatus is what has become of the records that a partition had for a state.
-type logStatus int
-
-// A higher value outweighs a lower one.
-const (
-	logIntact logStatus = iota
-	logTruncated
-	logUnknown // it has no leader that responds
-)
-
-// status takes a topic and the key that selects one of its partitions. from is where a truncation begins.
-func (l internalLogs) status(topic, key string) (status logStatus, from int64) {
-	t, exists := l.image.Topic(topic)
-	if !exists || len(l.state.Ends[t.ID]) != len(t.Partitions) {
-		if l.behind {
-			return logTruncated, 0
-		}
-		return logIntact, 0
-	}
-	index := int32(0)
-	if topic != owntopic.Schemas {
-		index = machine.PartitionFor(key, int32(len(t.Partitions)))
-	}
-	from, known := l.surviving[catalog.Key{TopicID: t.ID, Index: index}]
-	switch end := l.state.Ends[t.ID][index].Offset; {
-	case !known:
-		return logUnknown, 0
-	case from < end:
-		return logTruncated, from
-	}
-	return logIntact, 0
-}
-
-// anyTruncated reports whether a partition has lost records.
-func (l internalLogs) anyTruncated() bool {
-	for k, offset := range l.surviving {
-		if offset < l.state.Ends[k.TopicID][k.Index].Offset {
-			return true
-		}
-	}
-	return false
-}
-
-// ofOffset returns the status of the logs that hold a group's offset.
-func (l internalLogs) ofOffset(g backup.Group, o backup.Offset) logStatus {
-	status, _ := l.status(owntopic.Offsets, g.Name)
-	if t, exists := l.image.Topic(o.Topic); exists && g.Share {
-		share, _ := l.status(owntopic.ShareState, sharestate.CoordinatorKey(sharestate.Key{Group: g.Name, Topic: t.ID, Partition: o.Partition}))
-		status = max(status, share)
-	}
-	return status
-}
-
-// ofGroup returns the status of all logs that hold a group's offsets.
-func (l internalLogs) ofGroup(g backup.Group) (status logStatus) {
-	for _, o := range g.Offsets {
-		status = max(status, l.ofOffset(g, o))
-	}
-	return status
+func (s *Service) checkInternalLogs(ctx context.Context, image *metadata.Image, state *backup.State) plan.InternalLogs {
+	return plan.InternalLogs{Topic: image.Topic, State: state, Surviving: s.surviving(ctx, existing(image, stateTopics...), state.Ends)}
 }

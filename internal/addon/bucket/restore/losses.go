@@ -27,26 +27,13 @@ type settled struct {
 	predecessor *backup.State
 }
 
-// compareGroups describes the state's groups and the live ones to the planner.
-func (l internalLogs) compareGroups(live []backup.Group) plan.GroupView {
-	same := map[string]bool{}
-	for _, t := range l.state.Topics {
-		_, same[t.Name] = l.image.TopicByID(t.ID)
-	}
-	return plan.GroupView{
-		Stored: l.state.Groups, Lost: l.state.LostGroups(), Live: live,
-		Truncated: func(g backup.Group, o backup.Offset) bool { return l.ofOffset(g, o) == logTruncated },
-		SameTopic: func(name string) bool { return same[name] },
-	}
-}
-
 // keepLostGroups must follow the reading of the state's groups, or it would miss a loss in between.
-func keepLostGroups(state *backup.State, logs internalLogs, done settled) error {
-	previous := logs.state
-	if i := slices.IndexFunc(previous.Groups, func(g backup.Group) bool { return logs.ofGroup(g) == logUnknown }); i >= 0 {
+func keepLostGroups(state *backup.State, logs plan.InternalLogs, done settled) error {
+	previous := logs.State
+	if i := slices.IndexFunc(previous.Groups, func(g backup.Group) bool { return logs.OfGroup(g) == plan.LogUnknown }); i >= 0 {
 		return fmt.Errorf("the partition with the offsets of group %s does not respond", previous.Groups[i].Name)
 	}
-	groups := logs.compareGroups(state.Groups)
+	groups := logs.CompareGroups(state.Groups)
 	groups.Stored = slices.DeleteFunc(slices.Clone(groups.Stored), func(g backup.Group) bool { return done.groups[g.Name] })
 	var lost []backup.LostGroup
 	state.Groups, lost = groups.Merge()
@@ -56,35 +43,14 @@ func keepLostGroups(state *backup.State, logs internalLogs, done settled) error 
 	return nil
 }
 
-// A schemaLoss says which stored schemas the cluster may lack. The zero value stands for none.
-type schemaLoss struct {
-	key  string
-	from int64 // the records of _schemas from this offset on are newer than the stored ones
-}
-
-// schemaLoss compares _schemas with the state. known is false if the topic does not respond.
-func (l internalLogs) schemaLoss() (loss schemaLoss, known bool) {
-	t, exists := l.image.Topic(owntopic.Schemas)
-	same := exists && t.ID == l.state.SchemasAt.Topic
-	switch status, from := l.status(owntopic.Schemas, ""); {
-	case status == logUnknown:
-		return schemaLoss{}, false
-	case status == logTruncated && l.state.Schemas != "":
-		return schemaLoss{l.state.Schemas, from}, true
-	case l.state.Lost != nil && same: // the deletion of the topic gives the schemas up
-		return schemaLoss{l.state.Lost.Schemas, l.state.Lost.SchemasFrom}, true
-	}
-	return schemaLoss{}, true
-}
-
 // mergeSchemas returns the schemas as they would be without the loss, and the records that _schemas needs
 // for that.
-func (s *Service) mergeSchemas(ctx context.Context, head topiclog.Head, loss schemaLoss) (plan.Merged, []backup.SchemaRecord, error) {
-	stored, err := backup.ReadSchemas(ctx, s.Tiered.Store(), loss.key)
+func (s *Service) mergeSchemas(ctx context.Context, head topiclog.Head, loss plan.SchemaLoss) (plan.Merged, []backup.SchemaRecord, error) {
+	stored, err := backup.ReadSchemas(ctx, s.Tiered.Store(), loss.Key)
 	if err != nil {
 		return plan.Merged{}, nil, err
 	}
-	newer, err := topiclog.Since(ctx, s.Schemas, head, loss.from)
+	newer, err := topiclog.Since(ctx, s.Schemas, head, loss.From)
 	if err != nil {
 		return plan.Merged{}, nil, err
 	}
@@ -94,12 +60,12 @@ func (s *Service) mergeSchemas(ctx context.Context, head topiclog.Head, loss sch
 }
 
 // keepLostSchemas returns the merged schemas, or nil if the cluster lacks none.
-func (s *Service) keepLostSchemas(ctx context.Context, state *backup.State, logs internalLogs, head topiclog.Head) (*plan.Merged, error) {
-	loss, known := logs.schemaLoss()
+func (s *Service) keepLostSchemas(ctx context.Context, state *backup.State, logs plan.InternalLogs, head topiclog.Head) (*plan.Merged, error) {
+	loss, known := logs.SchemaLoss()
 	if !known {
 		return nil, fmt.Errorf("%s does not respond", owntopic.Schemas)
 	}
-	if loss.key == "" {
+	if loss.Key == "" {
 		return nil, nil
 	}
 	merged, appends, err := s.mergeSchemas(ctx, head, loss)
@@ -112,7 +78,7 @@ func (s *Service) keepLostSchemas(ctx context.Context, state *backup.State, logs
 	if state.Lost == nil {
 		state.Lost = &backup.Lost{}
 	}
-	state.Lost.Schemas, state.Lost.SchemasFrom = loss.key, loss.from
+	state.Lost.Schemas, state.Lost.SchemasFrom = loss.Key, loss.From
 	return &merged, nil
 }
 

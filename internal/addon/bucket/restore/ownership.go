@@ -6,7 +6,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"sluice/internal/addon/bucket/backup"
@@ -129,37 +128,27 @@ func (s *Service) regainOwnership(ctx context.Context, lost *lostOwnership, surv
 	if !ownership.Follow(lost.newest.ID, "", true).Succeeds(newest) {
 		return refusal{errStillWriting}
 	}
-	if err := s.takePrefix(ctx); err != nil {
+	store, image := s.Tiered.Store(), s.Image()
+	err = layout.Claim(ctx, store, image.ClusterID())
+	if foreign, is := errors.AsType[*layout.ForeignError](err); is {
+		err = layout.TakeOver(ctx, store, foreign.Owner, image.ClusterID())
+	}
+	if err != nil {
 		return err
 	}
 	takeOver := lost.takeOver
 	if survey != nil {
 		restored, _ := survey.Fork(s.hasTopicPrefix())
 		takeOver.Restored = &restored
+		err = s.skipIDs(ctx, highestProducerID(survey))
+	} else { // its states are whole, although it is about to be held like one whose restore has only begun
+		err = backup.Restored.Set(ctx, store, tier.Generation(image), "")
+	}
+	if err != nil {
+		return err
 	}
 	fork, _ := takeOver.Plan(newest.History)
-	if survey == nil {
-		return s.followWithOwnState(ctx, newest, fork)
-	}
-	if err := s.skipIDs(ctx, highestProducerID(survey)); err != nil {
-		return err
-	}
 	return s.follow(ctx, newest, &fork, true)
-}
-
-// followWithOwnState takes the store over for a cluster that restores nothing from it.
-func (s *Service) followWithOwnState(ctx context.Context, seen term.Term, fork backup.Fork) error {
-	// This cluster's states are whole, although it is about to be held like one whose restore has only begun.
-	if err := backup.Restored.Set(ctx, s.Tiered.Store(), tier.Generation(s.Image()), ""); err != nil {
-		return err
-	}
-	if err := s.follow(ctx, seen, &fork, true); err != nil {
-		return err
-	}
-	if err := s.uploadWhole(ctx, settled{}); err != nil {
-		return fmt.Errorf("the cluster has taken the store over, but its state could not be uploaded: %w", err)
-	}
-	return nil
 }
 
 // hasTopicPrefix returns a function that reports whether the cluster has the topic with a layout.TopicPrefix.

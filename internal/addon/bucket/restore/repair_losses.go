@@ -26,7 +26,7 @@ func (r *run) surveyInternalTopics(ctx context.Context) error {
 		return nil
 	}
 	logs := r.checkInternalLogs(ctx, r.Image(), r.Store.State)
-	logs.behind = r.Age == plan.Behind
+	logs.Behind = r.Age == plan.Behind
 	if r.Age != plan.Fresh { // a new cluster gets its groups with their topics
 		if err := r.findLostGroups(ctx, logs); err != nil {
 			return fmt.Errorf("compare the groups with the store: %w", err)
@@ -38,15 +38,15 @@ func (r *run) surveyInternalTopics(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) findLostGroups(ctx context.Context, logs internalLogs) error {
-	view := logs.compareGroups(nil)
+func (r *run) findLostGroups(ctx context.Context, logs plan.InternalLogs) error {
+	view := logs.CompareGroups(nil)
 	view.Stored = nil
 	live := map[string]backup.Group{}
-	for _, g := range logs.state.Groups {
-		switch status := logs.ofGroup(g); {
-		case status == logUnknown:
+	for _, g := range logs.State.Groups {
+		switch status := logs.OfGroup(g); {
+		case status == plan.LogUnknown:
 			r.Lost.UncheckedGroups = append(r.Lost.UncheckedGroups, g.Name)
-		case status == logTruncated || logs.state.Lost.HasGroup(g.Name):
+		case status == plan.LogTruncated || logs.State.Lost.HasGroup(g.Name):
 			found, err := r.liveGroup(ctx, g)
 			if err != nil {
 				return fmt.Errorf("group %s: %w", g.Name, err)
@@ -79,20 +79,20 @@ func (r *run) liveGroup(ctx context.Context, g backup.Group) (found backup.Group
 	return found, err
 }
 
-func (r *run) findLostSchemas(ctx context.Context, logs internalLogs) error {
-	state := logs.state
+func (r *run) findLostSchemas(ctx context.Context, logs plan.InternalLogs) error {
+	state := logs.State
 	if len(r.Store.Schemas) == 0 { // it has none, or has reported their object as damaged
 		return nil
 	}
-	loss, known := logs.schemaLoss()
+	loss, known := logs.SchemaLoss()
 	if r.Age == plan.Behind || r.Age == plan.Fresh {
-		loss = logs.schemasAfter(r.Base)
+		loss = logs.SchemasAfter(r.Base)
 	}
-	if t, exists := logs.image.Topic(owntopic.Schemas); !known || exists && t.Partitions[0].Leader == metadata.NoBroker {
+	if t, exists := logs.Topic(owntopic.Schemas); !known || exists && t.Partitions[0].Leader == metadata.NoBroker {
 		r.Lost.UncheckedSchemas = true
 		return nil
 	}
-	if loss.key == "" {
+	if loss.Key == "" {
 		return nil
 	}
 	var merged plan.Merged
@@ -102,8 +102,8 @@ func (r *run) findLostSchemas(ctx context.Context, logs internalLogs) error {
 		if err == nil {
 			merged, appends, err = r.mergeSchemas(ctx, head, loss)
 		}
-		if errors.Is(err, backup.ErrDamaged) && loss.key != state.Schemas { // the state's own have them too
-			loss.key = state.Schemas
+		if errors.Is(err, backup.ErrDamaged) && loss.Key != state.Schemas { // the state's own have them too
+			loss.Key = state.Schemas
 		}
 		return err
 	})
@@ -113,19 +113,6 @@ func (r *run) findLostSchemas(ctx context.Context, logs internalLogs) error {
 	r.schemaLoss = loss
 	r.Lost.Schemas, r.Lost.SchemaAppends = merged, len(appends)
 	return nil
-}
-
-// schemasAfter is schemaLoss for a cluster with older metadata, or a new one. Such a cluster gives the leader
-// epochs of the lost records to new ones, so only the base says which records are certainly old.
-func (l internalLogs) schemasAfter(base *backup.State) schemaLoss {
-	loss := schemaLoss{key: l.state.Schemas}
-	if t, exists := l.image.Topic(owntopic.Schemas); exists && t.ID == base.SchemasAt.Topic {
-		loss.from = base.SchemasAt.End
-	}
-	if status, from := l.status(owntopic.Schemas, ""); status == logTruncated {
-		loss.from = min(loss.from, from)
-	}
-	return loss
 }
 
 // lostGroups restores the offsets that the internal topics have lost.
@@ -138,11 +125,11 @@ func (r *run) lostGroups(ctx context.Context) error {
 	}
 	r.progress("restoring the offsets of groups")
 	var limits groupLimits
-	if err := retryStep(ctx, func(ctx context.Context) (err error) {
+	known := r.attempt(ctx, "groups", func(ctx context.Context) (err error) {
 		limits, err = r.readGroupLimits(ctx)
 		return err
-	}); err != nil {
-		r.Report.Fail("groups: %v", err)
+	})
+	if !known {
 		return ctx.Err()
 	}
 	r.settled.groups = map[string]bool{}

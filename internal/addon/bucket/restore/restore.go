@@ -113,10 +113,10 @@ type run struct {
 	progress   func(string)
 	kafka      *kgo.Client
 
-	fence      *lostOwnership // set by the survey of a repair if the cluster may not write to the store
-	record     backup.Repair  // set by the survey for plan.Behind
-	schemaLoss schemaLoss     // set by the survey with Lost.Schemas
-	settled    settled        // set by the steps
+	fence      *lostOwnership  // set by the survey of a repair if the cluster may not write to the store
+	record     backup.Repair   // set by the survey for plan.Behind
+	schemaLoss plan.SchemaLoss // set by the survey with Lost.Schemas
+	settled    settled         // set by the steps
 }
 
 // restore surveys the store and the cluster, has package plan decide, and carries that out.

@@ -180,12 +180,12 @@ func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, la
 	if err := s.addSchemas(ctx, state, logs, head); err != nil {
 		return false, fmt.Errorf("copy the schemas: %w", err)
 	}
-	return logs.anyTruncated(), nil
+	return logs.AnyTruncated(), nil
 }
 
 // addSchemas names the schemas of the previous state if they are current and still in the store, and
 // otherwise stores them.
-func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs internalLogs, head topiclog.Head) (err error) {
+func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs plan.InternalLogs, head topiclog.Head) (err error) {
 	var merged *plan.Merged
 	if !s.uploads.settled.schemas {
 		merged, err = s.keepLostSchemas(ctx, state, logs, head)
@@ -193,9 +193,9 @@ func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs inte
 	if err != nil || merged == nil && head.End == 0 {
 		return err
 	}
-	previous := logs.state
+	previous := logs.State
 	state.SchemasAt = backup.SchemasVersion{Topic: head.Topic, End: head.End}
-	if state.SchemasAt == previous.SchemasAt && lostSchemas(state) == lostSchemas(previous) && !logs.anyTruncated() {
+	if state.SchemasAt == previous.SchemasAt && lostSchemas(state) == lostSchemas(previous) && !logs.AnyTruncated() {
 		state.Schemas = previous.Schemas
 		if exists, err := backup.Exists(ctx, s.Tiered.Store(), previous.Schemas); exists || err != nil {
 			return err
@@ -206,7 +206,7 @@ func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs inte
 		merged.Records, err = readSchemas(ctx, s.Schemas, head)
 	}
 	if err == nil {
-		state.Schemas, err = backup.PutSchemas(ctx, s.Tiered.Store(), tier.Generation(logs.image), state.TakenMs, merged.Records)
+		state.Schemas, err = backup.PutSchemas(ctx, s.Tiered.Store(), tier.Generation(s.Image()), state.TakenMs, merged.Records)
 	}
 	return err
 }

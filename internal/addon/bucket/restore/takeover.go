@@ -6,11 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"sluice/internal/addon/bucket/backup"
-	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/term"
 	"sluice/internal/addon/bucket/tier"
@@ -158,18 +156,11 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 	if err := s.regainOwnership(ctx, lost, nil); err != nil {
 		return nil, err
 	}
+	if err := s.uploadWhole(ctx, settled{}); err != nil {
+		return nil, fmt.Errorf("the cluster has taken the store over, but its state could not be uploaded: %w", err)
+	}
 	report.Unconfirmed = true
 	return report, nil
-}
-
-// takePrefix makes sluice-owner name this cluster.
-func (s *Service) takePrefix(ctx context.Context) error {
-	store, id := s.Tiered.Store(), s.Image().ClusterID()
-	err := layout.Claim(ctx, store, id)
-	if foreign, is := errors.AsType[*layout.ForeignError](err); is {
-		return layout.TakeOver(ctx, store, foreign.Owner, id)
-	}
-	return err
 }
 
 // reportOtherState names the state that later restores will no longer use by default, and returns it.
@@ -205,7 +196,8 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 		return nil, err
 	}
 	if err == nil {
-		s.reportConfirmation(report, survey)
+		view := plan.View{Store: survey, OwnState: survey.Source != nil && survey.Source.Generation == own, Live: new(stateOf(s.Image())), NowMs: s.Clock.NowMs()}
+		view.Confirm(report, func(t backup.Topic) int64 { return s.Config().Topic(t.Configs).RetentionMs })
 	}
 	report.Unconfirmed = true
 	if report.Refuse(request) || request.DryRun {
@@ -220,24 +212,4 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 	}
 	report.Unconfirmed = false
 	return report, s.amend(ctx, ownership.Confirm())
-}
-
-// reportConfirmation lists what retention will delete, and what an unfinished restore leaves behind.
-func (s *Service) reportConfirmation(report *backup.Report, survey *backup.Survey) {
-	image := s.Image()
-	var absent []string
-	for _, t := range survey.Topics {
-		if _, exists := image.TopicByID(t.ID); !exists {
-			absent = append(absent, t.Name)
-		} else if t.Expired(s.Config().Topic(topicConfigs(image, t.Name)).RetentionMs, s.Clock.NowMs()) {
-			report.Losses = append(report.Losses, fmt.Sprintf("the segments of topic %s that are older than its retention.ms", t.Name))
-		}
-	}
-	if survey.Source == nil || survey.Source.Generation == tier.Generation(image) {
-		return
-	}
-	report.Harm(fmt.Sprintf("no restore of the whole cluster has finished, and a later one will find what this cluster lacks only with --state %s", survey.Source.Key))
-	if len(absent) > 0 {
-		report.Harm("the topics that were not restored: " + strings.Join(absent, ", "))
-	}
 }

@@ -143,7 +143,7 @@ func (s *Service) recordDeletions(ctx context.Context, request backup.Request) e
 	}
 	uploadErr := s.upload(ctx)
 	if errors.As(uploadErr, new(*tier.FencedError)) {
-		return nil // the newest state may be later than this cluster's metadata; takeStore decides
+		return nil // the newest state may be later than this cluster's metadata; takeOwnership decides
 	}
 	// A round that fails may still have stored its state, or been overtaken by another broker's.
 	if needed, err := unrecorded(); !needed {

@@ -4,7 +4,9 @@ package tests
 
 import (
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -58,6 +60,27 @@ func TestRepair_NeverTakesTheStoreFromAnIdleWriter(t *testing.T) {
 		next.Equal(next.committed("t", 0), "[0=a 1=b]")
 		next.settle()
 		next.Equal(next.fenced(), "false")
+	})
+}
+
+// The console gives a plan 20 s, which is less than the period of the heartbeats.
+func TestWatchWriter_AnswersBeforeTheDeadline(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		old := s.start(machine{id: oldID, settings: defaultInterval})
+		old.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		old.sleep(time.Minute)
+		next := s.start(machine{})
+		next.Contains(next.command(backup.Request{Repair: true}).LiveWriter, oldID) // it returns just after a heartbeat
+
+		get, err := http.NewRequestWithContext(s.Context(), http.MethodGet, "http://"+next.Nodes[0].AdminAddress()+"/api/v1/console/protection/recovery", nil)
+		next.Must(err)
+		get.SetBasicAuth("admin", "admin")
+		response, err := next.HTTP().Do(get)
+		next.Must(err)
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
+		next.Must(err)
+		next.Contains(string(text), "another cluster writes to the bucket")
 	})
 }
 

@@ -71,6 +71,8 @@ func viewOf(t *testing.T, d *datadriven.TestData) View {
 			v.addLog(topics[words[1]], words[2:])
 		case "lost":
 			v.addLost(words[1])
+		case "ends":
+			v.Store.State.Ends = map[uuid.UUID][]backup.LogEnd{idOf(words[1]): {{Offset: 10}, {Offset: 3}}}
 		case "namesake":
 			v.Live.Topics = append(v.Live.Topics, backup.Topic{Name: words[1]})
 		case "forked":
@@ -160,4 +162,35 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 	say("damage", r.Damage...)
 	say("failure", r.Failures...)
 	return append(lines, fmt.Sprintf("begins=%t complete=%t", begins, begins && p.Complete()))
+}
+
+// runConfirm lets the records of the topic "old" expire.
+func runConfirm(t *testing.T, d *datadriven.TestData) []string {
+	v, r := viewOf(t, d), backup.NewReport()
+	v.NowMs = 100
+	v.Confirm(r, func(topic backup.Topic) int64 { return map[string]int64{"old": 1}[topic.Name] })
+	return append(r.Losses, fmt.Sprint("damage: ", len(r.Damage)))
+}
+
+// runLogs describes internal topics that ended at offset 10 in the state, and at 6 in the base.
+func runLogs(t *testing.T, d *datadriven.TestData) []string {
+	topic := &metadata.Topic{ID: idOf("internal"), Partitions: make([]metadata.Partition, 1)}
+	l := InternalLogs{
+		Topic: func(string) (*metadata.Topic, bool) { return topic, !d.HasArg("deleted") }, Behind: d.HasArg("behind"),
+		State: &backup.State{Schemas: "newest", SchemasAt: backup.SchemasVersion{Topic: topic.ID}, Ends: map[uuid.UUID][]backup.LogEnd{topic.ID: {{Offset: 10}}}},
+	}
+	if d.HasArg("surviving") {
+		var offset int64
+		d.ScanArgs(t, "surviving", &offset)
+		l.Surviving = map[catalog.Key]int64{{TopicID: topic.ID}: offset}
+	}
+	if d.HasArg("lost-before") {
+		l.State.Lost = &backup.Lost{Schemas: "earlier", SchemasFrom: 2}
+	}
+	loss, known := l.SchemaLoss()
+	if l.Behind {
+		loss = l.SchemasAfter(&backup.State{SchemasAt: backup.SchemasVersion{Topic: topic.ID, End: 6}})
+	}
+	group := []string{"intact", "truncated", "unknown"}[l.OfGroup(backup.Group{Offsets: []backup.Offset{{}}})]
+	return []string{fmt.Sprintf("group=%s schemas=%q from=%d known=%t truncated=%t", group, loss.Key, loss.From, known, l.AnyTruncated())}
 }

@@ -3,6 +3,7 @@ package plan
 // How a repair narrows a restore to what the cluster has lost.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -51,6 +52,7 @@ func (p *Plan) findMissingMetadata() backup.Part {
 		switch {
 		case !p.exists(t):
 			p.miss(backup.Missing{Kind: backup.MissingTopic, Topic: t.Name}, "%s", t.Describe())
+			p.reportLostEnds(t)
 		case !added[t.ID]:
 			t.Configs = p.live[t.ID].Configs // or a deferred config would come back
 		}
@@ -77,6 +79,16 @@ func (p *Plan) findMissingMetadata() backup.Part {
 		p.Report.Lose("the last change to %s", name)
 	}
 	return backup.Part{Whole: p.Age == Fresh, Added: added, Records: security.Add}
+}
+
+// reportLostEnds names the partitions that had more records in the state than come back. The report
+// already has the topics without a backup, and the copies that are behind.
+func (p *Plan) reportLostEnds(t *backup.Recoverable) {
+	for index, end := range p.Store.State.Ends[t.ID] {
+		if h := cmp.Or(t.Heads[int32(index)], &backup.Head{}); t.Tiered() && h.EndOffset < end.Offset {
+			p.Report.Lose("%s-%d: offsets %d to %d and any later ones", t.Name, index, h.EndOffset, end.Offset-1)
+		}
+	}
 }
 
 func (p *Plan) states() States {

@@ -15,6 +15,8 @@ var commands = map[string]func(*testing.T, *datadriven.TestData) []string{
 	"query":    runQuery,
 	"continue": runContinue,
 	"copy":     runCopy,
+	"confirm":  runConfirm,
+	"logs":     runLogs,
 	"age":      runAge,
 	"groups":   runGroups,
 	"schemas":  runSchemas,

@@ -75,3 +75,23 @@ func assumeDefaults(t *backup.Recoverable, defaults map[string]string, nowMs int
 	}
 	return assumed
 }
+
+// Confirm reports what a confirmation lets retention delete, and what an unfinished restore leaves behind.
+func (v *View) Confirm(report *backup.Report, retentionMs func(backup.Topic) int64) {
+	live := topicsByID(v.Live)
+	var absent []string
+	for _, t := range v.Store.Topics {
+		if topic, exists := live[t.ID]; !exists {
+			absent = append(absent, t.Name)
+		} else if t.Expired(retentionMs(topic), v.NowMs) {
+			report.Lose("the segments of topic %s that are older than its retention.ms", t.Name)
+		}
+	}
+	if v.Store.Source == nil || v.OwnState {
+		return
+	}
+	report.Harm("no restore of the whole cluster has finished, and a later one will find what this cluster lacks only with --state " + v.Store.Source.Key)
+	if len(absent) > 0 {
+		report.Harm("the topics that were not restored: " + strings.Join(absent, ", "))
+	}
+}

@@ -224,7 +224,8 @@ func unproven(args fields, _ map[string][]fields) string {
 }
 
 func period(args fields, _ map[string][]fields) string {
-	return HeartbeatPeriod(time.Duration(args.number("state-interval")) * time.Millisecond).String()
+	interval := time.Duration(args.number("state-interval")) * time.Millisecond
+	return fmt.Sprintf("%v, with a check after %v", HeartbeatPeriod(interval), max(CheckPause(interval), 0))
 }
 
 func takeOver(args fields, lines map[string][]fields) string {
