@@ -62,3 +62,14 @@ func TestMirroredCopy_FollowsALogThatIsFetchedAgain(t *testing.T) {
 		w.Equal(w.storedEnds(), "[3]")
 	})
 }
+
+func TestMirroredCopy_IsContinuedAfterARestore(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		source, w, disks := s.startStandby()
+		w = s.withoutLogs(w, disks, "table")
+		w.Equal(w.restore("table").Failures, "[]")
+		source.Send("table", "c:1")
+		w.sleep(15 * time.Second)
+		w.Equal(w.pairs("table", 0), "[0:a=1 1:b=1 2:c=1 3]")
+	})
+}
