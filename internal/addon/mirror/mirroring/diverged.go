@@ -122,16 +122,16 @@ func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *rewindPla
 // copyAgain empties the partitions whose leaders have found them outdated.
 func (p *pass) copyAgain(ctx context.Context, t markedTopic, outdated []int32) error {
 	logs, err := offsets.Select(ctx, p.local, offsets.Selection{t.Name: outdated}, offsets.HighWatermark)
-	if err == nil {
-		repair := emptyRepair(t)
-		repair.Again = true
-		for _, index := range outdated {
-			repair.Discard[index] = status.Range{To: logs[t.Name][index].End}
-		}
-		err = p.rewindCopy(ctx, t, repair)
+	if err != nil {
+		return err
 	}
-	if err != nil { // in a state that passes, the topic would hold back the offsets of all groups
-		return status.Stale.Because("the mirror copies the topic again as soon as all its replicas run and are upgraded: %v", err)
+	repair := emptyRepair(t)
+	repair.Again = true
+	for _, index := range outdated {
+		repair.Discard[index] = status.Range{To: logs[t.Name][index].End}
+	}
+	if err := p.rewindCopy(ctx, t, repair); err != nil {
+		return status.Blocked.Because("the mirror copies the topic again as soon as all its replicas run and are upgraded: %v", err)
 	}
 	return nil
 }

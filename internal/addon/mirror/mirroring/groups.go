@@ -3,13 +3,13 @@ package mirroring
 // The offsets of consumer, streams and share groups.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,11 +23,7 @@ import (
 	"sluice/internal/contract/topicpartition"
 )
 
-// longHold is the time after which the mirror reports that group offsets wait for a partition.
-const longHold = time.Minute
-
-// copyGroups gives the groups the offsets that they had on the source when it had no more records than the
-// copies have now. last means that the stop follows.
+// copyGroups gives the groups the source's offsets. last means that the stop follows.
 func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	topics := p.copying()
 	if len(topics) == 0 {
@@ -38,15 +34,18 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	groups := slices.SortedFunc(maps.Keys(theirs), plan.Group.Compare)
 	p.rememberGroups(ctx, there, groups)
 	p.rememberOffsets(theirs, topics, unread == nil)
-	if len(groups) == 0 {
+	if len(groups)+len(p.stored.Behind) == 0 {
 		return atSource(unread)
 	}
 	p.addFinished(ctx, theirs)
-	logs := p.advanceCheckpoints(ctx, theirs, topics)
-	here := newClusterGroups()
-	if err := here.read(ctx, p.local, groups); err != nil {
+	logs, err := p.advanceCheckpoints(ctx, theirs, topics)
+	if err != nil {
 		return err
 	}
+	here := newClusterGroups()
+	unreadHere := here.read(ctx, p.local, groups)
+	// A group that has failed would pass for one without offsets.
+	groups = slices.DeleteFunc(groups, func(g plan.Group) bool { return here.positions[g] == nil })
 	// A supervisor that has been replaced must not move the groups of clients that have switched over.
 	stored, err := p.store.readMirror(ctx)
 	if err != nil || stored.Switch != nil || len(stored.Moved) != len(p.stored.Moved) {
@@ -59,11 +58,9 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	began := p.o.Clock.Elapsed()
 	for _, g := range groups {
 		v := plan.GroupView{Group: g, Source: theirs[g], Local: here.positions[g], Moved: moved[g.Name]}
-		v.Safe, v.Last = p.memory.checkpoints.Safe[g], p.memory.written[g].Positions
+		v.Safe, v.Last = p.memory.checkpoints.Released.Positions[g], p.memory.written[g].Positions
 		if p.scope.Goal.Drains() && p.memory.complete && !p.memory.activeThere[g.Name] {
-			// A partition outside the stage, or one whose loss is accepted, may hold the checkpoints up for ever.
-			v.Safe = within(v.Safe, func(topic string) bool { return !p.scope.Has(topic) })
-			maps.Copy(v.Safe, within(v.Source, p.scope.Has))
+			v.Drained = p.scope.Has
 		}
 		if last {
 			v.Final = p.scope.Has
@@ -71,7 +68,7 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 		p.copyGroup(ctx, v, logs)
 	}
 	p.committing = p.o.Clock.Elapsed() - began
-	return atSource(unread)
+	return cmp.Or(unreadHere, atSource(unread))
 }
 
 // sourceGroups is readGroups for the source. A group that it lists but denies has offsets that may be needed.
@@ -140,24 +137,24 @@ func (p *pass) rememberGroups(ctx context.Context, there clusterGroups, groups [
 }
 
 // advanceCheckpoints takes a checkpoint of positions that have just been read, and returns the local logs.
-func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]plan.Positions, topics []markedTopic) plan.Logs {
-	now := p.o.Clock.Elapsed()
-	catchingUp := len(p.stored.Halted) > len(p.memory.halted)                            // only a new checkpoint shows when that ends
-	if !catchingUp && maps.EqualFunc(positions, p.memory.checkpoints.Safe, maps.Equal) { // spares the source a request
-		p.memory.advancedAt = now
-		return p.localLogs(ctx, topics)
-	}
-	newest := plan.Checkpoint{Positions: positions, Ends: p.sourceEnds(ctx), Without: p.memory.halted}
+func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]plan.Positions, topics []markedTopic) (plan.Logs, error) {
+	newest := plan.Checkpoint{At: p.o.Clock.Elapsed(), Positions: positions, Ends: p.sourceEnds(ctx)}
 	logs := p.localLogs(ctx, topics)
-	// A topic that this pass has created may have output, and is not among the ends.
-	if !p.hurried && p.memory.checkpoints.Advance(newest, logs) {
-		p.memory.advancedAt = now
+	p.memory.checkpoints.Advance(newest, logs)
+	released := p.memory.checkpoints.Released
+	if released.Positions == nil { // the groups still have the offsets to which the stored list belongs
+		return logs, nil
 	}
-	// Before the first checkpoint, a group may have none of the source's progress although the mirror counts it.
-	if !p.hurried && (p.memory.checkpoints.Safe == nil || now-p.memory.advancedAt > longHold) {
-		p.note("group offsets wait for the records and the open transactions of %s, which may hold the groups' output", p.memory.checkpoints.Awaited)
+	behind := released.Behind(logs)
+	if len(behind) > 0 {
+		p.note("group offsets are ahead of the records or the open transactions in %s, which may hold the groups' output", units.Some(behind, 10))
 	}
-	return logs
+	if slices.Equal(behind, p.stored.Behind) {
+		return logs, nil
+	}
+	// The list precedes the offsets. After a restart without the source, no pass could find it again.
+	_, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.Behind = behind })
+	return logs, err
 }
 
 // sourceEnds returns the ends of the partitions that group offsets wait for, or -1 where they are unknown.
@@ -187,9 +184,6 @@ func (p *pass) sourceEnds(ctx context.Context) map[topicpartition.Name]int64 {
 			ends[topicpartition.Of(o.Topic, o.Partition)] = o.Offset
 		}
 	})
-	// A halted topic would freeze the offsets of all groups until the operator acts.
-	halted := sortedSet(p.memory.halted)
-	maps.DeleteFunc(ends, func(at topicpartition.Name, _ int64) bool { return halted(at.Topic) })
 	return ends
 }
 

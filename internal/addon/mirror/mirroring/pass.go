@@ -179,7 +179,6 @@ func (p *pass) follow(ctx context.Context) {
 		p.check("ACLs", p.copyACLs(ctx, &findings{}))
 	}
 	p.copyTopics(ctx)
-	p.findHalted(ctx)
 	p.check("group offsets", p.copyGroups(ctx, last))
 	p.found.problems = append(p.found.problems, p.slow.problems...)
 	p.found.notes = append(p.found.notes, p.slow.notes...)

@@ -109,15 +109,16 @@ func (p *pass) decide(ctx context.Context) error {
 	return nil
 }
 
-// leftBehind returns a finding for each topic of the scope that is not being copied. Where that follows a
+// leftBehind returns a finding for each topic of the scope that is behind. Where that follows a
 // rejoin, it forgets the source's ends of the earlier stop, which would pass for those of this one.
-func (p *pass) leftBehind(ctx context.Context) (found []status.Finding, _ error) {
+func (p *pass) leftBehind(ctx context.Context) ([]status.Finding, error) {
 	selects, err := p.definition.Spec.Selector()
 	if err != nil { // a mirror with an invalid definition can still be stopped
 		selects = func(string) bool { return true }
 	}
-	due := func(name string) bool { return selects(name) && p.scope.Has(name) && !p.stored.hasMoved(name) }
-	names := slices.Concat(p.memory.uncopied, p.stored.Halted)
+	stops := func(name string) bool { return p.scope.Has(name) && !p.stored.hasMoved(name) }
+	due := func(name string) bool { return selects(name) && stops(name) }
+	names := slices.Clone(p.memory.uncopied)
 	for key, entry := range p.entries {
 		id, _ := uuid.Parse(key) // only updateTopic makes keys
 		t, exists := p.image.TopicByID(id)
@@ -137,13 +138,9 @@ func (p *pass) leftBehind(ctx context.Context) (found []status.Finding, _ error)
 			return nil, err
 		}
 	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		if due(name) {
-			found = append(found, status.Missing.Found("topic "+name, "was not being copied, so it may lack any of the source's records"))
-		}
-	}
-	return found, nil
+	// A copy that the patterns no longer select goes on, so it can be behind too.
+	isCopy := sortedSet(namesOf(p.topics))
+	return plan.LeftBehind(names, p.stored.Behind, func(name string) bool { return due(name) || isCopy(name) && stops(name) }), nil
 }
 
 // movedWith returns the topics of a stage, with the groups that read them and have stopped on the source.

@@ -32,9 +32,9 @@ type storedMirror struct {
 	Fences map[string]int64 `json:"fences,omitempty"`
 	// ACLLook is a recent copy of the ACLs, which tells whether a DENY that the next one meets is new.
 	ACLLook plan.ACLLook `json:"aclLook,omitzero"`
-	// Halted are the topics that wait for the operator, or have not caught up since, sorted. Group
-	// offsets may be ahead of the output in them, so a forced stop names them.
-	Halted []string `json:"halted,omitempty"`
+	// Behind are the topics that may lack the output for the copied group offsets, sorted. A forced
+	// stop names them.
+	Behind []string `json:"behind,omitempty"`
 	// Rejoined means that a switch-over has been undone, so a drill may have left something behind.
 	Rejoined bool `json:"rejoined,omitempty"`
 	// Audit is the last one before the latest switch-over. A forced one has only what the mirror knew to be amiss.

@@ -68,9 +68,7 @@ type memory struct {
 	setBack map[string]string // how the groups in copied were last moved back, by name
 	// uncopied are the selected topics of the source that had no copy in the last pass that has reached it.
 	uncopied []string
-	// halted are the topics that waited for the operator when findHalted last looked, sorted. All are stored.
-	halted []string
-	logged map[status.Problem]bool // the last pass's problems, without their details
+	logged   map[status.Problem]bool // the last pass's problems, without their details
 
 	slow          findings // of the last slow steps
 	slowDue       time.Duration
@@ -79,7 +77,6 @@ type memory struct {
 	originSchemas string          // a mirror of the source's that has copied schemas, while this one copies none
 
 	checkpoints plan.Checkpoints
-	advancedAt  time.Duration          // when checkpoints last advanced, or the supervisor began
 	forks       map[string]*rewindPlan // by a digest of the diverged partitions; nil where the logs share nothing
 
 	quiet    plan.Quiet
@@ -91,7 +88,7 @@ type memory struct {
 
 func newSupervisor(ctx context.Context, o *Options, d definition.Definition, invalid error) *supervisor {
 	s := &supervisor{o: o, definition: d, invalid: invalid}
-	s.memory = memory{configured: map[string]bool{}, written: map[plan.Group]plan.LastCopy{}, setBack: map[string]string{}, advancedAt: o.Clock.Elapsed()}
+	s.memory = memory{configured: map[string]bool{}, written: map[plan.Group]plan.LastCopy{}, setBack: map[string]string{}}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/base/units"
 	"sluice/internal/contract/mirror"
@@ -55,31 +54,6 @@ func (p *pass) copyTopics(ctx context.Context) {
 	p.createAll(ctx, missing)
 	p.repairDiverged(ctx)
 	p.noteOmissions()
-}
-
-// findHalted follows copyTopics, whose problems it reads.
-func (p *pass) findHalted(ctx context.Context) {
-	if !p.memory.checkpoints.Waiting() && len(p.stored.Halted) == 0 { // spares every broker a report
-		return
-	}
-	described, err := mirrors.Describe(ctx, p.local, p.name)
-	if !p.check(localSubject, err) {
-		return
-	}
-	halted := plan.Halted(p.found.problems, described.Partitions)
-	behind := append(slices.DeleteFunc(slices.Clone(p.stored.Halted), p.memory.checkpoints.Covers), halted...)
-	slices.Sort(behind)
-	behind = slices.Compact(behind)
-	// The list is stored before any offset passes a topic. After a restart without the source, no pass
-	// could find it again.
-	if !slices.Equal(behind, p.stored.Halted) {
-		stored, err := p.store.updateMirror(ctx, func(m *storedMirror) { m.Halted = behind })
-		if !p.check(localSubject, err) {
-			return
-		}
-		p.stored = stored
-	}
-	p.memory.halted = halted
 }
 
 // noteOmissions names what the operator probably expects, and the definition does not ask for.

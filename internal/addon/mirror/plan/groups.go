@@ -53,94 +53,17 @@ func (l Logs) clamp(at topicpartition.Name, offset int64) int64 {
 	return max(min(offset, l[at].End), l[at].Start)
 }
 
-// Checkpoint has the source's group offsets at one time, and where its partitions ended just afterwards.
-// Whatever the groups had produced for the records before those offsets is before those ends.
-type Checkpoint struct {
-	Positions map[Group]Positions
-	Ends      map[topicpartition.Name]int64 // -1 where the source has not told
-	Without   []string                      // the halted topics, which Ends leaves out
-}
-
-// lacking returns a partition whose copy lacks some of that output. An open transaction counts as lacking,
-// because a forced stop would abort it.
-func (c *Checkpoint) lacking(logs Logs) (_ topicpartition.Name, found bool) {
-	for _, at := range slices.SortedFunc(maps.Keys(c.Ends), topicpartition.Name.Compare) {
-		if end := c.Ends[at]; end < 0 || !logs.comparable(at) || logs[at].Stable < end {
-			return at, true
-		}
-	}
-	return topicpartition.Name{}, false
-}
-
-// Checkpoints keeps group offsets from getting ahead of the copied output. Otherwise, after a forced stop,
-// input would count as processed although its results were never copied.
-type Checkpoints struct {
-	// Safe has the offsets of the latest checkpoint that the copies have reached, and is nil before the first.
-	Safe        map[Group]Positions
-	safeWithout []string // Without of that checkpoint
-	// Awaited is the partition that the oldest checkpoint waits for, if pending is set.
-	Awaited topicpartition.Name
-	pending *Checkpoint
-}
-
-// Advance takes the newest checkpoint, and reports whether Safe has moved. It keeps waiting for an older one
-// that the copies can reach, because under a steady load they never reach the newest.
-func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) (advanced bool) {
-	awaited, behind := newest.lacking(logs)
-	if !behind {
-		*c = Checkpoints{Safe: newest.Positions, safeWithout: newest.Without}
-		return true
-	}
-	if c.pending != nil {
-		at, behind := c.pending.lacking(logs)
-		_, exists := newest.Ends[at]
-		switch {
-		case !behind:
-			c.Safe = c.pending.Positions
-			c.safeWithout = c.pending.Without
-			advanced = true
-		case exists && 0 <= c.pending.Ends[at] && c.pending.Ends[at] <= newest.Ends[at]:
-			c.Awaited = at
-			return false
-		}
-	}
-	c.pending, c.Awaited = &newest, awaited
-	return advanced
-}
-
-// Waiting reports whether the copies have yet to reach a checkpoint.
-func (c *Checkpoints) Waiting() bool { return c.pending != nil }
-
-// Covers reports whether a topic's copy has the output for the safe offsets, and will have it for the next.
-func (c *Checkpoints) Covers(topic string) bool {
-	if c.pending != nil && slices.Contains(c.pending.Without, topic) {
-		return false
-	}
-	return c.Safe != nil && !slices.Contains(c.safeWithout, topic)
-}
-
-// Forget drops the positions in a topic whose offsets other records will take.
-func (c *Checkpoints) Forget(topic string) {
-	forgetTopic(c.Safe, topic)
-	if c.pending != nil {
-		forgetTopic(c.pending.Positions, topic)
-	}
-}
-
-func forgetTopic(groups map[Group]Positions, topic string) {
-	for _, positions := range groups {
-		maps.DeleteFunc(positions, func(at topicpartition.Name, _ Position) bool { return at.Topic == topic })
-	}
-}
-
 // GroupView is one group that has offsets in copied topics on the source.
 type GroupView struct {
 	Group
 	Source, Local Positions
-	Safe          Positions // as in Checkpoints
+	Safe          Positions // those that Checkpoints has released
 	Last          Positions // as in LastCopy; nil if they are unknown
 	// Moved means that it has switched over with a topic, so that its members here are the real ones.
 	Moved bool
+	// Drained reports whether a planned stop has all records of a topic, and the group has stopped on the
+	// source. Nothing is left to wait for then. It may be nil.
+	Drained func(topic string) bool
 	// Final reports whether a stop is about to take the group's last offset in a topic. It may be nil.
 	Final func(topic string) bool
 }
@@ -201,6 +124,9 @@ func (v GroupView) After(write Positions, logs Logs) LastCopy {
 
 func (v GroupView) wanted(at topicpartition.Name, logs Logs) Position {
 	limit, known := v.Safe[at]
+	if v.Drained != nil && v.Drained(at.Topic) {
+		limit, known = v.Source[at]
+	}
 	if !known {
 		// Without any offset, auto.offset.reset=latest would skip the whole copy.
 		limit = v.Local[at]

@@ -30,7 +30,7 @@ var commands = map[string]func(*script) []string{
 	"topic": (*script).topic, "configs": (*script).configs, "acls": (*script).acls,
 	"scope": (*script).scope, "undo": (*script).undo, "quiet": (*script).observe, "records": (*script).records,
 	"audit-topic": (*script).auditTopic, "audit-group": (*script).auditGroup, "uncopied": (*script).uncopied,
-	"retained": (*script).retained,
+	"retained": (*script).retained, "left-behind": (*script).leftBehind,
 }
 
 func TestPlans(t *testing.T) {
@@ -61,32 +61,6 @@ func TestBehind(t *testing.T) {
 	} {
 		if got := fmt.Sprint(Behind(Group{Name: "g"}, c.here, there)); !strings.Contains(got, c.want) {
 			t.Errorf("with %v: got %s, want %s", c.here, got, c.want)
-		}
-	}
-}
-
-func TestHalted(t *testing.T) {
-	problems := []status.Problem{
-		{Subject: "topic occupied", Condition: status.Occupied.Because("why")},
-		{Subject: "topic blocked", Condition: status.Blocked.Because("why")},
-		{Subject: "ACLs", Condition: status.Denied.Because("why")},
-	}
-	var partitions []status.Partition
-	for _, state := range []status.State{status.Running, status.Unreachable, status.Deleted, status.Gap, status.Gap} {
-		partitions = append(partitions, status.Partition{Topic: string(state), Condition: state.Because("why")})
-	}
-	if got := Halted(problems, partitions); !slices.Equal(got, []string{"gap", "occupied"}) {
-		t.Error(got)
-	}
-}
-
-func TestCheckpoints_Waiting(t *testing.T) {
-	var c Checkpoints
-	out := topicpartition.Name{Topic: "out"}
-	for copied, want := range []bool{true, false} {
-		c.Advance(Checkpoint{Ends: map[topicpartition.Name]int64{out: 1}}, Logs{out: {Stable: int64(copied)}})
-		if c.Waiting() != want {
-			t.Errorf("with %d of 1 records: want %v", copied, want)
 		}
 	}
 }
@@ -274,6 +248,9 @@ func (s *script) group() []string {
 	if s.HasArg("final") {
 		v.Final = func(topic string) bool { return topic == s.arg("final") }
 	}
+	if s.HasArg("drained") {
+		v.Drained = func(topic string) bool { return topic == s.arg("drained") }
+	}
 	v.Last = s.positions("last")
 	write, remove := v.Changes(s.logs())
 	lines := show("write", write)
@@ -288,8 +265,14 @@ func (s *script) group() []string {
 
 func (s *script) checkpoint() []string {
 	s.checkpoints.Forget(s.arg("forget"))
-	advanced := s.checkpoints.Advance(Checkpoint{Positions: map[Group]Positions{{}: s.positions("source")}, Ends: s.offsets("ends")}, s.logs())
-	return append(show("safe", s.checkpoints.Safe[Group{}]), fmt.Sprintf("advanced=%v awaits=%q", advanced, s.checkpoints.Awaited.Topic))
+	at := time.Duration(number(s.arg("at"))) * time.Second
+	s.checkpoints.Advance(Checkpoint{At: at, Positions: map[Group]Positions{{}: s.positions("source")}, Ends: s.offsets("ends")}, s.logs())
+	released := s.checkpoints.Released
+	return append(show("released", released.Positions[Group{}]), fmt.Sprintf("behind %v, holds %d", released.Behind(s.logs()), len(s.checkpoints.held)))
+}
+
+func (s *script) leftBehind() []string {
+	return s.findings(LeftBehind(s.list("uncopied"), s.list("behind"), func(topic string) bool { return topic != "stays" }))
 }
 
 func (s *script) lower() []string {
@@ -521,32 +504,6 @@ func TestOwnRetentionExplains(t *testing.T) {
 		local := map[string]string{"retention.ms": test.ms, "retention.bytes": test.bytes}
 		if got := OwnRetentionExplains(local, applied, Log{Start: 5, End: 5 + test.kept}); got != test.want {
 			t.Errorf("%+v: %t", test, got)
-		}
-	}
-}
-
-func TestCheckpoints_CoverATopicOnceItsCopyHasCaughtUp(t *testing.T) {
-	var c Checkpoints
-	if c.Covers("t") {
-		t.Error("covered before any checkpoint")
-	}
-	at := topicpartition.Name{Topic: "t"}
-	for i, step := range []struct {
-		without     []string
-		end, copied int64
-		want        bool
-	}{
-		{[]string{"out"}, 1, 1, false},
-		{nil, 5, 1, false},
-		{nil, 9, 5, true},
-		{[]string{"out"}, 12, 9, false}, // the next offsets will pass it
-		{nil, 15, 12, false},
-		{nil, 15, 15, true},
-	} {
-		newest := Checkpoint{Positions: map[Group]Positions{}, Ends: map[topicpartition.Name]int64{at: step.end}, Without: step.without}
-		c.Advance(newest, Logs{at: {Stable: step.copied}})
-		if got := c.Covers("out"); got != step.want {
-			t.Errorf("step %d: %t", i, got)
 		}
 	}
 }

@@ -91,3 +91,21 @@ func Accept(findings []status.Finding, accepted []string) []status.Finding {
 	}
 	return findings
 }
+
+// LeftBehind returns what a forced stop says about the topics that pass a test: those without a running
+// copy, and those that group offsets have not waited for.
+func LeftBehind(uncopied, behind []string, stops func(topic string) bool) (found []status.Finding) {
+	details := map[string]string{}
+	for _, name := range behind {
+		details[name] = "is behind the groups' offsets, so it may lack output that they write again only if you set them back"
+	}
+	for _, name := range uncopied {
+		details[name] = "was not being copied, so it may lack any of the source's records"
+	}
+	for _, name := range slices.Sorted(maps.Keys(details)) {
+		if stops(name) {
+			found = append(found, status.Missing.Found("topic "+name, "%s", details[name]))
+		}
+	}
+	return found
+}

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/queuewire"
 )
@@ -67,23 +66,6 @@ func NextPartitions(here, there int) int32 { return int32(min(there, here+partit
 func (v TopicView) Uncopied() bool {
 	step := v.Step()
 	return step == Report || step == Adopt || step == Create
-}
-
-// Halted returns the sorted names of the topics that wait for the operator, in whole or in part. It
-// leaves out those that the source has deleted, because they have nothing left to copy.
-func Halted(problems []status.Problem, partitions []status.Partition) []string {
-	halted := map[string]bool{}
-	for _, p := range problems {
-		if name, isTopic := strings.CutPrefix(p.Subject, "topic "); isTopic && p.State.NeedsOperator() {
-			halted[name] = true
-		}
-	}
-	for _, p := range partitions {
-		if p.State.NeedsOperator() && p.State != status.Deleted {
-			halted[p.Topic] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(halted))
 }
 
 // copiedConfigs lists the topic configs that describe the data. Those about replicas, disks and tiering

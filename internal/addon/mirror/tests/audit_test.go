@@ -20,6 +20,7 @@ import (
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/queue"
 	"sluice/internal/auth/acl"
@@ -371,11 +372,14 @@ func TestMirrorAudit_OffsetsWaitForOutput(t *testing.T) {
 		l.Pass(20 * time.Second)
 		l.source.Send("out", "B")
 		commitOffset(l.source, "g", "in", 2)
-		l.Pass(2 * time.Minute)
+		l.Pass(plan.MaxHold - time.Second)
 		l.Equal(committedOffset(l.Cluster, "g", "in"), "1")
-		l.Contains(l.supervised().Notes, "group offsets wait for the records and the open transactions of out-0")
+		l.Eventually("the end of the hold", func() bool { return committedOffset(l.Cluster, "g", "in") == 2 })
+		l.Pass(time.Second)
+		l.Contains(l.supervised().Notes, "group offsets are ahead of the records or the open transactions in out")
 		l.Must(l.source.Controls.RemoveFault(fault.ID))
-		l.Eventually("the offset", func() bool { return committedOffset(l.Cluster, "g", "in") == 2 })
+		l.await("the output", func(m mirrors.Mirror) bool { return len(m.Notes) == 0 })
+		l.Equal(l.switchOver(mirrors.Stop{Force: true}).Audit, "<nil>")
 	})
 }
 

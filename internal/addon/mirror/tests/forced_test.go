@@ -4,12 +4,17 @@ package tests
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"sluice/broker"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/brokertest"
 )
 
 func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
@@ -22,8 +27,7 @@ func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
 		openTransaction(l.source, "tx", "out", "x")
 		l.create(".*")
 		l.awaitCopy("in")
-		l.Pass(10 * time.Second)
-		l.Contains(l.supervised().Notes, "group offsets wait for the records and the open transactions of out-0")
+		l.Pass(plan.MaxHold / 2)
 		m := l.switchOver(mirrors.Stop{Force: true})
 		if m.Audit == nil {
 			l.Fatal("the stop names no group")
@@ -32,7 +36,7 @@ func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
 	})
 }
 
-func TestMirrorForced_AHaltedTopicHoldsNoOffsetsAndIsNamed(t *testing.T) {
+func TestMirrorForced_AHaltedTopicFreezesNoOffsetsAndIsNamed(t *testing.T) {
 	for state, halt := range map[status.State]func(mirrorLink){
 		status.Occupied: func(l mirrorLink) {
 			l.Must(l.Admin.DeleteTopic(l.Context(), "other"))
@@ -48,7 +52,7 @@ func TestMirrorForced_AHaltedTopicHoldsNoOffsetsAndIsNamed(t *testing.T) {
 		t.Run(string(state), func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {
 				l.commitBesideHalted(state, halt)
-				l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
+				l.Equal(l.switchOver(mirrors.Stop{Force: true}).Audit.Findings[0].Subject, "topic other")
 				l.Equal(committedOffset(l.Cluster, "g", "in"), "2")
 			})
 		})
@@ -60,7 +64,7 @@ func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
 		l.commitBesideHalted(status.Gap, skipARecord)
 		l.source.Stop()
 		l.Restart(1)
-		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
+		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other is behind the groups' offsets")
 	})
 }
 
@@ -72,7 +76,7 @@ func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
 		l.Pass(20 * time.Second) // the mirror sees that the topic has caught up
 		openTransaction(l.source, "tx", "other", "x")
 		commitOffset(l.source, "g", "in", 3)
-		l.Pass(20 * time.Second)
+		l.Pass(plan.MaxHold - time.Second)
 		l.Equal(l.switchOver(mirrors.Stop{Force: true}).Audit.Findings,
 			"[group g is at offset 2 of in-0 here, and had reached 3 on the source, so it may repeat records]")
 	})
@@ -84,9 +88,38 @@ func TestMirrorForced_AResumedTopicIsNamedUntilItHasCaughtUp(t *testing.T) {
 		openTransaction(l.source, "tx", "other", "x")
 		l.accept(l.awaitState(status.Gap))
 		l.Pass(20 * time.Second)
-		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other was not being copied")
+		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other is behind the groups' offsets")
 	})
 }
+
+func TestMirror_AnOfflinePartitionFreezesNoOffsets(t *testing.T) {
+	for _, side := range []string{"source", "copy"} {
+		t.Run(side, func(t *testing.T) {
+			runMirror(t, 3, func(l mirrorLink) {
+				struck := map[string]*brokertest.Cluster{"source": l.source, "copy": l.Cluster}[side]
+				l.source.CreateTopic("in", 1)
+				l.source.CreateAssigned("other", [][]int32{{3}})
+				l.CreateAssigned("other", [][]int32{{3}})
+				sendEach(l.source, "in", "a", "b", "c")
+				var start kadm.Offsets
+				start.Add(kadm.Offset{Topic: "other"})
+				l.Must(l.source.Admin.AlterShareGroupOffsets(l.Context(), "workers", start))
+				l.create(".*")
+				l.Pass(20 * time.Second)
+				l.Must(struck.Controls.StopNode(l.Context(), 3))
+				l.Pass(20 * time.Second)
+				for offset := range int64(3) {
+					commitOffset(l.source, "g", "in", offset+1)
+					l.Pass(offsetsFollow)
+					l.Equal(committedOffset(l.Cluster, "g", "in"), fmt.Sprint(offset+1))
+				}
+			})
+		})
+	}
+}
+
+// offsetsFollow is the virtual time within which an offset arrives: its hold, and a pass before and after.
+const offsetsFollow = plan.MaxHold + 10*time.Second
 
 func skipARecord(l mirrorLink) {
 	sendEach(l.source, "other", "purged", "kept")
