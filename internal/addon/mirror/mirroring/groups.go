@@ -67,7 +67,7 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 		}
 		p.copyGroup(ctx, v, logs)
 	}
-	p.committing = p.o.Clock.Elapsed() - began
+	p.spared += p.o.Clock.Elapsed() - began
 	return cmp.Or(unreadHere, atSource(unread))
 }
 

@@ -29,6 +29,8 @@ type pass struct {
 	source     *kgo.Client     // nil if it is not to be contacted
 	registry   *schemas.Client // this node's, or nil
 	memory     *memory
+	// background runs work until the supervisor closes. It is nil in an audit on request.
+	background func(work func(context.Context))
 
 	image   *metadata.Image
 	topics  []markedTopic // the mirror's, in image
@@ -41,8 +43,9 @@ type pass struct {
 	groupsHere map[plan.Group]plan.Positions
 	// readers has the same by topic, as they were after this pass's cuts. It is nil until lowerGroups needs it.
 	readers map[string]map[plan.Group]plan.Positions
-	// committing is how long the pass has written the offsets of groups here, which costs the source nothing.
-	committing time.Duration
+	// spared is how long the pass has written offsets here or waited for schemas, which costs the
+	// source's brokers nothing.
+	spared time.Duration
 
 	found findings
 	slow  *findings // of the steps that run every slowInterval; the passes in between repeat them
@@ -73,6 +76,11 @@ func (f *findings) note(format string, args ...any) {
 	f.notes = append(f.notes, fmt.Sprintf(format, args...))
 }
 
+func (f *findings) add(more findings) {
+	f.problems = append(f.problems, more.problems...)
+	f.notes = append(f.notes, more.notes...)
+}
+
 func (p *pass) check(subject string, err error) bool { return p.found.check(subject, err) }
 
 func (p *pass) note(format string, args ...any) { p.found.note(format, args...) }
@@ -99,7 +107,7 @@ func (p *pass) pause(took time.Duration) time.Duration {
 	case p.scope.Goal.Drains():
 		return stoppingPause
 	}
-	return max(usualPause, restFactor*(took-p.committing))
+	return max(usualPause, restFactor*(took-p.spared))
 }
 
 func (p *pass) run(ctx context.Context) {
@@ -169,7 +177,6 @@ func (p *pass) follow(ctx context.Context) {
 	if slowDue {
 		*p.slow = findings{}
 		p.slow.check("ACLs", p.copyACLs(ctx, p.slow))
-		p.slow.check("schemas", p.copySchemas(ctx))
 		p.copyConfigs(ctx)
 		clear(p.memory.configured)
 		p.memory.stateDenied = false
@@ -178,10 +185,10 @@ func (p *pass) follow(ctx context.Context) {
 		// A wide right that is here already would open the copy until its DENY arrives.
 		p.check("ACLs", p.copyACLs(ctx, &findings{}))
 	}
+	p.followSchemas(ctx, slowDue)
 	p.copyTopics(ctx)
 	p.check("group offsets", p.copyGroups(ctx, last))
-	p.found.problems = append(p.found.problems, p.slow.problems...)
-	p.found.notes = append(p.found.notes, p.slow.notes...)
+	p.found.add(*p.slow)
 	p.noteGroups()
 	p.drained = p.scope.Goal.Drains() && p.stayedQuiet(ctx, slowDue) && final
 	if p.drained && last {

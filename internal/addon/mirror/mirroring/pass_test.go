@@ -8,7 +8,7 @@ import (
 )
 
 func TestPause_CountsNoLocalCommits(t *testing.T) {
-	p := pass{source: new(kgo.Client), committing: 9 * time.Second}
+	p := pass{source: new(kgo.Client), spared: 9 * time.Second}
 	if got, want := p.pause(10*time.Second), restFactor*time.Second; got != want {
 		t.Errorf("the pause is %s, want %s", got, want)
 	}

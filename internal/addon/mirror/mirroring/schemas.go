@@ -22,7 +22,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// schemaPatience is how long a fetcher, and so its other partitions, wait for schemas.
+// schemaPatience is how long a pass or a fetcher, and so all else that it copies, waits for a copy of
+// the registry that it has begun.
 const schemaPatience = 2 * time.Second
 
 // RegistryMirror returns a mirror that copies schemas into this cluster, or "". Until it has stopped, a new
@@ -41,17 +42,64 @@ func RegistryMirror(image *metadata.Image) string {
 	return ""
 }
 
-// copySchemas is the supervisor's step.
-func (p *pass) copySchemas(ctx context.Context) error {
+// schemaReport is the outcome of one of the supervisor's copies.
+type schemaReport struct {
+	done     chan struct{}
+	findings // complete once done is closed
+}
+
+// followSchemas is the supervisor's step. The copy runs beside the passes, so that a slow registry
+// delays no topic and no group.
+func (p *pass) followSchemas(ctx context.Context, due bool) {
 	if p.definition.Source.Registry == nil {
-		return nil
+		return
 	}
+	m := p.memory
+	if m.nextSchemas == nil && (due || m.schemas == nil || len(m.schemas.problems) > 0) {
+		m.nextSchemas = p.beginSchemas(ctx)
+	}
+	if m.nextSchemas != nil && isClosed(m.nextSchemas.done) {
+		m.schemas = m.nextSchemas
+		m.nextSchemas = nil
+	}
+	if m.schemas != nil {
+		p.found.add(m.schemas.findings)
+	}
+}
+
+func (p *pass) beginSchemas(ctx context.Context) *schemaReport {
+	report := &schemaReport{done: make(chan struct{})}
+	p.background(func(ctx context.Context) {
+		defer close(report.done)
+		report.check("schemas", p.copySchemas(ctx, &report.findings))
+	})
+	patience := schemaPatience
+	if p.scope.Goal.Drains() { // or an import could follow the switch-over
+		patience = passTimeout
+	}
+	began := p.o.Clock.Elapsed()
+	service.After(patience).OrOn(report.done).Wait(ctx, p.o.Clock)
+	p.spared += p.o.Clock.Elapsed() - began
+	return report
+}
+
+func isClosed(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}
+
+// copySchemas may outlast its pass, so it reads only the fields that no step changes.
+func (p *pass) copySchemas(ctx context.Context, notes *findings) error {
 	theirs, err := p.sourceSchemas(ctx)
 	if err != nil {
 		return err
 	}
 	if len(theirs.Unreadable) > 0 {
-		p.slow.note("the source's registry hides %d subjects from the mirror's user, such as %s", len(theirs.Unreadable), theirs.Unreadable[0])
+		notes.note("the source's registry hides %d subjects from the mirror's user, such as %s", len(theirs.Unreadable), theirs.Unreadable[0])
 	}
 	_, err = importSchemas(ctx, p.registry, theirs.Versions)
 	return err
@@ -73,6 +121,7 @@ func (p *pass) sourceSchemas(ctx context.Context) (schemas.Contents, error) {
 }
 
 // sourceSchemas reads the registry of a source that has one. The error is a status.Condition.
+// Only each request has a time limit, because a reading that begins again would take just as long.
 func (o *Options) sourceSchemas(ctx context.Context, of definition.Source) (schemas.Contents, error) {
 	from, err := o.logins().Registry(of)
 	if err != nil {
@@ -95,6 +144,8 @@ func (o *Options) sourceSchemas(ctx context.Context, of definition.Source) (sche
 // importSchemas adds the versions that this cluster lacks, with their IDs. A conflict must not keep the other
 // subjects out, so it returns that error after adding them, with the versions that it could not add.
 func importSchemas(ctx context.Context, local *schemas.Client, versions []schemas.Stored) (refused []schemas.Stored, err error) {
+	ctx, cancel := context.WithTimeout(ctx, passTimeout)
+	defer cancel()
 	for range 3 { // another broker that imports the same version can end the subject's IMPORT mode in between
 		var d schemas.Difference
 		d, err = local.Compare(ctx, versions)
@@ -156,18 +207,18 @@ func (s *schemaCopier) held(topic string, batches []byte) map[schemagate.Use]boo
 // await returns nil once this cluster has every schema that the source had at the call.
 func (s *schemaCopier) await(ctx context.Context, uses map[schemagate.Use]bool) error {
 	next := s.join(uses)
-	failed := s.queue.Err(struct{}{})
+	failed, busy := s.queue.Err(struct{}{}), s.queue.Active(struct{}{})
 	s.queue.Set(struct{}{}, true)
 	if failed != nil { // a registry that is down must not delay the other partitions in each round
 		return failed
 	}
-	service.After(schemaPatience).OrOn(next.done).Wait(ctx, s.o.Clock)
-	select {
-	case <-next.done:
-		return next.err
-	default:
-		return status.Starting.Because("the next records wait for their schemas")
+	if !busy { // nor must a slow one
+		service.After(schemaPatience).OrOn(next.done).Wait(ctx, s.o.Clock)
 	}
+	if isClosed(next.done) {
+		return next.err
+	}
+	return status.Starting.Because("the next records wait for their schemas")
 }
 
 func (s *schemaCopier) join(uses map[schemagate.Use]bool) *schemaCopy {
@@ -202,8 +253,6 @@ func (s *schemaCopier) handle(ctx context.Context, _ struct{}) (progress bool, _
 }
 
 func (s *schemaCopier) copy(ctx context.Context, asked map[schemagate.Use]bool) error {
-	ctx, cancel := context.WithTimeout(ctx, passTimeout)
-	defer cancel()
 	kafka, local, err := s.o.Clients(ctx)
 	if err != nil {
 		return err

@@ -53,7 +53,8 @@ type supervisor struct {
 	stopped  []status.Partition
 	copied   map[plan.Group]bool // as in memory
 
-	audits audits
+	audits  audits
+	workers sync.WaitGroup // of pass.background
 }
 
 // memory is what one pass leaves to the next. Losing it only repeats or delays work.
@@ -75,6 +76,9 @@ type memory struct {
 	configured    map[string]bool // the share groups whose settings have been copied since those steps
 	stateDenied   bool            // the source has refused the state of share groups since those steps
 	originSchemas string          // a mirror of the source's that has copied schemas, while this one copies none
+
+	// schemas is the last copy of the registry that has ended, and nextSchemas a later one. Each may be nil.
+	schemas, nextSchemas *schemaReport
 
 	checkpoints plan.Checkpoints
 	forks       map[string]*rewindPlan // by a digest of the diverged partitions; nil where the logs share nothing
@@ -99,6 +103,7 @@ func (s *supervisor) close() {
 	s.audits.wait()
 	s.passing.Lock()
 	defer s.passing.Unlock()
+	s.workers.Wait()
 	for _, c := range []*kgo.Client{s.local, s.source} {
 		if c != nil {
 			c.Close()
@@ -117,6 +122,7 @@ func (s *supervisor) runPass() error {
 	failed := s.connectLocked()
 	p := newPass(s.o, s.definition, &s.memory)
 	p.local, p.source, p.registry = s.local, s.source, s.registry
+	p.background = func(work func(context.Context)) { s.workers.Go(func() { work(s.ctx) }) }
 	if p.check(localSubject, failed) {
 		p.check("its definition", cmp.Or(s.invalid, s.unconnected))
 		p.run(s.ctx)
@@ -149,9 +155,11 @@ func newPass(o *Options, d definition.Definition, m *memory) *pass {
 
 func (s *supervisor) publish(p *pass, pause time.Duration) {
 	const maxLines = 20
+	// The commands wait while the mirror is busy, so they report a registry that fails.
+	firstSchemas := p.memory.schemas == nil && p.memory.nextSchemas != nil
 	overview := &status.Overview{
 		SourceCluster: p.stored.Cluster, Groups: p.memory.groups, Switch: p.stored.Switch,
-		Stopped: p.stored.Switch != nil && len(p.topics) == 0 && p.entries != nil, Busy: p.hurried, Drained: p.drained,
+		Stopped: p.stored.Switch != nil && len(p.topics) == 0 && p.entries != nil, Busy: p.hurried || firstSchemas, Drained: p.drained,
 		Audit: cmp.Or(p.audit, p.stored.Audit), FewerReplicas: p.found.fewerReplicas,
 		Problems: p.found.problems, Notes: units.FirstOf(p.found.notes, maxLines), Waiting: units.FirstOf(p.found.waiting, maxLines),
 	}

@@ -57,14 +57,14 @@ type Contents struct {
 	Unreadable []string
 }
 
-// throttled paces a request that the registry refuses for its rate limit.
+// throttled paces a request that the registry refuses for its rate limit or its load.
 var throttled = retry.Policy{First: 250 * time.Millisecond, Max: 2 * time.Second, Patience: 10 * time.Second}
 
 // patiently repeats one request. Beginning a whole reading again would meet the same rate limit.
 func patiently[T any](ctx context.Context, request func(context.Context) (T, error)) (result T, _ error) {
 	isThrottled := func(err error) bool {
 		refused, ok := errors.AsType[*sr.ResponseError](err)
-		return ok && refused.StatusCode == http.StatusTooManyRequests
+		return ok && (refused.StatusCode == http.StatusTooManyRequests || refused.StatusCode == http.StatusServiceUnavailable)
 	}
 	err := throttled.Do(ctx, isThrottled, func() (err error) {
 		result, err = request(ctx)
@@ -85,7 +85,7 @@ func (c *Client) listNumbers(ctx context.Context, subject string) ([]int, error)
 }
 
 // Contents returns every version, also those that are deleted softly. That usually takes three to five
-// requests. Each waits up to ten seconds for a registry that responds with status 429.
+// requests. Each waits up to ten seconds for a registry that responds with status 429 or 503.
 func (c *Client) Contents(ctx context.Context) (Contents, error) {
 	subjects, err := patiently(sr.WithParams(ctx, sr.ShowDeleted), c.Subjects)
 	if err != nil {
