@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/mirror/cursor"
+	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/contract/idepoch"
 	"sluice/internal/contract/mirror"
@@ -191,7 +192,7 @@ func (c *partitionCopy) seal(sourceEnd, nowMs int64) (changed bool, _ error) {
 	case cursor.StoreEnd:
 		return c.noteStopPoint(view.LogEnd, sourceEnd, nowMs)
 	case cursor.EndProducers:
-		if err := c.replica.EndProducers(c.epoch, nowMs); err != nil {
+		if err := c.endProducers(nowMs); err != nil {
 			return false, err
 		}
 		c.stored.Stop.Markers = c.replica.LogEndOffset() - c.stored.Stop.End
@@ -199,6 +200,16 @@ func (c *partitionCopy) seal(sourceEnd, nowMs int64) (changed bool, _ error) {
 		return c.stored.Sealed, nil
 	}
 	return false, nil
+}
+
+// endProducers leaves dead letters without a marker, which their queue would count as one more. The
+// brokers write them without a producer ID, so there is nothing to end unless a client has written too.
+func (c *partitionCopy) endProducers(nowMs int64) error {
+	producers, err := c.replica.ActiveProducers(nowMs)
+	if err != nil || len(producers) == 0 && plan.HoldsDeadLetters(c.sourceConfigs) {
+		return err
+	}
+	return c.replica.EndProducers(c.epoch, nowMs)
 }
 
 func (c *partitionCopy) sealView() cursor.Seal {

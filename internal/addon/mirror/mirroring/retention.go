@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/mirror/cursor"
+	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/client"
 	"sluice/internal/contract/queuewire"
 )
@@ -53,7 +54,7 @@ func (f *fetcher) retentions(ctx context.Context, copies []*partitionCopy) map[s
 	for _, ofTopic := range byTopic(copies) {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: ofTopic[0].name,
-			ConfigNames: []string{"cleanup.policy", "retention.ms", "retention.bytes", queuewire.DeleteOnAck},
+			ConfigNames: []string{"cleanup.policy", "retention.ms", "retention.bytes", queuewire.DeleteOnAck, queuewire.Owner, plan.AcceptsDeadLetters},
 		})
 	}
 	response, err := request.RequestWith(ctx, f.source.Broker(int(f.connection.broker)))
@@ -75,8 +76,7 @@ func (f *fetcher) retentions(ctx context.Context, copies []*partitionCopy) map[s
 		}
 		all[resource.ResourceName] = cursor.Retention{
 			Delete: strings.Contains(configs["cleanup.policy"], "delete"), Compact: strings.Contains(configs["cleanup.policy"], "compact"), Ms: ms, Bytes: bytes,
-			// Kafka Streams marks its repartition topics only by their names.
-			Consumed: strings.EqualFold(configs[queuewire.DeleteOnAck], "true") || strings.HasSuffix(resource.ResourceName, "-repartition"),
+			Consumed: plan.Consumed(resource.ResourceName, configs),
 		}
 	}
 	return all

@@ -103,7 +103,7 @@ type stopPoint struct {
 	End       int64 `json:"end"`
 	SourceEnd int64 `json:"sourceEnd"` // as last seen, or -1
 	Aborted   int   `json:"aborted"`   // transactions that were open
-	// Markers counts those that the stop has appended. A log that is empty or ends with such a marker gets none.
+	// Markers counts those that the stop has appended. Some logs get none, such as an empty one.
 	Markers int64 `json:"markers,omitempty"`
 	// HighestProducerID is of the producers that the copy still knew.
 	HighestProducerID int64 `json:"highestProducerId,omitempty"`

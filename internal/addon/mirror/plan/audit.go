@@ -74,6 +74,17 @@ func DeletesOnAck(configs map[string]string) bool {
 	return strings.EqualFold(configs[queuewire.DeleteOnAck], "true")
 }
 
+// HoldsDeadLetters reports whether a topic with these configs is a queue's own dead-letter topic.
+func HoldsDeadLetters(configs map[string]string) bool {
+	return configs[queuewire.Owner] != "" && strings.EqualFold(configs[AcceptsDeadLetters], "true")
+}
+
+// Consumed reports whether a topic's consumers delete the records that they have finished, as a redrive does.
+func Consumed(topic string, configs map[string]string) bool {
+	// Kafka Streams marks its repartition topics only by their names.
+	return DeletesOnAck(configs) || HoldsDeadLetters(configs) || strings.HasSuffix(topic, "-repartition")
+}
+
 // Topic is a topic that the mirror has marked or made writable.
 type Topic struct {
 	Name string

@@ -30,7 +30,7 @@ var commands = map[string]func(*script) []string{
 	"topic": (*script).topic, "configs": (*script).configs, "acls": (*script).acls,
 	"scope": (*script).scope, "undo": (*script).undo, "quiet": (*script).observe, "records": (*script).records,
 	"audit-topic": (*script).auditTopic, "audit-group": (*script).auditGroup, "uncopied": (*script).uncopied,
-	"retained": (*script).retained, "left-behind": (*script).leftBehind,
+	"retained": (*script).retained, "left-behind": (*script).leftBehind, "consumed": (*script).consumed,
 }
 
 func TestPlans(t *testing.T) {
@@ -452,6 +452,10 @@ func (s *script) auditGroup() []string {
 
 func (s *script) uncopied() []string {
 	return s.findings(Uncopied(s.words("source"), mirror.Spec{Topics: s.words("topics"), Exclude: s.words("exclude")}))
+}
+
+func (s *script) consumed() []string {
+	return []string{fmt.Sprint(Consumed(s.arg("topic"), s.pairs("source")))}
 }
 
 func (s *script) retained() []string {

@@ -68,6 +68,9 @@ func (v TopicView) Uncopied() bool {
 	return step == Report || step == Adopt || step == Create
 }
 
+// AcceptsDeadLetters is the config of a dead-letter topic (KIP-1191).
+const AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
+
 // copiedConfigs lists the topic configs that describe the data. Those about replicas, disks and tiering
 // are each cluster's own. The ones marked true are copied even where they have Kafka's default, so that no
 // default of this cluster deletes what the source keeps.
@@ -78,7 +81,7 @@ var copiedConfigs = map[string]bool{
 	"message.timestamp.after.max.ms": false, "message.timestamp.before.max.ms": false, "message.timestamp.type": false,
 	"min.cleanable.dirty.ratio": false, "min.compaction.lag.ms": false, "segment.bytes": false, "segment.ms": false,
 
-	"errors.deadletterqueue.group.enable": false, queuewire.DeleteOnAck: false, queuewire.KeepFinishedMs: false, queuewire.Owner: false,
+	AcceptsDeadLetters: false, queuewire.DeleteOnAck: false, queuewire.KeepFinishedMs: false, queuewire.Owner: false,
 	queuewire.DeadLetterSources: false,
 
 	"confluent.schema.validation.context.name": false, "sluice.key.schema": false, "sluice.value.schema": false,

@@ -1,0 +1,44 @@
+package tests
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/queue"
+	"sluice/internal/contract/queuewire"
+)
+
+func TestMirror_DeadLettersKeepTheirCount(t *testing.T) {
+	for redriven, want := range map[int64]string{1: "ready=1 dead=1", 2: "ready=2"} {
+		runMirror(t, 1, func(l mirrorLink) {
+			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
+			sendEach(l.source, "jobs", "a", "b")
+			worker := l.source.Worker("jobs", "jobs")
+			l.source.Take(worker, "a b", kgo.AckReject)
+			worker.Close()
+			l.create(".*")
+			l.Pass(10 * time.Second)
+			l.Must(l.source.Queues.Redrive(l.Context(), "jobs", queue.RedriveOptions{Max: redriven}))
+			l.switchOver(mirrors.Stop{})
+			l.source.Counts("jobs", want)
+			l.Counts("jobs", want)
+			l.Must(l.Admin.DeleteGroup(l.Context(), "jobs"+queuewire.RedriveSuffix)) // as when its offsets expire
+			l.Counts("jobs", want)
+		})
+	}
+}
+
+func TestMirror_EndsAClientsTransactionAmongDeadLetters(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
+		openTransaction(l.source, "x", "dlq.jobs", "open")
+		l.create(".*")
+		l.awaitCopy("dlq.jobs")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Send("dlq.jobs", "later")
+		l.Equal(committedValues(l.Cluster, "dlq.jobs"), "3:later")
+	})
+}
