@@ -58,7 +58,16 @@ func Alter(ctx context.Context, cl *kgo.Client, m Mirror, c Change) error {
 	if m.Switch != nil && (c.Goal == "" || c.Goal == mirror.Run || c.Goal == mirror.Pause) {
 		return ErrStopped
 	}
-	return c.write(ctx, cl, m.Name)
+	return c.replacing(m).write(ctx, cl, m.Name)
+}
+
+// replacing ends the consent of an abandoned stop with its goal. It would otherwise cover a later stop.
+func (c Change) replacing(m Mirror) Change {
+	draining := m.Goal.Drains() || m.Spec.Stage != nil && m.Spec.Stage.Goal.Drains()
+	if draining && c.Goal != "" && len(c.Accepted) == 0 {
+		c.Accepted = noLosses
+	}
+	return c
 }
 
 // checkSupport refuses if a live broker runs an earlier release. Such a broker accepts a source like any other

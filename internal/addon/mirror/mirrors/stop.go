@@ -150,7 +150,7 @@ func (s Stop) Begin(ctx context.Context, cl *kgo.Client, m Mirror) error {
 		change = s.change(m, mirror.Force)
 	}
 	change.Accepted = s.Accepted
-	return change.write(ctx, cl, m.Name)
+	return change.replacing(m).write(ctx, cl, m.Name)
 }
 
 // Conduct returns when the topics are writable, and shows each look at the mirror to watch. It asks for a planned

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,11 +68,21 @@ func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request stat
 }
 
 // Acceptable returns the findings of an audit that keep a stop waiting until the operator accepts them.
-func Acceptable(audit status.Audit) (losses []status.Finding) {
+// Given the topics of a stage, it leaves out the findings about other topics.
+func Acceptable(audit status.Audit, stage ...string) (losses []status.Finding) {
 	for _, f := range audit.Findings {
-		if f.Loss != "" {
+		topic, isTopic := topicOf(f.Subject)
+		if f.Loss != "" && (len(stage) == 0 || !isTopic || slices.Contains(stage, topic)) {
 			losses = append(losses, f)
 		}
 	}
 	return losses
+}
+
+// topicOf reads the subjects "topic orders" and "orders-0".
+func topicOf(subject string) (topic string, found bool) {
+	if dash := strings.LastIndex(subject, "-"); dash > 0 && !strings.Contains(subject, " ") {
+		return subject[:dash], true
+	}
+	return strings.CutPrefix(subject, "topic ")
 }

@@ -62,7 +62,7 @@ Every DENY that the mirror has copied stays. If you have fenced the applications
 			return err
 		}
 		if accept && !stop.Force && !stop.Decided(before) {
-			stop.Accepted, err = s.acceptLosses(ctx, limit)
+			stop.Accepted, err = s.acceptLosses(ctx, stop.Topics, limit)
 			if err != nil {
 				return err
 			}
@@ -76,9 +76,9 @@ Every DENY that the mirror has copied stays. If you have fenced the applications
 }
 
 // acceptLosses returns the IDs of what the audit finds now. The stop's own audit marks those that it needs.
-func (s session) acceptLosses(ctx context.Context, limit time.Duration) (ids []string, _ error) {
+func (s session) acceptLosses(ctx context.Context, stage []string, limit time.Duration) (ids []string, _ error) {
 	audit, err := s.verify(ctx, false, limit)
-	for _, f := range mirrors.Acceptable(audit) {
+	for _, f := range mirrors.Acceptable(audit, stage...) {
 		s.say("accepting: %s", f)
 		ids = append(ids, f.Loss)
 	}
