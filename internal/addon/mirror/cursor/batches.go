@@ -188,13 +188,20 @@ var outdated = status.Starting.Because("the copy may keep keys that the source h
 
 // haltForDeletes asks for a new copy or, where that cannot replace the log, for the operator.
 func (c *Cursor) haltForDeletes(sourceStart int64) {
-	// Otherwise the log may have records that a new copy would lack, or the reverse.
-	replaceable := c.log.OnlyCompacted && sourceStart == 0 && c.log.Start == 0 && c.rules.StartMs == 0
 	// A first copy that is too slow would begin again for ever.
-	if !replaceable || c.log.End < c.FirstEnd {
+	if !c.replaceable(sourceStart) || c.log.End < c.FirstEnd {
 		c.halt(c.missedDeletes())
 		return
 	}
+	c.copyAgain()
+}
+
+// replaceable is false if the log may have records that a new copy would lack, or the reverse.
+func (c *Cursor) replaceable(sourceStart int64) bool {
+	return c.log.OnlyCompacted && sourceStart == 0 && c.log.Start == 0 && c.rules.StartMs == 0
+}
+
+func (c *Cursor) copyAgain() {
 	c.Outdated = true
 	c.Changed = true
 	c.halt(outdated)

@@ -35,6 +35,7 @@ func TestCases(t *testing.T) {
 				return []string{"wait", "store the end", "end the producers"}[seal.Next()]
 			case "new":
 				s = &scene{}
+				s.onlyCompacted = d.HasArg("only-compacted")
 				fallthrough
 			case "source":
 				s.setSource(t, d)
@@ -59,6 +60,8 @@ func retention(t *testing.T, d *datadriven.TestData) Retention {
 
 // scene is a source and its copy. delete.retention.ms is 100.
 type scene struct {
+	onlyCompacted bool
+
 	source                  []record.Batch
 	start, leader, epochEnd int64
 	retention               Retention
@@ -157,7 +160,7 @@ func from(batches []record.Batch, offset, limit int64) (response []byte) {
 }
 
 func (s *scene) describeLog() Log {
-	log := Log{End: endOf(s.log), DeleteRetentionMs: 100, SourceLeader: fmt.Sprint(s.leader)}
+	log := Log{End: endOf(s.log), DeleteRetentionMs: 100, SourceLeader: fmt.Sprint(s.leader), OnlyCompacted: s.onlyCompacted}
 	for _, b := range s.log {
 		open := slices.IndexFunc(log.Producers, func(p producer.State) bool { return p.ProducerID == b.ProducerID() })
 		switch {

@@ -144,6 +144,8 @@ func (c *Cursor) ReadBack(batches []byte) {
 	case len(a.orphans) > maxAudited || a.waiting > maxAudited:
 		c.endAudit(tooManyKeys)
 	case from < a.at && a.at < c.log.End:
+	case len(a.orphans) > 0 && c.replaceable(c.sourceStart):
+		c.copyAgain()
 	case len(a.orphans) > 0:
 		first := slices.Min(slices.Collect(maps.Values(a.orphans)))
 		c.endAudit(fmt.Sprintf("the copy keeps keys that the source has deleted: %d, the first at offset %d", len(a.orphans), first))
