@@ -9,14 +9,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
-	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
@@ -26,7 +23,7 @@ import (
 const firstLookBack, maxLookBack = 1 << 10, 1 << 22
 
 func (p *pass) repairDiverged(ctx context.Context) {
-	forks := map[string]*rewindPlan{}
+	forks := map[string]*plan.Rewind{}
 	for _, t := range p.copying() {
 		causes := map[int32]string{}
 		var outdated []int32
@@ -63,9 +60,9 @@ func (p *pass) repairDiverged(ctx context.Context) {
 }
 
 // planRepair returns nil if a partition has no common record within reach.
-func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]string) (*rewindPlan, error) {
+func (p *pass) planRepair(ctx context.Context, t markedTopic, causes map[int32]string) (*plan.Rewind, error) {
 	theirs, ours := offsets.Read(ctx, p.source, []string{t.Name})[t.Name], offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
-	repair := emptyRepair(t)
+	repair := plan.NewRepair(len(t.Partitions))
 	for index := range int32(len(t.Partitions)) {
 		if causes[index] == "" {
 			continue
@@ -111,10 +108,9 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 	return 0, false, nil
 }
 
-func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *rewindPlan) error {
-	loss := status.Diverged.Because("the source no longer has what this cluster has at %s", strings.Join(units.FirstOf(repair.losses(), 10), ", ")).Losing(t.ID, repair.Discard)
-	if !slices.Contains(p.definition.Accepted, loss.Loss) {
-		return loss
+func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *plan.Rewind) error {
+	if err := repair.CheckConsent(t.ID, p.definition.Accepted); err != nil {
+		return err
 	}
 	return p.rewindCopy(ctx, t, repair)
 }
@@ -125,7 +121,7 @@ func (p *pass) copyAgain(ctx context.Context, t markedTopic, outdated []int32) e
 	if err != nil {
 		return err
 	}
-	repair := emptyRepair(t)
+	repair := plan.NewRepair(len(t.Partitions))
 	repair.Again = true
 	for _, index := range outdated {
 		repair.Discard[index] = status.Range{To: logs[t.Name][index].End}
@@ -136,17 +132,8 @@ func (p *pass) copyAgain(ctx context.Context, t markedTopic, outdated []int32) e
 	return nil
 }
 
-// emptyRepair returns a plan in which each partition keeps everything, and may still grow.
-func emptyRepair(t markedTopic) *rewindPlan {
-	repair := &rewindPlan{Repair: true, Discard: map[int32]status.Range{}}
-	for index := range int32(len(t.Partitions)) {
-		repair.Discard[index] = status.Range{From: math.MaxInt64, To: math.MaxInt64}
-	}
-	return repair
-}
-
 // rewindCopy is step 1 of rewind.go for a topic that is being copied.
-func (p *pass) rewindCopy(ctx context.Context, t markedTopic, repair *rewindPlan) error {
+func (p *pass) rewindCopy(ctx context.Context, t markedTopic, repair *plan.Rewind) error {
 	if err := p.checkCuts(ctx, t.Topic, repair, nil); err != nil {
 		return err
 	}

@@ -273,7 +273,7 @@ func (p *pass) forgetPositions(topic string) {
 }
 
 // lowerGroups moves this cluster's groups back to where a rewound topic ends.
-func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *rewindPlan) error {
+func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *plan.Rewind) error {
 	p.memory.checkpoints.Forget(topic)
 	for g, last := range p.memory.written { // the groups of a drill return to these
 		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, rewound.Discard))

@@ -18,7 +18,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -29,8 +28,8 @@ import (
 
 	"sluice/internal/addon/mirror/cursor"
 	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
-	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 	"sluice/replication/metadata"
@@ -39,50 +38,10 @@ import (
 
 const finishedHere = "workers here have finished jobs, which the queue has deleted (--delete-on-ack)"
 
-// rewindPlan is what the operator has agreed to.
-type rewindPlan struct {
-	// Discard reaches to the end of each partition's log, and may be empty.
-	Discard map[int32]status.Range `json:"discard"`
-	// Checked means that step 2 has passed, so a replica may have discarded records.
-	Checked bool `json:"checked,omitempty"`
-	// Repair means that the topic is a copy already, which must stay read-only if the plan is given up.
-	Repair bool `json:"repair,omitempty"`
-	// Again means that the discarded offsets get the same records again, so the groups keep theirs.
-	Again bool `json:"again,omitempty"`
-}
-
 // origin is what the source knows about having copied a topic of this cluster.
 type origin struct {
 	atMs       int64
 	partitions map[int32]status.Partition
-}
-
-// ownCopy returns the plan to continue a copy that this mirror has stopped, or nil. harmless means that the
-// plan discards only the markers of the stop.
-func (p *pass) ownCopy(t *metadata.Topic, original *kmsg.MetadataResponseTopic, logs map[int32]offsets.Range) (_ *rewindPlan, harmless bool) {
-	entry := p.entry(t)
-	if !entry.Partitions[0].Sealed || entry.SourceID != original.TopicID {
-		return nil, false
-	}
-	plan := &rewindPlan{Discard: map[int32]status.Range{}}
-	harmless = true
-	for index, log := range logs {
-		var stop stopPoint
-		if s := entry.Partitions[index]; s.Stop != nil { // otherwise the partition was added here
-			stop = *s.Stop
-		}
-		plan.Discard[index] = status.Range{From: min(stop.End, log.End), To: log.End}
-		harmless = harmless && log.End <= stop.End+stop.Markers
-	}
-	return plan, harmless
-}
-
-// kept counts the offsets that a plan keeps.
-func (plan *rewindPlan) kept() (sum int64) {
-	for _, r := range plan.Discard {
-		sum += r.From
-	}
-	return sum
 }
 
 func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) error {
@@ -104,29 +63,21 @@ func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.Meta
 	if err != nil {
 		return err
 	}
-	plan, err := p.planRewind(bounded, t, from, ranges[t.Name])
-	own, harmless := p.ownCopy(t, original, ranges[t.Name])
-	// If each side has copied the other, the later copy has more in common.
-	continues := own != nil && (from.partitions == nil || err == nil && own.kept() >= plan.kept())
-	if continues {
-		plan, err = own, nil
-	}
+	adoption, err := p.planAdoption(bounded, t, original, from, ranges[t.Name])
 	if err != nil {
 		return err
 	}
+	rewind, continues := &adoption.Rewind, adoption.Continues
 	if continues {
 		if err := p.checkJobs(bounded, t, ranges[t.Name]); err != nil {
 			return err
 		}
 	}
-	if err := p.checkCuts(bounded, t, plan, replica.ErrNotMirrored); err != nil {
+	if err := p.checkCuts(bounded, t, rewind, replica.ErrNotMirrored); err != nil {
 		return err
 	}
-	if lost := plan.losses(); len(lost) > 0 && (!continues || !harmless) {
-		loss := status.Discards.Because("the source lacks what this cluster has at %s", strings.Join(units.FirstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
-		if !slices.Contains(p.definition.Accepted, loss.Loss) {
-			return loss
-		}
+	if err := adoption.CheckConsent(t.ID, p.definition.Accepted); err != nil {
+		return err
 	}
 	before := p.entry(t).Configs
 	if from.partitions != nil && !continues {
@@ -140,10 +91,10 @@ func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.Meta
 			return errors.New("this broker's metadata lacks the topic's mark")
 		}
 		if continues { // the stop points go only with the records, because the plan may be given up
-			entry.Rewind = plan
+			entry.Rewind = rewind
 			return nil
 		}
-		*entry = storedTopic{Rewind: plan, Configs: before, Partitions: map[int32]storedPartition{}}
+		*entry = storedTopic{Rewind: rewind, Configs: before, Partitions: map[int32]storedPartition{}}
 		for index := range from.partitions {
 			entry.Partitions[index] = storedPartition{Progress: cursor.Progress{Begun: true, CaughtUpMs: from.atMs}}
 		}
@@ -206,19 +157,21 @@ func (p *pass) originOf(ctx context.Context, t *metadata.Topic, original *kmsg.M
 	return last, nil
 }
 
-func (p *pass) planRewind(ctx context.Context, t *metadata.Topic, from origin, logs map[int32]offsets.Range) (*rewindPlan, error) {
-	plan := &rewindPlan{Discard: map[int32]status.Range{}}
+func (p *pass) planAdoption(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic, from origin, logs map[int32]offsets.Range) (plan.Adoption, error) {
+	entry := p.entry(t)
+	v := plan.AdoptionView{
+		WasCopy: entry.Partitions[0].Sealed && entry.SourceID == original.TopicID, WasSource: from.partitions != nil,
+		Logs: map[int32]plan.AdoptedLog{},
+	}
 	for index, log := range logs {
-		if from.partitions == nil && log.End > 0 {
-			return nil, status.Occupied.Because("the topic exists here with records, and the source has no stopped mirror that has copied it")
-		}
 		common, err := commonEnd(ctx, p.local, t.Name, index, from.partitions[index])
 		if err != nil {
-			return nil, err
+			return plan.Adoption{}, err
 		}
-		plan.Discard[index] = status.Range{From: min(common, log.End), To: log.End}
+		stop := cmp.Or(entry.Partitions[index].Stop, &stopPoint{}) // a partition that was added here has none
+		v.Logs[index] = plan.AdoptedLog{End: log.End, CopiedEnd: stop.End, Markers: stop.Markers, CommonEnd: common}
 	}
-	return plan, nil
+	return v.Plan()
 }
 
 // commonEnd returns the end of what a copy and its original in a cluster both have. As between a follower and
@@ -245,19 +198,10 @@ func commonEnd(ctx context.Context, cluster *kgo.Client, topic string, index int
 	return end, nil
 }
 
-func (plan *rewindPlan) losses() (lost []string) {
-	for _, index := range slices.Sorted(maps.Keys(plan.Discard)) {
-		if r := plan.Discard[index]; r.From < r.To {
-			lost = append(lost, fmt.Sprintf("offsets %s of partition %d", r, index))
-		}
-	}
-	return lost
-}
-
 // checkCuts asks the replicas whether they could follow a plan. It passes over the expected error.
-func (p *pass) checkCuts(ctx context.Context, t *metadata.Topic, plan *rewindPlan, expected error) error {
+func (p *pass) checkCuts(ctx context.Context, t *metadata.Topic, rewind *plan.Rewind, expected error) error {
 	for index := range t.Partitions {
-		if err := p.cutAll(ctx, t, int32(index), plan, true, expected); err != nil {
+		if err := p.cutAll(ctx, t, int32(index), rewind, true, expected); err != nil {
 			return err
 		}
 	}
@@ -265,8 +209,8 @@ func (p *pass) checkCuts(ctx context.Context, t *metadata.Topic, plan *rewindPla
 }
 
 // cutAll needs every replica of a partition that discards records, because one that kept them could be elected.
-func (p *pass) cutAll(ctx context.Context, t *metadata.Topic, index int32, plan *rewindPlan, check bool, expected error) error {
-	partition, discard := &t.Partitions[index], plan.Discard[index]
+func (p *pass) cutAll(ctx context.Context, t *metadata.Topic, index int32, rewind *plan.Rewind, check bool, expected error) error {
+	partition, discard := &t.Partitions[index], rewind.Discard[index]
 	brokers := partition.Replicas
 	if discard.From == discard.To {
 		brokers = partition.ISR
@@ -313,15 +257,15 @@ func (r *rewinding) failed() bool {
 func (p *pass) rewindAll(ctx context.Context) {
 	outcomes := p.rewindPartitions(ctx)
 	for _, t := range p.topics {
-		plan, outcome := p.entry(t.Topic).Rewind, outcomes[t.Name]
+		rewind, outcome := p.entry(t.Topic).Rewind, outcomes[t.Name]
 		switch {
 		case t.mark.Phase != mirror.Rewinding:
 		case outcome == nil:
-			p.began("topic "+t.Name, p.confirm(ctx, t, plan))
+			p.began("topic "+t.Name, p.confirm(ctx, t, rewind))
 		case outcome.pending:
 			p.began("topic "+t.Name, outcome.err)
 		default:
-			p.began("topic "+t.Name, p.endRewind(ctx, t, plan))
+			p.began("topic "+t.Name, p.endRewind(ctx, t, rewind))
 		}
 	}
 }
@@ -332,8 +276,8 @@ func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
 	var all errgroup.Group
 	all.SetLimit(parallelRewinds)
 	for _, t := range p.topics {
-		plan := p.entry(t.Topic).Rewind
-		if t.mark.Phase != mirror.Rewinding || plan == nil || !plan.Checked {
+		rewind := p.entry(t.Topic).Rewind
+		if t.mark.Phase != mirror.Rewinding || rewind == nil || !rewind.Checked {
 			continue
 		}
 		outcome := &rewinding{}
@@ -344,7 +288,7 @@ func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
 				continue
 			}
 			all.Go(func() error {
-				outcome.add(p.rewindPartition(ctx, t.Topic, int32(index), plan))
+				outcome.add(p.rewindPartition(ctx, t.Topic, int32(index), rewind))
 				return nil
 			})
 		}
@@ -354,20 +298,20 @@ func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
 }
 
 // endRewind is step 4.
-func (p *pass) endRewind(ctx context.Context, t markedTopic, plan *rewindPlan) error {
-	if lost := plan.losses(); plan.Again {
+func (p *pass) endRewind(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
+	if lost := rewind.Losses(); rewind.Again {
 		p.o.Log.Warn("mirror may have missed tombstones; it copies the records again", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	} else if len(lost) > 0 {
-		if err := p.lowerGroups(ctx, t.Name, plan); err != nil {
+		if err := p.lowerGroups(ctx, t.Name, rewind); err != nil {
 			return err
 		}
 		p.o.Log.Warn("mirror has discarded the records that its source lacks", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	}
-	return p.resume(ctx, t, plan)
+	return p.resume(ctx, t, rewind)
 }
 
 // resume ends step 4. The configs precede the first record, as for a new topic.
-func (p *pass) resume(ctx context.Context, t markedTopic, plan *rewindPlan) error {
+func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
 	if p.source != nil && p.stored.switchOf(t.Name) == nil && p.scope.Goal != mirror.Force {
 		described := p.sourceConfigs(ctx, kmsg.ConfigResourceTypeTopic, []string{t.Name})[t.Name]
 		err := atSource(described.err)
@@ -381,10 +325,10 @@ func (p *pass) resume(ctx context.Context, t markedTopic, plan *rewindPlan) erro
 	err := p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
 		for index, s := range entry.Partitions {
 			s.Stop, s.Sealed = nil, false
-			if discard := plan.Discard[index]; discard.From < discard.To {
+			if discard := rewind.Discard[index]; discard.From < discard.To {
 				s.Diverged = "" // the leader finds a remaining divergence again
 			}
-			if s.Outdated && plan.Discard[index].From == 0 {
+			if s.Outdated && rewind.Discard[index].From == 0 {
 				s.Progress = cursor.Progress{}
 			}
 			entry.Partitions[index] = s
@@ -398,15 +342,15 @@ func (p *pass) resume(ctx context.Context, t markedTopic, plan *rewindPlan) erro
 }
 
 // confirm is step 2. A mirror that is stopping discards nothing.
-func (p *pass) confirm(ctx context.Context, t markedTopic, plan *rewindPlan) error {
+func (p *pass) confirm(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
 	var former mirror.Mark
-	if plan != nil && plan.Repair {
+	if rewind != nil && rewind.Repair {
 		former = t.mark.In(mirror.Copying)
 	}
-	if plan == nil || !p.definition.Goal.Contacts() || p.stored.switchOf(t.Name) != nil {
+	if rewind == nil || !p.definition.Goal.Contacts() || p.stored.switchOf(t.Name) != nil {
 		return p.o.swapMark(ctx, t, former)
 	}
-	switch err := p.checkCuts(ctx, t.Topic, plan, nil); {
+	switch err := p.checkCuts(ctx, t.Topic, rewind, nil); {
 	case errors.Is(err, replica.ErrNotMirrored): // a broker has yet to see the mark
 		return nil
 	case errors.Is(err, replica.ErrGrown), errors.Is(err, replica.ErrRewritten):
@@ -415,7 +359,7 @@ func (p *pass) confirm(ctx context.Context, t markedTopic, plan *rewindPlan) err
 		return err
 	}
 	return p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
-		if entry.Rewind != nil && maps.Equal(entry.Rewind.Discard, plan.Discard) {
+		if entry.Rewind != nil && maps.Equal(entry.Rewind.Discard, rewind.Discard) {
 			entry.Rewind.Checked = true
 		}
 		return nil
@@ -424,18 +368,18 @@ func (p *pass) confirm(ctx context.Context, t markedTopic, plan *rewindPlan) err
 
 // rewindPartition is step 3. An ordinary election may interrupt it, so only the leader's log shows that it is
 // done. The followers of that leader then truncate by themselves.
-func (p *pass) rewindPartition(ctx context.Context, t *metadata.Topic, index int32, plan *rewindPlan) (done bool, _ error) {
-	partition, keep := &t.Partitions[index], plan.Discard[index].From
+func (p *pass) rewindPartition(ctx context.Context, t *metadata.Topic, index int32, rewind *plan.Rewind) (done bool, _ error) {
+	partition, keep := &t.Partitions[index], rewind.Discard[index].From
 	setOnline := func(online bool) error { return p.o.toController(ctx, call{Leader: &leaderCall{t.ID, index, online}}) }
 	if partition.Leader == metadata.NoBroker {
-		err := p.cutAll(ctx, t, index, plan, false, nil)
+		err := p.cutAll(ctx, t, index, rewind, false, nil)
 		return false, errors.Join(err, setOnline(true))
 	}
 	err := p.o.cut(ctx, partition.Leader, cutCall{t.ID, index, partition.LeaderEpoch, status.Range{From: keep, To: keep}, true})
 	if !errors.Is(err, replica.ErrGrown) {
 		return err == nil, err
 	}
-	if err := p.cutAll(ctx, t, index, plan, true, nil); err != nil {
+	if err := p.cutAll(ctx, t, index, rewind, true, nil); err != nil {
 		return false, err
 	}
 	return false, setOnline(false)

@@ -84,7 +84,7 @@ type storedTopic struct {
 	Configs map[string]string `json:"configs,omitempty"`
 	// Rewind is set before the topic is marked as rewinding. In other phases it only shows that the log
 	// has had a history of its own.
-	Rewind *rewindPlan `json:"rewind,omitempty"`
+	Rewind *plan.Rewind `json:"rewind,omitempty"`
 	// Each partition is its leader's.
 	Partitions map[int32]storedPartition `json:"partitions,omitempty"`
 }

@@ -81,7 +81,7 @@ type memory struct {
 	schemas, nextSchemas *schemaReport
 
 	checkpoints plan.Checkpoints
-	forks       map[string]*rewindPlan // by a digest of the diverged partitions; nil where the logs share nothing
+	forks       map[string]*plan.Rewind // by a digest of the diverged partitions; nil where the logs share nothing
 
 	quiet    plan.Quiet
 	settings []status.Finding // of a waiting stop's last audit of ACLs, schemas and configs

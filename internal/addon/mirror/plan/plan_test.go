@@ -31,6 +31,7 @@ var commands = map[string]func(*script) []string{
 	"scope": (*script).scope, "undo": (*script).undo, "quiet": (*script).observe, "records": (*script).records,
 	"audit-topic": (*script).auditTopic, "audit-group": (*script).auditGroup, "uncopied": (*script).uncopied,
 	"retained": (*script).retained, "left-behind": (*script).leftBehind, "consumed": (*script).consumed,
+	"adopt": (*script).adopt, "repair": (*script).repair,
 }
 
 func TestPlans(t *testing.T) {

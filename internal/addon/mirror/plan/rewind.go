@@ -1,0 +1,115 @@
+package plan
+
+// What a topic here discards before the mirror copies to it, and whether that needs consent.
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/units"
+	"sluice/protocol/uuid"
+)
+
+// Rewind says what a topic discards. The mirror stores its JSON, so fields may be added but not changed.
+type Rewind struct {
+	// Discard reaches to the end of each partition's log, and may be empty.
+	Discard map[int32]status.Range `json:"discard"`
+	// Checked means that every replica has confirmed the plan, so one may have discarded records.
+	Checked bool `json:"checked,omitempty"`
+	// Repair means that the topic is a copy already, which must stay read-only if the plan is given up.
+	Repair bool `json:"repair,omitempty"`
+	// Again means that the discarded offsets get the same records again, so the groups keep theirs.
+	Again bool `json:"again,omitempty"`
+}
+
+// NewRepair returns a plan in which each partition keeps everything, and may still grow.
+func NewRepair(partitions int) *Rewind {
+	repair := &Rewind{Repair: true, Discard: map[int32]status.Range{}}
+	for index := range int32(partitions) {
+		repair.Discard[index] = status.Range{From: math.MaxInt64, To: math.MaxInt64}
+	}
+	return repair
+}
+
+// Losses describes the discarded offsets.
+func (r *Rewind) Losses() (lost []string) {
+	for _, index := range slices.Sorted(maps.Keys(r.Discard)) {
+		if span := r.Discard[index]; span.From < span.To {
+			lost = append(lost, fmt.Sprintf("offsets %s of partition %d", span, index))
+		}
+	}
+	return lost
+}
+
+// CheckConsent returns a status.Condition unless the operator has accepted exactly this loss.
+func (r *Rewind) CheckConsent(topic uuid.UUID, accepted []string) error {
+	const shown = 10
+	lost := strings.Join(units.FirstOf(r.Losses(), shown), ", ")
+	loss := status.Discards.Because("the source lacks what this cluster has at %s", lost)
+	if r.Repair {
+		loss = status.Diverged.Because("the source no longer has what this cluster has at %s", lost)
+	}
+	loss = loss.Losing(topic, r.Discard)
+	if slices.Contains(accepted, loss.Loss) {
+		return nil
+	}
+	return loss
+}
+
+// AdoptionView is a selected topic that exists here without a mark.
+type AdoptionView struct {
+	WasCopy   bool // this mirror has copied it, and has stopped
+	WasSource bool // a mirror of the source has copied it, and has stopped
+	Logs      map[int32]AdoptedLog
+}
+
+// AdoptedLog is a partition of such a topic. Its offsets are exclusive.
+type AdoptedLog struct {
+	End int64
+	// With WasCopy, the copied records end at CopiedEnd, and the stop's Markers follow.
+	CopiedEnd, Markers int64
+	// With WasSource, both clusters have the records before CommonEnd. Otherwise it is 0.
+	CommonEnd int64
+}
+
+// Adoption says how such a topic becomes a copy.
+type Adoption struct {
+	Rewind    Rewind
+	Continues bool // the mirror goes on with its own copy
+	loses     bool // more than the markers of its stop
+}
+
+// Plan keeps as much as is known to be the source's.
+func (v AdoptionView) Plan() (Adoption, error) {
+	var copied, common int64
+	for _, log := range v.Logs {
+		copied += min(log.CopiedEnd, log.End)
+		common += min(log.CommonEnd, log.End)
+	}
+	// If each side has copied the other, the later copy has more in common.
+	a := Adoption{Rewind: Rewind{Discard: map[int32]status.Range{}}, Continues: v.WasCopy && copied >= common}
+	for index, log := range v.Logs {
+		keep, markers := log.CommonEnd, int64(0)
+		if a.Continues {
+			keep, markers = log.CopiedEnd, log.Markers
+		}
+		a.Rewind.Discard[index] = status.Range{From: min(keep, log.End), To: log.End}
+		a.loses = a.loses || log.End > keep+markers
+	}
+	if a.loses && !v.WasCopy && !v.WasSource {
+		return Adoption{}, status.Occupied.Because("the topic exists here with records, and the source has no stopped mirror that has copied it")
+	}
+	return a, nil
+}
+
+// CheckConsent is that of the rewind, if it discards any record.
+func (a Adoption) CheckConsent(topic uuid.UUID, accepted []string) error {
+	if !a.loses {
+		return nil
+	}
+	return a.Rewind.CheckConsent(topic, accepted)
+}

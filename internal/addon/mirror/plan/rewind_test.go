@@ -1,0 +1,36 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+
+	"sluice/internal/addon/mirror/status"
+	"sluice/protocol/uuid"
+)
+
+// adopt has one partition.
+func (s *script) adopt() []string {
+	log := AdoptedLog{End: number(s.arg("end")), CopiedEnd: number(s.arg("copied")), Markers: 1, CommonEnd: number(s.arg("common"))}
+	a, err := AdoptionView{WasCopy: s.HasArg("copied"), WasSource: s.HasArg("common"), Logs: map[int32]AdoptedLog{0: log}}.Plan()
+	if err != nil {
+		return []string{err.Error()}
+	}
+	return append([]string{fmt.Sprintf("keeps %d, continues=%v", a.Rewind.Discard[0].From, a.Continues)}, consent(a.CheckConsent)...)
+}
+
+func (s *script) repair() []string {
+	r := NewRepair(2)
+	r.Discard[1] = span(s.arg("discard"))
+	return consent(r.CheckConsent)
+}
+
+func consent(check func(uuid.UUID, []string) error) []string {
+	loss, asks := errors.AsType[status.Condition](check(uuid.UUID{1}, []string{"another loss"}))
+	switch accepted := []string{loss.Loss}; {
+	case !asks:
+		return nil
+	case check(uuid.UUID{1}, accepted) != nil || check(uuid.UUID{2}, accepted) == nil:
+		return []string{"the consent does not cover exactly its topic"}
+	}
+	return []string{fmt.Sprintf("%s: %s", loss.State, loss.Detail)}
+}
