@@ -168,7 +168,6 @@ func (p *pass) readCopies(ctx context.Context, audited []markedTopic, originals 
 		}
 		topic.SourceReplicas = replicasOf(original)
 		entry := p.entry(t.Topic)
-		wasWritable := entry.Rewind != nil && !entry.Rewind.Repair
 		for index := range int32(len(original.Partitions)) {
 			log, hasLog := originals[t.Name].Partitions[index]
 			last, hasStable := stable.Lookup(t.Name, index)
@@ -177,8 +176,11 @@ func (p *pass) readCopies(ctx context.Context, audited []markedTopic, originals 
 				o.Err = cmp.Or(originals[t.Name].Err, unlisted, errUnanswered)
 			}
 			at := topicpartition.Of(t.Name, index)
-			own := wasWritable || plan.OwnRetentionExplains(p.localConfigs(t.Name), entry.Configs, logs[at])
-			topic.Copies = append(topic.Copies, plan.Copy{Original: o, Report: reports[at], Begin: entry.Partitions[index].Start, Start: logs[at].Start, OwnDeletions: own})
+			topic.Copies = append(topic.Copies, plan.Copy{
+				Original: o, Report: reports[at], Begin: entry.Partitions[index].Start, Start: logs[at].Start,
+				OwnRetention: plan.OwnRetentionExplains(p.localConfigs(t.Name), entry.Configs, logs[at]),
+				OwnEnd:       entry.Rewind.OwnEnd(index, p.stored.Rejoined),
+			})
 		}
 		topics = append(topics, topic)
 	}

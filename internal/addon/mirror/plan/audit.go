@@ -30,10 +30,9 @@ type Copy struct {
 	Start    int64            // of the local log
 	// Unexpired is the source's first offset that its retention still covers, or -1 if that is unknown. It is
 	// set only if the copy has Deleted any.
-	Unexpired int64
-	// OwnDeletions means that the operator accounts for what the copy has Deleted: it has a shorter
-	// retention, or was once an ordinary topic, which clients could purge.
-	OwnDeletions bool
+	Unexpired    int64
+	OwnRetention bool  // as in OwnRetentionExplains
+	OwnEnd       int64 // as in Rewind.OwnEnd
 }
 
 // OwnRetentionExplains reports whether a retention that the operator has set on a copy can have deleted
@@ -163,7 +162,7 @@ func (c Copy) findings(subject string) (found []status.Finding) {
 	case deleted.From >= deleted.To:
 	case c.Unexpired < 0:
 		found = append(found, status.Different.Found(subject, "has deleted offsets %s, which the source still has", deleted))
-	case c.Unexpired < deleted.To && !c.OwnDeletions: // as by a retention that the source has raised since
+	case c.Unexpired < deleted.To && !c.OwnRetention && deleted.To > c.OwnEnd: // as by a retention that the source has raised since
 		deleted.From = max(deleted.From, c.Unexpired)
 		found = append(found, status.Missing.Found(subject, "has deleted offsets %s, which the source retains: to copy them again, "+
 			"delete the topic here", deleted).Losing("deleted"))

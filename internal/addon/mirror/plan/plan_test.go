@@ -423,7 +423,12 @@ func (s *script) records() []string {
 // auditTopic has a source that ends at offset 10.
 func (s *script) auditTopic() []string {
 	c := Copy{Original: Original{Stable: 10, End: 10}, Begin: number(s.arg("begin")), Start: number(s.arg("start")), Unexpired: number(s.arg("unexpired"))}
-	c.OwnDeletions = s.HasArg("own-deletions")
+	c.OwnRetention = s.HasArg("own-retention")
+	var rewind *Rewind
+	if s.HasArg("rewound-to") {
+		rewind = &Rewind{Repair: s.HasArg("repair"), Discard: map[int32]status.Range{0: {From: number(s.arg("rewound-to"))}}}
+	}
+	c.OwnEnd = rewind.OwnEnd(0, s.HasArg("rejoined"))
 	c.Report = status.Partition{Condition: status.State(s.arg("state")).Because("why"), End: number(s.arg("end"))}
 	if s.HasArg("open") {
 		c.Original.Stable = 9

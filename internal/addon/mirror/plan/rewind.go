@@ -45,6 +45,15 @@ func (r *Rewind) Losses() (lost []string) {
 	return lost
 }
 
+// OwnEnd returns the end of the records that a partition had as the source, before the mirror went back
+// to it. This cluster's applications have purged those on purpose, which is not so in a drill. r may be nil.
+func (r *Rewind) OwnEnd(index int32, rejoined bool) int64 {
+	if r == nil || r.Repair || rejoined {
+		return 0
+	}
+	return r.Discard[index].From
+}
+
 // CheckConsent returns a status.Condition unless the operator has accepted exactly this loss.
 func (r *Rewind) CheckConsent(topic uuid.UUID, accepted []string) error {
 	const shown = 10

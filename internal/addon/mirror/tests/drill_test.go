@@ -222,3 +222,17 @@ func TestMirrorDrill_GoingBackLateRevivesNoKey(t *testing.T) {
 		l.Equal(committedOffset(l.source, "only here", "t"), "3")
 	})
 }
+
+func TestMirrorDrill_RecordsThatItHasPurgedAreMissing(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		sendEach(l.source, "t", "a", "b")
+		l.create("t")
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		purgeBefore(l.Cluster, "t", 1)
+		l.rejoin()
+		l.awaitCopy("t")
+		l.Contains(mirrors.Acceptable(l.verify(false)), "t-0 has deleted offsets 0 to 0")
+	})
+}
