@@ -79,13 +79,8 @@ func (p *pass) copyACLs(ctx context.Context, notes *findings) error {
 	if err != nil {
 		return err
 	}
-	if len(planned.Kept) > 0 {
-		notes.note("ACLs that the source has revoked stay here for what has switched over: %d, such as %s", len(planned.Kept), planned.Kept[0])
-	}
-	if denials := planned.Unenforced()[len(planned.Lifted):]; len(denials) > 0 {
-		notes.note("DENYs of the source do not hold here for what has switched over: %d, such as %s", len(denials), denials[0])
-	}
-	for _, b := range planned.Restored {
+	notes.add(findings{notes: planned.Notes()})
+	for _, b := range before.Restored(planned) {
 		p.o.Log.Warn("an ACL of the source is missing here; the mirror creates it again", zap.String("mirror", p.name), zap.Stringer("acl", b))
 	}
 	return p.applyACLs(ctx, planned, before)
@@ -103,10 +98,10 @@ func (p *pass) applyACLs(ctx context.Context, planned plan.ACLPlan, before plan.
 	if p.stored.ACLLook.Outdated(look) || len(both) > len(before.Owned) || !maps.Equal(planned.Fences, before.Fences) {
 		err = store(both)
 	}
-	if err == nil && len(planned.Create) > 0 {
-		_, err = access.CreateACLs(ctx, p.local, planned.Create)
+	if err == nil && len(planned.ACLs[plan.ToCreate]) > 0 {
+		_, err = access.CreateACLs(ctx, p.local, planned.ACLs[plan.ToCreate])
 	}
-	undeleted := p.deleteACLs(ctx, planned.Delete) // no failure above may delay a revocation
+	undeleted := p.deleteACLs(ctx, planned.ACLs[plan.ToDelete]) // no failure above may delay a revocation
 	if undeleted == nil && len(planned.Owned) < len(both) {
 		return errors.Join(err, store(planned.Owned))
 	}
@@ -131,10 +126,10 @@ func (p *pass) liftFences(ctx context.Context) error {
 	for _, b := range p.auditedACLs.Unenforced() {
 		p.o.Log.Warn("a DENY of the source does not hold here after the stop", zap.String("mirror", p.name), zap.Stringer("acl", b))
 	}
-	if len(p.auditedACLs.Lifted) > 0 {
+	if len(p.auditedACLs.ACLs[plan.ToLift]) > 0 {
 		p.memory.slowDue = 0
 	}
-	return p.deleteACLs(ctx, p.auditedACLs.Lifted)
+	return p.deleteACLs(ctx, p.auditedACLs.ACLs[plan.ToLift])
 }
 
 // meetsNewTopic reports whether the source has a selected topic that is absent here, and new to the mirror.

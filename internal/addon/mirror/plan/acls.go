@@ -16,7 +16,7 @@ const maxACLs, maxFences = 50_000, 1000
 // ACLView has the ACLs of both clusters.
 type ACLView struct {
 	Source, Local []acl.Binding
-	Owned         []string // digests of those that the mirror has created, and may therefore delete
+	Owned         []string // sorted digests of those that the mirror has created, and may therefore delete
 	Selects       func(topic string) bool
 	// Selected are the source's topics that Selects passes. Foreign are this cluster's topics that it
 	// does not pass, and that are no copies from the same source. Both are sorted.
@@ -33,31 +33,17 @@ type ACLView struct {
 	NowMs   int64
 }
 
-// ACLPlan says how to follow the source. Its lists are sorted.
+// ACLPlan says how to follow the source.
 type ACLPlan struct {
-	Create, Delete []acl.Binding
-	Owned          []string
-	// Restored are those in Create that someone has deleted here.
-	Restored []acl.Binding
-	// Kept are revoked on the source, and Withheld exist only there. Both concern what has switched over.
-	Kept, Withheld []acl.Binding
-	LeftOut        []acl.Binding
-	Copied         []acl.Binding // the source's that are here already
-	// OnlyHere concern what is copied, and are neither the source's nor of the mirror's making.
-	OnlyHere []acl.Binding
-	// Narrowed would reach a foreign topic, so each selected topic gets that right by name instead.
-	Narrowed []acl.Binding
-	// OfLogin are the rights that the mirror's login has only to do its work. They are not copied.
-	OfLogin []acl.Binding
+	// ACLs has the sorted ACLs with each verdict. One that is simply copied has none.
+	ACLs  map[Verdict][]acl.Binding
+	Owned []string // sorted; as in ACLView, once the plan is carried out
 	// Fences has the digest of each recent DENY that shuts clients out, and the time at which it was first seen.
 	// Such a DENY may block an intruder, so it is copied, and a planned stop lifts it only on request.
 	Fences map[string]int64
-	// Lifted are the fences of the stop that is waiting. They hold here until its decision, which may never come.
-	Lifted []acl.Binding
-
-	login    string
-	liftable map[acl.Binding]bool // the fences that a planned stop of the whole mirror can lift
 }
+
+func (p ACLPlan) add(v Verdict, b acl.Binding) { p.ACLs[v] = append(p.ACLs[v], b) }
 
 // Plan creates the source's ACLs, and deletes those of the mirror's making that the source has dropped.
 func (v ACLView) Plan() (p ACLPlan, _ error) {
@@ -69,39 +55,43 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 	for _, b := range v.Local {
 		present[digestOf(b)] = true
 	}
-	p.login, p.Fences, p.liftable = v.Login, map[string]int64{}, map[acl.Binding]bool{}
+	p = ACLPlan{ACLs: map[Verdict][]acl.Binding{}, Fences: map[string]int64{}}
 	mayFence, stopping := shutsOut(v.Source), v.stopping()
 	withholds := v.withholds(present)
-	for _, b := range v.choose(&p, present, wasOwned) {
+	for _, b := range v.choose(p, present, wasOwned) {
 		digest := digestOf(b)
 		seenMs, isFence := v.Fences[digest]
 		if !isFence && !v.Undated && !present[digest] && !wasOwned[digest] && !moved(b) {
 			seenMs, isFence = v.NowMs, mayFence(b)
 		}
+		liftable := false
 		if isFence && v.NowMs-seenMs < fenceMs && len(p.Fences) < maxFences {
 			p.Fences[digest] = seenMs
 			// If an earlier stage has lifted it and it is here again, the operator wants it to stay.
-			p.liftable[b] = !moved(b) && (wasOwned[digest] || !present[digest])
+			liftable = !moved(b) && (wasOwned[digest] || !present[digest])
 		}
-		if v.LiftFences && p.liftable[b] && stopping(b) {
-			p.Lifted = append(p.Lifted, b)
+		lifted := v.LiftFences && liftable && stopping(b)
+		if lifted {
+			p.add(ToLift, b)
 		}
 		wanted[digest] = b
 		if wasOwned[digest] {
 			owned[digest] = true
 		}
 		switch {
-		case present[digest]:
-			p.Copied = append(p.Copied, b)
 		// An ACL that is gone here was revoked by this cluster's operator, who now decides.
-		case withholds(b) || moved(b) && wasOwned[digest]:
-			p.Withheld = append(p.Withheld, b)
-		default:
-			p.Create = append(p.Create, b)
+		case !present[digest] && (withholds(b) || moved(b) && wasOwned[digest]):
+			p.add(withheld[b.Permission], b)
+		case !present[digest]:
+			p.add(ToCreate, b)
 			owned[digest] = true
-			if wasOwned[digest] {
-				p.Restored = append(p.Restored, b)
-			}
+		case lifted:
+		case liftable:
+			p.add(keptFence, b)
+		case b.Permission == acl.Deny:
+			p.add(copiedDeny, b)
+		case b.Principal == v.Login:
+			p.add(copiedLogin, b)
 		}
 	}
 	if len(wanted) > maxACLs {
@@ -114,23 +104,31 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 		case isWanted:
 		case !wasOwned[digest]:
 			if !v.leavesOut(b) && !moved(b) {
-				p.OnlyHere = append(p.OnlyHere, b)
+				p.add(unknownThere, b)
 			}
 		case moved(b): // the operator revokes a moved application's rights on the source
-			p.Kept = append(p.Kept, b)
+			p.add(keptRevoked, b)
 			owned[digest] = true
 		default:
-			p.Delete = append(p.Delete, b)
+			p.add(ToDelete, b)
 		}
 	}
 	p.Owned = slices.Sorted(maps.Keys(owned))
 	return p, nil
 }
 
+// Restored returns the ACLs that a plan creates again, because someone has deleted them here.
+func (v ACLView) Restored(p ACLPlan) []acl.Binding {
+	return slices.DeleteFunc(slices.Clone(p.ACLs[ToCreate]), func(b acl.Binding) bool {
+		_, wasOwned := slices.BinarySearch(v.Owned, digestOf(b))
+		return !wasOwned
+	})
+}
+
 func digestOf(b acl.Binding) string { return status.Digest(b.String()) }
 
 // choose returns the ACLs that stand for the source's here, sorted, and lists the others in the plan.
-func (v ACLView) choose(p *ACLPlan, present, owned map[string]bool) (chosen []acl.Binding) {
+func (v ACLView) choose(p ACLPlan, present, owned map[string]bool) (chosen []acl.Binding) {
 	onlyMirrors, moved := v.onlyMirrors(), v.moved()
 	for _, b := range slices.SortedFunc(slices.Values(v.Source), acl.Binding.Compare) {
 		digest := digestOf(b)
@@ -138,12 +136,12 @@ func (v ACLView) choose(p *ACLPlan, present, owned map[string]bool) (chosen []ac
 		settled := present[digest] && !owned[digest] || owned[digest] && moved(b)
 		switch {
 		case v.leavesOut(b):
-			p.LeftOut = append(p.LeftOut, b)
+			p.add(outOfScope, b)
 		// The login's right may be the only ACL of its resource, and so the one that keeps everyone else out.
 		case b.Principal == v.Login && b.Permission == acl.Allow && onlyMirrors && !v.AllowIfNoACL && !present[digest]:
-			p.OfLogin = append(p.OfLogin, b)
+			p.add(ofLogin, b)
 		case b.Type == acl.Topic && b.Permission == acl.Allow && !settled && len(covered(b, v.Foreign)) > 0:
-			p.Narrowed = append(p.Narrowed, b)
+			p.add(narrowed, b)
 			for _, topic := range covered(b, v.Selected) {
 				named := b
 				named.Pattern, named.Name = acl.Literal, topic

@@ -1,88 +1,101 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/acl"
 )
 
-// pinnedDenials is how many of the DENYs that do not hold here, and of the fences that do, even the shortest
-// audit names.
+// Verdict is what a plan does or reports about an ACL.
+type Verdict int
+
+// The verdicts, in the order of their findings. The table verdicts explains each.
+const (
+	ToCreate Verdict = iota
+	ToDelete
+	ToLift // at the decision of the stop that is waiting, which may never come; it is copied until then
+	withheldDeny
+	keptFence
+	ofLogin
+	keptRevoked
+	narrowed
+	withheldAllow
+	copiedDeny
+	copiedLogin
+	unknownThere
+	outOfScope // has one finding for all its ACLs
+)
+
+var withheld = map[acl.Permission]Verdict{acl.Allow: withheldAllow, acl.Deny: withheldDeny}
+
+// pinnedDenials is how many ACLs of a pinned verdict even the shortest audit names. Until the operator has
+// acted on those, they let an intruder in or keep an application out.
 const pinnedDenials = 50
+
+var verdicts = [...]struct {
+	kind   status.Kind
+	pinned bool
+	detail string
+}{
+	ToCreate:     {status.Missing, false, "is not copied yet"},
+	ToDelete:     {status.Pending, false, "is revoked on the source, and not yet here"},
+	ToLift:       {status.Different, true, "is new and shuts clients out, so the stop lifts it here: add it again unless it only fences the source"},
+	withheldDeny: {status.LeftOut, true, "does not hold here, since it concerns what has switched over: add it here unless it only fences the source"},
+	keptFence: {status.Different, true, "looks like a fence of the source, and its applications will be refused here: " +
+		"unless it blocks an intruder, stop with --lift-fences, or run `sluice acl remove` here after the stop"},
+	ofLogin:       {status.LeftOut, false, "is a right of the mirror's login"},
+	keptRevoked:   {status.Different, false, "is revoked on the source, and stays here for what has switched over"},
+	narrowed:      {status.Different, false, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics"},
+	withheldAllow: {status.LeftOut, false, "concerns what has switched over"},
+	copiedDeny:    {status.Different, false, "denies here too: if it only fences the source, remove it here after the stop"},
+	copiedLogin:   {status.Different, false, "gives the mirror's login a right here too: remove it after the stop, unless you need it"},
+	unknownThere:  {status.Different, false, "exists only here; if it is left over, or was revoked on the source, remove it with `sluice acl remove`"},
+}
 
 // Findings describes the plan for an audit.
 func (p ACLPlan) Findings() (found []status.Finding) {
-	add := func(kind status.Kind, bindings []acl.Binding, detail string) {
-		for _, b := range bindings {
-			found = append(found, kind.Found("ACL "+b.String(), "%s", detail))
-		}
+	if count := len(p.Unenforced()); count > pinnedDenials {
+		f := status.Different.Found("ACLs", "that deny on the source, and not here after the stop: %d; a stop writes each to the broker's log", count)
+		f.Pinned = true
+		found = append(found, f)
 	}
-	add(status.Missing, p.Create, "is not copied yet")
-	add(status.Pending, p.Delete, "is revoked on the source, and not yet here")
-	found = append(found, p.unenforcedFindings()...)
-	found = append(found, p.keptFenceFindings()...)
-	add(status.LeftOut, p.OfLogin, "is a right of the mirror's login")
-	add(status.Different, p.Kept, "is revoked on the source, and stays here for what has switched over")
-	add(status.Different, p.Narrowed, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics")
-	isDeny := func(b acl.Binding) bool { return b.Permission == acl.Deny }
-	add(status.LeftOut, slices.DeleteFunc(slices.Clone(p.Withheld), isDeny), "concerns what has switched over")
-	for _, b := range p.Copied {
-		switch {
-		case p.liftable[b]: // it has its finding above
-		case b.Permission == acl.Deny:
-			add(status.Different, []acl.Binding{b}, "denies here too: if it only fences the source, remove it here after the stop")
-		case b.Principal == p.login:
-			add(status.Different, []acl.Binding{b}, "gives the mirror's login a right here too: remove it after the stop, unless you need it")
-		}
+	for v := range Verdict(len(verdicts)) {
+		found = append(found, p.findingsOf(v)...)
 	}
-	var extra []status.Finding
-	for _, b := range p.OnlyHere {
-		f := status.Different.Found("ACL "+b.String(), "exists only here; if it is left over, or was revoked on the source, remove it with `sluice acl remove`")
-		f.OnlyHere = true
-		extra = append(extra, f)
-	}
-	found = append(found, FewOf("ACLs", extra)...)
-	if len(p.LeftOut) > 0 {
-		found = append(found, status.LeftOut.Found("ACLs", "of the cluster, or of topics that are not copied: %d, such as %s", len(p.LeftOut), p.LeftOut[0]))
+	if rest := p.ACLs[outOfScope]; len(rest) > 0 {
+		found = append(found, status.LeftOut.Found("ACLs", "of the cluster, or of topics that are not copied: %d, such as %s", len(rest), rest[0]))
 	}
 	return found
 }
 
-// keptFenceFindings are pinned, since the applications fail here until the operator has acted on them.
-func (p ACLPlan) keptFenceFindings() (found []status.Finding) {
-	for _, b := range p.Copied {
-		if !p.liftable[b] || slices.Contains(p.Lifted, b) {
-			continue
-		}
-		f := status.Different.Found("ACL "+b.String(), "looks like a fence of the source, and its applications will be refused here: "+
-			"unless it blocks an intruder, stop with --lift-fences, or run `sluice acl remove` here after the stop")
-		f.Pinned = len(found) < pinnedDenials
+func (p ACLPlan) findingsOf(v Verdict) (found []status.Finding) {
+	for i, b := range p.ACLs[v] {
+		f := verdicts[v].kind.Found("ACL "+b.String(), "%s", verdicts[v].detail)
+		f.Pinned = verdicts[v].pinned && i < pinnedDenials
+		f.OnlyHere = v == unknownThere
 		found = append(found, f)
 	}
+	if v == unknownThere {
+		return FewOf("ACLs", found)
+	}
 	return found
+}
+
+// Notes says where the ACLs here no longer follow the source's.
+func (p ACLPlan) Notes() (notes []string) {
+	note := func(v Verdict, what string) {
+		if all := p.ACLs[v]; len(all) > 0 {
+			notes = append(notes, fmt.Sprintf("%s for what has switched over: %d, such as %s", what, len(all), all[0]))
+		}
+	}
+	note(keptRevoked, "ACLs that the source has revoked stay here")
+	note(withheldDeny, "DENYs of the source do not hold here")
+	return notes
 }
 
 // Unenforced returns the source's DENYs that do not hold here after the stop.
 func (p ACLPlan) Unenforced() []acl.Binding {
-	return slices.Concat(p.Lifted, slices.DeleteFunc(slices.Clone(p.Withheld), func(b acl.Binding) bool { return b.Permission != acl.Deny }))
-}
-
-// unenforcedFindings are pinned, since other findings would crowd them out of a stop's audit.
-func (p ACLPlan) unenforcedFindings() (found []status.Finding) {
-	all := p.Unenforced()
-	if len(all) > pinnedDenials {
-		f := status.Different.Found("ACLs", "that deny on the source, and not here after the stop: %d; a stop writes each to the broker's log", len(all))
-		f.Pinned = true
-		found = append(found, f)
-	}
-	for i, b := range all {
-		f := status.LeftOut.Found("ACL "+b.String(), "does not hold here, since it concerns what has switched over: add it here unless it only fences the source")
-		if i < len(p.Lifted) {
-			f = status.Different.Found("ACL "+b.String(), "is new and shuts clients out, so the stop lifts it here: add it again unless it only fences the source")
-		}
-		f.Pinned = i < pinnedDenials
-		found = append(found, f)
-	}
-	return found
+	return slices.Concat(p.ACLs[ToLift], p.ACLs[withheldDeny])
 }

@@ -24,8 +24,8 @@ func groupFences(count int) (all []acl.Binding) {
 // The digests must fit into a record. A DENY beyond the limit is still copied, and no stop lifts it.
 func TestACLView_LimitsTheFences(t *testing.T) {
 	p, err := ACLView{Source: groupFences(maxFences + 1), Scope: Scope{Goal: mirror.Drain}, LiftFences: true}.Plan()
-	if err != nil || len(p.Fences) != maxFences || len(p.Lifted) != maxFences || len(p.Create) != maxFences+1 {
-		t.Errorf("%d fences, %d lifted, %d created: %v", len(p.Fences), len(p.Lifted), len(p.Create), err)
+	if err != nil || len(p.Fences) != maxFences || len(p.ACLs[ToLift]) != maxFences || len(p.ACLs[ToCreate]) != maxFences+1 {
+		t.Errorf("%d fences, %d lifted, %d created: %v", len(p.Fences), len(p.ACLs[ToLift]), len(p.ACLs[ToCreate]), err)
 	}
 }
 
@@ -41,7 +41,7 @@ func TestACLPlan_LimitsThePinnedFindings(t *testing.T) {
 	} {
 		v := ACLView{Source: groupFences(c.fences), Scope: Scope{Goal: mirror.Drain}, LiftFences: c.lift}
 		first, _ := v.Plan()
-		v.Local, v.Owned, v.Fences = first.Create, first.Owned, first.Fences
+		v.Local, v.Owned, v.Fences = first.ACLs[ToCreate], first.Owned, first.Fences
 		second, _ := v.Plan()
 		found, pinned := 0, 0
 		for _, f := range second.Findings() {

@@ -81,9 +81,9 @@ func TestACLView_Limit(t *testing.T) {
 }
 
 func TestACLPlan_AShortAuditNamesWhatIsLifted(t *testing.T) {
-	var p ACLPlan
+	p := ACLPlan{ACLs: map[Verdict][]acl.Binding{}}
 	for i := range pinnedDenials + 10 {
-		p.Lifted = append(p.Lifted, acl.Binding{Name: strconv.Itoa(i), Permission: acl.Deny})
+		p.add(ToLift, acl.Binding{Name: strconv.Itoa(i), Permission: acl.Deny})
 	}
 	var others []status.Finding
 	for i := range 7 {
@@ -111,9 +111,17 @@ func TestACLView_NarrowsOnlyWhatReachesAForeignTopic(t *testing.T) {
 			Selects:  func(topic string) bool { return topic == "orders" || topic == "later" },
 			Selected: []string{"orders"}, Switched: []string{"orders"}, Foreign: []string{"orders-archive"},
 		}.Plan()
-		if err != nil || len(p.Narrowed) != c.narrowed || len(p.LeftOut) != c.leftOut {
-			t.Errorf("%s: narrows %v, and leaves out %v: %v", name, p.Narrowed, p.LeftOut, err)
+		if err != nil || len(p.ACLs[narrowed]) != c.narrowed || len(p.ACLs[outOfScope]) != c.leftOut {
+			t.Errorf("%s: narrows %v, and leaves out %v: %v", name, p.ACLs[narrowed], p.ACLs[outOfScope], err)
 		}
+	}
+}
+
+func TestACLPlan_ListsFewLeftovers(t *testing.T) {
+	p, _ := ACLView{Local: groupFences(listedLeftovers + 5)}.Plan()
+	found := p.Findings()
+	if len(found) != listedLeftovers+1 || !found[0].OnlyHere || found[0].Pinned {
+		t.Error(found)
 	}
 }
 
@@ -355,11 +363,15 @@ func (s *script) acls() []string {
 	for _, b := range append(s.bindings("copied"), s.bindings("removed")...) {
 		v.Owned = append(v.Owned, digestOf(b))
 	}
+	slices.Sort(v.Owned)
 	p, err := v.Plan()
 	if err != nil {
 		return []string{err.Error()}
 	}
-	lines := append(s.findings(p.Findings()), fmt.Sprintf("owns %d, restores %d", len(p.Owned), len(p.Restored)))
+	lines := append(s.findings(p.Findings()), fmt.Sprintf("owns %d, restores %d", len(p.Owned), len(v.Restored(p))))
+	if s.HasArg("notes") {
+		return p.Notes()
+	}
 	if s.HasArg("count-fences") {
 		lines = append(lines, fmt.Sprintf("remembers %d fences", len(p.Fences)))
 	}
