@@ -84,6 +84,8 @@ type Login struct {
 	// Extensions go with each OAUTHBEARER token (KIP-342).
 	Extensions   map[string]string `json:"extensions,omitempty"`
 	SessionToken string            `json:"sessionToken,omitempty"` // of a temporary AWS access key
+	// TokenCA has the authorities to trust for TokenURL, as in TLS.CA. Only a login file sets it.
+	TokenCA string `json:"-"`
 }
 
 // extension is the syntax of RFC 7628, section 3.1, without white space around a value.
@@ -155,9 +157,13 @@ func (l Login) Tokens() oauth.Source {
 	if l.TokenURL == "" {
 		return func(context.Context) (string, error) { return l.Token, nil }
 	}
+	secure, err := (&TLS{CA: l.TokenCA}).Config()
+	if err != nil {
+		return func(context.Context) (string, error) { return "", err }
+	}
 	return oauth.Grant{
 		URL: l.TokenURL, ClientID: l.User, ClientSecret: l.Password, Scope: l.Scope,
-		RefreshFactor: oauth.DefaultRefreshFactor, HTTP: oauth.NewHTTPClient(nil),
+		RefreshFactor: oauth.DefaultRefreshFactor, HTTP: oauth.NewHTTPClient(secure),
 	}.Source()
 }
 

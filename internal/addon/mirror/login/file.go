@@ -137,7 +137,7 @@ func (f *file) login() credentials.Login {
 	l := credentials.Login{
 		Mechanism: f.take("sasl-mechanism"), User: f.take("sasl-user"), Password: f.secret("sasl-password"),
 		Token: f.secret("sasl-token"), TokenURL: f.take("sasl-token-url"), Scope: f.take("sasl-scope"),
-		SessionToken: f.secret("sasl-session-token"), Service: f.take("sasl-service"),
+		SessionToken: f.secret("sasl-session-token"), Service: f.take("sasl-service"), TokenCA: f.content("sasl-token-ca"),
 	}
 	var err error
 	l.Extensions, err = credentials.ParseExtensions(list(f.take("sasl-extensions")))

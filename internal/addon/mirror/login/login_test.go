@@ -1,7 +1,11 @@
 package login
 
 import (
+	"encoding/pem"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -103,6 +107,23 @@ func TestOAuth_Grant(t *testing.T) {
 		}
 		if len(tokens) != want {
 			t.Errorf("with a lifetime of %v, three logins have used %d tokens", lifetime, len(tokens))
+		}
+	}
+}
+
+func TestOAuth_PrivateAuthority(t *testing.T) {
+	provider := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write([]byte(`{"access_token":"one","token_type":"Bearer","expires_in":3600}`))
+	}))
+	defer provider.Close()
+	f := newFixture(t, "cloud:9092")
+	f.write("ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw})))
+	f.write("empty.pem", "no certificate")
+	for file, want := range map[string]string{"ca.pem": "<nil>", "": "failed to verify certificate", "empty.pem": credentials.ErrNoAuthority.Error()} {
+		f.write("old.properties", "from=cloud:9092", "sasl-mechanism=OAUTHBEARER", "sasl-token-url="+provider.URL, "sasl-user=u", "sasl-password=p", "sasl-token-ca="+file)
+		if _, _, err := f.mechanism(f.source).Authenticate(t.Context(), "cloud:9092"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("with %q: %v", file, err)
 		}
 	}
 }
