@@ -101,6 +101,8 @@ func TestMirror_AnOfflinePartitionFreezesNoOffsets(t *testing.T) {
 				l.source.CreateAssigned("other", [][]int32{{3}})
 				l.CreateAssigned("other", [][]int32{{3}})
 				sendEach(l.source, "in", "a", "b", "c")
+				commitOffset(l.source, "idle", "in", 0) // creates the coordinators' topic
+				l.source.Converge()
 				var start kadm.Offsets
 				start.Add(kadm.Offset{Topic: "other"})
 				l.Must(l.source.Admin.AlterShareGroupOffsets(l.Context(), "workers", start))

@@ -3,6 +3,7 @@ package tests
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -231,7 +232,16 @@ func commitOffset(c *brokertest.Cluster, group, topic string, offset int64) {
 
 // committedOffset returns a group's offset in a topic's first partition, or -1.
 func committedOffset(c *brokertest.Cluster, group, topic string) int64 {
-	fetched, _ := c.Admin.FetchOffsets(c.Context(), group)
+	c.Helper()
+	var fetched kadm.OffsetResponses
+	// After a node has stopped, the client may first ask that one.
+	brokertest.Until(c.T, "the group's offsets", func(ctx context.Context) (_ bool, err error) {
+		fetched, err = c.Admin.FetchOffsets(ctx, group)
+		if errors.Is(err, kerr.GroupIDNotFound) {
+			return true, nil
+		}
+		return true, err
+	})
 	if o, found := fetched.Lookup(topic, 0); found {
 		return o.At
 	}
