@@ -107,7 +107,7 @@ func (p *pass) pause(took time.Duration) time.Duration {
 	case p.scope.Goal.Drains():
 		return stoppingPause
 	}
-	return max(usualPause, restFactor*(took-p.spared))
+	return min(max(usualPause, restFactor*(took-p.spared)), restingPause)
 }
 
 func (p *pass) run(ctx context.Context) {

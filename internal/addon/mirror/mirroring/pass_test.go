@@ -14,6 +14,13 @@ func TestPause_CountsNoLocalCommits(t *testing.T) {
 	}
 }
 
+func TestPause_HasALimit(t *testing.T) {
+	p := pass{source: new(kgo.Client)}
+	if got := p.pause(requestTimeout); got != restingPause {
+		t.Errorf("the pause is %s, want %s", got, restingPause)
+	}
+}
+
 func TestCopier_RestsLongerWithMorePartitions(t *testing.T) {
 	for total, want := range map[int]time.Duration{0: 0, 1000: 50 * time.Millisecond, 100_000: longestRest} {
 		if got := (&copier{total: total}).rest(); got != want {

@@ -23,7 +23,8 @@ const (
 	// The pause after a pass: when it has begun something, during a planned stop, otherwise, and when the
 	// source is not contacted.
 	hurriedPause, stoppingPause, usualPause, restingPause = 200 * time.Millisecond, time.Second, 5 * time.Second, 30 * time.Second
-	// restFactor times its duration follows a usual pass at least, to spare a large source.
+	// restFactor times its duration follows a usual pass, to spare a large source. restingPause limits
+	// that, or one request that times out would keep all offsets waiting for minutes.
 	restFactor  = 10
 	passTimeout = 5 * time.Minute
 	// slowInterval applies to configs, ACLs and schemas.
