@@ -120,7 +120,7 @@ func (p *pass) run(ctx context.Context) {
 	p.rewindAll(ctx) // even without the source: the partitions may be offline
 	switch {
 	case p.stored.Switch != nil:
-	case p.scope.Goal == mirror.Force:
+	case p.scope.Goal == mirror.Force, plan.ForgottenStop(p.definition.Goal, p.stored.Cluster, len(p.topics)):
 		p.began(localSubject, p.decide(ctx))
 	case p.source != nil:
 		p.follow(ctx)

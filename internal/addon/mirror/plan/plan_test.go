@@ -31,7 +31,7 @@ var commands = map[string]func(*script) []string{
 	"scope": (*script).scope, "undo": (*script).undo, "quiet": (*script).observe, "records": (*script).records,
 	"audit-topic": (*script).auditTopic, "audit-group": (*script).auditGroup, "uncopied": (*script).uncopied,
 	"retained": (*script).retained, "left-behind": (*script).leftBehind, "consumed": (*script).consumed,
-	"adopt": (*script).adopt, "repair": (*script).repair,
+	"adopt": (*script).adopt, "repair": (*script).repair, "forgotten": (*script).forgotten,
 }
 
 func TestPlans(t *testing.T) {
@@ -391,6 +391,10 @@ func (s *script) scope() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s a=%v b=%v c=%v", scope.Goal, scope.Has("a"), scope.Has("b"), scope.Has("c"))}
+}
+
+func (s *script) forgotten() []string {
+	return []string{fmt.Sprint(ForgottenStop(mirror.Goal(s.arg("goal")), s.arg("source"), int(number(s.arg("copies")))))}
 }
 
 func (s *script) undo() []string {

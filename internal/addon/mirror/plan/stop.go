@@ -36,6 +36,13 @@ func ScopeOf(goal mirror.Goal, stage *mirror.Stage, moved func(topic string) boo
 	return Scope{Goal: stage.Goal, Topics: topics}
 }
 
+// ForgottenStop reports whether a mirror has switched over, and has lost that decision with the cluster's
+// data disks. The commands ask for Stop only once the source's ID is stored. Such a mirror must not
+// begin again, because it would take over topics and ACLs that are in use here.
+func ForgottenStop(goal mirror.Goal, storedSourceID string, copies int) bool {
+	return goal == mirror.Stop && storedSourceID == "" && copies == 0
+}
+
 // Has reports whether a topic is in the scope.
 func (s Scope) Has(topic string) bool {
 	_, found := slices.BinarySearch(s.Topics, topic)

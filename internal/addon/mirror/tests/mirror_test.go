@@ -70,6 +70,7 @@ func TestMirror_PlannedStop(t *testing.T) {
 		l.source.Poll(consumer)
 		l.Must(consumer.CommitUncommittedOffsets(l.Context()))
 		l.create("t")
+		l.awaitCopy("t")
 		l.change(mirrors.Change{Goal: mirror.Stop})
 		l.Pass(time.Minute)
 		l.Equal(l.awaitState(status.Stopping).Waiting, "[t-0 has an open transaction on the source group g has members on the source]")
