@@ -136,7 +136,7 @@ func (c *Cursor) compare(b record.Batch) {
 	case last != nil && b.BaseOffset() > last.LastOffset():
 		same = b.Count() == 0
 	case last != nil:
-		same = b.NextOffset() <= last.NextOffset() && agree(last, b)
+		same = b.NextOffset() <= last.NextOffset() && c.sameProducer(last, b) && agree(last, b)
 	}
 	if !same || b.NextOffset() > c.log.End {
 		c.diverge("the source has other records than the copy at offset %d", max(c.checked, b.BaseOffset()))
@@ -148,12 +148,20 @@ func (c *Cursor) compare(b record.Batch) {
 	}
 }
 
+// sameProducer allows for a log that was restored from a backup, which has no producers. Such a log has
+// no markers either, so a transaction of the copy would never commit.
+func (c *Cursor) sameProducer(ours, theirs record.Batch) bool {
+	restored := min(ours.ProducerID(), theirs.ProducerID()) < 0
+	transactional := ours.IsTransactional() || theirs.IsTransactional() || len(c.open) > 0
+	return ours.ProducerID() == theirs.ProducerID() || restored && !transactional
+}
+
 // agree reports whether two batches can be the same one, after compaction on either side.
 func agree(ours, theirs record.Batch) bool {
 	if ours.BaseOffset() == theirs.BaseOffset() && ours.CRC() == theirs.CRC() {
 		return true
 	}
-	if ours.IsControl() != theirs.IsControl() || ours.ProducerID() != theirs.ProducerID() {
+	if ours.IsControl() != theirs.IsControl() {
 		return false
 	}
 	kept := map[int64]record.Record{}

@@ -147,7 +147,10 @@ func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, n
 }
 
 func digestOf(r *kgo.Record) [sha256.Size]byte {
-	text := kbin.AppendInt64(kbin.AppendInt64(nil, r.Timestamp.UnixMilli()), r.ProducerID)
+	text := kbin.AppendInt64(nil, r.Timestamp.UnixMilli())
+	if r.Attrs.IsTransactional() { // otherwise no consumer depends on the producer, and a backup drops it
+		text = kbin.AppendInt64(text, r.ProducerID)
+	}
 	text = kbin.AppendBool(kbin.AppendBool(text, r.Attrs.IsControl()), r.Attrs.IsTransactional())
 	text = kbin.AppendNullableBytes(kbin.AppendNullableBytes(text, r.Key), r.Value)
 	for _, h := range r.Headers {

@@ -47,7 +47,7 @@ var failures = map[State]struct {
 	Unreachable:  {true, "the mirror retries; check the source, and that the brokers can reach the addresses that it advertises"},
 	Blocked:      {true, "the mirror retries; `sluice doctor` examines this cluster"},
 	Denied:       {false, "grant the mirror's user the right on the source, or give it another login with `sluice mirror alter NAME --from`"},
-	OtherCluster: {false, "give the right address with `sluice mirror alter NAME --from`"},
+	OtherCluster: {false, "give the right address with `sluice mirror alter NAME --from`; a source that was rebuilt from its backup needs a new mirror"},
 	Deleted:      {false, "the copy stays; delete the topic here if it is no longer needed"},
 	Recreated:    {false, copyAgain},
 	Diverged:     {false, "discard the records that differ with " + accept + ", " + copyAgain},
