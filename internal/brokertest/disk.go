@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker/memnet"
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/testhook/links"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 )
@@ -25,7 +27,21 @@ const DataDir = "/data"
 // starts none, and needs a bubble. The ids begin at 1. The first nodes are the voters and have both
 // roles, and the others are brokers.
 func NewOnDisks(t *testing.T, disks []*vfs.Mem, voters int) *Separate {
-	s := newSeparate(t, 1, slices.Concat(slices.Repeat([]string{Combined}, voters), slices.Repeat([]string{Broker}, len(disks)-voters)))
+	roles := slices.Concat(slices.Repeat([]string{Combined}, voters), slices.Repeat([]string{Broker}, len(disks)-voters))
+	return newSeparate(t, 1, roles, new(memnet.Network), links.New(links.ByHost)).onDisks(disks)
+}
+
+// Neighbor is NewOnDisks for a second cluster on the same network. Its nodes are all voters, and their
+// ids follow those of s.
+func (s *Separate) Neighbor(disks []*vfs.Mem) *Separate {
+	other := newSeparate(s.T, s.firstID+int32(len(s.runs)), slices.Repeat([]string{Combined}, len(disks)), s.Network, s.links)
+	for i := range other.Configs {
+		other.Configs[i].ClusterID = "c2hvcC1jbHVzdGVyLTAwMg"
+	}
+	return other.onDisks(disks)
+}
+
+func (s *Separate) onDisks(disks []*vfs.Mem) *Separate {
 	s.Disks = disks
 	for i := range s.Configs {
 		s.Configs[i].Ephemeral = false

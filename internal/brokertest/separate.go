@@ -30,7 +30,7 @@ const (
 	Combined   = "broker,controller"
 )
 
-// ClusterID is the id of every Separate cluster.
+// ClusterID is the id of every Separate cluster but a Neighbor.
 const ClusterID = "c2hvcC1jbHVzdGVyLTAwMQ"
 
 // Separate is a cluster whose nodes share only a network, as processes do, and so have no common
@@ -58,15 +58,15 @@ type Separate struct {
 // NewSeparate configures a node for each role, in memory. It starts none. The ids begin at 0, so each
 // is also the node's index.
 func NewSeparate(t *testing.T, roles ...string) *Separate {
-	s := newSeparate(t, 0, roles)
+	s := newSeparate(t, 0, roles, new(memnet.Network), links.New(links.ByHost))
 	s.Configure(smallTopics)
 	return s
 }
 
-func newSeparate(t *testing.T, firstID int32, roles []string) *Separate {
+func newSeparate(t *testing.T, firstID int32, roles []string, network *memnet.Network, routes *links.Network) *Separate {
 	s := &Separate{
-		Cluster: &Cluster{T: t, Network: new(memnet.Network), Nodes: make([]*broker.Broker, len(roles))},
-		firstID: firstID, runs: make([]run, len(roles)), links: links.New(links.ByHost),
+		Cluster: &Cluster{T: t, Network: network, Nodes: make([]*broker.Broker, len(roles))},
+		firstID: firstID, runs: make([]run, len(roles)), links: routes,
 	}
 	log := s.observe()
 	var voters []string

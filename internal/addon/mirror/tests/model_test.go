@@ -6,18 +6,21 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
-	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/status"
-	"sluice/internal/brokertest"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 )
 
 var (
@@ -27,161 +30,215 @@ var (
 
 const mirrorPartitions = 3
 
-// TestMirrorModel mirrors between two clusters of three nodes, with faults on both and between them, and
-// switches over, back, and over again. The invariants:
+// TestMirrorModel has two clusters of three nodes, each with a bucket, and switches over, back, and over
+// again. Faults, drills, halted topics and losses with their recoveries come in any order. The invariants:
 //
 //   - Each committed record of a copy is the source's at that offset, and none is missing before it.
 //   - After a planned stop the copy lacks nothing, and the group has the source's last offset.
 //   - After any stop the topic takes writes, and every acknowledged one is in the log once.
+//   - A fault in one topic delays neither the records nor the offsets of another.
+//   - The mirror asks the operator only after a step that can have lost records.
+//   - What a mirror has discarded is no loss to `recover`.
+//
+// A seed fixes the order of the steps, but not that of the nodes' goroutines.
 func TestMirrorModel(t *testing.T) {
 	for seed := *mirrorFirstSeed; seed < *mirrorFirstSeed+*mirrorSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			runMirror(t, 3, func(l mirrorLink) {
-				rng := rand.New(rand.NewPCG(uint64(seed), 0))
-				l.source.CreateTopic("t", mirrorPartitions)
-				if seed%2 == 0 { // a distant source gets several lanes
-					l.Must(l.source.Controls.AddFault(broker.Fault{ClientID: mirroring.ClientID, DelayMs: 30}))
-				}
-				for turn := range 3 {
-					l.name = fmt.Sprint("turn", turn)
-					(&mirrorTurn{mirrorLink: l, rng: rng}).play()
-					l = l.back()
-				}
-			}, func(source, destination *broker.Config) {
-				source.Overrides["min.insync.replicas"], destination.Overrides["min.insync.replicas"] = "2", "2"
-			})
+			synctest.Test(t, func(t *testing.T) { playModel(t, seed) })
 		})
 	}
 }
 
-// mirrorTurn is one mirror from its creation to its stop.
-type mirrorTurn struct {
-	mirrorLink
-	rng *rand.Rand
+func playModel(t *testing.T, seed int) {
+	m := &model{rng: rand.New(rand.NewPCG(uint64(seed), 0)), endLoad: func() {}}
+	defer func() { m.endLoad() }()
+	delayMs := []int32{30, 0}[seed%2] // a distant source gets several connections
+	m.primary, m.standby = newRegions(t, delayMs)
+	m.primary.CreateTopic("t", mirrorPartitions, "remote.storage.enable=true")
+	m.primary.CreateTopic("table", 1, "cleanup.policy=compact")
+	m.primary.CreateTopic("scratch", 1)
 
-	mu    sync.Mutex
-	acked map[string]int // how often each acknowledged value is in the source
+	const turns = 3
+	steps := append(slices.Repeat([]func(){m.harm}, 8), m.drill, m.haltTopic, m.loseOnPrimary, m.loseOnStandby)
+	m.rng.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	var expected []status.State
+	for turn, some := range slices.Collect(slices.Chunk(steps, len(steps)/turns)) {
+		m.mirrorLink = mirrorLink{m.standby.Cluster, m.primary.Cluster, fmt.Sprint("turn", turn)}
+		m.acked = map[string]int{}
+		m.startLoad()
+		m.create(".*")
+		m.settle(expected...)
+		for _, step := range some {
+			step()
+		}
+		expected = m.endTurn()
+		m.primary, m.standby = m.standby, m.primary
+	}
 }
 
-func (m *mirrorTurn) play() {
-	m.acked = map[string]int{}
-	load, endLoad := context.WithCancel(m.Context())
+// model has the mirror of the current turn. Topic t is tiered, table is in the backup, and scratch is neither.
+type model struct {
+	mirrorLink
+	primary, standby *region
+	rng              *rand.Rand
+	endLoad          func() // returns when the writers have ended; harmless twice
+	written          atomic.Int64
+
+	mu    sync.Mutex
+	acked map[string]int // how often each value that the primary has acknowledged in this turn is in its log
+}
+
+func (m *model) startLoad() {
+	m.endLoad()
+	load, cancel := context.WithCancel(m.Context())
 	var writers sync.WaitGroup
-	defer writers.Wait()
-	defer endLoad()
-	for id := range 3 {
-		rng := rand.New(rand.NewPCG(m.rng.Uint64(), 0))
-		writers.Go(func() { m.write(load, id, rng) })
+	m.endLoad = func() {
+		cancel()
+		writers.Wait()
 	}
-	m.create("t")
-	m.await("the topic", func(now mirrors.Mirror) bool {
-		if now.State == status.Discards {
+	for id := range 3 {
+		options := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner())}
+		if id == 0 {
+			options = append(options, kgo.TransactionalID("writer"))
+		}
+		producer, rng := m.source.Client(options...), rand.New(rand.NewPCG(m.rng.Uint64(), 0))
+		writers.Go(func() { m.write(load, producer, id == 0, rng) })
+	}
+}
+
+// settle takes the next step of each expected state, until the copies have all that the source has now.
+func (m *model) settle(expected ...status.State) {
+	m.Helper()
+	ends := logRanges(m.source, "t", "table", "scratch")
+	lags := func(p status.Partition) bool {
+		return p.State != status.Running || p.End < ends[p.Topic][p.Index].End || p.End > p.SourceEnd
+	}
+	m.await("the copies", func(now mirrors.Mirror) bool {
+		for _, f := range now.Failures() {
+			if f.State.NeedsOperator() && !slices.Contains(expected, f.State) {
+				m.Fatalf("%s is %s: %s", f.Subject, f.State, f.Detail)
+			}
+		}
+		switch {
+		case len(now.Losses()) > 0:
+			m.Logf("accept %v", now.Losses())
 			m.accept(now)
 			m.harm() // during the rewind
+		case now.State == status.Occupied || now.State == status.Recreated:
+			m.copyAnew(now.Failures()[0])
 		}
-		return len(now.Partitions) == mirrorPartitions && now.State == status.Running
+		return now.State == status.Running && len(now.Partitions) == mirrorPartitions+2 && !slices.ContainsFunc(now.Partitions, lags)
 	})
-	for range 6 {
-		m.harm()
-	}
+	m.Set(kmsg.ConfigResourceTypeTopic, "t", "remote.storage.enable", "true")
+}
 
+func (m *model) copyAnew(f status.Problem) {
+	m.Logf("delete the copy of %s: %s", f.Subject, f.Detail)
+	topic, _, _ := strings.Cut(strings.TrimPrefix(f.Subject, "topic "), "-")
+	m.Must(m.Admin.DeleteTopic(m.Context(), topic))
+	m.await("the deletion", func(now mirrors.Mirror) bool { return !slices.Contains(now.Failures(), f) })
+}
+
+// endTurn switches over, and returns the states that the way back may meet.
+func (m *model) endTurn() (expected []status.State) {
 	goal := mirror.Force
-	if m.rng.IntN(2) == 0 {
+	switch m.rng.IntN(3) {
+	case 0:
+		return m.failOver()
+	case 1:
+		expected = []status.State{status.Discards}
+	default:
 		goal = mirror.Stop
-		endLoad()
-		writers.Wait()
+		m.endLoad()
 		commitOffset(m.source, "g", "t", logRanges(m.source, "t")["t"][0].End)
 	}
+	m.Logf("%s ends with the goal %s", m.name, goal)
 	m.change(mirrors.Change{Goal: goal})
 	m.harm()
 	m.harm()
 	stopped := m.awaitState(status.Stopped)
-	endLoad()
-	writers.Wait()
-	m.check(stopped)
+	m.endLoad()
+	m.check(stopped, m.originals())
+	// A transaction that the old source's coordinator still has would otherwise reach into the next turn.
+	m.Must(m.source.Client(kgo.TransactionalID("writer")).ProducerID(m.Context()))
+	m.Pass(5 * time.Second)
+	return expected
 }
 
-// write produces until ctx ends. Writer 0 uses transactions, and aborts some.
-func (m *mirrorTurn) write(ctx context.Context, id int, rng *rand.Rand) {
-	options := []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner())}
-	if id == 0 {
-		options = append(options, kgo.TransactionalID("writer"))
-	}
-	producer := m.source.Client(options...)
+// write produces until ctx ends. With transactions, it aborts some.
+func (m *model) write(ctx context.Context, producer *kgo.Client, transactional bool, rng *rand.Rand) {
 	defer producer.Close()
-	for n := 0; ctx.Err() == nil; n++ {
-		if id == 0 && producer.BeginTransaction() != nil {
+	for ctx.Err() == nil {
+		if transactional && producer.BeginTransaction() != nil {
 			return
 		}
 		var records []*kgo.Record
-		for i := range 1 + rng.IntN(4) {
-			records = append(records, &kgo.Record{Topic: "t", Partition: rng.Int32N(mirrorPartitions), Value: fmt.Appendf(nil, "%s/%d/%d/%d", m.name, id, n, i)})
+		for range 1 + rng.IntN(4) {
+			value := fmt.Append(nil, m.written.Add(1))
+			r := &kgo.Record{Topic: "t", Partition: rng.Int32N(mirrorPartitions), Key: value, Value: value}
+			if !transactional && rng.IntN(4) == 0 {
+				r.Topic, r.Partition = "table", 0
+			}
+			records = append(records, r)
 		}
 		for _, result := range producer.ProduceSync(m.Context(), records...) {
 			m.mu.Lock()
 			if result.Err == nil {
-				m.acked[fmt.Sprintf("%q", result.Record.Value)] = 0
+				m.acked[string(result.Record.Value)] = 0
 			}
 			m.mu.Unlock()
 		}
-		m.Pass(time.Duration(rng.IntN(1500)) * time.Millisecond)
-		if id == 0 && producer.EndTransaction(m.Context(), rng.IntN(3) > 0) != nil {
+		m.Pass(time.Duration(rng.IntN(3000)) * time.Millisecond)
+		if transactional && producer.EndTransaction(m.Context(), rng.IntN(3) > 0) != nil {
 			return
 		}
 	}
 }
 
-// harm causes one fault for a while, and ends it.
-func (m *mirrorTurn) harm() {
-	c := []*brokertest.Cluster{m.source, m.Cluster}[m.rng.IntN(2)]
-	node, ctx := 1+m.rng.Int32N(3), m.Context()
-	pass := func() { m.Pass(time.Duration(m.rng.IntN(6000)) * time.Millisecond) }
-	switch m.rng.IntN(5) {
-	case 0:
-		m.Must(c.Controls.StopNode(ctx, node))
-		pass()
-		m.Must(c.Controls.StartNode(ctx, node))
-	case 1:
-		m.Must(c.Controls.IsolateNode(ctx, node))
-		pass()
-		m.Must(c.Controls.HealNode(ctx, node))
-	case 2:
-		_ = c.Controls.MoveLeader(ctx, "t", m.rng.Int32N(mirrorPartitions), node) // it may be out of sync
-	default:
-		between := []broker.Fault{{Drop: "before"}, {Drop: "after"}, {DelayMs: 2000}, {API: "Fetch", Error: "NOT_LEADER_OR_FOLLOWER"}}
-		f := between[m.rng.IntN(len(between))]
-		f.ClientID, f.Probability, f.Seed = mirroring.ClientID, new(0.5), m.rng.Int64()
-		added, err := m.source.Controls.AddFault(f)
-		m.Must(err)
-		pass()
-		m.Must(m.source.Controls.RemoveFault(added.ID))
-	}
-	pass()
+// original is a partition of the primary.
+type original struct {
+	records map[int64]string
+	end     int64
 }
 
-func (m *mirrorTurn) check(stopped mirrors.Mirror) {
+func (m *model) originals() map[topicpartition.Name]original {
+	all := map[topicpartition.Name]original{}
+	for topic, partitions := range logRanges(m.source, "t", "table", "scratch") {
+		for index, log := range partitions {
+			all[topicpartition.Of(topic, index)] = original{recordsByOffset(m.source, topic, index), log.End}
+		}
+	}
+	return all
+}
+
+func (m *model) check(stopped mirrors.Mirror, originals map[topicpartition.Name]original) {
 	for _, p := range stopped.Partitions {
-		theirs, ours := recordsByOffset(m.source, "t", p.Index), recordsByOffset(m.Cluster, "t", p.Index)
+		at := topicpartition.Of(p.Topic, p.Index)
+		theirs, ours := originals[at].records, recordsByOffset(m.Cluster, p.Topic, p.Index)
 		for _, text := range theirs {
 			var key, value string
-			if _, err := fmt.Sscanf(text, "%q:%q", &key, &value); err != nil {
-				m.Fatal(text, err)
-			}
-			if _, acked := m.acked[fmt.Sprintf("%q", value)]; acked {
-				m.acked[fmt.Sprintf("%q", value)]++
+			m.Must(fmt.Sscanf(text, "%q:%q", &key, &value))
+			if _, acked := m.acked[value]; acked {
+				m.acked[value]++
 			}
 		}
-		if !stopped.Switch.Forced && int64(len(theirs)) != p.End {
-			m.Fatalf("%s: partition %d has stopped at %d of %d", m.name, p.Index, p.End, len(theirs))
+		if !stopped.Switch.Forced && originals[at].end != p.End {
+			m.Fatalf("%s: %s has stopped at %d of %d", m.name, at, p.End, originals[at].end)
 		}
-		if markers := int64(len(ours)) - p.End; markers > int64(p.Aborted)+1 {
-			m.Fatalf("%s: partition %d has %d records after its stop", m.name, p.Index, markers)
+		if markers := logRanges(m.Cluster, p.Topic)[p.Topic][p.Index].End - p.End; markers > int64(p.Aborted)+1 {
+			m.Fatalf("%s: %s has %d records after its stop", m.name, at, markers)
 		}
-		afterStop := func(offset int64, _ string) bool { return offset >= p.End }
-		maps.DeleteFunc(theirs, afterStop)
-		maps.DeleteFunc(ours, afterStop)
-		if !maps.Equal(theirs, ours) || int64(len(ours)) != p.End {
-			m.Fatalf("%s: partition %d differs:\nsource %v\ncopy   %v", m.name, p.Index, theirs, ours)
+		ignored := func(offset int64, text string) bool {
+			return offset >= p.End || p.Topic == "table" && strings.HasSuffix(text, "control true") // a backup has no markers
+		}
+		maps.DeleteFunc(theirs, ignored)
+		maps.DeleteFunc(ours, ignored)
+		same := func(a, b string) bool {
+			content, _, _ := strings.Cut(a, " by ")
+			return a == b || p.Topic == "table" && strings.HasPrefix(b, content+" by ") // nor producers
+		}
+		if !maps.EqualFunc(theirs, ours, same) || p.Topic == "t" && int64(len(ours)) != p.End {
+			m.Fatalf("%s: %s differs:\nsource %v\ncopy   %v", m.name, at, theirs, ours)
 		}
 	}
 	for value, count := range m.acked {
@@ -195,7 +252,4 @@ func (m *mirrorTurn) check(stopped mirrors.Mirror) {
 	if !stopped.Switch.Forced {
 		m.Equal(committedOffset(m.Cluster, "g", "t"), fmt.Sprint(committedOffset(m.source, "g", "t")))
 	}
-	// A transaction that the old source's coordinator still has would otherwise reach into the next turn.
-	m.Must(m.source.Client(kgo.TransactionalID("writer")).ProducerID(m.Context()))
-	m.Pass(5 * time.Second)
 }
