@@ -41,7 +41,7 @@ func (f *definitionFlags) addTo(cmd *cobra.Command) *cobra.Command {
 	flags.StringVar(&f.throttle, "throttle", "0", "copy at most `SIZE` per second, such as 50MB, over all brokers; 0 is no limit")
 	flags.BoolVar(&f.acls, "acls", false, "also copy the ACLs of topics, groups and transactional IDs")
 	flags.StringVar(&f.followPurges, "follow-purges", string(mirror.ConsumedPurges),
-		"delete what the source purges in `WHICH` topics: all, none, or consumed for delete-on-ack queues and repartition topics")
+		"delete what the source purges in `WHICH` topics: all, none, or consumed for delete-on-ack queues, dead letters and repartition topics")
 	f.Add(cmd)
 	return cmd
 }
