@@ -4,9 +4,9 @@ package plan
 
 import (
 	"fmt"
-	"strings"
 
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/shell"
 )
 
 const (
@@ -33,25 +33,12 @@ func SchemaOnlyHere(subject string, version int) status.Finding {
 }
 
 func onlyHere(subject, detail, command, name string) status.Finding {
-	if whole := command + " " + argument(name); len(whole) <= maxCommandBytes {
+	if whole := command + " " + shell.Operand(name); len(whole) <= maxCommandBytes {
 		command = whole
 	}
 	f := status.Different.Found(subject, "%s; if it is left over, run `%s`", detail, command)
 	f.OnlyHere = true
 	return f
-}
-
-// argument returns a name as a shell and the command take it literally.
-func argument(name string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	word := name
-	if name == "" || strings.Trim(name, plain) != "" {
-		word = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
-	}
-	if strings.HasPrefix(name, "-") {
-		return "-- " + word
-	}
-	return word
 }
 
 // FewOf returns the first findings about things of one sort that exist only here, and counts the others.

@@ -3,13 +3,13 @@ package recovery
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 )
 
@@ -138,13 +138,9 @@ func hasOwnStep(p *plan.Plan) bool {
 // shellLine quotes the arguments for a POSIX shell, so that a path or a URL stays one argument when the
 // operator pastes the line.
 func shellLine(arguments []string) string {
-	plain := regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
 	quoted := make([]string, len(arguments))
 	for i, a := range arguments {
-		quoted[i] = output.Clean(a)
-		if !plain.MatchString(a) {
-			quoted[i] = "'" + strings.ReplaceAll(quoted[i], "'", `'\''`) + "'"
-		}
+		quoted[i] = shell.Quote(output.Clean(a))
 	}
 	return strings.Join(quoted, " ")
 }
