@@ -117,17 +117,20 @@ func noisyHTTP() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: noisyDialer.DialContext}}
 }
 
+// On the largest node, the limit on open files can come before that on memory.
 func (c *sharedCluster) leakedConnections(t *testing.T) {
-	full := c.fills(t, "connections", 0.99)
-	sustain(t, func() bool {
-		for range 2 * c.limitMiB {
-			_, _ = c.askRegistry(t, noisyHTTP(), http.MethodGet, "/schemas/types", "") // some are refused
-		}
+	sustain(t, func() (refused bool) {
 		for range 50 {
 			c.noisyClient(t).ForceMetadataRefresh()
 		}
-		return full()
+		for range 16 * c.limitMiB {
+			if _, err := c.askRegistry(t, noisyHTTP(), http.MethodGet, "/schemas/types", ""); err != nil {
+				return c.fills(t, "connections", 0.25)()
+			}
+		}
+		return false
 	})
+	t.Logf("connections hold %.0f of %.0f bytes", c.share(t, "connections", "used_bytes"), c.share(t, "connections", "limit_bytes"))
 }
 
 func (c *sharedCluster) backlog(t *testing.T) {
