@@ -16,6 +16,7 @@ import (
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/testctl"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/fixture"
 	"sluice/internal/assembly/standin"
 	"sluice/internal/broker/node/feature"
 	"sluice/replication/metadata"
@@ -71,8 +72,12 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	nodes := make([]*Broker, len(configs))
 	for i, slot := range h.Slots() {
 		c := configs[i]
-		slot.SetAdmin(adminport.New(slot, impl, adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: c.demo}))
 		nodes[i] = &Broker{host: h, slot: slot, controls: controls}
+		port := adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: c.demo}
+		if key := fixture.KeyOf(ctx); key != "" {
+			port.Fixture = fixture.New(fixture.Options{Key: key, Waits: nodes[i], Node: slot.FreshestNode, Log: log})
+		}
+		slot.SetAdmin(adminport.New(slot, impl, port))
 	}
 	if err := h.Start(ctx); err != nil {
 		return nil, err

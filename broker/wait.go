@@ -67,7 +67,7 @@ func (b *Broker) wait(ctx context.Context, until func(*kgo.Client, *schemas.Clie
 	// The client outlives ctx, so that a wait can tell its end from a closed client.
 	connections, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	n, err := b.slot.ServingNode() // the test may have stopped this one
+	n, err := b.slot.FreshestNode() // the test may have stopped or isolated this one
 	if err != nil {
 		return err
 	}

@@ -61,6 +61,8 @@ type serveFlags struct {
 	image     bool
 	adminSet  bool // --admin was given
 
+	fixtureProperties []string
+
 	imageArguments bool
 	redpanda       *redpanda.Settings // set by `redpanda start`
 }
@@ -144,7 +146,7 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.logFormat, "log-format", "console", "log `FORMAT`: console or json")
 	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print Apache Kafka's startup log lines, for tools that wait for them")
 	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input closes, such as when the parent process exits")
-	flags.BoolVar(&f.fixture, "fixture", false, "run for a test fixture: in memory, on free ports, with --stop-with-stdin, and with a JSON log\nthat has only warnings and errors after the start")
+	f.addFixtureFlags(flags)
 	addImageFlag(flags, &f.image)
 	addImageArgumentsFlag(flags, &f.imageArguments)
 	return cmd
@@ -175,6 +177,9 @@ func serve(ctx context.Context, f serveFlags) error {
 		return err
 	}
 	c.LogLevel = &level
+	if f.fixture {
+		ctx = f.configureFixture(ctx, &c)
+	}
 
 	signal.Ignore(syscall.SIGPIPE) // a closed log pipe must not kill the broker
 	asked, cancel := untilSignal(ctx, log)
@@ -186,8 +191,10 @@ func serve(ctx context.Context, f serveFlags) error {
 		}
 		return err
 	}
-	if f.fixture { // a test that is not reading the log would let the other lines fill the pipe, and stall the broker
-		level.SetLevel(max(level.Level(), zap.WarnLevel))
+	if f.fixture {
+		if err := announceFixture(ctx, os.Stdout, b); err != nil {
+			log.Warn("failed to print the addresses", zap.Error(err))
+		}
 	}
 	finishImageStart(asked, b.Nodes()[0], image, log)
 	if f.redpanda != nil {

@@ -38,6 +38,7 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/queue/jobtext"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/fixture"
 	"sluice/internal/assembly/standin"
 )
 
@@ -101,7 +102,20 @@ func TryStart(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 	if config.Network == nil {
 		config.Network = new(memnet.Network)
 	}
-	return start(t, nodes, config)
+	return start(t.Context(), t, nodes, config)
+}
+
+// RunAsFixture is RunWith for a cluster whose admin ports serve a test fixture's calls below /key.
+func RunAsFixture(t *testing.T, nodes int, config broker.Config, test func(*Cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		config.Network = new(memnet.Network)
+		config.Admin = "localhost:0"
+		c, err := start(fixture.WithKey(t.Context(), "key"), t, nodes, config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		test(c)
+	})
 }
 
 // StartOnLoopback is Start with real sockets on free ports, and therefore in real time. It is for
@@ -111,20 +125,20 @@ func StartOnLoopback(t *testing.T, nodes int, config broker.Config) *Cluster {
 	if config.Listen == "" && config.Overrides["listeners"] == "" && config.Properties["listeners"] == "" {
 		config.Listen = "127.0.0.1:0"
 	}
-	c, err := start(t, nodes, config)
+	c, err := start(t.Context(), t, nodes, config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func start(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
+func start(ctx context.Context, t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 	c := &Cluster{T: t, Network: config.Network, users: config.Users}
 	if config.Log == nil {
 		config.Log = c.observe()
 	}
 	config = withDefaults(config)
-	ctx := standin.With(t.Context(), standin.Hooks{Started: c.follow})
+	ctx = standin.With(ctx, standin.Hooks{Started: c.follow})
 	if nodes == 1 {
 		node, err := broker.Start(ctx, config)
 		if err != nil {

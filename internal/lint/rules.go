@@ -135,7 +135,7 @@ var pure = []string{
 // All others take the time or a clock as an argument, so tests can move it.
 var systemTime = []string{
 	// Programs and clients.
-	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest",
+	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest", "internal/assembly/fixture",
 	"internal/addon/doctor/...", "internal/addon/mirror/mirrors", "internal/addon/queue",
 	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
 	"internal/addon/registry/schemas", "internal/addon/setup/provision",

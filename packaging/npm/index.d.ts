@@ -32,6 +32,21 @@ export interface WaitOptions {
   timeoutMs?: number
 }
 
+/** A string is sent as UTF-8. */
+export type Data = string | Uint8Array | null
+
+/** Node's Buffer, in a project that has Node's types. */
+export type Bytes = typeof globalThis extends { Buffer: { alloc(size: number): infer B } } ? B : Uint8Array
+
+export interface StoredRecord {
+  partition: number
+  offset: number
+  key: Bytes | null
+  value: Bytes | null
+  /** Of several headers with one name, the last. */
+  headers: Record<string, Bytes | null>
+}
+
 export interface Broker {
   /** Comma-separated, with several nodes. */
   bootstrapServers: string
@@ -39,6 +54,13 @@ export interface Broker {
   admin: string
   schemaRegistryUrl?: string
   controls: Controls
+  createTopic(name: string, options?: { partitions?: number }): Promise<void>
+  /** Resolves once the broker has stored the record. */
+  send(topic: string, value: Data, options?: { key?: Data, headers?: Record<string, Data> }): Promise<void>
+  /** Resolves to the committed records that the topic has now, by partition and offset. */
+  records(topic: string): Promise<StoredRecord[]>
+  /** Resolves to the values of those records as text. One that has a schema is JSON. */
+  values(topic: string): Promise<(string | null)[]>
   /** Resolves once a record that is sent now will reach the group. */
   waitForAssignment(group: string, options?: WaitOptions & { topic?: string }): Promise<void>
   /** Resolves once all running consumers have finished, and no transaction is open. */
@@ -64,6 +86,8 @@ export interface StartOptions {
   init?: string
   /** The release of Kafka to behave as, such as '3.9'. */
   kafkaVersion?: string
+  /** Passwords by name. Clients must then log in by PLAIN or SCRAM. */
+  users?: Record<string, string>
 }
 
 /** Starts an in-memory broker on free ports, with broker configs such as { 'num.partitions': 3 }. */

@@ -9,11 +9,12 @@ if TYPE_CHECKING:
     from sluice_kafka.sluice_broker import Broker as Broker
     from sluice_kafka.sluice_broker import ControlError as ControlError
     from sluice_kafka.sluice_broker import Controls as Controls
+    from sluice_kafka.sluice_broker import StoredRecord as StoredRecord
 
 
 def __getattr__(name: str) -> object:
     """Import the fixture's classes on first use, because they need pytest and binary() does not."""
-    if name in ("Broker", "ControlError", "Controls"):
+    if name in ("Broker", "ControlError", "Controls", "StoredRecord"):
         return getattr(import_module("sluice_kafka.sluice_broker"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 

@@ -22,6 +22,7 @@ import (
 	"sluice/broker/server"
 	"sluice/internal/addon/console/demo"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/fixture"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/web/guard"
 	"sluice/internal/broker/web/route"
@@ -37,9 +38,10 @@ const shutdownTimeout = time.Second
 
 // Options configure a Port.
 type Options struct {
-	Address  string     // HOST:PORT; empty or "off" disables the port
-	Fallback bool       // select a free port if that of Address is in use
-	Demo     *demo.Demo // serves the guided tour; may be nil
+	Address  string         // HOST:PORT; empty or "off" disables the port
+	Fallback bool           // select a free port if that of Address is in use
+	Demo     *demo.Demo     // serves the guided tour; may be nil
+	Fixture  *fixture.Calls // nil unless a test fixture has started the process
 }
 
 // Port is the admin port of one node. It implements host.Admin.
@@ -88,7 +90,7 @@ func (p *Port) Open(first *assembly.Node) error {
 	p.api = route.New(Dialect, g, p.Routes())
 	p.api.Memory = func() *memory.Pool { return p.slot.Node().Memory().Pool(memory.HTTP) }
 	p.server = admin.New(admin.Options{
-		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.hideConsole(next)) },
+		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.admitFixture(p.hideConsole(next))) },
 		MaxConnections: vfs.FilesOfAdmin(), API: p.api,
 		Listener: listener, Metrics: http.HandlerFunc(p.serveMetrics), Log: o.Log,
 		Ready:     p.ready,
@@ -117,6 +119,9 @@ func (p *Port) Address() string {
 func (p *Port) Interrupt() {
 	if p.api != nil {
 		p.api.Close()
+	}
+	if p.options.Fixture != nil {
+		p.options.Fixture.Close()
 	}
 }
 

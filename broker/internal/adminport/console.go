@@ -12,16 +12,10 @@ func (p *Port) newConsole() console.Console {
 	}
 }
 
-// consoleNode picks the node of this process with the newest metadata, since others may be isolated.
 func (p *Port) consoleNode() (console.Node, error) {
-	best, err := p.slot.ServingNode()
+	best, err := p.slot.FreshestNode()
 	if err != nil {
 		return console.Node{}, err
-	}
-	for _, n := range p.slot.Nodes() {
-		if n.Serving() == nil && n.Image().Offset() > best.Image().Offset() {
-			best = n
-		}
 	}
 	node := console.Node{ID: best.ID(), Image: best.Image(), Brokers: best.LocalClients(), Restore: best.Restore, ClockOffsetMs: p.controls.Clock().OffsetMs}
 	if tiered := best.Bucket.Tiered(); tiered != nil {

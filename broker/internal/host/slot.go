@@ -115,6 +115,20 @@ func (s *Slot) ServingNode() (*assembly.Node, error) {
 	return nil, err
 }
 
+// FreshestNode returns the serving node with the newest metadata, since others may be isolated.
+func (s *Slot) FreshestNode() (*assembly.Node, error) {
+	best, err := s.ServingNode()
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range s.Nodes() {
+		if n.Serving() == nil && n.Image().Offset() > best.Image().Offset() {
+			best = n
+		}
+	}
+	return best, nil
+}
+
 // start begins a new run of the node.
 func (s *Slot) start(ctx context.Context) error {
 	o := s.spec.Options

@@ -32,6 +32,19 @@ type Unmet struct {
 func (u *Unmet) Error() string   { return u.Seen.Error() }
 func (u *Unmet) Unwrap() []error { return []error{u.Seen, u.Cause} }
 
+type watchKey struct{}
+
+// Watch returns a context with which a wait also passes to watch what is outstanding after each look.
+func Watch(ctx context.Context, watch func(outstanding error)) context.Context {
+	return context.WithValue(ctx, watchKey{}, watch)
+}
+
+func notify(ctx context.Context, outstanding error) {
+	if watch, ok := ctx.Value(watchKey{}).(func(error)); ok {
+		watch(outstanding)
+	}
+}
+
 // poll repeats look until it returns nil. A look that the context cuts short counts only if it is the first.
 func poll(ctx context.Context, look func() error) error {
 	var seen error
@@ -42,6 +55,7 @@ func poll(ctx context.Context, look func() error) error {
 		}
 		if seen == nil || !ended(ctx) {
 			seen = err
+			notify(ctx, seen)
 		}
 	}
 	return &Unmet{seen, context.Cause(ctx)}

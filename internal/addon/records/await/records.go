@@ -55,6 +55,7 @@ func Topic(ctx context.Context, cl *kgo.Client, want Records) error {
 		if ctx.Err() != nil {
 			return &Unmet{summarize([]error{t.describe(), heldBack(ctx, cl, want.Topic)}), context.Cause(ctx)}
 		}
+		notify(ctx, t.describe())
 		if err := t.add(ctx, consumer.PollFetches(ctx)); err != nil && !ended(ctx) {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 // isOpen reports whether a login would make no difference to the caller.
 func (g Guard) isOpen(c *config.Broker, r *http.Request) bool {
 	switch {
-	case c.AdminUnrestricted:
+	case isUnrestricted(c, r):
 		return true
 	case c.AuthorizerClassName != "", g.isRemoteOnSecuredNode(c, r):
 		return false

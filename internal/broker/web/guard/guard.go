@@ -113,7 +113,7 @@ func (g Guard) AsCaller(access Access, next http.Handler) http.Handler {
 		}
 		caller := Caller{
 			User: cmp.Or(found.User, AnonymousUser), TokenAuthenticated: found.TokenAuthenticated,
-			Addr: web.PeerAddr(r), Unrestricted: c.AdminUnrestricted,
+			Addr: web.PeerAddr(r), Unrestricted: isUnrestricted(c, r),
 		}
 		ctx, cancel := found.Bound(context.WithValue(r.Context(), callerKey{}, caller))
 		defer cancel()
@@ -135,7 +135,7 @@ func (g Guard) admit(c *config.Broker, r *http.Request, access Access) (login.Lo
 	if err != nil {
 		return login.Login{}, err
 	}
-	if access >= Destroy && !c.DeleteTopicEnable && !c.AdminUnrestricted {
+	if access >= Destroy && !c.DeleteTopicEnable && !isUnrestricted(c, r) {
 		return login.Login{}, restricted("delete.topic.enable is false")
 	}
 	return found, nil

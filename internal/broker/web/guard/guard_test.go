@@ -65,6 +65,10 @@ func TestGuard_AllowsNoMoreThanAnAnonymousClient(t *testing.T) {
 				t.Errorf("%q from %s, access %d: %v", test.settings, r.RemoteAddr, access, err)
 			}
 		}
+		AsOwner(http.HandlerFunc(func(_ http.ResponseWriter, owned *http.Request) { r = owned })).ServeHTTP(nil, r)
+		if err := p.check(r, Destroy); err != nil {
+			t.Errorf("%q, as the owner: %v", test.settings, err)
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package sluice.spring;
 import java.io.IOException;
 import java.io.StringReader;
 import java.io.UncheckedIOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -39,8 +38,9 @@ record Cluster(Broker broker, Object embedded, Map<String, Object> properties) i
         String[] topics = Arrays.stream(options.topics()).map(resolve).distinct().toArray(String[]::new);
         Broker broker = new Broker(options.count(), settings(options, resolve));
         try {
-            // Kafka's admin client would take longer at its first use than the broker takes to start.
-            broker.createTopics(options.partitions(), options.count(), Duration.ofSeconds(options.adminTimeout()), topics);
+            // Kafka's admin client would take longer at its first use than the broker takes to start. The set-up file may
+            // have created some of the topics.
+            broker.createMissingTopics(options.partitions(), options.count(), Duration.ofSeconds(options.adminTimeout()), topics);
             Object embedded = hasEmbeddedKafkaBroker() ? SluiceKafkaBroker.create(broker, options, topics) : null;
             return new Cluster(broker, embedded, properties(broker, options));
         } catch (RuntimeException | LinkageError e) {
@@ -92,7 +92,7 @@ record Cluster(Broker broker, Object embedded, Map<String, Object> properties) i
         String version = resolve.apply(options.kafkaVersion());
         if (!version.isEmpty()) settings.add(Broker.kafkaVersion(version));
         String init = resolve.apply(options.init());
-        if (!init.isEmpty()) settings.add(Broker.init(Path.of(init)));
+        if (!init.isEmpty()) settings.add(Broker.init(init));
         if (options.schemaRegistry()) settings.add(Broker.SCHEMA_REGISTRY);
         return settings.toArray(String[]::new);
     }

@@ -30,7 +30,7 @@ public @interface EmbeddedSluice {
     @AliasFor("value")
     int count() default 1;
 
-    /** The topics to create before the context starts. */
+    /** The topics to create before the context starts, unless {@link #init} declares them. */
     String[] topics() default {};
 
     /** The partitions of {@link #topics}, and the default of num.partitions. */
@@ -57,7 +57,7 @@ public @interface EmbeddedSluice {
     /** Whether to serve a schema registry, and set schema.registry.url for Spring Boot's clients. */
     boolean schemaRegistry() default false;
 
-    /** The path of a set-up file. */
+    /** A set-up file: a path, or a resource such as classpath:setup.yaml. */
     String init() default "";
 
     /** Whether to call {@link sluice.Broker#clear} before each test. Listeners and producers keep running. */
