@@ -1,0 +1,3 @@
+module sluice/packaging/go
+
+go 1.21
