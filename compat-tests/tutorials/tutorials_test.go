@@ -40,8 +40,8 @@ func TestFirstApplication(t *testing.T) {
 func TestIntegrationTests(t *testing.T) {
 	page := sluicetest.ReadPage(t, "../../docs/start/integration-tests.md")
 	u := newUser(t)
-	u.install(page.Block(t, "Set up 1"))
-	page.WantOutput(t, "Set up 3", u.run(page.Block(t, "Set up 2")))
+	u.install(page.Block(t, "Test under faults 1"))
+	page.WantOutput(t, "Test under faults 3", u.run(page.Block(t, "Test under faults 2")))
 	page.WantAllUsed(t)
 }
 

@@ -1,28 +1,20 @@
 """Tests of shop.py under faults. See docs/start/integration-tests.md."""
 
-import subprocess
-
 import pytest
 from shop import OrderFailed, Shop
 from sluice_broker import Broker
 
 
-def stored(broker):
-    """The values in the topic, read with the command-line client."""
-    command = ["sluice", "consume", "orders", "--until-end", "-b", broker.bootstrap_servers]
-    return subprocess.check_output(command, text=True).splitlines()
-
-
 def test_order_is_stored(kafka):
     Shop(kafka.bootstrap_servers).order("tea")
-    assert stored(kafka) == ["tea"]
+    assert kafka.values("orders") == ["tea"]
 
 
 def test_retriable_error_is_retried(kafka):
     fault = kafka.controls.add_fault(api="Produce", topic="orders", error="NOT_ENOUGH_REPLICAS", count=2)
     Shop(kafka.bootstrap_servers).order("tea")
     assert kafka.controls.hits(fault) == 2
-    assert stored(kafka) == ["tea"]
+    assert kafka.values("orders") == ["tea"]
 
 
 def test_permanent_error_reaches_the_caller(kafka):
@@ -35,7 +27,7 @@ def test_permanent_error_reaches_the_caller(kafka):
 def test_lost_acknowledgement(kafka, idempotent, expected):
     kafka.controls.add_fault(api="Produce", drop="after", count=1)
     Shop(kafka.bootstrap_servers, idempotent).order("tea")
-    assert stored(kafka) == expected
+    assert kafka.values("orders") == expected
 
 
 @pytest.fixture
@@ -51,4 +43,4 @@ def test_leader_stops(cluster):
     cluster.controls.move_leader("orders", 0, 2)
     cluster.controls.stop_node(2)
     shop.order("coffee")
-    assert stored(cluster) == ["tea", "coffee"]
+    assert cluster.values("orders") == ["tea", "coffee"]
