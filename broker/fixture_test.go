@@ -96,8 +96,8 @@ func TestFixture_ReadsATransactionOnceItsCommitHasReturned(t *testing.T) {
 		c.Equal(read(), "200 []")
 		open := c.Begin("committed", "orders")
 		c.Equal(read(), "200 []")
-		for _, n := range c.Nodes { // delays the markers
-			c.Must(c.Controls.SlowFollower(c.Context(), n.NodeID(), time.Second))
+		for _, n := range c.Nodes { // EndTxn waits a second for the markers
+			c.Must(c.Controls.SlowFollower(c.Context(), n.NodeID(), 3*time.Second))
 		}
 		c.Must(open.EndTransaction(c.Context(), kgo.TryCommit))
 		c.Equal(read(), `200 [{"partition":0,"offset":2,"key":null,"value":null,"headers":[]}]`)
