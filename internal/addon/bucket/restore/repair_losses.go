@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/internal/addon/bucket/backup"
-	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/client/logread"
 	"sluice/internal/contract/owntopic"
@@ -124,7 +123,7 @@ func (r *run) lostGroups(ctx context.Context) error {
 		return nil
 	}
 	r.progress("restoring the offsets of groups")
-	var limits groupLimits
+	var limits plan.GroupLimits
 	known := r.attempt(ctx, "groups", func(ctx context.Context) (err error) {
 		limits, err = r.readGroupLimits(ctx)
 		return err
@@ -136,26 +135,19 @@ func (r *run) lostGroups(ctx context.Context) error {
 	for _, g := range r.Lost.Groups {
 		r.settled.groups[g.Name] = r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return r.raise(ctx, g, limits) })
 	}
-	r.noteRewind(limits.rewound, r.settled.groups)
+	r.noteRewind(limits.Rewound, r.settled.groups)
 	return ctx.Err()
-}
-
-// groupLimits is where the restored groups may stand.
-type groupLimits struct {
-	rewound backup.Rewound
-	// starts and ends bound the records that are still those which the groups have read.
-	starts, ends partitionOffsets
 }
 
 var errUnanswered = errors.New("the leader of a partition does not respond")
 
-func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
+func (r *run) readGroupLimits(ctx context.Context) (l plan.GroupLimits, err error) {
 	image, state := r.Image(), r.Store.State
 	topics := topicsOf(state, image)
 	led := ledPartitions(topics)
-	l.starts = r.listOffsets(ctx, led, logread.Earliest)
-	l.ends = r.listOffsets(ctx, led, logread.Latest)
-	answered := len(l.starts) == len(led) && len(l.ends) == len(led)
+	l.Starts = r.listOffsets(ctx, led, logread.Earliest)
+	l.Ends = r.listOffsets(ctx, led, logread.Latest)
+	answered := len(l.Starts) == len(led) && len(l.Ends) == len(led)
 	surviving := func(ends map[uuid.UUID][]backup.LogEnd) partitionOffsets {
 		offsets := r.surviving(ctx, topics, ends)
 		answered = answered && !slices.ContainsFunc(led, func(p ledPartition) bool {
@@ -164,44 +156,22 @@ func (r *run) readGroupLimits(ctx context.Context) (l groupLimits, err error) {
 		})
 		return offsets
 	}
-	// New records may have taken the offsets of lost ones, and a group must not skip them.
-	for k, offset := range surviving(state.EndsOfGroups()) {
-		if offset < state.EndsOfGroups()[k.TopicID][k.Index].Offset {
-			l.ends[k] = offset
-		}
-	}
-	l.rewound, err = r.rewind(ctx, surviving)
+	l.Topic = func(name string) (*metadata.Topic, bool) { return r.Image().Topic(name) } // one may be deleted between attempts
+	l.StoredEnds = state.EndsOfGroups()
+	l.Surviving = surviving(l.StoredEnds)
+	l.Rewound, err = r.rewind(ctx, surviving)
 	if err == nil && !answered {
 		err = errUnanswered
 	}
 	return l, err
 }
 
-// fit returns a group's offsets within the limits.
-func (l groupLimits) fit(image *metadata.Image, g backup.Group) (offsets []backup.Offset, _ error) {
-	rewound := l.rewound.Groups[slices.IndexFunc(l.rewound.Groups, func(other backup.Group) bool { return other.Name == g.Name })]
-	for _, o := range rewound.Offsets {
-		t, exists := image.Topic(o.Topic)
-		if _, wanted := slices.BinarySearchFunc(g.Offsets, o, backup.Offset.Compare); !wanted || !exists {
-			continue
-		}
-		k := catalog.Key{TopicID: t.ID, Index: o.Partition}
-		start, known := l.starts[k]
-		if !known {
-			return nil, refusal{fmt.Errorf("%s-%d has no leader", o.Topic, o.Partition)}
-		}
-		o.Offset = max(min(o.Offset, l.ends[k]), start)
-		offsets = append(offsets, o)
-	}
-	return offsets, nil
-}
-
 // raise gives a group the offsets that it lacks or has lower.
-func (r *run) raise(ctx context.Context, g backup.Group, limits groupLimits) error {
+func (r *run) raise(ctx context.Context, g backup.Group, limits plan.GroupLimits) error {
 	admin := kadm.NewClient(r.kafka)
-	wanted, err := limits.fit(r.Image(), g)
+	wanted, err := limits.Fit(g)
 	if err != nil {
-		return err
+		return refusal{err}
 	}
 	live, err := readGroup(ctx, admin, g)
 	if err != nil {

@@ -49,6 +49,7 @@ func (r *run) surveyStore(ctx context.Context) error {
 	if !r.Request.Repair {
 		return nil
 	}
+	r.Fenced = standing.Fenced
 	r.Age = standing.Age(r.OwnState)
 	r.record = backup.Repair{Term: claim.Number}
 	if standing.Resumes() {

@@ -57,16 +57,16 @@ func (s *Service) amend(ctx context.Context, r ownership.Request) error {
 
 // takeOwnership makes the cluster the store's writer before the restore adds anything.
 func (r *run) takeOwnership(ctx context.Context) error {
-	switch {
-	case r.ReadOnly:
+	switch r.Ownership() {
+	case plan.LeaveStore:
 		return nil
-	case r.fence == nil && (r.Age == plan.Current || r.Age == plan.Behind): // it continues its own history
+	case plan.CheckOwner:
 		return r.checkOwner(ctx)
-	case r.fence == nil:
+	case plan.TakeStore:
 		return r.takeStore(ctx)
-	case r.Store.Source == nil && len(r.Store.Topics) == 0:
+	case plan.RegainEmpty:
 		return r.regainOwnership(ctx, r.fence, nil)
-	case r.Age == plan.Behind:
+	case plan.RegainBehind:
 		store, own := r.Tiered.Store(), tier.Generation(r.Image())
 		// The cluster's states are whole, although it is about to be held like one whose restore has only begun.
 		if err := backup.Restored.Set(ctx, store, own, ""); err != nil {

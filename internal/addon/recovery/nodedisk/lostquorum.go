@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"sluice/internal/addon/recovery/plan"
@@ -15,7 +14,6 @@ import (
 	"sluice/internal/broker/node/kraft"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
-	"sluice/replication/partition"
 	"sluice/replication/replica"
 )
 
@@ -148,32 +146,14 @@ func compareCopies(reports map[metadata.BrokerID]*Report) func(*metadata.Topic, 
 	for id, r := range reports {
 		held[id] = byPartition(r.Copies)
 	}
-	return func(t *metadata.Topic, index int32) (found metadata.Copies) {
+	return func(t *metadata.Topic, index int32) metadata.Copies {
 		p := &t.Partitions[index]
-		var logs []partition.Position // of found.Seen
+		logs := map[metadata.BrokerID]plan.ReplicaLog{}
 		for _, id := range p.Replicas {
-			if c, ok := held[id][partitionKey{t.ID, index}]; ok && !c.Incomplete {
-				found.Seen = append(found.Seen, id)
-				logs = append(logs, c.Position())
+			if c, ok := held[id][partitionKey{t.ID, index}]; ok {
+				logs[id] = plan.ReplicaLog{Position: c.Position(), Incomplete: c.Incomplete, Serving: reports[id].Serving}
 			}
 		}
-		if len(logs) == 0 {
-			return found
-		}
-		// The log of a running leader can grow until the recovery takes effect. Whatever it acknowledges
-		// meanwhile reaches its ISR, so there the order in which the logs were read must not decide.
-		leader := slices.Index(found.Seen, p.Leader)
-		leads := leader >= 0 && reports[p.Leader].Serving
-		compare := partition.Completeness(logs)
-		best := slices.MaxFunc(logs, compare)
-		if leads {
-			best = logs[leader]
-		}
-		for i, id := range found.Seen {
-			if compare(logs[i], best) >= 0 && (!leads || slices.Contains(p.ISR, id)) {
-				found.Best = append(found.Best, id)
-			}
-		}
-		return found
+		return plan.CompareReplicas(p, logs)
 	}
 }

@@ -11,14 +11,20 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/protocol/record"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
-// TestPlan runs testdata/*.txt. A case is `node`, `account` or `cluster`, followed by one line for each fact of the view.
+// TestPlan runs testdata/*.txt. A case is `node`, `account`, `replicas` or `cluster`, followed by one line for each fact of the view.
 func TestPlan(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "cluster" {
 				return show(ForCluster(parseCluster(t, d.Input)))
+			}
+			if d.Cmd == "replicas" {
+				return compareReplicas(d.Input)
 			}
 			if d.Cmd == "account" {
 				first, rest, _ := strings.Cut(d.Input, "\n")
@@ -37,6 +43,17 @@ func TestPlan(t *testing.T) {
 			return show(p)
 		})
 	})
+}
+
+// compareReplicas has a partition on the brokers 1 to 3. Broker 1 leads it, and broker 3 is out of sync.
+func compareReplicas(input string) string {
+	logs := map[metadata.BrokerID]ReplicaLog{}
+	for _, f := range parseFacts(input) {
+		at := partition.Position{LogEndOffset: int64(f.number("end")), LastEpoch: record.LeaderEpoch(f.number("epoch"))}
+		logs[metadata.BrokerID(f.number("id"))] = ReplicaLog{at, f.has("incomplete"), f.has("serving")}
+	}
+	p := &metadata.Partition{Replicas: []metadata.BrokerID{1, 2, 3}, ISR: []metadata.BrokerID{1, 2}, Leader: 1}
+	return fmt.Sprintf("%+v", CompareReplicas(p, logs))
 }
 
 func show(p *Plan) string {

@@ -36,7 +36,7 @@ func viewOf(t *testing.T, d *datadriven.TestData) View {
 	d.MaybeScanArgs(t, "brokers", &brokers)
 	v := View{
 		Request: requestOf(t, d), ReadOnly: d.HasArg("read-only"), OwnState: d.HasArg("own-state"), Authorizer: d.HasArg("authorizer"),
-		Running: int16(brokers), Live: &backup.State{}, Base: &backup.State{}, Partitions: map[uuid.UUID][]Partition{},
+		Fenced: d.HasArg("fenced"), Running: int16(brokers), Live: &backup.State{}, Base: &backup.State{}, Partitions: map[uuid.UUID][]Partition{},
 		Defaults: func([]logrecord.ClusterRecord) map[string]string { return map[string]string{"retention.ms": "-1"} },
 	}
 	d.MaybeScanArgs(t, "repair", (*string)(&v.Age))
@@ -193,4 +193,36 @@ func runLogs(t *testing.T, d *datadriven.TestData) []string {
 	}
 	group := []string{"intact", "truncated", "unknown"}[l.OfGroup(backup.Group{Offsets: []backup.Offset{{}}})]
 	return []string{fmt.Sprintf("group=%s schemas=%q from=%d known=%t truncated=%t", group, loss.Key, loss.From, known, l.AnyTruncated())}
+}
+
+func runOwnership(t *testing.T, d *datadriven.TestData) []string {
+	v := viewOf(t, d)
+	return []string{string(v.Ownership())}
+}
+
+// runLimits fits a group's offset to a log with the offsets 2 to 19, which ended at 10 in the state.
+func runLimits(t *testing.T, d *datadriven.TestData) (lines []string) {
+	k, stored, surviving := catalog.Key{TopicID: idOf("t")}, backup.Offset{Topic: "t"}, int64(10)
+	d.ScanArgs(t, "offset", &stored.Offset)
+	d.MaybeScanArgs(t, "surviving", &surviving)
+	l := GroupLimits{
+		Topic:   func(string) (*metadata.Topic, bool) { return &metadata.Topic{ID: k.TopicID}, !d.HasArg("deleted") },
+		Rewound: backup.Rewound{Groups: []backup.Group{{Name: "other"}, {Name: "g", Offsets: []backup.Offset{stored, {Topic: "not-lost"}}}}},
+		Starts:  map[catalog.Key]int64{k: 2}, Ends: map[catalog.Key]int64{k: 20}, Surviving: map[catalog.Key]int64{k: surviving},
+		StoredEnds: map[uuid.UUID][]backup.LogEnd{k.TopicID: {{Offset: 10}}},
+	}
+	if d.HasArg("offline") {
+		l.Starts = nil
+	}
+	if d.HasArg("no-ends") {
+		l.StoredEnds, l.Surviving = nil, nil
+	}
+	offsets, err := l.Fit(backup.Group{Name: "g", Offsets: []backup.Offset{{Topic: "t", Offset: 99}}})
+	if err != nil {
+		return []string{err.Error()}
+	}
+	for _, o := range offsets {
+		lines = append(lines, fmt.Sprint(o.Topic, "=", o.Offset))
+	}
+	return lines
 }

@@ -39,8 +39,9 @@ type View struct {
 	Lost     InternalLosses // zero unless ChecksLosses
 
 	// Only a repair has these.
-	Age  Age
-	Base *backup.State // as in States; without a Term if that is unknown
+	Fenced bool // the cluster may not write to the store
+	Age    Age
+	Base   *backup.State // as in States; without a Term if that is unknown
 }
 
 // InternalLosses is what the state has, and the internal topics lack.

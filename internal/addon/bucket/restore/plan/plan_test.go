@@ -11,16 +11,18 @@ import (
 
 // commands has what testdata/*.txt can run. Each returns the lines of its result.
 var commands = map[string]func(*testing.T, *datadriven.TestData) []string{
-	"restore":  runRestore,
-	"query":    runQuery,
-	"continue": runContinue,
-	"copy":     runCopy,
-	"confirm":  runConfirm,
-	"logs":     runLogs,
-	"age":      runAge,
-	"groups":   runGroups,
-	"schemas":  runSchemas,
-	"metadata": runMetadata,
+	"restore":   runRestore,
+	"query":     runQuery,
+	"continue":  runContinue,
+	"copy":      runCopy,
+	"confirm":   runConfirm,
+	"logs":      runLogs,
+	"age":       runAge,
+	"groups":    runGroups,
+	"schemas":   runSchemas,
+	"metadata":  runMetadata,
+	"ownership": runOwnership,
+	"limits":    runLimits,
 }
 
 func TestPlans(t *testing.T) {
