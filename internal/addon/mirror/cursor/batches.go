@@ -1,7 +1,6 @@
 package cursor
 
 import (
-	"bytes"
 	"errors"
 	"iter"
 	"math"
@@ -87,7 +86,7 @@ func (c *Cursor) take(out *output, b record.Batch, r Response) {
 		return
 	}
 	if c.step == checkBatch && b.BaseOffset() < c.log.End { // otherwise compaction has removed the rest
-		c.compare(b)
+		c.compare(b, r)
 		return
 	}
 	c.step = copying
@@ -129,60 +128,6 @@ func (c *Cursor) add(out *output, b record.Batch, r Response) {
 // inGap reports whether the log ends before records that the copy leaves out.
 func (c *Cursor) inGap() bool { return c.next(c.log.End) > c.log.End }
 
-// compare checks a batch that the log should have: its last one with records, or an empty one after that.
-func (c *Cursor) compare(b record.Batch) {
-	same := true // if retention has left nothing to compare
-	switch last := c.log.Last; {
-	case last != nil && b.BaseOffset() > last.LastOffset():
-		same = b.Count() == 0
-	case last != nil:
-		same = b.NextOffset() <= last.NextOffset() && c.sameProducer(last, b) && agree(last, b)
-	}
-	if !same || b.NextOffset() > c.log.End {
-		c.diverge("the source has other records than the copy at offset %d", max(c.checked, b.BaseOffset()))
-		return
-	}
-	c.checked = b.NextOffset()
-	if c.checked == c.log.End {
-		c.step = copying
-	}
-}
-
-// sameProducer allows for a log that was restored from a backup, which has no producers. Such a log has
-// no markers either, so a transaction of the copy would never commit.
-func (c *Cursor) sameProducer(ours, theirs record.Batch) bool {
-	restored := min(ours.ProducerID(), theirs.ProducerID()) < 0
-	transactional := ours.IsTransactional() || theirs.IsTransactional() || len(c.open) > 0
-	return ours.ProducerID() == theirs.ProducerID() || restored && !transactional
-}
-
-// agree reports whether two batches can be the same one, after compaction on either side.
-func agree(ours, theirs record.Batch) bool {
-	if ours.BaseOffset() == theirs.BaseOffset() && ours.CRC() == theirs.CRC() {
-		return true
-	}
-	if ours.IsControl() != theirs.IsControl() {
-		return false
-	}
-	kept := map[int64]record.Record{}
-	for r, err := range ours.Records(maxComparedBytes) {
-		if err != nil {
-			return false
-		}
-		kept[r.Offset] = record.Record{TimestampMs: r.TimestampMs, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
-	}
-	// Compaction keeps a batch's bounds. A source that makes its batches for each response does not.
-	alike := ours.BaseOffset() == theirs.BaseOffset() && ours.LastOffset() == theirs.LastOffset()
-	for r, err := range theirs.Records(maxComparedBytes) {
-		k, both := kept[r.Offset]
-		if err != nil || both && (k.TimestampMs != r.TimestampMs || !bytes.Equal(k.Key, r.Key) || !bytes.Equal(k.Value, r.Value)) {
-			return false
-		}
-		alike = alike || both
-	}
-	return alike
-}
-
 // missesDeletes reports whether a batch shows compaction that may also have dropped tombstones that the copy
 // needs, and the operator has not accepted that.
 func (c *Cursor) missesDeletes(b record.Batch, nowMs int64) bool {
@@ -192,7 +137,7 @@ func (c *Cursor) missesDeletes(b record.Batch, nowMs int64) bool {
 	return compacted && hasKeys && late && !slices.Contains(c.rules.Accepted, c.missedDeletes().Loss)
 }
 
-var outdated = status.Starting.Because("the copy may keep keys that the source has deleted, so the mirror copies the partition again")
+var outdated = status.Starting.Because("the copy may lack tombstones or transaction markers, so the mirror copies the partition again")
 
 // haltForDeletes asks for a new copy or, where that cannot replace the log, for the operator.
 func (c *Cursor) haltForDeletes(sourceStart int64) {

@@ -3,11 +3,7 @@ package cursor
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"sluice/internal/addon/mirror/status"
-	"sluice/protocol/record"
-	"sluice/storage/producer"
 )
 
 func TestMissedDeletes_AskOnlyWhereANewCopyCannotReplaceTheLog(t *testing.T) {
@@ -36,33 +32,6 @@ func TestMissedDeletes_AskOnlyWhereANewCopyCannotReplaceTheLog(t *testing.T) {
 		nextWaits := New(c.Progress, log, rules).Next().Kind == Halted
 		if asks == test.again || c.Changed != test.again || nextWaits != test.again {
 			t.Errorf("%s: %+v with %+v", name, c.Condition, c.Progress)
-		}
-	}
-}
-
-func TestSameProducer(t *testing.T) {
-	by := func(id record.ProducerID, attributes int16) record.Batch {
-		return (&kmsg.RecordBatch{Magic: 2, ProducerID: int64(id), Attributes: attributes}).AppendTo(nil)
-	}
-	restored, plain, transactional := by(-1, 0), by(0, 0), by(0, 0x10)
-	for name, test := range map[string]struct {
-		ours, theirs record.Batch
-		open, want   bool
-	}{
-		"the same":            {transactional, transactional, true, true},
-		"another":             {plain, by(1, 0), false, false},
-		"a restored source":   {plain, restored, false, true},
-		"a restored copy":     {restored, plain, false, true},
-		"our transaction":     {transactional, restored, false, false},
-		"their transaction":   {restored, transactional, false, false},
-		"an open transaction": {plain, restored, true, false},
-	} {
-		var log Log
-		if test.open {
-			log.Producers = []producer.State{{ProducerID: 7, CurrentTxnFirstOffset: 0}}
-		}
-		if New(Progress{}, log, Rules{}).sameProducer(test.ours, test.theirs) != test.want {
-			t.Errorf("%s: want %v", name, test.want)
 		}
 	}
 }

@@ -18,12 +18,13 @@ import (
 
 // TestCases runs testdata/*.txt. A batch is written as OFFSET:CONTENT, where the content is KEY=VALUE (a
 // tombstone without a value), commit, abort or emptied, each after an optional producer such as p1/, or else empty or
-// corrupt. The commands:
+// corrupt. The producer i1/ uses no transactions. The commands:
 //
 //	new     forgets the copy, and is otherwise like source
 //	source  replaces the source's batches; start=, leader=, epoch-end=, and retention as for copy
 //	copy    runs a new cursor and prints what it appends; now=, fetches=, each= (batches), accept, ms=, bytes=, compact,
 //	        and keep= (the batches that a new leader has), then-start= (of the source, after the first fetch)
+//	resume  is copy for a new log that has the first line, and a source that has the second
 //	seal    prints the next step for end=, committed=, end-stored and sealed
 func TestCases(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -33,6 +34,12 @@ func TestCases(t *testing.T) {
 			case "seal":
 				seal := Seal{number(t, d, "end", 0), number(t, d, "committed", 0), d.HasArg("end-stored"), d.HasArg("sealed")}
 				return []string{"wait", "store the end", "end the producers"}[seal.Next()]
+			case "resume":
+				s = &scene{onlyCompacted: d.HasArg("only-compacted")}
+				for line := range strings.Lines(d.Input) {
+					s.log = s.source
+					s.setSource(t, &datadriven.TestData{Input: line})
+				}
 			case "new":
 				s = &scene{}
 				s.onlyCompacted = d.HasArg("only-compacted")
@@ -91,7 +98,7 @@ func parseBatch(word string) (b record.Batch, err error) {
 	offset, _ := strconv.ParseInt(first, 10, 64)
 	o := record.Unattributed()
 	if id, rest, found := strings.Cut(content, "/"); found {
-		o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = record.ProducerID(id[1]-'0'), 0, 0, true
+		o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = record.ProducerID(id[1]-'0'), 0, 0, id[0] == 'p'
 		content = rest
 	}
 	switch key, value, _ := strings.Cut(content, "="); content {

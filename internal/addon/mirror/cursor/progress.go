@@ -25,7 +25,7 @@ type Progress struct {
 	CaughtUpMs int64 `json:"caughtUpMs,omitempty"`
 	// Diverged says how the logs were found to differ. It is final, because the source can lose the evidence.
 	Diverged string `json:"diverged,omitempty"`
-	// Outdated means that the log may have missed tombstones, and that a new copy loses nothing. The
+	// Outdated means that the log may lack tombstones or markers, and that a new copy loses nothing. The
 	// supervisor then empties the log, and clears the whole Progress.
 	Outdated bool `json:"outdated,omitempty"`
 

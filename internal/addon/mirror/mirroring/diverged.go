@@ -92,10 +92,12 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 		return 0, false, atSource(err)
 	}
 	first, end := max(original.Start, local.Start), min(end, original.End)
+	at := topicpartition.Of(t.Name, index)
+	content := p.contentOf(ctx, at) // not Restored, or the copy could keep a transaction without its marker
 	var known leadersOfTopic
 	for back := int64(firstLookBack); back <= maxLookBack; back *= 8 {
 		span := status.Range{From: max(first, end-back), To: end}
-		compared, err := p.compareRecords(ctx, topicpartition.Of(t.Name, index), span, &known)
+		compared, err := p.compareRecords(ctx, at, span, content, &known)
 		switch {
 		case err != nil:
 			return 0, false, err

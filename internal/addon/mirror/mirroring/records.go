@@ -24,6 +24,7 @@ import (
 	"sluice/internal/client/logread"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/record"
 )
 
 // auditRecords compares the offsets that both clusters have.
@@ -39,7 +40,9 @@ func (p *pass) auditRecords(ctx context.Context, audit status.Audit, topics []pl
 			var compared plan.Comparison
 			err := cmp.Or(logs.Err, log.Err, atSource(c.Original.Err))
 			if err == nil {
-				compared, err = p.compareRecords(ctx, at, span, &known)
+				content := p.contentOf(ctx, at)
+				content.Restored = true
+				compared, err = p.compareRecords(ctx, at, span, content, &known)
 			}
 			audit.Records += compared.Equal
 			switch {
@@ -57,12 +60,15 @@ func (p *pass) auditRecords(ctx context.Context, audit status.Audit, topics []pl
 // topic's partitions share it, or their cost would grow with the square of their number.
 type leadersOfTopic struct{ theirs, ours *kmsg.MetadataResponseTopic }
 
-// compareRecords begins again where retention has overtaken it on either side.
-func (p *pass) compareRecords(ctx context.Context, at topicpartition.Name, span status.Range, known *leadersOfTopic) (plan.Comparison, error) {
+func (p *pass) contentOf(ctx context.Context, at topicpartition.Name) plan.Content {
 	t, _ := p.image.Topic(at.Topic) // the callers have it from that image
 	entry := p.entry(t)
 	policies := entry.Configs["cleanup.policy"] + client.VisibleConfigs(ctx, p.local, at.Topic)["cleanup.policy"]
-	content := plan.Content{Compacted: strings.Contains(policies, "compact"), Skipped: entry.Partitions[at.Partition].Skipped}
+	return plan.Content{Compacted: strings.Contains(policies, "compact"), Skipped: entry.Partitions[at.Partition].Skipped}
+}
+
+// compareRecords begins again where retention has overtaken it on either side.
+func (p *pass) compareRecords(ctx context.Context, at topicpartition.Name, span status.Range, content plan.Content, known *leadersOfTopic) (plan.Comparison, error) {
 	for {
 		theirs := &logReader{cluster: p.source, clock: p.o.Clock, at: at, bytesPerSecond: p.definition.Spec.BytesPerSecond, topic: known.theirs}
 		ours := &logReader{cluster: p.local, clock: p.o.Clock, at: at, topic: known.ours}
@@ -106,8 +112,8 @@ func (r *logReader) records(ctx context.Context, span status.Range) iter.Seq[pla
 				}
 				continue
 			}
-			for _, record := range records {
-				if record.Offset >= span.To || !yield(plan.Record{Offset: record.Offset, Digest: digestOf(record)}) {
+			for _, one := range records {
+				if one.Offset >= span.To || !yield(describeRecord(one)) {
 					return
 				}
 			}
@@ -146,12 +152,21 @@ func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, n
 	return client.DecodeBatches(f.Options(), fetched)
 }
 
+func describeRecord(r *kgo.Record) plan.Record {
+	described := plan.Record{Offset: r.Offset, Digest: digestOf(r), Transactional: r.Attrs.IsTransactional()}
+	if described.Transactional { // otherwise no consumer depends on the producer, and a backup drops it
+		described.Producer = r.ProducerID
+	}
+	if r.Attrs.IsControl() {
+		kind, err := record.ParseControlType(r.Key)
+		described.Aborts = err == nil && kind == record.ControlAbort
+	}
+	return described
+}
+
 func digestOf(r *kgo.Record) [sha256.Size]byte {
 	text := kbin.AppendInt64(nil, r.Timestamp.UnixMilli())
-	if r.Attrs.IsTransactional() { // otherwise no consumer depends on the producer, and a backup drops it
-		text = kbin.AppendInt64(text, r.ProducerID)
-	}
-	text = kbin.AppendBool(kbin.AppendBool(text, r.Attrs.IsControl()), r.Attrs.IsTransactional())
+	text = kbin.AppendBool(text, r.Attrs.IsControl())
 	text = kbin.AppendNullableBytes(kbin.AppendNullableBytes(text, r.Key), r.Value)
 	for _, h := range r.Headers {
 		text = kbin.AppendNullableBytes(kbin.AppendBytes(text, []byte(h.Key)), h.Value)

@@ -32,6 +32,7 @@ import (
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -169,7 +170,9 @@ func (p *pass) planAdoption(ctx context.Context, t *metadata.Topic, original *km
 			return plan.Adoption{}, err
 		}
 		stop := cmp.Or(entry.Partitions[index].Stop, &stopPoint{}) // a partition that was added here has none
-		v.Logs[index] = plan.AdoptedLog{End: log.End, CopiedEnd: stop.End, Markers: stop.Markers, CommonEnd: common}
+		reader := &logReader{cluster: p.local, clock: p.o.Clock, at: topicpartition.Of(t.Name, index)}
+		rest := reader.records(ctx, status.Range{From: common, To: log.End})
+		v.Logs[index] = plan.AdoptedLog{End: log.End, CopiedEnd: stop.End, Markers: stop.Markers, CommonEnd: common, Rest: rest}
 	}
 	return v.Plan()
 }
@@ -300,7 +303,7 @@ func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
 // endRewind is step 4.
 func (p *pass) endRewind(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
 	if lost := rewind.Losses(); rewind.Again {
-		p.o.Log.Warn("mirror may have missed tombstones; it copies the records again", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
+		p.o.Log.Warn("mirror may lack tombstones or markers; it copies the records again", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	} else if len(lost) > 0 {
 		if err := p.lowerGroups(ctx, t.Name, rewind); err != nil {
 			return err

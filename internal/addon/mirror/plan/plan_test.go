@@ -3,12 +3,14 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -419,21 +421,27 @@ func (s *script) observe() []string {
 
 // records reads one letter for each offset, and a dot for none.
 func (s *script) records() []string {
-	log := func(name string) (all []Record) {
-		for offset, letter := range s.arg(name) {
-			if letter != '.' {
-				all = append(all, Record{Offset: int64(offset), Digest: [32]byte{byte(letter)}})
-			}
-		}
-		return all
-	}
-	content := Content{Compacted: s.HasArg("compacted"), Skipped: []status.Range{span(s.arg("skipped"))}}
-	c := content.Compare(slices.Values(log("source")), slices.Values(log("local")))
+	content := Content{Compacted: s.HasArg("compacted"), Restored: s.HasArg("restored"), Skipped: []status.Range{span(s.arg("skipped"))}}
+	c := content.Compare(s.log("source"), s.log("local"))
 	lines := []string{fmt.Sprintf("%d equal before offset %d", c.Equal, c.EqualEnd)}
 	if c.Difference != "" {
 		lines = append(lines, fmt.Sprintf("%s at %d", c.Difference, c.Offset))
 	}
 	return lines
+}
+
+// log has a letter for each offset: a capital in a transaction, "!" for an abort marker, and "." for none.
+func (s *script) log(name string) iter.Seq[Record] {
+	var all []Record
+	for offset, letter := range s.arg(name) {
+		if letter != '.' {
+			all = append(all, Record{
+				Offset: int64(offset), Digest: [32]byte{byte(unicode.ToLower(letter))}, Aborts: letter == '!',
+				Transactional: unicode.IsUpper(letter), Producer: number(s.arg(name + "-producer")),
+			})
+		}
+	}
+	return slices.Values(all)
 }
 
 // auditTopic has a source that ends at offset 10.

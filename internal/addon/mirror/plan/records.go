@@ -11,12 +11,25 @@ import (
 type Record struct {
 	Offset int64
 	Digest [32]byte // of all that a consumer sees
+	// Producer is the ID of its transaction's producer. It is 0 unless Transactional.
+	Producer      int64
+	Transactional bool
+	Aborts        bool // it is an abort marker
 }
 
 // Content says how to compare the records of a partition.
 type Content struct {
 	Compacted bool           // each cluster removes records at its own time
 	Skipped   []status.Range // accepted gaps
+	// Restored lets a record outside a transaction equal one inside, because a backup keeps no transactions.
+	Restored bool
+}
+
+func (c Content) equal(a, b Record) bool {
+	if c.Restored && a.Transactional != b.Transactional {
+		return a.Digest == b.Digest
+	}
+	return a == b
 }
 
 // Comparison is the result of Compare.
@@ -47,7 +60,7 @@ func (c Content) Compare(source, local iter.Seq[Record]) (result Comparison) {
 			ours, hasOurs = nextOurs()
 		default:
 			lacks = false
-			if theirs.Digest != ours.Digest {
+			if !c.equal(theirs, ours) {
 				difference = "has another record than the source"
 			}
 			theirs, hasTheirs = nextTheirs()

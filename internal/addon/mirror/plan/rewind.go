@@ -4,6 +4,7 @@ package plan
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -83,13 +84,27 @@ type AdoptedLog struct {
 	CopiedEnd, Markers int64
 	// With WasSource, both clusters have the records before CommonEnd. Otherwise it is 0.
 	CommonEnd int64
+	// Rest yields the records and markers from CommonEnd on. It ends early if they cannot be read.
+	Rest iter.Seq[Record]
+}
+
+// aborts counts the abort markers with which Rest begins. They are no loss, because the stop of the source's
+// mirror has ended every transaction too.
+func (l AdoptedLog) aborts() (count int64) {
+	for r := range l.Rest {
+		if !r.Aborts {
+			break
+		}
+		count++
+	}
+	return count
 }
 
 // Adoption says how such a topic becomes a copy.
 type Adoption struct {
 	Rewind    Rewind
 	Continues bool // the mirror goes on with its own copy
-	loses     bool // more than the markers of its stop
+	loses     bool // more than abort markers
 }
 
 // Plan keeps as much as is known to be the source's.
@@ -105,6 +120,8 @@ func (v AdoptionView) Plan() (Adoption, error) {
 		keep, markers := log.CommonEnd, int64(0)
 		if a.Continues {
 			keep, markers = log.CopiedEnd, log.Markers
+		} else if v.WasSource && !a.loses { // a topic that waits for consent must not cost a fetch for each partition
+			markers = log.aborts()
 		}
 		a.Rewind.Discard[index] = status.Range{From: min(keep, log.End), To: log.End}
 		a.loses = a.loses || log.End > keep+markers

@@ -3,6 +3,7 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"testing"
 
 	"sluice/internal/addon/mirror/status"
 	"sluice/protocol/uuid"
@@ -10,7 +11,7 @@ import (
 
 // adopt has one partition.
 func (s *script) adopt() []string {
-	log := AdoptedLog{End: number(s.arg("end")), CopiedEnd: number(s.arg("copied")), Markers: 1, CommonEnd: number(s.arg("common"))}
+	log := AdoptedLog{End: number(s.arg("end")), CopiedEnd: number(s.arg("copied")), Markers: 1, CommonEnd: number(s.arg("common")), Rest: s.log("rest")}
 	a, err := AdoptionView{WasCopy: s.HasArg("copied"), WasSource: s.HasArg("common"), Logs: map[int32]AdoptedLog{0: log}}.Plan()
 	if err != nil {
 		return []string{err.Error()}
@@ -33,4 +34,12 @@ func consent(check func(uuid.UUID, []string) error) []string {
 		return []string{"the consent does not cover exactly its topic"}
 	}
 	return []string{fmt.Sprintf("%s: %s", loss.State, loss.Detail)}
+}
+
+func TestAdoption_ReadsNoLogAfterALoss(t *testing.T) {
+	reads := 0
+	log := AdoptedLog{End: 1, Rest: func(func(Record) bool) { reads++ }}
+	if _, err := (AdoptionView{WasSource: true, Logs: map[int32]AdoptedLog{0: log, 1: log}}).Plan(); err != nil || reads != 1 {
+		t.Errorf("%d reads, error %v", reads, err)
+	}
 }

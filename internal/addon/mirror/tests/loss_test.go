@@ -6,8 +6,11 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/brokertest"
 )
 
 func TestMirrorLoss_AStoppedMirrorStaysStopped(t *testing.T) {
@@ -26,18 +29,75 @@ func TestMirrorLoss_AStoppedMirrorStaysStopped(t *testing.T) {
 	})
 }
 
+// fillTables makes two compacted topics. The second has a committed transaction, and an aborted one.
+func fillTables(c *brokertest.Cluster) {
+	for _, topic := range []string{"table", "changelog"} {
+		c.CreateTopic(topic, 1, "cleanup.policy=compact")
+		sendEach(c, topic, "a:1", "b:1")
+	}
+	for _, outcome := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
+		producer := openTransaction(c, "writer", "changelog")
+		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "changelog", Key: []byte("k"), Value: []byte("txn")}).FirstErr())
+		c.Must(producer.EndTransaction(c.Context(), outcome))
+	}
+}
+
 func TestMirrorLoss_ARestoredTableHasNotDiverged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		primary, standby := newRegions(t, 0)
 		l := mirrorLink{standby.Cluster, primary.Cluster, "old"}
-		primary.CreateTopic("table", 1, "cleanup.policy=compact")
-		sendEach(l.source, "table", "a:1", "b:1")
-		l.create("table")
+		fillTables(l.source)
+		l.create(".*")
 		l.Pass(uploads)
 		primary.suffer(dataDisks, primary.IDs())
 		primary.recoverFrom(dataDisks, primary.IDs())
 		primary.SendTo("table", 0, "c:1")
-		l.awaitCopy("table")
-		l.Equal(l.verify(true).Records, "3")
+		primary.SendTo("changelog", 0, "c:1")
+		l.awaitCopy("table", "changelog")
+		l.Equal(committedValues(l.Cluster, "changelog"), "0:1 1:1 2:txn 6:1")
+		l.Equal(l.verify(true).Records, "7")
 	})
+}
+
+func TestMirrorLoss_GoingBackAfterARestoreNeedsNoConsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		primary, standby := newRegions(t, 0)
+		l := mirrorLink{standby.Cluster, primary.Cluster, "old"}
+		fillTables(l.source)
+		l.create(".*")
+		l.awaitCopy("table", "changelog")
+		l.Pass(uploads)
+		l.switchOver(mirrors.Stop{Force: true})
+		primary.suffer(dataDisks, primary.IDs())
+		primary.recoverFrom(dataDisks, primary.IDs())
+
+		back := mirrorLink{primary.Cluster, standby.Cluster, "back"}
+		back.create(".*")
+		back.awaitCopy("table", "changelog")
+		back.sameRecords("changelog")
+	})
+}
+
+func TestMirrorLoss_OnlyAnAbortMarkerIsNoLoss(t *testing.T) {
+	for outcome, want := range map[kgo.TransactionEndTry]status.State{kgo.TryAbort: status.Running, kgo.TryCommit: status.Discards} {
+		t.Run(string(want), func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				l.source.CreateTopic("t", 1)
+				open := openTransaction(l.source, "open", "t", "a")
+				l.create("t")
+				l.awaitCopy("t")
+				l.switchOver(mirrors.Stop{Force: true})
+				l.Must(open.EndTransaction(l.Context(), outcome))
+				l.Eventually("the marker", func() bool { return logRanges(l.source, "t")["t"][0].End == 2 })
+
+				back := mirrorLink{l.source, l.Cluster, "back"}
+				back.create("t")
+				if want == status.Discards {
+					back.accept(back.awaitState(want))
+				}
+				back.awaitCopy("t")
+				back.sameRecords("t")
+			})
+		})
+	}
 }

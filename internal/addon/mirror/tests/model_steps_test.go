@@ -165,8 +165,8 @@ func (m *model) failOver() []status.State {
 	m.primary.suffer(l, nodes)
 	m.check(m.stop(mirror.Force), originals)
 	m.primary.recoverFrom(l, nodes)
-	if l.nodes == len(nodes) { // a backup has neither the markers of table, nor the records of scratch
-		return []status.State{status.Discards, status.Diverged, status.Occupied}
+	if l.nodes == len(nodes) { // a backup lacks the records of scratch
+		return []status.State{status.Discards, status.Occupied}
 	}
 	return []status.State{status.Discards}
 }
