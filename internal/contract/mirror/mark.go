@@ -26,6 +26,8 @@ type Mark struct {
 	Phase   Phase     `json:"phase"`
 	Cluster string    `json:"cluster"` // the source's ID
 	Topic   uuid.UUID `json:"topic"`   // the source topic's ID; zero before Kafka 2.8
+	// Again means that the discarded records are still wanted, and will be copied again. It is set only in Rewinding.
+	Again bool `json:"again,omitempty"`
 }
 
 // MarkIn returns the mark in a topic's configs, or the zero Mark.
@@ -41,12 +43,13 @@ func (m Mark) String() string {
 	if m == (Mark{}) {
 		return ""
 	}
-	text, _ := json.Marshal(m) // it has only strings
+	text, _ := json.Marshal(m) // cannot fail for these types
 	return string(text)
 }
 
 // In returns the mark with another phase.
 func (m Mark) In(phase Phase) Mark {
 	m.Phase = phase
+	m.Again = false
 	return m
 }

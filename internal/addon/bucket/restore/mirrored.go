@@ -20,19 +20,24 @@ func markOf(image *metadata.Image, topic string) mirror.Mark {
 // the next upload. The zero value is ready, and it is safe for concurrent use.
 type Truncations struct {
 	mu sync.Mutex
-	// epochs has each partition's leader epoch at the end of its topic's last rewind, until the topic is deleted.
-	epochs map[uuid.UUID][]record.LeaderEpoch
+	// last has each topic's last rewind that has ended, until the topic is deleted.
+	last map[uuid.UUID]truncation
+}
+
+type truncation struct {
+	mark   mirror.Mark
+	epochs []record.LeaderEpoch // of each partition, at the rewind's end
 }
 
 // Apply follows the metadata.
 func (t *Truncations) Apply(d *metadata.Delta) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.epochs == nil {
-		t.epochs = map[uuid.UUID][]record.LeaderEpoch{}
+	if t.last == nil {
+		t.last = map[uuid.UUID]truncation{}
 	}
 	for _, topic := range d.TopicsDeleted {
-		delete(t.epochs, topic.ID)
+		delete(t.last, topic.ID)
 	}
 	for _, r := range d.ConfigsChanged {
 		topic, exists := d.Next.Topic(r.Name)
@@ -43,15 +48,17 @@ func (t *Truncations) Apply(d *metadata.Delta) {
 		for _, p := range topic.Partitions {
 			epochs = append(epochs, p.LeaderEpoch)
 		}
-		t.epochs[topic.ID] = epochs
+		t.last[topic.ID] = truncation{mirror.MarkIn(d.Prev.Configs(r)), epochs}
 	}
 }
 
-// follow reports whether a rewind is later than a stored copy's last batch. It cannot explain the loss of
-// a batch that was written afterwards.
-func (t *Truncations) follow(id logcopy.ID, stored logcopy.Copy) bool {
+// after returns the mark of a rewind that is later than a stored copy's last batch, or the zero Mark. A rewind
+// cannot explain the loss of a batch that was written afterwards.
+func (t *Truncations) after(id logcopy.ID, stored logcopy.Copy) mirror.Mark {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	epochs := t.epochs[id.Topic]
-	return int(id.Index) < len(epochs) && stored.LeaderEpoch() < epochs[id.Index]
+	if last := t.last[id.Topic]; int(id.Index) < len(last.epochs) && stored.LeaderEpoch() < last.epochs[id.Index] {
+		return last.mark
+	}
+	return mirror.Mark{}
 }

@@ -150,5 +150,7 @@ func (p *pass) rewindCopy(ctx context.Context, t markedTopic, repair *plan.Rewin
 	if err != nil {
 		return err
 	}
-	return p.o.swapMark(ctx, t, t.mark.In(mirror.Rewinding))
+	mark := t.mark.In(mirror.Rewinding)
+	mark.Again = repair.Again // or the backup would follow the emptied log
+	return p.o.swapMark(ctx, t, mark)
 }

@@ -15,6 +15,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/doctor/health"
+	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/brokertest"
 )
@@ -99,4 +100,32 @@ func TestMirrorBucket_ADrillIsNoLoss(t *testing.T) {
 			}, withBucket(t, interval))
 		})
 	}
+}
+
+func TestMirrorBucket_KeepsItsCopyWhileTheMirrorCopiesAgain(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1, "cleanup.policy=compact", "delete.retention.ms=60000", "max.compaction.lag.ms=1000")
+		l.source.Send("t", "k:old")
+		l.create("t")
+		l.awaitCopy("t")
+		l.pause()
+		for i := range 5 {
+			l.Pass(time.Minute)
+			l.source.Send("t", fmt.Sprint("other:", i))
+		}
+		l.Equal(l.storedEnds(), "[1]")
+
+		// Only a new copy looks up the source's start.
+		controls := l.source.Nodes[0].Controls()
+		l.Must(controls.AddFault(broker.Fault{API: "ListOffsets", ClientID: mirroring.ClientID, Error: "NOT_LEADER_OR_FOLLOWER"}))
+		l.resume()
+		l.Pass(2 * time.Minute)
+		l.Equal(logRanges(l.Cluster, "t")["t"][0].End, "0")
+		l.Equal(l.storedEnds(), "[1]")
+
+		controls.ClearFaults()
+		l.awaitCopy("t")
+		l.Pass(uploads)
+		l.Equal(l.storedEnds(), "[6]")
+	}, withBucket(t, 10*time.Second))
 }

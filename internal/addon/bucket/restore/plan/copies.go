@@ -8,26 +8,31 @@ import (
 // CopiedLog describes a partition that the backup copies, at the start of a round.
 type CopiedLog struct {
 	Stored logcopy.Copy
-	Mirror mirror.Phase // "" unless a mirror owns the log
+	Mark   mirror.Mark // zero unless a mirror owns the log
+	// Rewind is the mark of the last rewind that this broker has seen since the copy's last batch, or zero.
+	Rewind mirror.Mark
 	// EndOffset is the high watermark that the present leader has reported, or 0.
 	EndOffset int64
-	Rewound   bool // this broker has seen a mirror discard records since the copy's last batch
 	GivenUp   bool // the operator has accepted the damage that a repair has named
 }
 
 // OnLoss decides for the case that the log lacks records of its copy. That may be their last copy, so
 // it is replaced only on evidence that the records are unwanted, or back.
 func (l CopiedLog) OnLoss() logcopy.LossRule {
+	rewind := l.Rewind
+	if l.Mark.Phase == mirror.Rewinding {
+		rewind = l.Mark
+	}
 	switch {
-	case l.Rewound, l.Mirror == mirror.Rewinding:
+	case rewind.Phase == mirror.Rewinding && !rewind.Again:
 		return logcopy.Replace
-	case l.Mirror == "" && l.GivenUp: // a repair names no damage in a mirror's log
+	case l.Mark.Phase == "" && l.GivenUp: // a repair names no damage in a mirror's log
 		return logcopy.Replace
-	case l.Mirror == "":
+	case l.Mark.Phase == "":
 		return logcopy.Fail
-	case l.Stored.Writable: // a mirror rewinds a topic that it takes over; a restart clears Rewound
+	case l.Stored.Writable && !rewind.Again: // a mirror rewinds a topic that it takes over; a restart clears Rewind
 		return logcopy.Replace
-	case l.Mirror == mirror.Copying && l.EndOffset >= l.Stored.EndOffset: // it has fetched them again
+	case l.Mark.Phase == mirror.Copying && l.EndOffset >= l.Stored.EndOffset: // it has fetched them again
 		return logcopy.Replace
 	}
 	return logcopy.Keep // the fetching can take hours, and must not fail the other topics' backup

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/contract/mirror"
 )
 
 // commands has what testdata/*.txt can run. Each returns the lines of its result.
@@ -47,8 +48,12 @@ func rows(d *datadriven.TestData) (all [][]string) {
 
 // runCopy describes a log that lacks records of its copy, which ends at offset 10.
 func runCopy(t *testing.T, d *datadriven.TestData) []string {
-	l := CopiedLog{Stored: logcopy.Copy{EndOffset: 10, Writable: d.HasArg("was-writable")}, Rewound: d.HasArg("rewound"), GivenUp: d.HasArg("given-up")}
-	d.MaybeScanArgs(t, "mirror", (*string)(&l.Mirror))
+	l := CopiedLog{Stored: logcopy.Copy{EndOffset: 10, Writable: d.HasArg("was-writable")}, GivenUp: d.HasArg("given-up")}
+	d.MaybeScanArgs(t, "mirror", (*string)(&l.Mark.Phase))
+	l.Mark.Again = d.HasArg("again")
+	if d.HasArg("rewound") || d.HasArg("emptied") {
+		l.Rewind = mirror.Mark{Phase: mirror.Rewinding, Again: d.HasArg("emptied")}
+	}
 	d.MaybeScanArgs(t, "end", &l.EndOffset)
 	return []string{map[logcopy.LossRule]string{logcopy.Fail: "fail", logcopy.Keep: "keep", logcopy.Replace: "replace"}[l.OnLoss()]}
 }
