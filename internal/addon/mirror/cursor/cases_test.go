@@ -96,6 +96,7 @@ func parseBatch(word string) (b record.Batch, err error) {
 	place, content, _ := strings.Cut(word, ":")
 	first, last, _ := strings.Cut(place, "-")
 	offset, _ := strconv.ParseInt(first, 10, 64)
+	to, _ := strconv.ParseInt(last, 10, 64)
 	o := record.Unattributed()
 	if id, rest, found := strings.Cut(content, "/"); found {
 		o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = record.ProducerID(id[1]-'0'), 0, 0, id[0] == 'p'
@@ -110,14 +111,17 @@ func parseBatch(word string) (b record.Batch, err error) {
 			b, _, err = new(record.Filter).Apply(nil, b, record.Retention{Keep: func(record.View) bool { return false }, KeepEmpty: true})
 		}
 	case "empty":
-		to, _ := strconv.ParseInt(last, 10, 64)
 		b = batchscan.Spanning(offset, int32(max(to-offset, 0)), 0)
 	default:
 		r := record.Record{Key: []byte(key)}
 		if value != "" {
 			r.Value = []byte(value)
 		}
-		b, err = record.NewBuilder(o).Add(r).Build()
+		builder := record.NewBuilder(o).Add(r)
+		for range to - offset {
+			builder.Add(r)
+		}
+		b, err = builder.Build()
 	}
 	if err != nil {
 		return nil, err

@@ -116,7 +116,8 @@ func (v AdoptionView) Plan() (Adoption, error) {
 	}
 	// If each side has copied the other, the later copy has more in common.
 	a := Adoption{Rewind: Rewind{Discard: map[int32]status.Range{}}, Continues: v.WasCopy && copied >= common}
-	for index, log := range v.Logs {
+	for _, index := range slices.Sorted(maps.Keys(v.Logs)) {
+		log := v.Logs[index]
 		keep, markers := log.CommonEnd, int64(0)
 		if a.Continues {
 			keep, markers = log.CopiedEnd, log.Markers

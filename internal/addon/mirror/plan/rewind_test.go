@@ -36,10 +36,11 @@ func consent(check func(uuid.UUID, []string) error) []string {
 	return []string{fmt.Sprintf("%s: %s", loss.State, loss.Detail)}
 }
 
-func TestAdoption_ReadsNoLogAfterALoss(t *testing.T) {
+func TestAdoption_OnePartitionDecidesALoss(t *testing.T) {
 	reads := 0
-	log := AdoptedLog{End: 1, Rest: func(func(Record) bool) { reads++ }}
-	if _, err := (AdoptionView{WasSource: true, Logs: map[int32]AdoptedLog{0: log, 1: log}}).Plan(); err != nil || reads != 1 {
-		t.Errorf("%d reads, error %v", reads, err)
+	rest := func(func(Record) bool) { reads++ }
+	a, err := AdoptionView{WasSource: true, Logs: map[int32]AdoptedLog{0: {End: 1, Rest: rest}, 1: {Rest: rest}}}.Plan()
+	if asks := consent(a.CheckConsent); err != nil || reads != 1 || asks == nil {
+		t.Errorf("reads %d logs, asks %v, error %v", reads, asks, err)
 	}
 }
