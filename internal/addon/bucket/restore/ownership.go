@@ -14,6 +14,7 @@ import (
 	"sluice/internal/addon/bucket/term"
 	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/addon/bucket/tier/ownership"
+	"sluice/internal/client/logread"
 	"sluice/protocol/uuid"
 )
 
@@ -75,10 +76,25 @@ func (s *Service) inspectOwnership(ctx context.Context, request backup.Request, 
 	if err != nil {
 		return nil, err
 	}
+	lost.takeOver.Logs = s.leaderLogs(ctx)
 	_, damage := lost.takeOver.Plan(newest.History)
 	report.Harm(writer.Unproven()...)
 	report.Harm(damage...)
 	return lost, nil
+}
+
+// leaderLogs returns ownership.TakeOver.Logs. It reads the log start offsets last, or records that retention
+// deletes meanwhile would seem to be lost.
+func (s *Service) leaderLogs(ctx context.Context) map[catalog.Key]ownership.Log {
+	led := ledPartitions(s.Image().Topics())
+	ends := s.listOffsets(ctx, led, logread.Latest)
+	localStarts := s.listOffsets(ctx, led, logread.EarliestLocal)
+	starts := s.listOffsets(ctx, led, logread.Earliest)
+	logs := map[catalog.Key]ownership.Log{}
+	for k, localStart := range localStarts { // a 0 in the place of either other offset can only add damage
+		logs[k] = ownership.Log{StartOffset: starts[k], LocalStartOffset: localStart, HighWatermark: ends[k]}
+	}
+	return logs
 }
 
 // mayNotWrite reports whether only a take-over ends an error of a check of the owner.

@@ -138,7 +138,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 	if err != nil {
 		return nil, err
 	}
-	lost := &lostOwnership{newest, ownership.TakeOver{Inventory: inventory, Catalog: own}}
+	lost := &lostOwnership{newest, ownership.TakeOver{Inventory: inventory, Catalog: own, Logs: s.leaderLogs(ctx)}}
 	_, damage := lost.takeOver.Plan(newest.History)
 	report.Harm(damage...)
 	other, err := s.reportOtherState(ctx, report, newest)

@@ -45,7 +45,7 @@ func TestLostBucket_ObjectByObject(t *testing.T) {
 				if !test.uploadsAgain {
 					w.Equal(w.localStart("t"), "0")
 					w.Contains(w.findings(), "store-lost-objects")
-					w.command(backup.Request{TakeOver: true, AcceptLoss: true})
+					w.Equal(w.command(backup.Request{TakeOver: true}).Damage, "[]")
 					w.command(backup.Request{Confirm: true})
 					w.sleep(15 * time.Second)
 				}

@@ -95,8 +95,7 @@ func TestLostBucket_KeepsTheLocalRecords(t *testing.T) {
 				if lost == "*" {
 					w.Equal(w.localStart("t"), "0")
 					w.Contains(w.findings(), "store-lost-objects")
-					w.Contains(w.command(backup.Request{TakeOver: true}).Damage, "the store has lost this cluster's records")
-					w.command(backup.Request{TakeOver: true, AcceptLoss: true})
+					w.Equal(w.command(backup.Request{TakeOver: true}).Damage, "[]")
 					w.command(backup.Request{Confirm: true})
 					w.sleep(15 * time.Second)
 				}

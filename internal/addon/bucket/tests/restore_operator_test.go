@@ -314,9 +314,14 @@ func (o *operator) takeOver(c *copyOfCluster) {
 		return
 	}
 	report, _ := c.ask(o.Context(), "admin", backup.Request{TakeOver: true}, "")
-	if report != nil && !report.Refused && !o.writes(c) {
+	if report == nil || report.Refused || o.writes(c) {
+		return
+	}
+	if !o.emptied {
 		o.Fatalf("a take-over has named no loss: %+v", report)
 	}
+	o.becomeWriter(c)
+	o.expect(c.restoreWorld, c.log, c.logStart) // only a cluster that has every record needs no consent
 }
 
 func (o *operator) takeOverAnyway(c *copyOfCluster) {

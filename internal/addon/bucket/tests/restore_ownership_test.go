@@ -145,7 +145,7 @@ func TestRepair_FillsAnEmptiedStoreAgain(t *testing.T) {
 		w.settle()
 		w.Equal(w.missing(), "ownership")
 		w.Equal(len(s.bucket.Objects()), "0")
-		w.Contains(w.repair(true).Damage, "the store has lost this cluster's records")
+		w.Equal(w.repair(false).Losses, "[]") // the disks have every record
 		w.sleep(15 * time.Second)
 		w.halt()
 

@@ -41,7 +41,7 @@ func TestRecover_Procedures(t *testing.T) {
 		"a disk":            {[]int32{2}, both[:1], false, []invocation{on(2, apply), on(anywhere, apply)}},
 		"a node":            {[]int32{2}, both, false, []invocation{on(2, apply), on(anywhere, apply)}},
 		"a metadata log":    {[]int32{2}, both[1:], false, []invocation{on(2, apply), on(anywhere, apply)}},
-		"the bucket":        {nil, nil, true, []invocation{on(anywhere, apply, accept)}},
+		"the bucket":        {nil, nil, true, []invocation{on(anywhere, apply)}},
 		"all data disks":    {[]int32{1, 2, 3}, both[:1], false, []invocation{on(1, apply), on(2, apply), on(3, apply), on(anywhere, apply, accept)}},
 		"the quorum":        {[]int32{2, 3}, both, false, []invocation{on(1), on(1, apply, accept), on(2, apply), on(3, apply), on(anywhere, apply, accept)}},
 		"everything":        {[]int32{1, 2, 3}, both, false, []invocation{on(1, apply, accept), on(2, apply), on(3, apply), on(anywhere, apply, accept)}},

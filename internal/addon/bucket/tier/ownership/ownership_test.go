@@ -166,8 +166,11 @@ func comparison(args fields, lines map[string][]fields) TakeOver {
 		n := layout.Name{TopicPrefix: topicPrefix, Index: int32(f.number("partition")), StartOffset: f.number("start"), ID: id(f["id"])}
 		t.Inventory[n.ID] = backup.StoredSegment{Name: n, Complete: !f.has("incomplete"), Current: !f.has("set-aside")}
 	}
+	for _, f := range lines["log"] {
+		t.Logs = map[catalog.Key]Log{{}: {f.number("start"), f.number("local"), f.number("end")}}
+	}
 	for _, f := range lines["listed"] {
-		c := &catalog.Segment{Topic: "t", ID: id(f["id"]), StartOffset: f.number("start"), State: catalog.Copied}
+		c := &catalog.Segment{Topic: "t", ID: id(f["id"]), StartOffset: f.number("start"), EndOffset: f.number("start") + 10, State: catalog.Copied}
 		if f.has("deleting") {
 			c.State = catalog.Deleting
 		}

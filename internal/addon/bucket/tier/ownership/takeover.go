@@ -62,7 +62,8 @@ func (r Restore) Plan() RestorePlan {
 // TakeOver compares a store with the cluster that takes it over.
 type TakeOver struct {
 	Inventory backup.Inventory
-	Catalog   []*catalog.Segment // all that the cluster lists
+	Catalog   []*catalog.Segment  // all that the cluster lists
+	Logs      map[catalog.Key]Log // of the partitions whose leaders have responded
 
 	// KeepUnlisted makes the cluster continue the other writer's segments too, as a repair does. The fields
 	// below apply only then.
@@ -71,6 +72,15 @@ type TakeOver struct {
 	DivergedFrom map[Partition]int64
 	// Restored divides the segments as the restored state's history does. With nil, that is the newest history.
 	Restored *backup.Fork
+}
+
+// Log has the offsets of a leader's log.
+type Log struct{ StartOffset, LocalStartOffset, HighWatermark int64 }
+
+// needs reports whether a segment has undeleted records that the leader's disk lacks. The zero Log needs all.
+func (l Log) needs(c *catalog.Segment) bool {
+	from := max(c.StartOffset, l.StartOffset)
+	return from < c.EndOffset && (from < l.LocalStartOffset || l.HighWatermark < c.EndOffset)
 }
 
 // Partition identifies a partition in the store.
@@ -163,13 +173,6 @@ func (t TakeOver) continuation() func(backup.StoredSegment) bool {
 
 // Plan returns the fork after the history previous, and the damage that the take-over makes final.
 func (t TakeOver) Plan(previous string) (fork backup.Fork, damage []string) {
-	gone := partitionSpans{}
-	for _, c := range t.Catalog {
-		// Any other state means that no reader relies on the objects.
-		if c.State == catalog.Copied && !t.Inventory[c.ID].Complete {
-			gone.add(layout.TopicPrefix(c.Topic, c.TopicID), c.Index, c.StartOffset)
-		}
-	}
 	continues := t.continuation()
 	setAside := partitionSpans{}
 	for _, c := range t.Inventory {
@@ -180,7 +183,28 @@ func (t TakeOver) Plan(previous string) (fork backup.Fork, damage []string) {
 	}
 	fork, _ = t.Inventory.Divide(previous, continues)
 	return fork, slices.Concat(setAside.describe("another writer's records are set aside"),
-		gone.describe("the store has lost this cluster's records; those that are still on a disk are uploaded again"))
+		t.lost().describe("the store has lost this cluster's records; those that are still on a disk are uploaded again"))
+}
+
+// lost returns the segments that the store lacks, in the partitions that cannot upload all of them again.
+func (t TakeOver) lost() partitionSpans {
+	gone := map[catalog.Key][]*catalog.Segment{}
+	for _, c := range t.Catalog {
+		// Any other state means that no reader relies on the objects.
+		if c.State == catalog.Copied && !t.Inventory[c.ID].Complete {
+			gone[c.Key] = append(gone[c.Key], c)
+		}
+	}
+	lost := partitionSpans{}
+	for key, segments := range gone {
+		if !slices.ContainsFunc(segments, t.Logs[key].needs) {
+			continue
+		}
+		for _, c := range segments { // all, or an election would change the text that the operator has accepted
+			lost.add(layout.TopicPrefix(c.Topic, c.TopicID), c.Index, c.StartOffset)
+		}
+	}
+	return lost
 }
 
 // partitionSpans has the start offsets of some segments, by the prefix of their partition's objects.
