@@ -13,7 +13,6 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
 	"sluice/internal/auth/acl"
-	"sluice/internal/base/memory"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/owntopic"
@@ -64,13 +63,6 @@ func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
 		p.refuseAll(refused)
 		return p.reply()
 	}
-	reservedBytes, err := p.awaitRoomToWait()
-	if err != nil {
-		return Hangup(err.Error())
-	}
-	if reservedBytes > 0 {
-		defer p.memory.Release(reservedBytes) // a request that does wait has been charged by then
-	}
 	p.decideGathering()
 	for i := range request.Topics {
 		p.topic(i)
@@ -103,7 +95,6 @@ type produceCall struct {
 	heldCopyBytes int            // the memory of the copied batches in held
 	due           []delayed.Key  // marked in the purgatory, and not woken yet
 	waiting       []committing   // appended, and delaying the response
-	memory        *memory.Pool   // charged for waiting, from wait until complete; may be nil
 	complete      func()         // called once, when all of waiting are settled
 }
 

@@ -45,6 +45,9 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 // Pipelined implements server.Orderer. The requests that nodes send to controllers never wait,
 // because a slow forwarded request would delay the heartbeats behind it.
 func (h *Handlers) Pipelined(key int16) bool {
+	if key == int16(kmsg.Produce) && h.producesFillMemory() {
+		return false
+	}
 	row := h.table.findOrPrivate(key)
 	return row != nil && (row.overlaps || row.listeners == ControllerListener)
 }

@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
+	"sluice/internal/base/memory"
 	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
@@ -56,9 +57,10 @@ func (p *produceCall) completeOrWait() {
 // batches, which no longer count against the memory budget.
 func (p *produceCall) wait() {
 	p.request.Topics, p.held = nil, nil
-	p.memory.Charge(waitingBytes(len(p.waiting)))
+	pool := p.handlers.Memory.Pool(memory.WaitingProduces)
+	pool.Charge(waitingBytes(len(p.waiting)))
 	p.complete = func() {
-		p.memory.Release(waitingBytes(len(p.waiting)))
+		pool.Release(waitingBytes(len(p.waiting)))
 		p.context.complete(p.reply())
 	}
 	if !slices.ContainsFunc(p.waiting, func(w committing) bool { return w.flusher != nil }) {

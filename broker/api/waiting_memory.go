@@ -28,34 +28,11 @@ func (c *Context) ownPart(pool *memory.Pool) *memory.Pool {
 	return pool.For(memory.UserOf(c.Principal.Name, c.RemoteAddr))
 }
 
-// waitingPool returns the pool in which the request waits, or nil for one of the node's own. It tells users
-// apart only once the share is in heavy use, because that takes a lock.
-func (c *Context) waitingPool(share memory.Share) (pool *memory.Pool, heavy bool) {
-	if c.origin != originNetwork {
-		return nil, false
-	}
-	pool = c.handlers.Memory.Pool(share)
-	if used := pool.Used(); used == 0 || used <= pool.Limit()/8 {
-		return pool, false
-	}
-	return c.ownPart(pool), true
-}
-
-// awaitRoomToWait delays a Produce while its user's earlier ones hold too much memory. Once the records
-// are in the log, it would be too late. The followers' fetches free that memory, and they wait for none
-// that this request holds. The caller releases the result from p.memory.
-func (p *produceCall) awaitRoomToWait() (reservedBytes int64, err error) {
-	pool, heavy := p.context.waitingPool(memory.WaitingProduces)
-	p.memory = pool
-	if !heavy || p.request.Acks != partition.AcksAll {
-		return 0, nil
-	}
-	partitions := 0
-	for i := range p.request.Topics {
-		partitions += len(p.request.Topics[i].Partitions)
-	}
-	defer p.context.beginWait()()
-	return waitingBytes(partitions), p.context.Request.Reserve(pool, waitingBytes(partitions))
+// producesFillMemory reports whether a connection's next Produce must wait for its earlier ones. That delays
+// no connection whose own requests are answered, as those to other partitions than a slow follower's.
+func (h *Handlers) producesFillMemory() bool {
+	pool := h.Memory.Pool(memory.WaitingProduces)
+	return pool.Used() >= pool.Limit()
 }
 
 // reserveWait reports whether there is memory for the fetch to wait. Without it, the connection pauses
@@ -65,7 +42,10 @@ func (f *fetchCall) reserveWait() bool {
 	if f.follower != partition.NoBroker || f.session.Incremental() || len(f.parts.all) <= uncountedPartitions {
 		return true
 	}
-	pool, _ := f.context.waitingPool(memory.WaitingFetches)
+	if f.context.origin != originNetwork { // it has no connection to pause
+		return true
+	}
+	pool := f.context.ownPart(f.handlers.Memory.Pool(memory.WaitingFetches))
 	bytes := waitingBytes(len(f.parts.all))
 	if reserved := pool.TryReserve(bytes); !reserved {
 		f.context.Request.Conn.Mute(min(milliseconds(f.request.MaxWaitMillis), maxFetchPause))

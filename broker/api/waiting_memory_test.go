@@ -60,27 +60,24 @@ func TestFetch_WaitsOnlyWithMemory(t *testing.T) {
 	}
 }
 
-func TestProduce_AwaitsRoomToWait(t *testing.T) {
+func TestProduce_IsPipelinedOnlyWithMemory(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.createFollowed(1) // its follower never fetches
-		pool := w.limit(memory.WaitingProduces, 5*waitingBytes(1))
+		w.create("healthy", 1)
+		pool := w.limit(memory.WaitingProduces, 2*waitingBytes(1))
 		q := produceRequest(11, -1, "t", newBatch(t, "v"))
 		q.TimeoutMillis = 1000
-		var clients []*client
-		for range 6 {
-			clients = append(clients, w.dial())
-			clients[len(clients)-1].send(q)
+		stalled := w.dial()
+		for range 3 {
+			stalled.send(q)
 			w.pass(time.Millisecond)
 		}
-		response := ask[*kmsg.ProduceResponse](w.dial(), produceRequest(11, 1, "t", newBatch(t, "v")))
-		if offset := response.Topics[0].Partitions[0].BaseOffset; offset != 4 || pool.Waiting() != 2 {
-			t.Errorf("acks=1 got offset %d, while %d requests wait", offset, pool.Waiting())
+		ask[*kmsg.ProduceResponse](w.dial(), produceRequest(11, -1, "healthy", newBatch(t, "v")))
+		if pool.Used() != pool.Limit() || !w.handlers.Pipelined(int16(kmsg.OffsetCommit)) {
+			t.Errorf("the stalled requests hold %d bytes, or commits wait too", pool.Used())
 		}
-		if other := pool.For("other"); other.Waiting() > 0 {
-			t.Error("another user would wait too")
-		}
-		for _, c := range clients {
-			await[*kmsg.ProduceResponse](c, q)
+		for range 3 {
+			await[*kmsg.ProduceResponse](stalled, q)
 		}
 		if pool.Used() != 0 {
 			t.Errorf("%d bytes are left", pool.Used())

@@ -88,8 +88,7 @@ func (b *Broker) fitMemory() {
 	b.LogCleanerDedupeBufferSize = b.shareUnlessSet(memory.Cleaner, "log.cleaner.dedupe.buffer.size")
 }
 
-// ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, the memory that
-// producer state keeps under any pressure.
+// ProducerStateMaxBytes returns sluice.producer.state.max.bytes or, if that is not set, a sixteenth of the memory.
 func (b *Broker) ProducerStateMaxBytes() int64 {
 	const key = "sluice.producer.state.max.bytes"
 	if b.IsSet(key) {

@@ -20,7 +20,7 @@ const (
 )
 
 var (
-	errNoResponseMemory = errors.New("no memory for the response became free in time")
+	errNoResponseMemory = errors.New("no memory for a large response became free in time")
 	errSlowReserved     = errors.New("client reads a large response too slowly while others wait for its memory")
 )
 

@@ -134,15 +134,17 @@ func (c *sharedCluster) leakedConnections(t *testing.T) {
 }
 
 func (c *sharedCluster) backlog(t *testing.T) {
-	must(t, c.createTopic(t.Context(), "backlog", 32, 3))
-	c.run(t, "queue", "create", "backlog", "--topic", "backlog", "--fifo", "--delay", "24h")
-	client := c.noisyClient(t, kgo.DefaultProduceTopic("backlog"))
-	for i := range 2500 * c.limitMiB {
-		client.Produce(t.Context(), kgo.KeyStringRecord(strconv.Itoa(i), "x"), nil)
+	client := c.noisyClient(t)
+	for _, name := range []string{"reminders", "renewals", "reports", "retries"} {
+		must(t, c.createTopic(t.Context(), name, 8, 3))
+		c.run(t, "queue", "create", name, "--topic", name, "--fifo", "--delay", "24h")
+		for i := range 1000 * c.limitMiB {
+			client.Produce(t.Context(), &kgo.Record{Topic: name, Key: []byte(strconv.Itoa(i))}, nil)
+		}
+		must(t, client.Flush(t.Context()))
+		c.run(t, "queue", "describe", name)
 	}
-	must(t, client.Flush(t.Context()))
-	c.run(t, "queue", "describe", "backlog")
-	sustain(t, c.fills(t, "queue_index", 0.7))
+	sustain(t, c.fills(t, "queue_index", 0.75))
 }
 
 func (c *sharedCluster) shortLivedProducers(t *testing.T) {

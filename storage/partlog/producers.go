@@ -20,17 +20,17 @@ const minProducersPerLog = 4
 //
 // It is safe for concurrent use.
 type ProducerBudget struct {
-	minimum    int          // constant; the limit without borrowed memory
-	memory     *memory.Pool // constant; charged for the logs' producerBytes; may be nil
+	limit      int
+	memory     *memory.Pool // charged for the logs' producerBytes; may be nil
 	unverified func(UnverifiedBatch)
 
 	entries  atomic.Int64 // the sum of the logs' countedProducers
-	trimAt   atomic.Int64 // minimum, or more than the last trim has left
+	trimAt   atomic.Int64 // limit, or more if the last trim could not get below it
 	trimming atomic.Bool  // set from the decision to trim until its end
 
 	mu    sync.Mutex // guards the fields below; it is taken after a log's locks
 	logs  map[*Log]struct{}
-	stats ProducerStats // without Entries and Limit
+	stats ProducerStats // without Entries
 }
 
 // UnverifiedBatch is a batch that a log has appended although it may be a duplicate.
@@ -58,21 +58,14 @@ type ProducerEvent struct {
 
 // NewProducerBudget returns a budget for that much memory. It calls unverified with a log's lock held.
 func NewProducerBudget(bytes int64, unverified func(UnverifiedBatch)) *ProducerBudget {
-	b := &ProducerBudget{minimum: int(max(bytes/producer.EntryBytes, minProducersPerLog)), unverified: unverified, logs: map[*Log]struct{}{}}
-	b.trimAt.Store(int64(b.minimum))
+	b := &ProducerBudget{limit: int(max(bytes/producer.EntryBytes, minProducersPerLog)), unverified: unverified, logs: map[*Log]struct{}{}}
+	b.stats.Limit = int64(b.limit)
+	b.trimAt.Store(int64(b.limit))
 	return b
 }
 
-// UseMemory lets the budget grow as far as a pool allows. Call it before any other method.
+// UseMemory makes the budget charge a pool. Call it before any other method.
 func (b *ProducerBudget) UseMemory(pool *memory.Pool) { b.memory = pool }
-
-// limit returns how many entries the logs may hold now.
-func (b *ProducerBudget) limit() int {
-	if b.memory == nil {
-		return b.minimum
-	}
-	return max(b.minimum, int(b.memory.Limit()/2/producer.EntryBytes)) // the other half is for the tables' notes
-}
 
 // Stats returns the current figures.
 func (b *ProducerBudget) Stats() ProducerStats {
@@ -80,7 +73,6 @@ func (b *ProducerBudget) Stats() ProducerStats {
 	defer b.mu.Unlock()
 	stats := b.stats
 	stats.Entries = b.entries.Load()
-	stats.Limit = int64(b.limit())
 	return stats
 }
 
@@ -99,7 +91,7 @@ func (b *ProducerBudget) perLog() int {
 	if b == nil {
 		return 0
 	}
-	return b.limit()
+	return b.limit
 }
 
 // join adds a log that has just been opened. It trims at once, because opening the next logs would
@@ -129,10 +121,7 @@ func (b *ProducerBudget) leaveLocked(l *Log) {
 
 // claimTrim reports whether the caller must call trim.
 func (b *ProducerBudget) claimTrim() bool {
-	if b == nil || b.entries.Load() <= b.trimAt.Load() || b.entries.Load() <= int64(b.limit()) {
-		return false
-	}
-	return b.trimming.CompareAndSwap(false, true)
+	return b != nil && b.entries.Load() > b.trimAt.Load() && b.trimming.CompareAndSwap(false, true)
 }
 
 // trim frees a quarter of the budget, so that it visits the logs only once for that many new entries.
@@ -146,15 +135,14 @@ func (b *ProducerBudget) trim() {
 	for i, l := range logs {
 		counts[i] = int(l.countedProducers.Load())
 	}
-	limit := b.limit()
-	keep := max(largestShare(counts, limit*3/4), minProducersPerLog)
+	keep := max(largestShare(counts, b.limit*3/4), minProducersPerLog)
 	left := 0
 	for _, l := range logs {
 		left += l.trimProducers(keep)
 	}
 	// Open transactions and the minimum of each log stay. If they fill the budget, every append would
 	// start another trim that frees nothing.
-	b.trimAt.Store(int64(max(b.minimum, left+limit/8)))
+	b.trimAt.Store(int64(max(b.limit, left+b.limit/8)))
 }
 
 // largestShare returns the highest cap on the counts that keeps their sum within total. It sorts counts.
@@ -201,9 +189,10 @@ func (l *Log) countProducersLocked() {
 	if l.budget == nil {
 		return
 	}
-	n, bytes := int64(l.producers.Len()), l.producers.Bytes()
-	if l.closed.Load() {
-		n, bytes = 0, 0
+	var n, bytes int64
+	if !l.closed.Load() {
+		n = int64(l.producers.Len())
+		bytes = l.producers.Bytes()
 	}
 	if bytes != l.producerBytes {
 		l.budget.memory.Charge(bytes - l.producerBytes)

@@ -398,15 +398,23 @@ func TestProducerBudget_ProducersThatTakeTurnsAreSearchedOnce(t *testing.T) {
 	expect(t, "searches", b.budget.Stats().Searches, producers)
 }
 
-func TestProducerBudget_BorrowsFreeMemory(t *testing.T) {
-	pool := memory.NewPool(2 * 40 * producer.EntryBytes)
+func TestProducerBudget_ChargesItsPool(t *testing.T) {
+	pool := memory.NewPool(1)
 	b := newBounded(t, 8)
 	b.restart(func() { b.budget.UseMemory(pool) })
-	flood(t, b.Log, 1, 40)
-	expect(t, "stats and bytes", []any{b.budget.Stats(), pool.Used()}, []any{ProducerStats{Entries: 40, Limit: 40}, 40 * producer.EntryBytes})
-	pool.SetLimit(1)
-	flood(t, b.Log, 100, 1)
-	expect(t, "entries under pressure", b.budget.Stats().Entries, 6)
+	flood(t, b.Log, 1, 8)
+	expect(t, "bytes", pool.Used(), 8*producer.EntryBytes)
 	b.must(b.Close())
 	expect(t, "bytes after closing", pool.Used(), 0)
+}
+
+func TestProducerBudget_ANoteLosesNoRetry(t *testing.T) {
+	b := newBounded(t, 8)
+	mustAppend(t, b.Log, idempotent(t, 1, 0, 1000), 1000)
+	mustAppend(t, b.Log, idempotent(t, 1, 1, 1000), 1000)
+	flood(t, b.Log, 100, 20)
+	mustAppend(t, b.Log, idempotent(t, 1, 2, 1000), 1000)
+	b.add(20_000)
+	retry := mustAppend(t, b.Log, idempotent(t, 1, 1, 1000), 1000)
+	expect(t, "retry", []any{retry.Duplicate, retry.BaseOffset}, "[true 1]")
 }

@@ -22,7 +22,7 @@ const (
 // A note is an entry without its window. The producer has no open transaction.
 type note struct {
 	id               record.ProducerID
-	lastMarkerOffset int64
+	lastOffset       int64 // of its last batch or marker
 	lastSeq          int32
 	coordinatorEpoch int32
 	epoch            record.ProducerEpoch
@@ -43,7 +43,7 @@ func (e *entry) deservesNote() bool {
 }
 
 func (e *entry) note(id record.ProducerID) note {
-	return note{id: id, lastMarkerOffset: e.lastMarkerOffset, lastSeq: e.window.lastSeq(), coordinatorEpoch: e.coordinatorEpoch, epoch: e.epoch}
+	return note{id: id, lastOffset: e.lastOffset(), lastSeq: e.window.lastSeq(), coordinatorEpoch: e.coordinatorEpoch, epoch: e.epoch}
 }
 
 // add takes the notes of one Trim, least recently active first, and drops the oldest beyond limit.
@@ -82,7 +82,7 @@ func (n *note) entry() *entry {
 	if n != nil {
 		e.epoch = n.epoch
 		e.coordinatorEpoch = n.coordinatorEpoch
-		e.lastMarkerOffset = n.lastMarkerOffset
+		e.lastMarkerOffset = n.lastOffset
 	}
 	return e
 }

@@ -53,6 +53,9 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 // because they are too far back or no longer in the local log. Prepare then accepts b even if it is a
 // duplicate.
 func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
+	if recalled := t.recallBeforeNote(b, read); recalled {
+		return true, nil
+	}
 	s := search{producer: b.ProducerID(), to: t.end}
 	replayed, err := s.run(read, t.forgotten.from)
 	if err != nil {
@@ -80,6 +83,29 @@ func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
 		t.insert(s.producer, found)
 	}
 	return true, nil
+}
+
+// recallBeforeNote completes the window of an entry that a note has made. The batches before the note may be
+// out of the reach of a search from the log's end by now.
+func (t *Table) recallBeforeNote(b record.Batch, read Reader) bool {
+	e := t.producers[b.ProducerID()]
+	if e == nil || e.window.count == 0 {
+		return false
+	}
+	s := search{producer: b.ProducerID(), to: e.lastMarkerOffset + 1}
+	replayed, err := s.run(read, e.lastMarkerOffset)
+	if err != nil {
+		return false // the search from the end reports it, if it gets that far
+	}
+	older := replayed.producers[s.producer]
+	if older == nil || older.epoch != e.epoch || !follows(older.window.lastSeq(), e.window.batches[e.window.start].firstSeq()) {
+		return false
+	}
+	for a := range e.window.all {
+		older.window.add(a)
+	}
+	e.window = older.window
+	return true
 }
 
 // DuplicateBefore looks for a batch that is out of order among its producer's last ones before an offset,

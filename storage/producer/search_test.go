@@ -197,6 +197,7 @@ func TestSearch(t *testing.T) {
 		{"a gap despite a note", noted, 5, 4, 1000, "sure: *producer.OutOfOrderSequence"},
 		{"an outdated note", func(h *history) { noted(h); h.write(5, 3); h.write(9, 1); h.Trim(1) }, 5, 3, 1000, "sure: duplicate of 4"},
 		{"a second note", func(h *history) { noted(h); h.write(5, 3); h.write(9, 1); h.Trim(1) }, 5, 4, 1000, "unsearched: new"},
+		{"a retry long after a note", func(h *history) { noted(h); h.write(5, 3); h.pad(maxSearchBatches) }, 5, 2, 1000, "sure: duplicate of 2"},
 		{"no note on a first batch", func(h *history) { h.write(5, 0); h.write(9, 0); h.Trim(1) }, 5, 1, 1000, "sure: new"},
 		{"a note on a later epoch", func(h *history) {
 			h.add(h.build(record.BuilderOptions{ProducerID: 5, ProducerEpoch: 1, BaseSequence: 2}, record.Record{}))

@@ -31,7 +31,7 @@ type entry struct {
 	window           window
 	lastTimestampMs  int64
 	txnFirstOffset   int64 // noTxn if no transaction is open
-	lastMarkerOffset int64 // of the last marker since the log was opened, or noTxn
+	lastMarkerOffset int64 // of the last marker since the log was opened, or a note's lastOffset, or noTxn
 	coordinatorEpoch int32
 	epoch            record.ProducerEpoch
 }

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -50,8 +51,10 @@ func TestProducerState_ABrokerAtItsLimitStillDetectsRetries(t *testing.T) {
 		c.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "1000")
 		c.Pass(time.Hour)
 		c.Equal(codes(), "[]")
-		c.Equal(produce(5001, 2), "61")
-		c.Equal(codes(), "[duplicates-possible]")
-		c.Logged("may be a duplicate", "offset", "61")
+		c.Equal(produce(5001, 2), "61") // its next batch
+		c.Equal(codes(), "[]")
+		c.Equal(produce(5002, 1), "62")
+		c.Equal(slices.Contains(codes(), "duplicates-possible"), "true")
+		c.Logged("may be a duplicate", "offset", "62")
 	}, "sluice.producer.state.max.bytes=2000")
 }

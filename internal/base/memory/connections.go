@@ -16,7 +16,7 @@ const (
 	idleSearchPause = time.Second
 	// An address keeps its active connections while it holds no more than one of so many parts of the
 	// pool. Otherwise a crowd of addresses with one connection each would evict an ordinary application.
-	evictionParts = 32
+	evictionParts = 4
 )
 
 // A Connection is a client's connection that may be evicted. Its fields are constant.

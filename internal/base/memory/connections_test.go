@@ -38,15 +38,15 @@ func TestAdmit(t *testing.T) {
 		limit, free, bytes int64
 		want               string
 	}{
-		"room is left":               {"b 99 idle", 8, 1, 1, "true []"},
-		"its own idle one":           {"a 15 idle", 8, 0, 1, "true [a 15 idle]"},
-		"its own active ones":        {"a 14 idle, a 99 busy", 8, 0, 1, "false []"},
-		"the largest address's idle": {"b 99 idle, c 20 idle, c 30 idle, c 40 busy", 8, 0, 1, "true [c 30 idle]"},
-		"idle before active":         {"b 20 idle, c 1 busy, c 2 busy", 8, 0, 1, "true [b 20 idle]"},
-		"twice as large":             {"b 9 busy, c 1 busy, c 2 busy", 8, 0, 1, "true [c 2 busy]"},
-		"nearly twice as large":      {"a 9 busy, c 1 busy, c 2 busy, c 3 busy", 8, 0, 1, "false []"},
-		"an ordinary application":    {"c 1 busy, c 2 busy", 64, 0, 1, "false []"},
-		"a larger newcomer":          {"b 20 idle, b 30 idle, b 40 idle", 8, 0, 2, "true [b 40 idle b 30 idle]"},
+		"room is left":               {"b 99 idle", 4, 1, 1, "true []"},
+		"its own idle one":           {"a 15 idle", 4, 0, 1, "true [a 15 idle]"},
+		"its own active ones":        {"a 14 idle, a 99 busy", 4, 0, 1, "false []"},
+		"the largest address's idle": {"b 99 idle, c 20 idle, c 30 idle, c 40 busy", 4, 0, 1, "true [c 30 idle]"},
+		"idle before active":         {"b 20 idle, c 1 busy, c 2 busy", 4, 0, 1, "true [b 20 idle]"},
+		"twice as large":             {"b 9 busy, c 1 busy, c 2 busy", 4, 0, 1, "true [c 2 busy]"},
+		"nearly twice as large":      {"a 9 busy, c 1 busy, c 2 busy, c 3 busy", 4, 0, 1, "false []"},
+		"an ordinary application":    {"c 1 busy, c 2 busy", 8, 0, 1, "false []"},
+		"a larger newcomer":          {"b 20 idle, b 30 idle, b 40 idle", 4, 0, 2, "true [b 40 idle b 30 idle]"},
 	} {
 		p := NewPool(test.limit)
 		synctest.Test(t, func(t *testing.T) {

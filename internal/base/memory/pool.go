@@ -22,10 +22,9 @@ type account struct {
 	node  *Accountant // constant; nil in a pool that is no node's
 	share Share       // constant; only with node
 
-	fixed   atomic.Int64 // the limit, unless it is 0 in a node's pool
-	minimum atomic.Int64 // of a limit that is not fixed
-	used    atomic.Int64 // reserved or charged, and not released
-	queued  atomic.Int64 // claims.Len()
+	fixed  atomic.Int64 // the limit, unless it is 0 in a node's pool
+	used   atomic.Int64 // reserved or charged, and not released
+	queued atomic.Int64 // claims.Len()
 
 	shrink    atomic.Pointer[func()] // nil unless the share is a cache
 	shrinking atomic.Bool            // set while shrink runs
@@ -52,7 +51,7 @@ func (p *Pool) Limit() int64 {
 	if fixed := p.fixed.Load(); fixed != 0 || p.node == nil {
 		return fixed
 	}
-	return max(p.node.limit(p.share, p.used.Load()), p.minimum.Load())
+	return p.node.limit(p.share, p.used.Load())
 }
 
 // SetLimit fixes the pool's size, as a config does. With 0, a node's pool follows the rule again. It takes
@@ -62,12 +61,6 @@ func (p *Pool) SetLimit(bytes int64) {
 		p.fixed.Store(bytes)
 		p.wake()
 	}
-}
-
-// SetMinimum keeps the rule from making a node's pool smaller than bytes.
-func (p *Pool) SetMinimum(bytes int64) {
-	p.minimum.Store(bytes)
-	p.wake()
 }
 
 // Used returns the bytes that are reserved or charged, by all users.

@@ -12,10 +12,10 @@ const (
 	ControllerRequests
 	HTTP
 	Scrapes
-	WaitingProduces
 	Responses
 	SchemaParsing
 	Decompression
+	WaitingProduces
 	WaitingFetches
 	Producers
 	FetchSessions
@@ -69,7 +69,7 @@ var shares = [shareCount]struct {
 	Partitions:         {"partitions", stored, unlimited},
 	Schemas:            {"schemas", stored, 512 * mib},
 	Connections:        {"connections", lasting, unlimited},
-	Producers:          {"producers", lasting, 512 * mib},
+	Producers:          {"producers", lasting, unlimited},
 	QueueIndex:         {"queue_index", lasting, 512 * mib},
 	Requests:           {"requests", working, 512 * mib},
 	WaitingProduces:    {"waiting_produces", working, unlimited},
@@ -96,21 +96,20 @@ func (s Share) Of(nodeBytes int64) int64 { return s.beside(Assume(nodeBytes), 0,
 // beside is the rule. It returns the bytes that the share may hold while the other shares to which it
 // yields hold storedBytes and otherBytes.
 func (s Share) beside(nodeBytes, storedBytes, otherBytes int64) int64 {
-	// The runtime needs the last quarter, mostly for garbage.
-	left := (nodeBytes-storedBytes)/4*3 - otherBytes
 	var bytes int64
 	switch {
 	case shares[s].rank == reserved:
 		bytes = nodeBytes / 24
 	case shares[s].rank == stored:
 		bytes = nodeBytes/3*2 - storedBytes
-	case s == Connections: // a client cannot do anything without one
-		bytes = left / 4 * 3
+	case s == Connections: // if they yielded, another user's backlog would lock clients out
+		bytes = nodeBytes / 2
 	default:
-		bytes = left / 3
+		// Stored state doubles once it is in use, and the runtime needs a quarter, mostly for garbage.
+		bytes = ((nodeBytes-2*storedBytes)/4*3 - otherBytes) / 3
 	}
 	// Without a minimum, the other shares could stop this one altogether.
-	return min(max(bytes, nodeBytes/64), shares[s].maxBytes)
+	return min(max(bytes, nodeBytes/32), shares[s].maxBytes)
 }
 
 // UserLimit returns the bytes of a share that one user may hold beside the others. It always leaves room,

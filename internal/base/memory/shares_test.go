@@ -16,7 +16,7 @@ func TestShares_OfAnEmptyNode(t *testing.T) {
 		}
 		names[s.String()] = true
 	}
-	for s, wantMiB := range map[Share]int64{Partitions: 256, Connections: 216, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
+	for s, wantMiB := range map[Share]int64{Partitions: 256, Connections: 192, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
 		if got := s.Of(384 * mib); got != wantMiB*mib {
 			t.Errorf("%s: %d bytes", s, got)
 		}
@@ -58,10 +58,10 @@ func TestAccountant_AShareYieldsToItsOwnAndEarlierRanks(t *testing.T) {
 		otherMiB, wantMiB int64
 	}{
 		{Partitions, Schemas, 100, 156}, {Partitions, Connections, 100, 256},
-		{Connections, Partitions, 128, 144}, {Connections, QueueIndex, 88, 150}, {Connections, Requests, 88, 216},
+		{Connections, Partitions, 128, 192}, {Connections, QueueIndex, 88, 192}, {QueueIndex, Partitions, 64, 64},
 		{QueueIndex, Connections, 198, 30}, {QueueIndex, Responses, 90, 96},
 		{Requests, Connections, 198, 30}, {Requests, Responses, 90, 66}, {Requests, SchemaCache, 90, 96},
-		{TieredCache, Requests, 90, 66}, {TieredCache, SchemaCache, 90, 66}, {TieredCache, Connections, 1000, 6},
+		{TieredCache, Requests, 90, 66}, {TieredCache, SchemaCache, 90, 66}, {TieredCache, Connections, 1000, 12},
 		{ControllerRequests, Connections, 1000, 16}, {Requests, ControllerRequests, 90, 96},
 	} {
 		a := NewAccountant(384 * mib)
@@ -79,9 +79,8 @@ func TestAccountant_AConfigOverridesTheRule(t *testing.T) {
 	p := a.Pool(Connections)
 	p.Charge(1)
 	p.Claim(200*mib, func() {})
-	for _, step := range []struct{ fixedMiB, minimumMiB, wantMiB, waiting int64 }{{5, 0, 5, 1}, {0, 5, 144, 1}, {0, 500, 500, 0}} {
+	for _, step := range []struct{ fixedMiB, wantMiB, waiting int64 }{{5, 5, 1}, {0, 128, 1}, {500, 500, 0}} {
 		p.SetLimit(step.fixedMiB * mib)
-		p.SetMinimum(step.minimumMiB * mib)
 		if got := a.ConnectionRoom(); got != step.wantMiB*mib || p.Waiting() != int(step.waiting) {
 			t.Errorf("%+v: got %d bytes, and %d claims wait", step, got, p.Waiting())
 		}

@@ -44,7 +44,7 @@ func (k *task) end() {
 // node's memory. Whenever a task is left, one can take a step, and none is overtaken for ever.
 func TestModel_NoWaitersBlockEachOther(t *testing.T) {
 	const arrivals, maxTasks, maxOvertaken = 1500, 20, 700
-	order := []Share{Requests, HTTP, WaitingProduces, Responses, SchemaParsing}
+	order := []Share{Requests, HTTP, Scrapes, Responses, SchemaParsing}
 	waits := 0
 	for seed := range uint64(40) {
 		random := rand.New(rand.NewPCG(seed, 0))

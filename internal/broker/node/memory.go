@@ -15,6 +15,7 @@ func (n *Node) Memory() *memory.Accountant { return n.memory }
 func (n *Node) resizeShares() {
 	c := n.settings.Broker()
 	queued := c.IsSet("queued.max.request.bytes") && c.QueuedMaxRequestBytes > 0
+	connectionBytes := max(int64(c.MaxConnections)*server.MaxConnectionBytes, memory.Connections.Of(c.MemoryBytes()))
 	for share, size := range map[memory.Share]struct {
 		fixed bool
 		bytes int64
@@ -22,7 +23,7 @@ func (n *Node) resizeShares() {
 		memory.Requests:           {queued, c.QueuedMaxRequestBytes},
 		memory.ControllerRequests: {queued, c.QueuedMaxRequestBytes},
 		memory.HTTP:               {queued, c.HTTPMemoryBytes()},
-		memory.Producers:          {c.IsSet("sluice.producer.state.max.bytes"), c.ProducerStateMaxBytes()},
+		memory.Connections:        {c.IsSet("max.connections"), connectionBytes},
 		memory.Cleaner:            {c.IsSet("log.cleaner.dedupe.buffer.size"), c.LogCleanerDedupeBufferSize},
 		memory.TieredCache:        {c.IsSet("sluice.tiered.cache.bytes"), c.Remote().CacheBytes},
 		memory.QueueIndex:         {c.IsSet("sluice.queue.index.max.bytes"), c.QueueIndexMaxBytes()},
@@ -32,12 +33,6 @@ func (n *Node) resizeShares() {
 		}
 		n.memory.Pool(share).SetLimit(size.bytes)
 	}
-	var connectionBytes int64
-	if c.IsSet("max.connections") {
-		connectionBytes = int64(c.MaxConnections) * server.MaxConnectionBytes
-	}
-	n.memory.Pool(memory.Connections).SetMinimum(connectionBytes)
-	n.memory.Pool(memory.Producers).SetMinimum(c.ProducerStateMaxBytes())
 }
 
 // countReplicasLocked charges the node's memory for its replicas. It visits only what has changed.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"path/filepath"
 	"time"
 
@@ -25,7 +26,10 @@ func (n *Node) newProducerBudget() *partlog.ProducerBudget {
 		log.Warn("appended a batch that may be a duplicate, because its producer was forgotten; raise sluice.producer.state.max.bytes",
 			zap.String("dir", b.Dir), zap.Int64("offset", b.Offset), zap.Int64("producer_id", int64(b.ProducerID)))
 	})
-	budget.UseMemory(n.memory.Pool(memory.Producers))
+	// Entries borrow nothing, because they stay for a day. The notes on forgotten producers take as much again.
+	pool := n.memory.Pool(memory.Producers)
+	pool.SetLimit(2 * min(bytes, math.MaxInt64/2))
+	budget.UseMemory(pool)
 	return budget
 }
 

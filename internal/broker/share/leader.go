@@ -72,8 +72,9 @@ type Leader struct {
 	lockTimeouts, deadLetters, lostDeadLetters atomic.Int64
 	duplicates, expired, forgottenIDs          atomic.Int64
 	// indexBytes is the sum of queueState.indexBytes over all share partitions.
-	indexBytes  atomic.Int64
-	indexMemory *memory.Pool // constant; charged for indexBytes; nil without UseMemory
+	indexBytes    atomic.Int64
+	sizableQueues atomic.Int64 // the groups whose indexBytes are at least sizableBytes
+	indexMemory   *memory.Pool // constant; charged for indexBytes; nil without UseMemory
 
 	holds            atomic.Pointer[map[ID]Hold] // as of the last sweep; nil before it
 	hints            hintLimiter

@@ -12,27 +12,29 @@ func (l *Leader) UseMemory(a *memory.Accountant) {
 	l.excerpts.Memory.OnPressure(l.excerpts.Shrink)
 }
 
+// sizableBytes is about what one partition of a queue holds even under full pressure.
+const sizableBytes = 256 << 10
+
 func (p *sharePartition) pressure() delivery.Pressure {
-	l := p.leader
-	most := l.Config().QueueIndexMaxBytes()
-	return pressureOn(p.groupIndexBytes.Load(), l.indexBytes.Load(), min(l.indexMemory.Limit(), most), most)
+	l, c := p.leader, p.leader.Config()
+	limit := c.QueueIndexMaxBytes()
+	if !c.IsSet("sluice.queue.index.max.bytes") {
+		limit = memory.UserLimit(min(l.indexMemory.Limit(), limit), 0) // the rest is for the small queues
+	}
+	return pressureOn(p.groupIndexBytes.Load(), l.indexBytes.Load(), limit, l.sizableQueues.Load())
 }
 
-// pressureOn returns the pressure on a queue that holds own of the used bytes. All queues may hold limit
-// now, and most on an otherwise empty node. The largest queue stops growing first. With one level for all,
-// its backlog would end the others' deduplication.
-func pressureOn(own, used, limit, most int64) delivery.Pressure {
-	// A backlog gives no memory back when other shares grow. A small queue must not pay for that.
-	if own < limit/16 {
-		limit = most
-	}
+// pressureOn returns the pressure on a queue that holds own of the used bytes.
+func pressureOn(own, used, limit, sizableQueues int64) delivery.Pressure {
 	switch {
-	case own >= memory.UserLimit(limit, used-own):
-		return delivery.Full
-	case used >= limit/2:
+	// A backlog gives no memory back. If a small queue had only what is left, a few backlogs would end its
+	// deduplication. It therefore always has an equal part of a further third.
+	case own < limit/3/max(sizableQueues, 1), used < limit/2:
+		return delivery.Relaxed
+	case used < limit:
 		return delivery.Tight
 	}
-	return delivery.Relaxed
+	return delivery.Full
 }
 
 // accountLocked charges the queue's memory to the broker's budget.
@@ -41,10 +43,16 @@ func (p *sharePartition) accountLocked() {
 	if p.queue != nil {
 		bytes = p.queue.Bytes()
 	}
-	if bytes != p.indexBytes {
-		p.leader.indexBytes.Add(bytes - p.indexBytes)
-		p.leader.indexMemory.Charge(bytes - p.indexBytes)
-		p.groupIndexBytes.Add(bytes - p.indexBytes)
-		p.indexBytes = bytes
+	more := bytes - p.indexBytes
+	if more == 0 {
+		return
 	}
+	p.indexBytes = bytes
+	p.leader.indexBytes.Add(more)
+	p.leader.indexMemory.Charge(more)
+	after := p.groupIndexBytes.Add(more)
+	p.leader.sizableQueues.Add(sizable(after) - sizable(after-more))
 }
+
+// sizable returns 1 for a queue of at least sizableBytes, and otherwise 0.
+func sizable(bytes int64) int64 { return min(bytes/sizableBytes, 1) }
