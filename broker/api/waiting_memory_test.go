@@ -76,9 +76,11 @@ func TestProduce_IsPipelinedOnlyWithMemory(t *testing.T) {
 		if pool.Used() != pool.Limit() || !w.handlers.Pipelined(int16(kmsg.OffsetCommit)) {
 			t.Errorf("the stalled requests hold %d bytes, or commits wait too", pool.Used())
 		}
-		for range 3 {
-			await[*kmsg.ProduceResponse](stalled, q)
+		w.pass(1500 * time.Millisecond)
+		if pool.Used() != waitingBytes(1) {
+			t.Errorf("the third request holds %d bytes", pool.Used())
 		}
+		w.pass(time.Second)
 		if pool.Used() != 0 {
 			t.Errorf("%d bytes are left", pool.Used())
 		}

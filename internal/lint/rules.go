@@ -142,7 +142,7 @@ var systemTime = []string{
 	// Other systems keep real time.
 	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
-	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server",
+	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/base/memory", "internal/broker/web",
 	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/topiclog",
 	"internal/broker/service", "internal/addon/balancer", "internal/addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
