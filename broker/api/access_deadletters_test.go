@@ -63,7 +63,7 @@ func TestDeadLetters_ForAMissingTopicNeedARight(t *testing.T) {
 		"that the brokers create":    {"dlq.later", "true", acl.Read.On(acl.Topic, "a"), 0},
 		"that they would not create": {"later", "true", acl.Read.On(acl.Topic, "a"), kerr.TopicAuthorizationFailed.Code},
 		"named after the group":      {"dlq.red", "false", acl.Read.On(acl.Topic, "a"), 0},
-		"no topic":                   {"", "false", acl.Read.On(acl.Topic, "a"), 0},
+		"no topic":                   {" ", "false", acl.Read.On(acl.Topic, "a"), 0},
 	} {
 		h := adminHandlers(t, map[string]string{"errors.deadletterqueue.auto.create.topics.enable": c.autoCreate})
 		h.Authorizer = allowing(acl.AlterConfigs.On(acl.Group, "red"), c.right)

@@ -86,3 +86,20 @@ func TestProduce_IsPipelinedOnlyWithMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestFetch_OfASessionOrTheNodeWaitsWithoutMemory(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 20)
+		w.limit(memory.WaitingFetches, 1).Charge(1)
+		c, offsets := w.dial(), make([]int64, 20)
+		own := fetchRequest(12, "t", uuid.UUID{}, offsets...)
+		own.MaxWaitMillis, own.MinBytes = 2000, 1
+		next := *own
+		next.SessionID, next.SessionEpoch = c.session("t", offsets...), 1
+		began := time.Now() // virtual
+		ask[*kmsg.FetchResponse](c, &next)
+		if _, err := w.handlers.Call(w.t.Context(), own); err != nil || time.Since(began) != 4*time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}

@@ -205,6 +205,9 @@ func TestSearch(t *testing.T) {
 			h.Trim(1)
 		}, 5, 3, 1000, "sure: *producer.InvalidProducerEpoch"},
 		{"a marker hides batches that are gone", func(h *history) { forget(h); h.mark(5, 0); h.remove(2) }, 5, 3, 1000, "unsure: new"},
+		{"a first batch after such a marker", func(h *history) { forget(h); h.mark(4, 0); h.remove(2) }, 4, 0, 1000, "sure: new"},
+		{"a marker hides a batch that is left", func(h *history) { forget(h); h.mark(5, 0); h.remove(1) }, 5, 2, 1000, "sure: duplicate of 2"},
+		{"returned, and that batch is gone", func(h *history) { forget(h); h.write(5, 3); h.remove(3) }, 5, 2, 1000, "unsure: *producer.OutOfOrderSequence"},
 		{"that marker is gone too", func(h *history) { forget(h); h.mark(5, 0); h.remove(3) }, 5, 3, 1000, "unsure: new"},
 		{"a gap after a first marker", func(h *history) { h.pad(2); forget(h); h.mark(4, 0); h.remove(1) }, 4, 3, 1000, "sure: *producer.OutOfOrderSequence"},
 		{"too far back", func(h *history) { forget(h); h.pad(maxSearchBatches) }, 5, 2, 1000, "unsure: new"},
@@ -426,6 +429,32 @@ func TestNotes_KeepTheNewestWithinTheirLimits(t *testing.T) {
 		}
 		if ns.count != c.want || ns.find(id) == nil || ns.find(id+record.ProducerID(c.want)) != nil {
 			t.Errorf("%+v: %v", c, ns)
+		}
+	}
+}
+
+func TestSearch_RefusesWhatOnlyAnotherEpochOrAGapWouldAllow(t *testing.T) {
+	inEpoch1 := func(h *history, sequence int32) record.Batch {
+		return h.build(record.BuilderOptions{ProducerID: 5, ProducerEpoch: 1, BaseSequence: sequence}, record.Record{})
+	}
+	for name, before := range map[string]func(*history){
+		"a gap in a new epoch":    func(h *history) { h.transact(5, 0); h.mark(5, 1) },
+		"a note on another epoch": func(h *history) { h.write(5, 0, 1); h.write(9, 0); h.Trim(1); h.add(inEpoch1(h, 2)) },
+		"a note that compaction has separated from the window": func(h *history) {
+			h.add(inEpoch1(h, 1))
+			h.write(9, 0)
+			h.Trim(1)
+			h.remove(h.end - 1)
+			h.add(inEpoch1(h, 3))
+		},
+	} {
+		h := &history{t: t}
+		h.write(6, 0)
+		h.Trim(0)
+		h.pad(100)
+		before(h)
+		if got := h.decide(inEpoch1(h, 1)); got != "sure: *producer.OutOfOrderSequence" {
+			t.Errorf("%s: %s", name, got)
 		}
 	}
 }

@@ -33,6 +33,13 @@ func open(t *testing.T, p *Pool, list string) (closed *[]string) {
 }
 
 func TestAdmit(t *testing.T) {
+	for range 200 { // the order of a map must not matter
+		admitInEachCase(t)
+	}
+}
+
+func admitInEachCase(t *testing.T) {
+	t.Helper()
 	for name, test := range map[string]struct {
 		open               string
 		limit, free, bytes int64

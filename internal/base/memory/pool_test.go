@@ -190,3 +190,9 @@ func TestPool_TakesNoLockWhileNobodyWaits(t *testing.T) {
 		t.Errorf("%d bytes are used", p.Used())
 	}
 }
+
+func TestPool_WithoutANodeMayHaveNoRoom(t *testing.T) {
+	if got := NewPool(0).Limit(); got != 0 {
+		t.Errorf("got %d", got)
+	}
+}
