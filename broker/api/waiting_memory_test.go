@@ -98,7 +98,9 @@ func TestFetch_OfASessionOrTheNodeWaitsWithoutMemory(t *testing.T) {
 		next.SessionID, next.SessionEpoch = c.session("t", offsets...), 1
 		began := time.Now() // virtual
 		ask[*kmsg.FetchResponse](c, &next)
-		if _, err := w.handlers.Call(w.t.Context(), own); err != nil || time.Since(began) != 4*time.Second {
+		answered := make(chan error, 1)
+		w.handlers.Answer(w.t.Context(), own, func(_ []byte, err error) { answered <- err })
+		if err := <-answered; err != nil || time.Since(began) != 4*time.Second {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})

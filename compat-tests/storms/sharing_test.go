@@ -119,16 +119,17 @@ func noisyHTTP() *http.Client {
 
 // On the largest node, the limit on open files can come before that on memory.
 func (c *sharedCluster) leakedConnections(t *testing.T) {
-	sustain(t, func() (refused bool) {
+	sustain(t, func() bool {
+		const attempts, connectionBytes = 500, 64 << 10
+		before := c.share(t, "connections", "used_bytes")
+		for range attempts {
+			_, _ = c.askRegistry(t, noisyHTTP(), http.MethodGet, "/schemas/types", "") // it may be refused
+		}
+		grown := c.share(t, "connections", "used_bytes") - before
 		for range 50 {
 			c.noisyClient(t).ForceMetadataRefresh()
 		}
-		for range 16 * c.limitMiB {
-			if _, err := c.askRegistry(t, noisyHTTP(), http.MethodGet, "/schemas/types", ""); err != nil {
-				return c.fills(t, "connections", 0.25)()
-			}
-		}
-		return false
+		return grown < attempts/2*connectionBytes && c.fills(t, "connections", 0.25)()
 	})
 	t.Logf("connections hold %.0f of %.0f bytes", c.share(t, "connections", "used_bytes"), c.share(t, "connections", "limit_bytes"))
 }

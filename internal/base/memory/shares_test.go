@@ -29,6 +29,7 @@ func TestLimit_IsTheLowestThatSomeoneElseSet(t *testing.T) {
 		{8000, 0, 500, 500},
 		{8000, 0, 9000, 8000},
 		{0, 0, 500, 500},
+		{1000, 1000, 0, 1000},
 		{0, 0, math.MaxInt64, 0},
 		{1000, 1000, RuntimePart(1000), 1000},
 		{1000, 1000, 500, 500},
