@@ -16,7 +16,7 @@ type timeKind uint8
 
 const (
 	noTime         timeKind = iota
-	zonedTimestamp          // RFC 3339
+	zonedTimestamp          // see timestampLayout
 	localTimestamp          // the same without a zone
 	date
 	timeOfDay
@@ -24,7 +24,9 @@ const (
 )
 
 const (
-	localLayout = "2006-01-02T15:04:05"
+	minuteLayout      = "15:04"
+	shortestTimestamp = len("2006-01-02T15:04")
+	longestTimestamp  = len("2006-01-02 15:04:05.999999999 -07:00")
 	// timeUnits pays for parsing two times.
 	timeUnits = 256
 )
@@ -36,19 +38,18 @@ func parseTime(v any) (time.Time, timeKind) {
 	var layout string
 	var kind timeKind
 	switch {
-	case len(text) > len(time.RFC3339Nano):
+	case len(text) > longestTimestamp:
 		return time.Time{}, noTime
 	case strings.HasSuffix(text, "s"):
 		return parseSeconds(strings.TrimSuffix(text, "s"))
-	case len(text) >= len(localLayout) && text[len(time.DateOnly)] == 'T':
-		layout, kind = localLayout, localTimestamp
-		if strings.ContainsAny(text[len(localLayout):], "Z+-") {
-			layout, kind = time.RFC3339, zonedTimestamp
-		}
+	case len(text) >= shortestTimestamp && text[len("2006")] == '-' && strings.ContainsRune("T ", rune(text[len(time.DateOnly)])):
+		layout, kind = timestampLayout(text)
 	case len(text) == len(time.DateOnly) && text[len("2006")] == '-':
 		layout, kind = time.DateOnly, date
 	case len(text) >= len(time.TimeOnly) && text[len("15")] == ':':
 		layout, kind = time.TimeOnly, timeOfDay
+	case len(text) == len(minuteLayout) && text[len("15")] == ':':
+		layout, kind = minuteLayout, timeOfDay
 	default:
 		return time.Time{}, noTime
 	}
@@ -57,6 +58,30 @@ func parseTime(v any) (time.Time, timeKind) {
 		return time.Time{}, noTime
 	}
 	return t, kind
+}
+
+// timestampLayout accepts RFC 3339 and its usual variants: a space before the time or the zone, no
+// seconds, no zone, and an offset such as +0200 or +02.
+func timestampLayout(text string) (string, timeKind) {
+	layout := time.DateOnly + string(text[len(time.DateOnly)]) + minuteLayout
+	rest := text[shortestTimestamp:]
+	if strings.HasPrefix(rest, ":") {
+		layout += ":05"
+	}
+	zone := strings.IndexAny(rest, "Z+-")
+	if zone < 0 {
+		return layout, localTimestamp
+	}
+	if strings.HasSuffix(rest[:zone], " ") {
+		layout += " "
+	}
+	switch len(rest[zone:]) {
+	case len("+02"):
+		return layout + "Z07", zonedTimestamp
+	case len("+0200"):
+		return layout + "Z0700", zonedTimestamp
+	}
+	return layout + "Z07:00", zonedTimestamp
 }
 
 // parseSeconds reads a duration. Those of Protobuf reach 10,000 years, which a time.Duration cannot hold.
