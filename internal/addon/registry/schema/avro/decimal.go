@@ -29,11 +29,11 @@ const maxDecimalText = 2 * maxDecimalDigits
 // forms, because the bytes of many ordinary decimals are printable: "d" is 1.00, and "u0" is 300.00.
 var amountText = sync.OnceValue(func() *regexp.Regexp {
 	const (
-		formatted = `[ .,+$£%-]*\d[\d .,+$£%-]*|\d[eE]\d`
-		shortWord = `-|NA|[A-Za-z][a-z/][a-z]|[A-Z][A-Z/][A-Z]`
-		phrase    = `[\w .,+$£%#/()-]{4,}`
+		formatted = `(?:[<>~]=?)?[ .,+$£¥%-]*\d[\d .,+$£¥¢%-]*|\d[eE]\d|\(\d\)`
+		shortWord = `--?|\?+|NA|na|[A-Za-z][a-z/][a-z]|[A-Z][A-Z/][A-Z]`
+		phrase    = `[\w .,+$£¥%#/()'\xa0-]{4,}`
 	)
-	return regexp.MustCompile(`^(?:` + formatted + `|` + shortWord + `|` + phrase + `)$`)
+	return regexp.MustCompile(`^(?:` + formatted + `|` + shortWord + `|` + phrase + `)\r?\n?$`)
 })
 
 var plainNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^-?\d+(\.\d+)?$`) })
