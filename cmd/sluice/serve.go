@@ -153,7 +153,7 @@ the environment over the file, and the file over the profile.`,
 }
 
 func serve(ctx context.Context, f serveFlags) error {
-	log, level, err := newLogger(f.logLevel, f.logFormat)
+	log, level, err := newLoggerTo(f.logOutput(), f.logLevel, f.logFormat)
 	if err != nil {
 		return err
 	}
@@ -216,7 +216,7 @@ func serve(ctx context.Context, f serveFlags) error {
 	}
 	select {
 	case <-asked.Done():
-	case <-f.stdinEnds():
+	case <-f.stdinEnds(ctx, b, log):
 		log.Info("stopping: standard input has ended")
 	case <-b.Failed():
 	}
@@ -253,14 +253,18 @@ func (f serveFlags) start(ctx context.Context, c broker.Config) (running, error)
 }
 
 // stdinEnds returns a channel that closes when standard input ends, or nil without
-// --stop-with-stdin.
-func (f serveFlags) stdinEnds() <-chan struct{} {
+// --stop-with-stdin. Until then, it serves a fixture's calls.
+func (f serveFlags) stdinEnds(ctx context.Context, b running, log *zap.Logger) <-chan struct{} {
 	if !f.withStdin {
 		return nil
 	}
 	ended := make(chan struct{})
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // treat an error as EOF
+		if f.fixture {
+			relayFixtureCalls(ctx, b, log)
+		} else {
+			_, _ = io.Copy(io.Discard, os.Stdin) // treat an error as EOF
+		}
 		close(ended)
 	}()
 	return ended
@@ -428,6 +432,10 @@ func defaultDataDir() string {
 }
 
 func newLogger(level, format string) (*zap.Logger, zap.AtomicLevel, error) {
+	return newLoggerTo(zapcore.Lock(os.Stderr), level, format)
+}
+
+func newLoggerTo(out zapcore.WriteSyncer, level, format string) (*zap.Logger, zap.AtomicLevel, error) {
 	at, err := zap.ParseAtomicLevel(level)
 	if err != nil {
 		return nil, at, exit.Usagef("--log-level %s: want debug, info, warn or error", level)
@@ -447,5 +455,5 @@ func newLogger(level, format string) (*zap.Logger, zap.AtomicLevel, error) {
 	default:
 		return nil, at, exit.Usagef("--log-format %s: want console or json", format)
 	}
-	return zap.New(zapcore.NewCore(encoder, zapcore.Lock(os.Stderr), at)), at, nil
+	return zap.New(zapcore.NewCore(encoder, out, at)), at, nil
 }

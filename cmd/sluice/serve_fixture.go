@@ -2,6 +2,7 @@ package main
 
 // `sluice serve --fixture` decides what the test fixtures of all languages share. A fixture passes its
 // options as flags, reads one line of standard output, and shows whatever comes on standard error.
+// It makes its calls over HTTP, or through fixture.Relay.
 
 import (
 	"cmp"
@@ -10,6 +11,7 @@ import (
 	"encoding/json"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -35,7 +37,7 @@ func (f *serveFlags) applyFixtureDefaults(given func(flag string) bool) {
 	if !given("data") {
 		f.ephemeral = true
 	}
-	if !given("log-level") { // other lines would fill the pipe while a test is not reading it, and stall the broker
+	if !given("log-level") {
 		f.logLevel = "warn"
 	}
 	if !given("admin") {
@@ -87,5 +89,22 @@ func announceFixture(ctx context.Context, w io.Writer, b running) error {
 		Admin            string `json:"admin"`
 		Owner            string `json:"owner"`
 		SchemaRegistry   string `json:"schema_registry,omitempty"`
-	}{strings.Join(b.Addresses(), ","), admin, admin + "/" + fixture.KeyOf(ctx), nodes[0].SchemaRegistryURL()})
+	}{strings.Join(b.Addresses(), ","), admin, ownerURL(ctx, b), nodes[0].SchemaRegistryURL()})
+}
+
+func ownerURL(ctx context.Context, b running) string {
+	return "http://" + b.Nodes()[0].AdminAddress() + "/" + fixture.KeyOf(ctx)
+}
+
+func relayFixtureCalls(ctx context.Context, b running, log *zap.Logger) {
+	if err := fixture.Relay(ctx, ownerURL(ctx, b), os.Stdin, os.Stdout); err != nil {
+		log.Error("failed to read a fixture's call from standard input", zap.Error(err))
+	}
+}
+
+func (f serveFlags) logOutput() zapcore.WriteSyncer {
+	if f.fixture {
+		return &fixture.LogQueue{To: os.Stderr}
+	}
+	return zapcore.Lock(os.Stderr)
 }

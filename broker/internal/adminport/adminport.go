@@ -91,7 +91,7 @@ func (p *Port) Open(first *assembly.Node) error {
 	p.api.Memory = func() *memory.Pool { return p.slot.Node().Memory().Pool(memory.HTTP) }
 	p.server = admin.New(admin.Options{
 		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.admitFixture(p.hideConsole(next))) },
-		MaxConnections: vfs.FilesOfAdmin(), API: p.api,
+		MaxConnections: p.maxConnections(), API: p.api,
 		Listener: listener, Metrics: http.HandlerFunc(p.serveMetrics), Log: o.Log,
 		Ready:     p.ready,
 		TLS:       first.TLS().Admin(o.Static, g.Listener()),
@@ -101,6 +101,13 @@ func (p *Port) Open(first *assembly.Node) error {
 	p.mountRoutes(g)
 	p.server.Serve()
 	return nil
+}
+
+func (p *Port) maxConnections() int {
+	if p.options.Fixture != nil { // each wait holds a connection, and logs in memory need no files
+		return vfs.MaxOpenFiles() / 4
+	}
+	return vfs.FilesOfAdmin()
 }
 
 // Address implements host.Admin.

@@ -26,6 +26,9 @@ import (
 	"time"
 )
 
+// stopTimeout is how long a broker may take to stop before it is killed.
+const stopTimeout = time.Minute
+
 // Options configure a broker. The zero value is one node without a login.
 type Options struct {
 	Settings       map[string]string // Kafka's broker configs, such as "num.partitions": "3"
@@ -82,7 +85,7 @@ type Broker struct {
 // standard error as they occur, because a test that exceeds go test's -timeout loses its log.
 func Start(t testing.TB, o Options) *Broker {
 	t.Helper()
-	b, err := start(o.command(), t.Name())
+	b, err := start(o.command(), t.Name(), stopTimeout)
 	if err != nil {
 		t.Fatalf("the broker did not start: %v", err)
 	}
@@ -90,7 +93,7 @@ func Start(t testing.TB, o Options) *Broker {
 	return b
 }
 
-func start(cmd *exec.Cmd, test string) (*Broker, error) {
+func start(cmd *exec.Cmd, test string, killAfter time.Duration) (*Broker, error) {
 	// Standard input ends with this process, however it ends, and the broker with it.
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -115,6 +118,8 @@ func start(cmd *exec.Cmd, test string) (*Broker, error) {
 		showWarnings(test, io.MultiReader(strings.NewReader(said), log))
 	}()
 	b.stop = sync.OnceValue(func() error {
+		kill := time.AfterFunc(killAfter, func() { _ = cmd.Process.Kill() }) // Wait reports it
+		defer kill.Stop()
 		_ = stdin.Close() // fails only if the broker has ended
 		<-shown           // Wait would close the pipe before its last lines are read
 		return cmd.Wait()
@@ -152,7 +157,7 @@ func showWarnings(test string, log io.Reader) {
 	}
 }
 
-// Stop stops the broker before the test ends.
+// Stop stops the broker before the test ends. After a minute, it kills the broker and fails the test.
 func (b *Broker) Stop(t testing.TB) {
 	t.Helper()
 	if err := b.stop(); err != nil {
