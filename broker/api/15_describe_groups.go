@@ -21,7 +21,7 @@ func (h *Handlers) describeGroups(c *Context, request *kmsg.DescribeGroupsReques
 	type result = kmsg.DescribeGroupsResponseGroup
 	return groupDescriber[result]{
 		enabled: true, allowEmptyID: true, includeOperations: request.IncludeAuthorizedOperations,
-		describe: func(m *group.Machine, id string) result { return m.DescribeGroup(id, c.Version) },
+		describe: func(m *group.Machine, id string) result { return describeClassicGroup(c, m, id) },
 		fields: func(g *result) groupFields {
 			return groupFields{&g.Group, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}
 		},

@@ -69,3 +69,16 @@ func changesAssignment(response kmsg.Response) bool {
 	}
 	return false
 }
+
+// describeClassicGroup tells a wait more than Kafka tells any client. A consumer that a test polls by
+// hand can hold up a rebalance for minutes, and a killed one stays a member for its session.
+func describeClassicGroup(c *Context, m *group.Machine, id string) kmsg.DescribeGroupsResponseGroup {
+	if c.ClientID != client.WaitClientID {
+		return m.DescribeGroup(id, c.Version)
+	}
+	d, abandoned := m.DescribeGroupForWait(id, c.Version)
+	if abandoned {
+		d.State = client.AbandonedState
+	}
+	return d
+}

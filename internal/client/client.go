@@ -19,6 +19,9 @@ import (
 // a test means for its own clients.
 const WaitClientID = "sluice-wait"
 
+// AbandonedState is the state that only a wait sees, of a classic group whose members have all been killed.
+const AbandonedState = "Abandoned"
+
 // Error is a failed request, in parts so that a front end can reword it.
 type Error struct {
 	Attempt string // completes "cannot ...", such as "list ACLs"

@@ -44,3 +44,21 @@ func (m *Machine) DescribeGroup(id string, version int16) kmsg.DescribeGroupsRes
 	}
 	return d
 }
+
+// DescribeGroupForWait is DescribeGroup with the members' subscriptions even during a rebalance. It also
+// reports whether the group has members, and the processes of all have ended.
+func (m *Machine) DescribeGroupForWait(id string, version int16) (_ kmsg.DescribeGroupsResponseGroup, abandoned bool) {
+	d := m.DescribeGroup(id, version)
+	if len(d.Members) == 0 {
+		return d, false
+	}
+	g := m.classic(id)
+	abandoned = true
+	for i, member := range g.members {
+		if g.state != stateStable && len(member.protocols) > 0 {
+			d.Members[i].ProtocolMetadata = member.protocols[0].metadata // each names the same topics
+		}
+		abandoned = abandoned && member.gone
+	}
+	return d, abandoned
+}

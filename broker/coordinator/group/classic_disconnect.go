@@ -21,6 +21,7 @@ func (m *Machine) MemberConnected(groupID, memberID string, connection any) bool
 	if member.connection != connection {
 		member.connection = connection
 		member.disconnected = false
+		member.gone = false
 	}
 	return true
 }
@@ -48,6 +49,7 @@ func (g *classicGroup) disconnectTimer(member *member) *timer {
 		if o.classic(g.id) != g || g.byID[member.id] != member || member.connection != closed {
 			return
 		}
+		member.gone = true
 		if g.awaits(member) {
 			g.evict(o, member, memberDisconnected)
 			return

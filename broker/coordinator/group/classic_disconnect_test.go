@@ -88,3 +88,23 @@ func TestDisconnect_LapsesWhenTheGroupIsUpgraded(t *testing.T) {
 		t.Errorf("the replaced group has %d members", len(replaced.members))
 	}
 }
+
+func TestDisconnect_GroupIsAbandonedWhileAllMembersAreGone(t *testing.T) {
+	h := newHarness(t)
+	expect := func(want bool) {
+		t.Helper()
+		if _, got := h.m.DescribeGroupForWait("g", 5); got != want {
+			t.Errorf("abandoned: %v", got)
+		}
+	}
+	expect(false)
+	members, _ := h.stable(who{}, who{})
+	for _, member := range members {
+		h.kill(member)
+		expect(false)
+		h.sleep(2 * graceMs)
+	}
+	expect(true)
+	h.m.MemberConnected("g", members[0].id, "another")
+	expect(false)
+}

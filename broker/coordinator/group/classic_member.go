@@ -34,6 +34,7 @@ type member struct {
 
 	connection   any  // of its last request; nil unless the driver calls MemberConnected
 	disconnected bool // its client has closed connection; cleared by a request on another one
+	gone         bool // it is disconnected, and its time to return has passed
 }
 
 // keepProtocols converts a request's protocols, keeping the first of duplicate names.

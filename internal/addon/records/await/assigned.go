@@ -130,7 +130,7 @@ func ownersFetching(ctx context.Context, c cluster, g *groups.Group, partitions 
 			}
 		}
 		if connections <= len(others) {
-			return fmt.Errorf("%w, or group %s has not: both have the client ID %q", errNotFetching(g, p), others[0], clientID)
+			return fmt.Errorf("%w, or group %s has not: both have the client ID %q, so give one its own client.id", errNotFetching(g, p), others[0], clientID)
 		}
 	}
 	return nil
@@ -138,6 +138,9 @@ func ownersFetching(ctx context.Context, c cluster, g *groups.Group, partitions 
 
 // mayFetch reports whether a member with the client ID may be fetching a partition for a group.
 func mayFetch(g *groups.Group, clientID string, p groups.Partition) bool {
+	if g.State == abandoned {
+		return false
+	}
 	if g.State != stable { // it may not show what its members still hold
 		return slices.ContainsFunc(g.Members, func(m groups.Member) bool { return m.ClientID == clientID })
 	}

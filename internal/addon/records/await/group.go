@@ -35,9 +35,13 @@ func groupFinished(ctx context.Context, c cluster, id, topic string) error {
 	return finished(ctx, c, find, func() error { return nil })
 }
 
-// showsAllTopics is false during most of a rebalance: a classic group then shows no subscription, and the
-// others have not assigned the topics of a new regex or topology.
+// showsAllTopics can be false during a rebalance. Apache Kafka then shows no subscriptions of a classic
+// group, and the other types have not assigned the topics of a new regex or topology.
 func showsAllTopics(g *groups.Group) bool {
+	hidden := func(m groups.Member) bool { return len(m.Subscription) == 0 }
+	if g.Type == groups.Classic && len(g.Members) > 0 && !slices.ContainsFunc(g.Members, hidden) {
+		return true
+	}
 	return g.State == stable || g.State == empty || g.Type == groups.Consumer && g.State == reconciling
 }
 

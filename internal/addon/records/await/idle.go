@@ -16,16 +16,17 @@ import (
 // and transactions that the user may describe.
 func Idle(ctx context.Context, cl *kgo.Client) error {
 	c := newRemote(cl)
-	return poll(ctx, func() error { return idle(ctx, c) })
+	seen := stalls{}
+	return poll(ctx, func() error { return idle(ctx, c, seen) })
 }
 
-func idle(ctx context.Context, c cluster) error {
-	find := func() ([]reader, error) { return activeReaders(ctx, c) }
+func idle(ctx context.Context, c cluster, seen stalls) error {
+	find := func() ([]reader, error) { return activeReaders(ctx, c, seen) }
 	return finished(ctx, c, find, func() error { return noOpenTransaction(ctx, c) })
 }
 
 // activeReaders fails while a group is rebalancing or a queue has a due job.
-func activeReaders(ctx context.Context, c cluster) (readers []reader, _ error) {
+func activeReaders(ctx context.Context, c cluster, seen stalls) (readers []reader, _ error) {
 	active, err := c.activeGroups(ctx)
 	if err != nil {
 		return nil, err
@@ -34,6 +35,9 @@ func activeReaders(ctx context.Context, c cluster) (readers []reader, _ error) {
 	for _, g := range active {
 		r := reader{Group: g, topics: subscribed(g)}
 		switch {
+		case g.State == abandoned:
+			delete(seen, g.ID)
+			continue
 		case g.State != stable:
 			outstanding = append(outstanding, errUnstable(g))
 		case g.Type == groups.Share:
@@ -42,10 +46,13 @@ func activeReaders(ctx context.Context, c cluster) (readers []reader, _ error) {
 			if !errors.Is(err, queue.ErrNotFound) { // a plain share group has only its lag
 				outstanding = append(outstanding, err)
 			}
+		default:
+			r.stalls = seen
 		}
 		readers = append(readers, r)
 	}
-	return readers, summarize(outstanding)
+	restarting, err := seen.restarting(ctx, c, active)
+	return append(readers, restarting...), summarize(append(outstanding, err))
 }
 
 // due leaves out the blocked jobs too: each is behind a job that either is delayed or counts itself.

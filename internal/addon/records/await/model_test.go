@@ -25,6 +25,7 @@ type model struct {
 	ends   map[string]int64
 	groups []*modelGroup
 	open   bool // a transaction
+	kafka  bool // the broker hides subscriptions during a rebalance
 	fuel   int  // the remaining events that make new work
 
 	condition func() bool
@@ -43,7 +44,7 @@ type modelGroup struct {
 }
 
 func newModel(seed uint64) *model {
-	m := &model{random: rand.New(rand.NewPCG(seed, 0)), ends: map[string]int64{}, fuel: 8}
+	m := &model{random: rand.New(rand.NewPCG(seed, 0)), ends: map[string]int64{}, fuel: 8, kafka: seed%2 == 0}
 	for i := range 1 + m.random.IntN(3) {
 		g := &modelGroup{id: fmt.Sprint(i), state: empty, committed: map[string]int64{}, positioned: map[string]bool{}, fetched: map[string]bool{}}
 		g.kind = []groups.Type{groups.Classic, groups.Consumer, groups.Share, groups.Streams}[m.random.IntN(4)]
@@ -117,7 +118,7 @@ func (m *model) describe(g *modelGroup) *groups.Group {
 		return d
 	}
 	member := groups.Member{ClientID: "app", Assignment: kadm.TopicsSet{}}
-	if !g.regex && g.kind != groups.Streams && g.state != "PreparingRebalance" {
+	if !g.regex && g.kind != groups.Streams && (g.state != "PreparingRebalance" || !m.kafka) {
 		member.Subscription = g.topics
 	}
 	for _, topic := range g.topics {
@@ -239,7 +240,7 @@ func TestModel_NoWaitSucceedsEarly(t *testing.T) {
 		attempt   func(*model) error
 		condition func(*model) bool
 	}{
-		"idle":     {func(m *model) error { return idle(ctx, m) }, (*model).isIdle},
+		"idle":     {func(m *model) error { return idle(ctx, m, stalls{}) }, (*model).isIdle},
 		"group":    {func(m *model) error { return groupFinished(ctx, m, "0", "") }, (*model).firstHasFinished},
 		"queue":    {func(m *model) error { return queueEmpty(ctx, m, "0") }, (*model).firstHasFinished},
 		"assigned": {func(m *model) error { return assigned(ctx, m, "0", "") }, (*model).firstHasPositions},

@@ -42,3 +42,10 @@ func TestMayFetch_RebalancingGroupCountsForItsClientIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestMayFetch_AbandonedGroupDoesNot(t *testing.T) {
+	g := &groups.Group{State: abandoned, Members: []groups.Member{{ClientID: "app"}}}
+	if mayFetch(g, "app", groups.Partition{Topic: "t"}) {
+		t.Error("it counts")
+	}
+}

@@ -35,7 +35,7 @@ func noLag(c *brokertest.Cluster, group string) func(context.Context) error {
 	return func(ctx context.Context) error { return c.Nodes[0].WaitForGroup(ctx, group) }
 }
 
-func TestAwait_RebalanceHidesASubscription(t *testing.T) {
+func TestAwait_RebalanceHidesNoSubscription(t *testing.T) {
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		c.CreateTopic("refunds", 1)
@@ -45,7 +45,8 @@ func TestAwait_RebalanceHidesASubscription(t *testing.T) {
 		c.Pass(2 * time.Second)
 		listener(c, "g", "refunds")
 		c.Pass(time.Second)
-		c.Equal(within(c, noLag(c, "g")), "group g is in the state PreparingRebalance, with 2 members")
+		c.Contains(within(c, noLag(c, "g")), "in refunds-0 it has committed nothing")
+		c.Equal(within(c, assignment(c, "g")), "group g is in the state PreparingRebalance, with 2 members")
 		mustWait(c, assignment(c, "g"))
 		c.Contains(within(c, noLag(c, "g")), "in refunds-0 it has committed nothing")
 	})
@@ -92,7 +93,7 @@ func TestAwait_AssignedNeedsAPosition(t *testing.T) {
 				c.Must(c.Controls.AddFault(broker.Fault{API: "ListOffsets", DelayMs: 8000}))
 				member := listener(c, "g", "t", protocol)
 				c.Pass(2 * time.Second)
-				c.Equal(within(c, assignment(c, "g")), `group g has not begun to fetch t-0, or group other has not: both have the client ID "kgo"`)
+				c.Equal(within(c, assignment(c, "g")), `group g has not begun to fetch t-0, or group other has not: both have the client ID "kgo", so give one its own client.id`)
 				mustWait(c, assignment(c, "g"))
 				c.Send("t", "tea")
 				c.Equal(len(c.Poll(member)), "1")
@@ -185,5 +186,23 @@ func TestAwait_NamesTheCausesSinceTheLastReset(t *testing.T) {
 		c.CreateTopic("t", 1)
 		c.Begin("left", "t")
 		c.Equal(within(c, record), "topic t has 0 of 1 record; the open transaction left hides all later records")
+	})
+}
+
+func TestAwait_KilledGroupBlocksOnlyItsOwnWaits(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 1)
+		process, kill := context.WithCancel(c.Context())
+		killed := listener(c, "killed", "t", kgo.WithContext(process))
+		mustWait(c, assignment(c, "killed"))
+		kill() // so that Close sends no LeaveGroup
+		killed.Close()
+		c.Send("t", "tea")
+		c.Pass(6 * time.Second)
+		mustWait(c, c.Nodes[0].WaitForIdle)
+		listener(c, "g", "t")
+		mustWait(c, assignment(c, "g"))
+		c.Equal(within(c, assignment(c, "killed")), "group killed is in the state Abandoned, with 1 member")
+		c.Contains(within(c, noLag(c, "killed")), "a lag of 1")
 	})
 }
