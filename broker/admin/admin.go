@@ -68,7 +68,7 @@ func New(o Options) *Server {
 	}
 	return &Server{mux: mux, web: web.NewServer(web.Options{
 		Name: "admin", Listener: o.Listener, Handler: handler, Log: cmp.Or(o.Log, zap.NewNop()),
-		TLS: o.TLS, MaxConnections: o.MaxConnections, Responded: o.Responded,
+		TLS: o.TLS, MaxConnections: o.MaxConnections, HealthChecks: true, Responded: o.Responded,
 	})}
 }
 

@@ -24,7 +24,7 @@ func (h *Handlers) withinMemory(op metadata.Op) metadata.Op {
 		held, limit := pool.Used()/memory.ReplicaBytes, pool.Limit()/memory.ReplicaBytes
 		if added > 0 && held+added > limit {
 			return metadata.Result{}, &metadata.Error{Code: kerr.PolicyViolation.Code, Message: fmt.Sprintf(
-				"Node %d would have %d partitions, and its memory of %d MiB holds %d. Add memory or brokers, or delete topics.",
+				"Node %d would have %d partitions, and its memory of %d MiB holds %d. Add memory or brokers, or delete topics or schemas.",
 				h.NodeID, held+added, nodeMiB, limit)}
 		}
 		// Until the node applies the records and counts again, concurrent requests must see these replicas.

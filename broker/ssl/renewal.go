@@ -35,17 +35,13 @@ func (s *Source) checkAsServer(c *Context) error {
 	return c.checkUsable(x509.ExtKeyUsageServerAuth, "a server (serverAuth)")
 }
 
-// presents reports whether the node shows its certificate to the nodes that it dials.
-func (s *Source) presents(c *Context) bool {
-	// Nodes that serve one listener have the same settings. A node that only dials it need not have them.
-	if s.use.Served {
-		return s.dials.Load() && c.server.ClientAuth != tls.NoClientCert
-	}
-	return s.wasAsked.Load()
-}
-
 func (s *Source) checkAsClient(c *Context) error {
-	if !s.presents(c) {
+	// Nodes that serve one listener have the same settings. A node that only dials it need not have them.
+	presents := s.wasAsked.Load()
+	if s.use.Served {
+		presents = s.dials.Load() && c.server.ClientAuth != tls.NoClientCert
+	}
+	if !presents {
 		return nil
 	}
 	return c.checkUsable(x509.ExtKeyUsageClientAuth, "a client of other nodes (clientAuth)")
@@ -55,7 +51,7 @@ func (s *Source) checkAsClient(c *Context) error {
 func (s *Source) checkAsPeer(c *Context) error {
 	const usage = x509.ExtKeyUsageAny
 	switch current := s.current.Load(); {
-	case s.use.Brokers, s.presents(c): // Not all nodes change at once, so old and new stores must accept each other.
+	case s.use.Brokers: // Not all brokers change at once, so old and new stores must accept each other.
 		return errors.Join(c.checkTrusts(current, usage), current.checkTrusts(c, usage))
 	case s.dials.Load():
 		// Old and new need not accept each other here. A broker without a certificate takes any new trust

@@ -74,8 +74,7 @@ func TestRenewal_IsTriedInEveryRole(t *testing.T) {
 		refusedBy, why   string
 	}{
 		{"a new authority in three steps", "required", [][]string{valid, first.trusting(ca, nextCA), ofNextCA.trusting(ca, nextCA), ofNextCA.trusting(nextCA)}, "", ""},
-		{"a new authority at once", "required", [][]string{valid, ofNextCA.trusting(nextCA)}, "brokers controllers dialed", "does not trust"},
-		{"the same without client certificates", "none", [][]string{valid, ofNextCA.trusting(nextCA)}, "brokers", "does not trust"},
+		{"a new authority at once", "required", [][]string{valid, ofNextCA.trusting(nextCA)}, "brokers", "does not trust"},
 		{"an untrusted issuer", "required", [][]string{valid, ofNextCA.trusting(ca)}, "brokers controllers dialed", "does not trust"},
 		{"the wrong trust store", "none", [][]string{valid, first.trusting(nextCA)}, "brokers controllers dialed", "does not trust"},
 		{"no clientAuth, which is required", "required", [][]string{valid, serverOnly}, "brokers controllers dialed", "clientAuth"},

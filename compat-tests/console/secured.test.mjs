@@ -27,6 +27,7 @@ test('a user created in the console logs in and sees what its ACLs allow', async
   for (const Name of ['open', 'hidden']) await tab.submit('Create topic', { Name })
   await tab.go('/users')
   for (const Name of ['alice', 'bob']) await tab.submit('Create user', { Name, Password: 'password' })
+  await tab.row(/bob.*SCRAM-SHA-512/).waitFor()
   await tab.submit('Delete', {}, tab.row('bob'))
   await tab.row('bob').waitFor({ state: 'detached' })
   await tab.go('/acls')

@@ -67,7 +67,15 @@ func (p *Pool) List(c *Connection) (unlist func()) {
 
 // Admit reserves the memory of a new connection from an address, and evicts others if it must.
 func (p *Pool) Admit(from string, bytes int64) bool {
-	if p.TryReserve(bytes) {
+	return p.admit(from, bytes, p.Limit()/evictionParts)
+}
+
+// AdmitUrgently is Admit for a port where a newcomer may be a health check. It spares no address for being
+// small, or a few addresses together could make the node look dead.
+func (p *Pool) AdmitUrgently(from string, bytes int64) bool { return p.admit(from, bytes, 0) }
+
+func (p *Pool) admit(from string, bytes, sparedBytes int64) bool {
+	if reserved := p.TryReserve(bytes); reserved {
 		return true
 	}
 	cs := &p.connections
@@ -75,7 +83,7 @@ func (p *Pool) Admit(from string, bytes int64) bool {
 	defer cs.mu.Unlock()
 	p.Charge(bytes) // first, or a waiter could take the room
 	for missing := bytes; missing > 0; {
-		c := cs.victimLocked(from, bytes, p.Limit())
+		c := cs.victimLocked(from, bytes, sparedBytes)
 		if c == nil {
 			p.Release(bytes)
 			return false
@@ -88,7 +96,7 @@ func (p *Pool) Admit(from string, bytes int64) bool {
 }
 
 // victimLocked returns the connection that gives way to a new one, or nil.
-func (cs *connections) victimLocked(from string, bytes, limitBytes int64) *Connection {
+func (cs *connections) victimLocked(from string, bytes, sparedBytes int64) *Connection {
 	if c := cs.idleLocked(); c != nil {
 		return c
 	}
@@ -102,7 +110,7 @@ func (cs *connections) victimLocked(from string, bytes, limitBytes int64) *Conne
 		bytes += own.bytes
 	}
 	// Without the factor, two similar addresses would keep evicting each other.
-	if largest.bytes < 2*bytes || largest.bytes <= limitBytes/evictionParts {
+	if largest.bytes < 2*bytes || largest.bytes <= sparedBytes {
 		return nil
 	}
 	return largest.leastRecentlyUsed(func(time.Time, bool) bool { return true })

@@ -100,8 +100,8 @@ func (s Share) beside(nodeBytes, storedBytes, otherBytes int64) int64 {
 	switch {
 	case shares[s].rank == reserved:
 		bytes = nodeBytes / 24
-	case shares[s].rank == stored:
-		bytes = nodeBytes/3*2 - storedBytes
+	case shares[s].rank == stored: // a full registry leaves some room for topics, and the reverse
+		bytes = nodeBytes/3*2 - storedBytes/16*15
 	case s == Connections: // if they yielded, another user's backlog would lock clients out
 		bytes = nodeBytes / 2
 	default:

@@ -58,7 +58,7 @@ func TestAccountant_AShareYieldsToItsOwnAndEarlierRanks(t *testing.T) {
 		share, other      Share
 		otherMiB, wantMiB int64
 	}{
-		{Partitions, Schemas, 100, 156}, {Partitions, Connections, 100, 256},
+		{Partitions, Schemas, 160, 106}, {Partitions, Connections, 100, 256},
 		{Connections, Partitions, 128, 192}, {Connections, QueueIndex, 88, 192}, {QueueIndex, Partitions, 64, 64},
 		{QueueIndex, Connections, 198, 30}, {QueueIndex, Responses, 90, 96},
 		{Requests, Connections, 198, 30}, {Requests, Responses, 90, 66}, {Requests, SchemaCache, 90, 96},

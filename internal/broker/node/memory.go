@@ -22,7 +22,7 @@ func (n *Node) resizeShares() {
 	}{
 		memory.Requests:           {queued, c.QueuedMaxRequestBytes},
 		memory.ControllerRequests: {queued, c.QueuedMaxRequestBytes},
-		memory.HTTP:               {queued, c.HTTPMemoryBytes()},
+		memory.HTTP:               {queued, c.HTTPMemoryBytes() / 3 * 4}, // a lone user gets three quarters
 		memory.Connections:        {c.IsSet("max.connections"), connectionBytes},
 		memory.Cleaner:            {c.IsSet("log.cleaner.dedupe.buffer.size"), c.LogCleanerDedupeBufferSize},
 		memory.TieredCache:        {c.IsSet("sluice.tiered.cache.bytes"), c.Remote().CacheBytes},

@@ -28,7 +28,8 @@ func (p *sharePartition) pressure() delivery.Pressure {
 func pressureOn(own, used, limit, sizableQueues int64) delivery.Pressure {
 	switch {
 	// A backlog gives no memory back. If a small queue had only what is left, a few backlogs would end its
-	// deduplication. It therefore always has an equal part of a further third.
+	// deduplication. It may therefore always grow to an equal part of a third of the limit. Eight backlogs
+	// that arrive in turn thus exceed the limit by up to 60 %.
 	case own < limit/3/max(sizableQueues, 1), used < limit/2:
 		return delivery.Relaxed
 	case used < limit:

@@ -16,8 +16,9 @@ const connectionBytes = 64 << 10
 
 // admission gives each connection of a server its memory in every pool, or closes it.
 type admission struct {
-	pools []*memory.Pool // constant
-	open  sync.Map       // from net.Conn to *connection, from StateNew until it is closed
+	pools []*memory.Pool                                         // constant
+	admit func(pool *memory.Pool, from string, bytes int64) bool // constant
+	open  sync.Map                                               // from net.Conn to *connection, from StateNew until it is closed
 }
 
 func newAdmission(o Options) *admission {
@@ -25,7 +26,11 @@ func newAdmission(o Options) *admission {
 	if o.MaxConnections > 0 {
 		places = memory.NewPool(int64(o.MaxConnections) * connectionBytes)
 	}
-	return &admission{pools: []*memory.Pool{places, o.ConnectionMemory}}
+	a := &admission{pools: []*memory.Pool{places, o.ConnectionMemory}, admit: (*memory.Pool).Admit}
+	if o.HealthChecks {
+		a.admit = (*memory.Pool).AdmitUrgently
+	}
+	return a
 }
 
 type connection struct {
@@ -45,7 +50,7 @@ func (c *connection) lastUse() (at time.Time, idle bool) {
 // follow is the server's ConnState.
 func (a *admission) follow(socket net.Conn, state http.ConnState) {
 	if state == http.StateNew {
-		a.admit(socket)
+		a.accept(socket)
 		return
 	}
 	value, _ := a.open.Load(socket)
@@ -63,7 +68,7 @@ func (a *admission) follow(socket net.Conn, state http.ConnState) {
 	c.since = time.Now()
 }
 
-func (a *admission) admit(socket net.Conn) {
+func (a *admission) accept(socket net.Conn) {
 	c := &connection{since: time.Now()}
 	a.open.Store(socket, c) // a refused connection reaches StateClosed too
 	candidate := &memory.Connection{
@@ -71,7 +76,7 @@ func (a *admission) admit(socket net.Conn) {
 		LastUse: c.lastUse, Close: func() { _ = socket.Close() },
 	}
 	for _, pool := range a.pools {
-		if admitted := pool.Admit(candidate.Address, connectionBytes); !admitted {
+		if admitted := a.admit(pool, candidate.Address, connectionBytes); !admitted {
 			candidate.Close()
 			return
 		}

@@ -57,3 +57,17 @@ func TestLimitConnections_ANewcomerEvicts(t *testing.T) {
 		})
 	}
 }
+
+func TestLimitConnections_OnlyAHealthCheckEvictsOneOfManyAddresses(t *testing.T) {
+	for _, health := range []bool{false, true} {
+		track := newAdmission(Options{MaxConnections: 16, HealthChecks: health}).follow
+		for i := range byte(16) {
+			track(&closeRecorder{host: i / 2}, http.StateNew)
+		}
+		newcomer := closeRecorder{host: 99}
+		track(&newcomer, http.StateNew)
+		if newcomer.closed == health {
+			t.Errorf("health checks: %t, closed: %t", health, newcomer.closed)
+		}
+	}
+}

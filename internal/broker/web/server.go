@@ -41,6 +41,8 @@ type Options struct {
 	MaxConnections int
 	// ConnectionMemory, if set, is charged for each connection. While it is full, the same happens.
 	ConnectionMemory *memory.Pool
+	// HealthChecks marks a port whose new connections matter more than its open ones.
+	HealthChecks bool
 	// Responded, if set, is called with the status of each request that Handler has finished.
 	Responded func(status int)
 }

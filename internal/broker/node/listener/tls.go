@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"go.uber.org/zap"
@@ -23,12 +24,26 @@ type TLS struct {
 	environ []string
 }
 
+// renewsAsBrokers reports whether a listener's stores get the checks of the inter-broker listener. A
+// controller listener with the same stores must not take those that the other has refused, because the
+// node would then be cut off from the quorum.
+func renewsAsBrokers(c *config.Broker, name string) bool {
+	serves := func(name string, controller bool) bool {
+		return slices.ContainsFunc(c.Listeners, func(l config.Listener) bool {
+			return l.Name == name && l.Controller == controller && l.SecurityProtocol.UsesTLS()
+		})
+	}
+	own, brokers := c.SSL(name), c.SSL(c.InterBrokerListenerName)
+	same := own.Keystore == brokers.Keystore && own.Truststore == brokers.Truststore
+	return c.IsBroker && (name == c.InterBrokerListenerName || same && serves(name, true) && serves(c.InterBrokerListenerName, false))
+}
+
 // OpenTLS loads the certificates. current returns the effective configuration, so that dynamic
 // configs can replace them. environ may name a default trust store.
 func OpenTLS(current func() *config.Broker, environ []string, nowMs func() int64, log *zap.Logger) (TLS, error) {
 	c, s := current(), TLS{sources: map[string]*ssl.Source{}, environ: environ}
 	open := func(name string, served bool) error {
-		use := ssl.Use{Listener: name, Served: served, Brokers: c.IsBroker && name == c.InterBrokerListenerName}
+		use := ssl.Use{Listener: name, Served: served, Brokers: renewsAsBrokers(c, name)}
 		source, err := ssl.NewSource(use, func() config.SSLSettings { return s.settings(current(), name) }, nowMs, log)
 		s.sources[name] = source
 		return err

@@ -34,14 +34,15 @@ const setPassword = (page, existing) => ask(page, {
   title: existing ? `Change the password of ${existing.user}` : 'Create a user',
   verb: 'Save',
   fields: () => [
-    !existing && { name: 'user', label: 'Name', required: true, half: true },
-    !existing && { name: 'mechanism', label: 'Mechanism', options: ['SCRAM-SHA-256', 'SCRAM-SHA-512'], half: true },
+    !existing && { name: 'user', label: 'Name', required: true },
     { name: 'password', label: 'Password', type: 'password', autocomplete: 'new-password', required: true },
   ],
   async submit(values) {
     const others = existing ? [] : await api('GET /console/users')
-    if (others.some((c) => c.user === values.user && c.mechanism === values.mechanism)) throw new Error('This user already exists.')
-    await api('PUT /console/user', { body: { ...existing, ...values } })
+    if (others.some((c) => c.user === values.user)) throw new Error('This user already exists.')
+    // A new user gets both mechanisms, as from `sluice user create`.
+    const credentials = existing ? [existing] : [{ mechanism: 'SCRAM-SHA-256' }, { mechanism: 'SCRAM-SHA-512' }]
+    for (const credential of credentials) await api('PUT /console/user', { body: { ...credential, ...values } })
     return 'Saved.'
   },
 })
