@@ -21,6 +21,8 @@ type Heartbeat struct {
 	Generation uuid.UUID `json:"generation"` // as in Term
 	PeriodMs   int64     `json:"periodMs"`   // the pause before the broker's next one
 	Token      uuid.UUID `json:"token"`      // random, so that each differs from the last
+	// Term is the number of the cluster's claim. Release 0.5 does not store it.
+	Term int64 `json:"term,omitempty"`
 }
 
 // PutHeartbeat replaces a broker's heartbeat.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	addon "sluice/internal/addon/bucket"
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/contract/bucket"
 	"sluice/storage/vfs"
@@ -107,4 +108,21 @@ func TestReplacedIdleCluster_StoresNoRecordsAndEndsItsHeartbeats(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReplacedIdleCluster_IsNotItsOwnRival(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		old := s.start(machine{id: oldID, settings: defaultInterval})
+		old.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		old.sleep(time.Minute)
+		successor := successorOf(oldID)
+		maps.Copy(successor.settings, defaultInterval) // the wait for its silence spans several heartbeats
+		next := s.start(successor)
+		next.Equal(next.restore().Failures, "[]")
+		next.halt()
+
+		report := old.command(backup.Request{Repair: true, AcceptLoss: true})
+		old.Equal(report.LiveWriter, "")
+		old.Equal(report.Failures, "[]")
+	})
 }

@@ -42,7 +42,7 @@ func (s *Service) Heartbeat(ctx context.Context) (service.Due, error) {
 	// A cluster that has been replaced would keep every other from taking the store over.
 	case !s.checkedLately() && s.verifyOwner(ctx) != nil: // OwnershipError reports why
 	case slices.Contains(service.FirstBrokers(image, heartbeatBrokers, MayWrite), s.o.NodeID):
-		err = s.beat(ctx, term.Heartbeat{Generation: generation, PeriodMs: period.Milliseconds()})
+		err = s.beat(ctx, term.Heartbeat{Generation: generation, PeriodMs: period.Milliseconds(), Term: s.Claim().Number})
 	}
 	if IsFenced(s.OwnershipError()) { // so that a repair need not begin its watch with the command
 		_, err = s.sample(ctx)

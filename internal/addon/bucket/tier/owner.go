@@ -248,7 +248,7 @@ func (s *Service) checkCopies(ctx context.Context, unowned error) error {
 	return nil
 }
 
-// Inspect returns the error that CheckOwner would, but changes nothing, and needs neither the catalog's
+// Inspect returns the error that CheckOwner would, but stores nothing, and needs neither the catalog's
 // topic nor its leaders.
 func (s *Service) Inspect(ctx context.Context) error {
 	ctx, cancel := s.withTimeout(ctx)
@@ -268,6 +268,9 @@ func (s *Service) Inspect(ctx context.Context) error {
 		step, err := s.decide(ctx, stored, newest, ownership.Inspect)
 		if err == nil && step.Action == ownership.Fenced {
 			err = s.fencedUnlessOutdated(ctx, stored, newest, step)
+		}
+		if IsFenced(err) && s.checkedLately() { // or this broker's heartbeats would delay its own take-over
+			s.noteOwnership(err)
 		}
 		if err != nil || step.Action == ownership.Write {
 			return err

@@ -43,10 +43,22 @@ type Sample struct {
 	Began, Ended time.Duration
 }
 
+// showsWriterSince passes over the heartbeats of an earlier term. Their cluster has yet to notice that it
+// is replaced, and may be the one that asks.
+func (s Sample) showsWriterSince(before Sample) bool {
+	for key, h := range s.Heartbeats {
+		replaced := 0 < h.Term && h.Term < s.Newest.Number
+		if h != before.Heartbeats[key] && !replaced {
+			return true
+		}
+	}
+	return s.Newest.ID != before.Newest.ID
+}
+
 // Observation sums up a broker's samples. The zero value has none.
 type Observation struct {
 	Last Sample
-	// Changes counts the samples that differed from the one before.
+	// Changes counts the samples in which the writer had changed something.
 	Changes int
 
 	sampled bool          // Last is set
@@ -56,10 +68,10 @@ type Observation struct {
 // With returns the observation after another sample.
 func (o Observation) With(s Sample) Observation {
 	changed := s.Newest.ID != o.Last.Newest.ID || !maps.Equal(s.Heartbeats, o.Last.Heartbeats)
-	if o.sampled && changed {
+	if o.sampled && s.showsWriterSince(o.Last) {
 		o.Changes++
 	}
-	if !o.sampled || changed {
+	if !o.sampled || changed { // a replaced cluster's heartbeat may have overwritten the writer's
 		o.since = s.Ended
 	}
 	o.sampled = true
