@@ -285,3 +285,6 @@ func (s *Survey) Groups() (positions []Position) {
 	}
 	return positions
 }
+
+// FewerReplicas begins the entry of Report.Losses that the operator can avoid by starting more brokers.
+const FewerReplicas = "the replication factor falls"

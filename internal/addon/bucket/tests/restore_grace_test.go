@@ -149,3 +149,16 @@ func TestQuietTopic_IsUploadedByDefault(t *testing.T) {
 		w.Equal(fmt.Sprint(len(w.objects("t-*/0/*.log")), len(w.objects("late-*/0/*.log"))), "1 0")
 	})
 }
+
+func TestGrace_ARestoredTopicIsNoLongerOffered(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{settings: defaultInterval})
+		w.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		w.sleep(6 * time.Minute)
+		w.deleteTopic("t")
+		w.sleep(6 * time.Minute)
+		w.Equal(len(w.command(backup.Request{Repair: true, DryRun: true}).Deleted), "1")
+		w.Equal(w.restore("t").Failures, "[]")
+		w.Equal(w.command(backup.Request{Repair: true, DryRun: true}).Deleted, "[]")
+	})
+}

@@ -5,6 +5,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/internal/addon/bucket/backup"
@@ -102,9 +103,9 @@ func (p *clusterPlanner) undelete(n Named) {
 	}
 	p.Notes = append(p.Notes, n.Report.Notes...)
 	var losses []Loss
-	// What the report only states has happened already, so of those losses only damage needs consent.
+	// What the report only states has happened already, so only damage and fewer replicas need consent.
 	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {
-		if loss.Of == ofBucket {
+		if loss.Of == ofBucket && !strings.HasPrefix(loss.Text, backup.FewerReplicas) {
 			p.note("the bucket cannot bring back: %s", loss.Text)
 			continue
 		}

@@ -101,6 +101,8 @@ func Make(v View, report *backup.Report) *Plan {
 	switch {
 	case v.Request.Repair:
 		report.Deleted, report.DeletedRecords = v.Store.Undoable(v.NowMs)
+		// The state may be older than the restore of a deleted topic.
+		report.Deleted = slices.DeleteFunc(report.Deleted, func(d backup.Deletion) bool { return p.live[d.ID].ID == d.ID })
 		p.narrowToLosses()
 	case v.ownNewest(): // the cluster's metadata is newer, and the state may have rights that were since revoked
 		v.Store.TopicsOnly = true
@@ -175,7 +177,7 @@ func (p *Plan) fitTopics() {
 	}
 	p.Store.Topics = kept
 	if len(reduced) > 0 {
-		p.Report.Lose("the replication factor falls to %d, because no more brokers are running, in: %s", p.Running, strings.Join(reduced, ", "))
+		p.Report.Lose(backup.FewerReplicas+" to %d, because no more brokers are running, in: %s", p.Running, strings.Join(reduced, ", "))
 	}
 }
 
