@@ -58,7 +58,7 @@ func New(o Options) *Node {
 		console.Parts(host, n.Bucket.Tiered),
 		n.Bucket.Parts(),
 		balancer.Parts(host),
-		mirroring.Parts(host, n.mirrorClients),
+		mirroring.Parts(host, n.mirrorClients, n.Bucket.Retire),
 		findings.Parts(host),
 		sqs.Parts(host),
 		n.Registry.Parts(),

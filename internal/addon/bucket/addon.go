@@ -180,6 +180,15 @@ func (a *Addon) close() error {
 // Tiered returns the tiered storage of a node that has started, or nil if it has none.
 func (a *Addon) Tiered() *tier.Service { return a.tiered }
 
+// Retire deletes the remote segments of the offsets that a partition has discarded on purpose before
+// its leader epoch in t. The end is exclusive.
+func (a *Addon) Retire(ctx context.Context, t *metadata.Topic, index int32, from, to int64) error {
+	if a.tiered == nil || !a.broker.Topic(t.Name).Remote.Enable || tier.Generation(a.host.Image()).IsZero() {
+		return nil // without segments, the caller must not wait for the catalog
+	}
+	return a.tiered.Retire(ctx, catalog.Key{TopicID: t.ID, Index: index}, from, to, t.Partitions[index].LeaderEpoch)
+}
+
 // Restore rebuilds topics, or the whole cluster, from tiered storage. The node must be serving.
 func (a *Addon) Restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
 	if a.backups == nil {

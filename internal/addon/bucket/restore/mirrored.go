@@ -3,9 +3,12 @@ package restore
 // A mirror owns the logs that it copies to, and discards records on purpose (plan.CopiedLog).
 
 import (
+	"slices"
 	"sync"
 
+	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -14,6 +17,24 @@ import (
 
 func markOf(image *metadata.Image, topic string) mirror.Mark {
 	return mirror.MarkIn(topicConfigs(image, topic))
+}
+
+// wasCut returns plan.Partition.Cut. The store follows a rewind with its next state or deletion.
+func (r *run) wasCut(p plan.Partition) bool {
+	h := p.Head
+	mark := markOf(r.Image(), h.Topic.Name)
+	switch {
+	case mark.Phase == mirror.Rewinding:
+		return true
+	case h.Copy != nil:
+		rewind := r.Truncations.after(logcopy.ID{Topic: h.Topic.ID, Index: h.Index}, *h.Copy)
+		if p.Offline { // an idle log's copy stays older than the rewind, also after it has followed that
+			rewind = mirror.Mark{}
+		}
+		return plan.CopiedLog{Stored: *h.Copy, Mark: mark, Rewind: rewind}.Cut()
+	}
+	last := slices.DeleteFunc(slices.Clone(h.Segments), func(c *catalog.Segment) bool { return c.EndOffset != h.EndOffset })
+	return p.Led() && r.Tiered.Deleting(last)
 }
 
 // Truncations remembers which logs a mirror has rewound, because it may make them writable again before

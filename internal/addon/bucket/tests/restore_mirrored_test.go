@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/mirror/mirrors"
@@ -72,4 +74,29 @@ func TestMirroredCopy_IsContinuedAfterARestore(t *testing.T) {
 		w.sleep(15 * time.Second)
 		w.Equal(w.pairs("table", 0), "[0:a=1 1:b=1 2:c=1 3]")
 	})
+}
+
+func TestMirroredLog_IsRepairedWithWhatItsSourceHasPurged(t *testing.T) {
+	for name, configs := range map[string]string{"tiered": tiered, "copied": "sluice.backup.enable: true"} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				source := brokertest.Start(s.T, 1, broker.Config{Listen: "source:19092"})
+				source.CreateTopic("t", 1)
+				source.Send("t", "a", "b")
+				disks := machine{dir: s.TempDir(), network: source.Network}
+				w := s.start(disks)
+				w.apply("topics: [{name: t, configs: {" + configs + "}}]")
+				w.Must(mirrors.Create(w.Context(), w.Kafka, "m", definition.Source{Seeds: source.Addresses()}, mirror.Spec{Topics: []string{"t"}}))
+				w.sleep(30 * time.Second)
+				w.Equal(w.storedEnds(), "[2]")
+				w.Must(kadm.NewClient(source.Kafka).DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 2}}}))
+
+				w = s.withoutLogs(w, disks, "t")
+				w.Contains(w.repair(true).Missing, "offsets 0 to 1 of t-0")
+				source.Send("t", "c")
+				w.sleep(15 * time.Second)
+				w.Equal(w.committed("t", 0), "[0=a 1=b 2=c]")
+			})
+		})
+	}
 }

@@ -22,16 +22,9 @@ func (s *Service) Adopt(ctx context.Context, segments []*catalog.Segment) error 
 	}
 	key := segments[0].Key
 	image := s.o.Image()
-	r, err := s.journal.routeOf(image, key)
-	if err == nil {
-		err = s.journal.catchUp(ctx, r)
-	}
+	remote, err := s.currentRemote(ctx, key)
 	if err != nil {
 		return err
-	}
-	remote, loaded := s.journal.lookup(key)
-	if !loaded {
-		return errNotLoaded
 	}
 	unknown := slices.DeleteFunc(slices.Clone(segments), func(c *catalog.Segment) bool { return remote.Find(c) != nil })
 	for part := range slices.Chunk(unknown, adoptedPerBatch) {
@@ -47,6 +40,22 @@ func (s *Service) Adopt(ctx context.Context, segments []*catalog.Segment) error 
 		}
 	}
 	return nil
+}
+
+// currentRemote is Remote after reading the partition's part of the catalog to its end.
+func (s *Service) currentRemote(ctx context.Context, k catalog.Key) (*catalog.Partition, error) {
+	r, err := s.journal.routeOf(s.o.Image(), k)
+	if err == nil {
+		err = s.journal.catchUp(ctx, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	remote, loaded := s.journal.lookup(k)
+	if !loaded {
+		return nil, errNotLoaded
+	}
+	return remote, nil
 }
 
 // Deleting reports whether the deletion has begun of a finished copy among the segments of one partition.

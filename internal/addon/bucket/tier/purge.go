@@ -10,6 +10,7 @@ import (
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/record"
 )
 
 // maxPurged is how many segments one task deletes, so that partitions take turns.
@@ -139,6 +140,33 @@ func (s *Service) mark(ctx context.Context, segments []*catalog.Segment, to cata
 		records[i] = c.Transition(to, int32(s.o.NodeID), s.o.Clock.NowMs())
 	}
 	return s.journal.append(ctx, segments[0].Key, records...)
+}
+
+// Retire begins the deletion of the segments that lie within offsets which a log has discarded on purpose
+// before a leader epoch. They get no grace period, in which they would pass for lost records. Retry it
+// after an error.
+func (s *Service) Retire(ctx context.Context, k catalog.Key, from, to int64, before record.LeaderEpoch) error {
+	for { // a mark has no effect on an upload that finishes meanwhile
+		remote, err := s.currentRemote(ctx, k)
+		if err != nil {
+			return err
+		}
+		cut := toRetire(remote, from, to, before)
+		if len(cut) == 0 {
+			return nil
+		}
+		if err := s.mark(ctx, cut[:min(len(cut), maxPurged)], catalog.Deleting); err != nil {
+			return err
+		}
+	}
+}
+
+// toRetire spares a segment that has other offsets too, because it may be their only copy.
+func toRetire(remote *catalog.Partition, from, to int64, before record.LeaderEpoch) []*catalog.Segment {
+	return slices.DeleteFunc(slices.Clone(remote.Segments), func(c *catalog.Segment) bool {
+		// Without the epoch, a late call would delete the records that have taken those offsets.
+		return c.State >= catalog.Deleting || c.StartOffset < from || c.EndOffset > to || c.LastEpoch() >= before
+	})
 }
 
 // Disown records segments that the catalog lacks as unfinished uploads, so that they are deleted. It is

@@ -19,8 +19,8 @@ import (
 )
 
 // Parts returns what a node runs for mirrors. clients is Options.Clients.
-func Parts(host addon.Host, clients func(context.Context) (*kgo.Client, *schemas.Client, error)) addon.Parts {
-	n := &onNode{host: host, clients: clients}
+func Parts(host addon.Host, clients func(context.Context) (*kgo.Client, *schemas.Client, error), retire Retire) addon.Parts {
+	n := &onNode{host: host, clients: clients, retire: retire}
 	return addon.Parts{
 		Open:     n.open,
 		Apply:    func(*metadata.Delta) { n.mirrors.Apply() },
@@ -35,6 +35,7 @@ func Parts(host addon.Host, clients func(context.Context) (*kgo.Client, *schemas
 type onNode struct {
 	host    addon.Host
 	clients func(context.Context) (*kgo.Client, *schemas.Client, error)
+	retire  Retire
 	mirrors *Mirrors // set by open; nil on a node that is no broker
 }
 
@@ -42,7 +43,7 @@ func (n *onNode) open(b *addon.Broker) error {
 	env := n.host.Environment()
 	n.mirrors = New(Options{
 		Self: env.ID, Image: b.AppliedImage, CatchUp: b.CatchUp, Replicas: b.Replicas, State: b.State,
-		Controller: b.Channel.Request, Brokers: b.Connect("mirror"), Clients: n.clients,
+		Controller: b.Channel.Request, Brokers: b.Connect("mirror"), Clients: n.clients, Retire: n.retire,
 		Dial: env.Dial, Environ: env.Environ, LoginDir: env.Static.MirrorLoginDir, AllowIfNoACL: env.Static.ACLPolicy().AllowIfNoACL,
 		Random: cryptorand.Reader, Clock: clock.System(), NowMs: env.Clock.NowMs, Log: env.Log.Named("mirror"),
 	})

@@ -28,6 +28,9 @@ import (
 	"sluice/replication/replica"
 )
 
+// Retire deletes the remote segments of the offsets that a partition has discarded. The end is exclusive.
+type Retire func(ctx context.Context, t *metadata.Topic, index int32, from, to int64) error
+
 // Options connect the services to their node.
 type Options struct {
 	Self     metadata.BrokerID
@@ -35,6 +38,7 @@ type Options struct {
 	CatchUp  func(context.Context) error // as in service.Options
 	Replicas *replica.Set
 	State    *topiclog.Table
+	Retire   Retire
 	// Controller and Brokers take the calls in call.go.
 	Controller noderpc.Sender
 	Brokers    backend.Peers

@@ -8,8 +8,8 @@ package mirroring
 //  2. rewind asks every replica whether the plan still holds. If not, it removes the mark, and step 1 repeats.
 //  3. It takes each partition offline and has every replica discard. Without a leader, none can fetch the
 //     records again from another.
-//  4. It lowers the groups that had read those records, and marks the topic as copying. The leaders then
-//     compare their last batch with the source's, like any others.
+//  4. It retires the remote segments of those records, lowers the groups that had read them, and marks the
+//     topic as copying. The leaders then compare their last batch with the source's, like any others.
 
 import (
 	"cmp"
@@ -305,12 +305,30 @@ func (p *pass) endRewind(ctx context.Context, t markedTopic, rewind *plan.Rewind
 	if lost := rewind.Losses(); rewind.Again {
 		p.o.Log.Warn("mirror may lack tombstones or markers; it copies the records again", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	} else if len(lost) > 0 {
+		if err := p.retireSegments(ctx, t.Topic, rewind); err != nil {
+			return err
+		}
 		if err := p.lowerGroups(ctx, t.Name, rewind); err != nil {
 			return err
 		}
 		p.o.Log.Warn("mirror has discarded the records that its source lacks", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	}
 	return p.resume(ctx, t, rewind)
+}
+
+// retireSegments keeps a recovery from bringing the discarded records back.
+func (p *pass) retireSegments(ctx context.Context, t *metadata.Topic, rewind *plan.Rewind) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for index, discard := range rewind.Discard {
+		if discard.From == discard.To {
+			continue
+		}
+		if err := p.o.Retire(ctx, t, index, discard.From, discard.To); err != nil {
+			return fmt.Errorf("retire the remote segments of partition %d: %w", index, err)
+		}
+	}
+	return nil
 }
 
 // resume ends step 4. The configs precede the first record, as for a new topic.
@@ -340,6 +358,9 @@ func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind) e
 	})
 	if err != nil {
 		return err
+	}
+	if p.definition.Spec.ACLs {
+		p.memory.slowDue = 0 // the topic got no rights while it was this cluster's own
 	}
 	return p.o.swapMark(ctx, t, t.mark.In(mirror.Copying))
 }

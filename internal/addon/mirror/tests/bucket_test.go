@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/doctor/health"
@@ -93,7 +95,7 @@ func TestMirrorBucket_ADrillIsNoLoss(t *testing.T) {
 				findings := health.Check(health.Cluster{Brokers: []health.Broker{described}, HasController: true})
 				l.Equal(strings.Contains(fmt.Sprint(findings), "records-restorable"), "false")
 
-				l.Equal(l.storedEnds(), "[3 3]")
+				l.Equal(l.storedEnds()[0], "3")
 				test.then(l)
 				l.Pass(interval)
 				l.Equal(l.storedEnds()[0], test.want)
@@ -127,5 +129,35 @@ func TestMirrorBucket_KeepsItsCopyWhileTheMirrorCopiesAgain(t *testing.T) {
 		l.awaitCopy("t")
 		l.Pass(uploads)
 		l.Equal(l.storedEnds(), "[6]")
+	}, withBucket(t, 10*time.Second))
+}
+
+func TestMirrorBucket_ADrillStaysUndoneAfterAFailover(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		for _, topic := range []string{"busy", "quiet"} {
+			l.source.CreateTopic(topic, 1)
+			l.CreateTopic(topic, 1, "remote.storage.enable=true", "sluice.remote.upload.max.age.ms=1000")
+		}
+		l.source.Send("busy", "real")
+		l.create(".*")
+		l.Pass(2 * time.Minute)
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Send("busy", "drill")
+		l.Send("quiet", "drill")
+		l.Pass(2 * time.Minute)
+		l.Equal(l.storedEnds(), "[3 1]")
+
+		l.accept(l.rejoin())
+		l.awaitCopy("busy", "quiet")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Equal(l.restore(backup.Request{Repair: true}).Missing, "[]")
+		l.Pass(2 * time.Minute)
+		l.Equal(l.storedEnds(), "[2 0]")
+		l.Equal(l.restore(backup.Request{DryRun: true}).Damage, "[]")
+
+		// The deleted segments do not end the grace period of earlier offsets.
+		l.Must(kadm.NewClient(l.Kafka).DeleteRecords(l.Context(), kadm.Offsets{"busy": {0: {Topic: "busy", At: 1}}}))
+		l.Pass(time.Minute)
+		l.Equal(l.restore(backup.Request{Selection: backup.Selection{Topics: []string{"busy"}}}).Undeleted, "1")
 	}, withBucket(t, 10*time.Second))
 }

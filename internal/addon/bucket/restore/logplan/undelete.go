@@ -25,7 +25,10 @@ type Undeletion struct {
 func Undelete(l *Log, remote *catalog.Partition, from int64, keep Retention) (u Undeletion) {
 	lineage := catalog.Lineage{Remote: remote, History: l.Epochs, LogEndOffset: l.EndOffset}
 	// Below RetiredTo, a missing segment has been erased, and its offsets must not come back as a gap.
-	from = max(from, remote.RetiredTo)
+	// If the log or a copy has that offset, the erased segment was of a discarded history.
+	if _, held := lineage.At(remote.RetiredTo - 1); !held && remote.RetiredTo <= l.StartOffset {
+		from = max(from, remote.RetiredTo)
+	}
 	var bytes int64
 	for span := range lineage.Spans(from, l.EndOffset) {
 		if span.Segment != nil {

@@ -18,13 +18,14 @@ func TestUndelete(t *testing.T) {
 		erased      int
 		want        string // the spans, their epochs, the offsets that come back and those that stay expired
 	}{
-		"everything":              {0, 30, forEver, -1, "[0..10 10..20 gap..25 25..30] [{0 0} {1 10} {2 25}] 25 0"},
-		"within segments":         {5, 15, forEver, -1, "[5..10 10..15] [{0 5} {1 10}] 10 0"},
-		"a gap at the end":        {10, 23, forEver, -1, "[10..20 gap..23] [{1 10}] 10 0"},
-		"only a gap":              {20, 25, forEver, -1, "[] [] 0 0"},
-		"too old":                 {0, 20, Retention{Ms: 85, Bytes: -1, NowMs: 100}, -1, "[10..20] [{1 10}] 10 10"},
-		"too large":               {0, 20, Retention{Ms: -1, Bytes: 200}, -1, "[10..20] [{1 10}] 10 10"},
-		"a later segment is gone": {0, 30, forEver, 1, "[25..30] [{2 25}] 5 0"},
+		"everything":               {0, 30, forEver, -1, "[0..10 10..20 gap..25 25..30] [{0 0} {1 10} {2 25}] 25 0"},
+		"within segments":          {5, 15, forEver, -1, "[5..10 10..15] [{0 5} {1 10}] 10 0"},
+		"a gap at the end":         {10, 23, forEver, -1, "[10..20 gap..23] [{1 10}] 10 0"},
+		"only a gap":               {20, 25, forEver, -1, "[] [] 0 0"},
+		"too old":                  {0, 20, Retention{Ms: 85, Bytes: -1, NowMs: 100}, -1, "[10..20] [{1 10}] 10 10"},
+		"too large":                {0, 20, Retention{Ms: -1, Bytes: 200}, -1, "[10..20] [{1 10}] 10 10"},
+		"a rewind has cut the end": {0, 20, forEver, 2, "[0..10 10..20] [{0 0} {1 10}] 20 0"},
+		"a later segment is gone":  {0, 30, forEver, 1, "[25..30] [{2 25}] 5 0"},
 	} {
 		var c catalog.Catalog
 		for i, offsets := range [][2]int64{{0, 10}, {10, 20}, {25, 40}} {

@@ -16,22 +16,27 @@ type CopiedLog struct {
 	GivenUp   bool // the operator has accepted the damage that a repair has named
 }
 
-// OnLoss decides for the case that the log lacks records of its copy. That may be their last copy, so
-// it is replaced only on evidence that the records are unwanted, or back.
-func (l CopiedLog) OnLoss() logcopy.LossRule {
+// Cut reports whether a mirror may have discarded records of the copy for good.
+func (l CopiedLog) Cut() bool {
 	rewind := l.Rewind
 	if l.Mark.Phase == mirror.Rewinding {
 		rewind = l.Mark
 	}
+	// A mirror rewinds a topic that it takes over, and a restart clears Rewind.
+	takenOver := l.Mark.Phase != "" && l.Stored.Writable
+	return (rewind.Phase == mirror.Rewinding || takenOver) && !rewind.Again
+}
+
+// OnLoss decides for the case that the log lacks records of its copy. That may be their last copy, so
+// it is replaced only on evidence that the records are unwanted, or back.
+func (l CopiedLog) OnLoss() logcopy.LossRule {
 	switch {
-	case rewind.Phase == mirror.Rewinding && !rewind.Again:
+	case l.Cut():
 		return logcopy.Replace
 	case l.Mark.Phase == "" && l.GivenUp: // a repair names no damage in a mirror's log
 		return logcopy.Replace
 	case l.Mark.Phase == "":
 		return logcopy.Fail
-	case l.Stored.Writable && !rewind.Again: // a mirror rewinds a topic that it takes over; a restart clears Rewind
-		return logcopy.Replace
 	case l.Mark.Phase == mirror.Copying && l.EndOffset >= l.Stored.EndOffset: // it has fetched them again
 		return logcopy.Replace
 	}

@@ -20,6 +20,7 @@ type Partition struct {
 	Stored   bool         // the store has some of its log
 	Offline  bool
 	Mirrored bool
+	Cut      bool // the store's log may end with records that a mirror has discarded
 	Unlisted bool // the catalog lacks segments that the log needs, and the store has
 
 	Copies     []Copy             // of a repair; nil unless the store has lost one of them

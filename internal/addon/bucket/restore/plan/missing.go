@@ -104,7 +104,7 @@ func (p *Plan) states() States {
 	return states
 }
 
-// findMissingRecords sets Intact for the partitions that lack nothing, have diverged or are a mirror's.
+// findMissingRecords sets Intact for the partitions that lack nothing, have diverged or are left to a mirror.
 func (p *Plan) findMissingRecords() (damage []string) {
 	var mirrored []string
 	for _, t := range p.Store.Topics {
@@ -114,8 +114,7 @@ func (p *Plan) findMissingRecords() (damage []string) {
 			p.Intact[h] = true
 			switch {
 			case !part.Stored:
-			// The store may have the records of a drill, and the markers of open transactions come from the source.
-			case part.Mirrored && part.lacksRecords():
+			case part.leftToMirror():
 				if part.Relation == logplan.Behind && part.Offline || h.Copy != nil && h.Copy.Behind {
 					mirrored = append(mirrored, h.Name())
 				}
@@ -142,6 +141,14 @@ func (p *Plan) findMissingRecords() (damage []string) {
 			"first run `sluice restore TOPIC`: %s", backup.Some(mirrored))
 	}
 	return damage
+}
+
+// leftToMirror reports whether a repair adds nothing to a log that lacks records, because it could undo
+// a rewind. A mirrored log without a leader does get them: after an unclean election, the mirror would
+// copy only what its source still has.
+func (p Partition) leftToMirror() bool {
+	lost := p.Offline && p.Relation == logplan.Behind
+	return p.lacksRecords() && (p.Cut || p.Mirrored && !lost)
 }
 
 // lack says what a repair adds to the partition's log.
