@@ -54,15 +54,17 @@ func (p *pass) planACLs(ctx context.Context) (_ plan.ACLPlan, v plan.ACLView, er
 		t, exists := image.Topic(name)
 		return !exists || markOf(image, t).Phase == mirror.Copying && !stored.hasMoved(name) // as after a rejoin
 	})
-	v.Selected = slices.DeleteFunc(slices.Sorted(maps.Keys(p.view.topics)), func(name string) bool { return !v.Selects(name) })
 	switched := sortedSet(v.Switched)
 	for t := range image.TopicsFrom("") {
 		mark := markOf(image, t)
 		isCopy := mark.Mirror != "" && mark.Cluster == p.view.cluster || switched(t.Name)
-		if !isCopy && !v.Selects(t.Name) && !owntopic.Is(t.Name) {
+		awaitsRejoin := p.entry(t).Partitions[0].Sealed && v.Selects(t.Name) // its applications may still run here
+		if !isCopy && !awaitsRejoin && !owntopic.Is(t.Name) {
 			v.Foreign = append(v.Foreign, t.Name)
 		}
 	}
+	foreign := sortedSet(v.Foreign)
+	v.Selected = slices.DeleteFunc(slices.Sorted(maps.Keys(p.view.topics)), func(name string) bool { return !v.Selects(name) || foreign(name) })
 	planned, err := v.Plan()
 	return planned, v, err
 }

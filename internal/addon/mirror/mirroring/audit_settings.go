@@ -39,7 +39,8 @@ func (p *pass) auditSettings(ctx context.Context) []status.Finding {
 func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []status.Finding) {
 	theirs := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, topics, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		isDefault := c.Source == kmsg.ConfigSourceDefaultConfig
-		return plan.Copied(c.Name, isDefault) || plan.Validates(c.Name) && !isDefault
+		isOverride := c.Source == kmsg.ConfigSourceDynamicTopicConfig && !plan.Transient(c.Name)
+		return isOverride || plan.Copied(c.Name, isDefault) || plan.Validates(c.Name) && !isDefault
 	})
 	ours := describeConfigs(ctx, p.local, kmsg.ConfigResourceTypeTopic, topics, func(kmsg.DescribeConfigsResponseResourceConfig) bool { return true })
 	for _, name := range topics {

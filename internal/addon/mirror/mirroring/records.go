@@ -160,6 +160,7 @@ func describeRecord(r *kgo.Record) plan.Record {
 	if r.Attrs.IsControl() {
 		kind, err := record.ParseControlType(r.Key)
 		described.Aborts = err == nil && kind == record.ControlAbort
+		described.Commits = err == nil && kind == record.ControlCommit
 	}
 	return described
 }

@@ -18,8 +18,8 @@ type ACLView struct {
 	Source, Local []acl.Binding
 	Owned         []string // sorted digests of those that the mirror has created, and may therefore delete
 	Selects       func(topic string) bool
-	// Selected are the source's topics that Selects passes. Foreign are this cluster's topics that it
-	// does not pass, and that are no copies from the same source. Both are sorted.
+	// Foreign are this cluster's topics that are no copies from the same source, whatever their names.
+	// Selected are the source's other topics that Selects passes. Both are sorted.
 	Selected, Foreign []string
 	Switched          []string // the topics that any mirror has made writable, sorted
 	Login             string   // the mirror's principal on the source, if it is known
@@ -161,7 +161,9 @@ func (v ACLView) leavesOut(b acl.Binding) bool {
 	case b.Type != acl.Topic:
 		return b.Type != acl.Group && b.Type != acl.TransactionalID
 	case b.Pattern == acl.Literal:
-		return b.Name != acl.Wildcard && !v.Selects(b.Name)
+		// A DENY must be here before the mirror takes a selected topic over.
+		opensForeign := b.Permission == acl.Allow && len(covered(b, v.Foreign)) > 0
+		return b.Name != acl.Wildcard && (!v.Selects(b.Name) || opensForeign)
 	}
 	// An application may create its first topic only after the switch-over. A DENY grants nothing.
 	const anySuffix = "x"

@@ -144,8 +144,8 @@ func (c Copy) findings(subject string) (found []status.Finding) {
 		found = append(found, status.Missing.Found(subject, "has an unknown end on the source: %v", c.Original.Err))
 	case c.Report.End < c.Original.End:
 		found = append(found, status.Missing.Found(subject, "has reached offset %d of %d", c.Report.End, c.Original.End))
-	case c.Original.Stable < c.Original.End:
-		found = append(found, status.Missing.Found(subject, "has an open transaction on the source"))
+	case c.Original.Stable < c.Original.End: // its records are copied, and are not committed there either
+		found = append(found, status.Pending.Found(subject, "has an open transaction on the source"))
 	case state != status.Running: // its leader has not compared the last records
 		found = append(found, status.Pending.Found(subject, "is %s", state))
 	case c.Report.End > c.Original.End: // the source has grown since, or has lost records

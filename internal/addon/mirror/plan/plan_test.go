@@ -430,13 +430,14 @@ func (s *script) records() []string {
 	return lines
 }
 
-// log has a letter for each offset: a capital in a transaction, "!" for an abort marker, and "." for none.
+// log has a letter for each offset: a capital in a transaction, "!" for an abort marker,
+// "+" for a commit marker, and "." for none.
 func (s *script) log(name string) iter.Seq[Record] {
 	var all []Record
 	for offset, letter := range s.arg(name) {
 		if letter != '.' {
 			all = append(all, Record{
-				Offset: int64(offset), Digest: [32]byte{byte(unicode.ToLower(letter))}, Aborts: letter == '!',
+				Offset: int64(offset), Digest: [32]byte{byte(unicode.ToLower(letter))}, Aborts: letter == '!', Commits: letter == '+',
 				Transactional: unicode.IsUpper(letter), Producer: number(s.arg(name + "-producer")),
 			})
 		}

@@ -15,13 +15,15 @@ type Record struct {
 	Producer      int64
 	Transactional bool
 	Aborts        bool // it is an abort marker
+	Commits       bool // it is a commit marker
 }
 
 // Content says how to compare the records of a partition.
 type Content struct {
 	Compacted bool           // each cluster removes records at its own time
 	Skipped   []status.Range // accepted gaps
-	// Restored lets a record outside a transaction equal one inside, because a backup keeps no transactions.
+	// Restored lets a record outside a transaction equal one inside that is not aborted, because a backup
+	// keeps no transactions.
 	Restored bool
 }
 
@@ -30,6 +32,23 @@ func (c Content) equal(a, b Record) bool {
 		return a.Digest == b.Digest
 	}
 	return a == b
+}
+
+// mustCommit has the open transactions of one log whose records the other log delivers outside any: the
+// first such offset, by producer.
+type mustCommit map[int64]int64
+
+// follow takes the records of both logs at one offset. Either is zero if its log has none. It returns
+// the first offset that r aborts although the other log delivers it.
+func (m mustCommit) follow(r, other Record) (first int64, aborted bool) {
+	first, open := m[r.Producer]
+	switch {
+	case r.Aborts || r.Commits:
+		delete(m, r.Producer)
+	case !open && r.Transactional && !other.Transactional && r.Digest == other.Digest:
+		m[r.Producer] = r.Offset
+	}
+	return first, open && r.Aborts
 }
 
 // Comparison is the result of Compare.
@@ -49,22 +68,34 @@ func (c Content) Compare(source, local iter.Seq[Record]) (result Comparison) {
 	defer stopOurs()
 	theirs, hasTheirs := nextTheirs()
 	ours, hasOurs := nextOurs()
+	openThere, openHere := mustCommit{}, mustCommit{}
 	for hasTheirs || hasOurs {
+		var there, here Record // at offset
 		offset, difference, lacks := ours.Offset, "", true
 		switch {
 		case !hasOurs || hasTheirs && theirs.Offset < ours.Offset:
 			offset, difference = theirs.Offset, "lacks the source's record"
+			there = theirs
 			theirs, hasTheirs = nextTheirs()
 		case !hasTheirs || ours.Offset < theirs.Offset:
 			difference = "has a record that the source lacks"
+			here = ours
 			ours, hasOurs = nextOurs()
 		default:
 			lacks = false
+			there, here = theirs, ours
 			if !c.equal(theirs, ours) {
 				difference = "has another record than the source"
 			}
 			theirs, hasTheirs = nextTheirs()
 			ours, hasOurs = nextOurs()
+		}
+		first, aborted := openThere.follow(there, here)
+		if !aborted {
+			first, aborted = openHere.follow(here, there)
+		}
+		if aborted {
+			offset, difference, lacks = first, "has a record that only one cluster has aborted", false
 		}
 		switch {
 		case difference == "":

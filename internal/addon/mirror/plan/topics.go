@@ -93,6 +93,11 @@ func Validates(key string) bool {
 	return strings.HasSuffix(key, ".validation") || strings.HasSuffix(key, ".subject.name.strategy")
 }
 
+// Transient reports whether a topic config only serves a mirror or a reassignment of its own cluster.
+func Transient(key string) bool {
+	return key == mirror.MarkKey || strings.HasSuffix(key, ".replication.throttled.replicas")
+}
+
 // Copied reports whether a mirror copies a topic config.
 func Copied(key string, isDefault bool) bool {
 	always, copied := copiedConfigs[key]

@@ -491,6 +491,35 @@ func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
 	}, withAuthorizers)
 }
 
+func TestMirrorAudit_APatternMakesNoTopicACopy(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		for _, topic := range []string{"empty", "occupied"} {
+			l.source.CreateTopic(topic, 1)
+			l.CreateTopic(topic, 1)
+		}
+		l.Send("occupied", "secret")
+		l.CreateTopic("own", 1)
+		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{
+			mirrorACL("bob", acl.Topic, "*", acl.Allow), mirrorACL("bob", acl.Topic, "occupied", acl.Allow),
+		}))
+		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*"}, ACLs: true})
+		l.Pass(15 * time.Second)
+		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:empty]")
+		l.Contains(l.verify(false).Findings, "of topics that are not copied: 1")
+	}, withAuthorizers)
+}
+
+func TestMirrorAudit_ListsOverridesThatAreNotCopied(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1, "flush.messages=1", "min.insync.replicas=1", "leader.replication.throttled.replicas=*")
+		l.create("t")
+		l.Pass(10 * time.Second)
+		found := l.verify(false).Findings
+		l.Equal(len(found), "1")
+		l.Contains(found, "has flush.messages=1 on the source")
+	})
+}
+
 func TestMirrorAudit_UsersAndQuotas(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		addShop := func(c *brokertest.Cluster) {
