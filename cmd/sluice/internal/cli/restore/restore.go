@@ -47,6 +47,7 @@ quotas, group offsets and schemas. With TOPIC, rebuild only those topics and the
 Start the new brokers with the same --tiered-storage first, and keep clients away until the command
 has ended. It only adds what the cluster lacks, so it is safe to interrupt and to repeat. It lists
 what is lost, and exits with 1 if the cluster did not take something that the store has.
+If the new cluster has another ID, run "sluice recover" instead, which also takes the store over.
 
 If the backup is damaged, it changes nothing and exits with 1, unless you pass --accept-loss.
 A restored cluster deletes nothing from the store until "sluice restore --confirm".
