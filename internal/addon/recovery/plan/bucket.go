@@ -144,6 +144,7 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 	}
 	for _, e := range p.cluster.Offline {
 		if e.Leader != Unknown && e.Risk != "" && p.cluster.Bucket.continues(e) {
+			attribute(losses, e.name())
 			loss := Loss{e.name(), fmt.Sprintf("the records of %s that had not been uploaded (%s)", e.name(), e.Risk)}
 			losses = append(losses, p.inPartition(loss, p.cluster.Bucket.afterRepair(e.Topic), storedEnd(r, e)))
 		}
@@ -156,6 +157,16 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 		return
 	}
 	p.add(Step{Action: Repair, Text: text, Losses: losses})
+}
+
+// attribute lets the consent for an offline partition cover what the bucket lacks of it, apart from damage.
+// Otherwise a state that is stored between two steps, with its copy behind, would stop the run.
+func attribute(losses []Loss, partition string) {
+	for i, loss := range losses {
+		if named, _, _ := backup.CutPartition(loss.Text); named == partition && loss.Of == ofBucket {
+			losses[i].Of = partition
+		}
+	}
 }
 
 // storedEnd returns the offset at which a repair continues a partition, or Unknown.

@@ -1,0 +1,25 @@
+package plan
+
+import (
+	"slices"
+	"testing"
+
+	"sluice/internal/addon/bucket/backup"
+)
+
+func TestRepair_ACopyThatFallsBehindNeedsNoSecondConsent(t *testing.T) {
+	r := &backup.Report{
+		Missing: []backup.Missing{{Kind: backup.MissingRecords, Topic: "t"}},
+		Losses:  []string{"t-0: behind", "t-0: damaged", "u-0: behind"}, Damage: []string{"t-0: damaged"},
+	}
+	cluster := &Cluster{Bucket: Bucket{Repair: r}, Offline: []Election{{Topic: "t", Leader: 1, Risk: "empty"}}}
+	p := clusterPlanner{&Plan{partitions: map[Loss]partitionLoss{}}, cluster}
+	p.repair(r)
+	var subjects []string
+	for _, loss := range p.Steps[0].Losses {
+		subjects = append(subjects, loss.Of)
+	}
+	if want := []string{"t-0", "t-0: damaged", ofBucket, "t-0"}; !slices.Equal(subjects, want) {
+		t.Errorf("got %q, want %q", subjects, want)
+	}
+}
