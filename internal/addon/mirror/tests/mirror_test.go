@@ -73,7 +73,7 @@ func TestMirror_PlannedStop(t *testing.T) {
 		l.awaitCopy("t")
 		l.change(mirrors.Change{Goal: mirror.Stop})
 		l.Pass(time.Minute)
-		l.Equal(l.awaitState(status.Stopping).Waiting, "[t-0 has an open transaction on the source group g has members on the source]")
+		l.Equal(l.awaitState(status.Stopping).Waiting, "[group g has members on the source t-0 has an open transaction on the source]")
 
 		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
 		consumer.Close()
