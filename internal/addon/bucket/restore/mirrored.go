@@ -28,7 +28,7 @@ func (r *run) wasCut(p plan.Partition) bool {
 		return true
 	case h.Copy != nil:
 		rewind := r.Truncations.after(logcopy.ID{Topic: h.Topic.ID, Index: h.Index}, *h.Copy)
-		if p.Offline { // an idle log's copy stays older than the rewind, also after it has followed that
+		if !p.Led() { // an idle log's copy stays older than the rewind, also after it has followed that
 			rewind = mirror.Mark{}
 		}
 		return plan.CopiedLog{Stored: *h.Copy, Mark: mark, Rewind: rewind}.Cut()

@@ -90,7 +90,7 @@ func (v *View) addLog(topic *backup.Recoverable, facts []string) {
 		Head: cmp.Or(topic.Heads[index], &backup.Head{Topic: topic, Index: index}), Stored: index == 0,
 		Offline: has("offline"), Mirrored: has("mirrored"), Cut: has("cut"), Unlisted: has("unlisted"),
 	}
-	l := &logplan.Log{Leads: !p.Offline, LocalStartOffset: 8, EndOffset: p.Head.EndOffset}
+	l := &logplan.Log{Leads: !p.Offline && !has("refusing"), LocalStartOffset: 8, EndOffset: p.Head.EndOffset}
 	p.Finding = logplan.Finding{Relation: logplan.Holds, Best: logplan.Replica{Log: l}, From: 4, Abort: has("open")}
 	for _, fact := range facts {
 		switch fact {

@@ -115,7 +115,7 @@ func (p *Plan) findMissingRecords() (damage []string) {
 			switch {
 			case !part.Stored:
 			case part.leftToMirror():
-				if part.Relation == logplan.Behind && part.Offline || h.Copy != nil && h.Copy.Behind {
+				if part.Relation == logplan.Behind && !part.Led() || h.Copy != nil && h.Copy.Behind {
 					mirrored = append(mirrored, h.Name())
 				}
 			case part.Relation == logplan.Diverged && part.From < h.EndOffset:
@@ -147,7 +147,7 @@ func (p *Plan) findMissingRecords() (damage []string) {
 // a rewind. A mirrored log without a leader does get them: after an unclean election, the mirror would
 // copy only what its source still has.
 func (p Partition) leftToMirror() bool {
-	lost := p.Offline && p.Relation == logplan.Behind
+	lost := !p.Led() && p.Relation == logplan.Behind // the metadata may name a leader that refuses to lead
 	return p.lacksRecords() && (p.Cut || p.Mirrored && !lost)
 }
 
