@@ -15,11 +15,11 @@ func open(t *testing.T, p *Pool, list string) (closed *[]string) {
 	closed = new([]string)
 	for text := range strings.SplitSeq(list, ", ") {
 		var from, state string
-		var seconds time.Duration
+		var seconds int
 		if _, err := fmt.Sscan(text, &from, &seconds, &state); err != nil {
 			t.Fatal(err)
 		}
-		at := time.Now().Add(-seconds * time.Second)
+		at := time.Now().Add(-time.Duration(seconds) * time.Second)
 		p.Charge(1)
 		t.Cleanup(p.List(&Connection{
 			Address: from, Bytes: 1, LastUse: func() (time.Time, bool) { return at, state == "idle" },
