@@ -19,7 +19,8 @@ const (
 	zonedTimestamp          // see timestampLayout
 	localTimestamp          // the same without a zone
 	date
-	timeOfDay
+	zonedTimeOfDay
+	localTimeOfDay
 	duration // in seconds, as Protobuf's JSON has it
 )
 
@@ -46,10 +47,8 @@ func parseTime(v any) (time.Time, timeKind) {
 		layout, kind = timestampLayout(text)
 	case len(text) == len(time.DateOnly) && text[len("2006")] == '-':
 		layout, kind = time.DateOnly, date
-	case len(text) >= len(time.TimeOnly) && text[len("15")] == ':':
-		layout, kind = time.TimeOnly, timeOfDay
-	case len(text) == len(minuteLayout) && text[len("15")] == ':':
-		layout, kind = minuteLayout, timeOfDay
+	case len(text) >= len(time.TimeOnly) && text[len("15")] == ':': // a bare "01:30" may be minutes and seconds
+		layout, kind = timeOfDayLayout(text)
 	default:
 		return time.Time{}, noTime
 	}
@@ -61,27 +60,45 @@ func parseTime(v any) (time.Time, timeKind) {
 }
 
 // timestampLayout accepts RFC 3339 and its usual variants: a space before the time or the zone, no
-// seconds, no zone, and an offset such as +0200 or +02.
+// seconds, and any zone of zoneLayout or none.
 func timestampLayout(text string) (string, timeKind) {
 	layout := time.DateOnly + string(text[len(time.DateOnly)]) + minuteLayout
 	rest := text[shortestTimestamp:]
 	if strings.HasPrefix(rest, ":") {
 		layout += ":05"
 	}
-	zone := strings.IndexAny(rest, "Z+-")
-	if zone < 0 {
-		return layout, localTimestamp
+	if zone := zoneLayout(rest); zone != "" {
+		return layout + zone, zonedTimestamp
 	}
-	if strings.HasSuffix(rest[:zone], " ") {
-		layout += " "
+	return layout, localTimestamp
+}
+
+func timeOfDayLayout(text string) (string, timeKind) {
+	if zone := zoneLayout(text); zone != "" {
+		return time.TimeOnly + zone, zonedTimeOfDay
 	}
-	switch len(rest[zone:]) {
-	case len("+02"):
-		return layout + "Z07", zonedTimestamp
-	case len("+0200"):
-		return layout + "Z0700", zonedTimestamp
+	return time.TimeOnly, localTimeOfDay
+}
+
+// zoneLayout returns the layout of the zone that ends a text without a date, or "" if there is none.
+func zoneLayout(text string) string {
+	start := strings.IndexAny(text, "ZU+-")
+	if start < 0 {
+		return ""
 	}
-	return layout + "Z07:00", zonedTimestamp
+	space := ""
+	if strings.HasSuffix(text[:start], " ") {
+		space = " "
+	}
+	switch zone := text[start:]; {
+	case zone == "UTC":
+		return space + zone
+	case len(zone) == len("+02"):
+		return space + "Z07"
+	case len(zone) == len("+0200"):
+		return space + "Z0700"
+	}
+	return space + "Z07:00"
 }
 
 // parseSeconds reads a duration. Those of Protobuf reach 10,000 years, which a time.Duration cannot hold.
@@ -101,8 +118,9 @@ func parseSeconds(text string) (time.Time, timeKind) {
 }
 
 func (k timeKind) isTimestamp() bool { return k == zonedTimestamp || k == localTimestamp }
+func (k timeKind) isTimeOfDay() bool { return k == zonedTimeOfDay || k == localTimeOfDay }
 
-// compareTimes orders two times of one kind. A timestamp without a zone is in the zone of the other.
+// compareTimes orders two times of one kind. A time without a zone is in the zone of the other.
 func (e *Expression) compareTimes(a, b any) (order int, areTimes bool) {
 	right, rightKind := parseTime(b)
 	if rightKind == noTime {
@@ -113,7 +131,7 @@ func (e *Expression) compareTimes(a, b any) (order int, areTimes bool) {
 	switch {
 	case leftKind == rightKind:
 		return left.Compare(right), true
-	case leftKind.isTimestamp() && rightKind.isTimestamp():
+	case leftKind.isTimestamp() && rightKind.isTimestamp(), leftKind.isTimeOfDay() && rightKind.isTimeOfDay():
 		return wallClock(left).Compare(wallClock(right)), true
 	}
 	return 0, false
