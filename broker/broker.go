@@ -28,6 +28,7 @@ type Broker struct {
 	host     *host.Host
 	slot     *host.Slot
 	controls *Controls
+	log      *zap.Logger
 }
 
 // Start runs a node. It returns when clients can produce or, on a controller-only node, when the
@@ -72,7 +73,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	nodes := make([]*Broker, len(configs))
 	for i, slot := range h.Slots() {
 		c := configs[i]
-		nodes[i] = &Broker{host: h, slot: slot, controls: controls}
+		nodes[i] = &Broker{host: h, slot: slot, controls: controls, log: log}
 		port := adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: c.demo}
 		if key := fixture.KeyOf(ctx); key != "" {
 			port.Fixture = fixture.New(fixture.Options{Key: key, Waits: nodes[i], Node: slot.FreshestNode, Log: log})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
 
 	"sluice/internal/addon/records/await"
 	"sluice/internal/addon/records/pipeline"
@@ -30,7 +31,10 @@ func (b *Broker) WaitForAssignment(ctx context.Context, group, topic string) err
 // they subscribe to, no queue with workers has a due job, and no transaction is open. It cannot know of a
 // consumer that has not joined yet, so call WaitForAssignment first.
 func (b *Broker) WaitForIdle(ctx context.Context) error {
-	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Idle(ctx, kafka) })
+	warn := func(err error) {
+		b.log.Warn("the application is idle, but may not have finished", zap.NamedError("because", err))
+	}
+	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Idle(ctx, kafka, warn) })
 }
 
 // WaitForQueue returns once a queue has no unfinished record. Dead letters do not count.

@@ -35,8 +35,6 @@ type reader struct {
 	mustExist bool
 	// drained means that it is a queue without a due job, so that its lag consists of delayed ones.
 	drained bool
-	// stalls, unless nil, notes where the reader lags.
-	stalls stalls
 }
 
 // finished returns nil only if, at one moment, the readers had finished their topics and the condition
@@ -141,9 +139,6 @@ func (r reader) caughtUp(ctx context.Context, c cluster, logs map[string]offsets
 	}
 	if !slices.ContainsFunc(behind, func(p groups.Partition) bool { return c.hasRecords(ctx, p) }) {
 		return nil
-	}
-	if r.stalls != nil {
-		r.stalls.note(r, behind[0])
 	}
 	return errLag(r.Group, behind)
 }

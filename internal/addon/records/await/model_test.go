@@ -240,7 +240,7 @@ func TestModel_NoWaitSucceedsEarly(t *testing.T) {
 		attempt   func(*model) error
 		condition func(*model) bool
 	}{
-		"idle":     {func(m *model) error { return idle(ctx, m, stalls{}) }, (*model).isIdle},
+		"idle":     {func(m *model) error { return idle(ctx, m, func([]reader) {}) }, (*model).isIdle},
 		"group":    {func(m *model) error { return groupFinished(ctx, m, "0", "") }, (*model).firstHasFinished},
 		"queue":    {func(m *model) error { return queueEmpty(ctx, m, "0") }, (*model).firstHasFinished},
 		"assigned": {func(m *model) error { return assigned(ctx, m, "0", "") }, (*model).firstHasPositions},

@@ -134,7 +134,8 @@ func (d *dataFlags) awaitEach(ctx context.Context, cmd *cobra.Command, f *connec
 		met = append(met, fmt.Sprintf("queue %s is empty", d.queue))
 	}
 	if d.idle {
-		if err := await.Idle(ctx, c.Client); err != nil {
+		warn := func(err error) { cmd.PrintErrln("warning:", output.Clean(err.Error())) }
+		if err := await.Idle(ctx, c.Client, warn); err != nil {
 			return "", err
 		}
 		met = append(met, "the application is idle")

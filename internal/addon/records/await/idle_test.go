@@ -3,8 +3,6 @@ package await
 import (
 	"context"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
@@ -42,33 +40,25 @@ func (*oneGroup) logs(context.Context, []string) map[string]offsets.Topic {
 func (*oneGroup) transactions(context.Context) ([]transactions.Listing, error) { return nil, nil }
 func (*oneGroup) hasRecords(context.Context, groups.Partition) bool            { return true }
 
-func TestIdle_CountsAGroupThatLeavesWhileStuck(t *testing.T) {
+func TestIdle_WarnsOfAGroupThatLeavesWithALag(t *testing.T) {
 	for name, test := range map[string]struct {
-		before int // looks that fail, one per second
-		then   oneGroup
-		after  int
+		before   string // the state at the first look
+		then     oneGroup
+		warnings int
 	}{
-		"stuck":                       {11, oneGroup{state: empty}, 19},
-		"stuck for long":              {100, oneGroup{state: empty}, 34},
-		"closed at once":              {1, oneGroup{state: empty}, 0},
-		"commits a part as it closes": {11, oneGroup{state: empty, committed: 1}, 1},
-		"commits all as it closes":    {11, oneGroup{state: empty, committed: 2}, 0},
-		"killed":                      {11, oneGroup{state: abandoned}, 0},
+		"closed":                 {stable, oneGroup{state: empty}, 1},
+		"killed":                 {stable, oneGroup{state: abandoned}, 1},
+		"commits as it closes":   {stable, oneGroup{state: empty, committed: 2}, 0},
+		"finishes":               {stable, oneGroup{state: stable, committed: 2}, 0},
+		"killed before the wait": {abandoned, oneGroup{state: abandoned}, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			seen := stalls{}
-			failures := func(c cluster, limit int) (n int) {
-				for ; n < limit && idle(t.Context(), c, seen) != nil; n++ {
-					time.Sleep(time.Second)
-				}
-				return n
-			}
-			before := failures(&oneGroup{state: stable}, test.before)
-			after := failures(&test.then, 100)
-			if before != test.before || after != test.after {
-				t.Errorf("%s: %d and then %d looks have failed", name, before, after)
-			}
-		})
+		c := oneGroup{state: test.before}
+		ctx := Watch(t.Context(), func(error) { c = test.then })
+		var warnings []error
+		err := untilIdle(ctx, &c, func(warning error) { warnings = append(warnings, warning) })
+		if err != nil || len(warnings) != test.warnings {
+			t.Errorf("%s: got %v, with the warnings %v", name, err, warnings)
+		}
 	}
 }
 
