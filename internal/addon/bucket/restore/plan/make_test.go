@@ -98,6 +98,8 @@ func (v *View) addLog(topic *backup.Recoverable, facts []string) {
 			p.Relation = logplan.Behind
 		case "diverged":
 			p.Relation = logplan.Diverged
+		case "old-copy":
+			p.Head.Copy = &logcopy.Copy{Behind: true}
 		case "silent":
 			p.Finding = logplan.Finding{}
 		case "absent":

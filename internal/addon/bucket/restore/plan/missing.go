@@ -115,7 +115,7 @@ func (p *Plan) findMissingRecords() (damage []string) {
 			switch {
 			case !part.Stored:
 			case part.leftToMirror():
-				if part.Relation == logplan.Behind && !part.Led() || h.Copy != nil && h.Copy.Behind {
+				if h.Copy != nil && h.Copy.Behind {
 					mirrored = append(mirrored, h.Name())
 				}
 			case part.Relation == logplan.Diverged && part.From < h.EndOffset:
@@ -144,11 +144,11 @@ func (p *Plan) findMissingRecords() (damage []string) {
 }
 
 // leftToMirror reports whether a repair adds nothing to a log that lacks records, because it could undo
-// a rewind. A mirrored log without a leader does get them: after an unclean election, the mirror would
-// copy only what its source still has.
+// a rewind. A log without a leader does get them, even with records that a rewind has cut: after an
+// unclean election, the mirror would copy only what its source still has, and the backup would follow.
 func (p Partition) leftToMirror() bool {
 	lost := !p.Led() && p.Relation == logplan.Behind // the metadata may name a leader that refuses to lead
-	return p.lacksRecords() && (p.Cut || p.Mirrored && !lost)
+	return p.lacksRecords() && !lost && (p.Cut || p.Mirrored)
 }
 
 // lack says what a repair adds to the partition's log.
