@@ -55,6 +55,9 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 	for _, b := range v.Local {
 		present[digestOf(b)] = true
 	}
+	if v.AllowIfNoACL { // the others are open without the mirror's ACLs, and an ALLOW is what closes a topic
+		v.Foreign = v.protectedForeign(wasOwned)
+	}
 	p = ACLPlan{ACLs: map[Verdict][]acl.Binding{}, Fences: map[string]int64{}}
 	mayFence, stopping := shutsOut(v.Source), v.stopping()
 	withholds := v.withholds(present)
@@ -140,7 +143,7 @@ func (v ACLView) choose(p ACLPlan, present, owned map[string]bool) (chosen []acl
 		// The login's right may be the only ACL of its resource, and so the one that keeps everyone else out.
 		case b.Principal == v.Login && b.Permission == acl.Allow && onlyMirrors && !v.AllowIfNoACL && !present[digest]:
 			p.add(ofLogin, b)
-		case b.Type == acl.Topic && b.Permission == acl.Allow && !settled && len(covered(b, v.Foreign)) > 0:
+		case !settled && v.opensForeign(b):
 			p.add(narrowed, b)
 			for _, topic := range covered(b, v.Selected) {
 				named := b
@@ -155,6 +158,31 @@ func (v ACLView) choose(p ACLPlan, present, owned map[string]bool) (chosen []acl
 	return slices.Compact(chosen)
 }
 
+// opensForeign reports whether an ACL would give a right on one of this cluster's own topics. A selected
+// topic does not count against a right that the mirror has granted: an application may have created it
+// with that right in a drill, and needs the right again after a failover.
+func (v ACLView) opensForeign(b acl.Binding) bool {
+	if b.Type != acl.Topic || b.Permission != acl.Allow {
+		return false
+	}
+	_, granted := slices.BinarySearch(v.Owned, digestOf(b))
+	return slices.ContainsFunc(covered(b, v.Foreign), func(topic string) bool { return !granted || !v.Selects(topic) })
+}
+
+// protectedForeign returns the foreign topics with an ACL that the mirror has not created, sorted.
+func (v ACLView) protectedForeign(owned map[string]bool) []string {
+	protected := map[string]bool{}
+	for _, b := range v.Local {
+		if b.Type != acl.Topic || owned[digestOf(b)] {
+			continue
+		}
+		for _, topic := range covered(b, v.Foreign) {
+			protected[topic] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(protected))
+}
+
 // leavesOut reports whether an ACL is about this cluster, or only about topics that the mirror does not copy.
 func (v ACLView) leavesOut(b acl.Binding) bool {
 	switch {
@@ -162,8 +190,7 @@ func (v ACLView) leavesOut(b acl.Binding) bool {
 		return b.Type != acl.Group && b.Type != acl.TransactionalID
 	case b.Pattern == acl.Literal:
 		// A DENY must be here before the mirror takes a selected topic over.
-		opensForeign := b.Permission == acl.Allow && len(covered(b, v.Foreign)) > 0
-		return b.Name != acl.Wildcard && (!v.Selects(b.Name) || opensForeign)
+		return b.Name != acl.Wildcard && (!v.Selects(b.Name) || v.opensForeign(b))
 	}
 	// An application may create its first topic only after the switch-over. A DENY grants nothing.
 	const anySuffix = "x"
