@@ -241,6 +241,8 @@ func (c *partitionCopy) reportLocked(goal mirror.Goal, nowMs int64) status.Parti
 	}
 	p.LagRecords = max(0, p.SourceEnd-max(p.End, c.shown.Start))
 	switch {
+	case c.mark.Again:
+		p.Condition = status.Starting.Because("the mirror empties the topic's outdated partitions, to copy them again")
 	case c.mark.Phase == mirror.Rewinding:
 		p.Condition = status.Starting.Because("the replicas discard what the source lacks")
 	case c.mark.Phase == mirror.Sealing && p.State != status.Blocked:

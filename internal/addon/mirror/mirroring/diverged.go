@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -132,6 +133,34 @@ func (p *pass) copyAgain(ctx context.Context, t markedTopic, outdated []int32) e
 		return status.Blocked.Because("the mirror copies the topic again as soon as all its replicas run and are upgraded: %v", err)
 	}
 	return nil
+}
+
+// leftEmptied returns a finding for each of the named topics that may not have got back what copyAgain discards.
+func (p *pass) leftEmptied(ctx context.Context, names []string) (found []status.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, usualPause) // a partition without a leader must not hold up a forced stop
+	defer cancel()
+	for _, t := range p.topics {
+		rewind := p.entry(t.Topic).Rewind
+		if rewind == nil || !rewind.Again || !slices.Contains(names, t.Name) {
+			continue
+		}
+		// While the mark lasts, the logs may have yet to be emptied.
+		if t.mark.Again || !p.refilled(ctx, t.Name, rewind) {
+			found = append(found, plan.Emptied(t.Name))
+		}
+	}
+	return found
+}
+
+// refilled reports whether each partition is known to have reached the end of what it has discarded.
+func (p *pass) refilled(ctx context.Context, topic string, rewind *plan.Rewind) bool {
+	logs := offsets.Read(ctx, p.local, []string{topic})[topic]
+	for index, discard := range rewind.Discard {
+		if discard.From < discard.To && logs.Partitions[index].End < discard.To {
+			return false
+		}
+	}
+	return true
 }
 
 // rewindCopy is step 1 of rewind.go for a topic that is being copied.

@@ -77,7 +77,7 @@ func (p *pass) decide(ctx context.Context) error {
 		return err
 	}
 	if decision.Forced { // a planned stop has its audit
-		if found := append(behind, p.settleGroups(ctx, names)...); len(found) > 0 {
+		if found := slices.Concat(p.leftEmptied(ctx, names), behind, p.settleGroups(ctx, names)); len(found) > 0 {
 			p.audit = new(status.Audit{AtMs: decision.AtMs}.With(found...).Limited(keptFindings))
 			p.o.Log.Warn("a forced stop goes on despite findings", zap.String("mirror", p.name), zap.Stringers("findings", p.audit.Findings))
 		}

@@ -99,6 +99,12 @@ func Accept(findings []status.Finding, accepted []string) []status.Finding {
 	return findings
 }
 
+// Emptied is what a forced stop says about a topic that the mirror has not finished copying again.
+func Emptied(topic string) status.Finding {
+	return status.Missing.Found("topic "+topic, "was being emptied and copied again, so it may lack keys that it had: before you write to it, "+
+		"run `sluice restore %s` if it is empty and has a backup, or rejoin once the source is back", topic)
+}
+
 // LeftBehind returns what a forced stop says about the topics that pass a test: those without a running
 // copy, and those that group offsets have not waited for.
 func LeftBehind(uncopied, behind []string, stops func(topic string) bool) (found []status.Finding) {

@@ -104,31 +104,45 @@ func TestMirrorBucket_ADrillIsNoLoss(t *testing.T) {
 	}
 }
 
+// emptyAndStall makes the mirror empty topic t, and injects a fault at the source that stalls the new copy.
+func (l mirrorLink) emptyAndStall() {
+	l.source.CreateTopic("t", 1, "cleanup.policy=compact", "delete.retention.ms=60000", "max.compaction.lag.ms=1000")
+	l.source.Send("t", "k:old")
+	l.create("t")
+	l.awaitCopy("t")
+	l.pause()
+	for i := range 5 {
+		l.Pass(time.Minute)
+		l.source.Send("t", fmt.Sprint("other:", i))
+	}
+	l.Equal(l.storedEnds(), "[1]")
+
+	// Only a new copy looks up the source's start.
+	controls := l.source.Nodes[0].Controls()
+	l.Must(controls.AddFault(broker.Fault{API: "ListOffsets", ClientID: mirroring.ClientID, Error: "NOT_LEADER_OR_FOLLOWER"}))
+	l.resume()
+	l.Pass(2 * time.Minute)
+	l.Equal(logRanges(l.Cluster, "t")["t"][0].End, "0")
+	l.Equal(l.storedEnds(), "[1]")
+}
+
+func TestMirrorBucket_AForcedStopNamesAnEmptiedTopic(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.emptyAndStall()
+		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "`sluice restore t`")
+		l.restore(backup.Request{Selection: backup.Selection{Topics: []string{"t"}}})
+		l.Equal(logRanges(l.Cluster, "t")["t"][0].End, "1")
+	}, withBucket(t, 10*time.Second))
+}
+
 func TestMirrorBucket_KeepsItsCopyWhileTheMirrorCopiesAgain(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
-		l.source.CreateTopic("t", 1, "cleanup.policy=compact", "delete.retention.ms=60000", "max.compaction.lag.ms=1000")
-		l.source.Send("t", "k:old")
-		l.create("t")
-		l.awaitCopy("t")
-		l.pause()
-		for i := range 5 {
-			l.Pass(time.Minute)
-			l.source.Send("t", fmt.Sprint("other:", i))
-		}
-		l.Equal(l.storedEnds(), "[1]")
-
-		// Only a new copy looks up the source's start.
-		controls := l.source.Nodes[0].Controls()
-		l.Must(controls.AddFault(broker.Fault{API: "ListOffsets", ClientID: mirroring.ClientID, Error: "NOT_LEADER_OR_FOLLOWER"}))
-		l.resume()
-		l.Pass(2 * time.Minute)
-		l.Equal(logRanges(l.Cluster, "t")["t"][0].End, "0")
-		l.Equal(l.storedEnds(), "[1]")
-
-		controls.ClearFaults()
+		l.emptyAndStall()
+		l.source.Nodes[0].Controls().ClearFaults()
 		l.awaitCopy("t")
 		l.Pass(uploads)
 		l.Equal(l.storedEnds(), "[6]")
+		l.Equal(l.switchOver(mirrors.Stop{Force: true}).Audit, "<nil>")
 	}, withBucket(t, 10*time.Second))
 }
 
