@@ -22,7 +22,7 @@ const (
 var errBusy = sqswire.Unavailable.Errorf("The broker is busy with other large requests.")
 
 // responseBudget counts the memory of the large responses that have not been written yet. They may take
-// half of the share for HTTP, so that slow readers leave room for the bodies of requests.
+// 3/8 of the share for HTTP, so that slow readers leave room for the bodies of requests.
 type responseBudget struct {
 	mu   sync.Mutex
 	used int64 // the sum of all charges
@@ -41,7 +41,7 @@ func (c *charge) reserve() (recordBytes int64) {
 	c.budget.mu.Lock()
 	defer c.budget.mu.Unlock()
 	limit := c.pool.Limit()
-	free := (min(limit/2-c.budget.used, limit-c.pool.Used()) + c.bytes) / receiveCopies
+	free := (min(limit/8*3-c.budget.used, limit-c.pool.Used()) + c.bytes) / receiveCopies
 	alone := c.budget.used == c.bytes // one receive always runs, or senders could keep a queue from draining
 	if free < maxBatchBytes && !alone {
 		return 0

@@ -9,7 +9,7 @@ import (
 func TestResponseBudget_ShrinksAndRecovers(t *testing.T) {
 	const limit = 64 << 20
 	var budget responseBudget
-	pool := memory.NewPool(2 * limit)
+	pool := memory.NewPool(limit / 3 * 8)
 	var held []*charge
 	for previous := int64(limit); ; {
 		c := &charge{budget: &budget, pool: pool}
