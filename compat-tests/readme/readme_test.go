@@ -241,6 +241,11 @@ func TestReadme(t *testing.T) {
 			}
 		case "go":
 			u.compile(block[2])
+		case "python": // the size `applications` runs that file
+			tested, err := os.ReadFile("../../examples/billing/python/test_billing.py")
+			if err != nil || !strings.Contains(string(tested), block[2]) {
+				t.Errorf("the block of Python is no excerpt of test_billing.py: %v", err)
+			}
 		case "java": // compat-tests/image has what Testcontainers does
 		default:
 			t.Errorf("a block of %s that nothing here looks into", block[1])

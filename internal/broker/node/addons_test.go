@@ -67,10 +67,20 @@ func must(t *testing.T, err error) {
 }
 
 func connect(t *testing.T, network *memnet.Network, options ...kgo.Opt) *kgo.Client {
-	kafka, err := kgo.NewClient(append(options, kgo.SeedBrokers("node1:9092"), kgo.Dialer(network.DialContext))...)
+	kafka, err := kgo.NewClient(append(options, kgo.SeedBrokers("node1:9092"), kgo.Dialer(network.DialContext), kgo.WithHooks(fetchLatency{}))...)
 	must(t, err)
 	t.Cleanup(kafka.Close)
 	return kafka
+}
+
+// fetchLatency makes a Fetch take virtual time. While a leader moves, the client can repeat it without a
+// pause. The clock would then stand still, and the move would never end.
+type fetchLatency struct{}
+
+func (fetchLatency) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+	if key == int16(kmsg.Fetch) {
+		<-time.After(time.Millisecond)
+	}
 }
 
 func stop(n *node.Node, hasQuorum bool) error {
