@@ -208,6 +208,7 @@ func TestFirstBatch_ALiveProducerContinuesAfterARestart(t *testing.T) {
 // A broker that catches up from a metadata snapshot sees neither the first topic nor its deletion.
 func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+		c.Converge() // or a client that asks node 3 for metadata might never learn of broker 1
 		c.Must(c.Controls.IsolateNode(c.Context(), 3))
 		c.Pass(30 * time.Second)
 		s := brokertest.NewSequencer(c)
