@@ -114,6 +114,7 @@ func (m *mixed) survive(round int, fault harm, jobs int, untiered *trial) {
 	m.rush.extend()
 
 	m.effects = &effects{}
+	m.schemas.noteFault(fault.name)
 	m.apply(t, fault)
 	m.jobs.replaceMembers()
 	m.awaitElection(t) // A killed leader may start again before its successor is elected.

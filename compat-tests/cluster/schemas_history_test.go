@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -57,7 +58,7 @@ func numberIn(list *[]int, schema int) int {
 
 // registryHistory runs clients that register schemas and count versions, and choose a node at random
 // for each request. The history must be linearizable: as if one registry, which forgets nothing, had
-// served each request at one moment.
+// served each request at one moment. The manual's one exception is in backdateStaleCounts.
 type registryHistory struct {
 	t         *testing.T
 	began     time.Time
@@ -70,6 +71,71 @@ type registryHistory struct {
 
 	mu         sync.Mutex
 	operations []porcupine.Operation
+	faults     []faultStart // in the order of time
+}
+
+type faultStart struct {
+	name string
+	at   int64 // on the operations' clock
+}
+
+// cutsOffANode matches the faults during which a leader can be replaced without knowing it.
+var cutsOffANode = regexp.MustCompile(`^(isolate|cut|deafen|pause (a|one|the active))\b`)
+
+func (h *registryHistory) noteFault(name string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.faults = append(h.faults, faultStart{name, int64(time.Since(h.began))})
+}
+
+// backdateStaleCounts lets a count that has missed an acknowledged version take effect as early as the
+// start of the current fault, if that fault cuts off a node: a replaced leader serves the schemas as it
+// last knew them. Registrations, and counts during other faults, stay as they are.
+func (h *registryHistory) backdateStaleCounts() {
+	for i, count := range h.operations {
+		request := count.Input.(registryRequest)
+		missed := func(other porcupine.Operation) bool {
+			return other.Return < count.Call && other.Input.(registryRequest).subject == request.subject &&
+				other.Output.(registryResponse).version > count.Output.(registryResponse).version
+		}
+		if request.schema != 0 || !slices.ContainsFunc(h.operations, missed) {
+			continue
+		}
+		var fault faultStart
+		for _, f := range h.faults {
+			if f.at < count.Call {
+				fault = f
+			}
+		}
+		h.t.Logf("a count of versions was stale, %v after the start of the fault %q", time.Duration(count.Call-fault.at), fault.name)
+		if cutsOffANode.MatchString(fault.name) {
+			h.operations[i].Call = fault.at
+		}
+	}
+}
+
+func TestHistory_StaleCounts(t *testing.T) {
+	for _, c := range []struct {
+		fault string
+		count int
+		legal bool
+	}{
+		{"kill a leader", 2, true},
+		{"kill a leader", 1, false},
+		{"pause the bucket, kill a leader", 1, false},
+		{"isolate a leader", 1, true},
+		{"isolate a leader", 0, false}, // The leader had the first version before the fault.
+	} {
+		h := &registryHistory{t: t, faults: []faultStart{{c.fault, 3}}, operations: []porcupine.Operation{
+			{Call: 1, Return: 2, Input: registryRequest{schema: 1}, Output: registryResponse{id: 1, version: 1}},
+			{Call: 4, Return: 5, Input: registryRequest{schema: 2}, Output: registryResponse{id: 2, version: 2}},
+			{Call: 6, Return: 7, Input: registryRequest{}, Output: registryResponse{version: c.count}},
+		}}
+		h.backdateStaleCounts()
+		if legal := porcupine.CheckOperations(registryModel, h.operations); legal != c.legal {
+			t.Errorf("a count of %d during %q: legal is %v", c.count, c.fault, legal)
+		}
+	}
 }
 
 // judge checks the history once the clients have ended.
@@ -77,6 +143,7 @@ func (h *registryHistory) judge() {
 	if h.idEpochs {
 		h.removeEpochs()
 	}
+	h.backdateStaleCounts()
 	if result := porcupine.CheckOperationsTimeout(registryModel, h.operations, 5*time.Minute); result != porcupine.Ok {
 		h.t.Fatalf("the history of %d registry requests: %s", len(h.operations), result)
 	}

@@ -32,6 +32,7 @@ func TestSoak(t *testing.T) {
 	for round := 0; time.Since(g.began) < *soakFor; round++ {
 		fault := faults[round%len(faults)]
 		t.Logf("%v: %s", time.Since(g.began).Round(time.Second), fault.name)
+		m.schemas.noteFault(fault.name)
 		fault.do(m.nemesis, t)
 		m.WaitReady()
 		for range samplesPerFault {
@@ -40,6 +41,7 @@ func TestSoak(t *testing.T) {
 			g.sample(0, 1)
 		}
 	}
+	m.schemas.noteFault("kill all")
 	m.kill(t, m.Nodes)
 	m.WaitReady()
 	m.finish()
