@@ -19,7 +19,8 @@ func TestKafkasClasses(t *testing.T) {
 	classes := []string{"SaslPlaintextConsumerTest", "SaslSslAdminIntegrationTest", "SaslSslConsumerTest"}
 	sluicetest.Install(t, "Kafka's tests", ".", run, "install")
 	dir := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), run, "test", dir)
+	command := append(sluicetest.NewNamespace(t, "kerberos").Exec(), run, "test", dir)
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	cmd.Dir = dir // the classes write to their working directory
 	for _, class := range classes {
 		cmd.Args = append(cmd.Args, "kafka.api."+class)

@@ -1,7 +1,6 @@
 package sqs
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,14 +28,12 @@ func TestInstallLocalStack(t *testing.T) {
 // LocalStack's packages lack its tests, so they come from a clone of its repository. Some dial fixed
 // ports and LocalStack's host names; the test therefore runs only in an empty network namespace.
 func TestLocalStack(t *testing.T) {
-	if addresses := must(net.InterfaceAddrs())(t); len(addresses) > 0 {
-		t.Fatal("this is not a new network namespace: run make test-full PART=localstack")
-	}
+	useEmptyNetwork(t, "localstack")
 	clone := os.Getenv("LOCALSTACK_CLONE")
 	if clone == "" {
 		t.Fatalf("set LOCALSTACK_CLONE to a clone of github.com/localstack/localstack that has the tag v%s", localStackVersion)
 	}
-	const unpack = `set -eo pipefail; ip link set lo up
+	const unpack = `set -eo pipefail
 		git -C "$1" archive "v$2" tests/{,aws/}{__init__,conftest}.py tests/aws/services/{__init__.py,sqs,lambda_} | tar x -C "$3"`
 	root := t.TempDir()
 	succeed(t, sluicetest.Program{Name: "git archive", Command: []string{"bash", "-c", unpack, "unpack", clone, localStackVersion, root}})

@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"os"
 	"slices"
 	"testing"
 
@@ -17,9 +18,17 @@ func installMoto(t *testing.T, interpreter string) string {
 	return "out/moto-5.2.7"
 }
 
+// TestMoto has no network, so this test installs what it needs.
+func TestInstallMoto(t *testing.T) {
+	if _, err := os.Stat(installMoto(t, python(t)) + "/tests/test_sqs/test_sqs.py"); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // In server mode, moto gives every client our endpoint. The amazonaws.com URLs in the two files are
 // only parameters. The other files of the directory need Lambda or CloudFormation.
 func TestMoto(t *testing.T) {
+	useEmptyNetwork(t, "sqs")
 	interpreter := python(t)
 	e := start(t)
 	cases := runSuite(t, "moto", sluicetest.Program{

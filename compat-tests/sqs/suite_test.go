@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,4 +61,14 @@ func wantOnPage(t *testing.T, format string, counts ...any) {
 	if !strings.Contains(string(must(os.ReadFile("../../docs/reference/compatibility.md"))(t)), row) {
 		t.Errorf("put this row into compat-tests/suites/report.md.tmpl, and run make compat-report:\n%s", row)
 	}
+}
+
+// useEmptyNetwork starts the loopback interface of a new network namespace, and fails in any other:
+// another project's tests must reach nothing but the broker.
+func useEmptyNetwork(t *testing.T, part string) {
+	t.Helper()
+	if addresses := must(net.InterfaceAddrs())(t); len(addresses) > 0 {
+		t.Fatalf("this is not a new network namespace: run make test-full PART=%s", part)
+	}
+	succeed(t, sluicetest.Program{Name: "ip", Command: []string{"ip", "link", "set", "lo", "up"}})
 }
