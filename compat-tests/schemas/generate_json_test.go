@@ -2,7 +2,7 @@ package schemas
 
 import "fmt"
 
-// A jsonGenerator leaves out the edits on which Sluice differs by design (docs/reference/schema-formats.md).
+// A jsonGenerator leaves out the edits on which Sluice differs by design (docs/reference/schemas.md).
 type jsonGenerator struct {
 	variation
 	modern bool // draft 2020-12 instead of 7

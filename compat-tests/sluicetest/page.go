@@ -54,6 +54,14 @@ func (p *Page) WantOutput(t testing.TB, name, output string) {
 	}
 }
 
+// Omit exempts blocks from WantAllUsed. It fails if the page lacks one.
+func (p *Page) Omit(t testing.TB, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		p.Block(t, name)
+	}
+}
+
 // WantAllUsed fails for each block that the test has not followed.
 func (p *Page) WantAllUsed(t testing.TB) {
 	t.Helper()

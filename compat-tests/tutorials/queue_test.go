@@ -9,10 +9,10 @@ import (
 )
 
 func TestQueue(t *testing.T) {
-	page := sluicetest.ReadPage(t, "../../docs/start/queue.md")
+	page := sluicetest.ReadPage(t, "../../docs/guides/queues.md")
 	u := newUser(t)
-	u.startBroker(page.Block(t, "Create the queue 1"))
-	page.WantOutput(t, "Create the queue 3", u.run(page.Block(t, "Create the queue 2")))
+	u.startBroker(page.Block(t, "Create a queue 1"))
+	page.WantOutput(t, "Create a queue 3", u.run(page.Block(t, "Create a queue 2")))
 
 	output := u.run(page.Block(t, "Run a worker 1"))
 	page.WantOutput(t, "Run a worker 2", output)
@@ -27,5 +27,9 @@ func TestQueue(t *testing.T) {
 	})
 	page.WantOutput(t, "Look at the dead letters 2", output)
 	page.WantOutput(t, "Redrive 2", u.run(page.Block(t, "Redrive 1")))
+
+	for _, section := range []string{"Order, delay and deduplicate jobs", "Route one topic to several queues", "Retention"} {
+		u.run(page.Block(t, section+" 1"))
+	}
 	page.WantAllUsed(t)
 }

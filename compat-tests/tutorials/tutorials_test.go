@@ -1,4 +1,4 @@
-// Package tutorials follows the tutorials of docs/start as a new user would: it runs their commands
+// Package tutorials follows the tutorials of the manual as a new user would: it runs their commands
 // verbatim in a fresh copy of the examples, and compares the output with the page. The Compose
 // tutorial needs an engine, so package containers follows it.
 package tutorials
@@ -37,11 +37,13 @@ func TestFirstApplication(t *testing.T) {
 	page.WantAllUsed(t)
 }
 
-func TestIntegrationTests(t *testing.T) {
-	page := sluicetest.ReadPage(t, "../../docs/start/integration-tests.md")
+func TestFaults(t *testing.T) {
+	page := sluicetest.ReadPage(t, "../../docs/guides/test-controls.md")
 	u := newUser(t)
-	u.install(page.Block(t, "Test under faults 1"))
-	page.WantOutput(t, "Test under faults 3", u.run(page.Block(t, "Test under faults 2")))
+	u.install(page.Block(t, "Run the examples 1"))
+	page.WantOutput(t, "Run the examples 3", u.run(page.Block(t, "Run the examples 2")))
+	// The first runs until Ctrl-C, and the second needs its broker.
+	page.Omit(t, "Controls 1", "Faults 1")
 	page.WantAllUsed(t)
 }
 

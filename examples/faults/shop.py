@@ -1,4 +1,4 @@
-"""The application that test_shop.py tests. See docs/start/integration-tests.md."""
+"""The application that test_shop.py tests. See docs/guides/test-controls.md."""
 
 from confluent_kafka import KafkaError, Producer
 

@@ -1,4 +1,4 @@
-"""Tests of shop.py under faults. See docs/start/integration-tests.md."""
+"""Tests of shop.py under faults. See docs/guides/test-controls.md."""
 
 import pytest
 from shop import OrderFailed, Shop
