@@ -61,14 +61,14 @@ type Options struct {
 
 // Mirrors is a node's pair of services.
 type Mirrors struct {
-	Copier     *Workers[*copier]
+	Copier     *Copiers
 	Supervisor *Supervisors
 	o          *Options
 }
 
 // New returns services that have not started.
 func New(o Options) *Mirrors {
-	return &Mirrors{Copier: newWorkers(&o, newCopier), Supervisor: newSupervisors(&o), o: &o}
+	return &Mirrors{Copier: newCopiers(&o), Supervisor: newSupervisors(&o), o: &o}
 }
 
 // Needed reports whether a cluster has a mirror.

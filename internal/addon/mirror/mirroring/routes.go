@@ -95,6 +95,8 @@ func (r *router) close() {
 	}
 }
 
+// run works until ctx ends. invalid says why the source must not be contacted, or is nil. changed
+// follows the metadata.
 func (c *copier) run(ctx context.Context, d definition.Definition, invalid error, changed wake.Signal) {
 	r := newRouter(ctx, c, d, changed)
 	defer r.close()

@@ -214,11 +214,6 @@ func (m Mirror) WithoutStage() *mirror.Spec {
 	return &spec
 }
 
-// SwitchOver conducts a planned stop of a whole mirror.
-func SwitchOver(ctx context.Context, cl *kgo.Client, name string, watch func(Mirror)) (Mirror, error) {
-	return Stop{}.Conduct(ctx, cl, name, watch)
-}
-
 // Rejoin asks to copy topics again that have switched over alone or, if topics is nil, to undo the stop of the
 // whole mirror. A topic that has taken records since then waits for the operator's consent to discard them.
 func Rejoin(ctx context.Context, cl *kgo.Client, m Mirror, topics []string) (Change, error) {
