@@ -243,7 +243,7 @@ func (p *pass) auditGroups(ctx context.Context, here, there clusterGroups, logs 
 	for _, g := range slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(there.sorted(), here.sorted())), plan.Group.Compare)) {
 		a := plan.GroupAudit{
 			Group: g, Source: within(there.positions[g], has), Local: within(here.positions[g], has),
-			Excluded: excluded(g.Name), Moved: moved[g.Name], Denied: there.denied[g], WasCopied: p.memory.copied[g],
+			Excluded: excluded(g.Name), Moved: moved[g.Name], Denied: there.denied[g], WasCopied: p.memory.seen[g] != nil,
 		}
 		if len(a.Source)+len(a.Local) == 0 {
 			continue

@@ -145,16 +145,13 @@ func (p *pass) inheritSettings(ctx context.Context, topic string) (map[string]st
 	if theirs.err != nil && !hidesConfigs(theirs.err) {
 		return nil, atSource(theirs.err)
 	}
-	if p.groupsHere == nil {
-		here, err := readGroups(ctx, p.local)
-		if err != nil {
-			return nil, err
-		}
-		p.groupsHere = here.positions
+	readers, err := p.readersOf(ctx, topic)
+	if err != nil {
+		return nil, err
 	}
 	var queues []string
-	for g, positions := range p.groupsHere {
-		if g.Share && len(within(positions, sortedSet([]string{topic}))) > 0 {
+	for g := range readers {
+		if g.Share {
 			queues = append(queues, g.Name)
 		}
 	}

@@ -32,8 +32,10 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	there, unread := p.sourceGroups(ctx)
 	theirs := p.wantedPositions(there, topics)
 	groups := slices.SortedFunc(maps.Keys(theirs), plan.Group.Compare)
-	p.rememberGroups(ctx, there, groups)
-	p.rememberOffsets(theirs, topics, unread == nil)
+	p.rememberGroups(ctx, there, theirs)
+	if unread == nil {
+		p.memory.seenTopics = namesOf(topics)
+	}
 	if len(groups)+len(p.stored.Behind) == 0 {
 		return atSource(unread)
 	}
@@ -111,10 +113,10 @@ func sortedSet(names []string) func(string) bool {
 
 // rememberGroups keeps a group that the source no longer lists until the source, asked by name, shows that it
 // is deleted. The source also leaves out the groups that the login may no longer describe.
-func (p *pass) rememberGroups(ctx context.Context, there clusterGroups, groups []plan.Group) {
-	copied := map[plan.Group]bool{}
+func (p *pass) rememberGroups(ctx context.Context, there clusterGroups, wanted map[plan.Group]plan.Positions) {
+	seen := maps.Clone(wanted)
 	var unlisted []plan.Group
-	for g := range p.memory.copied {
+	for g := range p.memory.seen {
 		if _, shown := there.positions[g]; !shown {
 			unlisted = append(unlisted, g)
 		}
@@ -123,17 +125,15 @@ func (p *pass) rememberGroups(ctx context.Context, there clusterGroups, groups [
 	_ = named.read(ctx, p.source, unlisted) // a group that fails stays
 	for _, g := range unlisted {
 		if _, shown := named.positions[g]; !shown {
-			copied[g] = true
+			seen[g] = p.memory.seen[g]
 		}
-	}
-	for _, g := range groups {
-		copied[g] = true
 	}
 	maps.DeleteFunc(p.memory.written, func(g plan.Group, _ plan.LastCopy) bool {
 		_, shown := there.positions[g] // its topics may have switched over for a drill
-		return !copied[g] && !shown
+		return seen[g] == nil && !shown
 	})
-	p.memory.groups, p.memory.copied = len(groups), copied
+	p.memory.groups = len(wanted)
+	p.memory.seen = seen
 }
 
 // advanceCheckpoints takes a checkpoint of positions that have just been read, and returns the local logs.
@@ -257,7 +257,7 @@ func (p *pass) noteGroups() {
 		p.note("these groups have moved with their topics, and are never set back: %s", strings.Join(units.FirstOf(moved, 20), ", "))
 	}
 	maps.DeleteFunc(p.memory.setBack, func(name, _ string) bool {
-		return !p.memory.copied[plan.Group{Name: name}] && !p.memory.copied[plan.Group{Name: name, Share: true}]
+		return p.memory.seen[plan.Group{Name: name}] == nil && p.memory.seen[plan.Group{Name: name, Share: true}] == nil
 	})
 	for _, name := range slices.Sorted(maps.Keys(p.memory.setBack)) {
 		p.note("group %s was set back %s, as after a rehearsal; if it has moved here for good, add it to --exclude-groups", name, p.memory.setBack[name])
@@ -272,20 +272,28 @@ func (p *pass) forgetPositions(topic string) {
 	}
 }
 
+// readersOf returns the positions of this cluster's groups in a topic.
+func (p *pass) readersOf(ctx context.Context, topic string) (map[plan.Group]plan.Positions, error) {
+	if p.readers == nil { // a rejoin would otherwise read every group for each topic
+		here, err := readGroups(ctx, p.local)
+		if err != nil {
+			return nil, err
+		}
+		p.readers = here.byTopic()
+	}
+	return p.readers[topic], nil
+}
+
 // lowerGroups moves this cluster's groups back to where a rewound topic ends.
 func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *plan.Rewind) error {
 	p.memory.checkpoints.Forget(topic)
 	for g, last := range p.memory.written { // the groups of a drill return to these
 		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, rewound.Discard))
 	}
-	if p.readers == nil { // a rejoin would otherwise read every group for each topic
-		here, err := readGroups(ctx, p.local)
-		if err != nil {
-			return err
-		}
-		p.readers = here.byTopic()
+	readers, err := p.readersOf(ctx, topic)
+	if err != nil {
+		return err
 	}
-	readers := p.readers[topic]
 	for _, g := range slices.SortedFunc(maps.Keys(readers), plan.Group.Compare) {
 		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, readers[g], topic, rewound.Discard))
 		if errors.Is(err, errActive) {

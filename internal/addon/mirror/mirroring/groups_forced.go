@@ -15,26 +15,6 @@ import (
 	"sluice/internal/contract/mirror"
 )
 
-// seenOffsets are the source's group offsets as last read, whether or not they have been copied.
-type seenOffsets struct {
-	positions map[plan.Group]plan.Positions
-	topics    []string // sorted; those of the last read in which no group has failed
-}
-
-// rememberOffsets follows rememberGroups. A group that could not be read keeps its earlier offsets.
-func (p *pass) rememberOffsets(theirs map[plan.Group]plan.Positions, topics []markedTopic, complete bool) {
-	positions := maps.Clone(theirs)
-	for g, earlier := range p.memory.seen.positions {
-		if _, read := theirs[g]; !read && p.memory.copied[g] {
-			positions[g] = earlier
-		}
-	}
-	p.memory.seen.positions = positions
-	if complete {
-		p.memory.seen.topics = namesOf(topics)
-	}
-}
-
 // settleGroups precedes a forced stop of the topics, whose names are sorted. Such a stop must not wait for a
 // coordinator, so it only returns findings for the groups that are ahead of the source's or behind them.
 func (p *pass) settleGroups(ctx context.Context, topics []string) (found []status.Finding) {
@@ -78,14 +58,14 @@ func (p *pass) undoRehearsals(ctx context.Context, here clusterGroups, topics []
 // groupsBehind returns findings for the groups that lack progress which they had on the source.
 func (p *pass) groupsBehind(here clusterGroups, topics []string) (found []status.Finding) {
 	seen := p.memory.seen
-	wasRead := sortedSet(seen.topics)
+	wasRead := sortedSet(p.memory.seenTopics)
 	if i := slices.IndexFunc(topics, func(name string) bool { return !wasRead(name) }); i >= 0 {
 		found = append(found, status.Different.Found("groups", "may lack the source's offsets: the supervising broker has not read all those of topic %s since it took over", topics[i]))
 	}
 	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // an invalid pattern excludes nothing
-	for _, g := range slices.SortedFunc(maps.Keys(seen.positions), plan.Group.Compare) {
+	for _, g := range slices.SortedFunc(maps.Keys(seen), plan.Group.Compare) {
 		if !excluded(g.Name) {
-			found = append(found, plan.Behind(g, here.positions[g], within(seen.positions[g], sortedSet(topics)))...)
+			found = append(found, plan.Behind(g, here.positions[g], within(seen[g], sortedSet(topics)))...)
 		}
 	}
 	return found

@@ -39,9 +39,8 @@ type pass struct {
 	scope   plan.Scope              // what the operator has asked to switch over
 	view    sourceView
 	origins []mirrors.Mirror // the source's own mirrors; nil until a step needs them
-	// groupsHere has the local groups' positions. It is nil until a topic goes back.
-	groupsHere map[plan.Group]plan.Positions
-	// readers has the same by topic, as they were after this pass's cuts. It is nil until lowerGroups needs it.
+	// readers has the local groups' positions by topic, as they were after this pass's cuts. It is nil
+	// until readersOf needs it.
 	readers map[string]map[plan.Group]plan.Positions
 	// spared is how long the pass has written offsets here or waited for schemas, which costs the
 	// source's brokers nothing.

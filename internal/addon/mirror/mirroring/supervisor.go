@@ -52,25 +52,32 @@ type supervisor struct {
 	due      time.Duration    // of the next pass, on Options.Clock
 	overview *status.Overview // of the last pass; replaced, never changed
 	stopped  []status.Partition
-	copied   map[plan.Group]bool // as in memory
+	seen     map[plan.Group]plan.Positions // as in memory
 
 	audits  audits
 	workers sync.WaitGroup // of pass.background
 }
 
-// memory is what one pass leaves to the next. Losing it only repeats or delays work.
-type memory struct {
+// lasting is the part of memory that outlasts a change of the definition. A forced stop is such a
+// change, and cannot ask the source again.
+type lasting struct {
 	groups int // how many groups' offsets were last copied
-	// copied has the groups whose offsets have ever been copied, and that the source has not deleted. It is
-	// replaced, never changed.
-	copied map[plan.Group]bool
-	// written has the positions that the mirror has last given each group, also under an earlier definition.
+	// seen has the source's offsets as last read, until the source deletes their group. Audits read its
+	// keys beside the passes, so a pass replaces the map to change them.
+	seen map[plan.Group]plan.Positions
+	// seenTopics are those of the last read in which no group has failed, sorted.
+	seenTopics []string
+	// written has the positions that the mirror has last given each group.
 	written map[plan.Group]plan.LastCopy
-	seen    seenOffsets       // also under an earlier definition
-	setBack map[string]string // how the groups in copied were last moved back, by name
 	// uncopied are the selected topics of the source that had no copy in the last pass that has reached it.
 	uncopied []string
 	logged   map[status.Problem]bool // the last pass's problems, without their details
+}
+
+// memory is what one pass leaves to the next. Losing it only repeats or delays work.
+type memory struct {
+	lasting
+	setBack map[string]string // how the groups in seen were last moved back, by name
 
 	slow          findings // of the last slow steps
 	slowDue       time.Duration
@@ -93,7 +100,8 @@ type memory struct {
 
 func newSupervisor(ctx context.Context, o *Options, d definition.Definition, invalid error) *supervisor {
 	s := &supervisor{o: o, definition: d, invalid: invalid}
-	s.memory = memory{configured: map[string]bool{}, written: map[plan.Group]plan.LastCopy{}, setBack: map[string]string{}}
+	s.memory = memory{configured: map[string]bool{}, setBack: map[string]string{}}
+	s.memory.written = map[plan.Group]plan.LastCopy{}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s
 }
@@ -183,7 +191,7 @@ func (s *supervisor) publish(p *pass, pause time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.overview, s.stopped = overview, partitions
-	s.copied = p.memory.copied
+	s.seen = p.memory.seen
 	s.due = s.o.Clock.Elapsed() + pause
 }
 

@@ -83,13 +83,7 @@ func (s *Supervisors) begin(ctx context.Context) {
 func (s *Supervisors) replace(name string, next *supervisor) {
 	if old := s.byName[name]; old != nil {
 		old.close()
-		next.memory.groups = old.memory.groups
-		next.memory.copied = old.memory.copied
-		next.copied = old.memory.copied
-		next.memory.written = old.memory.written
-		next.memory.seen = old.memory.seen
-		next.memory.uncopied = old.memory.uncopied
-		next.memory.logged = old.memory.logged
+		next.memory.lasting = old.memory.lasting
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

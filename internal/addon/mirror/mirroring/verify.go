@@ -79,12 +79,12 @@ func (a *audits) wait() {
 // verify returns nil if the supervisor has not finished a pass, or is closed meanwhile.
 func (s *supervisor) verify(records bool) *status.Audit {
 	s.mu.Lock()
-	overview, copied := s.overview, s.copied
+	overview, seen := s.overview, s.seen
 	s.mu.Unlock()
 	if overview == nil {
 		return nil
 	}
-	p := newPass(s.o, s.definition, &memory{copied: copied})
+	p := newPass(s.o, s.definition, &memory{lasting: lasting{seen: seen}})
 	audit, subject, err := p.verify(s.ctx, overview.Problems, records)
 	if err != nil {
 		audit = status.Audit{AtMs: s.o.Clock.NowMs()}.With(uncompared(subject, err))
