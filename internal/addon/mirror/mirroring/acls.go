@@ -30,7 +30,7 @@ func (p *pass) planACLs(ctx context.Context) (_ plan.ACLPlan, v plan.ACLView, er
 		return plan.ACLPlan{}, v, err
 	}
 	v.Login, v.AllowIfNoACL = acl.UserNamed(user).String(), p.o.AllowIfNoACL
-	v.Selects, _ = p.definition.Spec.Selector() // the definition is valid
+	v.Selects = p.selects
 	v.Source, err = access.DescribeACLs(ctx, p.source, acl.Everything())
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return plan.ACLPlan{}, v, errNoAuthorizer
@@ -69,19 +69,19 @@ func (p *pass) planACLs(ctx context.Context) (_ plan.ACLPlan, v plan.ACLView, er
 	return planned, v, err
 }
 
-func (p *pass) copyACLs(ctx context.Context, notes *findings) error {
+func (p *pass) copyACLs(ctx context.Context) error {
 	if !p.definition.Spec.ACLs {
 		return nil
 	}
 	planned, before, err := p.planACLs(ctx)
 	if errors.Is(err, errNoAuthorizer) {
-		notes.note("%v", err)
+		p.slow.note("%v", err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	notes.add(findings{notes: planned.Notes()})
+	p.slow.add(findings{notes: planned.Notes()})
 	for _, b := range before.Restored(planned) {
 		p.o.Log.Warn("an ACL of the source is missing here; the mirror creates it again", zap.String("mirror", p.name), zap.Stringer("acl", b))
 	}
@@ -136,11 +136,9 @@ func (p *pass) liftFences(ctx context.Context) error {
 
 // meetsNewTopic reports whether the source has a selected topic that is absent here, and new to the mirror.
 func (p *pass) meetsNewTopic() bool {
-	selects, _ := p.definition.Spec.Selector() // the definition is valid
 	known := sortedSet(p.memory.uncopied)
-	for name, original := range p.view.topics {
-		_, exists := p.image.Topic(name)
-		if !exists && !original.IsInternal && !known(name) && !p.stored.hasMoved(name) && selects(name) {
+	for name := range p.view.topics {
+		if v := p.viewOf(name); v.Uncopied() && !v.Exists && !known(name) {
 			return true
 		}
 	}

@@ -20,7 +20,6 @@ import (
 	"sluice/internal/client/offsets"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
-	"sluice/protocol/uuid"
 )
 
 // dataAudit is the result of auditData.
@@ -76,9 +75,8 @@ func (p *pass) auditData(ctx context.Context, problems []status.Problem) dataAud
 // auditedTopics returns the topics of the scope, sorted. Only verify looks at those that have switched over.
 func (p *pass) auditedTopics() (topics []markedTopic) {
 	topics = slices.Clone(p.topics)
-	for key, entry := range p.entries {
-		id, _ := uuid.Parse(key) // only updateTopic makes keys
-		if t, exists := p.image.TopicByID(id); exists && p.stored.switchOf(t.Name) != nil && markOf(p.image, t).Mirror != p.name {
+	for t, entry := range p.storedTopics {
+		if p.stored.switchOf(t.Name) != nil && markOf(p.image, t).Mirror != p.name {
 			topics = append(topics, markedTopic{t, mirror.Mark{Cluster: p.stored.Cluster, Topic: entry.SourceID}})
 		}
 	}
@@ -238,12 +236,11 @@ func (p *pass) auditGroups(ctx context.Context, here, there clusterGroups, logs 
 		return listed || len(within(here.positions[g], has)) == 0
 	})
 	failed = cmp.Or(failed, atSource(there.read(ctx, p.source, unlisted)))
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
 	moved := p.stored.movedGroups()
 	for _, g := range slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(there.sorted(), here.sorted())), plan.Group.Compare)) {
 		a := plan.GroupAudit{
 			Group: g, Source: within(there.positions[g], has), Local: within(here.positions[g], has),
-			Excluded: excluded(g.Name), Moved: moved[g.Name], Denied: there.denied[g], WasCopied: p.memory.seen[g] != nil,
+			Excluded: p.excludes(g.Name), Moved: moved[g.Name], Denied: there.denied[g], WasCopied: p.memory.seen[g] != nil,
 		}
 		if len(a.Source)+len(a.Local) == 0 {
 			continue

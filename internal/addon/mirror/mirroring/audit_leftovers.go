@@ -12,13 +12,11 @@ import (
 
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 )
 
 // auditLeftovers looks at the writable topics that the patterns select and, after a rejoin, at all others too.
 func (p *pass) auditLeftovers(ctx context.Context) []status.Finding {
-	selects, _ := p.definition.Spec.Selector() // the definition is valid
 	listed, err := kadm.NewClient(p.local).ListTopics(ctx)
 	if err != nil {
 		return []status.Finding{uncompared("the topics here", err)}
@@ -28,7 +26,7 @@ func (p *pass) auditLeftovers(ctx context.Context) []status.Finding {
 		if !exists || markOf(p.image, t).Mirror != "" || owntopic.Is(name) || p.stored.hasMoved(name) {
 			return true
 		}
-		return !p.scope.Has(name) || !selects(name) && !p.stored.Rejoined
+		return !p.scope.Has(name) || !p.selects(name) && !p.stored.Rejoined
 	})
 	if len(writable) == 0 {
 		return nil
@@ -55,11 +53,10 @@ func (p *pass) auditLeftovers(ctx context.Context) []status.Finding {
 // auditLeftoverGroups names the groups that read only such topics, and that the source lacks. auditGroups has
 // those that read a copy.
 func (p *pass) auditLeftoverGroups(ctx context.Context, writable func(topic string) bool) (found []status.Finding) {
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
 	copied := sortedSet(namesOf(p.copying()))
 	here, _ := readGroups(ctx, p.local) // auditData reports a failure
 	groups := slices.DeleteFunc(here.sorted(), func(g plan.Group) bool {
-		return excluded(g.Name) || len(within(here.positions[g], writable)) == 0 || len(within(here.positions[g], copied)) > 0
+		return p.excludes(g.Name) || len(within(here.positions[g], writable)) == 0 || len(within(here.positions[g], copied)) > 0
 	})
 	there := newClusterGroups()
 	if err := there.read(ctx, p.source, groups); err != nil {

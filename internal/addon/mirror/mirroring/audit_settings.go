@@ -19,7 +19,6 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
-	"sluice/internal/contract/mirror"
 	"sluice/replication/metadata"
 )
 
@@ -65,10 +64,9 @@ func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []
 
 func (p *pass) auditQueueSettings(ctx context.Context, topics []string) (found []status.Finding) {
 	there, _ := readGroups(ctx, p.source) // auditData reports a failure
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups)
 	var names []string
 	for _, g := range there.sorted() {
-		if g.Share && !excluded(g.Name) && len(within(there.positions[g], sortedSet(topics))) > 0 {
+		if g.Share && !p.excludes(g.Name) && len(within(there.positions[g], sortedSet(topics))) > 0 {
 			names = append(names, g.Name)
 		}
 	}

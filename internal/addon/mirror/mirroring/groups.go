@@ -19,7 +19,6 @@ import (
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
-	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
 )
 
@@ -76,11 +75,10 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 // sourceGroups is readGroups for the source. A group that it lists but denies has offsets that may be needed.
 func (p *pass) sourceGroups(ctx context.Context) (clusterGroups, error) {
 	there, err := readGroups(ctx, p.source)
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
 	moved := p.stored.movedGroups()
 	var denied []string
 	for _, g := range slices.SortedFunc(maps.Keys(there.denied), plan.Group.Compare) {
-		if !excluded(g.Name) && !moved[g.Name] {
+		if !p.excludes(g.Name) && !moved[g.Name] {
 			denied = append(denied, g.Name)
 		}
 	}
@@ -92,11 +90,10 @@ func (p *pass) sourceGroups(ctx context.Context) (clusterGroups, error) {
 
 // wantedPositions returns the positions in the topics, of the groups that have any and are not excluded.
 func (p *pass) wantedPositions(there clusterGroups, topics []markedTopic) map[plan.Group]plan.Positions {
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // the definition is valid
 	names := namesOf(topics)
 	wanted := map[plan.Group]plan.Positions{}
 	for g, all := range there.positions {
-		if found := within(all, sortedSet(names)); len(found) > 0 && !excluded(g.Name) {
+		if found := within(all, sortedSet(names)); len(found) > 0 && !p.excludes(g.Name) {
 			wanted[g] = found
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
-	"sluice/internal/contract/mirror"
 )
 
 // settleGroups precedes a forced stop of the topics, whose names are sorted. Such a stop must not wait for a
@@ -31,12 +30,11 @@ func (p *pass) settleGroups(ctx context.Context, topics []string) (found []statu
 // undoRehearsals sets the groups back, since the source may have been out of reach since a rehearsal. It
 // updates here, and returns findings for the groups that keep their progress.
 func (p *pass) undoRehearsals(ctx context.Context, here clusterGroups, topics []string) (found []status.Finding) {
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // an invalid pattern excludes nothing
 	moved := p.stored.movedGroups()
 	for _, g := range here.sorted() {
 		local, last := within(here.positions[g], sortedSet(topics)), p.memory.written[g]
 		switch at, ahead := plan.Ahead(local, last.Positions); {
-		case excluded(g.Name):
+		case p.excludes(g.Name):
 		case !moved[g.Name]:
 			write, remove := plan.Unrehearsed(g, local, last)
 			err := removePositions(ctx, kadm.NewClient(p.local), g, remove)
@@ -62,9 +60,8 @@ func (p *pass) groupsBehind(here clusterGroups, topics []string) (found []status
 	if i := slices.IndexFunc(topics, func(name string) bool { return !wasRead(name) }); i >= 0 {
 		found = append(found, status.Different.Found("groups", "may lack the source's offsets: the supervising broker has not read all those of topic %s since it took over", topics[i]))
 	}
-	excluded, _ := mirror.Matcher(p.definition.Spec.ExcludeGroups) // an invalid pattern excludes nothing
 	for _, g := range slices.SortedFunc(maps.Keys(seen), plan.Group.Compare) {
-		if !excluded(g.Name) {
+		if !p.excludes(g.Name) {
 			found = append(found, plan.Behind(g, here.positions[g], within(seen[g], sortedSet(topics)))...)
 		}
 	}

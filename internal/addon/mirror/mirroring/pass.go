@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
+	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
@@ -24,6 +26,8 @@ type pass struct {
 	o          *Options
 	name       string
 	definition definition.Definition
+	selects    func(topic string) bool // by the definition's patterns
+	excludes   func(group string) bool
 	store      store
 	local      *kgo.Client
 	source     *kgo.Client     // nil if it is not to be contacted
@@ -143,6 +147,16 @@ func (p *pass) entry(t *metadata.Topic) *storedTopic {
 	return cmp.Or(p.entries[t.ID.String()], &storedTopic{})
 }
 
+// storedTopics yields the topics that exist and have an entry, in the order of their keys.
+func (p *pass) storedTopics(yield func(*metadata.Topic, *storedTopic) bool) {
+	for _, key := range slices.Sorted(maps.Keys(p.entries)) {
+		id, _ := uuid.Parse(key) // only updateTopic makes keys
+		if t, exists := p.image.TopicByID(id); exists && !yield(t, p.entries[key]) {
+			return
+		}
+	}
+}
+
 // readSource sets view.
 func (p *pass) readSource(ctx context.Context) (err error) {
 	// The client's retries against a frozen source would outlast the minute that a command waits for a report.
@@ -156,11 +170,7 @@ func (p *pass) readSource(ctx context.Context) (err error) {
 	if err != nil {
 		return atSource(err)
 	}
-	var names []string
-	for _, t := range p.topics {
-		names = append(names, t.Name)
-	}
-	return atSource(p.view.askByName(ctx, p.source, names))
+	return atSource(p.view.askByName(ctx, p.source, namesOf(p.topics)))
 }
 
 // follow copies everything but the records. ACLs and schemas come first, because records need them.
@@ -172,17 +182,16 @@ func (p *pass) follow(ctx context.Context) {
 	final := p.memory.quiet.Elapsed(p.scope.Goal, p.o.Clock.Elapsed())
 	last := final && p.scope.Goal == mirror.Stop
 	retry := len(p.slow.problems) > 0 || slices.ContainsFunc(p.memory.settings, status.Finding.Blocks)
-	slowDue := last || retry || p.o.Clock.Elapsed() >= p.memory.slowDue
+	// A wide right that is here already would open a new copy until its DENY arrives.
+	needsACLs := p.definition.Spec.ACLs && p.meetsNewTopic()
+	slowDue := last || retry || needsACLs || p.o.Clock.Elapsed() >= p.memory.slowDue
 	if slowDue {
 		*p.slow = findings{}
-		p.slow.check("ACLs", p.copyACLs(ctx, p.slow))
+		p.slow.check("ACLs", p.copyACLs(ctx))
 		p.copyConfigs(ctx)
 		clear(p.memory.configured)
 		p.memory.stateDenied = false
 		p.memory.slowDue = p.o.Clock.Elapsed() + slowInterval
-	} else if p.definition.Spec.ACLs && p.meetsNewTopic() {
-		// A wide right that is here already would open the copy until its DENY arrives.
-		p.check("ACLs", p.copyACLs(ctx, &findings{}))
 	}
 	p.followSchemas(ctx, slowDue)
 	p.copyTopics(ctx)

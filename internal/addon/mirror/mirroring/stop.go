@@ -18,7 +18,6 @@ import (
 	"sluice/internal/base/units"
 	"sluice/internal/contract/idepoch"
 	"sluice/internal/contract/mirror"
-	"sluice/protocol/uuid"
 )
 
 // keptFindings keeps a stop's audit small enough for every report, and for the mirror's record.
@@ -112,21 +111,15 @@ func (p *pass) decide(ctx context.Context) error {
 // leftBehind returns a finding for each topic of the scope that is behind. Where that follows a
 // rejoin, it forgets the source's ends of the earlier stop, which would pass for those of this one.
 func (p *pass) leftBehind(ctx context.Context) ([]status.Finding, error) {
-	selects, err := p.definition.Spec.Selector()
-	if err != nil { // a mirror with an invalid definition can still be stopped
-		selects = func(string) bool { return true }
-	}
 	stops := func(name string) bool { return p.scope.Has(name) && !p.stored.hasMoved(name) }
-	due := func(name string) bool { return selects(name) && stops(name) }
+	due := func(name string) bool { return p.selects(name) && stops(name) }
 	names := slices.Clone(p.memory.uncopied)
-	for key, entry := range p.entries {
-		id, _ := uuid.Parse(key) // only updateTopic makes keys
-		t, exists := p.image.TopicByID(id)
-		if !exists || !entry.Partitions[0].Sealed || !due(t.Name) {
+	for t, entry := range p.storedTopics {
+		if !entry.Partitions[0].Sealed || !due(t.Name) {
 			continue
 		}
 		names = append(names, t.Name)
-		err := p.store.updateTopic(ctx, id, func(entry *storedTopic) error {
+		err := p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
 			for _, s := range entry.Partitions {
 				if s.Stop != nil {
 					s.Stop.SourceEnd = -1
@@ -263,14 +256,11 @@ func (p *pass) skipIDs(ctx context.Context, highest int64) error {
 
 // stoppedTopics describes the topics that the mirror has made writable.
 func (p *pass) stoppedTopics() (topics []status.Topic, partitions []status.Partition) {
-	for _, key := range slices.Sorted(maps.Keys(p.entries)) {
-		id, _ := uuid.Parse(key) // only updateTopic makes keys
-		entry := p.entries[key]
-		t, exists := p.image.TopicByID(id)
-		if !exists || !entry.Partitions[0].Sealed || markOf(p.image, t).Mirror == p.name {
+	for t, entry := range p.storedTopics {
+		if !entry.Partitions[0].Sealed || markOf(p.image, t).Mirror == p.name {
 			continue
 		}
-		topics = append(topics, status.Topic{Name: t.Name, ID: id, SourceID: entry.SourceID, Partitions: int32(len(entry.Partitions))})
+		topics = append(topics, status.Topic{Name: t.Name, ID: t.ID, SourceID: entry.SourceID, Partitions: int32(len(entry.Partitions))})
 		for index, s := range entry.Partitions {
 			stop := cmp.Or(s.Stop, &stopPoint{SourceEnd: -1})
 			partitions = append(partitions, status.Partition{

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/units"
+	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 )
 
@@ -44,7 +45,6 @@ type supervisor struct {
 	passing       sync.Mutex      // held during a pass, which owns these fields
 	invalid       error           // why the source must not be contacted, or nil
 	local, source *kgo.Client     // nil before the first pass; source stays nil if it is not to be contacted
-	unconnected   error           // why source is nil although it is to be contacted
 	registry      *schemas.Client // this node's, or nil
 	memory        memory
 
@@ -128,12 +128,11 @@ func (s *supervisor) runPass() error {
 		return nil
 	}
 	began := s.o.Clock.Elapsed()
-	failed := s.connectLocked()
 	p := newPass(s.o, s.definition, &s.memory)
-	p.local, p.source, p.registry = s.local, s.source, s.registry
 	p.background = func(work func(context.Context)) { s.workers.Go(func() { work(s.ctx) }) }
-	if p.check(localSubject, failed) {
-		p.check("its definition", cmp.Or(s.invalid, s.unconnected))
+	if p.check(localSubject, s.connectLocalLocked()) {
+		p.check("its definition", s.connectSourceLocked())
+		p.local, p.source, p.registry = s.local, s.source, s.registry
 		p.run(s.ctx)
 	}
 	if s.ctx.Err() != nil {
@@ -146,20 +145,31 @@ func (s *supervisor) runPass() error {
 	return nil
 }
 
-func (s *supervisor) connectLocked() (err error) {
+func (s *supervisor) connectLocalLocked() (err error) {
 	if s.local == nil {
 		s.local, s.registry, err = s.o.Clients(s.ctx)
 	}
-	if err != nil || s.source != nil || s.invalid != nil || !s.definition.Goal.Contacts() {
-		return err
+	return err
+}
+
+func (s *supervisor) connectSourceLocked() (err error) {
+	if s.source != nil || s.invalid != nil || !s.definition.Goal.Contacts() {
+		return s.invalid
 	}
 	// Each pass tries again, since the operator may yet supply a login file.
-	s.source, s.unconnected = s.o.connectMirror(s.ctx, s.definition)
-	return nil
+	s.source, err = s.o.connectMirror(s.ctx, s.definition)
+	return err
 }
 
 func newPass(o *Options, d definition.Definition, m *memory) *pass {
-	return &pass{o: o, name: d.Name, definition: d, store: newStore(o.State, d.Name), memory: m, slow: &m.slow, image: o.Image()}
+	p := &pass{o: o, name: d.Name, definition: d, store: newStore(o.State, d.Name), memory: m, slow: &m.slow, image: o.Image()}
+	// A mirror with invalid patterns copies nothing. It can still be stopped, which then leaves nothing out.
+	p.selects = func(string) bool { return true }
+	if selects, err := d.Spec.Selector(); err == nil {
+		p.selects = selects
+	}
+	p.excludes, _ = mirror.Matcher(d.Spec.ExcludeGroups)
+	return p
 }
 
 func (s *supervisor) publish(p *pass, pause time.Duration) {

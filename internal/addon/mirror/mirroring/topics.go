@@ -19,23 +19,29 @@ import (
 	"sluice/protocol/uuid"
 )
 
+// viewOf describes a topic that the source shows.
+func (p *pass) viewOf(name string) plan.TopicView {
+	original := p.view.topics[name]
+	local, exists := p.image.Topic(name)
+	v := plan.TopicView{
+		Selected: p.selects(name), Internal: original.IsInternal, Moved: p.stored.hasMoved(name), Exists: exists,
+		Failed: original.ErrorCode != 0, SourcePartitions: len(original.Partitions),
+	}
+	if exists {
+		if mark := markOf(p.image, local); mark.Mirror == p.name {
+			_, err := p.view.original(name, mark)
+			v.Phase, v.Failed, v.Partitions = mark.Phase, err != nil, len(local.Partitions)
+		}
+	}
+	return v
+}
+
 func (p *pass) copyTopics(ctx context.Context) {
-	selects, _ := p.definition.Spec.Selector() // the definition is valid
 	var missing []string
 	p.memory.uncopied = nil
 	for _, name := range slices.Sorted(maps.Keys(p.view.topics)) {
-		original := p.view.topics[name]
-		local, exists := p.image.Topic(name)
-		v := plan.TopicView{
-			Selected: selects(name), Internal: original.IsInternal, Moved: p.stored.hasMoved(name), Exists: exists,
-			Failed: original.ErrorCode != 0, SourcePartitions: len(original.Partitions),
-		}
-		if exists {
-			if mark := markOf(p.image, local); mark.Mirror == p.name {
-				_, err := p.view.original(name, mark)
-				v.Phase, v.Failed, v.Partitions = mark.Phase, err != nil, len(local.Partitions)
-			}
-		}
+		v, original := p.viewOf(name), p.view.topics[name]
+		local, _ := p.image.Topic(name) // it exists for Grow and Adopt
 		if v.Uncopied() {
 			p.memory.uncopied = append(p.memory.uncopied, name)
 		}
@@ -64,8 +70,7 @@ func (p *pass) noteOmissions() {
 			names = append(names, name)
 		}
 	}
-	selects, _ := p.definition.Spec.Selector() // the definition is valid
-	for _, f := range plan.Uncopied(slices.DeleteFunc(slices.Clone(names), selects), p.definition.Spec) {
+	for _, f := range plan.Uncopied(slices.DeleteFunc(slices.Clone(names), p.selects), p.definition.Spec) {
 		if strings.HasPrefix(f.Subject, "topic ") {
 			p.note("%s", f)
 		}
@@ -77,7 +82,7 @@ func (p *pass) noteOmissions() {
 		}
 	}
 	for _, t := range p.topics {
-		if entry := p.entries[t.ID.String()]; p.definition.Spec.StartMs > 0 && entry != nil && entry.Configs["cleanup.policy"] == "compact" {
+		if p.definition.Spec.StartMs > 0 && p.entry(t.Topic).Configs["cleanup.policy"] == "compact" {
 			p.note("topic %s is compacted, and lacks the keys that were last written before the start time", t.Name)
 		}
 		if len(t.Partitions[0].Replicas) < replicasOf(p.view.topics[t.Name]) {
