@@ -204,26 +204,13 @@ func (p *pass) localLogs(ctx context.Context, topics []markedTopic) plan.Logs {
 }
 
 func (p *pass) copyGroup(ctx context.Context, v plan.GroupView, logs plan.Logs) {
-	admin := kadm.NewClient(p.local)
-	for at, now := range v.Local { // the request for offsets does not show finished records
-		if last := v.Last[at]; last.Offset == now.Offset {
-			now.Finished = last.Finished
-			v.Local[at] = now
-		}
-	}
-	write, remove := v.Changes(logs)
-	err := removePositions(ctx, admin, v.Group, remove)
-	if err == nil && v.Share && len(remove) > 0 { // it has lost its other offsets in those topics too
-		v.Local = within(v.Local, func(topic string) bool {
-			return !slices.ContainsFunc(remove, func(at topicpartition.Name) bool { return at.Topic == topic })
-		})
-		write, _ = v.Changes(logs)
-	}
+	write, remove, after := v.Plan(logs)
+	err := removePositions(ctx, kadm.NewClient(p.local), v.Group, remove)
 	if err == nil {
 		err = p.writeGroup(ctx, v.Group, write)
 	}
 	if err == nil {
-		p.memory.written[v.Group] = v.After(write, logs)
+		p.memory.written[v.Group] = after
 	}
 	if errors.Is(err, errActive) {
 		p.note("group %s has members here, so it keeps its own offsets until they leave; if it has moved here for good, add it to --exclude-groups", v.Name)

@@ -286,7 +286,7 @@ func (g GroupAudit) aheadAfterMove(subject string, logs Logs) []status.Finding {
 
 // compare returns the most serious difference between the offsets.
 func (g GroupAudit) compare(subject string, logs Logs) (_ status.Finding, differs bool) {
-	write, remove := GroupView{Group: g.Group, Source: g.Source, Local: g.Local, Safe: g.Source, Moved: g.Moved}.Changes(logs)
+	write, remove := GroupView{Group: g.Group, Source: g.Source, Local: g.Local, Safe: g.Source, Moved: g.Moved}.changes(logs)
 	changed := slices.SortedFunc(maps.Keys(write), topicpartition.Name.Compare)
 	switch {
 	case g.ActiveHere && g.Moved:

@@ -68,9 +68,28 @@ type GroupView struct {
 	Final func(topic string) bool
 }
 
-// Changes returns the positions to write, and the offsets to delete. They also move back: a rehearsal on the
+// Plan returns the positions to write, the offsets to delete first, and what the group then has of the source.
+func (v GroupView) Plan(logs Logs) (write Positions, remove []topicpartition.Name, after LastCopy) {
+	v.Local = maps.Clone(v.Local)
+	for at, now := range v.Local { // the request for offsets does not show finished records
+		if last := v.Last[at]; last.Offset == now.Offset {
+			now.Finished = last.Finished
+			v.Local[at] = now
+		}
+	}
+	write, remove = v.changes(logs)
+	if v.Share { // a deletion takes its other offsets in that topic too
+		maps.DeleteFunc(v.Local, func(at topicpartition.Name, _ Position) bool {
+			return slices.ContainsFunc(remove, func(removed topicpartition.Name) bool { return removed.Topic == at.Topic })
+		})
+		write, _ = v.changes(logs)
+	}
+	return write, remove, v.after(write, logs)
+}
+
+// changes returns the positions to write, and the offsets to delete. They also move back: a rehearsal on the
 // copy must not make the real consumers skip records.
-func (v GroupView) Changes(logs Logs) (write Positions, remove []topicpartition.Name) {
+func (v GroupView) changes(logs Logs) (write Positions, remove []topicpartition.Name) {
 	write = Positions{}
 	for at := range v.Source {
 		if !logs.comparable(at) {
@@ -101,8 +120,8 @@ type LastCopy struct {
 	Logs Logs
 }
 
-// After returns what the group has of the source after a write.
-func (v GroupView) After(write Positions, logs Logs) LastCopy {
+// after returns what the group has of the source after a write.
+func (v GroupView) after(write Positions, logs Logs) LastCopy {
 	after := Positions{}
 	for at, now := range v.Local {
 		switch theirs, copied := v.Source[at]; {

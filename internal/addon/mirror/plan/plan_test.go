@@ -263,10 +263,10 @@ func (s *script) group() []string {
 		v.Drained = func(topic string) bool { return topic == s.arg("drained") }
 	}
 	v.Last = s.positions("last")
-	write, remove := v.Changes(s.logs())
+	write, remove := v.changes(s.logs())
 	lines := show("write", write)
 	if s.HasArg("after") {
-		lines = show("after", v.After(write, s.logs()).Positions)
+		lines = show("after", v.after(write, s.logs()).Positions)
 	}
 	for _, at := range remove {
 		lines = append(lines, "remove "+at.Topic)
