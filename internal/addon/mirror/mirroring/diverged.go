@@ -144,23 +144,12 @@ func (p *pass) leftEmptied(ctx context.Context, names []string) (found []status.
 		if rewind == nil || !rewind.Again || !slices.Contains(names, t.Name) {
 			continue
 		}
-		// While the mark lasts, the logs may have yet to be emptied.
-		if t.mark.Again || !p.refilled(ctx, t.Name, rewind) {
+		logs := offsets.Read(ctx, p.local, []string{t.Name})[t.Name]
+		if rewind.Emptied(t.mark.Phase, func(index int32) int64 { return logs.Partitions[index].End }) {
 			found = append(found, plan.Emptied(t.Name))
 		}
 	}
 	return found
-}
-
-// refilled reports whether each partition is known to have reached the end of what it has discarded.
-func (p *pass) refilled(ctx context.Context, topic string, rewind *plan.Rewind) bool {
-	logs := offsets.Read(ctx, p.local, []string{topic})[topic]
-	for index, discard := range rewind.Discard {
-		if discard.From < discard.To && logs.Partitions[index].End < discard.To {
-			return false
-		}
-	}
-	return true
 }
 
 // rewindCopy is step 1 of rewind.go for a topic that is being copied.

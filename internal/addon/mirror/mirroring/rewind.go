@@ -5,11 +5,12 @@ package mirroring
 //
 //  1. adopt plans what to discard, gets the operator's consent, stores the plan and marks the topic as
 //     rewinding. That makes it read-only.
-//  2. rewind asks every replica whether the plan still holds. If not, it removes the mark, and step 1 repeats.
-//  3. It takes each partition offline and has every replica discard. Without a leader, none can fetch the
-//     records again from another.
-//  4. It retires the remote segments of those records, lowers the groups that had read them, and marks the
-//     topic as copying. The leaders then compare their last batch with the source's, like any others.
+//  2. confirm asks every replica whether the plan still holds. If a log has grown, it removes the mark,
+//     and step 1 repeats.
+//  3. rewindPartition takes each partition offline and has every replica discard. Without a leader, none
+//     can fetch the records again from another.
+//  4. endRewind retires the remote segments of those records, lowers the groups that had read them, and
+//     marks the topic as copying. The leaders then compare their last batch with the source's, like any others.
 
 import (
 	"cmp"
@@ -367,18 +368,14 @@ func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind) e
 
 // confirm is step 2. A mirror that is stopping discards nothing.
 func (p *pass) confirm(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
-	var former mirror.Mark
-	if rewind != nil && rewind.Repair {
-		former = t.mark.In(mirror.Copying)
-	}
-	if rewind == nil || !p.definition.Goal.Contacts() || p.stored.switchOf(t.Name) != nil {
-		return p.o.swapMark(ctx, t, former)
+	if !rewind.MayBegin(t.Name, p.definition.Goal, p.scope, p.stored.switchOf(t.Name) != nil) {
+		return p.o.swapMark(ctx, t, rewind.GivenUp(t.mark))
 	}
 	switch err := p.checkCuts(ctx, t.Topic, rewind, nil); {
 	case errors.Is(err, replica.ErrNotMirrored): // a broker has yet to see the mark
 		return nil
-	case errors.Is(err, replica.ErrGrown), errors.Is(err, replica.ErrRewritten):
-		return p.o.swapMark(ctx, t, former)
+	case errors.Is(err, replica.ErrGrown):
+		return p.o.swapMark(ctx, t, rewind.GivenUp(t.mark))
 	case err != nil:
 		return err
 	}

@@ -34,6 +34,7 @@ var commands = map[string]func(*script) []string{
 	"audit-topic": (*script).auditTopic, "audit-group": (*script).auditGroup, "uncopied": (*script).uncopied,
 	"retained": (*script).retained, "left-behind": (*script).leftBehind, "consumed": (*script).consumed,
 	"adopt": (*script).adopt, "repair": (*script).repair, "forgotten": (*script).forgotten,
+	"begin": (*script).begin, "emptied": (*script).emptied,
 }
 
 func TestPlans(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
+	"sluice/internal/contract/mirror"
 	"sluice/protocol/uuid"
 )
 
@@ -68,6 +69,33 @@ func (r *Rewind) CheckConsent(topic uuid.UUID, accepted []string) error {
 		return nil
 	}
 	return loss
+}
+
+// MayBegin reports whether the replicas may be asked to confirm the plan, after which nothing stops
+// it. r may be nil. switched means that the topic's stop is stored, which a forced one is only later
+// in its pass.
+func (r *Rewind) MayBegin(topic string, goal mirror.Goal, scope Scope, switched bool) bool {
+	forced := scope.Goal == mirror.Force && scope.Has(topic)
+	return r != nil && goal.Contacts() && !forced && !switched
+}
+
+// GivenUp returns the mark of a topic whose rewind does not begin. r may be nil.
+func (r *Rewind) GivenUp(mark mirror.Mark) mirror.Mark {
+	if r == nil || !r.Repair {
+		return mirror.Mark{}
+	}
+	return mark.In(mirror.Copying)
+}
+
+// Emptied reports whether a topic that is copied again may lack records that it had. end returns a
+// partition's high watermark, or 0 if that is unknown.
+func (r *Rewind) Emptied(phase mirror.Phase, end func(index int32) int64) bool {
+	for index, discard := range r.Discard {
+		if discard.From < discard.To && end(index) < discard.To {
+			return true
+		}
+	}
+	return r.Checked && phase == mirror.Rewinding // the replicas have yet to discard them
 }
 
 // AdoptionView is a selected topic that exists here without a mark.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/contract/mirror"
 	"sluice/protocol/uuid"
 )
 
@@ -43,4 +44,25 @@ func TestAdoption_OnePartitionDecidesALoss(t *testing.T) {
 	if asks := consent(a.CheckConsent); err != nil || reads != 1 || asks == nil {
 		t.Errorf("reads %d logs, asks %v, error %v", reads, asks, err)
 	}
+}
+
+// begin is about topic a.
+func (s *script) begin() []string {
+	r := &Rewind{Repair: s.HasArg("repair")}
+	if s.HasArg("unplanned") {
+		r = nil
+	}
+	goal := mirror.Goal(s.arg("goal"))
+	if r.MayBegin("a", goal, ScopeOf(goal, s.stage(), func(string) bool { return false }), s.HasArg("switched")) {
+		return []string{"begins"}
+	}
+	return []string{fmt.Sprintf("gives up, to phase %q", r.GivenUp(mirror.Mark{Phase: mirror.Rewinding}).Phase)}
+}
+
+// emptied discards five records of one of two partitions.
+func (s *script) emptied() []string {
+	r := NewRepair(2)
+	r.Discard[1] = status.Range{To: 5}
+	r.Checked = s.HasArg("checked")
+	return []string{fmt.Sprint(r.Emptied(mirror.Phase(s.arg("phase")), func(int32) int64 { return number(s.arg("end")) }))}
 }

@@ -17,6 +17,7 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
+	"sluice/internal/base/retry"
 	"sluice/internal/client/access"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
@@ -234,5 +235,28 @@ func TestMirrorDrill_RecordsThatItHasPurgedAreMissing(t *testing.T) {
 		l.rejoin()
 		l.awaitCopy("t")
 		l.Contains(mirrors.Acceptable(l.verify(false)), "t-0 has deleted offsets 0 to 0")
+	})
+}
+
+func TestMirrorDrill_AForcedStageGivesUpOnlyItsOwnRewind(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		for _, topic := range []string{"copied", "forced"} {
+			l.source.CreateTopic(topic, 1)
+			l.source.Send(topic, "a")
+		}
+		l.create(".*")
+		l.awaitCopy("copied", "forced")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Send("copied", "drill")
+		l.Send("forced", "drill")
+		m := l.rejoin()
+		l.Must(mirrors.Alter(l.Context(), l.Kafka, m, m.Resumption(true)))
+		// In virtual time, this ends before the pass that would confirm the rewind.
+		often := retry.Policy{First: time.Millisecond, Max: time.Millisecond, Patience: time.Minute}
+		l.Must(often.Until(l.Context(), func() bool { return topicConfig(l.Cluster, "forced", mirror.MarkKey) != "" }))
+		l.switchOver(mirrors.Stop{Topics: []string{"forced"}, Force: true})
+		l.awaitCopy("copied")
+		l.Equal(committedValues(l.Cluster, "forced"), "0:a 2:drill")
+		l.Equal(committedValues(l.Cluster, "copied"), "0:a")
 	})
 }
