@@ -41,6 +41,8 @@ type ACLPlan struct {
 	// Fences has the digest of each recent DENY that shuts clients out, and the time at which it was first seen.
 	// Such a DENY may block an intruder, so it is copied, and a planned stop lifts it only on request.
 	Fences map[string]int64
+
+	reached string // a foreign topic that the last narrowed right would reach, or empty
 }
 
 func (p ACLPlan) add(v Verdict, b acl.Binding) { p.ACLs[v] = append(p.ACLs[v], b) }
@@ -61,7 +63,7 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 	p = ACLPlan{ACLs: map[Verdict][]acl.Binding{}, Fences: map[string]int64{}}
 	mayFence, stopping := shutsOut(v.Source), v.stopping()
 	withholds := v.withholds(present)
-	for _, b := range v.choose(p, present, wasOwned) {
+	for _, b := range v.choose(&p, present, wasOwned) {
 		digest := digestOf(b)
 		seenMs, isFence := v.Fences[digest]
 		if !isFence && !v.Undated && !present[digest] && !wasOwned[digest] && !moved(b) {
@@ -131,7 +133,7 @@ func (v ACLView) Restored(p ACLPlan) []acl.Binding {
 func digestOf(b acl.Binding) string { return status.Digest(b.String()) }
 
 // choose returns the ACLs that stand for the source's here, sorted, and lists the others in the plan.
-func (v ACLView) choose(p ACLPlan, present, owned map[string]bool) (chosen []acl.Binding) {
+func (v ACLView) choose(p *ACLPlan, present, owned map[string]bool) (chosen []acl.Binding) {
 	onlyMirrors, moved := v.onlyMirrors(), v.moved()
 	for _, b := range slices.SortedFunc(slices.Values(v.Source), acl.Binding.Compare) {
 		digest := digestOf(b)
@@ -143,8 +145,9 @@ func (v ACLView) choose(p ACLPlan, present, owned map[string]bool) (chosen []acl
 		// The login's right may be the only ACL of its resource, and so the one that keeps everyone else out.
 		case b.Principal == v.Login && b.Permission == acl.Allow && onlyMirrors && !v.AllowIfNoACL && !present[digest]:
 			p.add(ofLogin, b)
-		case !settled && v.opensForeign(b):
+		case !settled && v.foreignIn(b) != "":
 			p.add(narrowed, b)
+			p.reached = v.foreignIn(b)
 			for _, topic := range covered(b, v.Selected) {
 				named := b
 				named.Pattern, named.Name = acl.Literal, topic
@@ -158,15 +161,20 @@ func (v ACLView) choose(p ACLPlan, present, owned map[string]bool) (chosen []acl
 	return slices.Compact(chosen)
 }
 
-// opensForeign reports whether an ACL would give a right on one of this cluster's own topics. A selected
+// foreignIn returns one of this cluster's own topics on which an ACL would give a right, or "". A selected
 // topic does not count against a right that the mirror has granted: an application may have created it
 // with that right in a drill, and needs the right again after a failover.
-func (v ACLView) opensForeign(b acl.Binding) bool {
+func (v ACLView) foreignIn(b acl.Binding) string {
 	if b.Type != acl.Topic || b.Permission != acl.Allow {
-		return false
+		return ""
 	}
 	_, granted := slices.BinarySearch(v.Owned, digestOf(b))
-	return slices.ContainsFunc(covered(b, v.Foreign), func(topic string) bool { return !granted || !v.Selects(topic) })
+	for _, topic := range covered(b, v.Foreign) {
+		if !granted || !v.Selects(topic) {
+			return topic
+		}
+	}
+	return ""
 }
 
 // protectedForeign returns the foreign topics with an ACL that the mirror has not created, sorted.
@@ -190,7 +198,7 @@ func (v ACLView) leavesOut(b acl.Binding) bool {
 		return b.Type != acl.Group && b.Type != acl.TransactionalID
 	case b.Pattern == acl.Literal:
 		// A DENY must be here before the mirror takes a selected topic over.
-		return b.Name != acl.Wildcard && (!v.Selects(b.Name) || v.opensForeign(b))
+		return b.Name != acl.Wildcard && (!v.Selects(b.Name) || v.foreignIn(b) != "")
 	}
 	// An application may create its first topic only after the switch-over. A DENY grants nothing.
 	const anySuffix = "x"

@@ -47,7 +47,7 @@ var verdicts = [...]struct {
 		"unless it blocks an intruder, stop with --lift-fences, or run `sluice acl remove` here after the stop"},
 	ofLogin:       {status.LeftOut, false, "is a right of the mirror's login"},
 	keptRevoked:   {status.Different, false, "is revoked on the source, and stays here for what has switched over"},
-	narrowed:      {status.Different, false, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics"},
+	narrowed:      {status.Different, true, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics"},
 	withheldAllow: {status.LeftOut, false, "concerns what has switched over"},
 	copiedDeny:    {status.Different, false, "denies here too: if it only fences the source, remove it here after the stop"},
 	copiedLogin:   {status.Different, false, "gives the mirror's login a right here too: remove it after the stop, unless you need it"},
@@ -92,6 +92,10 @@ func (p ACLPlan) Notes() (notes []string) {
 	}
 	note(keptRevoked, "ACLs that the source has revoked stay here")
 	note(withheldDeny, "DENYs of the source do not hold here")
+	if all := p.ACLs[narrowed]; len(all) > 0 {
+		notes = append(notes, fmt.Sprintf("rights that hold only for the copies, and not for new topics: %d, such as %s, which would reach topic %s; "+
+			"add them here, or delete such topics before the stop if you do not need them", len(all), all[len(all)-1], p.reached))
+	}
 	return notes
 }
 

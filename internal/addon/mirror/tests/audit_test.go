@@ -553,3 +553,16 @@ func TestMirrorAudit_AShortTransactionIsNoLoss(t *testing.T) {
 		l.Must(<-committed)
 	})
 }
+
+func TestMirrorAudit_NamesTheTopicThatNarrowsARight(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("orders", 1)
+		l.CreateTopic("smoke", 1)
+		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{mirrorACL("bob", acl.Topic, "*", acl.Allow)}))
+		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*"}, ACLs: true})
+		l.Contains(l.awaitState(status.Running).Notes, "would reach topic smoke")
+		l.Must(l.Admin.DeleteTopic(l.Context(), "smoke"))
+		l.switchOver(mirrors.Stop{})
+		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
+	}, withAuthorizers)
+}
