@@ -30,6 +30,8 @@ func (c *Cursor) compare(b record.Batch, r Response) {
 		}
 	case m == withoutMarker && c.replaceable(r.Start) && r.End >= c.log.End: // a shorter source may lack the commit
 		c.copyAgain()
+	case m == withoutMarker:
+		c.diverge("the source has a transaction at offset %d and the copy has none, as after a restore from a backup", max(c.checked, b.BaseOffset()))
 	default:
 		c.diverge("the source has other records than the copy at offset %d", max(c.checked, b.BaseOffset()))
 	}

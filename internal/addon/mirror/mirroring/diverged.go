@@ -53,9 +53,7 @@ func (p *pass) repairDiverged(ctx context.Context) {
 			}
 		}
 		forks[key] = repair
-		if repair != nil { // otherwise the partitions say what to do
-			p.began("topic "+t.Name, p.beginRepair(ctx, t, repair))
-		}
+		p.began("topic "+t.Name, p.beginRepair(ctx, t, repair))
 	}
 	p.memory.forks = forks
 }
@@ -112,6 +110,9 @@ func (p *pass) findFork(ctx context.Context, t markedTopic, index int32, origina
 }
 
 func (p *pass) beginRepair(ctx context.Context, t markedTopic, repair *plan.Rewind) error {
+	if repair == nil {
+		return status.Diverged.Because("the mirror finds no record that the copy shares with the source, so no resume can repair it")
+	}
 	if err := repair.CheckConsent(t.ID, p.definition.Accepted); err != nil {
 		return err
 	}

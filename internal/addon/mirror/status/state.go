@@ -50,7 +50,7 @@ var failures = map[State]struct {
 	OtherCluster: {false, "give the right address with `sluice mirror alter NAME --from`; a source that was rebuilt from its backup needs a new mirror"},
 	Deleted:      {false, "the copy stays; delete the topic here if it is no longer needed"},
 	Recreated:    {false, copyAgain},
-	Diverged:     {false, "if the mirror lists offsets that the source no longer has, discard them with " + accept + "; if it lists none within a minute, " + copyAgain},
+	Diverged:     {false, "if the mirror lists offsets that the source no longer has, discard them with " + accept + "; if it says that it cannot, " + copyAgain},
 	Gap:          {false, "go on without those records with " + accept},
 	Stale:        {false, "delete the topic here to copy it again, or go on with " + accept},
 	Unreadable:   {false, "delete the topic here after `sluice mirror alter NAME --start TIME`, with a time after those records"},

@@ -101,3 +101,23 @@ func TestMirrorLoss_OnlyAnAbortMarkerIsNoLoss(t *testing.T) {
 		})
 	}
 }
+
+func TestMirrorLoss_SaysThatNoResumeRepairsACopy(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		l.source.Send("t", "only in the copy")
+		l.Must(l.source.Controls.SaveSnapshot(l.Context(), "early"))
+		l.source.Send("t", "lost")
+		l.create("t")
+		l.awaitCopy("t")
+		l.pause()
+		l.Must(l.source.Controls.RestoreSnapshot(l.Context(), "early"))
+		l.source.Send("t", "other")
+		purgeBefore(l.source, "t", 1)
+		l.resume()
+		m := l.await("the search", func(m mirrors.Mirror) bool { return len(m.Problems) > 0 })
+		l.Contains(m.Problems, "no resume can repair it")
+		l.Equal(m.State, "diverged")
+		l.Equal(m.Losses(), "[]")
+	})
+}
