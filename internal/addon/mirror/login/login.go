@@ -1,5 +1,5 @@
 // Package login gives a mirror the credentials for its source: those in its definition, or those in the login
-// file that it names (docs/operate/mirror-login.md).
+// file that it names (docs/reference/mirror.md).
 //
 // A caller who may create mirrors chooses the source's address, but must get no broker's secret that way. So
 // a definition has only the name of a file, in a directory that a static config sets, and the file says to
