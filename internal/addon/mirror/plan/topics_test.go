@@ -27,3 +27,11 @@ func TestValidates(t *testing.T) {
 		}
 	}
 }
+
+func TestTransient(t *testing.T) {
+	for key, want := range map[string]bool{"sluice.mirror": true, "leader.replication.throttled.replicas": true, "min.insync.replicas": false} {
+		if got := Transient(key); got != want {
+			t.Errorf("%s: got %v", key, got)
+		}
+	}
+}
