@@ -41,6 +41,11 @@ type Name struct {
 	ID          uuid.UUID
 }
 
+// TopicOf returns the name in a TopicPrefix.
+func TopicOf(prefix string) string {
+	return prefix[:max(len(prefix)-len(TopicPrefix("", uuid.Zero)), 0)]
+}
+
 // Key returns the key of one of the segment's objects.
 func (n Name) Key(suffix string) string {
 	return fmt.Sprintf("%s%d/%020d-%s%s", n.TopicPrefix, n.Index, n.StartOffset, n.ID, suffix)

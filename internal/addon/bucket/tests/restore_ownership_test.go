@@ -123,7 +123,7 @@ func TestRepair_SetsAsideOnlyWhatHasDiverged(t *testing.T) {
 		w.fill("t", "current")
 		refused := w.command(backup.Request{Repair: true})
 		w.Equal(fmt.Sprint(refused.Refused, len(refused.Damage)), "true 1")
-		w.Contains(refused.Damage, "/0, from offset 1 on (segments: 2): another writer's records are set aside")
+		w.Contains(refused.Damage, "-0: from offset 1 on (segments: 2): another writer's records are set aside")
 		w.repair(true)
 		w.settle()
 		const want = "[0=base 1=current] [0=base 1=kept]"

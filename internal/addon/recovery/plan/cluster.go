@@ -299,8 +299,9 @@ func (p *clusterPlanner) hanging() {
 	step := Step{Action: AbortHanging, Text: "abort the transactions that no coordinator will end"}
 	for _, t := range c.Hanging {
 		p.happened("read_committed consumers of %s stop at offset %d, where a transaction has no marker", t.Partition, t.StartOffset)
-		step.Losses = append(step.Losses, Loss{t.Partition, fmt.Sprintf("the transaction of producer %d in %s from offset %d on, which may have been committed",
-			t.ProducerID, t.Partition, t.StartOffset)})
+		loss := Loss{t.Partition, fmt.Sprintf("the transaction of producer %d in %s from offset %d on, which may have been committed",
+			t.ProducerID, t.Partition, t.StartOffset)}
+		step.Losses = append(step.Losses, p.inPartition(loss, "a transaction that may have been committed", t.StartOffset))
 	}
 	if len(c.Hanging) > 0 {
 		p.add(step)

@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/layout"
+	"sluice/internal/addon/bucket/tier/ownership"
+	"sluice/protocol/uuid"
 )
 
 func TestUndelete_FewerReplicasNeedConsent(t *testing.T) {
@@ -12,5 +15,22 @@ func TestUndelete_FewerReplicasNeedConsent(t *testing.T) {
 	p.undelete(Named{Topic: "t", Report: &backup.Report{Losses: []string{"late", fewer}}})
 	if losses := p.Steps[0].Losses; len(losses) != 1 || losses[0].Text != fewer {
 		t.Errorf("asks for consent to %v", losses)
+	}
+}
+
+func TestTakeOver_SetsAsideOnlyTheNamedTopics(t *testing.T) {
+	stored := backup.Inventory{}
+	for index := range int32(50) {
+		name := layout.Name{TopicPrefix: layout.TopicPrefix("my-payments", uuid.Zero), Index: index, ID: uuid.UUID{byte(index)}}
+		stored[name.ID] = backup.StoredSegment{Name: name, Complete: true, Current: true}
+	}
+	_, damage := ownership.TakeOver{Inventory: stored}.Plan("")
+	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingOwnership}}}
+	r.Harm(damage...)
+	for topic, want := range map[string]Action{"notes": Fix, "my-payments": Repair} {
+		p := ForCluster(&Cluster{Only: []string{topic}, Bucket: Bucket{Repair: r}})
+		if got, lines := p.Steps[0].Action, len(p.LossSummary()); got != want || lines > 1 {
+			t.Errorf("recover %s: the step is %s, with %d lines of losses", topic, got, lines)
+		}
 	}
 }

@@ -182,7 +182,8 @@ func (n *nodePlanner) discard(leader Node) error {
 	losses := []Loss{{metadataOf(self), fmt.Sprintf("the topics, configs, users and ACLs that only the metadata of %s has", self)}}
 	for _, log := range unkept {
 		name, _, _ := strings.Cut(log, " ")
-		losses = append(losses, Loss{name, fmt.Sprintf("the end of %s, which no other node has", log)})
+		loss := Loss{name, fmt.Sprintf("the end of %s, which no other node has", log)}
+		losses = append(losses, n.inPartition(loss, "the last records, which no other node has", Unknown))
 	}
 	n.offline(DiscardDiverged, "set this node's metadata and replicas aside, so that it fetches the cluster's", losses...)
 	keep := "stop the nodes that have the other"

@@ -17,6 +17,9 @@ import (
 // shownPartitions is the number of a topic's partitions that its line lists.
 const shownPartitions = 3
 
+// shownGroups is the number of groups that get a line. Their losses follow from those of their topics.
+const shownGroups = 3
+
 // A partitionLoss is a Loss in one partition.
 type partitionLoss struct {
 	topic string
@@ -44,18 +47,21 @@ func splitPartition(name string) (topic, index string) {
 // LossSummary says what is lost after the whole plan. The losses of a topic's partitions share a line,
 // and the internal topics come last.
 func (p *Plan) LossSummary() []string {
-	var others []string
+	var others, groups []string
 	byTopic := map[string][]partitionLoss{}
 	for _, loss := range p.Losses() {
 		part, noted := p.partitions[loss]
-		if partition, what, found := backup.CutPartition(loss.Text); found {
+		switch partition, what, found := backup.CutPartition(loss.Text); {
+		case found:
 			topic, index := splitPartition(partition)
-			part = partitionLoss{topic, what, "partition " + index}
-		} else if !noted {
+			byTopic[topic] = append(byTopic[topic], partitionLoss{topic, what, "partition " + index})
+		case noted:
+			byTopic[part.topic] = append(byTopic[part.topic], part)
+		case strings.HasPrefix(loss.Text, "group "):
+			groups = append(groups, loss.Text)
+		default:
 			others = append(others, loss.Text)
-			continue
 		}
-		byTopic[part.topic] = append(byTopic[part.topic], part)
 	}
 	var lines, internal []string
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
@@ -65,7 +71,7 @@ func (p *Plan) LossSummary() []string {
 			lines = append(lines, fmt.Sprintf("topic %s: %s", topic, sumUp(byTopic[topic])))
 		}
 	}
-	return slices.Concat(lines, others, internal)
+	return slices.Concat(lines, others, units.FirstOf(groups, shownGroups), internal)
 }
 
 // sumUp joins the losses of one topic. Of those that differ only in their numbers, it shows the first.

@@ -46,3 +46,16 @@ func TestLossSummary_JoinsTheBucketsLosses(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestLossSummary_JoinsTransactionsAndGroups(t *testing.T) {
+	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingGroups}}}
+	c := &Cluster{Bucket: Bucket{Repair: r}}
+	for index := range 50 {
+		r.Lose("group g%d was ahead", index)
+		c.Hanging = append(c.Hanging, Transaction{fmt.Sprint("orders-", index), 7, 5})
+	}
+	lines := ForCluster(c).LossSummary()
+	if len(lines) != 5 || !strings.HasPrefix(lines[0], "topic orders: ") || lines[4] != "and 47 more" {
+		t.Errorf("%d lines, from %q to %q", len(lines), lines[0], lines[len(lines)-1])
+	}
+}

@@ -235,7 +235,7 @@ func TestRecover_ALostBucketWithOffloadedRecords(t *testing.T) {
 		d.wipe(brokertest.DataDir, 2)
 		d.emptyBucket()
 		d.recover()
-		named := slices.ContainsFunc(d.named, func(loss plan.Loss) bool { return strings.HasPrefix(loss.Text, "offsets 0 to 0 of tiered-0") })
+		named := slices.ContainsFunc(d.named, func(loss plan.Loss) bool { return strings.HasPrefix(loss.Text, "tiered-0: offsets 0 to 0,") })
 		if got := d.read("tiered"); !named || !slices.Equal(got, []string{"local"}) {
 			d.Errorf("the topic has %v after the losses %v", got, d.named)
 		}

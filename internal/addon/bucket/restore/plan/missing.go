@@ -195,6 +195,6 @@ func (p *Plan) skipLostObjects(part Partition) {
 	if u.SkipTo > 0 {
 		p.SkipTo = append(p.SkipTo, backup.Offset{Topic: h.Topic.Name, Partition: h.Index, Offset: u.SkipTo})
 		p.miss(backup.Missing{Kind: backup.MissingObjects, Topic: h.Topic.Name}, "the oldest remote segments of %s", h.Name())
-		p.Report.Harm(fmt.Sprintf("offsets %d to %d of %s, which only the store's lost segments had", l.StartOffset, u.SkipTo-1, h.Name()))
+		p.Report.Harm(fmt.Sprintf("%s: offsets %d to %d, which only the store's lost segments had", h.Name(), l.StartOffset, u.SkipTo-1))
 	}
 }

@@ -207,17 +207,18 @@ func (t TakeOver) lost() partitionSpans {
 	return lost
 }
 
-// partitionSpans has the start offsets of some segments, by the prefix of their partition's objects.
+// partitionSpans has the start offsets of some segments, by the name of their partition.
 type partitionSpans map[string][]int64
 
 func (p partitionSpans) add(topicPrefix string, index int32, startOffset int64) {
-	prefix := fmt.Sprint(topicPrefix, index)
-	p[prefix] = append(p[prefix], startOffset)
+	name := fmt.Sprintf("%s-%d", layout.TopicOf(topicPrefix), index)
+	p[name] = append(p[name], startOffset)
 }
 
+// describe begins each line as backup.CutPartition expects, or the consent for one topic would cover all.
 func (p partitionSpans) describe(what string) (lines []string) {
-	for _, prefix := range slices.Sorted(maps.Keys(p)) {
-		lines = append(lines, fmt.Sprintf("%s, from offset %d on (segments: %d): %s", prefix, slices.Min(p[prefix]), len(p[prefix]), what))
+	for _, name := range slices.Sorted(maps.Keys(p)) {
+		lines = append(lines, fmt.Sprintf("%s: from offset %d on (segments: %d): %s", name, slices.Min(p[name]), len(p[name]), what))
 	}
 	return lines
 }
