@@ -125,9 +125,14 @@ func (h *Head) measure(last *catalog.Segment) error {
 	h.reportMissingStart()
 	h.reportLeftOut(last, lineage)
 	if len(h.Open) > 0 {
-		h.lose("transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", len(h.Open))
+		h.losses = append(h.losses, h.AbortLoss())
 	}
 	return nil
+}
+
+// AbortLoss returns the entry of Losses that a head with Open transactions has.
+func (h *Head) AbortLoss() string {
+	return fmt.Sprintf("%s: transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", h.Name(), len(h.Open))
 }
 
 // reportMissingStart compares the log's start with those that the state, the last upload and the start mark

@@ -133,6 +133,7 @@ func (r *run) look(ctx context.Context, heads ...*backup.Head) (views []*view) {
 		}
 		p := &t.Partitions[h.Index]
 		v := &view{head: h, Partition: logplan.Partition{Stored: storedLog(h), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, AcceptLoss: r.Request.AcceptLoss}}
+		v.Mirrored = markOf(image, t.Name).Mirror != ""
 		for i, id := range p.Replicas {
 			broker, registered := image.Broker(id)
 			live := registered && !broker.Fenced

@@ -126,7 +126,7 @@ func (r *run) finish(ctx context.Context, v *view, step logplan.Step) error {
 	if r.Unchecked[h] && plan.Exceeds(step.Best.Log.EndOffset, h) {
 		return refusal{fmt.Errorf("it %w", plan.ErrLaterRecords)}
 	}
-	if step.Abort && markOf(r.Image(), h.Topic.Name).Mirror == "" { // a mirror copies its source's markers
+	if step.Abort {
 		request := kmsg.NewPtrWriteTxnMarkersRequest()
 		request.Version = 1
 		for _, open := range h.Open {

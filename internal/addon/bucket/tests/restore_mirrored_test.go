@@ -1,12 +1,14 @@
 package tests
 
-// A standby that loses the log of a mirrored compacted topic.
+// A standby that loses the log of a mirrored topic.
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
@@ -31,6 +33,12 @@ func (s *site) startStandby() (source *brokertest.Cluster, w *restoreWorld, disk
 
 func (w *restoreWorld) storedEnds() []int64 {
 	return w.command(backup.Request{DryRun: true}).Topics[0].Ends
+}
+
+func (w *restoreWorld) steerMirror(goal mirror.Goal) {
+	m, err := mirrors.Describe(w.Context(), w.Kafka, "m")
+	w.Must(err)
+	w.Must(mirrors.Alter(w.Context(), w.Kafka, m, mirrors.Change{Goal: goal}))
 }
 
 func TestMirroredCopy_OutlivesTheLogAndItsSource(t *testing.T) {
@@ -99,4 +107,33 @@ func TestMirroredLog_IsRepairedWithWhatItsSourceHasPurged(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMirroredLog_GetsItsMarkersFromItsSource(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		source := brokertest.Start(s.T, 1, broker.Config{Listen: "source:19092"})
+		source.CreateTopic("t", 1)
+		disks := machine{dir: s.TempDir(), network: source.Network}
+		w := s.start(disks)
+		w.apply("topics: [{name: t, configs: {remote.storage.enable: true, internal.segment.bytes: 1000}}]")
+		w.Must(mirrors.Create(w.Context(), w.Kafka, "m", definition.Source{Seeds: source.Addresses()}, mirror.Spec{Topics: []string{"t"}}))
+		producer := source.Client(kgo.TransactionalID("p"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		w.Must(producer.BeginTransaction())
+		for range 2 { // the second record begins the active segment, which also gets the marker
+			w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "t", Value: []byte(strings.Repeat("x", 700))}).FirstErr())
+			w.settle()
+		}
+		w.Must(producer.EndTransaction(w.Context(), kgo.TryCommit))
+		w.sleep(30 * time.Second)
+		w.Equal(w.storedEnds(), "[1]")
+
+		w.steerMirror(mirror.Pause) // or it could extend the log before the repair has finished that
+		w = s.withoutLogs(w, disks, "t")
+		report := w.repair(true)
+		w.Equal(report.Losses, "[]")
+		w.Equal(w.offset("t", (*kadm.Client).ListEndOffsets), "1")
+		w.steerMirror(mirror.Run)
+		w.sleep(30 * time.Second)
+		w.Equal(len(w.committed("t", 0)), "2")
+	})
 }

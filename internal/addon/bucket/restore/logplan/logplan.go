@@ -33,6 +33,8 @@ type Partition struct {
 	Replicas    []Replica
 	// AcceptLoss allows an election although a replica that may have later records is absent.
 	AcceptLoss bool
+	// Mirrored means that a mirror copies the markers. The replica ignores any other, so an abort would stay due.
+	Mirrored bool
 }
 
 // Finding is how the partition as a whole compares with the store.
@@ -91,7 +93,7 @@ func (p Partition) Assess() (f Finding) {
 	f.Best = candidates[max(decisive, 0)]
 	l := f.Best.Log
 	f.Relation = s.Compare(l)
-	f.Abort = f.Relation == Holds && l.Leads && l.EndOffset == s.EndOffset && s.Open > 0
+	f.Abort = f.Relation == Holds && l.Leads && l.EndOffset == s.EndOffset && s.Open > 0 && !p.Mirrored
 	f.From = s.StartOffset
 	switch {
 	case s.Copy && f.Relation == Behind:

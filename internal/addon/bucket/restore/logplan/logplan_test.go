@@ -18,7 +18,7 @@ import (
 func TestPlan(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			p := Partition{Leader: metadata.NoBroker, LeaderEpoch: 9, AcceptLoss: d.HasArg("accept-loss")}
+			p := Partition{Leader: metadata.NoBroker, LeaderEpoch: 9, AcceptLoss: d.HasArg("accept-loss"), Mirrored: d.HasArg("mirrored")}
 			if d.HasArg("epoch") {
 				var e int
 				d.ScanArgs(t, "epoch", &e)

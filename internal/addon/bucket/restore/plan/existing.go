@@ -33,6 +33,11 @@ func (p Partition) Led() bool { return !p.Offline && p.Best.Log != nil && p.Best
 // lacksRecords reports whether the partition is not known to have the store's log, with its markers.
 func (p Partition) lacksRecords() bool { return p.Stored && (p.Relation != logplan.Holds || p.Abort) }
 
+// keepsMarkers reports whether a mirror or the log itself continues the transactions that are open in the store.
+func (p Partition) keepsMarkers() bool {
+	return p.Mirrored || p.Relation == logplan.Holds && p.Best.Log.EndOffset > p.Head.EndOffset
+}
+
 // ErrLaterRecords completes a sentence about a topic that cannot return to an earlier time.
 var ErrLaterRecords = errors.New("has later records: delete it and restore again, or read it as it was with `sluice serve --drill URL --at TIME`")
 
@@ -45,6 +50,11 @@ func Exceeds(end int64, h *backup.Head) bool {
 func (p *Plan) fitExisting(t *backup.Recoverable, promised *backup.TopicReport) error {
 	if p.Store.Diverged(t) && !p.ReadOnly { // two histories would share the topic's offsets
 		return errors.New("has continued with other records since that state: restore it on another cluster, with `sluice.tiered.read.only=true`")
+	}
+	for _, part := range p.Partitions[t.ID] {
+		if len(part.Head.Open) > 0 && part.keepsMarkers() {
+			p.retract(part.Head.AbortLoss())
+		}
 	}
 	if p.Request.Repair { // it leaves alone what was deleted or written on purpose
 		return nil
@@ -62,6 +72,11 @@ func (p *Plan) fitExisting(t *backup.Recoverable, promised *backup.TopicReport) 
 	return p.checkEnds(t)
 }
 
+// retract removes a loss that the store alone suggests, and that the cluster does not have.
+func (p *Plan) retract(loss string) {
+	p.Report.Losses = slices.DeleteFunc(p.Report.Losses, func(named string) bool { return named == loss })
+}
+
 func (p *Plan) undelete(t *backup.Recoverable, promised *backup.TopicReport) {
 	r := p.Report
 	var offsets, expired int64
@@ -74,7 +89,7 @@ func (p *Plan) undelete(t *backup.Recoverable, promised *backup.TopicReport) {
 		offsets += u.OffsetsBelow(math.MaxInt64)
 		promised.Offsets += u.OffsetsBelow(h.StartOffset)
 		p.Undelete[t] = append(p.Undelete[t], h.Index)
-		r.Losses = slices.DeleteFunc(r.Losses, func(loss string) bool { return loss == h.DeletionLoss() })
+		p.retract(h.DeletionLoss())
 		for _, span := range u.Spans {
 			if span.Segment == nil {
 				r.Lose("%s: offsets %d to %d were deleted before their upload, and consumers skip them", h.Name(), span.From, span.To-1)

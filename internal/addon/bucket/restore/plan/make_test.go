@@ -17,6 +17,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
+	"sluice/storage/producer"
 )
 
 func requestOf(t *testing.T, d *datadriven.TestData) backup.Request {
@@ -100,6 +101,9 @@ func (v *View) addLog(topic *backup.Recoverable, facts []string) {
 			p.Relation = logplan.Diverged
 		case "old-copy":
 			p.Head.Copy = &logcopy.Copy{Behind: true}
+		case "unfinished":
+			p.Head.Open = make([]producer.State, 1)
+			v.Store.Losses = append(v.Store.Losses, p.Head.AbortLoss())
 		case "silent":
 			p.Finding = logplan.Finding{}
 		case "absent":
