@@ -80,6 +80,9 @@ func (c *Copier) Renew(ctx context.Context, round *Round, present Listing, sourc
 	copies := make(map[ID]Copy, len(renewals))
 	for i, r := range renewals {
 		r.best.Behind = failures[i] != nil
+		if !r.best.Behind { // a failure must not hide a rewind that the copy has yet to follow
+			r.best.CheckedEpoch = r.LeaderEpoch
+		}
 		copies[r.ID] = r.best
 		if errors.Is(failures[i], ErrLost) || failures[i] == nil && r.best.same(r.stored) {
 			delete(drafts, r.ID)

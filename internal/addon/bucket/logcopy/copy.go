@@ -44,6 +44,8 @@ type Copy struct {
 	Behind bool `json:"behind,omitempty"`
 	// Writable is set if the topic was no mirror's in that state. Release 0.5 does not store it.
 	Writable bool `json:"writable,omitempty"`
+	// CheckedEpoch is the partition's leader epoch when the copy was last up to date. Release 0.5 does not store it.
+	CheckedEpoch record.LeaderEpoch `json:"checkedEpoch,omitempty"`
 }
 
 // Part is an object with whole batches.

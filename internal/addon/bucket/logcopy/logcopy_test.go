@@ -229,6 +229,20 @@ func TestRenew_KeepsTheCopyOfAnEmptiedLog(t *testing.T) {
 	}
 }
 
+func TestRenew_NotesTheEpochOfItsLastSuccess(t *testing.T) {
+	b := newBench(t)
+	b.write(10, "a")
+	b.expect(nil, "0a")
+	b.epoch = 1
+	b.expect(nil, "0a")
+	b.epoch = 2
+	b.batches, b.end = nil, 0
+	b.expect(ErrLost, "0a")
+	if got := b.states[0].CheckedEpoch; got != 1 {
+		t.Errorf("the copy was checked in epoch %d", got)
+	}
+}
+
 func TestRenew_ContinuesALongCopy(t *testing.T) {
 	for name, interrupt := range map[string]func(*bench){
 		"undisturbed": nil,

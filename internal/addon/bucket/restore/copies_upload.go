@@ -81,8 +81,8 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 	}
 	sources := s.sources(ctx, admin, image, state.Topics)
 	for i, source := range sources {
-		log := plan.CopiedLog{Stored: round.Stored[source.ID], Mark: markOf(image, source.Name), GivenUp: s.uploads.settled.copies}
-		log.Rewind = s.Truncations.after(source.ID, log.Stored)
+		log := plan.CopiedLog{Stored: round.Stored[source.ID], Mark: markOf(image, source.Name), GivenUp: s.uploads.settled.copies[source.ID]}
+		log.Rewind = s.Truncations.lastOf(source.Topic, source.Index)
 		// A partition that has not responded has its end from before the loss.
 		if ends := state.Ends[source.Topic]; int(source.Index) < len(ends) && ends[source.Index].LeaderEpoch == int32(source.LeaderEpoch) {
 			log.EndOffset = ends[source.Index].Offset

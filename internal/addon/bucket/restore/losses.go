@@ -22,7 +22,7 @@ import (
 type settled struct {
 	groups  map[string]bool
 	schemas bool
-	copies  bool // of the partitions that have been written to since they lost records
+	copies  map[logcopy.ID]bool // plan.Plan.GiveUp
 	// predecessor is the state of another generation that the restore has used, or nil.
 	predecessor *backup.State
 }

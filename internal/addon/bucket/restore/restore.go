@@ -200,7 +200,7 @@ func (r *run) markRestored(ctx context.Context) error {
 		return nil
 	}
 	r.progress("backing up the restored cluster")
-	r.settled.copies = r.Request.Repair && r.Request.AcceptLoss
+	r.settled.copies = r.GiveUp
 	if r.Store.Source != nil && !r.OwnState {
 		r.settled.predecessor = r.Store.State
 	}

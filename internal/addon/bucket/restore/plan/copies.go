@@ -3,37 +3,43 @@ package plan
 import (
 	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/contract/mirror"
+	"sluice/protocol/record"
 )
+
+// Rewind is the last rewind of a partition whose end this broker has seen. The zero value stands for none.
+type Rewind struct {
+	LeaderEpoch record.LeaderEpoch // at its end
+	Again       bool               // as in mirror.Mark
+}
 
 // CopiedLog describes a partition that the backup copies, at the start of a round.
 type CopiedLog struct {
 	Stored logcopy.Copy
 	Mark   mirror.Mark // zero unless a mirror owns the log
-	// Rewind is the mark of the last rewind that this broker has seen since the copy's last batch, or zero.
-	Rewind mirror.Mark
+	Rewind Rewind
 	// EndOffset is the high watermark that the present leader has reported, or 0.
 	EndOffset int64
-	GivenUp   bool // the operator has accepted the damage that a repair has named
+	GivenUp   bool // as in Plan.GiveUp
 }
 
 // Cut reports whether a mirror may have discarded records of the copy for good.
 func (l CopiedLog) Cut() bool {
-	rewind := l.Rewind
-	if l.Mark.Phase == mirror.Rewinding {
-		rewind = l.Mark
+	switch {
+	case l.Mark.Phase == mirror.Rewinding:
+		return !l.Mark.Again
+	// A rewind that the copy has followed must not excuse a later loss.
+	case max(l.Stored.CheckedEpoch, l.Stored.LeaderEpoch()) < l.Rewind.LeaderEpoch:
+		return !l.Rewind.Again
 	}
 	// A mirror rewinds a topic that it takes over, and a restart clears Rewind.
-	takenOver := l.Mark.Phase != "" && l.Stored.Writable
-	return (rewind.Phase == mirror.Rewinding || takenOver) && !rewind.Again
+	return l.Mark.Phase != "" && l.Stored.Writable
 }
 
 // OnLoss decides for the case that the log lacks records of its copy. That may be their last copy, so
 // it is replaced only on evidence that the records are unwanted, or back.
 func (l CopiedLog) OnLoss() logcopy.LossRule {
 	switch {
-	case l.Cut():
-		return logcopy.Replace
-	case l.Mark.Phase == "" && l.GivenUp: // a repair names no damage in a mirror's log
+	case l.Cut(), l.GivenUp:
 		return logcopy.Replace
 	case l.Mark.Phase == "":
 		return logcopy.Fail

@@ -159,6 +159,11 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 			say("check later", topic.Name)
 		}
 	}
+	for _, topic := range p.Live.Topics {
+		if begins && p.GiveUp[logcopy.ID{Topic: topic.ID}] {
+			say("give up", topic.Name)
+		}
+	}
 	for _, o := range p.SkipTo {
 		say("skip", fmt.Sprintf("%s to %d", o.Topic, o.Offset))
 	}

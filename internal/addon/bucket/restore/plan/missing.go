@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/addon/bucket/restore/logplan"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
@@ -119,6 +120,7 @@ func (p *Plan) findMissingRecords() (damage []string) {
 					mirrored = append(mirrored, h.Name())
 				}
 			case part.Relation == logplan.Diverged && part.From < h.EndOffset:
+				p.GiveUp[logcopy.ID{Topic: t.ID, Index: h.Index}] = true
 				damage = append(damage, fmt.Sprintf("%s: offsets %d to %d stay only in the store, because the partition has been written to since it lost records",
 					h.Name(), part.From, h.EndOffset-1))
 			case part.Relation == logplan.Behind, part.Abort:

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/base/units"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
@@ -85,6 +86,9 @@ type Plan struct {
 	Unchecked map[*backup.Head]bool
 	Undelete  map[*backup.Recoverable][]int32 // the partitions whose log start offsets move back
 	SkipTo    []backup.Offset                 // the log start offsets that move past lost segments
+	// GiveUp has the partitions whose backups follow their logs again, although that loses records.
+	// The report names each as damage.
+	GiveUp map[logcopy.ID]bool
 	// Revoke and TopicChanges repeat what a cluster with older metadata has forgotten.
 	Revoke       []logrecord.ClusterRecord
 	TopicChanges []TopicChange
@@ -97,6 +101,7 @@ func Make(v View, report *backup.Report) *Plan {
 	p := &Plan{
 		View: v, Report: report, live: topicsByID(v.Live),
 		Intact: map[*backup.Head]bool{}, Unchecked: map[*backup.Head]bool{}, Undelete: map[*backup.Recoverable][]int32{},
+		GiveUp: map[logcopy.ID]bool{},
 	}
 	switch {
 	case v.Request.Repair:

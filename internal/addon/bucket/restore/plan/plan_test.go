@@ -7,7 +7,6 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/internal/addon/bucket/logcopy"
-	"sluice/internal/contract/mirror"
 )
 
 // commands has what testdata/*.txt can run. Each returns the lines of its result.
@@ -52,7 +51,10 @@ func runCopy(t *testing.T, d *datadriven.TestData) []string {
 	d.MaybeScanArgs(t, "mirror", (*string)(&l.Mark.Phase))
 	l.Mark.Again = d.HasArg("again")
 	if d.HasArg("rewound") || d.HasArg("emptied") {
-		l.Rewind = mirror.Mark{Phase: mirror.Rewinding, Again: d.HasArg("emptied")}
+		l.Rewind = Rewind{LeaderEpoch: 2, Again: d.HasArg("emptied")}
+	}
+	if d.HasArg("followed") {
+		l.Stored.CheckedEpoch = 2
 	}
 	d.MaybeScanArgs(t, "end", &l.EndOffset)
 	return []string{map[logcopy.LossRule]string{logcopy.Fail: "fail", logcopy.Keep: "keep", logcopy.Replace: "replace"}[l.OnLoss()]}

@@ -240,5 +240,5 @@ func takeOver(args fields, lines map[string][]fields) string {
 		return all
 	}
 	text := fmt.Sprintf("continues %v, not %v\n%s", names(fork.Own), names(fork.Other), strings.Join(damage, "\n"))
-	return strings.ReplaceAll(text, "-"+uuid.Zero.String(), "")
+	return text
 }
