@@ -18,16 +18,15 @@ import (
 // been restored prefers those of its predecessors to its own, and those of a cluster whose restore did
 // not finish come into question only if there are no others.
 func (s *Survey) candidates(ctx context.Context, store objstore.Store, own uuid.UUID, all []Entry) ([]Entry, error) {
-	begun, begunErr := Restoring.marked(ctx, store)
-	restored, restoredErr := Restored.marked(ctx, store)
-	if err := cmp.Or(begunErr, restoredErr); err != nil {
+	marks, err := readMarks(ctx, store)
+	if err != nil {
 		return nil, err
 	}
-	if restored[own] || s.PrefersOwn {
+	if marks[own] == Restored || s.PrefersOwn {
 		return slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Generation != own }), nil
 	}
 	others := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Generation == own })
-	whole := slices.DeleteFunc(slices.Clone(others), func(e Entry) bool { return begun[e.Generation] && !restored[e.Generation] })
+	whole := slices.DeleteFunc(slices.Clone(others), func(e Entry) bool { return marks[e.Generation] == Restoring })
 	switch {
 	case len(others) == 0:
 		return all, nil

@@ -40,15 +40,14 @@ func ListStates(ctx context.Context, store objstore.Store) ([]Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	begun, begunErr := Restoring.marked(ctx, store)
-	restored, restoredErr := Restored.marked(ctx, store)
-	if err := cmp.Or(begunErr, restoredErr); err != nil {
+	marks, err := readMarks(ctx, store)
+	if err != nil {
 		return nil, err
 	}
 	summaries := make([]Summary, len(entries))
 	err = each(ctx, len(entries), func(ctx context.Context, i int) error {
 		e := entries[i]
-		summaries[i] = Summary{Entry: e, Damaged: true, Unfinished: begun[e.Generation] && !restored[e.Generation]}
+		summaries[i] = Summary{Entry: e, Damaged: true, Unfinished: marks[e.Generation] == Restoring}
 		state, err := ReadState(ctx, store, e.Key)
 		if err == nil {
 			summaries[i].describe(state)

@@ -388,17 +388,18 @@ func (m Mark) Has(ctx context.Context, store objstore.Store, generation uuid.UUI
 	return Exists(ctx, store, prefixOf(generation)+string(m))
 }
 
-// marked returns the generations that have the mark.
-func (m Mark) marked(ctx context.Context, store objstore.Store) (map[uuid.UUID]bool, error) {
-	generations := map[uuid.UUID]bool{}
+// readMarks returns the later mark of each generation that has one.
+func readMarks(ctx context.Context, store objstore.Store) (map[uuid.UUID]Mark, error) {
+	marks := map[uuid.UUID]Mark{}
 	for o, err := range store.List(ctx, keyPrefix) {
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", store.URL(keyPrefix), err)
 		}
 		id, name, _ := strings.Cut(strings.TrimPrefix(o.Key, keyPrefix), "/")
-		if generation, err := uuid.Parse(id); err == nil && name == string(m) {
-			generations[generation] = true
+		generation, err := uuid.Parse(id)
+		if m := Mark(name); err == nil && (m == Restored || m == Restoring && marks[generation] != Restored) {
+			marks[generation] = m
 		}
 	}
-	return generations, nil
+	return marks, nil
 }

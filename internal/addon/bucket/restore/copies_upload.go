@@ -73,7 +73,7 @@ func (s *Service) needsBackup(image *metadata.Image) bool {
 //
 // A partition that cannot be copied keeps its last copy, and behind says why. The round has then failed,
 // but its state may be worth storing. After err, it must not be stored.
-func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *metadata.Image, stored backup.Stored, state *backup.State) (behind, err error) {
+func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *metadata.Image, stored backup.Stored, state *backup.State, done settled) (behind, err error) {
 	own, store := tier.Generation(image), s.Tiered.Store()
 	round := &logcopy.Round{Store: store, Prefix: backup.CopiesPrefix(own), PruneDelay: PruneDelay, Pace: s.pace, Clock: s.Clock}
 	if stored.Latest.History == state.History { // the copies of another history may have other records
@@ -81,7 +81,7 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 	}
 	sources := s.sources(ctx, admin, image, state.Topics)
 	for i, source := range sources {
-		log := plan.CopiedLog{Stored: round.Stored[source.ID], Mark: markOf(image, source.Name), GivenUp: s.uploads.settled.copies[source.ID]}
+		log := plan.CopiedLog{Stored: round.Stored[source.ID], Mark: markOf(image, source.Name), GivenUp: done.copies[source.ID]}
 		log.Rewind = s.Truncations.lastOf(source.Topic, source.Index)
 		// A partition that has not responded has its end from before the loss.
 		if ends := state.Ends[source.Topic]; int(source.Index) < len(ends) && ends[source.Index].LeaderEpoch == int32(source.LeaderEpoch) {

@@ -9,7 +9,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/layout"
@@ -22,11 +22,6 @@ import (
 // findDivergence returns ownership.TakeOver.DivergedFrom. It cannot compare a partition without a leader,
 // whose leader epochs the restore compares instead.
 func (s *Service) findDivergence(ctx context.Context, takeOver ownership.TakeOver) (map[ownership.Partition]int64, error) {
-	kafka, err := s.Client(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer kafka.Close()
 	unlisted, divergedFrom := takeOver.Unlisted(), map[ownership.Partition]int64{}
 	for t := range s.Image().Topics() {
 		for index := range int32(len(t.Partitions)) {
@@ -39,7 +34,7 @@ func (s *Service) findDivergence(ctx context.Context, takeOver ownership.TakeOve
 				if !exists || now.Partitions[index].Leader == metadata.NoBroker {
 					return nil
 				}
-				log := leaderLog{kafka.Broker(int(now.Partitions[index].Leader)), now, index}
+				log := leaderLog{logread.Broker(s.Brokers.Request, now.Partitions[index].Leader), now, index}
 				from, diverged, err := s.compareSegments(ctx, log, unlisted[key])
 				if diverged && err == nil {
 					divergedFrom[key] = from
@@ -85,7 +80,7 @@ func (s *Service) compareSegments(ctx context.Context, log leaderLog, segments [
 
 // leaderLog reads a partition from its leader.
 type leaderLog struct {
-	leader *kgo.Broker
+	leader kmsg.Requestor
 	topic  *metadata.Topic
 	index  int32
 }

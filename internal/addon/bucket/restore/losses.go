@@ -27,22 +27,6 @@ type settled struct {
 	predecessor *backup.State
 }
 
-// keepLostGroups must follow the reading of the state's groups, or it would miss a loss in between.
-func keepLostGroups(state *backup.State, logs plan.InternalLogs, done settled) error {
-	previous := logs.State
-	if i := slices.IndexFunc(previous.Groups, func(g backup.Group) bool { return logs.OfGroup(g) == plan.LogUnknown }); i >= 0 {
-		return fmt.Errorf("the partition with the offsets of group %s does not respond", previous.Groups[i].Name)
-	}
-	groups := logs.CompareGroups(state.Groups)
-	groups.Stored = slices.DeleteFunc(slices.Clone(groups.Stored), func(g backup.Group) bool { return done.groups[g.Name] })
-	var lost []backup.LostGroup
-	state.Groups, lost = groups.Merge()
-	if len(lost) > 0 {
-		state.Lost = &backup.Lost{Groups: lost, Ends: previous.EndsOfGroups()}
-	}
-	return nil
-}
-
 // mergeSchemas returns the schemas as they would be without the loss, and the records that _schemas needs
 // for that.
 func (s *Service) mergeSchemas(ctx context.Context, head topiclog.Head, loss plan.SchemaLoss) (plan.Merged, []backup.SchemaRecord, error) {

@@ -67,20 +67,25 @@ func (s *Service) inspectOwnership(ctx context.Context, request backup.Request, 
 		report.LiveWriter = writer.String()
 		return lost, nil
 	}
-	// The term precedes the listing, so that a later upload of the other writer stops the take-over.
-	lost.takeOver.Inventory, err = backup.TakeInventory(ctx, store, newest.History)
-	if err != nil {
-		return nil, err
-	}
-	lost.takeOver.DivergedFrom, err = s.findDivergence(ctx, lost.takeOver)
-	if err != nil {
-		return nil, err
-	}
-	lost.takeOver.Logs = s.leaderLogs(ctx)
-	_, damage := lost.takeOver.Plan(newest.History)
 	report.Harm(writer.Unproven()...)
+	return lost, s.compareHistories(ctx, lost, report)
+}
+
+// compareHistories completes a take-over, and reports its damage. The term must have been read before this
+// listing, so that a later upload of the other writer stops the take-over.
+func (s *Service) compareHistories(ctx context.Context, lost *lostOwnership, report *backup.Report) (err error) {
+	t := &lost.takeOver
+	t.Inventory, err = backup.TakeInventory(ctx, s.Tiered.Store(), lost.newest.History)
+	if err == nil && t.KeepUnlisted {
+		t.DivergedFrom, err = s.findDivergence(ctx, *t)
+	}
+	if err != nil {
+		return err
+	}
+	t.Logs = s.leaderLogs(ctx)
+	_, damage := t.Plan(lost.newest.History)
 	report.Harm(damage...)
-	return lost, nil
+	return nil
 }
 
 // leaderLogs returns ownership.TakeOver.Logs. It reads the log start offsets last, or records that retention

@@ -122,8 +122,8 @@ func (r *run) bringOnline(ctx context.Context, h *backup.Head) error {
 // finish completes a partition whose leader has the store's records.
 func (r *run) finish(ctx context.Context, v *view, step logplan.Step) error {
 	h := v.head
-	// The leader has appeared during the restore, which would succeed with its later records in place.
-	if r.Unchecked[h] && plan.Exceeds(step.Best.Log.EndOffset, h) {
+	// The leader may have appeared during the restore, which would succeed with its later records in place.
+	if r.HasLaterRecords(h, step.Best.Log.EndOffset) {
 		return refusal{fmt.Errorf("it %w", plan.ErrLaterRecords)}
 	}
 	if step.Abort {

@@ -116,9 +116,6 @@ func (r *run) findLostSchemas(ctx context.Context, logs plan.InternalLogs) error
 
 // lostGroups restores the offsets that the internal topics have lost.
 func (r *run) lostGroups(ctx context.Context) error {
-	if len(r.Lost.UncheckedGroups) > 0 && r.Request.Repair {
-		r.Report.Fail("the groups %s: a partition of %s or %s has no leader", backup.Some(r.Lost.UncheckedGroups), owntopic.Offsets, owntopic.ShareState)
-	}
 	if len(r.Lost.Groups) == 0 {
 		return nil
 	}
@@ -180,7 +177,7 @@ func (r *run) raise(ctx context.Context, g backup.Group, limits plan.GroupLimits
 	g.Offsets = plan.Ahead(wanted, live.Offsets)
 	err = refuseIfActive(setOffsets(ctx, admin, g))
 	if errors.Is(err, errHasMembers) && len(plan.Lacking(wanted, live.Offsets)) == 0 {
-		r.Report.Notes = append(r.Report.Notes, fmt.Sprintf("group %s has members, and continues from earlier offsets than the store has", g.Name))
+		r.Report.Note("group %s has members, and continues from earlier offsets than the store has", g.Name)
 		return nil
 	}
 	return err

@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
+	"golang.org/x/sync/semaphore"
 
 	"sluice/broker/config"
 	"sluice/internal/addon/bucket/backup"
@@ -59,14 +60,14 @@ type Options struct {
 // Service is one broker's part in backups and restores.
 type Service struct {
 	Options
-	restoring chan struct{}            // holds a token during a restore or an upload, which must not record half of one
-	schedule  atomic.Pointer[schedule] // nil outside this broker's turn, and while the cluster has no backups
-	copying   copying
-	uploads   uploads
+	token    *semaphore.Weighted      // held during a restore or an upload, which must not record half of one
+	schedule atomic.Pointer[schedule] // nil outside this broker's turn, and while the cluster has no backups
+	copying  copying
+	uploads  uploads
 }
 
 // New returns a Service. Step makes it upload.
-func New(o Options) *Service { return &Service{Options: o, restoring: make(chan struct{}, 1)} }
+func New(o Options) *Service { return &Service{Options: o, token: semaphore.NewWeighted(1)} }
 
 // Restore brings back what the store has and the cluster lacks. progress is called on one goroutine.
 func (s *Service) Restore(ctx context.Context, request backup.Request, progress func(string)) (_ *backup.Report, err error) {
@@ -74,7 +75,6 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 		return nil, err
 	}
 	ctx = objstore.Patient(ctx)
-	// These only read, and must not wait for an upload, which an offline partition can hold up for minutes.
 	switch {
 	case request.List:
 		report := backup.NewReport()
@@ -84,14 +84,13 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 		report := backup.NewReport()
 		report.Note("a staging copy is not compared with the store, which is another cluster's")
 		return report, nil
-	case request.Repair && request.DryRun:
-		return s.restore(ctx, request, progress)
 	}
-	select {
-	case s.restoring <- struct{}{}:
-		defer func() { <-s.restoring }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	// An upload can take minutes, and a verification hours. Neither must wait for the other.
+	if !request.DryRun && !request.Verify {
+		if err := s.token.Acquire(ctx, 1); err != nil {
+			return nil, err
+		}
+		defer s.token.Release(1)
 	}
 	switch {
 	case s.Tiered.ReadOnly() && (request.Confirm || request.TakeOver):

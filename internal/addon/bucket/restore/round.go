@@ -29,9 +29,6 @@ type uploads struct {
 	// latest is the key of the newest state that this broker knows, and seenAt when it first did, on Options.Clock.
 	latest string
 	seenAt time.Duration
-	// settled is zero except during uploadWhole.
-	settled settled
-	loss    error // as in schedule, of the last round that got that far
 }
 
 // since returns how long the broker has known a state.
@@ -42,25 +39,25 @@ func (u *uploads) since(key string, now time.Duration) time.Duration {
 	return now - u.seenAt
 }
 
-// upload stores the state, unless the store has it. The caller holds the token. A part that cannot be read
-// fails the whole, because a restore would take its absence for a deletion.
-func (s *Service) upload(ctx context.Context) error {
+// upload stores the state, unless the store has it, and returns it. The caller holds the token. A part that
+// cannot be read fails the whole, because a restore would take its absence for a deletion.
+func (s *Service) upload(ctx context.Context, done settled) (*backup.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
 	defer cancel()
 	// The time precedes the metadata, so that a topic which the state lacks has only later uploads.
 	nowMs := s.Clock.NowMs()
 	// A broker that is cut off from the controller stops here, and does not store its old metadata as new.
 	if err := s.Tiered.Renew(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	own, claim, store := tier.Generation(s.Image()), s.Tiered.Claim(), s.Tiered.Store()
 	stored, err := backup.ReadStored(ctx, store, own)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	withSegments, err := s.storedTopics(ctx, stored.Latest, claim.History)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	image := s.Image()
 	state, stampedAt := stateOf(image), s.Clock.Elapsed()
@@ -71,7 +68,7 @@ func (s *Service) upload(ctx context.Context) error {
 	if stored.Latest.Term == 0 {
 		highest, err := backup.HighestTerm(ctx, store)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		state.Term = max(state.Term, highest+1) // or a predecessor's states would hide this cluster's
 	}
@@ -79,33 +76,32 @@ func (s *Service) upload(ctx context.Context) error {
 	state.MetadataOffset = image.Offset()
 	state.Defaults = topicDefaults(s.Config())
 	state.NoteDeletions(stored.Latest, stored.Key, time.UnixMilli(nowMs), time.Duration(s.Config().Remote().DeleteGraceMs)*time.Millisecond)
-	if predecessor := s.uploads.settled.predecessor; predecessor != nil {
-		state.InheritDeletions(predecessor)
+	if done.predecessor != nil {
+		state.InheritDeletions(done.predecessor)
 	}
 	kafka, err := s.Client(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer kafka.Close()
 	admin := kadm.NewClient(kafka)
-	truncated, err := s.addContents(ctx, admin, &state, stored.Latest)
+	truncated, err := s.addContents(ctx, admin, &state, stored.Latest, done)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	behind, err := s.addCopies(ctx, admin, image, stored, &state)
-	s.uploads.loss = lossError(&state)
+	behind, err := s.addCopies(ctx, admin, image, stored, &state, done)
 	if anyBehind(&state) {
 		state.CompleteMs = cmp.Or(stored.Latest.LastCompleteMs(), state.DateMs())
 	}
 	// After a truncation the state needs new ends, or every later deletion would count as a loss.
 	if err != nil || stored.Has(state) && !truncated {
-		return cmp.Or(err, behind)
+		return &state, cmp.Or(err, behind)
 	}
 	if err := s.put(ctx, own, claim, stored, state); err != nil {
-		return err
+		return nil, err
 	}
 	s.uploads.since(backup.StateKey(own, state.TakenMs), stampedAt)
-	return cmp.Or(s.prune(ctx, own, claim, &state), behind)
+	return &state, cmp.Or(s.prune(ctx, own, claim, &state), behind)
 }
 
 // storedTopics returns nil if the catalog cannot be read, which must not stop the backup of everything else.
@@ -153,7 +149,7 @@ func (s *Service) prune(ctx context.Context, own uuid.UUID, claim term.Claim, ne
 
 // addContents adds the offsets, groups and schemas. truncated means that an internal topic has lost records
 // since the latest state.
-func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, latest *backup.State) (truncated bool, err error) {
+func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, latest *backup.State, done settled) (truncated bool, err error) {
 	previous := latest
 	if latest.History != state.History { // the cluster continues with its own records
 		previous = &backup.State{}
@@ -174,10 +170,10 @@ func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, la
 	image := s.Image()
 	state.Ends = s.readEnds(ctx, image, state, previous)
 	logs := s.checkInternalLogs(ctx, image, previous)
-	if err := keepLostGroups(state, logs, s.uploads.settled); err != nil {
+	if err := logs.KeepLostGroups(state, done.groups); err != nil {
 		return false, err
 	}
-	if err := s.addSchemas(ctx, state, logs, head); err != nil {
+	if err := s.addSchemas(ctx, state, logs, head, done); err != nil {
 		return false, fmt.Errorf("copy the schemas: %w", err)
 	}
 	return logs.AnyTruncated(), nil
@@ -185,9 +181,9 @@ func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, la
 
 // addSchemas names the schemas of the previous state if they are current and still in the store, and
 // otherwise stores them.
-func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs plan.InternalLogs, head topiclog.Head) (err error) {
+func (s *Service) addSchemas(ctx context.Context, state *backup.State, logs plan.InternalLogs, head topiclog.Head, done settled) (err error) {
 	var merged *plan.Merged
-	if !s.uploads.settled.schemas {
+	if !done.schemas {
 		merged, err = s.keepLostSchemas(ctx, state, logs, head)
 	}
 	if err != nil || merged == nil && head.End == 0 {

@@ -15,7 +15,6 @@ import (
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/broker/topiclog"
-	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 )
@@ -52,17 +51,14 @@ func (r *run) addRecords(ctx context.Context, records []logrecord.ClusterRecord)
 
 // schemas appends the records that _schemas lacks.
 func (r *run) schemas(ctx context.Context) error {
-	lost := r.Lost.HasSchemas()
-	switch {
-	case r.Request.Repair && r.Lost.UncheckedSchemas:
-		r.Report.Fail("schemas: %s has no leader", owntopic.Schemas)
+	if !r.RestoresSchemas() {
 		return nil
-	case lost: // the controller does not see every loss of the log, and the state lacks its last IDs
+	}
+	lost := r.Lost.HasSchemas()
+	if lost { // the controller does not see every loss of the log, and the state lacks its last IDs
 		if err := r.skipIDs(ctx, highestProducerID(r.Store)); err != nil {
 			return err
 		}
-	case r.Request.Repair, len(r.Store.Schemas) == 0:
-		return nil
 	}
 	r.progress("restoring the schemas")
 	appended := r.attempt(ctx, "schemas", r.appendSchemas)

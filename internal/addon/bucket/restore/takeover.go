@@ -125,12 +125,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 	case !mayNotWrite(err):
 		return nil, err
 	}
-	// The term precedes the listing, so that a later upload of the other writer stops the take-over.
 	newest, err := term.Newest(ctx, store)
-	if err != nil {
-		return nil, err
-	}
-	inventory, err := backup.TakeInventory(ctx, store, newest.History)
 	if err != nil {
 		return nil, err
 	}
@@ -138,9 +133,10 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 	if err != nil {
 		return nil, err
 	}
-	lost := &lostOwnership{newest, ownership.TakeOver{Inventory: inventory, Catalog: own, Logs: s.leaderLogs(ctx)}}
-	_, damage := lost.takeOver.Plan(newest.History)
-	report.Harm(damage...)
+	lost := &lostOwnership{newest, ownership.TakeOver{Catalog: own}}
+	if err := s.compareHistories(ctx, lost, report); err != nil {
+		return nil, err
+	}
 	other, err := s.reportOtherState(ctx, report, newest)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ type schedule struct {
 	completeMs int64
 	dueAt      time.Duration // of the next round, on Options.Clock; only a success advances it
 	err        error         // of the last round
-	loss       error         // names what the newest state keeps because the cluster has lost it; nil if nothing
+	loss       error         // names what the newest state keeps because the cluster has lost it; nil if nothing, or after err
 }
 
 // Status describes the backups. It is zero on a broker whose turn it is not.
@@ -110,14 +110,15 @@ func (s *Service) refreshLoss(ctx context.Context, turn schedule) {
 }
 
 func (s *Service) uploadUnlessRestoring(ctx context.Context) (loss, err error) {
-	select {
-	case s.restoring <- struct{}{}:
-		defer func() { <-s.restoring }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := s.token.Acquire(ctx, 1); err != nil {
+		return nil, err
 	}
-	err = s.upload(ctx)
-	return s.uploads.loss, err
+	defer s.token.Release(1)
+	state, err := s.upload(ctx, settled{})
+	if err != nil {
+		return nil, err
+	}
+	return lossError(state), nil
 }
 
 // recordDeletions stores a state before a deleted topic returns as it was at an earlier time, if the newest state
@@ -141,7 +142,7 @@ func (s *Service) recordDeletions(ctx context.Context, request backup.Request) e
 	if needed, err := unrecorded(); !needed {
 		return err
 	}
-	uploadErr := s.upload(ctx)
+	_, uploadErr := s.upload(ctx, settled{})
 	if errors.As(uploadErr, new(*tier.FencedError)) {
 		return nil // the newest state may be later than this cluster's metadata; takeOwnership decides
 	}
@@ -155,16 +156,18 @@ func (s *Service) recordDeletions(ctx context.Context, request backup.Request) e
 // uploadWhole repeats the round while it is copying topics that take longer than one. The caller holds the
 // token.
 func (s *Service) uploadWhole(ctx context.Context, done settled) error {
-	s.uploads.settled = done
-	defer func() { s.uploads.settled = settled{} }()
+	round := func(ctx context.Context) error {
+		_, err := s.upload(ctx, done)
+		return err
+	}
 	for {
 		before := s.copying.bytes.Load()
-		err := s.upload(ctx)
+		err := round(ctx)
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) || s.copying.bytes.Load() == before:
-			return retryStep(ctx, s.upload)
+			return retryStep(ctx, round)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,14 +24,33 @@ import (
 // counters has an *atomic.Int64 for the directory of each bucket whose requests a test counts.
 var counters sync.Map
 
+// stalls has an *atomic.Bool for the directory of each bucket in which a test lets the uploads of states hang.
+var stalls sync.Map
+
 func init() {
 	addon.OpenStore = func(l bucket.Location, fsys vfs.FS, getenv func(string) string) (objstore.Store, error) {
 		store, err := objstore.Open(l, fsys, getenv)
 		if requests, counted := counters.Load(filepath.Clean(l.Dir)); counted {
 			store = countingStore{store, requests.(*atomic.Int64)}
 		}
+		if stalled, found := stalls.Load(filepath.Clean(l.Dir)); found {
+			store = stallingStore{store, stalled.(*atomic.Bool)}
+		}
 		return store, err
 	}
+}
+
+type stallingStore struct {
+	objstore.Store
+	stalled *atomic.Bool
+}
+
+func (s stallingStore) Put(ctx context.Context, key string, content io.ReaderAt, size int64) error {
+	if s.stalled.Load() && strings.HasSuffix(key, ".state.json.gz") {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return s.Store.Put(ctx, key, content, size)
 }
 
 type countingStore struct {
@@ -124,5 +144,24 @@ func TestReplacedIdleCluster_IsNotItsOwnRival(t *testing.T) {
 		report := old.command(backup.Request{Repair: true, AcceptLoss: true})
 		old.Equal(report.LiveWriter, "")
 		old.Equal(report.Failures, "[]")
+	})
+}
+
+func TestReadingRequests_DoNotWaitForAnUpload(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		var stalled atomic.Bool
+		stalls.Store(filepath.Clean(s.bucket.Dir), &stalled)
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		w.settle()
+		stalled.Store(true)
+		w.fill("t", "b")
+		ctx, cancel := context.WithTimeout(w.Context(), 10*time.Second)
+		defer cancel()
+		for _, request := range []backup.Request{{Verify: true}, {DryRun: true, Selection: backup.Selection{Topics: []string{"t"}}}} {
+			if report, last := w.ask(ctx, "admin", request, ""); report == nil {
+				w.Fatalf("%+v has ended with %q", request, last)
+			}
+		}
 	})
 }

@@ -41,9 +41,11 @@ func (p Partition) keepsMarkers() bool {
 // ErrLaterRecords completes a sentence about a topic that cannot return to an earlier time.
 var ErrLaterRecords = errors.New("has later records: delete it and restore again, or read it as it was with `sluice serve --drill URL --at TIME`")
 
-// Exceeds reports whether a log that ends at an offset has records that came after a head.
-func Exceeds(end int64, h *backup.Head) bool {
-	return end > h.EndOffset+int64(len(h.Open)) // An earlier run has written a marker for each open transaction.
+// HasLaterRecords reports whether a log that ends at an offset has records from after the selected time.
+func (p *Plan) HasLaterRecords(h *backup.Head, end int64) bool {
+	// Clients may write to a topic that the restore has created, and a repair leaves later records alone.
+	selected := !p.Request.At.IsZero() && !p.Request.Repair && p.exists(h.Topic)
+	return selected && end > h.EndOffset+int64(len(h.Open)) // An earlier run has written a marker for each open transaction.
 }
 
 // fitExisting corrects what the report promises for a topic, or says why the topic is left alone.
@@ -129,19 +131,18 @@ func (p *Plan) reportDeletedRecords(t *backup.Recoverable, promised *backup.Topi
 	p.Report.Fail("%s: restore it on another cluster with `sluice.tiered.read.only=true`, or delete the topic with its newer records and restore again", text)
 }
 
-// checkEnds keeps a restore to a time from succeeding with later records in place.
+// checkEnds keeps a restore to a time from succeeding with later records in place. An interrupted restore
+// leaves its partitions offline, so those are checked once this one has completed them.
 func (p *Plan) checkEnds(t *backup.Recoverable) error {
 	for _, part := range p.Partitions[t.ID] {
 		switch {
-		case part.Led() && Exceeds(part.Best.Log.EndOffset, part.Head):
+		case part.Led() && p.HasLaterRecords(part.Head, part.Best.Log.EndOffset):
 			return ErrLaterRecords
 		case part.Led():
 		case !part.Offline:
 			return fmt.Errorf("may have later records: the leader of %s does not respond", part.Head.Name())
 		case !part.Stored: // the restore has nothing for this partition, and will not look at it again
 			return fmt.Errorf("may have later records: %s has no leader", part.Head.Name())
-		default: // an interrupted restore leaves its partitions offline, and this one must complete them
-			p.Unchecked[part.Head] = true
 		}
 	}
 	return nil

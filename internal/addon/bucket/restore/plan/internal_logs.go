@@ -1,6 +1,9 @@
 package plan
 
 import (
+	"fmt"
+	"slices"
+
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/catalog"
@@ -93,6 +96,23 @@ func (l InternalLogs) CompareGroups(live []backup.Group) GroupView {
 		Truncated: func(g backup.Group, o backup.Offset) bool { return l.ofOffset(g, o) == LogTruncated },
 		SameTopic: func(name string) bool { return same[name] },
 	}
+}
+
+// KeepLostGroups adds to the next state the offsets that its groups have lost, except those of the groups that
+// a restore has settled. Read the groups before the logs, or it would miss a loss in between.
+func (l InternalLogs) KeepLostGroups(state *backup.State, settled map[string]bool) error {
+	previous := l.State
+	if i := slices.IndexFunc(previous.Groups, func(g backup.Group) bool { return l.OfGroup(g) == LogUnknown }); i >= 0 {
+		return fmt.Errorf("the partition with the offsets of group %s does not respond", previous.Groups[i].Name)
+	}
+	groups := l.CompareGroups(state.Groups)
+	groups.Stored = slices.DeleteFunc(slices.Clone(groups.Stored), func(g backup.Group) bool { return settled[g.Name] })
+	var lost []backup.LostGroup
+	state.Groups, lost = groups.Merge()
+	if len(lost) > 0 {
+		state.Lost = &backup.Lost{Groups: lost, Ends: previous.EndsOfGroups()}
+	}
+	return nil
 }
 
 // A SchemaLoss says which stored schemas the cluster may lack. The zero value stands for none.

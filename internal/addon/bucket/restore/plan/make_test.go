@@ -155,7 +155,7 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 		if len(p.Undelete[topic]) > 0 {
 			say("undelete", fmt.Sprint(topic.Name, p.Undelete[topic]))
 		}
-		if p.Unchecked[topic.Heads[0]] {
+		if p.HasLaterRecords(topic.Heads[0], 20) {
 			say("check later", topic.Name)
 		}
 	}
@@ -203,6 +203,13 @@ func runLogs(t *testing.T, d *datadriven.TestData) []string {
 		loss = l.SchemasAfter(&backup.State{SchemasAt: backup.SchemasVersion{Topic: topic.ID, End: 6}})
 	}
 	group := []string{"intact", "truncated", "unknown"}[l.OfGroup(backup.Group{Offsets: []backup.Offset{{}}})]
+	if d.HasArg("next-state") {
+		l.State.Topics = []backup.Topic{{ID: topic.ID}}
+		l.State.Groups = []backup.Group{{Name: "lost", Offsets: []backup.Offset{{}}}, {Name: "settled", Offsets: []backup.Offset{{}}}}
+		var next backup.State
+		err := l.KeepLostGroups(&next, map[string]bool{"settled": true})
+		return []string{fmt.Sprintf("groups=%d lost=%v error=%v", len(next.Groups), next.LostGroups(), err)}
+	}
 	return []string{fmt.Sprintf("group=%s schemas=%q from=%d known=%t truncated=%t", group, loss.Key, loss.From, known, l.AnyTruncated())}
 }
 

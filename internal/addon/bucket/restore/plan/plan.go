@@ -81,11 +81,9 @@ type Plan struct {
 	View
 	Report *backup.Report
 
-	Intact map[*backup.Head]bool // the partitions that stay as they are
-	// Unchecked are the partitions that may turn out to have records from after the selected time.
-	Unchecked map[*backup.Head]bool
-	Undelete  map[*backup.Recoverable][]int32 // the partitions whose log start offsets move back
-	SkipTo    []backup.Offset                 // the log start offsets that move past lost segments
+	Intact   map[*backup.Head]bool           // the partitions that stay as they are
+	Undelete map[*backup.Recoverable][]int32 // the partitions whose log start offsets move back
+	SkipTo   []backup.Offset                 // the log start offsets that move past lost segments
 	// GiveUp has the partitions whose backups follow their logs again, although that loses records.
 	// The report names each as damage.
 	GiveUp map[logcopy.ID]bool
@@ -100,7 +98,7 @@ type Plan struct {
 func Make(v View, report *backup.Report) *Plan {
 	p := &Plan{
 		View: v, Report: report, live: topicsByID(v.Live),
-		Intact: map[*backup.Head]bool{}, Unchecked: map[*backup.Head]bool{}, Undelete: map[*backup.Recoverable][]int32{},
+		Intact: map[*backup.Head]bool{}, Undelete: map[*backup.Recoverable][]int32{},
 		GiveUp: map[logcopy.ID]bool{},
 	}
 	switch {
@@ -135,13 +133,29 @@ func Make(v View, report *backup.Report) *Plan {
 
 func (p *Plan) needless() bool { return p.Request.Repair && len(p.Report.Missing) == 0 }
 
-// Begin reports whether the restore goes on to change the cluster, and records a refusal. The first
-// write would make damage final, except in a staging copy, which changes nothing in the store.
+// Begin reports whether the restore goes on to change the cluster, and records a refusal or the parts
+// that it must leave out. The first write would make damage final, except in a staging copy, which changes
+// nothing in the store.
 func (p *Plan) Begin() bool {
 	if p.Request.DryRun || p.needless() {
 		return false
 	}
-	return p.ReadOnly || !p.Report.Refuse(p.Request)
+	if !p.ReadOnly && p.Report.Refuse(p.Request) {
+		return false
+	}
+	// A dry run has no such failures, because `sluice recover` elects leaders before the repair.
+	if p.Request.Repair && p.Lost.UncheckedSchemas {
+		p.Report.Fail("schemas: %s has no leader", owntopic.Schemas)
+	}
+	if p.Request.Repair && len(p.Lost.UncheckedGroups) > 0 {
+		p.Report.Fail("the groups %s: a partition of %s or %s has no leader", backup.Some(p.Lost.UncheckedGroups), owntopic.Offsets, owntopic.ShareState)
+	}
+	return true
+}
+
+// RestoresSchemas reports whether _schemas gets records. A repair adds only those that are known to be lost.
+func (p *Plan) RestoresSchemas() bool {
+	return p.Lost.HasSchemas() || !p.Request.Repair && len(p.Store.Schemas) > 0
 }
 
 // Complete reports, after the steps, whether the cluster is marked as restored. A later restore then
