@@ -15,22 +15,12 @@ import (
 	"sluice/internal/client"
 )
 
-func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) plan.Bucket {
-	if c.rejection != "" { // the broker would retry for minutes
-		return plan.Bucket{Unreadable: c.rejection}
-	}
-	b, err := c.dryRuns(ctx, view)
-	if err != nil {
-		return plan.Bucket{Unreadable: err.Error()}
-	}
-	return b
-}
-
-func (c *Cluster) dryRuns(ctx context.Context, view *plan.Cluster) (b plan.Bucket, err error) {
+func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) (err error) {
+	b := &view.Bucket
 	if c.Verify {
 		verified, err := c.Restore(ctx, backup.Request{Selection: c.Selection, Verify: true})
 		if err != nil {
-			return b, err
+			return err
 		}
 		c.damage = verified.Damage
 		c.Verify = false // it reads the whole bucket
@@ -38,23 +28,22 @@ func (c *Cluster) dryRuns(ctx context.Context, view *plan.Cluster) (b plan.Bucke
 	b.Damage = c.damage
 	b.Repair, err = c.Restore(ctx, c.repair(true))
 	if err != nil {
-		return b, err
+		return err
 	}
 	if b.Repair.Unconfirmed && len(b.Repair.Missing) == 0 {
 		b.Confirmation, err = c.Restore(ctx, backup.Request{Confirm: true, DryRun: true})
 	}
-	// What the cluster has lost comes first, and would otherwise look deleted.
-	if err != nil || len(b.Repair.Missing) > 0 || b.Repair.LiveWriter != "" || view.AwaitsLeader() {
-		return b, err
+	if err != nil || !view.LogsSettled() {
+		return err
 	}
 	for _, topic := range c.Selection.Topics {
 		named, err := c.lookAtNamed(ctx, topic)
 		if err != nil {
-			return b, err
+			return err
 		}
 		b.Named = append(b.Named, named)
 	}
-	return b, nil
+	return nil
 }
 
 // lookAtNamed takes one topic, because each may have been deleted in another state.

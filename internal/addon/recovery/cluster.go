@@ -48,14 +48,13 @@ type Cluster struct {
 
 	client *kgo.Client // nil until Connect has succeeded
 	// The fields below belong to the last look.
-	quorum    quorum.Quorum
-	choices   []partitions.Choice
-	topics    []string // those that the plan concerns
-	hanging   []transactions.Producer
-	rejection string // why a broker cannot log in to another, or ""
+	quorum  quorum.Quorum
+	choices []partitions.Choice
+	topics  []string // those that the plan concerns
+	hanging []transactions.Producer
 
 	restored []string // the named topics that this run has restored
-	// damage is what a verification or a refused restore has found, and a dry run does not.
+	// damage is what a verification has found, and a dry run does not.
 	damage []string
 }
 
@@ -66,8 +65,10 @@ var lossCodes = []string{"damaged-records", "replicas-diverged", "two-clusters",
 func (c *Cluster) Plan(ctx context.Context) (*plan.Plan, error) {
 	view := &plan.Cluster{Commands: c.Commands, Only: c.Selection.Topics}
 	hasBucket, err := c.look(ctx, view)
-	if err == nil && hasBucket {
-		view.Bucket = c.lookAtBucket(ctx, view)
+	if hasBucket && view.Bucket.Unreadable == "" {
+		if err := c.lookAtBucket(ctx, view); err != nil {
+			view.Bucket = plan.Bucket{Unreadable: err.Error()}
+		}
 	}
 	if err == nil && !hasBucket && c.Stored != nil {
 		view.Stored, err = c.Stored(ctx)
@@ -78,9 +79,7 @@ func (c *Cluster) Plan(ctx context.Context) (*plan.Plan, error) {
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
-	// An election or a repair can end open transactions, or bring more.
-	repairs := view.Bucket.Repair != nil && len(view.Bucket.Repair.Missing) > 0
-	if view.Unreachable == "" && !view.AwaitsLeader() && !repairs {
+	if view.LogsSettled() {
 		c.addGroupsAhead(ctx, view)
 		c.addHanging(ctx, view)
 	}
@@ -113,13 +112,16 @@ func (c *Cluster) look(ctx context.Context, view *plan.Cluster) (hasBucket bool,
 		return false, err
 	}
 	view.Down = seen.Fenced
-	c.rejection = rejectionIn(seen)
 	c.addVoters(view, seen)
 	addFindings(view, seen)
 	if err := c.addPartitions(ctx, view, seen); err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(seen.Brokers, usesBucket), nil
+	hasBucket = slices.ContainsFunc(seen.Brokers, usesBucket)
+	if hasBucket {
+		view.Bucket.Unreadable = rejectionIn(seen) // a broker that is asked would retry for minutes
+	}
+	return hasBucket, nil
 }
 
 // usesBucket also holds for a broker of an earlier release, whose restore then refuses the repair.
@@ -231,6 +233,7 @@ func unheardControllers(seen health.Cluster) []string {
 	return slices.Sorted(maps.Keys(heard))
 }
 
+// rejectionIn returns why a broker cannot log in to another, or "".
 func rejectionIn(seen health.Cluster) string {
 	for _, b := range seen.Brokers {
 		for _, contact := range b.Contacts() {

@@ -24,20 +24,14 @@ type undeletion struct {
 	undone grace.Record
 }
 
-// planUndeletion plans from the replica that has deleted most, so that it completes an interrupted undeletion.
 func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ error) {
-	best := v.Assess().Best.Log
+	l := v.MostDeleted()
 	key, topic := keyOf(v.head), r.Tiered.TopicConfig(v.head.Topic.Name)
 	graceMs := r.Config().Remote().DeleteGraceMs
-	if best == nil || !topic.Log.Tiered || topic.Remote.DeleteAtOnce || graceMs <= 0 {
+	if l == nil || !topic.Log.Tiered || topic.Remote.DeleteAtOnce || graceMs <= 0 {
 		return u, nil
 	}
-	l, remote := *best, r.Tiered.Remote(key)
-	for _, replica := range v.Replicas {
-		if replica.Log != nil && replica.Log.StartOffset <= l.EndOffset {
-			l.StartOffset = max(l.StartOffset, replica.Log.StartOffset)
-		}
-	}
+	remote := r.Tiered.Remote(key)
 	if len(remote.Segments) == 0 || remote.Segments[0].StartOffset >= l.StartOffset {
 		return u, nil
 	}
@@ -57,7 +51,7 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 	if topic.Log.Delete {
 		keep.Ms, keep.Bytes = topic.Log.RetentionMs, topic.Log.RetentionBytes
 	}
-	u.Undeletion = logplan.Undelete(&l, remote, from, keep)
+	u.Undeletion = logplan.Undelete(l, remote, from, keep)
 	if len(u.Spans) > 0 {
 		u.undone = stored.Undo(u.Spans[0].From)
 	}

@@ -49,7 +49,7 @@ func (n Node) Survey(ctx context.Context, files []*Report) (*Survey, error) {
 	if err := s.hear(ctx, files); err != nil {
 		return nil, err
 	}
-	if s.mayBeResigning() {
+	if s.Site.MayBeResigning() {
 		// A recovery that began now would follow a leader without a quorum. And a leader that is stopped
 		// before it has resigned hands its partitions to the lost brokers.
 		patience := time.Duration(n.Config.ControllerQuorumFetchTimeoutMs)*time.Millisecond*3/2 + time.Second
@@ -119,7 +119,7 @@ func (s *Survey) hear(ctx context.Context, files []*Report) (err error) {
 		return err
 	}
 	// This node's metadata may be outdated or gone, so the newest one says who else must be asked.
-	if newest, exists := s.Site.Newest(); exists && newest.ID != s.Site.Self.ID && !s.hasLeader() {
+	if newest, exists := s.Site.Newest(); exists && newest.ID != s.Site.Self.ID && !s.Site.HasLeader() {
 		log, err := s.logOf(ctx, newest.ID)
 		if err != nil {
 			return err
@@ -156,15 +156,6 @@ func (s *Survey) ask(ctx context.Context, files []*Report) error {
 		delete(s.silent, id)
 	}
 	return s.describe(ctx)
-}
-
-func (s *Survey) hasLeader() bool {
-	return s.Site.Self.Active || slices.ContainsFunc(s.Site.Others, func(n plan.Node) bool { return n.Active })
-}
-
-// mayBeResigning reports whether the active controller may have lost its majority a moment ago.
-func (s *Survey) mayBeResigning() bool {
-	return s.hasLeader() && slices.ContainsFunc(s.Site.Others, func(n plan.Node) bool { return n.Address != "" && !n.Running })
 }
 
 // logOf returns the metadata log of this node or of one that has been heard.

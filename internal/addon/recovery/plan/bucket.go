@@ -27,6 +27,9 @@ type Bucket struct {
 // ofBucket is the subject of the losses that a restore only reports: they have happened already.
 const ofBucket = "what the bucket lacks"
 
+// repairs reports whether the cluster lacks something that the bucket has.
+func (b *Bucket) repairs() bool { return b.Repair != nil && len(b.Repair.Missing) > 0 }
+
 // continues reports whether a repair brings an offline partition online, with records that no replica has.
 func (b *Bucket) continues(e Election) bool {
 	return b.Repair != nil && slices.ContainsFunc(b.Repair.Missing, func(m backup.Missing) bool {

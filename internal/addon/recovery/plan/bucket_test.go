@@ -23,3 +23,18 @@ func TestRepair_ACopyThatFallsBehindNeedsNoSecondConsent(t *testing.T) {
 		t.Errorf("got %q, want %q", subjects, want)
 	}
 }
+
+func TestLogsSettled(t *testing.T) {
+	for facts, want := range map[string]bool{
+		"repair":                                true,
+		"only topics=a\noffline topic=b":        true,
+		"only topics=a\noffline topic=_schemas": false,
+		"offline topic=b":                       false,
+		"repair missing=ownership writer=other": false,
+		"unreachable":                           false,
+	} {
+		if parseCluster(t, facts).LogsSettled() != want {
+			t.Errorf("%q: want %t", facts, want)
+		}
+	}
+}

@@ -52,9 +52,11 @@ func (c *Cluster) Concerns(topic string) bool {
 	return len(c.Only) == 0 || slices.Contains(c.Only, topic)
 }
 
-// AwaitsLeader reports whether a partition that the plan needs is offline.
-func (c *Cluster) AwaitsLeader() bool {
-	return slices.ContainsFunc(c.Offline, func(e Election) bool { return c.Concerns(e.Topic) || owntopic.Is(e.Topic) })
+// LogsSettled reports whether no election or repair is about to change a log that the plan needs. Until then,
+// lost records would look deleted, and neither open transactions nor the groups' offsets are final.
+func (c *Cluster) LogsSettled() bool {
+	needed := func(e Election) bool { return c.Concerns(e.Topic) || owntopic.Is(e.Topic) }
+	return c.Unreachable == "" && !slices.ContainsFunc(c.Offline, needed) && !c.Bucket.repairs()
 }
 
 // A Member is a controller in the quorum.
@@ -315,7 +317,7 @@ func (p *clusterPlanner) awaitInternalTopics() {
 		topic, _ := splitPartition(partition)
 		return owntopic.Is(topic)
 	}
-	if c.Bucket.Repair != nil && len(c.Bucket.Repair.Missing) > 0 && slices.ContainsFunc(c.Lagging, internal) {
+	if c.Bucket.repairs() && slices.ContainsFunc(c.Lagging, internal) {
 		p.add(Step{Action: Wait, Text: "wait for the replicas of the internal topics to catch up"})
 	}
 }

@@ -143,6 +143,16 @@ func (s *Site) Losing() (lost, emptied []int32) {
 	return lost, emptied
 }
 
+// HasLeader reports whether a controller of any history is active.
+func (s *Site) HasLeader() bool {
+	return s.Self.Active || slices.ContainsFunc(s.Others, func(n Node) bool { return n.Active })
+}
+
+// MayBeResigning reports whether the active controller may have lost its majority a moment ago.
+func (s *Site) MayBeResigning() bool {
+	return s.HasLeader() && slices.ContainsFunc(s.Others, func(n Node) bool { return n.Address != "" && !n.Running })
+}
+
 // hasMajority reports whether the voters that have been heard can elect a leader.
 func (s *Site) hasMajority() bool {
 	able := slices.DeleteFunc(s.all(), func(n Node) bool { return !slices.Contains(s.Voters, n.ID) || !n.canVote() })

@@ -21,6 +21,22 @@ type Undeletion struct {
 	Expired int64
 }
 
+// MostDeleted returns the best log, or nil, with the start offset of the replica that has deleted most. A plan
+// for it completes an interrupted undeletion.
+func (p Partition) MostDeleted() *Log {
+	best := p.Assess().Best.Log
+	if best == nil {
+		return nil
+	}
+	l := *best
+	for _, r := range p.Replicas {
+		if r.Log != nil && r.Log.StartOffset <= l.EndOffset {
+			l.StartOffset = max(l.StartOffset, r.Log.StartOffset)
+		}
+	}
+	return &l
+}
+
 // Undelete plans how a log returns to an earlier start offset, as far as its copies allow.
 func Undelete(l *Log, remote *catalog.Partition, from int64, keep Retention) (u Undeletion) {
 	lineage := catalog.Lineage{Remote: remote, History: l.Epochs, LogEndOffset: l.EndOffset}

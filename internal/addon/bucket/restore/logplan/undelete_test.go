@@ -2,6 +2,7 @@ package logplan
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"sluice/internal/addon/bucket/catalog"
@@ -54,5 +55,18 @@ func TestUndelete(t *testing.T) {
 		if got := fmt.Sprint(spans, u.History(test.start), u.OffsetsBelow(test.start), u.Expired); got != test.want {
 			t.Errorf("%s: %s, want %s", name, got, test.want)
 		}
+	}
+}
+
+func TestMostDeleted(t *testing.T) {
+	var p Partition
+	if l := p.MostDeleted(); l != nil {
+		t.Errorf("without a replica: %+v", l)
+	}
+	for _, replica := range []string{"leads 0..10", "isr 5..10", "down", "20..30"} {
+		p.read(strings.Fields(replica))
+	}
+	if l := p.MostDeleted(); l.StartOffset != 5 || l.EndOffset != 10 {
+		t.Errorf("got %+v", l)
 	}
 }
