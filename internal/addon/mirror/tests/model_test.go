@@ -169,6 +169,9 @@ func (m *model) endTurn() (expected []status.State) {
 func (m *model) write(ctx context.Context, producer *kgo.Client, transactional bool, rng *rand.Rand) {
 	defer producer.Close()
 	for ctx.Err() == nil {
+		// The client requests its ID under a mutex. If it did so for two brokers at once, one would wait for
+		// that mutex, and virtual time would stop. A failure is the next call's too.
+		_, _, _ = producer.ProducerID(m.Context())
 		if transactional && producer.BeginTransaction() != nil {
 			return
 		}
