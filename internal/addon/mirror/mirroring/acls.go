@@ -7,17 +7,22 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/mirror/plan"
+	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/acl"
+	"sluice/internal/base/units"
 	"sluice/internal/client/access"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 	"sluice/internal/contract/owntopic"
 )
+
+const aclsSubject = "ACLs"
 
 var errNoAuthorizer = errors.New("the source has no ACLs to copy, because it has no authorizer")
 
@@ -165,4 +170,17 @@ func (p *pass) protectACLs(ctx context.Context, topics []string) error {
 		}
 	}
 	return nil
+}
+
+// withoutExposed returns those of the sorted new topics that may be created now. While the copy of the ACLs
+// fails, a right that was copied earlier would open a topic whose DENY has not arrived.
+func (p *pass) withoutExposed(topics []string) []string {
+	if !slices.ContainsFunc(p.slow.problems, func(f status.Problem) bool { return f.Subject == aclsSubject }) {
+		return topics
+	}
+	exposed := plan.ACLView{Local: p.image.ACLs(acl.Everything()), Owned: p.stored.ACLs}.Reached(topics)
+	if len(exposed) > 0 {
+		p.note("these new topics are not copied until the ACLs are: %s", strings.Join(units.FirstOf(exposed, 20), ", "))
+	}
+	return slices.DeleteFunc(topics, sortedSet(exposed))
 }

@@ -187,7 +187,7 @@ func (p *pass) follow(ctx context.Context) {
 	slowDue := last || retry || needsACLs || p.o.Clock.Elapsed() >= p.memory.slowDue
 	if slowDue {
 		*p.slow = findings{}
-		p.slow.check("ACLs", p.copyACLs(ctx))
+		p.slow.check(aclsSubject, p.copyACLs(ctx))
 		p.copyConfigs(ctx)
 		clear(p.memory.configured)
 		p.memory.stateDenied = false

@@ -57,7 +57,7 @@ func (p *pass) copyTopics(ctx context.Context) {
 		case plan.Leave:
 		}
 	}
-	p.createAll(ctx, missing)
+	p.createAll(ctx, p.withoutExposed(missing))
 	p.repairDiverged(ctx)
 	p.noteOmissions()
 }

@@ -130,6 +130,19 @@ func (v ACLView) Restored(p ACLPlan) []acl.Binding {
 	})
 }
 
+// Reached returns those of the sorted topics on which the mirror has granted a right, sorted. It needs
+// only Local and Owned.
+func (v ACLView) Reached(topics []string) (reached []string) {
+	for _, b := range v.Local {
+		_, granted := slices.BinarySearch(v.Owned, digestOf(b))
+		if granted && b.Type == acl.Topic && b.Permission == acl.Allow {
+			reached = append(reached, covered(b, topics)...)
+		}
+	}
+	slices.Sort(reached)
+	return slices.Compact(reached)
+}
+
 func digestOf(b acl.Binding) string { return status.Digest(b.String()) }
 
 // choose returns the ACLs that stand for the source's here, sorted, and lists the others in the plan.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 
@@ -82,5 +83,21 @@ func TestLimits(t *testing.T) {
 		if b := s.bindings("pair"); limits(b[0], b[1]) != want {
 			t.Errorf("%s: want %v", pair, want)
 		}
+	}
+}
+
+func TestACLView_Reached(t *testing.T) {
+	v := ACLView{Local: []acl.Binding{
+		{Type: acl.Topic, Pattern: acl.Prefixed, Name: "own", Permission: acl.Allow},
+		{Type: acl.Topic, Pattern: acl.Prefixed, Name: "allowed", Permission: acl.Allow},
+		{Type: acl.Topic, Pattern: acl.Prefixed, Name: "denied", Permission: acl.Deny},
+		{Type: acl.Group, Pattern: acl.Prefixed, Name: "group", Permission: acl.Allow},
+	}}
+	for _, b := range v.Local[1:] {
+		v.Owned = append(v.Owned, digestOf(b))
+	}
+	slices.Sort(v.Owned)
+	if got := v.Reached([]string{"allowed1", "denied1", "group1", "own1"}); !slices.Equal(got, []string{"allowed1"}) {
+		t.Errorf("reached %q", got)
 	}
 }

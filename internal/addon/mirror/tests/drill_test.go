@@ -124,6 +124,31 @@ func TestMirrorDrill_GoingBackFollowsTheStandby(t *testing.T) {
 	}, withAuthorizers, func(source, _ *broker.Config) { source.Overrides["log.retention.check.interval.ms"] = "10000" })
 }
 
+func TestMirrorACLs_AFailedCopyOpensNoNewTopic(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		wide := mirrorACL("eve", acl.Topic, "hr", acl.Allow)
+		wide.Pattern = acl.Prefixed
+		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{wide}))
+		l.source.CreateTopic("hr", 1)
+		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*"}, ACLs: true})
+		l.awaitCopy("hr")
+
+		l.Must(l.source.Controls.AddFault(broker.Fault{API: "DescribeACLs", Error: "CLUSTER_AUTHORIZATION_FAILED"}))
+		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{mirrorACL("eve", acl.Topic, "hr-pay", acl.Deny)}))
+		l.source.CreateTopic("hr-pay", 1)
+		l.source.CreateTopic("shop", 1)
+		l.Pass(time.Minute)
+		topics, err := l.Admin.ListTopics(l.Context())
+		l.Must(err)
+		l.Equal(topics.Names(), "[__sluice_state hr shop]") // no copied right reaches shop
+		l.Contains(l.supervised().Notes, "hr-pay")
+
+		l.source.Controls.ClearFaults()
+		l.awaitCopy("hr-pay")
+		l.Equal(len(aclsOf(l.Cluster, "eve")), "2")
+	}, withAuthorizers)
+}
+
 func TestMirrorDrill_ADeliberateDenyHolds(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		deny := func(topic string) {
