@@ -16,7 +16,7 @@ export CGO_ENABLED := 0
 MAKEFLAGS += --no-print-directory
 # The compiler, the linker, the linter and the unit tests trade memory for time. The parts do not, because
 # the brokers that they start must collect garbage as a user's do.
-build test lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
+build dist test fuzz lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
 
 # The last release, whose API and data every later revision must support, and those before it.
 export RELEASE := $(lastword $(RELEASE_COMMITS))
