@@ -19,6 +19,7 @@ import (
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/retry"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/topicpartition"
 )
@@ -169,10 +170,16 @@ func (m *model) endTurn() (expected []status.State) {
 func (m *model) write(ctx context.Context, producer *kgo.Client, transactional bool, rng *rand.Rand) {
 	defer producer.Close()
 	for ctx.Err() == nil {
-		// The client requests its ID under a mutex. If it did so for two brokers at once, one would wait for
-		// that mutex, and virtual time would stop. A failure is the next call's too.
-		_, _, _ = producer.ProducerID(m.Context())
 		if transactional && producer.BeginTransaction() != nil {
+			return
+		}
+		// The client requests its ID under a mutex. If it did so for two brokers at once, one would wait for
+		// that mutex, and virtual time would stop.
+		err := retry.Policy{First: time.Second, Max: time.Second}.Do(ctx, nil, func() error {
+			_, _, err := producer.ProducerID(m.Context())
+			return err
+		})
+		if err != nil {
 			return
 		}
 		var records []*kgo.Record
