@@ -211,7 +211,7 @@ func TestClients(t *testing.T) {
 		s.run(t, "", python, "-m", "grpc_tools.protoc", "-Itestdata", "--include_imports", "-o"+descriptors[i], fmt.Sprintf("order%d.proto", i+1))
 	}
 	node := func(t *testing.T, library string) client {
-		sluicetest.Install(t, "the JavaScript clients", "drivers/node", "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefer-offline")
+		sluicetest.Install(t, "the JavaScript clients", "drivers/node", "npm", "install", "--loglevel=error", "--no-audit", "--no-fund")
 		return s.overKafka("node", "drivers/node/client.js", library)
 	}
 	flink := func(t *testing.T) client {
