@@ -244,6 +244,8 @@ func (k kubernetes) testReinstall(t *testing.T) {
 	k.sh(t, "helm uninstall sluice")
 	k.await(t, "kubectl get pods -o name -l app.kubernetes.io/component=node", "^$")
 	k.sh(t, deploy)
+	// kube-proxy opens a node port a moment after its pods are ready, and kcat does not retry.
+	k.await(t, kcat+"-L -m 2", "3 brokers")
 	k.wantAllRecords(t)
 	k.sh(t, "helm uninstall sluice")
 }
