@@ -13,6 +13,7 @@ import (
 func TestConverge_OutlastsAFailover(t *testing.T) {
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		ctx := c.Context()
+		c.Admin.FindGroupCoordinators(ctx, "g") // creates the offsets topic, and may find no coordinator yet
 		c.CreateTopic("t", 3)
 		lost := c.Admin.FindGroupCoordinators(ctx, "g")["g"].NodeID
 		c.Must(c.Controls.IsolateNode(ctx, lost))
