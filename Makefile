@@ -105,8 +105,9 @@ apidiff: ## check that the exported Go API is compatible with the last release
 smoke diff apidiff:
 	@tools/parts/run $@
 
+# Parts that run at once must find the binary current, or one would replace it while another starts it.
 .PHONY: test-full
-test-full: ## run the tests that CI leaves out, or those in PART="a b"; resumes unless AGAIN=1 (root)
+test-full: $(if $(PART),,build) ## run the tests that CI leaves out, or those in PART="a b"; resumes unless AGAIN=1 (root)
 	@tools/parts/run $(PART)
 
 .PHONY: evidence
@@ -166,7 +167,9 @@ $(TOOLS): bin/%: tools/%/go.mod tools/%/go.sum
 	GOOS= GOARCH= go -C tools/$* build -ldflags=-s -o ../../$@ tool
 	@touch $@
 
-APT_INSTALL := apt-get update -q && apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends
+# apt-get fails while another one downloads. sluicetest.Install takes the same lock.
+APT_GET := flock --close "$${TMPDIR:-/tmp}/sluice-install-$$(id -u).lock" apt-get
+APT_INSTALL := $(APT_GET) update -q && $(APT_GET) -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends
 # COMMAND:PACKAGE
 SYSTEM_PACKAGES := kcat:kcat unzip:unzip ip:iproute2 nft:nftables busybox:busybox-static nc.openbsd:netcat-openbsd shellcheck:shellcheck=0.9.*
 system-packages:
