@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 const (
 	mixPartitions     = 10 // of each topic
 	mixScrapeInterval = 15 * time.Second
+	mixMemoryLimit    = 2 << 30 // of this process; the default run allocates a third of it
 )
 
 // mix is a workload with all that a production cluster does at once. It has one producer for each
@@ -151,11 +154,14 @@ func (m *mix) measure(ctx context.Context, res *Result, rate float64, batches in
 		producers = append(producers, cl)
 	}
 	var acks, deliveries Hist
-	live := []*mixGroup{{mix: m, name: randomName("mix"), latency: &deliveries}, {mix: m, name: randomName("mix"), latency: &deliveries}}
-	for _, g := range live {
-		if err := g.skipToEnd(ctx); err != nil {
+	var live []*mixGroup
+	for range 2 {
+		g, err := m.newGroup(ctx, true)
+		if err != nil {
 			return err
 		}
+		g.latency = &deliveries
+		live = append(live, g)
 		beside.Go(func() error { return g.consume(ctx) })
 	}
 	var sent int64
@@ -185,17 +191,25 @@ func (m *mix) measure(ctx context.Context, res *Result, rate float64, batches in
 		return fmt.Errorf("warm up: %w", err)
 	}
 
+	backlog, err := m.newGroup(ctx, false)
+	if err != nil {
+		return err
+	}
+	backlog.bytesPerSecond = readRate
+	// A collection in this process takes both cores for 20 to 40 ms, and would set the tail of the latencies.
+	runtime.GC()
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(mixMemoryLimit)
 	meter, err := startCost(m.pids, false)
 	if err != nil {
 		return err
 	}
-	backlog := &mixGroup{mix: m, name: randomName("mix"), bytesPerSecond: readRate}
 	beside.Go(func() error { return backlog.consume(ctx) })
 	beside.Go(func() error { return scrapeAll(ctx, metricsPages) })
 	if err := send(batches, true); err != nil {
 		return err
 	}
-	res.higher("backlog_read", float64(backlog.bytes.Load())/1e6/time.Since(meter.start).Seconds(), "MB/s")
+	res.higher("backlog_read", backlog.bytes()/1e6/time.Since(meter.start).Seconds(), "MB/s")
 	res.latency("ack", &acks)
 	res.latency("e2e", &deliveries)
 	var peak float64
