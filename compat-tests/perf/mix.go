@@ -155,8 +155,8 @@ func (m *mix) measure(ctx context.Context, res *Result, rate float64, batches in
 	}
 	var acks, deliveries Hist
 	var live []*mixGroup
-	for range 2 {
-		g, err := m.newGroup(ctx, true)
+	for _, name := range []string{"mix-a", "mix-b"} {
+		g, err := m.newGroup(ctx, name, true)
 		if err != nil {
 			return err
 		}
@@ -191,7 +191,7 @@ func (m *mix) measure(ctx context.Context, res *Result, rate float64, batches in
 		return fmt.Errorf("warm up: %w", err)
 	}
 
-	backlog, err := m.newGroup(ctx, false)
+	backlog, err := m.newGroup(ctx, "mix-backlog", false)
 	if err != nil {
 		return err
 	}

@@ -35,8 +35,9 @@ type mixGroup struct {
 	turn    sync.Mutex   // with a limit, held by the session that fetches next
 }
 
-// newGroup returns a group at the start of all partitions, or at their end.
-func (m *mix) newGroup(ctx context.Context, atEnd bool) (*mixGroup, error) {
+// newGroup returns a group at the start of all partitions, or at their end. Every run uses the same
+// names, or each would leave more groups for the scrapes of the next.
+func (m *mix) newGroup(ctx context.Context, name string, atEnd bool) (*mixGroup, error) {
 	cl, err := m.client()
 	if err != nil {
 		return nil, err
@@ -55,7 +56,7 @@ func (m *mix) newGroup(ctx context.Context, atEnd bool) (*mixGroup, error) {
 	if err := errors.Join(err, offsets.Error()); err != nil {
 		return nil, err
 	}
-	g := &mixGroup{mix: m, name: randomName("mix"), positions: map[string][]*position{}}
+	g := &mixGroup{mix: m, name: name, positions: map[string][]*position{}}
 	for name, topic := range topics {
 		for _, detail := range topic.Partitions.Sorted() {
 			p := &position{topicID: topic.ID, PartitionDetail: detail}
