@@ -28,6 +28,9 @@ type Mark struct {
 	Topic   uuid.UUID `json:"topic"`   // the source topic's ID; zero before Kafka 2.8
 	// Again means that the discarded records are still wanted, and will be copied again. It is set only in Rewinding.
 	Again bool `json:"again,omitempty"`
+	// Cuts is set at the end of each rewind that discards records for good. It is here because the
+	// metadata outlasts the data disks, and does not depend on the bucket.
+	Cuts Cuts `json:"cuts,omitempty"`
 }
 
 // MarkIn returns the mark in a topic's configs, or the zero Mark.

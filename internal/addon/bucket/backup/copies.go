@@ -55,6 +55,12 @@ func (s *Survey) addCopies(ctx context.Context, store objstore.Store) error {
 	}
 	for _, t := range s.Topics {
 		for index, c := range t.Copies {
+			if cut := s.cutOf(t, int32(index)); c.Valid() && cut.Shortens(c.EndOffset, c.LeaderEpoch()) {
+				c, err = c.Before(ctx, store, cut.Offset)
+				if err != nil {
+					return err
+				}
+			}
 			h := &Head{Topic: t, Index: int32(index), OldestMs: math.MaxInt64}
 			if h.Index >= t.Partitions || !c.Valid() {
 				h.harm("its copy is skipped, because the state describes it wrongly")

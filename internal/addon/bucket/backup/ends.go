@@ -13,6 +13,7 @@ import (
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/objstore"
+	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/storage/partlog"
 )
@@ -32,7 +33,10 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 			t.Heads[c.Index].Segments = append(t.Heads[c.Index].Segments, c)
 		}
 	}
-	if err := each(ctx, len(heads), func(ctx context.Context, i int) error { return heads[i].find(ctx, store) }); err != nil {
+	err := each(ctx, len(heads), func(ctx context.Context, i int) error {
+		return heads[i].find(ctx, store, s.cutOf(heads[i].Topic, heads[i].Index))
+	})
+	if err != nil {
 		return err
 	}
 	for _, h := range heads {
@@ -91,7 +95,11 @@ func (s *Survey) reportReusedOffsets() {
 func (s *Survey) reportMissingEnds() {
 	for _, t := range s.Topics {
 		for _, index := range slices.Sorted(maps.Keys(t.UploadedEnds)) {
-			if end, uploaded := cmp.Or(t.Heads[index], &Head{}).EndOffset, t.UploadedEnds[index]; end < uploaded {
+			uploaded, ends, cut := t.UploadedEnds[index], s.State.Ends[t.ID], s.cutOf(t, index)
+			if 0 <= index && int(index) < len(ends) && cut.Shortens(uploaded, record.LeaderEpoch(ends[index].LeaderEpoch)) {
+				uploaded = cut.Offset // or the discarded records would count as damage
+			}
+			if end := cmp.Or(t.Heads[index], &Head{}).EndOffset; end < uploaded {
 				s.harm("%s-%d: offsets %d to %d had been uploaded, and have no segment", t.Name, index, end, uploaded-1)
 			}
 		}

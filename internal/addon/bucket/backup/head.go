@@ -12,6 +12,7 @@ import (
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/contract/mirror"
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
 	"sluice/storage/producer"
@@ -54,7 +55,7 @@ func (h *Head) harm(format string, args ...any) {
 }
 
 // find chooses the history of the last leader, which after an unclean election need not be the longest.
-func (h *Head) find(ctx context.Context, store objstore.Store) error {
+func (h *Head) find(ctx context.Context, store objstore.Store, cut mirror.Cut) error {
 	if err := h.dropReplaced(ctx, store); err != nil {
 		return err
 	}
@@ -64,7 +65,11 @@ func (h *Head) find(ctx context.Context, store objstore.Store) error {
 	})
 	for _, last := range byRecency {
 		_, state, err := layout.Load(ctx, store, last)
-		if err == nil {
+		switch {
+		case err != nil:
+		case cut.Shortens(last.EndOffset, last.LastEpoch()):
+			err = h.continueAt(ctx, store, cut.Offset, last, state.History)
+		default:
 			err = h.continueAfter(last, state)
 		}
 		if !permanent(err) {
@@ -78,10 +83,23 @@ func (h *Head) find(ctx context.Context, store objstore.Store) error {
 }
 
 func (h *Head) continueAfter(last *catalog.Segment, state layout.State) error {
-	var producers producer.Table
-	if err := producers.Load(state.Producers, last.EndOffset, 0, math.MaxInt64); err != nil || len(state.History) == 0 {
-		return fmt.Errorf("the producers or leader epochs in %s are %w", layout.ObjectKey(last, layout.IndexesSuffix), ErrDamaged)
+	producers, err := producersAfter(last, state)
+	if err != nil {
+		return err
 	}
+	h.setEnd(last.EndOffset, state.History, producers)
+	return h.measure(last)
+}
+
+func producersAfter(c *catalog.Segment, state layout.State) (*producer.Table, error) {
+	var producers producer.Table
+	if err := producers.Load(state.Producers, c.EndOffset, 0, math.MaxInt64); err != nil || len(state.History) == 0 {
+		return nil, fmt.Errorf("the producers or leader epochs in %s are %w", layout.ObjectKey(c, layout.IndexesSuffix), ErrDamaged)
+	}
+	return &producers, nil
+}
+
+func (h *Head) setEnd(end int64, history []catalog.Epoch, producers *producer.Table) {
 	for _, p := range producers.Active() {
 		if p.ProducerID < firstPrivateProducerID {
 			h.HighestProducerID = max(h.HighestProducerID, p.ProducerID)
@@ -89,20 +107,28 @@ func (h *Head) continueAfter(last *catalog.Segment, state layout.State) error {
 	}
 	producers.Expire(math.MaxInt64/2, 0)
 	h.Open = producers.Active()
-	h.Head = partlog.Head{EndOffset: last.EndOffset, Epochs: state.History, Producers: producers.Append(nil)}
-	return h.measure(last)
+	h.Head = partlog.Head{EndOffset: end, Epochs: history, Producers: producers.Append(nil)}
+}
+
+// lineage returns the segments as a log with that history sees them.
+func (h *Head) lineage(history []catalog.Epoch, end int64) (catalog.Lineage, error) {
+	var copies catalog.Catalog
+	for i, c := range h.Segments {
+		if err := cmp.Or(copies.Apply(int64(i), c.Announcement()), copies.Apply(int64(i), c.Transition(catalog.Copied, c.BrokerID, c.StartedMs))); err != nil {
+			return catalog.Lineage{}, err
+		}
+	}
+	lineage := catalog.Lineage{History: history, LogEndOffset: end}
+	copies.Publish(func(_ catalog.Key, p *catalog.Partition) { lineage.Remote = p })
+	return lineage, nil
 }
 
 // measure finds the log's start and its holes.
 func (h *Head) measure(last *catalog.Segment) error {
-	var copies catalog.Catalog
-	for i, c := range h.Segments {
-		if err := cmp.Or(copies.Apply(int64(i), c.Announcement()), copies.Apply(int64(i), c.Transition(catalog.Copied, c.BrokerID, c.StartedMs))); err != nil {
-			return err
-		}
+	lineage, err := h.lineage(h.Epochs, h.EndOffset)
+	if err != nil {
+		return err
 	}
-	lineage := catalog.Lineage{History: h.Epochs, LogEndOffset: h.EndOffset}
-	copies.Publish(func(_ catalog.Key, p *catalog.Partition) { lineage.Remote = p })
 	h.applyGrace(lineage)
 	h.StartOffset, h.OldestMs = h.EndOffset, math.MaxInt64
 	for span := range lineage.Spans(max(h.Topic.StartOffsets[h.Index], h.grace.LogStartOffset), h.EndOffset) {
@@ -123,7 +149,9 @@ func (h *Head) measure(last *catalog.Segment) error {
 		}
 	}
 	h.reportMissingStart()
-	h.reportLeftOut(last, lineage)
+	if h.EndOffset == last.EndOffset { // what a mirror has discarded is no loss
+		h.reportLeftOut(last, lineage)
+	}
 	if len(h.Open) > 0 {
 		h.losses = append(h.losses, h.AbortLoss())
 	}

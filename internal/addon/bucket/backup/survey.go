@@ -18,6 +18,7 @@ import (
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/addon/bucket/term"
+	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/queuewire"
 	"sluice/protocol/uuid"
 )
@@ -116,6 +117,12 @@ type Query struct {
 	Preview bool
 	// NewestOffsets leaves the groups where the state has them, also in each later Rewind.
 	NewestOffsets bool
+	// Cuts says where mirrors have rewound the cluster's logs. The heads leave out what they have discarded.
+	Cuts map[catalog.Key]mirror.Cut
+}
+
+func (q Query) cutOf(t *Recoverable, index int32) mirror.Cut {
+	return q.Cuts[catalog.Key{TopicID: t.ID, Index: index}]
 }
 
 // Take surveys a store.

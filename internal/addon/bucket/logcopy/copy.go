@@ -56,6 +56,10 @@ type Part struct {
 	MaxTimestampMs int64              `json:"maxTimestampMs"`
 	Bytes          int64              `json:"bytes"`
 	CRC            uint32             `json:"crc32c"`
+
+	// whole is the stored part of which Copy.Before has kept only the first batches, or nil. Bytes and CRC
+	// stay those of the object.
+	whole *Part
 }
 
 // Bytes returns the size of the parts.
@@ -125,6 +129,10 @@ func (l Listing) Lacks(p Part) bool { return l[p.Key] != p.Bytes }
 
 // Read returns a part's batches, after it has verified them.
 func (p Part) Read(ctx context.Context, store objstore.Store) ([]byte, error) {
+	if p.whole != nil {
+		batches, err := p.whole.Read(ctx, store)
+		return batchesBefore(batches, p.EndOffset), err
+	}
 	batches, err := objstore.ReadAll(ctx, store, p.Key, p.Bytes)
 	if err != nil && !errors.Is(err, objstore.ErrNotFound) && !errors.Is(err, objstore.ErrTooLarge) && !errors.Is(err, objstore.ErrArchived) {
 		return nil, fmt.Errorf("%s: %w", store.URL(p.Key), err)

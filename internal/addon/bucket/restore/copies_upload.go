@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/tier"
@@ -80,9 +81,11 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 		round.Stored = stored.Latest.Copies()
 	}
 	sources := s.sources(ctx, admin, image, state.Topics)
+	cuts := cutsIn(image)
 	for i, source := range sources {
 		log := plan.CopiedLog{Stored: round.Stored[source.ID], Mark: markOf(image, source.Name), GivenUp: done.copies[source.ID]}
 		log.Rewind = s.Truncations.lastOf(source.Topic, source.Index)
+		log.LastCut = cuts[catalog.Key{TopicID: source.Topic, Index: source.Index}]
 		// A partition that has not responded has its end from before the loss.
 		if ends := state.Ends[source.Topic]; int(source.Index) < len(ends) && ends[source.Index].LeaderEpoch == int32(source.LeaderEpoch) {
 			log.EndOffset = ends[source.Index].Offset

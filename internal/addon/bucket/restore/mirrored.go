@@ -18,6 +18,16 @@ func markOf(image *metadata.Image, topic string) mirror.Mark {
 	return mirror.MarkIn(topicConfigs(image, topic))
 }
 
+func cutsIn(image *metadata.Image) map[catalog.Key]mirror.Cut {
+	cuts := map[catalog.Key]mirror.Cut{}
+	for t := range image.Topics() {
+		for index, cut := range markOf(image, t.Name).Cuts.ByIndex() {
+			cuts[catalog.Key{TopicID: t.ID, Index: index}] = cut
+		}
+	}
+	return cuts
+}
+
 // wasCut returns plan.Partition.Cut. The store follows a rewind with its next state or deletion.
 func (r *run) wasCut(h *backup.Head) bool {
 	if h.Copy != nil {

@@ -39,6 +39,9 @@ func (r *run) surveyStore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if !r.Request.Verify { // which checks all that a new cluster would get
+		query.Cuts = cutsIn(r.Image())
+	}
 	r.Store, err = backup.Take(ctx, store, query)
 	if errors.Is(err, backup.ErrEmpty) && r.Request.Repair {
 		r.Store = &backup.Survey{State: &backup.State{}}

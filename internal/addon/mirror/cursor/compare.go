@@ -42,7 +42,7 @@ func (c *Cursor) match(theirs record.Batch) match {
 	switch {
 	case theirs.NextOffset() > c.log.End:
 		return different
-	case ours == nil: // retention has left nothing to compare
+	case ours == nil: // retention has left nothing to compare, or the driver has no doubt about the remote part
 		return same
 	case theirs.BaseOffset() > ours.LastOffset():
 		return c.matchEmpty(theirs)

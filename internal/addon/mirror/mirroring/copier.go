@@ -236,7 +236,12 @@ func (c *copier) write(ctx context.Context, copies []*partitionCopy, entry func(
 func (c *copier) claim(ctx context.Context) {
 	copies := c.take(func(p *partitionCopy) bool { return !p.claimed && p.mark.Phase != mirror.Rewinding })
 	defer c.release(copies)
-	claimed := c.write(ctx, copies, func(_ *partitionCopy, old storedPartition) storedPartition { return old })
+	claimed := c.write(ctx, copies, func(p *partitionCopy, old storedPartition) storedPartition {
+		if !old.Begun { // the entry may have been lost, and the log restored
+			old.CopiedSince = p.epoch
+		}
+		return old
+	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range claimed {

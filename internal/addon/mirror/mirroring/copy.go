@@ -61,6 +61,7 @@ type partitionCopy struct {
 	savedMs    int64           // the CaughtUpMs in the table
 	unsure     bool            // a write has failed, so the table may differ from stored
 	cursor     *cursor.Cursor  // nil until prepare, and after any failure; the next one checks the log again
+	doubted    logEnd          // doubtfulEnd when the cursor was made
 	answeredAt time.Duration   // of the cursor's last response
 	// sawDamage is set for good once the log has refused a damaged batch, so that the next cursors halt before it.
 	sawDamage bool
@@ -92,8 +93,9 @@ func (c *partitionCopy) prepare(d *definition.Definition, now time.Duration, now
 		Start: c.replica.LogStartOffset(), End: c.replica.LogEndOffset(), DeleteRetentionMs: c.deleteRetentionMs(),
 		SourceLeader: fmt.Sprintf("%d/%d", c.route.connection.broker, c.route.epoch), OnlyCompacted: policy.Compact && !policy.Delete,
 	}
+	c.doubted = c.doubtfulEnd()
 	var err error
-	log.Last, err = c.replica.LastBatch()
+	log.Last, err = c.lastBatch()
 	if err != nil {
 		return err
 	}
@@ -145,7 +147,7 @@ func (c *partitionCopy) needsSaving() bool {
 	if retention := c.deleteRetentionMs(); retention >= 0 {
 		intervalMs = min(max(retention/4, shortestMs), longestMs)
 	}
-	return c.unsure || c.cursor.Changed || c.cursor.CaughtUpMs-c.savedMs >= intervalMs
+	return c.unsure || c.cursor.Changed || c.compared() != c.stored.Compared || c.cursor.CaughtUpMs-c.savedMs >= intervalMs
 }
 
 // append adds the cursor's batches to the log.

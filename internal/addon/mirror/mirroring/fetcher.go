@@ -120,6 +120,7 @@ func (f *fetcher) save(ctx context.Context, copies []*partitionCopy) {
 	}
 	withProgress := func(p *partitionCopy, old storedPartition) storedPartition {
 		old.Progress = p.cursor.Clone()
+		old.Compared = p.compared()
 		return old
 	}
 	for _, p := range f.copier.write(ctx, unsaved, withProgress) {

@@ -10,7 +10,8 @@ package mirroring
 //  3. rewindPartition takes each partition offline and has every replica discard. Without a leader, none
 //     can fetch the records again from another.
 //  4. endRewind retires the remote segments of those records, lowers the groups that had read them, and
-//     marks the topic as copying. The leaders then compare their last batch with the source's, like any others.
+//     marks the topic as copying, with the cuts for a restore. The leaders then compare their last batch with
+//     the source's, like any others.
 
 import (
 	"cmp"
@@ -303,9 +304,13 @@ func (p *pass) rewindPartitions(ctx context.Context) map[string]*rewinding {
 
 // endRewind is step 4.
 func (p *pass) endRewind(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
+	cuts := t.mark.Cuts.ByIndex()
 	if lost := rewind.Losses(); rewind.Again {
 		p.o.Log.Warn("mirror may lack tombstones or markers; it copies the records again", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	} else if len(lost) > 0 {
+		if err := p.addCuts(ctx, t.Topic, rewind, cuts); err != nil {
+			return err
+		}
 		if err := p.retireSegments(ctx, t.Topic, rewind); err != nil {
 			return err
 		}
@@ -314,10 +319,26 @@ func (p *pass) endRewind(ctx context.Context, t markedTopic, rewind *plan.Rewind
 		}
 		p.o.Log.Warn("mirror has discarded the records that its source lacks", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
 	}
-	return p.resume(ctx, t, rewind)
+	return p.resume(ctx, t, rewind, cuts)
 }
 
-// retireSegments keeps a recovery from bringing the discarded records back.
+// addCuts sets the cuts of the partitions that have discarded records.
+func (p *pass) addCuts(ctx context.Context, t *metadata.Topic, rewind *plan.Rewind, cuts map[int32]mirror.Cut) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	logs, err := offsets.Select(ctx, p.local, offsets.Selection{t.Name: nil}, offsets.LastStableOffset)
+	if err != nil {
+		return err
+	}
+	for index, log := range logs[t.Name] {
+		if discard := rewind.Discard[index]; discard.From < discard.To {
+			cuts[index] = mirror.Cut{Offset: min(log.End, discard.From), LeaderEpoch: t.Partitions[index].LeaderEpoch}
+		}
+	}
+	return nil
+}
+
+// retireSegments keeps a recovery from bringing the discarded records back once the mark is gone.
 func (p *pass) retireSegments(ctx context.Context, t *metadata.Topic, rewind *plan.Rewind) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -333,7 +354,7 @@ func (p *pass) retireSegments(ctx context.Context, t *metadata.Topic, rewind *pl
 }
 
 // resume ends step 4. The configs precede the first record, as for a new topic.
-func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind) error {
+func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind, cuts map[int32]mirror.Cut) error {
 	if p.source != nil && p.stored.switchOf(t.Name) == nil && p.scope.Goal != mirror.Force {
 		described := p.sourceConfigs(ctx, kmsg.ConfigResourceTypeTopic, []string{t.Name})[t.Name]
 		err := atSource(described.err)
@@ -349,6 +370,8 @@ func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind) e
 			s.Stop, s.Sealed = nil, false
 			if discard := rewind.Discard[index]; discard.From < discard.To {
 				s.Diverged = "" // the leader finds a remaining divergence again
+				s.CopiedSince = t.Partitions[index].LeaderEpoch
+				s.Compared = logEnd{}
 			}
 			if s.Outdated && rewind.Discard[index].From == 0 {
 				s.Progress = cursor.Progress{}
@@ -363,7 +386,9 @@ func (p *pass) resume(ctx context.Context, t markedTopic, rewind *plan.Rewind) e
 	if p.definition.Spec.ACLs {
 		p.memory.slowDue = 0 // the topic got no rights while it was this cluster's own
 	}
-	return p.o.swapMark(ctx, t, t.mark.In(mirror.Copying))
+	mark := t.mark.In(mirror.Copying)
+	mark.Cuts = mirror.CutsOf(cuts)
+	return p.o.swapMark(ctx, t, mark)
 }
 
 // confirm is step 2. A mirror that is stopping discards nothing.

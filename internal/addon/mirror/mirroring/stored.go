@@ -93,6 +93,10 @@ type storedPartition struct {
 	// LeaderEpoch is that of the last leader that has read the entry. Earlier leaders cannot write it.
 	LeaderEpoch record.LeaderEpoch `json:"leaderEpoch"`
 	cursor.Progress
+	// CopiedSince is the leader epoch from which on every batch is the source's. The first claim and each
+	// discard set it. Compared is an earlier end of the log that has passed a cursor's checks since, or zero.
+	CopiedSince record.LeaderEpoch `json:"copiedSince,omitempty"`
+	Compared    logEnd             `json:"compared,omitzero"`
 	// Stop is set before the leader appends the markers that seal the log, and Sealed once they are committed.
 	Stop   *stopPoint `json:"stop,omitempty"`
 	Sealed bool       `json:"sealed,omitempty"`

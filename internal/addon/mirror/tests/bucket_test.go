@@ -55,7 +55,7 @@ func (l mirrorLink) restore(request backup.Request) *backup.Report {
 
 func (l mirrorLink) storedEnds() (ends []int64) {
 	l.Helper()
-	for _, topic := range l.restore(backup.Request{DryRun: true}).Topics {
+	for _, topic := range l.restore(backup.Request{Verify: true}).Topics {
 		ends = append(ends, topic.Ends...)
 	}
 	return ends

@@ -43,7 +43,12 @@ const mirrorPartitions = 3
 //
 // A seed fixes the order of the steps, but not that of the nodes' goroutines.
 func TestMirrorModel(t *testing.T) {
-	for seed := *mirrorFirstSeed; seed < *mirrorFirstSeed+*mirrorSeeds; seed++ {
+	seeds := []int{16} // loses the standby's data disks just after a rewind
+	for i := range *mirrorSeeds {
+		seeds = append(seeds, *mirrorFirstSeed+i)
+	}
+	slices.Sort(seeds)
+	for _, seed := range slices.Compact(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { playModel(t, seed) })
 		})
@@ -236,7 +241,7 @@ func (m *model) check(stopped mirrors.Mirror, originals map[topicpartition.Name]
 			m.Fatalf("%s: %s has stopped at %d of %d", m.name, at, p.End, originals[at].end)
 		}
 		if markers := logRanges(m.Cluster, p.Topic)[p.Topic][p.Index].End - p.End; markers > int64(p.Aborted)+1 {
-			m.Fatalf("%s: %s has %d records after its stop", m.name, at, markers)
+			m.Fatalf("%s: %s has %d records after its stop at %d: %v", m.name, at, markers, p.End, ours)
 		}
 		ignored := func(offset int64, text string) bool {
 			return offset >= p.End || p.Topic == "table" && strings.HasSuffix(text, "control true") // a backup has no markers

@@ -14,9 +14,10 @@ type Rewind struct {
 
 // CopiedLog describes a partition that the backup copies, at the start of a round.
 type CopiedLog struct {
-	Stored logcopy.Copy
-	Mark   mirror.Mark // zero unless a mirror owns the log
-	Rewind Rewind
+	Stored  logcopy.Copy
+	Mark    mirror.Mark // zero unless a mirror owns the log
+	Rewind  Rewind
+	LastCut mirror.Cut // the partition's in Mark
 	// EndOffset is the high watermark that the present leader has reported, or 0.
 	EndOffset int64
 	GivenUp   bool // as in Plan.GiveUp
@@ -35,6 +36,14 @@ func (l CopiedLog) Cut() bool {
 	return l.Mark.Phase != "" && l.Stored.Writable
 }
 
+// wantedEnd returns the end of the copy's records that a restore would bring back.
+func (l CopiedLog) wantedEnd() int64 {
+	if l.LastCut.Shortens(l.Stored.EndOffset, l.Stored.LeaderEpoch()) {
+		return l.LastCut.Offset
+	}
+	return l.Stored.EndOffset
+}
+
 // OnLoss decides for the case that the log lacks records of its copy. That may be their last copy, so
 // it is replaced only on evidence that the records are unwanted, or back.
 func (l CopiedLog) OnLoss() logcopy.LossRule {
@@ -43,7 +52,7 @@ func (l CopiedLog) OnLoss() logcopy.LossRule {
 		return logcopy.Replace
 	case l.Mark.Phase == "":
 		return logcopy.Fail
-	case l.Mark.Phase == mirror.Copying && l.EndOffset >= l.Stored.EndOffset: // it has fetched them again
+	case l.Mark.Phase == mirror.Copying && l.EndOffset >= l.wantedEnd(): // it has fetched them again
 		return logcopy.Replace
 	}
 	return logcopy.Keep // the fetching can take hours, and must not fail the other topics' backup

@@ -56,6 +56,10 @@ func runCopy(t *testing.T, d *datadriven.TestData) []string {
 	if d.HasArg("followed") {
 		l.Stored.CheckedEpoch = 2
 	}
+	if d.MaybeScanArgs(t, "cut", &l.LastCut.Offset) {
+		l.LastCut.LeaderEpoch = 2
+		l.Stored.Parts = []logcopy.Part{{EndOffset: 10, LeaderEpoch: 1}}
+	}
 	d.MaybeScanArgs(t, "end", &l.EndOffset)
 	return []string{map[logcopy.LossRule]string{logcopy.Fail: "fail", logcopy.Keep: "keep", logcopy.Replace: "replace"}[l.OnLoss()]}
 }

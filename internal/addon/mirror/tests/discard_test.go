@@ -1,0 +1,151 @@
+package tests
+
+// A standby that loses its data disks while its bucket still has discarded records.
+
+import (
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/addon/mirror/mirrors"
+	"sluice/internal/addon/mirror/status"
+)
+
+// tieredStandby copies topic t, which it uploads only on request.
+type tieredStandby struct {
+	mirrorLink
+	standby *region
+}
+
+const uploadAge = "sluice.remote.upload.max.age.ms"
+
+func runTieredStandby(t *testing.T, test func(tieredStandby)) {
+	synctest.Test(t, func(t *testing.T) {
+		primary, standby := newRegions(t, 0)
+		primary.CreateTopic("t", 1)
+		standby.CreateTopic("t", 1, "remote.storage.enable=true", uploadAge+"=-1")
+		l := tieredStandby{mirrorLink{standby.Cluster, primary.Cluster, "old"}, standby}
+		l.create(".*")
+		test(l)
+	})
+}
+
+// upload puts the new records of t in one segment.
+func (l tieredStandby) upload() {
+	l.Set(kmsg.ConfigResourceTypeTopic, "t", uploadAge, "1000")
+	l.Pass(uploads)
+	l.Set(kmsg.ConfigResourceTypeTopic, "t", uploadAge, "-1")
+}
+
+func (l tieredStandby) loseDisks() {
+	l.standby.suffer(dataDisks, l.standby.IDs())
+	l.standby.recoverFrom(dataDisks, l.standby.IDs())
+}
+
+func TestMirrorDiscard_IsNotRestored(t *testing.T) {
+	runTieredStandby(t, func(l tieredStandby) {
+		l.source.CreateTopic("table", 1, "cleanup.policy=compact")
+		l.source.Send("table", "a:real")
+		l.source.Send("t", "real")
+		// The drill aborts this transaction, and the source commits it.
+		open := openTransaction(l.source, "open", "t", "txn")
+		l.Must(open.ProduceSync(l.Context(), &kgo.Record{Topic: "table", Key: []byte("b"), Value: []byte("txn")}).FirstErr())
+		l.source.Send("table", "c:last")
+		l.awaitCopy("t", "table")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Send("t", "drill")
+		l.Send("table", "a:drill")
+		l.upload()
+		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
+		sendEach(l.source, "t", "x", "y", "z")
+		l.accept(l.rejoin())
+		l.awaitCopy("t", "table")
+		purgeBefore(l.source, "t", 1) // only the segment with the drill's records has that offset now
+
+		l.loseDisks()
+		l.awaitCopy("t")
+		l.Equal(committedValues(l.Cluster, "t"), "0:real 1:txn 3:x 4:y 5:z")
+		l.awaitCopy("table")
+		l.Equal(committedValues(l.Cluster, "table"), "0:real 1:txn 2:last")
+
+		// The records that have taken the discarded offsets come back without the mirror.
+		l.upload()
+		l.pause()
+		l.loseDisks()
+		l.Equal(committedValues(l.Cluster, "t"), "0:real 1:txn 3:x 4:y 5:z")
+		l.Equal(committedValues(l.Cluster, "table"), "0:real 1:txn 2:last")
+	})
+}
+
+func TestMirrorDiscard_KeepsATransactionOpenWhereTheRestoreEnds(t *testing.T) {
+	runTieredStandby(t, func(l tieredStandby) {
+		l.source.Send("t", "real")
+		l.awaitCopy("t")
+		l.upload()
+		first := openTransaction(l.source, "first", "t", "aborted")
+		second := openTransaction(l.source, "second", "t", "txn")
+		l.Must(first.EndTransaction(l.Context(), kgo.TryAbort))
+		l.Pass(time.Second) // for the marker
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.upload()
+		l.Must(second.EndTransaction(l.Context(), kgo.TryCommit))
+		l.rejoin()
+		l.awaitCopy("t")
+
+		l.loseDisks()
+		l.awaitCopy("t")
+		l.Equal(committedValues(l.Cluster, "t"), "0:real 2:txn")
+	})
+}
+
+func TestMirrorDiscard_HaltsIfAnEarlierOneIsRestored(t *testing.T) {
+	runTieredStandby(t, func(l tieredStandby) {
+		l.source.Send("t", "real")
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.upload()
+		sendEach(l.source, "t", "x", "y")
+		l.rejoin()
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true}) // removes the mark, which names the first discard
+		l.rejoin()
+		l.awaitCopy("t")
+
+		l.loseDisks()
+		l.awaitState(status.Diverged)
+	})
+}
+
+func TestMirrorDiscard_AnIntactCopyNeedsNoBucket(t *testing.T) {
+	for name, offload := range map[string]func(tieredStandby){
+		"after local retention": func(l tieredStandby) {
+			l.Set(kmsg.ConfigResourceTypeTopic, "t", "local.retention.ms", "1")
+			l.Pass(uploads)
+		},
+		"after a restore": tieredStandby.loseDisks,
+	} {
+		t.Run(name, func(t *testing.T) {
+			runTieredStandby(t, func(l tieredStandby) {
+				l.source.Send("t", "real")
+				l.awaitCopy("t")
+				l.upload()
+				offload(l)
+				l.awaitCopy("t")
+				local, err := l.Admin.ListLocalLogStartOffsets(l.Context(), "t")
+				l.Must(err)
+				l.Equal(local["t"][0].Offset, "1")
+
+				l.standby.Crash(l.standby.IDs()...) // empties the caches
+				l.Must(os.RemoveAll(l.standby.bucket.Dir))
+				l.standby.start(l.standby.IDs()...)
+				l.source.Send("t", "next")
+				l.awaitCopy("t")
+			})
+		})
+	}
+}

@@ -1,0 +1,24 @@
+package metadata
+
+import (
+	"testing"
+
+	"sluice/internal/contract/mirror"
+	"sluice/protocol/logrecord"
+)
+
+func TestSwapMark_ServesABrokerThatKnowsNoCuts(t *testing.T) {
+	m := newCluster(t, 1, 1)
+	var topic *Topic
+	for only := range valuesOf(&m.next.topics) {
+		topic = only
+	}
+	known := mirror.Mark{Mirror: "m", Phase: mirror.Copying}
+	stored := known
+	stored.Cuts = "0:5:2"
+	m.Accept(Result{Records: []logrecord.ClusterRecord{markRecord(topic.Name, stored)}})
+	result, err := m.Plan(SwapMark(topic.ID, known, known.In(mirror.Sealing)), 0)
+	if err != nil || len(result.Records) != 1 {
+		t.Errorf("got %v, %v", result.Records, err)
+	}
+}
