@@ -165,6 +165,7 @@ func (m *model) failOver() []status.State {
 	m.primary.suffer(l, nodes)
 	m.check(m.stop(mirror.Force), originals)
 	m.primary.recoverFrom(l, nodes)
+	m.fenceWriter()
 	if l.nodes == len(nodes) { // a backup lacks the records of scratch
 		return []status.State{status.Discards, status.Occupied}
 	}

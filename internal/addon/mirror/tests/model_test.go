@@ -165,10 +165,15 @@ func (m *model) endTurn() (expected []status.State) {
 	stopped := m.awaitState(status.Stopped)
 	m.endLoad()
 	m.check(stopped, m.originals())
-	// A transaction that the old source's coordinator still has would otherwise reach into the next turn.
+	m.fenceWriter()
+	return expected
+}
+
+// fenceWriter ends a transaction that the old source's coordinator still has. Its timeout would otherwise
+// append an abort marker in a later turn.
+func (m *model) fenceWriter() {
 	m.Must(m.source.Client(kgo.TransactionalID("writer")).ProducerID(m.Context()))
 	m.Pass(5 * time.Second)
-	return expected
 }
 
 // write produces until ctx ends. With transactions, it aborts some.
