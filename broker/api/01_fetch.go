@@ -115,9 +115,10 @@ type fetchCall struct {
 	loading bool        // some partition's records are being downloaded from tiered storage
 	readers int         // number of readable partitions
 
+	position partition.FollowerFetch // backs the one query that is in progress
+
 	watching    []watchedPart // while parked
 	releaseWait func()        // nil unless the wait has reserved memory
-	complete    func(Reply)
 }
 
 // fetchPart is the result of reading one partition.
@@ -304,11 +305,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 		LeaderEpoch: record.LeaderEpoch(p.LeaderEpoch), LastFetchedEpoch: record.LeaderEpoch(p.LastFetchedEpoch),
 		Isolation: f.isolation, AnyReplica: f.anyReplica,
 	}
-	if f.follower != partition.NoBroker {
-		q.Follower = &partition.FollowerFetch{
-			Broker: f.follower, BrokerEpoch: f.brokerEpoch, FetchOffset: p.FetchOffset, LogStartOffset: p.LogStartOffset, NowMs: f.context.NowMs,
-		}
-	}
+	q.Follower = f.followerAt(p.FetchOffset, p.LogStartOffset)
 	part.preferred = f.preferredReplica(part)
 	if part.preferred != partition.NoBroker {
 		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // redirect without records
@@ -344,6 +341,17 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	f.failed = f.failed || part.result.Diverging != nil
 	f.bytes += part.slice.Bytes
 	part.slice.Keep()
+}
+
+// followerAt returns the follower's part of a query, or nil for a consumer. It is valid until the next call.
+func (f *fetchCall) followerAt(fetchOffset, logStartOffset int64) *partition.FollowerFetch {
+	if f.follower == partition.NoBroker {
+		return nil
+	}
+	f.position = partition.FollowerFetch{
+		Broker: f.follower, BrokerEpoch: f.brokerEpoch, FetchOffset: fetchOffset, LogStartOffset: logStartOffset, NowMs: f.context.NowMs,
+	}
+	return &f.position
 }
 
 // abortedIn lists the aborted transactions that overlap a part. It looks up the slice's end offset
@@ -447,10 +455,8 @@ func (f *fetchCall) park() Reply {
 	f.session.Leave()
 	f.request.Topics, f.request.ForgottenTopics = nil, nil // not covered by the memory budget while parked
 	f.context.release()
-	reply, complete := f.context.PendingReply()
-	f.complete = complete
 	f.handlers.Waiting.Park(f.context, operation, keys, milliseconds(f.request.MaxWaitMillis))
-	return reply
+	return pendingReply
 }
 
 // Ready implements delayed.Operation.
@@ -476,9 +482,7 @@ func (f *fetchCall) Ready(key delayed.Key) bool {
 func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 	waiting := partition.ReadQuery{Offset: w.fetchOffset, LeaderEpoch: w.leaderEpoch, Isolation: f.isolation, AnyReplica: f.anyReplica}
 	waiting.Delayed, waiting.MaxBytes, waiting.AtLeastOne = true, int(w.maxBytes), true
-	if f.follower != partition.NoBroker {
-		waiting.Follower = &partition.FollowerFetch{Broker: f.follower}
-	}
+	waiting.Follower = f.followerAt(w.fetchOffset, record.NoOffset)
 	end, err := w.replica.Readable(waiting)
 	switch {
 	case err != nil || w.fetchOffset > end:
@@ -517,11 +521,11 @@ func (f *fetchCall) Finish(o delayed.Outcome) {
 		defer f.releaseWait()
 	}
 	if o == delayed.Cancelled && f.context.Err() != nil {
-		f.complete(Hangup("client disconnected")) // skip the read
+		f.context.complete(Hangup("client disconnected")) // skip the read
 		return
 	}
 	if !f.session.Enter() {
-		f.complete(f.sessionError(fetchsession.ErrInvalidEpoch, f.session.SessionID()))
+		f.context.complete(f.sessionError(fetchsession.ErrInvalidEpoch, f.session.SessionID()))
 		return
 	}
 	f.context.NowMs = f.handlers.NowMs()
@@ -530,5 +534,5 @@ func (f *fetchCall) Finish(o delayed.Outcome) {
 		f.finishLegacyLater()
 		return
 	}
-	f.complete(f.finish())
+	f.context.complete(f.finish())
 }

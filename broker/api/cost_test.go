@@ -37,6 +37,18 @@ func TestCost(t *testing.T) {
 			return produceRequest(12, acks, "t", slices.Repeat([][]byte{newBatch(w.t, "value")}, partitions)...)
 		})
 	}
+	// follow returns a session's fetches, if each round appends that many records to the partitions.
+	follow := func(session *sessionClient, records int64, partitions ...int32) *script {
+		return session.script(1, func(round int) kmsg.Request {
+			session.moved = partitions
+			for _, index := range partitions {
+				session.offsets[index] = records * int64(round)
+			}
+			q := session.next(500)
+			session.epoch++
+			return q
+		})
+	}
 	for _, test := range []struct {
 		name    string
 		limit   cost
@@ -59,21 +71,32 @@ func TestCost(t *testing.T) {
 			produce(w, 1, 1, 1).exchange()
 			return w.dial().script(1, func(int) kmsg.Request { return fetchRequest(12, "t", uuid.UUID{}, 0) }).exchange
 		}},
-		{"replication of 3 pipelined Produces to 2 partitions", cost{102, 4, 4, 2}, func(w *partitionsWorld) func() {
+		{"replication of 3 pipelined Produces to 2 partitions", cost{87, 4, 4, 2}, func(w *partitionsWorld) func() {
 			w.createFollowed(2)
 			producer, session := produce(w, -1, 2, 3), w.openSession(2, 2)
-			follower := session.script(1, func(round int) kmsg.Request {
-				session.moved, session.offsets = []int32{0, 1}, []int64{3 * int64(round), 3 * int64(round)}
-				q := session.next(500)
-				session.epoch++
-				return q
-			})
+			follower := follow(session, 3, 0, 1)
 			follower.send()
 			return func() {
 				producer.send()
 				follower.receive()
 				follower.send()
 				producer.receive()
+			}
+		}},
+		// Each reader sends one Fetch for a batch. The high watermark needs no round of its own.
+		{"a batch for a follower and a consumer, beside 99 idle partitions", cost{74, 6, 3, 3}, func(w *partitionsWorld) func() {
+			w.createFollowed(100)
+			producer := produce(w, -1, 1, 1)
+			follower := follow(w.openSession(2, 100), 1, 0)
+			consumer := follow(w.openSession(-1, 100), 1, 0)
+			follower.send()
+			return func() {
+				consumer.send()
+				producer.send()
+				follower.receive()
+				follower.send()
+				producer.receive()
+				consumer.receive()
 			}
 		}},
 	} {

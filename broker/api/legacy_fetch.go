@@ -34,7 +34,7 @@ func (f *fetchCall) isLegacy() bool { return f.context.Version < firstFetchWithB
 // finishLegacyLater completes a delayed fetch on a new goroutine, so that the producer that woke
 // the fetch does not pay for its conversion.
 func (f *fetchCall) finishLegacyLater() {
-	go func() { f.complete(f.context.guard(func() Reply { return f.finishLegacy(false) })) }()
+	go func() { f.context.complete(f.context.guard(func() Reply { return f.finishLegacy(false) })) }()
 }
 
 // finishLegacy is finish for versions 0 to 3. With mayWait it parks a fetch that found only control

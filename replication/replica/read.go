@@ -233,12 +233,9 @@ func (r *Replica) Followers() (followers []partition.FollowerView, leads bool) {
 // diverging returns the diverging epoch if the last fetched epoch does not match the log.
 func (r *Replica) diverging(q partition.ReadQuery, logStartOffset int64) (*partition.EpochEnd, error) {
 	epoch, endOffset := r.log().EndOffsetForEpoch(q.LastFetchedEpoch)
-	outOfRange := &partition.OffsetOutOfRange{Requested: q.Offset, LogStartOffset: logStartOffset, UpTo: r.log().LogEndOffset()}
 	switch {
-	case epoch == record.NoLeaderEpoch || endOffset == record.NoOffset:
-		return nil, outOfRange
-	case q.Offset < logStartOffset:
-		return nil, outOfRange
+	case epoch == record.NoLeaderEpoch || endOffset == record.NoOffset || q.Offset < logStartOffset:
+		return nil, &partition.OffsetOutOfRange{Requested: q.Offset, LogStartOffset: logStartOffset, UpTo: r.log().LogEndOffset()}
 	case epoch < q.LastFetchedEpoch || endOffset < q.Offset:
 		return &partition.EpochEnd{LeaderEpoch: epoch, EndOffset: endOffset}, nil
 	default:

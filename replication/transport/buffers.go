@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// A response buffer is pooled if its size is in this range. Smaller ones are cheap to allocate, and
+// A response buffer is pooled if its size is in this range. Smaller ones fit the read buffer, and
 // larger ones would hold much memory while they carry small responses.
 const (
 	minPooledBytes = 4 << 10

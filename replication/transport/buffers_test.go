@@ -27,12 +27,13 @@ func echo(h frame.RequestHeader, body []byte) []byte {
 func TestReuseResponses_KeepsResponsesIntact(t *testing.T) {
 	type held struct{ got, want []byte }
 	var clients []*Client
-	for _, reuse := range []bool{true, true, false} {
-		c := New(Options{Dial: (&peer{answer: echo}).dial, ReuseResponses: reuse, Log: zaptest.NewLogger(t)})
+	for _, o := range []Options{{ReuseResponses: true}, {ReuseResponses: true, CallerReads: true}, {CallerReads: true}, {}} {
+		o.Dial, o.Log = (&peer{answer: echo}).dial, zaptest.NewLogger(t)
+		c := New(o)
 		defer c.Close()
 		clients = append(clients, c)
 	}
-	sizes := []int{minPooledBytes, 100_000, 10, 50_000, 300_000}
+	sizes := []int{minPooledBytes, 100_000, 10, minPooledBytes - 20, 100, 50_000, 300_000}
 	valid := map[int]held{}
 	for i := range 60 {
 		n := i % len(clients)

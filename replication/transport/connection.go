@@ -341,8 +341,8 @@ func (c *connection) readResponse() error {
 	if err != nil {
 		return err
 	}
-	body, pooled := c.allocate(n)
-	if _, err := io.ReadFull(c.reader, body); err != nil {
+	body, pooled, err := c.readBody(n)
+	if err != nil {
 		return err
 	}
 	var pending *call
@@ -366,11 +366,21 @@ func (c *connection) readResponse() error {
 	return nil
 }
 
-// allocate returns room for a response of n bytes, and its buffer if that is from the pool.
-func (c *connection) allocate(n int) (body []byte, pooled *[]byte) {
-	if !c.client.options.ReuseResponses || n < minPooledBytes || n > maxPooledBytes {
-		return make([]byte, n), nil
+// readBody reads a response of n bytes. It also returns its buffer if that is from the pool.
+func (c *connection) readBody(n int) (body []byte, pooled *[]byte, err error) {
+	options := &c.client.options
+	switch {
+	case options.ReuseResponses && n >= minPooledBytes && n <= maxPooledBytes:
+		pooled = newResponseBuffer(n)
+		body = *pooled
+	case options.ReuseResponses && options.CallerReads && n <= c.reader.Size():
+		// Nothing reads before the next request, so the response can stay in the reader's buffer.
+		body, err = c.reader.Peek(n)
+		_, _ = c.reader.Discard(len(body)) // these bytes are buffered
+		return body, nil, err
+	default:
+		body = make([]byte, n)
 	}
-	pooled = newResponseBuffer(n)
-	return *pooled, pooled
+	_, err = io.ReadFull(c.reader, body)
+	return body, pooled, err
 }
