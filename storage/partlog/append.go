@@ -62,7 +62,7 @@ type appendOptions struct {
 func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
 	info, err := l.appendBatchLocked(b, epoch, t, nowMs)
-	prepare := err == nil && l.wantsPreparingLocked()
+	prepare := err == nil && l.wantsPreparingLocked(info.MaxTimestampMs)
 	l.mu.Unlock()
 	if err != nil {
 		return info, err
@@ -197,7 +197,7 @@ func (l *Log) AppendAsFollower(batches []byte, nowMs int64) (AppendInfo, error) 
 func (l *Log) AppendReplicated(batches []byte, leaderEpoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
 	info, err := l.appendBatchesLocked(batches, leaderEpoch, nowMs)
-	prepare := err == nil && l.wantsPreparingLocked()
+	prepare := err == nil && l.wantsPreparingLocked(info.MaxTimestampMs)
 	l.mu.Unlock()
 	if err != nil {
 		return info, err

@@ -108,6 +108,25 @@ func TestAppend_PreparesTheRollOnce(t *testing.T) {
 	expect(t, "directory syncs in an unprepared roll", r.count(errorfs.OpSyncDir, "", r.roll), 1)
 }
 
+// A quiet partition rolls by age. A sync in that append would stall all partitions of a follower's fetcher.
+func TestAppend_PreparesARollByAge(t *testing.T) {
+	r := configured(t, func(c *Config) { c.SegmentMs = 100 })
+	appendAt := func(timestampMs int64) {
+		_, err := r.AppendAsLeader(plain(t, 10, timestampMs), 0, record.Client, 1000)
+		r.must(err)
+	}
+	appendAt(9000)
+	appendAt(9049)
+	expect(t, "jobs before half the age", len(r.queued), 0)
+	appendAt(9050)
+	expect(t, "jobs at half the age", len(r.queued), 1)
+	for _, job := range r.queued {
+		job()
+	}
+	expect(t, "directory syncs in the roll", r.count(errorfs.OpSyncDir, "", func() { appendAt(9101) }), 0)
+	expect(t, "segments", len(r.list()), 2)
+}
+
 func TestAppendReplicated_Result(t *testing.T) {
 	newest, short := plain(t, 10, 9000), batchAt(t, 0, 0, 1)
 	newest.SetBaseOffset(5)

@@ -73,15 +73,21 @@ func (l *Log) rollLocked(base int64) (bool, error) {
 	return true, nil
 }
 
-// wantsPreparingLocked reports that prepareRoll is due, once the active segment is half full. That
-// keeps a directory sync off the append path.
-func (l *Log) wantsPreparingLocked() bool {
-	active := l.last()
-	if l.background == nil || l.preparing || !active.LogNameUnsynced() || active.Size() < int64(l.config.Load().SegmentBytes)/2 {
+// wantsPreparingLocked reports that prepareRoll is due after an append with that timestamp. That keeps
+// a directory sync off the append path.
+func (l *Log) wantsPreparingLocked(timestampMs int64) bool {
+	if l.background == nil || l.preparing || !l.last().LogNameUnsynced() {
 		return false
 	}
-	l.preparing = true
-	return true
+	l.preparing = l.halfwayToRollLocked(timestampMs)
+	return l.preparing
+}
+
+// halfwayToRollLocked reports whether the active segment has half of its size or of its age.
+func (l *Log) halfwayToRollLocked(timestampMs int64) bool {
+	active, c := l.last(), l.config.Load()
+	begunMs, _ := active.Begun() // the next append reports a failure
+	return active.Size() >= int64(c.SegmentBytes)/2 || timestampMs-begunMs >= c.SegmentMs/2
 }
 
 // prepareRoll makes the name of the active segment's log durable.

@@ -24,7 +24,7 @@ var joinBuffers = sync.Pool{New: func() any { return new([]byte) }}
 func (l *Log) AppendTogether(batches []record.Batch, epoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
 	info, err := l.appendTogetherLocked(batches, epoch, nowMs)
-	prepare := err == nil && l.wantsPreparingLocked()
+	prepare := err == nil && l.wantsPreparingLocked(info.MaxTimestampMs)
 	l.mu.Unlock()
 	if err != nil {
 		return info, err
