@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Measures the mixed workload of mix.txt on three nodes with TLS and SCRAM, and prints a Markdown table.
+# Measures the mixed workloads of mix.txt on three nodes with TLS and SCRAM, and prints a Markdown table.
 #
-#   mix.sh [kafka] [sluice]     default: both, one after the other, with the same configuration files
+#   mix.sh [kafka] [sluice] [NAME=BINARY]...     default: kafka sluice; BINARY is another build of Sluice
+#
+# Each scenario and broker gets a new cluster, with the same configuration files.
 #
 #   ROUNDS (3)   PORT (24900; controllers are 100 above, admin ports 200)   RUN (a new directory for data and results)
-#   WARMUPS (3)  runs that are discarded, so that the JVM has compiled its code
+#   ONLY (mix,light,floor)  the scenarios
+#   WARMUPS (5)  runs that are discarded, so that the JVM has compiled its code; Sluice gets one
 #   MEMORY (256) MiB for each Sluice node. Four fifths of it become GOMEMLIMIT, as in a container.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
@@ -12,7 +15,7 @@ rounds=${ROUNDS:-3} port=${PORT:-24900} run=${RUN:-$(mktemp -d)}
 list=$here/mix.txt results=$run/results.json
 mkdir -p "$run"
 rm -f "$results"
-trap 'end_all; rm -rf "$run"/{kafka,sluice}' EXIT
+trap 'end_all; rm -rf "$run/nodes"' EXIT
 make_certificate "$run"
 
 # configure NODE DIR: writes a node's server.properties. All listeners use TLS, and those of brokers SCRAM.
@@ -39,19 +42,19 @@ min.insync.replicas=2
 P
 }
 
-# start_cluster NAME
+# start_cluster NAME BINARY
 start_cluster() {
   local n dir format=(--cluster-id MkU3OEVBNTcwNTJENDM2Qg --add-scram 'SCRAM-SHA-512=[name=perf,password=perf-secret]')
   export PERF_SCRAPE=
   for n in 1 2 3; do
-    dir=$run/$1/$n
+    dir=$run/nodes/$scenario-$1/$n
     configure "$n" "$dir"
     if [ "$1" = kafka ]; then
       "$kafka" tool storage format --config "$dir/server.properties" "${format[@]}" > "$run/$1-$n.log" 2>&1
       argv=("$kafka" tool server "$dir/server.properties")
     else
-      "$sluice" format --config "$dir/server.properties" "${format[@]}" > "$run/$1-$n.log" 2>&1
-      argv=(env "GOMEMLIMIT=$((${MEMORY:-256} * 4 / 5))MiB" "$sluice" serve --config "$dir/server.properties" --admin "127.0.0.1:$((port + 200 + n))")
+      "$2" format --config "$dir/server.properties" "${format[@]}" > "$run/$1-$n.log" 2>&1
+      argv=(env "GOMEMLIMIT=$((${MEMORY:-256} * 4 / 5))MiB" "$2" serve --config "$dir/server.properties" --admin "127.0.0.1:$((port + 200 + n))")
       PERF_SCRAPE+=http://127.0.0.1:$((port + 200 + n))/metrics,
     fi
     begin $((port + 100 + n)) "$run/$1-$n.log"
@@ -59,12 +62,25 @@ start_cluster() {
   for n in 1 2 3; do await_port $((port + n)); done
 }
 
-[ $# -gt 0 ] || set -- kafka sluice
-for name; do
-  start_cluster "$name"
+# measure NAME[=BINARY]: runs $scenario on a new cluster.
+measure() {
+  local name=${1%%=*} binary=$sluice warmups=1 peer
+  [[ $1 != *=* ]] || binary=${1#*=}
+  [ "$name" != kafka ] || warmups=${WARMUPS:-5}
+  start_cluster "$name" "$binary"
   peer=$name=127.0.0.1:$((port + 1))@$(IFS=,; echo "${pids[*]}")
-  "$perf" compare -rounds "${WARMUPS:-3}" -warmup=false -limit 10m -scenarios "$list" -peer "$peer" >&2
-  "$perf" compare -rounds "$rounds" -warmup=false -scenarios "$list" -json "$results" -peer "$peer" >&2
+  "$perf" compare -rounds "$warmups" -warmup=false -limit 10m -scenarios "$list" -only "warm-$scenario" -peer "$peer" >&2
+  "$perf" compare -rounds "$rounds" -warmup=false -scenarios "$list" -only "$scenario" -json "$results" -peer "$peer" >&2
   end_all
+}
+
+[ $# -gt 0 ] || set -- kafka sluice
+IFS=, read -ra scenarios <<< "${ONLY:-mix,light,floor}"
+for scenario in "${scenarios[@]}"; do
+  if [ "$scenario" = floor ]; then
+    "$perf" floor -keystore "$run/keystore.pem" >&2
+  else
+    for broker; do measure "$broker"; done
+  fi
 done
-[ $# -lt 2 ] || "$perf" table -scenarios "$list" "$results"
+[ $# -lt 2 ] || [ ! -e "$results" ] || "$perf" table -scenarios "$list" "$results"
