@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,6 +54,9 @@ func (s *fetchSession) fetch(ctx context.Context, consume func(part *kmsg.FetchR
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 		return fmt.Errorf("fetch: %w", err)
 	}
+	if response.SessionID == 0 { // full fetches would be another workload
+		return errors.New("the broker has no room for a fetch session")
+	}
 	s.id = response.SessionID
 	s.epoch++
 	s.moved = nil
@@ -69,6 +74,15 @@ func (s *fetchSession) fetch(ctx context.Context, consume func(part *kmsg.FetchR
 		}
 	}
 	return nil
+}
+
+// close ends the session, which the broker would otherwise keep during the next runs.
+func (s *fetchSession) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	request := kmsg.NewPtrFetchRequest()
+	request.SessionID, request.SessionEpoch = s.id, -1
+	_, _ = s.broker.RetriableRequest(ctx, request) // it also expires
 }
 
 func (s *fetchSession) request() *kmsg.FetchRequest {

@@ -127,6 +127,7 @@ func (g *mixGroup) read(ctx context.Context, cl *kgo.Client, partitions map[stri
 }
 
 func (g *mixGroup) follow(ctx context.Context, session *fetchSession) error {
+	defer session.close()
 	decompressor := kgo.DefaultDecompressor()
 	consume := func(part *kmsg.FetchResponseTopicPartition, offset int64) int64 {
 		if g.latency != nil {
