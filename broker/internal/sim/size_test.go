@@ -54,7 +54,7 @@ func (w *world) fullyReplicated() bool {
 	return !slices.ContainsFunc(topic.Partitions, func(p metadata.Partition) bool { return len(p.ISR) < w.replicas })
 }
 
-// TestClusterSize prints the table of docs/reference/performance.md. The metadata records of a failover must
+// TestClusterSize prints the controller's traffic at each size. The metadata records of a failover must
 // follow the failed broker's replicas, and the idle requests the number of nodes.
 func TestClusterSize(t *testing.T) {
 	t.Log("| brokers | event | requests | AlterPartition | KiB sent | metadata records |")
