@@ -83,20 +83,12 @@ func (h *Head) find(ctx context.Context, store objstore.Store, cut mirror.Cut) e
 }
 
 func (h *Head) continueAfter(last *catalog.Segment, state layout.State) error {
-	producers, err := producersAfter(last, state)
+	producers, err := layout.ProducersAfter(last, state)
 	if err != nil {
 		return err
 	}
 	h.setEnd(last.EndOffset, state.History, producers)
 	return h.measure(last)
-}
-
-func producersAfter(c *catalog.Segment, state layout.State) (*producer.Table, error) {
-	var producers producer.Table
-	if err := producers.Load(state.Producers, c.EndOffset, 0, math.MaxInt64); err != nil || len(state.History) == 0 {
-		return nil, fmt.Errorf("the producers or leader epochs in %s are %w", layout.ObjectKey(c, layout.IndexesSuffix), ErrDamaged)
-	}
-	return &producers, nil
 }
 
 func (h *Head) setEnd(end int64, history []catalog.Epoch, producers *producer.Table) {

@@ -38,7 +38,7 @@ type item struct {
 
 const (
 	indexItem = -1
-	stateItem = -2
+	stateItem = -2 // stateItem - n is the state n offsets before the end
 )
 
 // content is a download's result. One field is set, according to the item.
