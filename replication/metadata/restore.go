@@ -118,6 +118,32 @@ func SetOnline(topic uuid.UUID, index int32, online bool) Op {
 	}
 }
 
+// RecreateLost assigns some brokers' replicas from missing directories to online ones, where the brokers
+// then create empty logs. AssignReplicasToDirs would also elect one of them before it has been filled.
+func RecreateLost(topic uuid.UUID, index int32, brokers []BrokerID) Op {
+	return func(m *Machine, _ int64) (Result, error) {
+		t, exists := m.next.topicIDs.get(keyOf(topic))
+		if !exists || index < 0 || int(index) >= len(t.Partitions) {
+			return Result{}, reject(kerr.UnknownTopicOrPartition, "The partition does not exist.")
+		}
+		p := &t.Partitions[index]
+		directories := slices.Clone(p.Directories)
+		for i, directory := range p.Directories {
+			b, registered := m.next.brokers.get(p.Replicas[i])
+			// A directory that has returned since the caller looked keeps its replica.
+			if registered && slices.Contains(brokers, b.ID) && !b.Online(directory) && len(b.Directories) > 0 {
+				directories[i] = b.Directories[int(index)%len(b.Directories)]
+			}
+		}
+		if slices.Equal(directories, p.Directories) {
+			return Result{}, nil
+		}
+		change := logrecord.NewPartitionChangeRecord()
+		change.TopicID, change.PartitionID, change.Directories = topic, index, directories
+		return Result{Records: []logrecord.ClusterRecord{change}}, nil
+	}
+}
+
 // ElectRestored makes a replica the leader of a partition that has none, in an unclean election.
 func ElectRestored(topic uuid.UUID, index int32, leader BrokerID) Op {
 	return func(m *Machine, _ int64) (Result, error) {

@@ -37,6 +37,7 @@ type call struct {
 	Copy     *copyCall     `json:"copy,omitempty"`
 	Undelete *undeleteCall `json:"undelete,omitempty"`
 	Claim    *claimCall    `json:"claim,omitempty"`
+	Recreate *recreateCall `json:"recreate,omitempty"`
 
 	batches []byte // of Copy. They follow the JSON and a newline, since base64 would not fit the largest
 }
@@ -54,6 +55,12 @@ type leaderCall struct {
 	Only *metadata.BrokerID `json:"only,omitempty"`
 	// MinLeaderEpoch, if positive, makes the call raise the leader epoch instead.
 	MinLeaderEpoch record.LeaderEpoch `json:"minLeaderEpoch,omitempty"`
+}
+
+type recreateCall struct {
+	Topic     uuid.UUID           `json:"topic"`
+	Partition int32               `json:"partition"`
+	Brokers   []metadata.BrokerID `json:"brokers"`
 }
 
 type logCall struct {
@@ -120,6 +127,8 @@ func (c *call) operation() (metadata.Op, error) {
 	switch {
 	case c.Claim != nil:
 		return c.Claim.operation(), nil
+	case c.Recreate != nil:
+		return metadata.RecreateLost(c.Recreate.Topic, c.Recreate.Partition, c.Recreate.Brokers), nil
 	case c.Leader != nil && c.Leader.MinLeaderEpoch > 0:
 		return metadata.RaiseLeaderEpoch(c.Leader.Topic, c.Leader.Partition, c.Leader.MinLeaderEpoch), nil
 	case c.Leader != nil && c.Leader.Only != nil:

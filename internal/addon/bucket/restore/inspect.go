@@ -22,6 +22,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 	"sluice/replication/replica"
 	"sluice/storage/epoch"
 )
@@ -46,12 +47,17 @@ type logQuery struct {
 type inspectResponse struct {
 	NowMs int64           `json:"nowMs"`
 	Logs  []*inspectedLog `json:"logs"` // in the request's order; nil for one that is not open
+	// Lost has the positions in Logs of the replicas that wait for a missing directory, as opposed to a failed one.
+	Lost []int `json:"lost,omitempty"`
 }
 
 type inspectedLog struct {
 	logplan.Log
 	Sample *backup.Fingerprint `json:"sample,omitempty"`
 }
+
+// lostLog stands for the logs of inspectResponse.Lost, which release 0.5 would take for empty ones in Logs.
+var lostLog = new(inspectedLog)
 
 // serveInspect serves noderpc.Inspect. replicas is nil unless the node is a running broker.
 func serveInspect(replicas *replica.Set, request inspectRequest, nowMs int64) (inspectResponse, error) {
@@ -60,8 +66,11 @@ func serveInspect(replicas *replica.Set, request inspectRequest, nowMs int64) (i
 	}
 	response := inspectResponse{NowMs: nowMs, Logs: make([]*inspectedLog, len(request.Logs))}
 	for i, q := range request.Logs {
-		if r, err := replicas.GetByID(q.Topic, q.Partition); err == nil {
+		switch r, err := replicas.GetByID(q.Topic, q.Partition); {
+		case err == nil:
 			response.Logs[i] = describeLog(r, q.Sample)
+		case errors.As(err, new(*partition.NotLeader)):
+			response.Lost = append(response.Lost, i)
 		}
 	}
 	return response, nil
@@ -106,8 +115,11 @@ func (s *Service) inspect(ctx context.Context, id metadata.BrokerID, queries []l
 		if err != nil {
 			return nil, err
 		}
-		if len(response.Logs) != len(part) {
+		if len(response.Logs) != len(part) || slices.ContainsFunc(response.Lost, func(i int) bool { return i < 0 || i >= len(part) }) {
 			return nil, errors.New("the response describes other logs than the request names")
+		}
+		for _, i := range response.Lost {
+			response.Logs[i] = lostLog
 		}
 		logs = append(logs, response.Logs...)
 	}
@@ -168,6 +180,8 @@ func (r *run) askBroker(ctx context.Context, id metadata.BrokerID, views []*view
 			case errors.Is(err, kerr.UnsupportedVersion):
 				v.earlierRelease.Store(true)
 				replica.Log = r.askEarlierRelease(ctx, id, v)
+			case err == nil && logs[i] == lostLog:
+				replica.Lost = !replica.Expected && v.Leader == metadata.NoBroker // or its metadata is behind
 			case err == nil && logs[i] != nil && logs[i].LeaderEpoch == v.LeaderEpoch:
 				replica.Log = &logs[i].Log
 			}
@@ -211,7 +225,7 @@ func (r *run) compareContent(ctx context.Context, v *view) error {
 		if err != nil {
 			return err
 		}
-		if logs[0] == nil {
+		if logs[0] == nil || logs[0] == lostLog {
 			return errPending
 		}
 		replica.Log.Differs, err = v.head.Contradicts(ctx, r.Tiered.Store(), logs[0].Sample)

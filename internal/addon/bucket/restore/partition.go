@@ -68,6 +68,11 @@ func (r *run) step(ctx context.Context, h *backup.Head) (*load, error) {
 	case logplan.RefuseAbsent:
 		return nil, refusal{fmt.Errorf("the live replicas have the store's records, and it stays offline because %s may have later ones: "+
 			"start what is down, or give those records up with --accept-loss", step.Absentees())}
+	case logplan.RefuseLost:
+		return nil, refusal{errors.New("its log directory is missing, and may have later records than the store: " +
+			"mount that volume, or give those records up with --accept-loss")}
+	case logplan.Recreate:
+		return nil, cmp.Or(r.recreate(ctx, h, step.Targets), errPending)
 	case logplan.Finish:
 		return nil, r.finish(ctx, v, step)
 	case logplan.Fill:
@@ -113,6 +118,14 @@ func (r *run) fill(ctx context.Context, v *view, step logplan.Step) error {
 		return r.bringOnline(ctx, h)
 	}
 	return nil
+}
+
+func (r *run) recreate(ctx context.Context, h *backup.Head, targets []logplan.Replica) error {
+	c := recreateCall{Topic: h.Topic.ID, Partition: h.Index}
+	for _, target := range targets {
+		c.Brokers = append(c.Brokers, target.ID)
+	}
+	return r.toController(ctx, call{Recreate: &c})
 }
 
 func (r *run) bringOnline(ctx context.Context, h *backup.Head) error {

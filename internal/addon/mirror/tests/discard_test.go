@@ -149,3 +149,53 @@ func TestMirrorDiscard_AnIntactCopyNeedsNoBucket(t *testing.T) {
 		})
 	}
 }
+
+// The restored log ends inside a remote segment, so no stored state describes its end.
+func TestMirrorDiscard_AnEmptyReplicaJoinsARestoredLog(t *testing.T) {
+	runTieredStandby(t, func(l tieredStandby) {
+		l.source.Send("t", "real")
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Send("t", "drill")
+		l.upload()
+		l.accept(l.rejoin())
+		l.awaitCopy("t")
+		l.loseDisks()
+
+		oneDisk := loss{name: "one data disk", nodes: 1}
+		for _, id := range l.standby.IDs() {
+			l.standby.suffer(oneDisk, []int32{id})
+			l.standby.recoverFrom(oneDisk, []int32{id})
+		}
+		l.source.Send("t", "next")
+		l.awaitCopy("t")
+		l.Equal(committedValues(l.Cluster, "t"), "0:real 1:next")
+	})
+}
+
+// A broker opens no log for a partition without a leader whose directory it has lost.
+func TestMirrorRecover_RestoresAPartitionOfWhichNoBrokerHasALog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		primary, standby := newRegions(t, 0)
+		backups := map[string]string{"tiered": "remote.storage.enable", "copied": "sluice.backup.enable"}
+		for topic, config := range backups {
+			primary.CreateTopic(topic, 1)
+			sendEach(primary.Cluster, topic, "purged", "kept")
+			_, err := standby.Admin.CreateTopic(standby.Context(), 1, 1, map[string]*string{config: new("true")}, topic)
+			standby.Must(err)
+		}
+		l := tieredStandby{mirrorLink{standby.Cluster, primary.Cluster, "old"}, standby}
+		l.create(".*")
+		l.awaitCopy("tiered", "copied")
+		l.Pass(uploads)
+		for topic := range backups {
+			purgeBefore(l.source, topic, 1)
+		}
+
+		l.loseDisks()
+		l.awaitCopy("tiered", "copied")
+		for topic := range backups {
+			l.Equal(committedValues(l.Cluster, topic), "0:purged 1:kept")
+		}
+	})
+}

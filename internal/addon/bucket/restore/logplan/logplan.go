@@ -22,7 +22,9 @@ type Replica struct {
 	Eligible bool // it is in the ELR
 	// Expected means that the broker and the replica's directory are online, so a Log will come.
 	Expected bool
-	Log      *Log // nil if the broker has not described it in the partition's leader epoch
+	// Lost means that the broker runs without the replica's directory. It opens no log until it is given another.
+	Lost bool
+	Log  *Log // nil if the broker has not described it in the partition's leader epoch
 }
 
 // Partition is one view of a partition.
@@ -40,7 +42,7 @@ type Partition struct {
 // Finding is how the partition as a whole compares with the store.
 type Finding struct {
 	Relation Relation
-	Best     Replica // whose log has that relation; zero if it is Unknown
+	Best     Replica // whose log has that relation; zero if no replica has a log
 	// From is the first offset of the store that the partition lacks, unless it Holds them all.
 	From int64
 	// Absent lists the replicas that may have more records than both Best and the store.
@@ -61,6 +63,8 @@ func (f Finding) Absentees() string {
 func (p Partition) where(keep func(Replica) bool) []Replica {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(r Replica) bool { return !keep(r) })
 }
+
+func (p Partition) lost() []Replica { return p.where(func(r Replica) bool { return r.Lost }) }
 
 // authorities returns the replicas that have every record which the partition has kept. It is empty if
 // only an unclean election can give the partition a leader.
@@ -85,6 +89,11 @@ func (p Partition) Assess() (f Finding) {
 		}
 	}
 	if len(candidates) == 0 {
+		// Otherwise only an election would be left, and the empty leader would take the store's offsets.
+		if len(p.lost()) > 0 && s.Compare(&Log{}) == Behind {
+			f.Relation = Behind
+			f.From = s.StartOffset
+		}
 		return f
 	}
 	slices.SortStableFunc(candidates, bestFirst)
@@ -122,6 +131,7 @@ type Action int8
 const (
 	Wait        Action = iota // look again
 	TakeOffline               // take the leader away, and keep the ISR
+	Recreate                  // give the lost targets empty logs, without an election
 	RaiseEpoch                // raise the leader epoch above the store's
 	Fill                      // give the targets the store's log
 	BringOnline               // elect a member of the ISR
@@ -131,13 +141,14 @@ const (
 	RefuseDiverged // the partition has other records at the store's offsets
 	RefuseOffline  // the store has nothing that would justify an election
 	RefuseAbsent   // an election needs AcceptLoss
+	RefuseLost     // so does Recreate, because the directory may return
 )
 
 // Step is what the driver does next.
 type Step struct {
 	Action Action
 	Finding
-	Targets []Replica // of Fill
+	Targets []Replica // of Recreate and Fill
 	// StartOffset is the log start offset of the targets after Fill.
 	StartOffset int64
 }
@@ -181,6 +192,11 @@ func (p Partition) whileOffline(step *Step) {
 		step.Action = RefuseDiverged
 	case step.Relation == Unknown, !clean && step.Relation == Holds && step.Best.Log.EndOffset > s.EndOffset:
 		step.Action = RefuseOffline
+	case step.Best.Log == nil && !p.AcceptLoss:
+		step.Action = RefuseLost
+	case step.Best.Log == nil:
+		step.Action = Recreate
+		step.Targets = p.lost()
 	case len(targets) > 0 && p.LeaderEpoch < s.LastEpoch:
 		step.Action = RaiseEpoch // or the next leader would write in an epoch before its log's last
 	case len(targets) > 0:

@@ -58,8 +58,9 @@ func (p *Partition) read(words []string) {
 		return
 	}
 	elected := has("leads") || has("elected")
-	r := Replica{ID: metadata.BrokerID(len(p.Replicas) + 1), InSync: has("isr") || elected, Eligible: has("elr"), Expected: !has("down")}
-	if !has("down") && !has("slow") {
+	r := Replica{ID: metadata.BrokerID(len(p.Replicas) + 1), InSync: has("isr") || elected, Eligible: has("elr"), Lost: has("lost")}
+	r.Expected = !has("down") && !r.Lost
+	if r.Expected && !has("slow") {
 		r.Log = l
 	}
 	if elected {
@@ -73,7 +74,7 @@ func (p Partition) describe(step Step) string {
 	if step.Relation >= Behind {
 		text += fmt.Sprintf(" from %d", step.From)
 	}
-	if step.Relation == Behind {
+	if step.Relation == Behind && step.Best.Log != nil {
 		if offset, found := p.Stored.Sample(step.Best.Log); found {
 			text += fmt.Sprintf(", sample %d", offset)
 		}
@@ -82,11 +83,12 @@ func (p Partition) describe(step Step) string {
 		text += fmt.Sprintf(", absent %v", step.Absent)
 	}
 	text += ": " + []string{
-		"wait", "take offline", "raise the epoch", "fill", "bring online", "elect", "finish", "refuse, diverged", "refuse, offline", "refuse, absent",
+		"wait", "take offline", "recreate", "raise the epoch", "fill", "bring online", "elect", "finish",
+		"refuse, diverged", "refuse, offline", "refuse, absent", "refuse, lost",
 	}[step.Action]
 	for _, r := range step.Targets {
 		text += fmt.Sprintf(" %d", r.ID)
-		if !p.Stored.Covers(r.Log) {
+		if r.Log != nil && !p.Stored.Covers(r.Log) {
 			text += " (keep aside)"
 		}
 	}
