@@ -49,3 +49,24 @@ func TestRestoreTopic_CreatesALargeTopicInSteps(t *testing.T) {
 		t.Errorf("a small topic that exists gets %v", records)
 	}
 }
+
+func TestRecreateLost_MovesOnlyNamedLostReplicasAndElectsNone(t *testing.T) {
+	m := withPartition(t, Partition{ISR: brokers(1), Leader: NoBroker}, 1, 3)
+	recreate := RecreateLost(testID('t', 1), 0, brokers(1, 2))
+	replay(t, m, planned(t, m, recreate).Records...)
+	topic, _ := m.next.topics.get("t")
+	p := topic.Partitions[0]
+	for i, id := range p.Replicas {
+		if b, _ := m.next.brokers.get(id); b.Online(p.Directories[i]) != (id != 3) || p.Leader != NoBroker {
+			t.Errorf("broker %d in %+v", id, p)
+		}
+	}
+	if again := planned(t, m, recreate).Records; len(again) > 0 {
+		t.Errorf("a second call writes %v", again)
+	}
+	for _, index := range []int32{-1, 1} {
+		if _, err := m.Plan(RecreateLost(testID('t', 1), index, brokers(1)), 0); err == nil {
+			t.Errorf("partition %d was accepted", index)
+		}
+	}
+}
