@@ -124,19 +124,8 @@ func (r *logReader) records(ctx context.Context, span status.Range) iter.Seq[pla
 
 func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, next int64, _ error) {
 	const fetchBytes = 1 << 20
-	if r.topic == nil {
-		view, err := describeSource(ctx, r.cluster, []string{r.at.Topic})
-		if err != nil {
-			return nil, 0, err
-		}
-		r.topic = cmp.Or(view.topics[r.at.Topic], &kmsg.MetadataResponseTopic{})
-	}
-	i := slices.IndexFunc(r.topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == r.at.Partition })
-	if i < 0 || r.topic.Partitions[i].Leader < 0 {
-		return nil, 0, cmp.Or(kerr.ErrorForCode(r.topic.ErrorCode), error(kerr.LeaderNotAvailable))
-	}
-	f := logread.Fetch{Topic: r.at.Topic, TopicID: r.topic.TopicID, Partition: r.at.Partition, Offset: offset, MaxBytes: fetchBytes, Markers: true}
-	fetched, err := f.Send(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
+	f := logread.Fetch{Offset: offset, MaxBytes: fetchBytes, Markers: true}
+	fetched, err := r.send(ctx, &f)
 	if errors.Is(err, logread.ErrOmitted) { // a throttled response is empty
 		return nil, 0, nil
 	}
@@ -150,6 +139,25 @@ func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, n
 		}
 	}
 	return client.DecodeBatches(f.Options(), fetched)
+}
+
+// send names the partition in a fetch, and sends that to its leader.
+func (r *logReader) send(ctx context.Context, f *logread.Fetch) (*kmsg.FetchResponseTopicPartition, error) {
+	if r.topic == nil {
+		view, err := describeSource(ctx, r.cluster, []string{r.at.Topic})
+		if err != nil {
+			return nil, err
+		}
+		r.topic = cmp.Or(view.topics[r.at.Topic], &kmsg.MetadataResponseTopic{})
+	}
+	i := slices.IndexFunc(r.topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == r.at.Partition })
+	if i < 0 || r.topic.Partitions[i].Leader < 0 {
+		return nil, cmp.Or(kerr.ErrorForCode(r.topic.ErrorCode), error(kerr.LeaderNotAvailable))
+	}
+	f.Topic = r.at.Topic
+	f.TopicID = r.topic.TopicID
+	f.Partition = r.at.Partition
+	return f.Send(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
 }
 
 func describeRecord(r *kgo.Record) plan.Record {

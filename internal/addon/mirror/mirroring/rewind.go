@@ -166,17 +166,55 @@ func (p *pass) planAdoption(ctx context.Context, t *metadata.Topic, original *km
 		WasCopy: entry.Partitions[0].Sealed && entry.SourceID == original.TopicID, WasSource: from.partitions != nil,
 		Logs: map[int32]plan.AdoptedLog{},
 	}
+	ends, err := p.commonEnds(ctx, t, original, from, logs)
+	if err != nil {
+		return plan.Adoption{}, err
+	}
 	for index, log := range logs {
-		common, err := commonEnd(ctx, p.local, t.Name, index, from.partitions[index])
-		if err != nil {
-			return plan.Adoption{}, err
-		}
+		common := ends[index]
 		stop := cmp.Or(entry.Partitions[index].Stop, &stopPoint{}) // a partition that was added here has none
 		reader := &logReader{cluster: p.local, clock: p.o.Clock, at: topicpartition.Of(t.Name, index)}
 		rest := reader.records(ctx, status.Range{From: common, To: log.End})
 		v.Logs[index] = plan.AdoptedLog{End: log.End, CopiedEnd: stop.End, Markers: stop.Markers, CommonEnd: common, Rest: rest}
 	}
 	return v.Plan()
+}
+
+// commonEnds returns plan.AdoptedLog.CommonEnd by partition. It works on several at a time, or a large
+// topic with a distant source would never finish within the timeout.
+func (p *pass) commonEnds(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic, from origin, logs map[int32]offsets.Range) (map[int32]int64, error) {
+	if from.partitions == nil {
+		return nil, nil
+	}
+	local, err := describeSource(ctx, p.local, []string{t.Name})
+	if err != nil {
+		return nil, err
+	}
+	ends := map[int32]int64{}
+	var mu sync.Mutex // guards ends
+	var all errgroup.Group
+	all.SetLimit(parallelRewinds)
+	for index, log := range logs {
+		all.Go(func() error {
+			at, copied := topicpartition.Of(t.Name, index), from.partitions[index]
+			end, err := commonEnd(ctx, p.local, t.Name, index, copied)
+			if err != nil {
+				return err
+			}
+			theirs := &logReader{cluster: p.source, clock: p.o.Clock, at: at, topic: original}
+			ours := &logReader{cluster: p.local, clock: p.o.Clock, at: at, topic: local.topics[t.Name]}
+			kept := status.Range{From: log.Start, To: min(end, log.End)}
+			first, found, err := firstUnabortable(ctx, theirs, ours, copied, kept)
+			if found {
+				end = first
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			ends[index] = end
+			return err
+		})
+	}
+	return ends, all.Wait()
 }
 
 // commonEnd returns the end of what a copy and its original in a cluster both have. As between a follower and

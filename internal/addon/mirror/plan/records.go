@@ -110,3 +110,20 @@ func (c Content) Compare(source, local iter.Seq[Record]) (result Comparison) {
 	}
 	return result
 }
+
+// FirstPlain takes a range in which a producer has one transaction on the source. It returns the first
+// offset of that transaction at which the local log has a record too, and whether that one is outside any.
+func FirstPlain(producer int64, source, local iter.Seq[Record]) (offset int64, plain bool) {
+	nextOurs, stop := iter.Pull(local)
+	defer stop()
+	ours, hasOurs := nextOurs()
+	for theirs := range source {
+		for hasOurs && ours.Offset < theirs.Offset {
+			ours, hasOurs = nextOurs()
+		}
+		if hasOurs && ours.Offset == theirs.Offset && theirs.Transactional && theirs.Producer == producer {
+			return ours.Offset, !ours.Transactional
+		}
+	}
+	return 0, false
+}

@@ -121,3 +121,37 @@ func TestMirrorLoss_SaysThatNoResumeRepairsACopy(t *testing.T) {
 		l.Equal(m.Losses(), "[]")
 	})
 }
+
+// The backup ends before the second transaction, so it has the outcome of the first but not its marker.
+func TestMirrorLoss_GoingBackHaltsAtWhatOnlyTheBackupHasCommitted(t *testing.T) {
+	for outcome, want := range map[kgo.TransactionEndTry]status.State{kgo.TryAbort: status.Running, kgo.TryCommit: status.Occupied} {
+		t.Run(string(want), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				primary, standby := newRegions(t, 0)
+				l := mirrorLink{standby.Cluster, primary.Cluster, "old"}
+				primary.CreateTopic("t", 1, "sluice.backup.enable=true")
+				l.create("t")
+				primary.Send("t", "before")
+				first := openTransaction(l.source, "first", "t", "x")
+				primary.Send("t", "plain")
+				openTransaction(l.source, "second", "t", "y")
+				l.awaitCopy("t")
+				l.switchOver(mirrors.Stop{Force: true})
+				l.Must(first.EndTransaction(l.Context(), outcome))
+				l.Pass(uploads)
+				primary.suffer(dataDisks, primary.IDs())
+				primary.recoverFrom(dataDisks, primary.IDs())
+				l.Equal(logRanges(l.source, "t")["t"][0].End, "3")
+
+				back := mirrorLink{primary.Cluster, standby.Cluster, "back"}
+				back.create("t")
+				if want == status.Occupied {
+					l.Contains(back.awaitState(want).Problems, "cannot go back to offset 1")
+					l.Must(primary.Admin.DeleteTopic(l.Context(), "t"))
+				}
+				back.awaitCopy("t")
+				l.Equal(committedValues(primary.Cluster, "t"), "0:before 2:plain")
+			})
+		})
+	}
+}
