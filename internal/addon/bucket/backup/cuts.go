@@ -10,6 +10,7 @@ import (
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/contract/mirror"
 )
 
 // continueAt is continueAfter for an offset before the end of the last segment, whose history is given.
@@ -28,4 +29,11 @@ func (h *Head) continueAt(ctx context.Context, store objstore.Store, end int64, 
 	}
 	h.setEnd(end, history, producers)
 	return h.measure(last)
+}
+
+// segmentsAfter returns the segments of which a cut leaves nothing.
+func (h *Head) segmentsAfter(cut mirror.Cut) []*catalog.Segment {
+	return slices.DeleteFunc(slices.Clone(h.Segments), func(c *catalog.Segment) bool {
+		return c.StartOffset < cut.Offset || !cut.Shortens(c.EndOffset, c.LastEpoch())
+	})
 }

@@ -22,6 +22,7 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 	var heads []*Head
 	for _, t := range s.Topics {
 		t.Heads = map[int32]*Head{}
+		t.Discarded = map[int32][]*catalog.Segment{}
 		for _, c := range segments[t.ID] {
 			if !t.Tiered() { // tiering had been turned off, which deletes the segments
 				break
@@ -49,6 +50,7 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 		t := h.Topic
 		t.Partitions = max(t.Partitions, h.Index+1) // partitions may have been added since the state
 		if h.EndOffset == 0 {
+			t.Discarded[h.Index] = h.segmentsAfter(s.cutOf(t, h.Index))
 			delete(t.Heads, h.Index)
 			continue
 		}

@@ -68,6 +68,8 @@ type Survey struct {
 type Recoverable struct {
 	Topic
 	Heads map[int32]*Head
+	// Discarded has the segments after the cut of each partition in which a mirror has left no record.
+	Discarded map[int32][]*catalog.Segment
 
 	defaults map[string]string // as in State
 	// deletedBefore has each partition's start mark. It explains missing records, and never hides any that the

@@ -3,6 +3,7 @@ package restore
 // A mirror owns the logs that it copies to, and discards records on purpose (plan.CopiedLog).
 
 import (
+	"context"
 	"slices"
 	"sync"
 
@@ -35,6 +36,20 @@ func (r *run) wasCut(h *backup.Head) bool {
 	}
 	last := slices.DeleteFunc(slices.Clone(h.Segments), func(c *catalog.Segment) bool { return c.EndOffset != h.EndOffset })
 	return r.Tiered.Deleting(last)
+}
+
+// unretired returns plan.Partition.Unretired.
+func (r *run) unretired(h *backup.Head) bool {
+	return slices.ContainsFunc(h.Topic.Discarded[h.Index], func(c *catalog.Segment) bool { return r.Tiered.Remote(c.Key).Find(c) == nil })
+}
+
+func (r *run) retireDiscarded(ctx context.Context) error {
+	for _, h := range r.Retire {
+		r.attempt(ctx, "the discarded segments of "+h.Name(), func(ctx context.Context) error {
+			return r.Tiered.AdoptRetired(ctx, h.Topic.Discarded[h.Index])
+		})
+	}
+	return nil
 }
 
 // Truncations remembers which logs a mirror has rewound, because it may make them writable again before

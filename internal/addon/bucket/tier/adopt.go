@@ -17,6 +17,15 @@ const adoptedPerBatch = 200
 // restore, which has found them in the store. The partition must be in this broker's metadata, or the
 // copies would be deleted as orphans. Retry it after an error.
 func (s *Service) Adopt(ctx context.Context, segments []*catalog.Segment) error {
+	return s.adopt(ctx, segments, catalog.Copied)
+}
+
+// AdoptRetired is Adopt for segments whose Retire the catalog has lost. Their deletion begins at once.
+func (s *Service) AdoptRetired(ctx context.Context, segments []*catalog.Segment) error {
+	return s.adopt(ctx, segments, catalog.Copied, catalog.Deleting)
+}
+
+func (s *Service) adopt(ctx context.Context, segments []*catalog.Segment, states ...catalog.State) error {
 	if len(segments) == 0 {
 		return nil
 	}
@@ -28,12 +37,15 @@ func (s *Service) Adopt(ctx context.Context, segments []*catalog.Segment) error 
 	}
 	unknown := slices.DeleteFunc(slices.Clone(segments), func(c *catalog.Segment) bool { return remote.Find(c) != nil })
 	for part := range slices.Chunk(unknown, adoptedPerBatch) {
-		// A segment's two records share a batch, or a leader could take it for an abandoned upload.
+		// A segment's records share a batch, or a leader could take it for an abandoned upload.
 		var records []logrecord.RemoteRecord
 		for _, c := range part {
 			adopted := *c
 			adopted.MetadataOffset = image.Offset()
-			records = append(records, adopted.Announcement(), adopted.Transition(catalog.Copied, int32(s.o.NodeID), s.o.Clock.NowMs()))
+			records = append(records, adopted.Announcement())
+			for _, state := range states {
+				records = append(records, adopted.Transition(state, int32(s.o.NodeID), s.o.Clock.NowMs()))
+			}
 		}
 		if err := s.journal.append(ctx, key, records...); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/status"
 )
@@ -197,5 +198,32 @@ func TestMirrorRecover_RestoresAPartitionOfWhichNoBrokerHasALog(t *testing.T) {
 		for topic := range backups {
 			l.Equal(committedValues(l.Cluster, topic), "0:purged 1:kept")
 		}
+	})
+}
+
+func TestMirrorDiscard_OfAllRecordsOutlastsAFailover(t *testing.T) {
+	runTieredStandby(t, func(l tieredStandby) {
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Send("t", "drill")
+		l.upload()
+		bucket, before := l.standby.bucket.Dir, t.TempDir()
+		synctest.Wait()
+		l.Must(os.CopyFS(before, os.DirFS(bucket)))
+		l.accept(l.rejoin())
+		l.awaitCopy("t")
+
+		l.standby.suffer(dataDisks, l.standby.IDs())
+		l.Must(os.RemoveAll(bucket))
+		l.Must(os.CopyFS(bucket, os.DirFS(before))) // as if it had been down since the drill
+		l.standby.recoverFrom(dataDisks, l.standby.IDs())
+		l.switchOver(mirrors.Stop{Force: true})
+		report, err := l.standby.Internals(l.standby.IDs()[0]).Restore(l.Context(), backup.Request{Repair: true}, func(string) {})
+		l.Must(err)
+		l.Equal(report.Missing, "[]")
+		l.Send("t", "real")
+		l.upload()
+		l.loseDisks()
+		l.Equal(committedValues(l.Cluster, "t"), "0:real")
 	})
 }

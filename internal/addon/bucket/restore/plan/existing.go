@@ -22,6 +22,8 @@ type Partition struct {
 	Mirrored bool
 	Cut      bool // the store's log may end with records that a mirror has discarded
 	Unlisted bool // the catalog lacks segments that the log needs, and the store has
+	// Unretired means that the catalog lacks segments of backup.Recoverable.Discarded.
+	Unretired bool
 
 	Copies     []Copy             // of a repair; nil unless the store has lost one of them
 	Undeletion logplan.Undeletion // zero unless View.Undeletes

@@ -28,6 +28,7 @@ func (p *Plan) narrowToLosses() {
 	for _, t := range p.Live.Topics {
 		for _, partition := range p.Partitions[t.ID] {
 			p.skipLostObjects(partition)
+			p.retireDiscarded(partition)
 		}
 	}
 	if p.needless() && p.Age != Current && p.Store.Source != nil {
@@ -182,6 +183,18 @@ func (p *Plan) findMissingContents() {
 	if p.Lost.HasSchemas() {
 		p.miss(schemas, "records of %s: %d", owntopic.Schemas, p.Lost.SchemaAppends)
 	}
+}
+
+// retireDiscarded repeats a deletion that the catalog has lost. Once the mirror's mark is gone, the
+// segments would pass for records that the empty log has lost.
+func (p *Plan) retireDiscarded(part Partition) {
+	// A cut precedes the transactions that were open, so a log with a remote part may need segments after it.
+	if !part.Unretired || !part.Led() || part.Best.Log.StartOffset < part.Best.Log.LocalStartOffset {
+		return
+	}
+	h := part.Head
+	p.Retire = append(p.Retire, h)
+	p.miss(backup.Missing{Kind: backup.MissingCatalog, Topic: h.Topic.Name}, "the deletion of the segments of %s that a mirror has discarded", h.Name())
 }
 
 // skipLostObjects lets a partition go on without the remote segments that the store has lost.

@@ -84,6 +84,7 @@ type Plan struct {
 	Intact   map[*backup.Head]bool           // the partitions that stay as they are
 	Undelete map[*backup.Recoverable][]int32 // the partitions whose log start offsets move back
 	SkipTo   []backup.Offset                 // the log start offsets that move past lost segments
+	Retire   []*backup.Head                  // the partitions whose discarded segments are deleted
 	// GiveUp has the partitions whose backups follow their logs again, although that loses records.
 	// The report names each as damage.
 	GiveUp map[logcopy.ID]bool
