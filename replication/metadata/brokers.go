@@ -167,8 +167,10 @@ func (b *Broker) hasUncordonedDirectory() bool {
 	if len(b.Directories) == 0 || b.CordonedDirectories == nil {
 		return true
 	}
-	return slices.ContainsFunc(b.Directories, func(d uuid.UUID) bool { return !slices.Contains(b.CordonedDirectories, d) })
+	return slices.ContainsFunc(b.Directories, func(d uuid.UUID) bool { return !b.isCordoned(d) })
 }
+
+func (b *Broker) isCordoned(d uuid.UUID) bool { return slices.Contains(b.CordonedDirectories, d) }
 
 // mayLead returns a predicate for electable replicas, given the live brokers.
 func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) bool {

@@ -132,7 +132,11 @@ func RecreateLost(topic uuid.UUID, index int32, brokers []BrokerID) Op {
 			b, registered := m.next.brokers.get(p.Replicas[i])
 			// A directory that has returned since the caller looked keeps its replica.
 			if registered && slices.Contains(brokers, b.ID) && !b.Online(directory) && len(b.Directories) > 0 {
-				directories[i] = b.Directories[int(index)%len(b.Directories)]
+				choices := slices.Clone(b.Directories)
+				if b.hasUncordonedDirectory() {
+					choices = slices.DeleteFunc(choices, b.isCordoned)
+				}
+				directories[i] = choices[int(index)%len(choices)]
 			}
 		}
 		if slices.Equal(directories, p.Directories) {

@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
 )
 
 func TestElectRestored(t *testing.T) {
@@ -67,6 +70,22 @@ func TestRecreateLost_MovesOnlyNamedLostReplicasAndElectsNone(t *testing.T) {
 	for _, index := range []int32{-1, 1} {
 		if _, err := m.Plan(RecreateLost(testID('t', 1), index, brokers(1)), 0); err == nil {
 			t.Errorf("partition %d was accepted", index)
+		}
+	}
+}
+
+func TestRecreateLost_PrefersUncordonedDirectories(t *testing.T) {
+	first, second := testID('d', 101), testID('d', 102)
+	for want, cordoned := range map[uuid.UUID][]uuid.UUID{second: {first}, first: {first, second}} {
+		m := withPartition(t, Partition{ISR: brokers(1), Leader: NoBroker}, 1)
+		b, _ := m.next.brokers.get(1)
+		replay(t, m, &logrecord.BrokerRegistrationChangeRecord{
+			BrokerID: 1, BrokerEpoch: int64(b.Epoch), LogDirs: []uuid.UUID{first, second}, CordonedLogDirs: cordoned,
+		})
+		replay(t, m, planned(t, m, RecreateLost(testID('t', 1), 0, brokers(1))).Records...)
+		topic, _ := m.next.topics.get("t")
+		if got := topic.Partitions[0].Directories[0]; got != want {
+			t.Errorf("with %v cordoned the replica is in %v, want %v", cordoned, got, want)
 		}
 	}
 }
