@@ -159,7 +159,7 @@ func (r *Replica) EndProducers(leaderEpoch record.LeaderEpoch, nowMs int64) erro
 // The reasons for which a log cannot be rewound.
 var (
 	ErrGrown     = errors.New("the log has grown")
-	ErrRewritten = errors.New("compaction, retention or tiered storage has reached the records to discard")
+	ErrRewritten = errors.New("the records to discard have been compacted, deleted, tiered or restored from a bucket")
 )
 
 // CheckRewind returns why the records of a log that was seen to end at end cannot be discarded from keep on.
