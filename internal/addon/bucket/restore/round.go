@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,7 +18,6 @@ import (
 	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/broker/topiclog"
 	"sluice/protocol/uuid"
-	"sluice/replication/metadata"
 )
 
 // errOvertaken fails a round that has not seen the newest state. The next one keeps its copies.
@@ -91,11 +89,6 @@ func (s *Service) upload(ctx context.Context, done settled) (*backup.State, erro
 	if err != nil {
 		return nil, err
 	}
-	// The last state with a deleted topic would lack its groups' offsets, and a restore of the topic uses that
-	// one. Only the stored topics count, so short-lived ones cannot keep a round from ending.
-	if anyDeleted(stored.Latest.Topics, image, s.Image()) {
-		return s.upload(ctx, done)
-	}
 	behind, err := s.addCopies(ctx, admin, image, stored, &state, done)
 	if anyBehind(&state) {
 		state.CompleteMs = cmp.Or(stored.Latest.LastCompleteMs(), state.DateMs())
@@ -109,14 +102,6 @@ func (s *Service) upload(ctx context.Context, done settled) (*backup.State, erro
 	}
 	s.uploads.since(backup.StateKey(own, state.TakenMs), stampedAt)
 	return &state, cmp.Or(s.prune(ctx, own, claim, &state), behind)
-}
-
-func anyDeleted(topics []backup.Topic, before, after *metadata.Image) bool {
-	return slices.ContainsFunc(topics, func(t backup.Topic) bool {
-		_, existed := before.TopicByID(t.ID)
-		_, exists := after.TopicByID(t.ID)
-		return existed && !exists
-	})
 }
 
 // storedTopics returns nil if the catalog cannot be read, which must not stop the backup of everything else.
@@ -188,6 +173,7 @@ func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, la
 	if err := logs.KeepLostGroups(state, done.groups); err != nil {
 		return false, err
 	}
+	logs.KeepOffsetsOfDeleted(state)
 	if err := s.addSchemas(ctx, state, logs, head, done); err != nil {
 		return false, fmt.Errorf("copy the schemas: %w", err)
 	}

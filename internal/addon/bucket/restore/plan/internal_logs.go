@@ -115,6 +115,21 @@ func (l InternalLogs) KeepLostGroups(state *backup.State, settled map[string]boo
 	return nil
 }
 
+// KeepOffsetsOfDeleted gives the next state the stored offsets in those of its topics that have been deleted
+// since it was read. The deletion has removed the live ones, and a restore of such a topic uses this state.
+func (l InternalLogs) KeepOffsetsOfDeleted(state *backup.State) {
+	stored, deleted := topicsByID(l.State), map[string]bool{}
+	for _, t := range state.Topics {
+		now, exists := l.Topic(t.Name)
+		deleted[t.Name] = stored[t.ID].ID == t.ID && (!exists || now.ID != t.ID)
+	}
+	state.Groups, _ = GroupView{
+		Stored: l.State.Groups, Live: state.Groups,
+		Truncated: func(backup.Group, backup.Offset) bool { return true },
+		SameTopic: func(name string) bool { return deleted[name] },
+	}.Merge()
+}
+
 // A SchemaLoss says which stored schemas the cluster may lack. The zero value stands for none.
 type SchemaLoss struct {
 	Key  string

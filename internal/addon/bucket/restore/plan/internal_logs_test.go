@@ -1,0 +1,41 @@
+package plan
+
+import (
+	"fmt"
+	"testing"
+
+	"sluice/internal/addon/bucket/backup"
+	"sluice/replication/metadata"
+)
+
+func TestKeepOffsetsOfDeleted(t *testing.T) {
+	topics := func(id string) []backup.Topic { return []backup.Topic{{Name: "t", ID: idOf(id)}} }
+	groupAt := func(offset int64) []backup.Group {
+		return []backup.Group{{Name: "g", Offsets: []backup.Offset{{Topic: "t", Offset: offset}}}}
+	}
+	for name, test := range map[string]struct {
+		before, after string // the topic's ID before and after the groups are read
+		live, want    []backup.Group
+	}{
+		"the topic is deleted":                {"stored", "", nil, groupAt(5)},
+		"the topic is deleted after the read": {"stored", "", groupAt(7), groupAt(7)},
+		"the topic is created again":          {"stored", "new", nil, groupAt(5)},
+		"a later topic is deleted":            {"new", "", nil, nil},
+		"only the group is deleted":           {"stored", "stored", nil, nil},
+	} {
+		l := InternalLogs{
+			State: &backup.State{Topics: topics("stored"), Groups: groupAt(5)},
+			Topic: func(string) (*metadata.Topic, bool) {
+				if test.after == "" {
+					return nil, false
+				}
+				return &metadata.Topic{ID: idOf(test.after)}, true
+			},
+		}
+		next := backup.State{Topics: topics(test.before), Groups: test.live}
+		l.KeepOffsetsOfDeleted(&next)
+		if fmt.Sprint(next.Groups) != fmt.Sprint(test.want) || next.Lost != nil {
+			t.Errorf("%s: got %v and the loss %v, want %v", name, next.Groups, next.Lost, test.want)
+		}
+	}
+}
