@@ -103,6 +103,7 @@ func (h *Head) reportLeftOut(last *catalog.Segment, lineage catalog.Lineage) {
 		h.harm("two clusters have uploaded different records, and %s is left out although it is the newer. To restore it instead, "+
 			"move away the objects of the segments with leader epoch %d, such as %s", layout.ObjectKey(h.Segments[i], ""), last.LastEpoch(), layout.ObjectKey(last, ""))
 	} else if i := slices.IndexFunc(h.Segments, func(c *catalog.Segment) bool { return c.EndOffset > h.EndOffset }); i >= 0 {
-		h.lose("the segment %s is left out, because a later leader has written other records at its offsets", layout.ObjectKey(h.Segments[i], ""))
+		h.lose("the segment %s is left out from offset %d on, because a later leader has cut the log there",
+			layout.ObjectKey(h.Segments[i], ""), lineage.ValidTo(h.Segments[i]))
 	}
 }

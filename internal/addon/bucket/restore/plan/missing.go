@@ -128,7 +128,7 @@ func (p *Plan) findMissingRecords() (damage []string) {
 				p.Intact[h] = false
 				p.miss(backup.Missing{Kind: backup.MissingRecords, Topic: t.Name, Partition: h.Index}, "%s of %s", part.lack(), h.Name())
 				if len(part.Absent) > 0 {
-					damage = append(damage, fmt.Sprintf("%s: any records from offset %d on that only %s has", h.Name(), h.EndOffset, part.Absentees()))
+					damage = append(damage, fmt.Sprintf("%s: any records from offset %d on that only %s has received", h.Name(), h.EndOffset, part.Absentees()))
 				}
 			case part.Unlisted:
 				p.Intact[h] = false
