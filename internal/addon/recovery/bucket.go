@@ -33,11 +33,11 @@ func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) (err err
 	if b.Repair.Unconfirmed && len(b.Repair.Missing) == 0 {
 		b.Confirmation, err = c.Restore(ctx, backup.Request{Confirm: true, DryRun: true})
 	}
-	if err != nil || !view.LogsSettled() {
+	if err != nil || !view.ReadyForNamed() {
 		return err
 	}
 	for _, topic := range c.Selection.Topics {
-		named, err := c.lookAtNamed(ctx, topic)
+		named, err := c.lookAtNamed(ctx, topic, slices.Contains(b.Repair.Unfinished, topic))
 		if err != nil {
 			return err
 		}
@@ -47,13 +47,13 @@ func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) (err err
 }
 
 // lookAtNamed takes one topic, because each may have been deleted in another state.
-func (c *Cluster) lookAtNamed(ctx context.Context, topic string) (n plan.Named, err error) {
+func (c *Cluster) lookAtNamed(ctx context.Context, topic string, offline bool) (n plan.Named, err error) {
 	n = plan.Named{Topic: topic, Absent: !slices.Contains(c.topics, topic), Restored: slices.Contains(c.restored, topic)}
 	n.Report, err = c.Restore(ctx, backup.Request{Selection: c.only(topic), DryRun: true})
 	if err != nil {
 		n.Refusal = err.Error()
 	}
-	if n.Absent {
+	if n.Absent || offline {
 		return n, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)

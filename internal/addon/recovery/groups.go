@@ -95,13 +95,20 @@ func (c *Cluster) sharePositions(ctx context.Context, request *kmsg.DescribeShar
 	return all, nil
 }
 
+// lowerGroups goes on after a group fails, because new records soon hide that the others are ahead.
 func (c *Cluster) lowerGroups(ctx context.Context, positions []plan.Position) error {
+	var failures []error
+	failed := map[string]bool{}
 	for _, p := range positions {
+		if failed[p.Group] {
+			continue
+		}
 		if err := c.lower(ctx, p); err != nil {
-			return fmt.Errorf("%w; if group %s has members, stop them first", err, p.Group)
+			failed[p.Group] = true
+			failures = append(failures, fmt.Errorf("%w; if group %s has members, stop them first", err, p.Group))
 		}
 	}
-	return nil
+	return cmp.Or(ctx.Err(), errors.Join(failures...))
 }
 
 func (c *Cluster) lower(ctx context.Context, p plan.Position) error {

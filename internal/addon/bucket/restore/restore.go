@@ -180,6 +180,7 @@ func (r *run) carryOut(ctx context.Context) error {
 		r.security, r.revoke, // before the topics, or those would be open to the wrong users for a while
 		r.updateTopics, // a partition must exist before its records come back
 		r.schemas,      // the validation of the topics needs them
+		r.placeGroups,
 		r.topics, r.skipLostObjects, r.retireDiscarded,
 		r.lostGroups,      // after the topics, whose records decide how far a group may go
 		r.groups,          // after the lost ones, because it knows only the records in the store

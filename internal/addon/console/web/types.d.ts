@@ -776,6 +776,7 @@ export type Report = {
   topics: TopicReport[]
   unconfirmed?: boolean
   undeleted?: number
+  unfinished?: string[]
   unreadable?: string[]
   users: number
   verified?: boolean

@@ -37,6 +37,11 @@ func (b *Bucket) continues(e Election) bool {
 	})
 }
 
+// unfinished reports whether an interrupted restore has left partitions of a deleted topic offline.
+func (b *Bucket) unfinished(topic string) bool {
+	return b.Repair != nil && slices.Contains(b.Repair.Unfinished, topic)
+}
+
 // checkBucket stops the plan before the elections if the bucket cannot be compared with the replicas. A
 // leader with a shorter log would reuse the offsets of the bucket's records.
 func (p *clusterPlanner) checkBucket() {

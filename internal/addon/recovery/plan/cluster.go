@@ -59,6 +59,13 @@ func (c *Cluster) LogsSettled() bool {
 	return c.Unreachable == "" && !slices.ContainsFunc(c.Offline, needed) && !c.Bucket.repairs()
 }
 
+// ReadyForNamed is LogsSettled apart from the partitions that wait for the restore of their topic.
+func (c *Cluster) ReadyForNamed() bool {
+	rest := *c
+	rest.Offline = slices.DeleteFunc(slices.Clone(c.Offline), func(e Election) bool { return c.Bucket.unfinished(e.Topic) })
+	return rest.LogsSettled()
+}
+
 // A Member is a controller in the quorum.
 type Member struct {
 	ID        int32
@@ -124,6 +131,7 @@ func ForCluster(c *Cluster) *Plan {
 	if len(passedOver) > 0 {
 		p.referToWhole("to recover " + some(passedOver))
 	}
+	p.referToRestores()
 	p.settle()
 	for _, f := range c.Findings {
 		p.happened("%s", f.Problem)
@@ -230,6 +238,7 @@ func (p *clusterPlanner) elections() (passedOver []string) {
 		switch {
 		case e.Leader == Unknown:
 			stranded = append(stranded, e.name())
+		case p.cluster.Bucket.unfinished(e.Topic): // its logs are empty until its restore has loaded them
 		case e.Risk != "" && !p.cluster.Concerns(e.Topic):
 			passedOver = append(passedOver, e.Topic)
 		// A leader would take writes at offsets for which the bucket has records. The repair elects it instead.

@@ -75,10 +75,13 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 		for _, failure := range r.Failures {
 			p.add(Step{Action: Fix, Text: failure})
 		}
-	case n.Absent:
+	case n.Absent, p.finishes(n):
 		p.happened("topic %s has been deleted", n.Topic)
 		p.note("the records of topic %s that had not been uploaded stay deleted; new records reuse their offsets, "+
 			"and an application that has produced them does not go back", n.Topic)
+		if r.Groups > 0 {
+			p.note("stop the consumers of topic %s first: a group that has members cannot get its offsets back", n.Topic)
+		}
 		p.undelete(n)
 	case r.ExpiredAgain > 0 && r.Undeleted == 0:
 		p.happened("the retention of topic %s would delete its %s again", n.Topic, units.Count(r.ExpiredAgain, "deleted offset"))
@@ -94,6 +97,27 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 		p.happened("the bucket has none of the deleted records of topic %s in a form that can return to it", n.Topic)
 		p.add(Step{Action: Fix, Text: "if tiering was turned off, turn it on again; for a topic that is not tiered, delete it and add --at with an earlier time; " +
 			"records that were never uploaded, or whose grace period has ended, are gone"})
+	}
+}
+
+// finishes reports whether the plan completes a topic's interrupted restore. Without one of the replicas,
+// `sluice restore` asks for its own consent.
+func (p *clusterPlanner) finishes(n Named) bool {
+	risky := func(e Election) bool { return e.Topic == n.Topic && e.Risk != "" }
+	return p.cluster.Bucket.unfinished(n.Topic) && !slices.ContainsFunc(p.cluster.Offline, risky)
+}
+
+// referToRestores names the interrupted restores that no step completes.
+func (p *clusterPlanner) referToRestores() {
+	if p.cluster.Bucket.Repair == nil {
+		return
+	}
+	for _, topic := range p.cluster.Bucket.Repair.Unfinished {
+		if !slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Topic == topic }) {
+			p.happened("the restore of the deleted topic %s may not have finished", topic)
+			p.add(Step{Action: Fix, Text: fmt.Sprintf("run `sluice restore %s`, with any time or state that you gave before; "+
+				"if a partition stays offline, run `sluice cluster elect %[1]s --unclean`", topic)})
+		}
 	}
 }
 

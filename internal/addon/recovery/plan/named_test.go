@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"testing"
 
 	"sluice/internal/addon/bucket/backup"
@@ -31,6 +32,32 @@ func TestTakeOver_SetsAsideOnlyTheNamedTopics(t *testing.T) {
 		p := ForCluster(&Cluster{Only: []string{topic}, Bucket: Bucket{Repair: r}})
 		if got, lines := p.Steps[0].Action, len(p.LossSummary()); got != want || lines > 1 {
 			t.Errorf("recover %s: the step is %s, with %d lines of losses", topic, got, lines)
+		}
+	}
+}
+
+func TestUnfinishedRestore_ElectsNoEmptyLog(t *testing.T) {
+	named := []Named{{Topic: "t", Report: &backup.Report{}}}
+	for name, test := range map[string]struct {
+		unfinished, risk string
+		named            []Named
+		want             string
+	}{
+		"named":               {"t", "", named, "[restore-topic]"},
+		"not named":           {"t", "", nil, "[fix]"},
+		"without one replica": {"t", "broker 2 is down", named, "[fix]"},
+		"another topic":       {"u", "", nil, "[elect fix]"},
+	} {
+		c := &Cluster{
+			Offline: []Election{{Topic: "t", Leader: 1, Risk: test.risk}},
+			Bucket:  Bucket{Repair: &backup.Report{Unfinished: []string{test.unfinished}}, Named: test.named},
+		}
+		var actions []Action
+		for _, step := range ForCluster(c).Steps {
+			actions = append(actions, step.Action)
+		}
+		if fmt.Sprint(actions) != test.want || c.ReadyForNamed() != (test.unfinished == "t") {
+			t.Errorf("%s: the steps are %v, want %s; ready: %v", name, actions, test.want, c.ReadyForNamed())
 		}
 	}
 }

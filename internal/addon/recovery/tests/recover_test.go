@@ -275,20 +275,27 @@ func TestRecover_MovesGroupsBackToTheEnd(t *testing.T) {
 	atDisaster(t, 4, false, false, func(d *disaster) {
 		d.create("single", 1, 4)
 		d.send("lost", "single")
-		d.withClient(20*time.Second, func(ctx context.Context, client *kgo.Client) {
-			var offsets kadm.Offsets
-			offsets.AddOffset("single", 0, 1, -1)
-			d.Must(kadm.NewClient(client).CommitAllOffsets(ctx, "billing", offsets))
-		})
+		d.commit("billing", "single", 1)
 		d.Crash(4)
 		d.wipe(brokertest.DataDir, 4)
 		d.recover()
-		d.admin(func(ctx context.Context, admin *kadm.Client) {
-			offsets, err := admin.FetchOffsets(ctx, "billing")
-			if at, found := offsets.Lookup("single", 0); err != nil || !found || at.At != 0 {
-				d.Errorf("the group is at %v: %v", at, err)
-			}
+		d.Equal(d.position("billing", "single"), "0")
+	})
+}
+
+func TestRecover_MovesIdleGroupsBackBesideABusyOne(t *testing.T) {
+	atDisaster(t, 3, false, false, func(d *disaster) {
+		d.create("t", 1, 1)
+		d.commit("busy", "t", 1)
+		d.commit("idle", "t", 1)
+		defer d.join("busy").Close()
+		d.withClient(time.Minute, func(ctx context.Context, client *kgo.Client) {
+			cluster := &recovery.Cluster{Connect: func(context.Context) (*kgo.Client, error) { return client, nil }, Timeout: 10 * time.Second}
+			planned, err := cluster.Plan(ctx)
+			d.Must(err)
+			d.Contains(cluster.Do(ctx, planned.Steps[0]), "if group busy has members")
 		})
+		d.Equal(d.position("idle", "t"), "0")
 	})
 }
 
