@@ -268,18 +268,18 @@ func (p *pass) readersOf(ctx context.Context, topic string) (map[plan.Group]plan
 	return p.readers[topic], nil
 }
 
-// lowerGroups moves this cluster's groups back to where a rewound topic ends.
-func (p *pass) lowerGroups(ctx context.Context, topic string, rewound *plan.Rewind) error {
+// lowerGroups moves this cluster's groups back to the last stable offsets of a rewound topic.
+func (p *pass) lowerGroups(ctx context.Context, topic string, unsettled map[int32]status.Range) error {
 	p.memory.checkpoints.Forget(topic)
 	for g, last := range p.memory.written { // the groups of a drill return to these
-		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, rewound.Discard))
+		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, unsettled))
 	}
 	readers, err := p.readersOf(ctx, topic)
 	if err != nil {
 		return err
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(readers), plan.Group.Compare) {
-		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, readers[g], topic, rewound.Discard))
+		err := writePositions(ctx, kadm.NewClient(p.local), g, plan.Lowered(g, readers[g], topic, unsettled))
 		if errors.Is(err, errActive) {
 			return status.Conflict.Because("group %s has read discarded records, and has members here: stop them", g.Name)
 		}

@@ -352,7 +352,7 @@ func (p *pass) endRewind(ctx context.Context, t markedTopic, rewind *plan.Rewind
 		if err := p.retireSegments(ctx, t.Topic, rewind); err != nil {
 			return err
 		}
-		if err := p.lowerGroups(ctx, t.Name, rewind); err != nil {
+		if err := p.lowerGroups(ctx, t.Name, rewind.Unsettled(cuts)); err != nil {
 			return err
 		}
 		p.o.Log.Warn("mirror has discarded the records that its source lacks", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))

@@ -206,8 +206,13 @@ func (m Mirror) state() status.State {
 // Settled reports whether the brokers have begun all that they can, so that a failure would show.
 func (m Mirror) Settled() bool {
 	return m.Supervised && !m.Busy && !slices.ContainsFunc(m.Partitions, func(p status.Partition) bool {
-		return p.State == status.Starting || p.Condition == unreported
+		return (p.State == status.Starting || p.Condition == unreported) && !m.inConflict(p.Topic)
 	})
+}
+
+// inConflict reports whether a topic's partitions will not start until the operator stops a group.
+func (m Mirror) inConflict(topic string) bool {
+	return slices.ContainsFunc(m.Problems, func(p status.Problem) bool { return p.State == status.Conflict && p.Subject == "topic "+topic })
 }
 
 // Started is Settled for a mirror that was created some time ago. On a new cluster, its first requests create

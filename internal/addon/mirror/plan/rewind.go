@@ -47,6 +47,18 @@ func (r *Rewind) Losses() (lost []string) {
 	return lost
 }
 
+// Unsettled extends the discarded ranges back to their cuts. The transactions in between have lost their
+// markers, so the source may commit what a consumer here has skipped as aborted.
+func (r *Rewind) Unsettled(cuts map[int32]mirror.Cut) map[int32]status.Range {
+	spans := maps.Clone(r.Discard)
+	for index, span := range spans {
+		if span.From < span.To { // otherwise any cut is that of an earlier rewind
+			spans[index] = status.Range{From: cuts[index].Offset, To: span.To}
+		}
+	}
+	return spans
+}
+
 // OwnEnd returns the end of the records that a partition had as the source, before the mirror went back
 // to it. This cluster's applications have purged those on purpose, which is not so in a drill. r may be nil.
 func (r *Rewind) OwnEnd(index int32, rejoined bool) int64 {

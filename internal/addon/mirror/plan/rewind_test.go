@@ -66,3 +66,11 @@ func (s *script) emptied() []string {
 	r.Checked = s.HasArg("checked")
 	return []string{fmt.Sprint(r.Emptied(mirror.Phase(s.arg("phase")), func(int32) int64 { return number(s.arg("end")) }))}
 }
+
+func TestUnsettled_IgnoresTheCutsOfEarlierRewinds(t *testing.T) {
+	r := &Rewind{Discard: map[int32]status.Range{0: {From: 5, To: 7}, 1: {From: 5, To: 5}}}
+	got := r.Unsettled(map[int32]mirror.Cut{0: {Offset: 3}, 1: {Offset: 3}})
+	if got[0] != (status.Range{From: 3, To: 7}) || got[1] != r.Discard[1] || r.Discard[0].From != 5 {
+		t.Errorf("got %v of %v", got, r.Discard)
+	}
+}

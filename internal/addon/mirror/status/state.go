@@ -56,8 +56,8 @@ var failures = map[State]struct {
 	Unreadable:   {false, "delete the topic here after `sluice mirror alter NAME --start TIME`, with a time after those records"},
 	Occupied:     {false, "leave the topic out with `sluice mirror alter NAME --exclude`, or delete it here if you do not need its records"},
 	Claimed:      {false, "leave the topic out with `sluice mirror alter NAME --exclude`, or delete the mirror that is wrong"},
-	Discards:     {false, "save the records that you need with `sluice consume`, and then run " + accept},
-	Conflict:     {false, "remove the conflicting item here, a schema with `sluice schema delete SUBJECT --version N --permanent`; the mirror retries"},
+	Discards:     {false, "save the records that you need with `sluice consume`, also the earlier ones of a transaction that commits at those offsets, and then run " + accept},
+	Conflict:     {false, "stop the group's members here, or remove the schema with `sluice schema delete SUBJECT --version N --permanent`; the mirror retries"},
 }
 
 // Failed reports whether something is not being copied.

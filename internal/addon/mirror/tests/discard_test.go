@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -225,5 +226,26 @@ func TestMirrorDiscard_OfAllRecordsOutlastsAFailover(t *testing.T) {
 		l.upload()
 		l.loseDisks()
 		l.Equal(committedValues(l.Cluster, "t"), "0:real")
+	})
+}
+
+func TestMirrorDiscard_MovesALocalGroupBeforeAReopenedTransaction(t *testing.T) {
+	runTieredStandby(t, func(l tieredStandby) {
+		l.source.Send("t", "real")
+		open := openTransaction(l.source, "open", "t", "txn")
+		l.awaitCopy("t")
+		l.switchOver(mirrors.Stop{Force: true})
+		var read kadm.Offsets
+		read.AddOffset("t", 0, 3, -1) // past the stop's abort marker
+		l.Must(l.Admin.CommitAllOffsets(l.Context(), "local", read))
+		member := l.Client(kgo.ConsumerGroup("local"), kgo.ConsumeTopics("t"))
+		l.Pass(10 * time.Second)
+		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
+		l.Contains(l.rejoin().Failures(), "has members here")
+		member.Close()
+		l.awaitCopy("t")
+		lowered, err := l.Admin.FetchOffsets(l.Context(), "local")
+		l.Must(err)
+		l.Equal(lowered["t"][0].At, "1")
 	})
 }

@@ -122,7 +122,7 @@ func TestMirror_ForcedStopAndBack(t *testing.T) {
 		back.accept(m)
 		back.awaitCopy("t")
 		back.sameRecords("t")
-		l.Equal(committedOffset(l.source, "only-there", "t"), "3")
+		l.Equal(committedOffset(l.source, "only-there", "t"), "2") // where the transaction is open again
 		back.stop(mirror.Stop)
 		l.source.Send("t", "home")
 		for node := range int32(3) {
