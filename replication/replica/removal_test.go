@@ -576,3 +576,26 @@ func TestRemoval_SwapWithoutRemovalVoidsNoRead(t *testing.T) {
 		t.Errorf("%d removals", begun)
 	}
 }
+
+func TestRemoval_FileIsCreatedUntilThatSucceeds(t *testing.T) {
+	faults := errorfs.Wrap(vfs.NewMem(), nil)
+	w := newRemovalWorld(t, faults, int32(self))
+	w.r().removals.hasFile = false
+	writes := 0
+	faults.SetInject(func(op errorfs.Op, name string, _ int) error {
+		if op != errorfs.OpWrite || name != boundsFile {
+			return nil
+		}
+		writes++
+		if writes == 1 {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	for range 3 {
+		w.r().createBoundsFile()
+	}
+	if _, valid, err := w.r().readBounds(); writes != 2 || !valid || err != nil {
+		t.Errorf("after %d writes the file is valid: %v, %v", writes, valid, err)
+	}
+}

@@ -108,3 +108,22 @@ func TestDisconnect_GroupIsAbandonedWhileAllMembersAreGone(t *testing.T) {
 	h.m.MemberConnected("g", members[0].id, "another")
 	expect(false)
 }
+
+func TestDescribeGroupForWait_HasSubscriptionsDuringARebalance(t *testing.T) {
+	h := newHarness(t)
+	expect := func(want string) {
+		t.Helper()
+		if d, _ := h.m.DescribeGroupForWait("g", 5); string(d.Members[0].ProtocolMetadata) != want {
+			t.Errorf("in the state %s: got %q, want %q", d.State, d.Members[0].ProtocolMetadata, want)
+		}
+	}
+	h.stable(who{protocols: []string{"sticky", "range"}}, who{})
+	first := h.m.classic("g").members[0]
+	first.protocols[0].metadata = []byte("preferred")
+	first.protocols[1].metadata = []byte("selected")
+	expect("selected")
+	h.join(who{old: true})
+	expect("preferred")
+	first.protocols = nil // as from a stored record that lists none
+	expect("")
+}
