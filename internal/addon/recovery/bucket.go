@@ -47,13 +47,13 @@ func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) (err err
 }
 
 // lookAtNamed takes one topic, because each may have been deleted in another state.
-func (c *Cluster) lookAtNamed(ctx context.Context, topic string, offline bool) (n plan.Named, err error) {
+func (c *Cluster) lookAtNamed(ctx context.Context, topic string, unfinished bool) (n plan.Named, err error) {
 	n = plan.Named{Topic: topic, Absent: !slices.Contains(c.topics, topic), Restored: slices.Contains(c.restored, topic)}
 	n.Report, err = c.Restore(ctx, backup.Request{Selection: c.only(topic), DryRun: true})
 	if err != nil {
 		n.Refusal = err.Error()
 	}
-	if n.Absent || offline {
+	if n.Absent || unfinished { // there may be no leader to ask
 		return n, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)

@@ -56,17 +56,6 @@ func (s *State) hasBackupOf(name string) bool {
 	return slices.ContainsFunc(s.Topics, func(t Topic) bool { return t.Name == name && t.backedUp() })
 }
 
-// Unfinished returns the deleted topics that exist again, and have a partition without a leader. A restore
-// leaves a topic like that until it has loaded every partition.
-func (s *State) Unfinished(offline func(topic uuid.UUID) bool) (names []string) {
-	for _, d := range s.Deleted {
-		if offline(d.ID) {
-			names = append(names, d.Name)
-		}
-	}
-	return names
-}
-
 // NoteDeletions sets Deleted, given the preceding state and its key. It follows Stamp.
 func (s *State) NoteDeletions(previous *State, previousKey string, now time.Time, grace time.Duration) {
 	exists := map[uuid.UUID]bool{}

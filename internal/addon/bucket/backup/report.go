@@ -78,7 +78,7 @@ type Report struct {
 	Missing        []Missing        `json:"missing,omitempty" doc:"With repair: what the cluster had lost when the request began, and the store has."`
 	Undeleted      int64            `json:"undeleted,omitempty" doc:"With topics: the offsets that retention or a purge had deleted, and that come back."`
 	ExpiredAgain   int64            `json:"expiredAgain,omitempty" doc:"With topics: the deleted offsets that stay so, because retention would delete them again."`
-	Unfinished     []string         `json:"unfinished,omitempty" doc:"With repair: the deleted topics whose restore has begun, and has yet to give each partition a leader."`
+	Unfinished     []string         `json:"unfinished,omitempty" doc:"With repair: the deleted topics whose restore has begun, and has not finished."`
 	Unreadable     []string         `json:"unreadable,omitempty" doc:"With repair: the partitions with archived segments, or with lost ones after readable records."`
 	LiveWriter     string           `json:"liveWriter,omitempty" doc:"With repair: another cluster that still writes to the store. Nothing has changed."`
 	States         []Summary        `json:"states,omitempty" doc:"With list: the stored states, the newest first."`

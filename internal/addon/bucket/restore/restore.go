@@ -180,11 +180,12 @@ func (r *run) carryOut(ctx context.Context) error {
 		r.security, r.revoke, // before the topics, or those would be open to the wrong users for a while
 		r.updateTopics, // a partition must exist before its records come back
 		r.schemas,      // the validation of the topics needs them
-		r.placeGroups,
+		r.beginUndeletions,
 		r.topics, r.skipLostObjects, r.retireDiscarded,
 		r.lostGroups,      // after the topics, whose records decide how far a group may go
 		r.groups,          // after the lost ones, because it knows only the records in the store
 		r.deferredConfigs, // with one of two groups back, they would delete what the other has yet to read
+		r.endUndeletions,
 		r.markRestored,
 	} {
 		if err := step(ctx); err != nil {

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,7 +18,6 @@ import (
 	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/broker/topiclog"
 	"sluice/protocol/uuid"
-	"sluice/replication/metadata"
 )
 
 // errOvertaken fails a round that has not seen the newest state. The next one keeps its copies.
@@ -63,9 +61,9 @@ func (s *Service) upload(ctx context.Context, done settled) (*backup.State, erro
 	}
 	image := s.Image()
 	state, stampedAt := stateOf(image), s.Clock.Elapsed()
-	// Such a topic still counts as deleted. Otherwise its empty partitions would replace the stored ones.
-	unfinished := stored.Latest.Unfinished(func(id uuid.UUID) bool { return anyOffline(image, id) })
-	state.Topics = slices.DeleteFunc(state.Topics, func(t backup.Topic) bool { return slices.Contains(unfinished, t.Name) })
+	if err := s.leaveOutUnfinished(ctx, &state, stored.Latest); err != nil {
+		return nil, err
+	}
 	if withSegments != nil {
 		state.NoteStrays(withSegments)
 	}
@@ -107,11 +105,6 @@ func (s *Service) upload(ctx context.Context, done settled) (*backup.State, erro
 	}
 	s.uploads.since(backup.StateKey(own, state.TakenMs), stampedAt)
 	return &state, cmp.Or(s.prune(ctx, own, claim, &state), behind)
-}
-
-func anyOffline(image *metadata.Image, topic uuid.UUID) bool {
-	t, exists := image.TopicByID(topic)
-	return exists && slices.ContainsFunc(t.Partitions, func(p metadata.Partition) bool { return p.Leader == metadata.NoBroker })
 }
 
 // storedTopics returns nil if the catalog cannot be read, which must not stop the backup of everything else.

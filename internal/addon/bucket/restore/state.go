@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -139,19 +138,9 @@ func (r *run) groups(ctx context.Context) error {
 	admin := kadm.NewClient(r.kafka)
 	r.progress("restoring the offsets of groups")
 	for _, g := range r.Store.Groups() {
-		r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error {
-			return r.withCommand(refuseIfActive(addLacking(ctx, admin, g.Group)))
-		})
+		r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) })
 	}
 	return ctx.Err()
-}
-
-// withCommand completes errHasMembers. The same request would soon select a state without the offsets.
-func (r *run) withCommand(err error) error {
-	if !errors.Is(err, errHasMembers) || !r.Undeletes() {
-		return err
-	}
-	return fmt.Errorf("%w with `sluice restore %s --state %s`", err, strings.Join(r.Request.Topics, " "), r.Store.Source.Key)
 }
 
 var errHasMembers = errors.New("it has members: stop them, and restore again")

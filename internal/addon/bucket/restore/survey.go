@@ -54,6 +54,12 @@ func (r *run) surveyStore(ctx context.Context) error {
 	}
 	r.Fenced = standing.Fenced
 	r.Age = standing.Age(r.OwnState)
+	if r.Age == plan.Current { // otherwise the repair completes every topic
+		r.Report.Unfinished, err = r.unfinished(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	r.record = backup.Repair{Term: claim.Number}
 	if standing.Resumes() {
 		r.record = *standing.Record

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
@@ -36,30 +35,6 @@ type topicSlots struct {
 	// tiered and copied limit the partitions in progress. Each load of a copy holds a part in memory.
 	tiered, copied *semaphore.Weighted
 	lose           func(string) // reports a damaged part
-}
-
-// placeGroups creates the named topics and sets their groups' offsets, before any partition gets a leader.
-// A run that is interrupted later has then left out only records, which shows in its offline partitions.
-// The steps topics and groups repeat what fails here, and report it.
-func (r *run) placeGroups(ctx context.Context) error {
-	if r.Request.Whole() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	created := map[string]bool{}
-	for _, t := range r.Store.Topics {
-		if _, exists := r.Image().TopicByID(t.ID); !exists {
-			err := r.createTopic(ctx, t)
-			created[t.Name] = err == nil
-		}
-	}
-	admin := kadm.NewClient(r.kafka)
-	for _, g := range r.Store.Groups() {
-		g.Offsets = slices.DeleteFunc(g.Offsets, func(o backup.Offset) bool { return !created[o.Topic] })
-		_ = retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) })
-	}
-	return nil
 }
 
 // topics reports a topic that fails, and goes on with the others. Only the complete ones stay in the survey.

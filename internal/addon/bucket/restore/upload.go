@@ -104,7 +104,7 @@ func (s *Service) refreshLoss(ctx context.Context, turn schedule) {
 		return
 	}
 	if state := s.lastStored(ctx); state != nil {
-		turn.loss = lossError(state)
+		turn.loss = cmp.Or(lossError(state), s.unfinishedError(ctx, state))
 		s.schedule.Store(&turn)
 	}
 }
@@ -118,7 +118,7 @@ func (s *Service) uploadUnlessRestoring(ctx context.Context) (loss, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return lossError(state), nil
+	return cmp.Or(lossError(state), s.unfinishedError(ctx, state)), nil
 }
 
 // recordDeletions stores a state before a deleted topic returns as it was at an earlier time, if the newest state

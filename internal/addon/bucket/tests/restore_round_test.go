@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"sluice/broker"
 )
 
@@ -30,5 +32,25 @@ func TestRound_EndsWhileTopicsComeAndGo(t *testing.T) {
 		w = s.start(machine{})
 		w.repair(true)
 		w.Equal(w.position("g", "t"), "1")
+	})
+}
+
+func TestRound_ReportsAnUnfinishedRestore(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: other}, {name: t, values: [a], configs: {" + tiered + "}}]")
+		w.commit("g", "t", 1)
+		member := w.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("other"))
+		w.settle()
+		w.deleteTopic("t")
+		w.settle()
+		w.Equal(w.findings(), "")
+		w.Contains(w.restore("t").Failures, "it has members")
+		w.settle()
+		w.Contains(w.findings(), "backup-failing")
+		member.Close()
+		w.Equal(w.restore("t").Failures, "[]")
+		w.settle()
+		w.Equal(w.findings(), "")
 	})
 }

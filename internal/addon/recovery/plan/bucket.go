@@ -37,7 +37,7 @@ func (b *Bucket) continues(e Election) bool {
 	})
 }
 
-// unfinished reports whether an interrupted restore has left partitions of a deleted topic offline.
+// unfinished reports whether the restore of a deleted topic has been interrupted, or has failed.
 func (b *Bucket) unfinished(topic string) bool {
 	return b.Repair != nil && slices.Contains(b.Repair.Unfinished, topic)
 }

@@ -114,9 +114,8 @@ func (p *clusterPlanner) referToRestores() {
 	}
 	for _, topic := range p.cluster.Bucket.Repair.Unfinished {
 		if !slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Topic == topic }) {
-			p.happened("the restore of the deleted topic %s may not have finished", topic)
-			p.add(Step{Action: Fix, Text: fmt.Sprintf("run `sluice restore %s`, with any time or state that you gave before; "+
-				"if a partition stays offline, run `sluice cluster elect %[1]s --unclean`", topic)})
+			p.happened("the restore of the deleted topic %s has not finished", topic)
+			p.add(Step{Action: Fix, Text: fmt.Sprintf("run `sluice restore %s`, with any time or state that you gave before", topic)})
 		}
 	}
 }

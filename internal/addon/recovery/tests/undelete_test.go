@@ -4,7 +4,7 @@ package tests
 
 import (
 	"context"
-	"regexp"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/recovery"
 )
@@ -58,63 +59,88 @@ func (d *disaster) deleteAfterBackup(backupKey string) {
 	synctest.Wait()
 }
 
-// interruptUndeletion leaves topic t without a leader.
+// interruptUndeletion leaves topic t without a leader, because its restore waits for broker 3.
 func (d *disaster) interruptUndeletion() {
-	ctx, cancel := context.WithCancel(d.Context())
+	ctx, cancel := context.WithTimeout(d.Context(), 5*time.Second)
 	defer cancel()
-	_, err := d.Internals(1).Restore(ctx, undeletion, func(step string) {
-		if step == "restoring topic t (1 of 1)" {
-			cancel()
-		}
-	})
+	d.Must(d.Node(3).Controls().AddFault(broker.Fault{ClientID: "broker-1-restore", DelayMs: 10_000}))
+	_, err := d.restore(ctx, undeletion)
+	d.Node(3).Controls().ClearFaults()
 	if p, exists := d.partitions()["t"]; err == nil || !exists || p.Leader >= 0 {
 		d.Fatalf("the restore has left %+v: %v", p, err)
 	}
 }
 
-func TestUndelete_IsFinishedAfterAnInterruption(t *testing.T) {
-	for _, backupKey := range []string{"remote.storage.enable", "sluice.backup.enable"} {
-		for _, pause := range []time.Duration{0, 30 * time.Second} { // in which a state records the deletion
-			t.Run(backupKey+"/"+pause.String(), func(t *testing.T) {
+// finishUndeletion also checks that the topic is in the backup again.
+func (d *disaster) finishUndeletion(records string) {
+	d.Settle(time.Minute)
+	d.Equal(d.command(anywhere, "--apply").Status, string(recovery.NeedsOperator))
+	d.topics = []string{"t"}
+	d.Equal(d.command(anywhere, "--apply").Status, string(recovery.Healthy))
+	d.Equal(d.read("t"), records)
+	d.Equal(d.position("g", "t"), "1")
+	d.expectBackup()
+}
+
+func (d *disaster) expectBackup() {
+	d.send("last", "t")
+	d.Settle(30 * time.Second)
+	verified, err := d.restore(d.Context(), backup.Request{Verify: true})
+	d.Must(err)
+	last := verified.Topics[len(verified.Topics)-1]
+	d.Equal(fmt.Sprint(last.Name, last.Ends), fmt.Sprint("t", []int{len(d.read("t"))}))
+	d.topics = nil
+	d.Equal(d.command(anywhere).Status, string(recovery.Healthy))
+}
+
+func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
+	for name, test := range map[string]func(*disaster){
+		"interrupted": func(d *disaster) {
+			d.interruptUndeletion()
+			d.finishUndeletion("[kept]")
+		},
+		"restarted": func(d *disaster) { // the controller elects an empty log
+			d.Pass(30 * time.Second) // a state records the deletion
+			d.interruptUndeletion()
+			d.Crash(1, 2, 3)
+			d.run(1, 2, 3)
+			d.finishUndeletion("[kept]")
+		},
+		"busy group": func(d *disaster) {
+			member := d.failForMember()
+			d.send("later", "t")
+			member.Close()
+			d.finishUndeletion("[kept later]")
+		},
+	} {
+		for _, backupKey := range []string{"remote.storage.enable", "sluice.backup.enable"} {
+			t.Run(name+"/"+backupKey, func(t *testing.T) {
 				atDisaster(t, 3, false, true, func(d *disaster) {
 					d.deleteAfterBackup(backupKey)
-					d.Pass(pause)
-					d.interruptUndeletion()
-					d.Settle(time.Minute)
-					d.command(anywhere, "--apply") // without the name, it must not elect the empty log
-					d.topics = []string{"t"}
-					d.Equal(d.command(anywhere, "--apply", "--accept-loss").Status, string(recovery.Healthy))
-					d.Equal(d.read("t"), "[kept]")
-					d.Equal(d.position("g", "t"), "1")
-
-					d.send("later", "t")
-					d.Settle(30 * time.Second)
-					verified, err := d.restore(d.Context(), backup.Request{Verify: true})
-					d.Must(err)
-					d.Equal(verified.Topics[0].Ends, "[2]")
+					test(d)
 				})
 			})
 		}
 	}
 }
 
-func TestUndelete_NamesTheStateWithTheOffsetsOfABusyGroup(t *testing.T) {
-	atDisaster(t, 3, false, true, func(d *disaster) {
-		d.deleteAfterBackup("sluice.backup.enable")
-		member := d.join("g")
-		report, err := d.restore(d.Context(), undeletion)
-		d.Must(err)
-		d.Contains(report.Failures, "sluice restore t --state ")
-		d.send("later", "t")
-		member.Close()
-		d.Settle(time.Minute)
+func (d *disaster) failForMember() *kgo.Client {
+	member := d.join("g")
+	report, err := d.restore(d.Context(), undeletion)
+	d.Must(err)
+	d.Contains(report.Failures, "it has members")
+	return member
+}
 
-		again := undeletion
-		again.State = regexp.MustCompile(`--state (\S+gz)`).FindStringSubmatch(report.Failures[0])[1]
-		report, err = d.restore(d.Context(), again)
-		d.Must(err)
-		d.Equal(report.Failures, "[]")
-		d.Equal(d.position("g", "t"), "1")
-		d.Equal(d.read("t"), "[kept later]")
+func TestUndelete_IsGivenUpWithTheGracePeriod(t *testing.T) {
+	atDisaster(t, 3, false, true, func(d *disaster) {
+		d.admin(func(ctx context.Context, admin *kadm.Client) {
+			d.Must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "sluice.tiered.delete.grace.ms", Value: new("60000")}}))
+		})
+		d.deleteAfterBackup("remote.storage.enable")
+		defer d.failForMember().Close()
+		d.Settle(2 * time.Minute)
+		d.expectBackup()
+		d.Equal(d.read("t"), "[kept last]")
 	})
 }

@@ -76,10 +76,6 @@ func (v *View) ChecksLosses() bool { return v.Request.Repair || v.ownNewest() &&
 // Undeletes reports whether the request takes back what retention or a purge has deleted.
 func (v *View) Undeletes() bool { return v.Request.Newest() && !v.Request.Whole() && !v.ReadOnly }
 
-func (v *View) anyOffline(topic uuid.UUID) bool {
-	return slices.ContainsFunc(v.Partitions[topic], func(p Partition) bool { return p.Offline })
-}
-
 // A Plan is what a restore does: it adds what Store has left, and makes the changes below.
 type Plan struct {
 	View
@@ -111,9 +107,6 @@ func Make(v View, report *backup.Report) *Plan {
 		report.Deleted, report.DeletedRecords = v.Store.Undoable(v.NowMs)
 		// The state may be older than the restore of a deleted topic.
 		report.Deleted = slices.DeleteFunc(report.Deleted, func(d backup.Deletion) bool { return p.live[d.ID].ID == d.ID })
-		if v.Age == Current { // older metadata has such a topic from before its deletion
-			report.Unfinished = v.Store.State.Unfinished(v.anyOffline)
-		}
 		p.narrowToLosses()
 	case v.ownNewest(): // the cluster's metadata is newer, and the state may have rights that were since revoked
 		v.Store.TopicsOnly = true
