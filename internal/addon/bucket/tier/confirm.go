@@ -35,14 +35,15 @@ type copies struct {
 // copiesLocked follows the copies from an offset on, and forgets what it knew of any others.
 func (p *tracked) copiesLocked(l catalog.Lineage, from int64) copies {
 	c, known := copies{end: from}, map[uuid.UUID]bool{}
-	for {
-		span, held := l.WholeAt(c.end)
-		if !held {
-			break
-		}
+	for span, held := l.WholeAt(from); held; span, held = l.WholeAt(span.To) {
 		found, sought := p.found[span.ID]
 		if sought {
 			known[span.ID] = found
+		}
+		// The copies after a lost one are only remembered. Otherwise the leader would have to miss each of
+		// them again before its upload, with a pause after each miss.
+		if span.From > c.end {
+			continue
 		}
 		switch {
 		case found && c.unconfirmed == nil:
@@ -50,10 +51,9 @@ func (p *tracked) copiesLocked(l catalog.Lineage, from int64) copies {
 		case !found && len(c.unconfirmed) < maxConfirmed:
 			c.unconfirmed = append(c.unconfirmed, span.Segment)
 		}
-		if sought && !found {
-			break
+		if found || !sought {
+			c.end = span.To
 		}
-		c.end = span.To
 	}
 	p.found = known
 	return c
