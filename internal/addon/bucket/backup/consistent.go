@@ -114,6 +114,7 @@ func rewind(checkpoints []checkpoint) Rewound {
 		i := max(slices.IndexFunc(covered, func(c checkpoint) bool { return !c.Lost.HasGroup(g.Name) }), 0)
 		if earlier[i] == nil {
 			earlier[i] = positionsOf(covered[i].State, newest.State)
+			maps.Copy(earlier[i], undeletedPositions(covered[i].State, covered[0].State, newest.State))
 		}
 		r.add(g, earlier[i])
 	}
@@ -143,6 +144,20 @@ func positionsOf(state, newest *State) map[position]Offset {
 			}
 		}
 	}
+	return positions
+}
+
+// undeletedPositions returns a later state's offsets in the topics that have returned since an earlier one.
+// Otherwise a group that had refused them would go back to offset 0.
+func undeletedPositions(earlier, later, newest *State) map[position]Offset {
+	returned := map[string]bool{}
+	for _, d := range earlier.Deleted {
+		if slices.ContainsFunc(later.Topics, func(t Topic) bool { return t.ID == d.ID }) {
+			returned[d.Name] = true
+		}
+	}
+	positions := positionsOf(later, newest)
+	maps.DeleteFunc(positions, func(p position, _ Offset) bool { return !returned[p.topic] })
 	return positions
 }
 

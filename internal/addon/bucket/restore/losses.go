@@ -23,6 +23,8 @@ type settled struct {
 	groups  map[string]bool
 	schemas bool
 	copies  map[logcopy.ID]bool // plan.Plan.GiveUp
+	// refused has the restored offsets that groups have not taken. The next state keeps them as lost.
+	refused []backup.Group
 	// predecessor is the state of another generation that the restore has used, or nil.
 	predecessor *backup.State
 }

@@ -177,6 +177,7 @@ func (s *Service) addContents(ctx context.Context, admin *kadm.Client, state, la
 		return false, err
 	}
 	logs.KeepOffsetsOfDeleted(state)
+	plan.KeepRefused(state, done.refused)
 	if err := s.addSchemas(ctx, state, logs, head, done); err != nil {
 		return false, fmt.Errorf("copy the schemas: %w", err)
 	}

@@ -138,7 +138,10 @@ func (r *run) groups(ctx context.Context) error {
 	admin := kadm.NewClient(r.kafka)
 	r.progress("restoring the offsets of groups")
 	for _, g := range r.Store.Groups() {
-		r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) })
+		taken := r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) })
+		if !taken {
+			r.settled.refused = append(r.settled.refused, g.Group)
+		}
 	}
 	return ctx.Err()
 }

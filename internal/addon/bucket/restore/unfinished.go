@@ -1,6 +1,6 @@
 package restore
 
-// A deleted topic counts as deleted until its restore has finished, or its grace period has ended. Otherwise
+// A deleted topic counts as deleted until a restore has completed it, or its grace period has ended. Otherwise
 // a state with its empty partitions would hide the one from which a repeated restore must go on.
 
 import (
@@ -38,14 +38,23 @@ func (r *run) beginUndeletions(ctx context.Context) error {
 	return nil
 }
 
+// endUndeletions returns the complete topics to the backup, even if a group has not taken its offsets: the
+// applications may already use them.
 func (r *run) endUndeletions(ctx context.Context) error {
-	if !r.marksUndeletions() || len(r.Report.Failures) > 0 {
+	if !r.marksUndeletions() {
 		return nil
 	}
 	_, err := r.undeletions().End(ctx, func(id uuid.UUID) bool {
 		return slices.ContainsFunc(r.Store.Topics, func(t *backup.Recoverable) bool { return t.ID == id })
 	})
-	return err
+	// The other restores find the offsets again in the state that they have used.
+	if err != nil || len(r.settled.refused) == 0 || r.Request.Whole() || !r.OwnState {
+		return err
+	}
+	if err := r.uploadWhole(ctx, r.settled); err != nil {
+		r.Report.Fail("the next states may lack those offsets, so restore again with --state %s: %v", r.Store.Source.Key, err)
+	}
+	return nil
 }
 
 // leaveOutUnfinished must follow the reading of the state's topics, because a mark precedes its topic.

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/internal/addon/bucket/backup"
 )
 
 func TestRound_EndsWhileTopicsComeAndGo(t *testing.T) {
@@ -35,7 +37,7 @@ func TestRound_EndsWhileTopicsComeAndGo(t *testing.T) {
 	})
 }
 
-func TestRound_ReportsAnUnfinishedRestore(t *testing.T) {
+func TestRound_KeepsTheOffsetsThatABusyGroupHasRefused(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})
 		w.apply("topics: [{name: other}, {name: t, values: [a], configs: {" + tiered + "}}]")
@@ -49,6 +51,26 @@ func TestRound_ReportsAnUnfinishedRestore(t *testing.T) {
 		w.settle()
 		w.Contains(w.findings(), "backup-failing")
 		member.Close()
+		w.Equal(w.restore("t").Failures, "[]")
+		w.settle()
+		w.Equal(w.findings(), "")
+		w.Equal(w.position("g", "t"), "1")
+	})
+}
+
+func TestRound_ReportsAnInterruptedRestore(t *testing.T) {
+	atSite(t, 3, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		w.settle()
+		w.deleteTopic("t")
+		w.Must(w.Controls.AddFault(broker.Fault{ClientID: "broker-3-restore", DelayMs: 10_000}))
+		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
+		defer cancel()
+		w.ask(ctx, "admin", backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}, "")
+		w.Controls.ClearFaults()
+		w.settle()
+		w.Contains(w.findings(), "backup-failing")
 		w.Equal(w.restore("t").Failures, "[]")
 		w.settle()
 		w.Equal(w.findings(), "")

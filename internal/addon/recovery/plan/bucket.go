@@ -20,7 +20,7 @@ type Bucket struct {
 	// Damage is what a reading of every object has found. It is empty without one.
 	Damage []string
 
-	// Named are the topics that the operator has asked for. It is empty while the cluster has losses to repair.
+	// Named are the topics that the operator has asked for. It is empty unless Cluster.ReadyForNamed.
 	Named []Named
 }
 
@@ -93,9 +93,17 @@ func (p *clusterPlanner) fromBucket() {
 		p.add(Step{Action: Fix, Text: "stop the other cluster or, if it should go on, give this one another bucket"})
 		return
 	}
+	// The deleted topics come first, or a group that cannot take its lost offsets would keep them away.
+	for _, named := range b.Named {
+		if named.Absent {
+			p.restoreNamed(named)
+		}
+	}
 	p.repair(b.Repair)
 	for _, named := range b.Named {
-		p.restoreNamed(named)
+		if !named.Absent {
+			p.restoreNamed(named)
+		}
 	}
 	if len(p.cluster.Only)+len(b.Repair.Missing)+len(p.cluster.Offline) == 0 { // losses come first
 		p.offerUndeletions(b.Repair)

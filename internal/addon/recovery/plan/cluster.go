@@ -59,10 +59,15 @@ func (c *Cluster) LogsSettled() bool {
 	return c.Unreachable == "" && !slices.ContainsFunc(c.Offline, needed) && !c.Bucket.repairs()
 }
 
-// ReadyForNamed is LogsSettled apart from the partitions that wait for the restore of their topic.
+// ReadyForNamed is LogsSettled apart from the partitions that wait for the restore of their topic, and from
+// lost offsets, whose repair changes no topic's log.
 func (c *Cluster) ReadyForNamed() bool {
 	rest := *c
 	rest.Offline = slices.DeleteFunc(slices.Clone(c.Offline), func(e Election) bool { return c.Bucket.unfinished(e.Topic) })
+	beyondGroups := func(m backup.Missing) bool { return m.Kind != backup.MissingGroups }
+	if c.Bucket.repairs() && !slices.ContainsFunc(c.Bucket.Repair.Missing, beyondGroups) {
+		rest.Bucket.Repair = nil
+	}
 	return rest.LogsSettled()
 }
 

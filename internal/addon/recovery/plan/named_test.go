@@ -61,3 +61,17 @@ func TestUnfinishedRestore_ElectsNoEmptyLog(t *testing.T) {
 		}
 	}
 }
+
+func TestUndelete_WaitsForNoGroup(t *testing.T) {
+	c := &Cluster{Bucket: Bucket{
+		Repair: &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingGroups}}},
+		Named:  []Named{{Topic: "t", Absent: true, Report: &backup.Report{}}},
+	}}
+	if steps := ForCluster(c).Steps; !c.ReadyForNamed() || len(steps) != 2 || steps[0].Action != RestoreTopic {
+		t.Errorf("the steps are %+v; ready: %v", steps, c.ReadyForNamed())
+	}
+	c.Bucket.Repair.Missing[0].Kind = backup.MissingRecords
+	if c.ReadyForNamed() {
+		t.Error("lost records would look deleted")
+	}
+}

@@ -74,23 +74,25 @@ func (d *disaster) interruptUndeletion() {
 // finishUndeletion also checks that the topic is in the backup again.
 func (d *disaster) finishUndeletion(records string) {
 	d.Settle(time.Minute)
-	d.Equal(d.command(anywhere, "--apply").Status, string(recovery.NeedsOperator))
+	if d.command(anywhere).Status == recovery.Healthy {
+		d.Error("the plan does not show that the restore is unfinished")
+	}
 	d.topics = []string{"t"}
 	d.Equal(d.command(anywhere, "--apply").Status, string(recovery.Healthy))
 	d.Equal(d.read("t"), records)
 	d.Equal(d.position("g", "t"), "1")
-	d.expectBackup()
+	d.expectBackup("last")
+	d.topics = nil
+	d.Equal(d.command(anywhere).Status, string(recovery.Healthy))
 }
 
-func (d *disaster) expectBackup() {
-	d.send("last", "t")
+func (d *disaster) expectBackup(value string) {
+	d.send(value, "t")
 	d.Settle(30 * time.Second)
 	verified, err := d.restore(d.Context(), backup.Request{Verify: true})
 	d.Must(err)
 	last := verified.Topics[len(verified.Topics)-1]
 	d.Equal(fmt.Sprint(last.Name, last.Ends), fmt.Sprint("t", []int{len(d.read("t"))}))
-	d.topics = nil
-	d.Equal(d.command(anywhere).Status, string(recovery.Healthy))
 }
 
 func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
@@ -107,8 +109,11 @@ func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 			d.finishUndeletion("[kept]")
 		},
 		"busy group": func(d *disaster) {
-			member := d.failForMember()
-			d.send("later", "t")
+			member := d.join("g")
+			report, err := d.restore(d.Context(), undeletion)
+			d.Must(err)
+			d.Contains(report.Failures, "it has members")
+			d.expectBackup("later") // the records do not wait for the group
 			member.Close()
 			d.finishUndeletion("[kept later]")
 		},
@@ -124,23 +129,15 @@ func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 	}
 }
 
-func (d *disaster) failForMember() *kgo.Client {
-	member := d.join("g")
-	report, err := d.restore(d.Context(), undeletion)
-	d.Must(err)
-	d.Contains(report.Failures, "it has members")
-	return member
-}
-
 func TestUndelete_IsGivenUpWithTheGracePeriod(t *testing.T) {
 	atDisaster(t, 3, false, true, func(d *disaster) {
 		d.admin(func(ctx context.Context, admin *kadm.Client) {
 			d.Must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "sluice.tiered.delete.grace.ms", Value: new("60000")}}))
 		})
-		d.deleteAfterBackup("remote.storage.enable")
-		defer d.failForMember().Close()
+		d.deleteAfterBackup("sluice.backup.enable")
+		d.interruptUndeletion()
 		d.Settle(2 * time.Minute)
-		d.expectBackup()
-		d.Equal(d.read("t"), "[kept last]")
+		d.Equal(d.command(anywhere, "--apply").Status, string(recovery.Healthy))
+		d.expectBackup("last")
 	})
 }

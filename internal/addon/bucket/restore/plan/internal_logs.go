@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -123,10 +124,33 @@ func (l InternalLogs) KeepOffsetsOfDeleted(state *backup.State) {
 		now, exists := l.Topic(t.Name)
 		deleted[t.Name] = stored[t.ID].ID == t.ID && (!exists || now.ID != t.ID)
 	}
-	state.Groups, _ = GroupView{
-		Stored: l.State.Groups, Live: state.Groups,
+	state.Groups, _ = withOffsets(state.Groups, l.State.Groups, deleted)
+}
+
+// KeepRefused adds to the next state, as lost, the offsets that a restore could not set. It follows
+// KeepLostGroups.
+func KeepRefused(state *backup.State, refused []backup.Group) {
+	topics := map[string]bool{}
+	for _, t := range state.Topics {
+		topics[t.Name] = true
+	}
+	var lost []backup.LostGroup
+	state.Groups, lost = withOffsets(state.Groups, refused, topics)
+	lost = slices.DeleteFunc(lost, func(g backup.LostGroup) bool { return state.Lost.HasGroup(g.Name) })
+	if len(lost) == 0 {
+		return
+	}
+	lost = append(lost, state.LostGroups()...)
+	slices.SortFunc(lost, func(a, b backup.LostGroup) int { return cmp.Compare(a.Name, b.Name) })
+	state.Lost = &backup.Lost{Groups: lost, Ends: state.EndsOfGroups()}
+}
+
+// withOffsets is GroupView.Merge for all stored offsets in some topics.
+func withOffsets(live, stored []backup.Group, topics map[string]bool) ([]backup.Group, []backup.LostGroup) {
+	return GroupView{
+		Stored: stored, Live: live,
 		Truncated: func(backup.Group, backup.Offset) bool { return true },
-		SameTopic: func(name string) bool { return deleted[name] },
+		SameTopic: func(name string) bool { return topics[name] },
 	}.Merge()
 }
 

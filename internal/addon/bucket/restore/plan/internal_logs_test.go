@@ -39,3 +39,19 @@ func TestKeepOffsetsOfDeleted(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepRefused_JoinsTheLostGroups(t *testing.T) {
+	group := func(name, topic string, offset int64) backup.Group {
+		return backup.Group{Name: name, Offsets: []backup.Offset{{Topic: topic, Offset: offset}}}
+	}
+	state := backup.State{Topics: []backup.Topic{{Name: "t"}}, Groups: []backup.Group{group("ahead", "t", 9)}}
+	KeepRefused(&state, []backup.Group{group("ahead", "t", 5), group("elsewhere", "deleted", 5)})
+	if state.Lost != nil || len(state.Groups) != 1 {
+		t.Fatalf("the state has %v, and has lost %v", state.Groups, state.Lost)
+	}
+	KeepRefused(&state, []backup.Group{group("x", "t", 5)})
+	KeepRefused(&state, []backup.Group{group("x", "t", 6), group("y", "t", 5)})
+	if got := fmt.Sprint(state.LostGroups()); got != "[{x false} {y false}]" {
+		t.Errorf("the lost groups are %s", got)
+	}
+}
