@@ -110,14 +110,15 @@ func (k kubernetes) testInstall(t *testing.T) {
 	k.want(t, "! kcat -L -m 3 -b 10.88.1.1:30092 -X security.protocol=SSL -X ssl.ca.location=/run/ca.crt", "Failed to acquire metadata")
 }
 
-// startLoad starts a producer that numbers its records, and a consumer in a group.
+// startLoad starts a producer that numbers its records, and a consumer in a group. Without -E, kcat exits
+// once each broker has restarted, unless it has needed one of them again in between.
 func (k kubernetes) startLoad(t *testing.T) {
 	k.sh(t, cli+"user create shop > /run/shop.password\n"+
 		cli+"acl allow shop produce,consume --topic orders --group shop\n"+
 		cli+"topic create orders --partitions 6 --set remote.storage.enable=true --set sluice.remote.upload.max.age.ms=30000")
 	k.sh(t, `exec > /run/load.log 2>&1
 		numbers() { for ((n = 1; ; n++)); do printf '%0200d\n' $n; sleep 0.05; [ ! -f /run/stop ] || break; done; echo $n > /run/sent; }
-		{ numbers | `+kcat+`-P -t orders -X enable.idempotence=true && echo delivered || echo failed; } > /run/produced &
+		{ numbers | `+kcat+`-P -E -t orders -X enable.idempotence=true && echo delivered || echo failed; } > /run/produced &
 		`+kcat+`-G shop -X auto.offset.reset=earliest -E -u -q orders > /run/consumed &`)
 	k.await(t, "wc -l < /run/consumed", `\d\d`)
 }
