@@ -76,9 +76,13 @@ func TestDeleteOnAck_NeedsEveryCoordinator(t *testing.T) {
 		w.CreateQueue(queue.Spec{Name: "t", Replicas: 3, DeleteOnAck: true})
 		w.Send("t", "0")
 		other := w.Admin.FindGroupCoordinators(w.Context(), "t")["t"].NodeID % 3
+		running := w.Addresses()[(other+1)%3]
 		w.Must(w.Nodes[other].Stop(w.Context()))
 		w.Converge()
-		w.Must(w.Queues.Purge(w.Context(), "t"))
+		// A client that knows the stopped node can spend all attempts of a request on it.
+		client := w.Client(kgo.SeedBrokers(running))
+		w.Admin = kadm.NewClient(client)
+		w.Must(queue.NewClient(client).Purge(w.Context(), "t"))
 		wantLogStart(w, "0")
 	}, "offsets.topic.replication.factor=1")
 }
