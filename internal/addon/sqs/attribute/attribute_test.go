@@ -1,7 +1,9 @@
 package attribute
 
 import (
+	"regexp"
 	"testing"
+	"unicode/utf8"
 
 	"sluice/broker/config"
 	"sluice/internal/contract/queuewire"
@@ -20,10 +22,17 @@ func FuzzWith(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+	illegalInTopic := regexp.MustCompile(`[^\w.-]`)
 	f.Fuzz(func(t *testing.T, name, value string) {
+		if !utf8.ValidString(value) {
+			return // Both protocols refuse such a request before they read its attributes.
+		}
 		want, err := Defaults().With(map[string]string{name: value})
 		if err != nil {
 			return
+		}
+		if illegalInTopic.MatchString(want.Redrive.Target) {
+			return // The endpoint stores a policy only if its target is an existing topic.
 		}
 		configs := want.AllConfigs()
 		if want.FIFO {
