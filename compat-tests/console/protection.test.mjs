@@ -1,7 +1,7 @@
 // The page on protection shows the findings of doctor, and the backups with their history.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { after } from 'node:test'
 import { withSluice } from './fixture.mjs'
@@ -35,7 +35,8 @@ test('a development broker has no findings, and lists its states', async (tab, s
 test('the plan for an emptied bucket is shown, and not carried out', async (tab, sluice) => {
   await tab.go('/protection?tab=recovery')
   await tab.sees('Nothing needs recovery')
-  for (const name of readdirSync(`${dir}/bucket`)) rmSync(`${dir}/bucket/${name}`, { recursive: true, maxRetries: 5 })
+  // Removing a directory would fail if the broker wrote a heartbeat into it meanwhile.
+  for (const name of readdirSync(`${dir}/bucket`)) renameSync(`${dir}/bucket/${name}`, `${dir}/lost-${name}`)
   const steps = async () => (await sluice.api('GET', '/console/protection/recovery')).steps
   const planned = await until(async () => (await steps())[0])
   await tab.go('/protection?tab=recovery')
