@@ -89,6 +89,9 @@ func FuzzFilter(f *testing.F) {
 		if err != nil {
 			return
 		}
+		if b.TimestampType() == LogAppendTime && b.MaxTimestamp() < NoTimestamp {
+			return // No log has such a batch: validation takes the append time from the broker's clock.
+		}
 		var filter Filter
 		keeps := func(offset int64) bool { return mask>>(uint64(offset)%32)&1 == 1 }
 		out, counts, err := filter.Apply(nil, b, Retention{Keep: func(v View) bool { return keeps(v.Offset) }, KeepEmpty: empty, DeleteHorizonMs: 5000})
