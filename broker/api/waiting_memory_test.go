@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,6 +50,7 @@ func TestFetch_WaitsOnlyWithMemory(t *testing.T) {
 			q.ReplicaID, q.MaxWaitMillis, q.MinBytes = test.replicaID, int32(wait.Milliseconds()), 1
 			c, began := w.dial(), time.Now()
 			ask[*kmsg.FetchResponse](c, q)
+			synctest.Wait() // The first fetch releases its memory only after its response.
 			ask[*kmsg.FetchResponse](c, q)
 			took := time.Since(began)
 			await[*kmsg.FetchResponse](other, holder)
