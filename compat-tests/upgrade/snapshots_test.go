@@ -1,14 +1,18 @@
 package upgrade
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
 )
@@ -36,6 +40,14 @@ func testSnapshots(t *testing.T, nodes *nodes, replicas string) {
 	nodes.Launch()
 	nodes.WaitReady()
 	c := connect(t, nodes)
+	// The admin port reports only on the first node, which can be ready before the others have registered.
+	c.eventually(func(ctx context.Context) error {
+		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.client) // kadm would answer from its cache.
+		if err == nil && strconv.Itoa(len(metadata.Brokers)) != replicas {
+			return fmt.Errorf("%d of %s brokers are unfenced", len(metadata.Brokers), replicas)
+		}
+		return err
+	})
 	c.cli("topic", "create", topic, "--partitions", "1", "--replication-factor", replicas)
 	saved := map[string]state{}
 	var committed []string
