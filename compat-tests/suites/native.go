@@ -11,18 +11,19 @@ const librdkafkaSetup = `cd src/tests; export LD_LIBRARY_PATH=../src:../src-cpp 
 
 // librdkafkaRun gives each test file its own process, because a test that times out ends the process.
 // -L leaves out the tests that use no broker. Most tests mainly wait, so 16 run at once, the longest
-// first: 0113 takes ten minutes, and the high numbers are next. Four tests follow one by one:
+// first: 0113 takes ten minutes, and the high numbers are next. Six tests follow one by one:
 //
-//   - 0001 and 0055 assert latencies.
+//   - 0001, 0055 and 0127 assert latencies.
 //   - 0081 briefly makes compaction a broker's default, so other tests' keyless records would fail.
 //   - 0119 starts four JVMs within one timeout.
+//   - 0175 exceeds its timeout when Kafka shares two cores with the other tests.
 const librdkafkaRun = `numbers=$(if [ -n "$ONLY" ]; then cat "$ONLY"; else ls 0*.c*; fi | cut -c 1-4 | sort -ru)
 export JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1 # Short-lived JVMs need less CPU without C2.
 run() { # PROCESSES AWK_PATTERN
   awk "$2" <<< "$numbers" |
     xargs -P "$1" -I{} sh -c 'TESTS={} timeout --foreground 1200 ./test-runner -L -p1 > "$OUT/{}.log" 2>&1 || true'
 }
-longest=/0113/ last='/0001|0055|0081|0119/'
+longest=/0113/ last='/0001|0055|0081|0119|0127|0175/'
 run 1 "$longest" &
 run 15 "!$longest && !$last"
 run 1 "$last"
