@@ -38,8 +38,8 @@ func readKept(here string, s *suite) (k kept, err error) {
 func (k kept) passing() []string {
 	var names []string
 	for _, r := range []*result{k.kafka, k.ours} {
-		for name, outcome := range r.tests {
-			if outcome == passed || outcome == flaky {
+		for name := range r.tests {
+			if r.hasPassed(name) {
 				names = append(names, name)
 			}
 		}

@@ -18,7 +18,7 @@ type verdict struct {
 	waits map[string][]string
 	// stale are lines of waiting.txt that no test needs: all that they cover pass here.
 	stale []waiting.Entry
-	// better are the tests that pass here and do not, or not always, against Apache Kafka; open those that do neither here nor there.
+	// better are the tests that pass here and never against Apache Kafka; open those that do neither here nor there.
 	better, open []string
 }
 
@@ -28,21 +28,21 @@ func judge(ours, kafka *result, entries []waiting.Entry) verdict {
 	v := verdict{waits: map[string][]string{}}
 	needed := map[int]bool{}
 	for _, name := range slices.Sorted(maps.Keys(kafka.tests)) {
-		there, here := kafka.tests[name], ours.outcome(name)
+		required, here := kafka.hasPassed(name), ours.outcome(name)
 		i := slices.IndexFunc(entries, func(e waiting.Entry) bool { return e.Covers(ours.suite, name) })
 		if i >= 0 && here != passed {
 			needed[i] = true
 		}
 		switch {
-		case there == passed && here == passed:
+		case required && here == passed:
 			v.agree = append(v.agree, name)
 		case here == passed:
 			v.better = append(v.better, name)
-		case there == passed && i >= 0:
+		case required && i >= 0:
 			v.waits[entries[i].For] = append(v.waits[entries[i].For], name)
-		case there == passed && here == flaky:
+		case required && here == flaky:
 			v.unsteady = append(v.unsteady, name)
-		case there == passed:
+		case required:
 			v.broken = append(v.broken, name)
 		default:
 			v.open = append(v.open, name)

@@ -28,10 +28,10 @@ func TestJudge(t *testing.T) {
 	})
 	for what, pair := range map[string][2][]string{
 		"agree":    {v.agree, {"acl/two", "both"}},
-		"broken":   {v.broken, {"gone", "left out here", "regressed"}},
+		"broken":   {v.broken, {"gone", "left out here", "regressed", "sometimes"}},
 		"unsteady": {v.unsteady, {"once"}},
 		"better":   {v.better, {"fails there"}},
-		"open":     {v.open, {"fails in both", "left out", "sometimes"}},
+		"open":     {v.open, {"fails in both", "left out"}},
 		"wait":     {v.waits["CreateACLs"], {"acl/one"}},
 	} {
 		if !slices.Equal(pair[0], pair[1]) {
@@ -76,6 +76,15 @@ func TestResultFile(t *testing.T) {
 	back.merge(&result{runs: 2, seconds: 9, tests: map[string]string{"a b/c": passed, "d": passed, "e": skipped}})
 	if want := (map[string]string{"a b/c": passed, "d": flaky, "e": skipped, "f": flaky}); !maps.Equal(back.tests, want) || back.runs != 3 || back.seconds != 9 {
 		t.Errorf("merged: %+v", back)
+	}
+}
+
+// A flaky test of a baseline is required of Sluice, so it must have passed.
+func TestMerge_OnlyAPassMakesATestFlaky(t *testing.T) {
+	r := &result{tests: map[string]string{"never": failed, "new": failed, "again": passed}}
+	r.merge(&result{tests: map[string]string{"never": skipped, "gone": passed, "again": flaky}})
+	if want := (map[string]string{"never": failed, "new": failed, "gone": flaky, "again": flaky}); !maps.Equal(r.tests, want) {
+		t.Errorf("got %v, want %v", r.tests, want)
 	}
 }
 

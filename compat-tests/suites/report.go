@@ -74,7 +74,7 @@ type suiteGroup struct {
 type suiteRow struct {
 	tally
 	Name, Client, Version, Source, Revision string
-	// NoBaseline counts the tests that fail, are flaky or are skipped against Kafka.
+	// NoBaseline counts the tests that have never passed against Kafka.
 	NoBaseline              int
 	FailedTests, FlakyTests []string
 }
@@ -161,7 +161,7 @@ func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 		}
 	}
 	for _, test := range slices.Sorted(maps.Keys(k.kafka.tests)) {
-		if k.kafka.tests[test] != passed {
+		if !k.kafka.hasPassed(test) {
 			continue
 		}
 		feature := &d.Features[featureOf(test)]

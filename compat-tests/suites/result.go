@@ -50,16 +50,20 @@ func (r *result) outcome(test string) string {
 	return skipped
 }
 
-// merge adds an earlier run of the same suite against the same server: what did not always end in one way is flaky.
+// hasPassed reports whether a test passed in at least one run. Sluice must pass each test that has
+// passed against Kafka; otherwise one timeout there would hide every later failure here.
+func (r *result) hasPassed(test string) bool {
+	return r.tests[test] == passed || r.tests[test] == flaky
+}
+
+// merge adds an earlier run of the same suite against the same server. A test that passed in only
+// some of the runs is flaky.
 func (r *result) merge(earlier *result) {
-	for name, before := range earlier.tests {
-		if now, ok := r.tests[name]; !ok || now != before {
-			r.tests[name] = flaky
-		}
-	}
-	for name := range r.tests {
-		if _, ok := earlier.tests[name]; !ok {
-			r.tests[name] = flaky
+	for _, run := range []*result{r, earlier} {
+		for name := range run.tests {
+			if run.hasPassed(name) && r.tests[name] != earlier.tests[name] {
+				r.tests[name] = flaky
+			}
 		}
 	}
 	r.runs += earlier.runs
