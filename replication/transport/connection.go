@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -130,14 +129,8 @@ func (c *connection) connect() error {
 	if err != nil {
 		return err
 	}
+	resetOnClose(opened)
 	if isSelfConnect(opened) {
-		inner := opened
-		if encrypted, ok := opened.(*tls.Conn); ok {
-			inner = encrypted.NetConn()
-		}
-		if c, ok := inner.(*net.TCPConn); ok {
-			_ = c.SetLinger(0) // avoid TIME_WAIT, which would hold the port
-		}
 		_ = opened.Close()
 		return errSelfConnect
 	}
@@ -153,6 +146,19 @@ func (c *connection) connect() error {
 	stop := context.AfterFunc(ctx, func() { c.abandon(fmt.Errorf("connection setup timed out: %w", ctx.Err())) })
 	defer stop()
 	return c.learnVersions()
+}
+
+// resetOnClose makes the kernel drop a connection's undelivered requests when it is closed, or when
+// the process ends. The kernel would otherwise retransmit them for minutes, so a DeleteTopics could
+// arrive long after its retry had succeeded, and delete a new topic of that name. A reset also
+// avoids TIME_WAIT, in which a self-connection would hold the peer's port.
+func resetOnClose(conn net.Conn) {
+	switch c := conn.(type) {
+	case *net.TCPConn:
+		_ = c.SetLinger(0) // fails only if the connection has ended already
+	case interface{ NetConn() net.Conn }: // a layer, such as TLS
+		resetOnClose(c.NetConn())
+	}
 }
 
 // errSelfConnect rejects a TCP self-connection.

@@ -129,6 +129,11 @@ func (c *Channel) attempt(ctx context.Context, request kmsg.Request) (kmsg.Respo
 			if next, nextEpoch, known := c.Quorum.Leader(); known && (next.ID != leader.ID || nextEpoch != epoch) {
 				cancel()
 				<-done // the caller may reuse the request only after this
+				// The request could still arrive after its retry, and take effect a second time if
+				// the old controller has been elected again by then.
+				if next.ID != leader.ID {
+					c.Remote.Disconnect(leader.ID, errDeposed)
+				}
 				return nil, errDeposed
 			}
 		}

@@ -114,6 +114,9 @@ type expiringConn struct {
 	replaceAt time.Duration
 }
 
+// NetConn lets package transport reach the socket.
+func (c expiringConn) NetConn() net.Conn { return c.Conn }
+
 // ExpiresSoon reports whether most of the session's lifetime has passed.
 func (c expiringConn) ExpiresSoon() bool { return c.clock.Elapsed() > c.replaceAt }
 

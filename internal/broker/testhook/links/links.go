@@ -103,6 +103,9 @@ type link struct {
 	to      string // the key of the address
 }
 
+// NetConn lets package transport reach the socket.
+func (l *link) NetConn() net.Conn { return l.Conn }
+
 func (l *link) Close() error {
 	l.network.mu.Lock()
 	delete(l.network.open, l)
