@@ -48,9 +48,9 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	if err != nil {
 		return nil, err
 	}
-	var applied chan struct{}
-	if file != nil || configs[0].Drill != "" {
-		applied = make(chan struct{})
+	var prepared chan struct{}
+	if file != nil || configs[0].Drill != "" || len(configs) > 1 {
+		prepared = make(chan struct{})
 	}
 	hooks := standin.From(ctx)
 	specs := make([]host.Spec, len(configs))
@@ -60,7 +60,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 			return nil, err
 		}
 		o := c.nodeOptions(static)
-		o.Prepared = applied
+		o.Prepared = prepared
 		hooks.Apply(&o)
 		specs[i] = host.Spec{Prebound: c.bound, Options: assembly.Options{Options: o, Setup: file, Drill: c.Drill != "", DrillAt: c.DrillAt}}
 	}

@@ -133,7 +133,8 @@ type Deps struct {
 	// Telemetry takes the metrics that clients push. If nil, New creates one.
 	Telemetry *telemetry.Service
 
-	// SetupDone is closed once the set-up file is applied. It is nil if there is none.
+	// SetupDone is closed once the nodes of this process have registered and the set-up file is
+	// applied. It is nil if there is nothing to wait for.
 	SetupDone <-chan struct{}
 
 	// Pulse serves noderpc.Pulse, and must not block. It is nil on a broker's listeners, and if fast

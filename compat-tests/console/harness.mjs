@@ -41,11 +41,6 @@ export async function start(...args) {
     assert.equal(server.child.exitCode, null, server.output())
     return server.output().match(/http:\/\/127\.0\.0\.1:\d+/)
   })
-  if (args.includes('--nodes')) {
-    // The first node logs the URL, and can be ready before the others have registered.
-    const nodes = Number(args[args.indexOf('--nodes') + 1])
-    await until(() => server.output().match(/ {2}ready {2}/g)?.length === nodes)
-  }
   async function api(method, path, body) {
     const response = await fetch(`${url}/api/v1${path}`, { method, body: JSON.stringify(body) })
     assert.ok(response.ok, await response.clone().text())

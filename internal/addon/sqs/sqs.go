@@ -54,7 +54,7 @@ type Options struct {
 	TLS            func(listener string) *tls.Config
 	MaxConnections int
 	Memory         *memory.Accountant // nil is no limit
-	// SetupDone closes once the set-up file is applied, perhaps by another node. It is nil without one.
+	// SetupDone closes once the set-up file is applied, perhaps by another node. It may be nil without one.
 	SetupDone <-chan struct{}
 	Responded func(status int)
 	Clock     clock.Clock

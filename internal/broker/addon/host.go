@@ -78,7 +78,7 @@ type Environment struct {
 	// `sluice clock advance` moves.
 	Clock, ExpiryClock clock.Clock
 	Memory             *memory.Accountant
-	// Prepared closes once every Parts.Prepare in this process has run. It is nil if there is none.
+	// Prepared closes once every Parts.Prepare in this process has run. With nil, clients need not wait.
 	Prepared <-chan struct{}
 	Log      *zap.Logger
 }

@@ -33,8 +33,9 @@ type Options struct {
 	LogLevel                     *zap.AtomicLevel
 	// InstanceID is the value of report.InstanceID.
 	InstanceID string
-	// Prepares is set in one start of one node of a process. That runs each addon.Parts.Prepare, and then closes
-	// Prepared. Until then the nodes are not ready, and keep clients waiting. With nil they do not wait.
+	// Prepares is set in one start of one node of a process. That waits for the other brokers, runs
+	// each addon.Parts.Prepare, and then closes Prepared. Until then the nodes are not ready, and keep
+	// clients waiting. With nil they do not wait.
 	Prepares bool
 	Prepared chan struct{}
 	// ClusterSize is the number of nodes if this process runs them all as one cluster, and otherwise 0.

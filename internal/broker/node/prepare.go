@@ -14,17 +14,18 @@ import (
 // do so: they may be down, or be controllers only.
 const brokerGrace = 15 * time.Second
 
-// prepare runs each addon.Parts.Prepare, between the start of the services and the report of readiness.
+// prepare waits for the other brokers and runs each addon.Parts.Prepare, between the start of the
+// services and the report of readiness.
 func (n *Node) prepare(ctx context.Context) error {
 	if !n.options.Prepares {
 		return nil
 	}
+	if n.options.Prepared != nil && n.role != nil {
+		n.awaitBrokers(ctx)
+	}
 	for _, a := range n.addons {
 		if a.Prepare == nil {
 			continue
-		}
-		if n.role != nil {
-			n.awaitBrokers(ctx)
 		}
 		if err := a.Prepare(ctx); err != nil {
 			return err
@@ -46,7 +47,8 @@ func (n *Node) preparing() bool {
 	}
 }
 
-// awaitBrokers lets the nodes that start together all get a share of the new topics.
+// awaitBrokers lets the nodes that start together all get a share of the first topics. Without it,
+// a topic with a replica on each node would get INVALID_REPLICATION_FACTOR.
 func (n *Node) awaitBrokers(ctx context.Context) {
 	voters, _ := kraft.Members(n.static)
 	_ = retry.Policy{First: 20 * time.Millisecond, Patience: brokerGrace}.Until(ctx, func() bool { // the preparation goes on regardless

@@ -20,7 +20,7 @@ func (n *Node) Ready() error {
 		return err
 	}
 	if n.preparing() {
-		return errors.New("the broker is applying its set-up file, or restoring a drill")
+		return errors.New("the broker is waiting for the other nodes, applying its set-up file, or restoring a drill")
 	}
 	for _, d := range n.replicas.Directories() {
 		switch {
