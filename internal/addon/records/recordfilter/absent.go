@@ -5,7 +5,8 @@ package recordfilter
 // number wherever only a number will do. It runs only where the strict form has failed.
 //
 // Such a null stays null through the later functions, sums and comparisons. By jq's rules,
-// `(.date | fromdate) + 60 < now` would match a record without a date.
+// `(.date | fromdate) + 60 < now` would match a record without a date. The rule follows
+// the text of the query, so it also keeps any other null that comes from such an operation.
 
 import (
 	"fmt"
@@ -51,6 +52,18 @@ func unlessNull(value, operation *gojq.Query) *gojq.Query {
 	null := queryOf(&gojq.Term{Type: gojq.TermTypeNull})
 	isNull := &gojq.Query{Left: value, Op: gojq.OpEq, Right: null}
 	return queryOf(&gojq.Term{Type: gojq.TermTypeIf, If: &gojq.If{Cond: isNull, Then: null, Else: operation}})
+}
+
+// isConstant reports whether q is a literal text or number, with or without a sign. Such a subscript
+// cannot be null, so `.tags[0]` and `.["a"]` are ordinary fields, whose null follows jq's rules.
+func isConstant(q *gojq.Query) bool {
+	if q == nil {
+		return false
+	}
+	if isLiteral(q, gojq.TermTypeUnary) {
+		return isLiteral(queryOf(q.Term.Unary.Term), gojq.TermTypeNumber)
+	}
+	return isLiteral(q, gojq.TermTypeString, gojq.TermTypeNumber)
 }
 
 // hidesNull reports whether an operator would make a value of a null operand, other than by testing for it.

@@ -145,6 +145,7 @@ func (m *meterer) term(t *gojq.Term) {
 }
 
 func (m *meterer) suffix(t *gojq.Term, s *gojq.Suffix) {
+	constant := s.Index != nil && isConstant(s.Index.Start) // before the metering hides the literal
 	if s.Index != nil {
 		m.index(s.Index)
 	}
@@ -153,7 +154,7 @@ func (m *meterer) suffix(t *gojq.Term, s *gojq.Suffix) {
 	if s.Iter || computed {
 		replace(t, pipe(queryOf(t), pay(1)))
 	}
-	if m.lenient && computed && !s.Index.IsSlice {
+	if m.lenient && computed && !constant && !s.Index.IsSlice {
 		element := &gojq.Term{Type: gojq.TermTypeIndex, Index: &gojq.Index{Start: call(rightVariable)}}
 		replace(t, eachOrNull(queryOf(t), s.Index.Start, queryOf(element)))
 		m.absent = true
@@ -207,8 +208,9 @@ func (m *meterer) head(t *gojq.Term) {
 			m.query(member.Val)
 		}
 	case gojq.TermTypeUnary:
+		constant := isConstant(queryOf(t))
 		m.term(t.Unary.Term)
-		if m.lenient {
+		if m.lenient && !constant {
 			operand := queryOf(t.Unary.Term)
 			t.Unary.Term = call(numericFunction).Term
 			replace(t, pipe(operand, orNull(queryOf(t))))
