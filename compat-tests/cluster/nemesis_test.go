@@ -93,6 +93,9 @@ func (n *nemesis) keepData(t *testing.T) {
 		if err == nil {
 			err = os.CopyFS(filepath.Join(kept, fmt.Sprintf("node-%d", i+1)), os.DirFS(p.DataDir))
 		}
+		if err == nil && n.disks != nil {
+			err = os.CopyFS(filepath.Join(kept, fmt.Sprintf("metadata-%d", i+1)), os.DirFS(string(n.disks[i].metadata)))
+		}
 		if err == nil {
 			err = os.WriteFile(filepath.Join(kept, fmt.Sprintf("node-%d.txt", i+1)), []byte(p.Output()), 0o600)
 		}
