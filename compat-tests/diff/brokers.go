@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -120,8 +119,7 @@ func startSluice(t testing.TB, more ...moreSettings) string {
 			cmd.Args = append(cmd.Args, "--set", line)
 		}
 	}
-	// Sluice would take a developer's KAFKA_ variables as configs, which the reference broker lacks.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "KAFKA_") })
+	cmd.Env = sluicetest.Environ()
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -102,12 +102,18 @@ func (p *Process) listenArgs(args []string) []string {
 	return []string{"--admin", p.Admin, "--listen", p.Address}
 }
 
+// Environ returns this process's environment without the KAFKA_ variables, which a broker under test
+// would take as configs.
+func Environ() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "KAFKA_") })
+}
+
 // Launch starts the process without waiting for it to be ready.
 func (p *Process) Launch() {
 	p.t.Helper()
 	line := slices.Concat(p.Under, []string{cmp.Or(p.Binary, Binary(p.t)), "serve"}, p.Args)
 	p.cmd = exec.Command(line[0], line[1:]...)
-	p.cmd.Env = append(os.Environ(), p.Env...)
+	p.cmd.Env = append(Environ(), p.Env...)
 	p.out = &tail{limit: 64 << 10}
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.out
 	if err := p.cmd.Start(); err != nil {
@@ -234,7 +240,7 @@ func runBinary(t testing.TB, binary string, env []string, args ...string) (outpu
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env = append(Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	var exited *exec.ExitError
 	if err != nil && !errors.As(err, &exited) || ctx.Err() != nil {
