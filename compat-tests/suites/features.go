@@ -18,7 +18,7 @@ var features = []struct {
 	{"groups and offsets", feature(`group|rebalance|assign|commit|member|subscri|heartbeat|balanc|coordinator`)},
 	{"admin", feature(`admin|topic|config|describe|create|delete|partition|metadata|cluster|broker`)},
 	{"compression", feature(`compress|codec|gzip|snappy|lz4|zstd`)},
-	{"produce", feature(`produc|write|send|publish|deliver|ack`)},
+	{"produce", feature(`produc|write|send|publish|deliver|(^|[^b])ack`)},
 	{"consume", feature(`consum|fetch|read|poll|offset|seek|pause|time`)},
 	{"other", feature(``)},
 }
