@@ -76,7 +76,13 @@ func (m *meterer) binary(q *gojq.Query) {
 
 func (m *meterer) operator(q *gojq.Query) {
 	switch q.Op {
-	case gojq.OpPipe, gojq.OpComma, gojq.OpAlt, gojq.OpAnd, gojq.OpOr:
+	case gojq.OpPipe:
+		// gojq 0.12.21 merges the end of a branch with a literal or variable that follows it, which
+		// corrupts the stack of the other branch. A binding keeps them apart.
+		if len(q.Patterns) == 0 && mayStartWithValue(q.Right) {
+			q.Right = bind(identity(), inputVariable, q.Right)
+		}
+	case gojq.OpComma, gojq.OpAlt, gojq.OpAnd, gojq.OpOr:
 	case gojq.OpEq, gojq.OpNe, gojq.OpGt, gojq.OpLt, gojq.OpGe, gojq.OpLe:
 		*q = *comparison(q.Left, q.Op, q.Right)
 	case gojq.OpAdd:
@@ -343,6 +349,23 @@ func isLiteral(q *gojq.Query, types ...gojq.TermType) bool {
 
 func isScalarLiteral(q *gojq.Query) bool {
 	return isLiteral(q, gojq.TermTypeString, gojq.TermTypeNumber, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse)
+}
+
+// mayStartWithValue reports whether q's first step may replace its input with a literal or a variable.
+func mayStartWithValue(q *gojq.Query) bool {
+	if q.Term == nil {
+		return q.Op == gojq.OpPipe && len(q.Patterns) == 0 && mayStartWithValue(q.Left)
+	}
+	switch q.Term.Type {
+	case gojq.TermTypeIdentity, gojq.TermTypeIndex, gojq.TermTypeIf, gojq.TermTypeTry:
+		return false
+	case gojq.TermTypeQuery:
+		return mayStartWithValue(q.Term.Query)
+	case gojq.TermTypeFunc:
+		return strings.HasPrefix(q.Term.Func.Name, "$")
+	default:
+		return true
+	}
 }
 
 // losesDigits reports whether t is a number that gojq would round.

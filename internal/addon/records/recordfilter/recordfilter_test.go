@@ -195,9 +195,8 @@ func TestSameResultsAsPlainJQ(t *testing.T) {
 		value := rapid.SampledFrom([]string{`{"a":{"b":1,"z":2},"b":[1,"x",[2]],"c":2,"d":0}`, `{"a":"x","b":{"k":1}}`, `[1]`, `null`}).Draw(r, "value")
 		var parsed any
 		json.Unmarshal([]byte(value), &parsed)
-		query, _ := gojq.Parse(text)
 		record := map[string]any{"key": "k", "value": parsed, "headers": map[string]any{}, "partition": 0, "offset": 0, "timestamp": 0}
-		want, _ := query.Run(record).Next()
+		want := plainJQ(text, record)
 		e := compile(t, text)
 		_, failed := want.(error)
 		if !failed && rapid.Bool().Draw(r, "lenient") && !mayKeepNull(text, record) {
@@ -216,6 +215,13 @@ func TestSameResultsAsPlainJQ(t *testing.T) {
 	})
 }
 
+// plainJQ returns gojq's first result. The bindings avoid the bug that TestPipeAfterABranch shows.
+func plainJQ(text string, record any) any {
+	query, _ := gojq.Parse(strings.ReplaceAll(text, ") | (", ") | . as $unused | ("))
+	result, _ := query.Run(record).Next()
+	return result
+}
+
 // mayKeepNull reports whether an expression has an operation that can fail on null, and jq passes a
 // null to one of its sums or functions. The lenient form may keep that null, so only then can it
 // differ from a result of jq.
@@ -225,10 +231,20 @@ func mayKeepNull(text string, record any) bool {
 	}
 	watched := regexp.MustCompile(`length|tostring|has\("a"\)`).ReplaceAllString(text, "(watch | $0)")
 	watched = strings.ReplaceAll(watched, "| .)", "| watch)") // the operands of a sum
-	query, _ := gojq.Parse("def watch: if . == null then halt_error end; " + watched)
-	result, _ := query.Run(record).Next()
-	_, halted := result.(*gojq.HaltError)
+	_, halted := plainJQ("def watch: if . == null then halt_error end; "+watched, record).(*gojq.HaltError)
 	return halted
+}
+
+func TestPipeAfterABranch(t *testing.T) {
+	for _, text := range []string{
+		`1 | . + ((false or true) | 2)`,
+		`2 as $x | 1 | . + (if true then 7 else 8 end | $x)`,
+		`2 as $x | 1 | . + ((7 // $x) | 2)`,
+	} {
+		if got, err := compile(t, text).Text(t.Context(), order); got != "3" {
+			t.Errorf("%s: got %s (%v), want 3", text, got, err)
+		}
+	}
 }
 
 func FuzzExpression(f *testing.F) {
