@@ -182,6 +182,17 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	return q, retryStep(ctx, func() error { return c.checkServed(ctx, s.Name) })
 }
 
+// EnsureGroup takes the last step of a Create that was interrupted after it had made the queue's own
+// topic. The group starts at the beginning of that topic, as it would for a Kafka worker.
+func (c *Client) EnsureGroup(ctx context.Context, name string) error {
+	// A group that has started would deliver its finished records again.
+	if topics, err := c.topics(ctx, name); err != nil || len(topics) > 0 {
+		return err
+	}
+	steps := &creation{Client: c, group: name}
+	return steps.start(ctx, &Spec{Name: name}, name)
+}
+
 // start creates the group by setting its offsets.
 func (c *creation) start(ctx context.Context, s *Spec, topic string) error {
 	c.started = true
