@@ -52,6 +52,10 @@ func (n *Node) preparing() bool {
 func (n *Node) awaitBrokers(ctx context.Context) {
 	voters, _ := kraft.Members(n.static)
 	_ = retry.Policy{First: 20 * time.Millisecond, Patience: brokerGrace}.Until(ctx, func() bool { // the preparation goes on regardless
+		// A broker is unfenced just before it accepts connections, so the first client could be refused.
+		if len(n.options.Neighbours()) < n.options.ClusterSize-1 {
+			return false
+		}
 		live := slices.DeleteFunc(slices.Collect(n.controller.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced })
 		return !n.static.IsController || len(live) >= len(voters)
 	})
