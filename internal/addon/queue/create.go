@@ -154,7 +154,9 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err := c.awaitCoordinators(ctx); err != nil {
 		return q, err
 	}
-	if err := c.checkGroup(ctx, &s); err != nil {
+	if err := c.checkGroup(ctx, &s); errors.Is(err, ErrExists) && s.enablesLast() {
+		return q, cmp.Or(c.finishInterrupted(ctx, s.Name), err)
+	} else if err != nil {
 		return q, err
 	}
 	if !s.DeadLettersReady {
@@ -163,7 +165,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 		}
 	}
 	// The configs come first, because running workers fetch as soon as the topic exists.
-	previous, err := c.configure(ctx, s.Name, configs)
+	previous, err := c.configure(ctx, &s)
 	if err != nil {
 		return q, err
 	}
@@ -178,19 +180,13 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err != nil {
 		return q, errors.Join(err, steps.rollback(ctx))
 	}
-	// The queue is whole, so it stays even if its leaders are slow to serve it.
-	return q, retryStep(ctx, func() error { return c.checkServed(ctx, s.Name) })
-}
-
-// EnsureGroup takes the last step of a Create that was interrupted after it had made the queue's own
-// topic. The group starts at the beginning of that topic, as it would for a Kafka worker.
-func (c *Client) EnsureGroup(ctx context.Context, name string) error {
-	// A group that has started would deliver its finished records again.
-	if topics, err := c.topics(ctx, name); err != nil || len(topics) > 0 {
-		return err
+	// The queue is whole, so it stays even if the next steps fail.
+	if s.enablesLast() {
+		if err := c.alterGroup(ctx, s.Name, nil, configs); err != nil {
+			return q, err
+		}
 	}
-	steps := &creation{Client: c, group: name}
-	return steps.start(ctx, &Spec{Name: name}, name)
+	return q, retryStep(ctx, func() error { return c.checkServed(ctx, s.Name) })
 }
 
 // start creates the group by setting its offsets.
@@ -228,16 +224,20 @@ func (c *Client) checkServed(ctx context.Context, name string) error {
 }
 
 // configure sets a group's configs. Configs outlive a group, so it drops those of an earlier queue.
-func (c *Client) configure(ctx context.Context, name string, configs map[string]string) (previous map[string]string, err error) {
-	previous, err = c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name)
+func (c *Client) configure(ctx context.Context, s *Spec) (previous map[string]string, err error) {
+	previous, err = c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, s.Name)
 	if err != nil {
 		return nil, err
 	}
 	var stale map[string]string
-	if previous[queuewire.Enable] != "" {
+	if previous[queuewire.Enable] != "" || Unfinished(previous) {
 		stale = previous
 	}
-	return previous, c.alterGroup(ctx, name, stale, configs)
+	configs := s.groupConfigs()
+	if s.enablesLast() && previous[queuewire.Enable] == "" { // never hide what a simultaneous Create has finished
+		delete(configs, queuewire.Enable)
+	}
+	return previous, c.alterGroup(ctx, s.Name, stale, configs)
 }
 
 // checkGroup accepts an unused name or a share group without partitions, which comes from an

@@ -81,7 +81,7 @@ func (c *call) getQueueAttributes(in *getAttributesInput) (out getAttributesOutp
 }
 
 func (c *call) count(q *queue) (total queuewire.Counts, err error) {
-	err = c.retryWithGroup(q, func() error {
+	err = c.retry(q, func() error {
 		total = queuewire.Counts{}
 		shards, err := c.shards(q)
 		for _, s := range shards {

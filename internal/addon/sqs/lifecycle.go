@@ -78,27 +78,6 @@ func (c *call) ensure(in *createInput) error {
 	return sqswire.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
 }
 
-// retryWithGroup is retry for a step that needs the queue's share group. A node that dies during
-// CreateQueue can leave a queue without one, which would accept messages and never deliver them. Once
-// retry has given up, another node has had the time to finish creating or deleting the queue.
-func (c *call) retryWithGroup(q *queue, step func() error) error {
-	err := c.retry(q, step)
-	if !errors.Is(err, kerr.UnknownServerError) { // Kafka's error for a partition without state
-		return err
-	}
-	// The queue would deliver the records that a Kafka user's topic had before it.
-	if topicConfigs(c.Image(), q.name)[queuewire.Owner] != q.name {
-		return err
-	}
-	err = c.exclusively(q.name, func() error {
-		return c.withQueues(func(queues *queueclient.Client) error { return queues.EnsureGroup(c.ctx, q.name) })
-	})
-	if err != nil {
-		return err
-	}
-	return step()
-}
-
 // checkSame fails if an existing queue has other values for the given attributes.
 func (c *call) checkSame(q *queue, attributes map[string]string) error {
 	if len(attributes) == 0 {

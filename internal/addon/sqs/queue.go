@@ -105,7 +105,7 @@ func (s *Server) lookUp(name string) *queue {
 		// DeleteQueue keeps the topic of a dead-letter queue, and its sources go on writing to it.
 		return broker.Queue(groupConfigs(image, target)) != nil || topicConfigs(image, target)[queuewire.Owner] == target
 	})
-	if q.own == nil && q.Created != 0 {
+	if q.Created != 0 && (q.own == nil || queueclient.Unfinished(configs)) {
 		return nil // CreateQueue or DeleteQueue is under way, or was interrupted
 	}
 	q.headers = sqswire.Headers{Delay: features.DelayHeader, Dedup: features.DedupHeader, TTL: features.TTLHeader}

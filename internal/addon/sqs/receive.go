@@ -153,7 +153,7 @@ func (c *call) receive(q *queue, request jobcall.Call, wait time.Duration) (deli
 		if polls > 1 { // other receivers are faster, or a leader cannot deliver what it has announced
 			_ = clock.Sleep(ctx, c.Clock, backoff.First) // poll fails if ctx has ended
 		}
-		err = c.retryWithGroup(q, func() error {
+		err = c.retry(q, func() error {
 			deliveries, err = c.poll(q, request, deadline-c.Clock.Elapsed())
 			return err
 		})

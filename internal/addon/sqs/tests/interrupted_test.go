@@ -1,71 +1,75 @@
 package tests
 
 import (
-	"sync"
+	"context"
+	"fmt"
+	"net"
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/queue"
+	"sluice/internal/addon/sqs"
+	"sluice/internal/addon/sqs/attribute"
 	"sluice/internal/brokertest"
 )
 
-// createWithoutGroup leaves what a CreateQueue does whose node dies before the last step, and then
-// repeats the request as an SDK would.
-func createWithoutGroup(w *brokertest.Cluster, c sqsClient, name string) {
-	c.create(name)
-	_, err := kadm.NewClient(w.Kafka).DeleteGroup(w.Context(), name)
+// A dyingConn belongs to a process that dies after a number of requests.
+type dyingConn struct {
+	net.Conn
+	requestsLeft *atomic.Int32
+}
+
+func (c dyingConn) Write(request []byte) (int, error) {
+	left := c.requestsLeft.Add(-1)
+	if left < 0 {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(request)
+}
+
+// createAndDie takes the steps of CreateQueue for a queue with a tag, up to a number of requests.
+func createAndDie(w *brokertest.Cluster, name string, requests int32) (finished bool) {
+	settings := attribute.Defaults()
+	settings.Created = 1
+	spec, err := sqs.SpecOf(name, settings, map[string]string{"attempt": "first"})
 	w.Must(err)
-	w.Restart(1)
-	c.create(name)
+	var left atomic.Int32
+	left.Store(requests)
+	kafka := w.Client(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := w.Network.DialContext(ctx, network, address)
+		return dyingConn{conn, &left}, err
+	}))
+	defer kafka.Close()
+	_, err = queue.NewClient(kafka).Create(w.Context(), spec)
+	return err == nil
 }
 
-func TestInterruptedCreateQueue_IsFinishedByACount(t *testing.T) {
+// Wherever a node dies during CreateQueue, the queue is either whole or absent, and the SDK's retry
+// gives one that delivers.
+func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
-		createWithoutGroup(w, c, "q")
-		c.send("q", "a", "b")
-		c.Equal(c.counts("q"), "2 0 0")
-	})
-}
+		c.create("first") // creates the internal topics
+		for requests := range int32(100) {
+			name := fmt.Sprint("q", requests)
+			finished := createAndDie(w, name, requests)
+			if c.try("GetQueueUrl", "", object{"QueueName": name}).QueueURL != "" {
+				c.receive(name, "")
+			}
+			_, hasGroup, err := queue.NewClient(w.Kafka).Pending(w.Context(), queue.Spec{Name: name, NoDeadLetters: true})
+			w.Must(err)
 
-func TestInterruptedCreateQueue_IsFinishedOnceByItsReceivers(t *testing.T) {
-	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
-		createWithoutGroup(w, c, "q")
-		c.send("q", "a")
-		var received atomic.Int32
-		var receivers sync.WaitGroup
-		for range 8 {
-			receivers.Go(func() { received.Add(int32(len(c.do("ReceiveMessage", "q", nil).Messages))) })
+			c.create(name)
+			c.send(name, "a")
+			c.receive(name, "a")
+			if tags := c.do("ListQueueTags", name, nil).Tags; hasGroup != (len(tags) > 0) {
+				t.Errorf("%s had a group: %t, and now has the tags %v", name, hasGroup, tags)
+			}
+			if finished {
+				return
+			}
 		}
-		receivers.Wait()
-		c.Equal(received.Load(), "1")
-		c.Equal(c.counts("q"), "0 1 0")
-	})
-}
-
-func TestEnsureGroup_KeepsTheProgressOfAWholeQueue(t *testing.T) {
-	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
-		c.create("q")
-		c.send("q", "a", "b")
-		c.do("DeleteMessage", "q", c.receive("q", "a b")[1].handle())
-		w.Must(queue.NewClient(w.Kafka).EnsureGroup(w.Context(), "q"))
-		c.Equal(c.counts("q"), "0 1 0")
-	})
-}
-
-func TestInterruptedCreateQueue_DeliversNoOlderRecordsOfAKafkaTopic(t *testing.T) {
-	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
-		_, err := kadm.NewClient(w.Kafka).CreateTopic(w.Context(), 1, 1, nil, "q")
-		w.Must(err)
-		w.Must(w.Kafka.ProduceSync(w.Context(), &kgo.Record{Topic: "q", Value: []byte("old")}).FirstErr())
-		createWithoutGroup(w, c, "q")
-		c.refused("ServiceUnavailable", "ReceiveMessage", "q", nil)
-
-		c.do("DeleteQueue", "q", nil)
-		c.create("q")
-		c.send("q", "new")
-		c.receive("q", "new")
+		t.Error("no creation has finished")
 	})
 }
