@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +16,7 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup"
 	"sluice/internal/addon/setup/provision"
+	"sluice/internal/base/retry"
 	"sluice/internal/broker/addon"
 )
 
@@ -23,6 +25,8 @@ const ClientID = "sluice-init"
 
 // entryTimeout limits one entry of the file.
 const entryTimeout = time.Minute
+
+var dialRetries = retry.Policy{First: 250 * time.Millisecond, Patience: 5 * time.Second}
 
 // Clients returns clients that act as a super user. The caller closes the first. The second is nil
 // without a registry.
@@ -52,7 +56,13 @@ func (a *Addon) prepare(ctx context.Context) error {
 	if !a.env.Static.IsBroker {
 		return errors.New("a set-up file is given to a node without the broker role: give it to one of the brokers")
 	}
-	return a.Apply(ctx)
+	// Another broker is in the metadata just before it accepts connections, which must not fail this start.
+	return dialRetries.Do(ctx, isDialError, func() error { return a.Apply(ctx) })
+}
+
+func isDialError(err error) bool {
+	operation, ofNetwork := errors.AsType[*net.OpError](err)
+	return ofNetwork && operation.Op == "dial"
 }
 
 // Apply applies the file, if there is one.

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -192,23 +191,7 @@ func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
 func (c Cluster) retry(ctx context.Context, operation func(context.Context) error) error {
 	ctx, cancel := client.WithProgressTimeout(ctx, c.Timeout, context.DeadlineExceeded)
 	defer cancel()
-	// A starting broker is in the metadata just before it accepts connections. Without a retry, the
-	// node that applies its set-up file would fail to start.
-	mayPass := func(err error) bool { return kerr.IsRetriable(err) || isDialError(err) }
-	var previous error
-	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error {
-		err := operation(ctx)
-		if errors.Is(err, context.DeadlineExceeded) && isDialError(previous) {
-			return previous // the timeout would hide which broker is unreachable
-		}
-		previous = err
-		return err
-	})
-}
-
-func isDialError(err error) bool {
-	operation, ofNetwork := errors.AsType[*net.OpError](err)
-	return ofNetwork && operation.Op == "dial"
+	return retry.Every(retryBackoff).Do(ctx, kerr.IsRetriable, func() error { return operation(ctx) })
 }
 
 func ignore(err, harmless error) error {
