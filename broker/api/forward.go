@@ -19,6 +19,10 @@ import (
 // forwardTimeout limits the retries of a forwarded request, as in Kafka.
 const forwardTimeout = 60 * time.Second
 
+// forwardGrace is how long a request is forwarded even without its client, which may exit instead of
+// waiting for the response.
+const forwardGrace = time.Second
+
 // errControllerVersion means that the active controller does not support the client's request
 // version, which can happen during an upgrade.
 var errControllerVersion = errors.New("the active controller does not serve this version")
@@ -47,9 +51,9 @@ func (h *Handlers) maxVersion(r *row) int16 {
 	return r.max
 }
 
-// mapTimeout maps an expired deadline to REQUEST_TIMED_OUT without a message, as in Kafka.
+// mapTimeout maps the end of a context to REQUEST_TIMED_OUT without a message, as in Kafka.
 func mapTimeout(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return &metadata.Error{Code: kerr.RequestTimedOut.Code}
 	}
 	return err
@@ -78,9 +82,28 @@ func (h *Handlers) pass(c *Context, request kmsg.Request) (kmsg.Response, error)
 	return h.inEnvelope(c, request, request.AppendTo(nil))
 }
 
+// forwardContext ends when the client has gone, but not within forwardGrace. Such a client repeats its
+// request at another broker. If this one went on too, as Kafka does, a DeleteTopics could reach the
+// controller after a network fault, and delete a newer topic of that name.
+func forwardContext(client context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(client), forwardTimeout)
+	gone := client.Done()
+	watch := time.AfterFunc(forwardGrace, func() {
+		select {
+		case <-gone:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() {
+		watch.Stop()
+		cancel()
+	}
+}
+
 // inEnvelope sends a request to the active controller on behalf of the client.
 func (h *Handlers) inEnvelope(c *Context, request kmsg.Request, body []byte) (kmsg.Response, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), forwardTimeout)
+	ctx, cancel := forwardContext(c)
 	defer cancel()
 	untyped, err := h.Channel.Request(ctx, c.envelope(body))
 	if err != nil {

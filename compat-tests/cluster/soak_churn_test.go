@@ -96,9 +96,16 @@ func (m *mixed) churnGroup(round int) error {
 	return m.persist(steps...)
 }
 
+// creator returns a client for one CreateTopics, which waits for the response. A shared client gives up
+// as soon as its metadata lacks the broker, and a broker that is paused or has further requests from it
+// cannot see that. It would create the topic again after the round has deleted it.
+func (m *mixed) creator() *kgo.Client { return openAs(m.t, "admin", m.Bootstrap()) }
+
 func (m *mixed) createTopic(name string, configs map[string]*string) step {
 	return func(ctx context.Context) error {
-		_, err := kadm.NewClient(m.admin).CreateTopic(ctx, 2, 3, configs, name)
+		cl := m.creator()
+		defer cl.Close()
+		_, err := kadm.NewClient(cl).CreateTopic(ctx, 2, 3, configs, name)
 		return unless(err, kerr.TopicAlreadyExists)
 	}
 }
@@ -227,7 +234,9 @@ func (m *mixed) churnLopsided(round int) error {
 		for partition := range int32(4) {
 			wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: partition, Replicas: replicas})
 		}
-		response, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{wanted}, TimeoutMillis: 10_000}).RequestWith(ctx, m.admin)
+		cl := m.creator()
+		defer cl.Close()
+		response, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{wanted}, TimeoutMillis: 15_000}).RequestWith(ctx, cl)
 		if err != nil {
 			return err
 		}
