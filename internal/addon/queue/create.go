@@ -57,6 +57,8 @@ type Spec struct {
 	// DeadLettersReady means that the caller has prepared the dead-letter topic, which may then be
 	// another queue's.
 	DeadLettersReady bool
+	// Atomic selects the rules of atomic.go. It is for an SQS queue with its own topic.
+	Atomic bool
 }
 
 // Created names the parts of a new queue.
@@ -154,9 +156,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err := c.awaitCoordinators(ctx); err != nil {
 		return q, err
 	}
-	if err := c.checkGroup(ctx, &s); errors.Is(err, ErrExists) && s.enablesLast() {
-		return q, cmp.Or(c.finishInterrupted(ctx, s.Name), err)
-	} else if err != nil {
+	if err := c.checkAbsent(ctx, &s); err != nil {
 		return q, err
 	}
 	if !s.DeadLettersReady {
@@ -171,6 +171,11 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	}
 	steps := &creation{Client: c, group: s.Name, applied: configs, previous: previous}
 	err = steps.createSource(ctx, &s, q.Topic)
+	if err == nil && s.Atomic && len(steps.made) == 0 {
+		if err := c.awaitCreator(ctx, &s); err != nil {
+			return q, err // without a rollback, because the configs are the creator's too
+		}
+	}
 	if err == nil && q.DeadLetterTopic != "" && !s.DeadLettersReady {
 		err = retryStep(ctx, func() error { return steps.createDeadLetters(ctx, q, s.Replicas) })
 	}
@@ -181,8 +186,8 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 		return q, errors.Join(err, steps.rollback(ctx))
 	}
 	// The queue is whole, so it stays even if the next steps fail.
-	if s.enablesLast() {
-		if err := c.alterGroup(ctx, s.Name, nil, configs); err != nil {
+	if s.enablesLast(previous) {
+		if err := c.enable(ctx, s.Name); err != nil {
 			return q, err
 		}
 	}
@@ -234,7 +239,7 @@ func (c *Client) configure(ctx context.Context, s *Spec) (previous map[string]st
 		stale = previous
 	}
 	configs := s.groupConfigs()
-	if s.enablesLast() && previous[queuewire.Enable] == "" { // never hide what a simultaneous Create has finished
+	if s.enablesLast(previous) {
 		delete(configs, queuewire.Enable)
 	}
 	return previous, c.alterGroup(ctx, s.Name, stale, configs)

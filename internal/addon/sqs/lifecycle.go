@@ -153,6 +153,7 @@ func (c *call) create(in *createInput) error {
 		spec.FromBeginning = kept[queuewire.Owner] == name && kept[queuewire.DeadLetterSources] != ""
 	}
 	if spec.Topic == "" {
+		spec.Atomic = true
 		c.admitWaitingSources(spec, settings)
 	}
 	if err := c.prepareDeadLetters(name, settings); err != nil {

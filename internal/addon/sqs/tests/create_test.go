@@ -2,12 +2,16 @@ package tests
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/sqs"
@@ -29,21 +33,20 @@ func (c dyingConn) Write(request []byte) (int, error) {
 	return c.Conn.Write(request)
 }
 
-// createAndDie takes the steps of CreateQueue for a queue with a tag, up to a number of requests.
-func createAndDie(w *brokertest.Cluster, name string, requests int32) (finished bool) {
+// createThrough takes the steps of another node's CreateQueue, for a queue with a tag.
+func createThrough(w *brokertest.Cluster, name string, wrap func(net.Conn) net.Conn) error {
 	settings := attribute.Defaults()
 	settings.Created = 1
 	spec, err := sqs.SpecOf(name, settings, map[string]string{"attempt": "first"})
 	w.Must(err)
-	var left atomic.Int32
-	left.Store(requests)
+	spec.Atomic = true
 	kafka := w.Client(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := w.Network.DialContext(ctx, network, address)
-		return dyingConn{conn, &left}, err
+		return wrap(conn), err
 	}))
 	defer kafka.Close()
 	_, err = queue.NewClient(kafka).Create(w.Context(), spec)
-	return err == nil
+	return err
 }
 
 // Wherever a node dies during CreateQueue, the queue is either whole or absent, and the SDK's retry
@@ -53,7 +56,9 @@ func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
 		c.create("first") // creates the internal topics
 		for requests := range int32(100) {
 			name := fmt.Sprint("q", requests)
-			finished := createAndDie(w, name, requests)
+			var left atomic.Int32
+			left.Store(requests)
+			finished := createThrough(w, name, func(conn net.Conn) net.Conn { return dyingConn{conn, &left} }) == nil
 			if c.try("GetQueueUrl", "", object{"QueueName": name}).QueueURL != "" {
 				c.receive(name, "")
 			}
@@ -71,5 +76,36 @@ func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
 			}
 		}
 		t.Error("no creation has finished")
+	})
+}
+
+// A slowConn gives the other creator of a queue the time to finish and to use it.
+type slowConn struct {
+	net.Conn
+	beforeCreateTopics func()
+}
+
+func (c slowConn) Write(request []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(request[4:])) == kmsg.CreateTopics {
+		c.beforeCreateTopics()
+	}
+	return c.Conn.Write(request)
+}
+
+func TestCreateQueue_ASlowerNodeLeavesTheQueueAlone(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("first") // creates the internal topics
+		overtake := sync.OnceFunc(func() {
+			c.create("q")
+			c.do("SetQueueAttributes", "q", object{"Attributes": texts{"VisibilityTimeout": "600"}})
+			c.send("q", "a")
+			c.receive("q", "a")
+		})
+		err := createThrough(w, "q", func(conn net.Conn) net.Conn { return slowConn{conn, overtake} })
+		if !errors.Is(err, queue.ErrExists) {
+			t.Errorf("the slower creation: %v", err)
+		}
+		c.receive("q", "")
+		c.Equal(c.attributes("q")["VisibilityTimeout"], "600")
 	})
 }
