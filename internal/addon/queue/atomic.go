@@ -35,31 +35,26 @@ func (s *Spec) enablesLast(groupConfigs map[string]string) bool {
 	return s.Atomic && groupConfigs[queuewire.Enable] == ""
 }
 
-// awaitCreator returns ErrExists once another caller has created the group, or nil if none does.
-func (c *Client) awaitCreator(ctx context.Context, s *Spec) (err error) {
+// awaitCreator returns ErrExists once another caller has finished the queue, or nil if none creates
+// the group in time. It enables a queue whose creator has stopped just before that step.
+func (c *Client) awaitCreator(ctx context.Context, s *Spec) error {
+	var found error
 	for range creatorWait.Loop(ctx) {
-		err = c.checkAbsent(ctx, s)
-		if err != nil {
-			break
+		found = c.checkGroup(ctx, s)
+		if found == nil {
+			continue
+		}
+		if !errors.Is(found, ErrExists) {
+			return found
+		}
+		configs, err := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, s.Name)
+		if !Unfinished(configs) {
+			return cmp.Or(err, found)
 		}
 	}
-	return err
-}
-
-// checkAbsent is checkGroup, but enables a queue that lacks only that step, since its creator may have died.
-func (c *Client) checkAbsent(ctx context.Context, s *Spec) error {
-	found := c.checkGroup(ctx, s)
-	if !s.Atomic || !errors.Is(found, ErrExists) {
-		return found
+	if found == nil {
+		return ctx.Err()
 	}
-	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, s.Name)
-	if Unfinished(configs) {
-		err = c.enable(ctx, s.Name)
-	}
+	err := c.Update(ctx, s.Name, map[string]string{queuewire.Enable: "true"})
 	return cmp.Or(err, found)
-}
-
-// enable writes no other config, because a user may have changed it since another caller's enable.
-func (c *Client) enable(ctx context.Context, name string) error {
-	return c.Update(ctx, name, map[string]string{queuewire.Enable: "true"})
 }

@@ -156,7 +156,11 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err := c.awaitCoordinators(ctx); err != nil {
 		return q, err
 	}
-	if err := c.checkAbsent(ctx, &s); err != nil {
+	err := c.checkGroup(ctx, &s)
+	if s.Atomic && errors.Is(err, ErrExists) {
+		err = c.awaitCreator(ctx, &s)
+	}
+	if err != nil {
 		return q, err
 	}
 	if !s.DeadLettersReady {
@@ -171,9 +175,10 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	}
 	steps := &creation{Client: c, group: s.Name, applied: configs, previous: previous}
 	err = steps.createSource(ctx, &s, q.Topic)
-	if err == nil && s.Atomic && len(steps.made) == 0 {
-		if err := c.awaitCreator(ctx, &s); err != nil {
-			return q, err // without a rollback, because the configs are the creator's too
+	if s.Atomic && steps.foundSource {
+		found := c.awaitCreator(ctx, &s)
+		if found != nil || err != nil {
+			return q, cmp.Or(found, err) // without a rollback, because the configs are the creator's too
 		}
 	}
 	if err == nil && q.DeadLetterTopic != "" && !s.DeadLettersReady {
@@ -187,7 +192,8 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	}
 	// The queue is whole, so it stays even if the next steps fail.
 	if s.enablesLast(previous) {
-		if err := c.enable(ctx, s.Name); err != nil {
+		// All the configs, because another caller's rollback or Delete may have removed them.
+		if err := c.Update(ctx, s.Name, configs); err != nil {
 			return q, err
 		}
 	}
@@ -327,6 +333,7 @@ func (c *creation) createSource(ctx context.Context, s *Spec, topic string) erro
 		}
 	}
 	existed, err := c.ensureTopic(ctx, topic, s.Partitions, s.Replicas, configs)
+	c.foundSource = existed
 	if err == nil && (existed || configs[retentionKey] == nil) {
 		err = c.checkRetention(ctx, s, topic)
 	}

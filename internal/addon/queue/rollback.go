@@ -21,8 +21,9 @@ type creation struct {
 	group             string
 	applied, previous map[string]string // the group's configs, and what they replaced
 
-	made    []string // topics that ensureTopic created, or may have
-	started bool     // start has tried to create the group
+	foundSource bool     // createSource has found that the topic exists
+	made        []string // topics that ensureTopic created, or may have
+	started     bool     // start has tried to create the group
 }
 
 // rollback goes on after a failed step, and says what is left. The topics go first: a group can be

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -19,22 +18,21 @@ import (
 	"sluice/internal/brokertest"
 )
 
-// A dyingConn belongs to a process that dies after a number of requests.
-type dyingConn struct {
+// A watchedConn lets a test act before each request.
+type watchedConn struct {
 	net.Conn
-	requestsLeft *atomic.Int32
+	before func(kmsg.Key) error
 }
 
-func (c dyingConn) Write(request []byte) (int, error) {
-	left := c.requestsLeft.Add(-1)
-	if left < 0 {
-		return 0, net.ErrClosed
+func (c watchedConn) Write(request []byte) (int, error) {
+	if err := c.before(kmsg.Key(binary.BigEndian.Uint16(request[4:]))); err != nil {
+		return 0, err
 	}
 	return c.Conn.Write(request)
 }
 
 // createThrough takes the steps of another node's CreateQueue, for a queue with a tag.
-func createThrough(w *brokertest.Cluster, name string, wrap func(net.Conn) net.Conn) error {
+func createThrough(w *brokertest.Cluster, name string, before func(kmsg.Key) error) error {
 	settings := attribute.Defaults()
 	settings.Created = 1
 	spec, err := sqs.SpecOf(name, settings, map[string]string{"attempt": "first"})
@@ -42,7 +40,7 @@ func createThrough(w *brokertest.Cluster, name string, wrap func(net.Conn) net.C
 	spec.Atomic = true
 	kafka := w.Client(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := w.Network.DialContext(ctx, network, address)
-		return wrap(conn), err
+		return watchedConn{conn, before}, err
 	}))
 	defer kafka.Close()
 	_, err = queue.NewClient(kafka).Create(w.Context(), spec)
@@ -56,9 +54,15 @@ func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
 		c.create("first") // creates the internal topics
 		for requests := range int32(100) {
 			name := fmt.Sprint("q", requests)
-			var left atomic.Int32
-			left.Store(requests)
-			finished := createThrough(w, name, func(conn net.Conn) net.Conn { return dyingConn{conn, &left} }) == nil
+			var sent atomic.Int32
+			die := func(kmsg.Key) error {
+				count := sent.Add(1)
+				if count > requests {
+					return net.ErrClosed
+				}
+				return nil
+			}
+			finished := createThrough(w, name, die) == nil
 			if c.try("GetQueueUrl", "", object{"QueueName": name}).QueueURL != "" {
 				c.receive(name, "")
 			}
@@ -79,33 +83,45 @@ func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
 	})
 }
 
-// A slowConn gives the other creator of a queue the time to finish and to use it.
-type slowConn struct {
-	net.Conn
-	beforeCreateTopics func()
-}
-
-func (c slowConn) Write(request []byte) (int, error) {
-	if kmsg.Key(binary.BigEndian.Uint16(request[4:])) == kmsg.CreateTopics {
-		c.beforeCreateTopics()
-	}
-	return c.Conn.Write(request)
-}
-
+// The slower creator may also fail to read the topic's configs, as on a broker that lacks the topic.
 func TestCreateQueue_ASlowerNodeLeavesTheQueueAlone(t *testing.T) {
-	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
-		c.create("first") // creates the internal topics
-		overtake := sync.OnceFunc(func() {
-			c.create("q")
-			c.do("SetQueueAttributes", "q", object{"Attributes": texts{"VisibilityTimeout": "600"}})
-			c.send("q", "a")
-			c.receive("q", "a")
+	for _, readErr := range []error{nil, net.ErrClosed} {
+		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+			c.create("first") // creates the internal topics
+			var overtaken atomic.Bool
+			err := createThrough(w, "q", func(key kmsg.Key) error {
+				if key == kmsg.DescribeConfigs && overtaken.Load() {
+					return readErr
+				}
+				if key == kmsg.CreateTopics {
+					c.create("q")
+					c.do("SetQueueAttributes", "q", object{"Attributes": texts{"VisibilityTimeout": "600"}})
+					c.send("q", "a")
+					c.receive("q", "a")
+					overtaken.Store(true)
+				}
+				return nil
+			})
+			if readErr == nil && !errors.Is(err, queue.ErrExists) {
+				t.Errorf("the slower creation: %v", err)
+			}
+			c.receive("q", "")
+			c.Equal(c.attributes("q")["VisibilityTimeout"], "600")
 		})
-		err := createThrough(w, "q", func(conn net.Conn) net.Conn { return slowConn{conn, overtake} })
-		if !errors.Is(err, queue.ErrExists) {
-			t.Errorf("the slower creation: %v", err)
-		}
-		c.receive("q", "")
-		c.Equal(c.attributes("q")["VisibilityTimeout"], "600")
+	}
+}
+
+// Another node's failed CreateQueue or late DeleteQueue can remove the configs during a creation.
+func TestCreateQueue_EndsWithAllItsConfigs(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		w.Must(createThrough(w, "q", func(key kmsg.Key) error {
+			if key != kmsg.CreateTopics {
+				return nil
+			}
+			_, err := w.Queues.Delete(w.Context(), "q")
+			return err
+		}))
+		w.Converge()
+		c.Equal(c.do("ListQueueTags", "q", nil).Tags, "map[attempt:first]")
 	})
 }
