@@ -35,6 +35,7 @@ func openAs(t testing.TB, user string, seeds []string, opts ...kgo.Opt) *kgo.Cli
 	cl, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.DialTimeout(2 * time.Second), kgo.RequestTimeoutOverhead(3 * time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
+		kgo.AlwaysRetryEOF(), // franz-go would take a node that dies during a handshake for a wrong TLS setting.
 	}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
