@@ -10,6 +10,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
+	"sluice/storage/partlog"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -116,4 +117,28 @@ func TestFollower_TruncationFails(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A replica that copies a log again meets the batches from before segment.bytes was lowered.
+func TestBatchAboveSegmentBytes(t *testing.T) {
+	w := newRemovalWorld(t, vfs.NewMem(), 2)
+	w.configs["t"].Mirrored = true
+	value := strings.Repeat("v", 2*w.configs["t"].Log.SegmentBytes)
+	for offset := range int64(3) {
+		b := batch(t, value)
+		b.SetBaseOffset(offset)
+		b.SetLeaderEpoch(0)
+		_, err := w.r().AppendFetched(partition.Fetched{FetchOffset: offset, Batches: b, HighWatermark: 3}, w.nowMs)
+		w.must(err)
+	}
+	w.restart()
+	w.configs["t"].Mirrored = true
+	w.set.Reconfigure()
+	w.elect(int32(self), int32(self))
+	if values := w.scan(w.r()); len(values) != 3 || w.r().log().Segments() != 3 {
+		t.Errorf("%d records in %d segments", len(values), w.r().log().Segments())
+	}
+	b := batch(t, value)
+	b.SetBaseOffset(3)
+	wantErr[*partlog.TooLarge](t, w.r().AppendCopied(b, 1, w.nowMs)) // a leader still refuses one
 }
