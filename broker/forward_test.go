@@ -1,11 +1,13 @@
 package broker_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
@@ -47,4 +49,31 @@ func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The manual recommends deleting by topic ID, because a request can take effect twice.
+func TestForward_RepeatedDeletionByIDSparesANewerTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := brokertest.Start(t, 3, broker.Config{})
+		admin := kadm.NewClient(w.Kafka)
+		deleteByID := func(id kadm.TopicID) error {
+			request := kmsg.NewPtrDeleteTopicsRequest()
+			request.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
+			response, err := request.RequestWith(t.Context(), w.Kafka)
+			w.Must(err)
+			return kerr.ErrorForCode(response.Topics[0].ErrorCode)
+		}
+		older, err := admin.CreateTopic(t.Context(), 1, 3, nil, "t")
+		w.Must(err)
+		w.Must(deleteByID(older.ID))
+		newer, err := admin.CreateTopic(t.Context(), 1, 3, nil, "t")
+		w.Must(err)
+
+		if err := deleteByID(older.ID); !errors.Is(err, kerr.UnknownTopicID) {
+			t.Errorf("the repeated deletion: %v", err)
+		}
+		if err := deleteByID(newer.ID); err != nil {
+			t.Errorf("the newer topic is gone: %v", err)
+		}
+	})
 }

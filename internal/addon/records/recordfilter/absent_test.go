@@ -82,6 +82,19 @@ func TestAMissingFieldMatchesOnlyIfTheFilterSaysSo(t *testing.T) {
 	}
 }
 
+// This is the manual's example of a null that follows a function.
+func TestAMissingFieldInEmbeddedJSON(t *testing.T) {
+	r := &kgo.Record{Value: []byte(`{"body":"{}"}`)}
+	for text, want := range map[string]bool{
+		`.value.body | fromjson | .id != 1`:                                 true,
+		`(.value.x | endswith("a")) or (.value.body | fromjson | .id != 1)`: false,
+	} {
+		if got, err := compile(t, text).Match(t.Context(), r); got != want || err != nil {
+			t.Errorf("%s: %t, %v", text, got, err)
+		}
+	}
+}
+
 func TestNoFunctionFailsOnATombstone(t *testing.T) {
 	for name := range functions() {
 		forms := 0
