@@ -146,6 +146,8 @@ func TestBadInput_RepetitionByMany(t *testing.T) {
 // such answers gets no more of them when they fill the memory.
 func TestBadInput_SessionAskedByMany(t *testing.T) {
 	const limit = 32 << 20
+	// By default up to half of the resident memory is garbage, which is as much as the unread responses.
+	t.Setenv("GOGC", "20")
 	p := own(t, "--set", fmt.Sprintf("socket.request.max.bytes=%d", limit), "--set", fmt.Sprintf("queued.max.request.bytes=%d", limit))
 	fetch := kmsg.NewPtrFetchRequest()
 	fetch.ReplicaID, fetch.MaxBytes, fetch.SessionEpoch = -1, 1000, 0 // which asks for a session
@@ -174,7 +176,7 @@ func TestBadInput_SessionAskedByMany(t *testing.T) {
 	}
 	resident := p.ResidentBytes()
 	t.Logf("%d MiB after %d answers", resident>>20, next.SessionEpoch-1)
-	if resident > mostForOne+4*limit {
+	if resident > mostForOne {
 		t.Errorf("%d MiB resident", resident>>20)
 	}
 	// The broker refuses the next fetch or closes the slow readers, whichever limit it reaches first.
