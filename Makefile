@@ -10,8 +10,11 @@ VERSION ?= $(or $(shell git describe --tags --exact-match --dirty 2>/dev/null),$
 LDFLAGS := -s -w -X main.version=$(VERSION)
 # The admin port speaks HTTP/1.1.
 TAGS := nethttpomithttp2
+# The linker strips the debug information, so the compiler writes none. It also collects no garbage
+# below 256 MiB. For a debugger, run `make build GCFLAGS= LDFLAGS=`.
+GCFLAGS := -dwarf=false -d=gcstart=256
 # Builds, tests and linters use one set of flags, so each package compiles once.
-export GOFLAGS := -trimpath -tags=$(TAGS) $(GOFLAGS)
+export GOFLAGS := -trimpath -tags=$(TAGS) '-gcflags=all=$(GCFLAGS)' $(GOFLAGS)
 export CGO_ENABLED := 0
 MAKEFLAGS += --no-print-directory
 # The compiler, the linker, the linter and the unit tests trade memory for time. The parts do not, because
