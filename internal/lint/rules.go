@@ -97,7 +97,7 @@ var moduleOwners = map[string][]string{
 	"github.com/go-json-experiment/json/...":      {"internal/addon/console/readable", "internal/addon/records/recordfilter", "internal/addon/records/recordjson"},
 	"github.com/itchyny/gojq/...":                 {"internal/addon/records/recordfilter"},
 	"github.com/jcmturner/...":                    {"internal/auth/kerberos/..."},
-	"github.com/jellydator/ttlcache/...":          {"internal/broker/refusal", "internal/broker/security/quota", "internal/broker/telemetry"},
+	"github.com/jellydator/ttlcache/...":          {"internal/base/lru"},
 	"github.com/klauspost/compress/...":           {"protocol/compress"},
 	"github.com/minio/minio-go/...":               {"internal/addon/bucket/objstore"},
 	"github.com/pavlo-v-chernykh/keystore-go/...": {"broker/ssl"},
@@ -127,7 +127,7 @@ var pure = []string{
 	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",
 	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/report", "internal/contract/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
-	"replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",
+	"replication/internal/btree", "replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
 }
 

@@ -10,6 +10,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // ACLIndex returns the ACLs, indexed for access checks.
@@ -27,7 +28,7 @@ func (i *Image) ACLs(filter acl.Filter) (matches []acl.Binding) {
 
 // ACL returns the ACL with an ID.
 func (i *Image) ACL(id uuid.UUID) (acl.Binding, bool) {
-	if r, found := i.security.acls.get(keyOf(id)); found {
+	if r, found := btree.Get(i.security.acls, keyOf(id)); found {
 		return ACLOf(r), true
 	}
 	return acl.Binding{}, false
@@ -43,10 +44,10 @@ func ACLOf(r *logrecord.AccessControlEntryRecord) acl.Binding {
 
 func (m *Machine) replayACL(r *logrecord.AccessControlEntryRecord) error {
 	s := &m.next.security
-	if _, found := s.acls.get(keyOf(r.ID)); found {
+	if _, found := btree.Get(s.acls, keyOf(r.ID)); found {
 		return fmt.Errorf("duplicate ACL id %s", r.ID)
 	}
-	s.acls.put(m.edit, keyOf(r.ID), r)
+	btree.Put(&s.acls, m.edit, keyOf(r.ID), r)
 	s.aclIndex = s.aclIndex.With(ACLOf(r))
 	m.touched.acls[r.ID] = struct{}{}
 	return nil
@@ -54,11 +55,11 @@ func (m *Machine) replayACL(r *logrecord.AccessControlEntryRecord) error {
 
 func (m *Machine) replayRemoveACL(r *logrecord.RemoveAccessControlEntryRecord) error {
 	s := &m.next.security
-	entry, found := s.acls.get(keyOf(r.ID))
+	entry, found := btree.Get(s.acls, keyOf(r.ID))
 	if !found {
 		return fmt.Errorf("no access control entry has id %s", r.ID)
 	}
-	s.acls.remove(m.edit, keyOf(r.ID))
+	btree.Remove(&s.acls, m.edit, keyOf(r.ID))
 	s.aclIndex = s.aclIndex.Without(ACLOf(entry))
 	m.touched.acls[r.ID] = struct{}{}
 	return nil
@@ -181,7 +182,7 @@ func DeleteACLs(req *kmsg.DeleteACLsRequest) Op {
 func (m *Machine) aclCandidates() func(acl.Filter) []*logrecord.AccessControlEntryRecord {
 	var all []*logrecord.AccessControlEntryRecord
 	named := map[[2]string][]*logrecord.AccessControlEntryRecord{}
-	for r := range valuesOf(&m.next.security.acls) {
+	for r := range btree.Values(m.next.security.acls) {
 		key := [2]string{r.ResourceName, r.Principal}
 		all, named[key] = append(all, r), append(named[key], r)
 	}

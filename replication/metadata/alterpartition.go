@@ -15,7 +15,7 @@ import (
 func AlterPartition(req *kmsg.AlterPartitionRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
-		if b, known := m.next.brokers.get(BrokerID(req.BrokerID)); !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
+		if b, known := m.next.broker(BrokerID(req.BrokerID)); !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
 			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 			return Result{Response: resp}, nil
 		}
@@ -23,7 +23,7 @@ func AlterPartition(req *kmsg.AlterPartitionRequest) Op {
 		for _, in := range req.Topics {
 			out := kmsg.NewAlterPartitionResponseTopic()
 			out.TopidID = in.TopicID // the field is misspelt in kmsg
-			t, known := m.next.topicIDs.get(keyOf(uuid.UUID(in.TopicID)))
+			t, known := m.next.topicByID(uuid.UUID(in.TopicID))
 			for i := range in.Partitions {
 				answer := kmsg.AlterPartitionResponseTopicPartition{Partition: in.Partitions[i].Partition}
 				if !known {
@@ -106,7 +106,7 @@ func (m *Machine) checkAlterPartition(leader BrokerID, t *Topic, in *kmsg.AlterP
 		return kerr.InvalidRequest
 	}
 	for i, id := range isr {
-		b, known := m.next.brokers.get(id)
+		b, known := m.next.broker(id)
 		if !known || b.Fenced || b.InControlledShutdown || epochs[i] != NoBrokerEpoch && epochs[i] != b.Epoch {
 			return kerr.IneligibleReplica
 		}

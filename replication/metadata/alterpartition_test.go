@@ -13,7 +13,7 @@ type proposed = kmsg.AlterPartitionRequestTopicPartition
 func proposal(m *Machine, change func(*proposed)) *kmsg.AlterPartitionRequest {
 	p := proposed{NewISR: []int32{1}}
 	change(&p)
-	leader, _ := m.next.brokers.get(1)
+	leader, _ := m.next.broker(1)
 	return &kmsg.AlterPartitionRequest{
 		BrokerID: 1, BrokerEpoch: int64(leader.Epoch),
 		Topics: []kmsg.AlterPartitionRequestTopic{{TopicID: testID('t', 1), Partitions: []proposed{p}}},
@@ -22,7 +22,7 @@ func proposal(m *Machine, change func(*proposed)) *kmsg.AlterPartitionRequest {
 
 func TestAlterPartition_Checks(t *testing.T) {
 	p := Partition{Replicas: brokers(1, 2, 5, 9), ISR: brokers(1), Leader: 1}
-	follower, _ := withPartition(t, p).next.brokers.get(2)
+	follower, _ := withPartition(t, p).next.broker(2)
 	joins := func(id int32, epoch BrokerEpoch) func(*proposed) {
 		return func(p *proposed) {
 			p.NewEpochISR = []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{{BrokerID: id, BrokerEpoch: int64(epoch)}}

@@ -17,7 +17,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 		if m.next.metadataVersion() < levelDirectories {
 			return Result{}, reject(kerr.UnsupportedVersion, "Directory assignment is not supported yet.")
 		}
-		b, known := m.next.brokers.get(BrokerID(req.BrokerID))
+		b, known := m.next.broker(BrokerID(req.BrokerID))
 		if !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
 			return Result{}, withDefaultMessage(kerr.StaleBrokerEpoch)
 		}
@@ -61,7 +61,7 @@ type partitionKey struct {
 }
 
 func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, directory uuid.UUID) (logrecord.ClusterRecord, *kerr.Error) {
-	t, known := m.next.topicIDs.get(keyOf(topic))
+	t, known := m.next.topicByID(topic)
 	switch {
 	case !known:
 		return nil, kerr.UnknownTopicID

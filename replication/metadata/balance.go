@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // maxElectionsPerOp limits the elections per operation, as in Kafka. The next operation follows
@@ -30,7 +31,7 @@ func periodicTasks(s Settings) []periodicTask {
 // tasks, because no other broker could lead.
 func (m *Machine) nextTaskMs() int64 {
 	next := int64(math.MaxInt64)
-	if m.next.brokers.len() < 2 {
+	if btree.Len(m.next.brokers) < 2 {
 		return next
 	}
 	for _, r := range m.periodicTask {
@@ -44,7 +45,7 @@ func (m *Machine) nextTaskMs() int64 {
 // dueTask returns the index of the first due task, or -1.
 func (m *Machine) dueTask(nowMs int64) int {
 	for i, r := range m.periodicTask {
-		if r.intervalMs > 0 && r.nextMs <= nowMs && m.next.brokers.len() > 1 {
+		if r.intervalMs > 0 && r.nextMs <= nowMs && btree.Len(m.next.brokers) > 1 {
 			return i
 		}
 	}
@@ -82,7 +83,7 @@ func (m *Machine) electUncleanLeaders() []logrecord.ClusterRecord {
 // electBatch runs up to maxElectionsPerOp elections that change a partition.
 func (m *Machine) electBatch(of func(*Topic, *Partition) (how election, concerned bool)) []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
-	for _, t := range m.next.topics.all() {
+	for t := range btree.Values(m.next.topics) {
 		for i := range t.Partitions {
 			how, concerned := of(t, &t.Partitions[i])
 			if !concerned {

@@ -6,6 +6,7 @@ import (
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // Values of BrokerRegistrationChangeRecord's fields.
@@ -26,7 +27,7 @@ func (m *Machine) replayRegisterBroker(offset int64, r *logrecord.RegisterBroker
 	if r.Rack != nil {
 		b.Rack = *r.Rack
 	}
-	if before, found := m.next.brokers.get(b.ID); found && before.IncarnationID != b.IncarnationID {
+	if before, found := m.next.broker(b.ID); found && before.IncarnationID != b.IncarnationID {
 		delete(m.sessions, b.ID)
 	}
 	m.putBroker(b)
@@ -34,7 +35,7 @@ func (m *Machine) replayRegisterBroker(offset int64, r *logrecord.RegisterBroker
 }
 
 func (m *Machine) putBroker(b *Broker) {
-	m.next.brokers.put(m.edit, b.ID, b)
+	btree.Put(&m.next.brokers, m.edit, b.ID, b)
 	m.touched.brokers[b.ID] = struct{}{}
 }
 
@@ -59,14 +60,14 @@ func (m *Machine) replayUnregisterBroker(r *logrecord.UnregisterBrokerRecord) er
 		return err
 	}
 	delete(m.sessions, BrokerID(r.BrokerID))
-	m.next.brokers.remove(m.edit, BrokerID(r.BrokerID))
+	btree.Remove(&m.next.brokers, m.edit, BrokerID(r.BrokerID))
 	m.touched.brokers[BrokerID(r.BrokerID)] = struct{}{}
 	return nil
 }
 
 // registration returns the registration that a record refers to.
 func (m *Machine) registration(id int32, epoch int64) (*Broker, error) {
-	b, found := m.next.brokers.get(BrokerID(id))
+	b, found := m.next.broker(BrokerID(id))
 	switch {
 	case !found:
 		return nil, fmt.Errorf("broker %d is not registered", id)
@@ -108,13 +109,13 @@ func (m *Machine) replayBrokerChange(r *logrecord.BrokerRegistrationChangeRecord
 
 func (m *Machine) replayRegisterController(r *logrecord.RegisterControllerRecord) error {
 	id := BrokerID(r.ControllerID)
-	m.next.controllers.put(m.edit, id, &Controller{id, r.IncarnationID, endpoints(r.EndPoints), featureRanges(r.Features)})
+	btree.Put(&m.next.controllers, m.edit, id, &Controller{id, r.IncarnationID, endpoints(r.EndPoints), featureRanges(r.Features)})
 	m.touched.controllers[id] = struct{}{}
 	return nil
 }
 
 func (m *Machine) replayUnregisterController(r *logrecord.UnregisterControllerRecord) error {
-	if !m.next.controllers.remove(m.edit, BrokerID(r.ControllerID)) {
+	if !btree.Remove(&m.next.controllers, m.edit, BrokerID(r.ControllerID)) {
 		return fmt.Errorf("controller %d is not registered", r.ControllerID)
 	}
 	m.touched.controllers[BrokerID(r.ControllerID)] = struct{}{}
@@ -123,7 +124,7 @@ func (m *Machine) replayUnregisterController(r *logrecord.UnregisterControllerRe
 
 // active reports whether a broker is registered, unfenced and not in controlled shutdown.
 func (s *state) active(id BrokerID) bool {
-	b, found := s.brokers.get(id)
+	b, found := s.broker(id)
 	return found && !b.Fenced && !b.InControlledShutdown
 }
 
@@ -135,7 +136,7 @@ func (s *state) activeOf(brokers []BrokerID) []BrokerID {
 // defaultDirectory returns the directory for a new replica: the broker's only one, or unassigned if
 // it has several.
 func (s *state) defaultDirectory(id BrokerID) uuid.UUID {
-	b, found := s.brokers.get(id)
+	b, found := s.broker(id)
 	switch {
 	case !found:
 		return DirectoryUnassigned
@@ -175,7 +176,7 @@ func (b *Broker) isCordoned(d uuid.UUID) bool { return slices.Contains(b.Cordone
 // mayLead returns a predicate for electable replicas, given the live brokers.
 func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) bool {
 	return func(p Partition, id BrokerID) bool {
-		b, found := m.next.brokers.get(id)
+		b, found := m.next.broker(id)
 		i := slices.Index(p.Replicas, id)
 		return found && i >= 0 && alive(id) && b.Online(p.Directories[i])
 	}
@@ -184,7 +185,7 @@ func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) b
 // usableBrokers returns the brokers that replicas can be placed on, by id.
 func (m *Machine) usableBrokers() []usableBroker {
 	var usable []usableBroker
-	for id, b := range m.next.brokers.all() {
+	for id, b := range btree.All(m.next.brokers) {
 		if !m.shuttingDown(id) && b.hasUncordonedDirectory() {
 			usable = append(usable, usableBroker{id, b.Rack, b.Fenced})
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // The entity types of client quotas.
@@ -100,7 +101,7 @@ func (m *Machine) alterQuota(
 		return nil, err
 	}
 	var current map[string]float64
-	if q, found := m.next.security.quotas.get(quotaKey(entity)); found {
+	if q, found := btree.Get(m.next.security.quotas, quotaKey(entity)); found {
 		current = q.Values
 	}
 	var records []logrecord.ClusterRecord

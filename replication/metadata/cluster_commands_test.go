@@ -69,7 +69,7 @@ func (h *harness) assignDirs(d *datadriven.TestData) string {
 	for line := range strings.Lines(d.Input) {
 		name, rest := splitLine(line)
 		t := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
-		if topic, found := h.machine.next.topics.get(name); found {
+		if topic, found := h.machine.next.topic(name); found {
 			t.TopicID = topic.ID
 		}
 		for _, index := range rest {

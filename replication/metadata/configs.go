@@ -14,6 +14,7 @@ import (
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // Configs that affect the controller's decisions.
@@ -29,7 +30,7 @@ const maxConfigValue = 32767
 
 func (m *Machine) replayConfig(r *logrecord.ConfigRecord) error {
 	key := ConfigResource{ResourceType(r.ResourceType), r.ResourceName}.key()
-	before, _ := m.next.configs.get(key)
+	before, _ := btree.Get(m.next.configs, key)
 	next := maps.Clone(before)
 	if next == nil {
 		next = map[string]string{}
@@ -40,16 +41,16 @@ func (m *Machine) replayConfig(r *logrecord.ConfigRecord) error {
 		next[r.Name] = *r.Value
 	}
 	if len(next) == 0 {
-		m.next.configs.remove(m.edit, key)
+		btree.Remove(&m.next.configs, m.edit, key)
 	} else {
-		m.next.configs.put(m.edit, key, next)
+		btree.Put(&m.next.configs, m.edit, key, next)
 	}
 	m.touched.configs[key] = struct{}{}
 	return nil
 }
 
 func (s *state) configsOf(r ConfigResource) map[string]string {
-	c, _ := s.configs.get(r.key())
+	c, _ := btree.Get(s.configs, r.key())
 	return c
 }
 
@@ -146,7 +147,7 @@ func (m *Machine) checkEdit(r ConfigResource, e configEdit) *Error {
 
 func (m *Machine) checkOwnTopicConfigs(r ConfigResource, configs map[string]string) error {
 	_, anyEarlier := m.next.BrokerWithout(owntopic.SealFeature)
-	_, exists := m.next.topics.get(r.Name)
+	_, exists := m.next.topic(r.Name)
 	before := m.next.configsOf(r)
 	return cmp.Or(owntopic.CheckSealChange(r.Name, before, configs, exists, !anyEarlier), owntopic.CheckConfigs(r.Name, before, configs))
 }
@@ -237,7 +238,7 @@ func validateBrokerName(name string) *Error {
 func (m *Machine) exists(r ConfigResource) *Error {
 	switch r.Type {
 	case TopicResource:
-		if _, found := m.next.topics.get(r.Name); !found {
+		if _, found := m.next.topic(r.Name); !found {
 			return reject(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", r.Name)
 		}
 	case BrokerResource:
@@ -249,8 +250,8 @@ func (m *Machine) exists(r ConfigResource) *Error {
 			return reject(kerr.InvalidRequest, "Invalid broker name %s", r.Name)
 		}
 		id := BrokerID(n)
-		_, broker := m.next.brokers.get(id)
-		_, controller := m.next.controllers.get(id)
+		_, broker := m.next.broker(id)
+		_, controller := btree.Get(m.next.controllers, id)
 		if !broker && !controller && !slices.Contains(m.voters(), id) {
 			return reject(kerr.BrokerIDNotRegistered, "No node with id %d found.", id)
 		}

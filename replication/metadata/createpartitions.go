@@ -33,7 +33,7 @@ func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuo
 			if count > 1 {
 				rejected = reject(kerr.InvalidRequest, "Duplicate topic name.")
 			}
-			if t, found := m.next.topics.get(in.Topic); rejected == nil && found && m.markOf(t).Mirror != "" {
+			if t, found := m.next.topic(in.Topic); rejected == nil && found && m.markOf(t).Mirror != "" {
 				rejected = reject(kerr.PolicyViolation, "Mirror %s copies the topic: add the partitions on its source.", m.markOf(t).Mirror)
 			}
 			if rejected == nil {
@@ -61,7 +61,7 @@ func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuo
 func (m *Machine) createPartitionsTooLarge(req *kmsg.CreatePartitionsRequest, named map[string]int) *Error {
 	var total int64
 	for i := range req.Topics {
-		if t, found := m.next.topics.get(req.Topics[i].Topic); found && named[req.Topics[i].Topic] == 1 {
+		if t, found := m.next.topic(req.Topics[i].Topic); found && named[req.Topics[i].Topic] == 1 {
 			total += max(0, int64(req.Topics[i].Count)-int64(len(t.Partitions)))
 		}
 		if total > maxPartitionsPerOp {
@@ -72,7 +72,7 @@ func (m *Machine) createPartitionsTooLarge(req *kmsg.CreatePartitionsRequest, na
 }
 
 func (m *Machine) createPartitions(in *kmsg.CreatePartitionsRequestTopic, quota MutationQuota) ([]logrecord.ClusterRecord, *Error) {
-	t, found := m.next.topics.get(in.Topic)
+	t, found := m.next.topic(in.Topic)
 	if !found {
 		return nil, &Error{Code: kerr.UnknownTopicOrPartition.Code}
 	}

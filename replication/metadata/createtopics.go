@@ -9,6 +9,7 @@ import (
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // maxPartitionsPerOp limits the partitions that one request may create, as in Kafka.
@@ -153,14 +154,14 @@ func (m *Machine) createTopic(in *kmsg.CreateTopicsRequestTopic, out *kmsg.Creat
 func (m *Machine) checkNewName(name string) *Error {
 	rejected := ValidateTopicName(name)
 	if key, can := collisionKey(name); can {
-		for at, other := range m.next.collisions.from(key + "\x00") {
+		for at, other := range btree.From(m.next.collisions, key+"\x00") {
 			if strings.HasPrefix(at, key+"\x00") {
 				rejected = reject(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other)
 			}
 			break
 		}
 	}
-	if _, found := m.next.topics.get(name); found {
+	if _, found := m.next.topic(name); found {
 		return reject(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	}
 	return rejected
@@ -285,7 +286,7 @@ func (m *Machine) checkAssignment(replicas []BrokerID, factor int) *Error {
 	}
 	last := NoBroker
 	for i, id := range sortedIDs(replicas) {
-		b, known := m.next.brokers.get(id)
+		b, known := m.next.broker(id)
 		switch {
 		case !known:
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)

@@ -40,7 +40,7 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 				answered["name "+*w.name] = true
 				rejected = m.checkDeletionByName(*w.name, names, idents, &out)
 			default:
-				t, known := m.next.topicIDs.get(keyOf(w.id))
+				t, known := m.next.topicByID(w.id)
 				if answered["id "+string(w.id[:])] || known && idents[w.id] == 1 && names[t.Name] == 1 {
 					continue // given by name and id; the name's result has the error
 				}
@@ -51,7 +51,7 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 				rejected = m.checkProtection(*out.Topic, "be deleted")
 			}
 			if rejected == nil {
-				t, _ := m.next.topics.get(*out.Topic)
+				t, _ := m.next.topic(*out.Topic)
 				rejected = quota.charge(len(t.Partitions))
 			}
 			if rejected != nil {
@@ -106,7 +106,7 @@ func (m *Machine) checkDeletionByName(name string, names map[string]int, idents 
 	if names[name] > 1 {
 		return reject(kerr.InvalidRequest, "Duplicate topic name.")
 	}
-	t, found := m.next.topics.get(name)
+	t, found := m.next.topic(name)
 	if !found {
 		return withDefaultMessage(kerr.UnknownTopicOrPartition)
 	}
@@ -121,7 +121,7 @@ func (m *Machine) checkDeletionByID(id uuid.UUID, idents map[uuid.UUID]int, out 
 	if idents[id] > 1 {
 		return reject(kerr.InvalidRequest, "Duplicate topic id.")
 	}
-	t, found := m.next.topicIDs.get(keyOf(id))
+	t, found := m.next.topicByID(id)
 	if !found {
 		return withDefaultMessage(kerr.UnknownTopicID)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // A Delta lists the changes between two published images. Its slices are sorted and have no
@@ -84,22 +85,22 @@ func DeltaBetween(prev, next *Image) *Delta {
 				t.partition(topic.ID, int32(p))
 			}
 		}
-		for k := range i.configs.all() {
+		for k := range btree.All(i.configs) {
 			t.configs[k] = struct{}{}
 		}
-		for b := range i.brokers.all() {
+		for b := range btree.All(i.brokers) {
 			t.brokers[b] = struct{}{}
 		}
-		for c := range i.controllers.all() {
+		for c := range btree.All(i.controllers) {
 			t.controllers[c] = struct{}{}
 		}
-		for f := range i.features.all() {
+		for f := range btree.All(i.features) {
 			t.features[f] = struct{}{}
 		}
-		for a := range i.security.acls.all() {
+		for a := range btree.All(i.security.acls) {
 			t.acls[a.id()] = struct{}{}
 		}
-		t.security = t.security || i.security.scram.len()+i.security.quotas.len()+i.security.tokens.len() > 0
+		t.security = t.security || btree.Len(i.security.scram)+btree.Len(i.security.quotas)+btree.Len(i.security.tokens) > 0
 	}
 	return t.delta(prev, next)
 }

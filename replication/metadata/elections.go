@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // ElectLeaders elects preferred or unclean leaders. The response is a *kmsg.ElectLeadersResponse.
@@ -58,7 +59,7 @@ func electLeaders(req *kmsg.ElectLeadersRequest, designated [][]int32) Op {
 			resp.Topics = append(resp.Topics, out)
 		}
 		if req.Topics == nil {
-			for name, t := range m.next.topics.all() {
+			for name, t := range btree.All(m.next.topics) {
 				answer(name, allPartitions(t), nil, true)
 			}
 		}
@@ -78,7 +79,7 @@ func electLeaders(req *kmsg.ElectLeadersRequest, designated [][]int32) Op {
 
 // electLeader considers all replicas if only is NoBroker.
 func (m *Machine) electLeader(topic string, index int32, how election, only BrokerID) (logrecord.ClusterRecord, *Error) {
-	t, found := m.next.topics.get(topic)
+	t, found := m.next.topic(topic)
 	if !found {
 		return nil, reject(kerr.UnknownTopicOrPartition, "No such topic as %s", topic)
 	}

@@ -27,7 +27,7 @@ func withPartition(t *testing.T, p Partition, lostDirs ...BrokerID) *Machine {
 	h.join(command(t, "join ids=(1,2,3,5,6)"))
 	h.register(command(t, "register id=4"))
 	m := h.machine
-	stopping, _ := m.next.brokers.get(5)
+	stopping, _ := m.next.broker(5)
 	replay(t, m, &logrecord.BrokerRegistrationChangeRecord{BrokerID: 5, BrokerEpoch: int64(stopping.Epoch), InControlledShutdown: 1})
 	if p.Replicas == nil {
 		p.Replicas = brokers(1, 2, 3)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // Features that affect the controller.
@@ -48,7 +49,7 @@ const (
 )
 
 func (s *state) level(feature string) int16 {
-	level, _ := s.features.get(feature)
+	level, _ := btree.Get(s.features, feature)
 	return level
 }
 
@@ -125,9 +126,9 @@ func (m *Machine) replayFeature(r *logrecord.FeatureLevelRecord) error {
 		return err
 	}
 	if r.FeatureLevel == 0 {
-		m.next.features.remove(m.edit, r.Name)
+		btree.Remove(&m.next.features, m.edit, r.Name)
 	} else {
-		m.next.features.put(m.edit, r.Name, r.FeatureLevel)
+		btree.Put(&m.next.features, m.edit, r.Name, r.FeatureLevel)
 	}
 	m.touched.features[r.Name] = struct{}{}
 	return nil
@@ -137,17 +138,17 @@ func (m *Machine) replayFeature(r *logrecord.FeatureLevelRecord) error {
 // metadata.version, then the other features by name.
 func BootstrapRecords(features []Feature) []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
-	levels := tree[string, int16]{}
+	levels := btree.Map[string, int16]{}
 	for _, f := range features {
 		if f.Bootstrap > 0 && f.Name != FeatureKRaftVersion {
-			levels.put(nil, f.Name, f.Bootstrap)
+			btree.Put(&levels, nil, f.Name, f.Bootstrap)
 		}
 	}
-	if level, found := levels.get(FeatureMetadataVersion); found {
+	if level, found := btree.Get(levels, FeatureMetadataVersion); found {
 		records = append(records, &logrecord.FeatureLevelRecord{Name: FeatureMetadataVersion, FeatureLevel: level})
-		levels.remove(nil, FeatureMetadataVersion)
+		btree.Remove(&levels, nil, FeatureMetadataVersion)
 	}
-	for name, level := range levels.all() {
+	for name, level := range btree.All(levels) {
 		records = append(records, &logrecord.FeatureLevelRecord{Name: name, FeatureLevel: level})
 	}
 	return records

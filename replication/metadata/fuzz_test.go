@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // Replaying arbitrary records and running operations on the result never panics.
@@ -61,7 +62,7 @@ func FuzzReplay(f *testing.F) {
 			}
 			m.Accept(r)
 		}
-		for id, b := range m.next.brokers.all() {
+		for id, b := range btree.All(m.next.brokers) {
 			for _, shutdown := range []bool{false, true} {
 				beat := kmsg.NewBrokerHeartbeatRequest()
 				beat.BrokerID, beat.BrokerEpoch, beat.WantFence, beat.WantShutdown = int32(id), int64(b.Epoch), !shutdown, shutdown

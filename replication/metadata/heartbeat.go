@@ -10,6 +10,7 @@ import (
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // controlState is a broker's lifecycle state.
@@ -28,7 +29,7 @@ func BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
 		id := BrokerID(req.BrokerID)
-		b, known := m.next.brokers.get(id)
+		b, known := m.next.broker(id)
 		if !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
 			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 			return Result{Response: resp}, nil
@@ -96,7 +97,7 @@ func (m *Machine) nextState(b *Broker, req *kmsg.BrokerHeartbeatRequest) (now, n
 }
 
 func (m *Machine) leads(id BrokerID) bool {
-	for _, t := range m.next.topics.all() {
+	for t := range btree.Values(m.next.topics) {
 		for i := range t.Partitions {
 			if t.Partitions[i].Leader == id {
 				return true
@@ -173,7 +174,7 @@ func Due() Op {
 			return cmp.Or(cmp.Compare(m.sessions[a].contactMs, m.sessions[b].contactMs), cmp.Compare(a, b))
 		})
 		for _, id := range stale {
-			b, known := m.next.brokers.get(id)
+			b, known := m.next.broker(id)
 			if s := m.sessions[id]; known && !b.Fenced && id != m.settings.NodeID && s.epoch == b.Epoch && m.expired(s, nowMs) {
 				return Result{Records: m.fenceBroker(b), Splittable: true, session: &sessionUpdate{broker: id, ended: true}}, nil
 			}

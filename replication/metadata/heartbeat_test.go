@@ -25,7 +25,7 @@ func ledBy(t *testing.T, id BrokerID) *Machine {
 // beat plans a heartbeat of a broker that is caught up. It returns whether the broker is fenced and should
 // shut down, and the number of records.
 func beat(t *testing.T, m *Machine, id BrokerID, req kmsg.BrokerHeartbeatRequest) string {
-	b, _ := m.next.brokers.get(id)
+	b, _ := m.next.broker(id)
 	req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset = int32(id), int64(b.Epoch), m.offset
 	result, err := BrokerHeartbeat(&req)(m, 0)
 	if err != nil {
@@ -52,7 +52,7 @@ func TestHeartbeat_Transitions(t *testing.T) {
 	}
 	m := ledBy(t, 1)
 	expect(t, "an unregistered broker", code(planned(t, m, BrokerHeartbeat(&request{BrokerID: 9})).Response.(*kmsg.BrokerHeartbeatResponse).ErrorCode), "STALE_BROKER_EPOCH")
-	stopping, _ := m.next.brokers.get(5)
+	stopping, _ := m.next.broker(5)
 	expect(t, "a shutdown that is on record", m.beginShutdown(stopping), "[]")
 }
 
@@ -99,7 +99,7 @@ func TestHeartbeat_Directories(t *testing.T) {
 func TestBroker_WithoutDirectories(t *testing.T) {
 	m := newACLMachine(t, levelDirectories-1).Machine
 	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 1, CordonedLogDirs: []uuid.UUID{}})
-	b, _ := m.next.brokers.get(1)
+	b, _ := m.next.broker(1)
 	expect(t, "the default, online and usable", []bool{m.next.defaultDirectory(1) == DirectoryMigrating, b.Online(testID('d', 1)), b.hasUncordonedDirectory()}, "[true true true]")
 }
 
@@ -117,7 +117,7 @@ func TestDue_FencesOnlyAnUnfencedRemoteBroker(t *testing.T) {
 		want   int
 	}{"remote": {6, 0, 1}, "local": {1, 0, 0}, "fenced": {4, 0, 0}, "unregistered": {9, 0, 0}, "an earlier incarnation": {6, 1, 0}} {
 		m, s := ledBy(t, 1), &session{contactMs: -10_000, shutdownOffset: -1}
-		if b, found := m.next.brokers.get(test.id); found {
+		if b, found := m.next.broker(test.id); found {
 			s.epoch = b.Epoch - test.epochs
 		}
 		m.sessions[test.id] = s

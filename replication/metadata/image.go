@@ -5,6 +5,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // BrokerID is a node's id (node.id). NoBroker stands for "none".
@@ -34,19 +35,23 @@ type Image struct {
 // state is the result of replaying records. Each image has one, and the machine builds the next.
 type state struct {
 	clusterID   string
-	topics      tree[string, *Topic]
-	topicIDs    tree[uuidKey, *Topic]
-	collisions  tree[string, string] // topic names that can collide, by collision key and name
-	brokers     tree[BrokerID, *Broker]
-	controllers tree[BrokerID, *Controller]
-	configs     tree[configKey, map[string]string]
-	features    tree[string, int16]
+	topics      btree.Map[string, *Topic]
+	topicIDs    btree.Map[uuidKey, *Topic]
+	collisions  btree.Map[string, string] // topic names that can collide, by collision key and name
+	brokers     btree.Map[BrokerID, *Broker]
+	controllers btree.Map[BrokerID, *Controller]
+	configs     btree.Map[configKey, map[string]string]
+	features    btree.Map[string, int16]
 	security    security
 	// jumps counts the snapshots that have replaced this node's state since its start. PublishOver raises it.
 	jumps int
 	// nextProducerID is the first id of the next block, or -1 before the first allocation.
 	nextProducerID int64
 }
+
+func (s *state) topic(name string) (*Topic, bool)      { return btree.Get(s.topics, name) }
+func (s *state) topicByID(id uuid.UUID) (*Topic, bool) { return btree.Get(s.topicIDs, keyOf(id)) }
+func (s *state) broker(id BrokerID) (*Broker, bool)    { return btree.Get(s.brokers, id) }
 
 // ClusterID is the id of meta.properties.
 func (i *Image) ClusterID() string { return i.clusterID }
@@ -58,18 +63,18 @@ func (i *Image) Offset() int64 { return i.offset }
 func (i *Image) ControllerID() BrokerID { return i.controllerID }
 
 // Topic returns the topic of that name.
-func (i *Image) Topic(name string) (*Topic, bool) { return i.topics.get(name) }
+func (i *Image) Topic(name string) (*Topic, bool) { return i.topic(name) }
 
 // TopicByID returns the topic with that id.
-func (i *Image) TopicByID(id uuid.UUID) (*Topic, bool) { return i.topicIDs.get(keyOf(id)) }
+func (i *Image) TopicByID(id uuid.UUID) (*Topic, bool) { return i.topicByID(id) }
 
 // Topics yields all topics by name, ascending.
-func (i *Image) Topics() iter.Seq[*Topic] { return valuesOf(&i.topics) }
+func (i *Image) Topics() iter.Seq[*Topic] { return btree.Values(i.topics) }
 
 // TopicsFrom yields the topics whose names are not below start, ascending.
 func (i *Image) TopicsFrom(start string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for _, t := range i.topics.from(start) {
+		for _, t := range btree.From(i.topics, start) {
 			if !yield(t) {
 				return
 			}
@@ -78,23 +83,23 @@ func (i *Image) TopicsFrom(start string) iter.Seq[*Topic] {
 }
 
 // TopicCount is the number of topics.
-func (i *Image) TopicCount() int { return i.topics.len() }
+func (i *Image) TopicCount() int { return btree.Len(i.topics) }
 
 // Broker returns the registration of a broker, fenced or not.
-func (i *Image) Broker(id BrokerID) (*Broker, bool) { return i.brokers.get(id) }
+func (i *Image) Broker(id BrokerID) (*Broker, bool) { return i.broker(id) }
 
 // Controllers yields all registered controllers by id, ascending.
-func (i *Image) Controllers() iter.Seq[*Controller] { return valuesOf(&i.controllers) }
+func (i *Image) Controllers() iter.Seq[*Controller] { return btree.Values(i.controllers) }
 
 // Controller returns the registration of a controller.
-func (i *Image) Controller(id BrokerID) (*Controller, bool) { return i.controllers.get(id) }
+func (i *Image) Controller(id BrokerID) (*Controller, bool) { return btree.Get(i.controllers, id) }
 
 // Brokers yields all registered brokers by id, ascending.
-func (i *Image) Brokers() iter.Seq[*Broker] { return valuesOf(&i.brokers) }
+func (i *Image) Brokers() iter.Seq[*Broker] { return btree.Values(i.brokers) }
 
 // BrokerWithout returns the first registered broker that does not support a feature.
 func (s *state) BrokerWithout(feature string) (id BrokerID, found bool) {
-	for b := range valuesOf(&s.brokers) {
+	for b := range btree.Values(s.brokers) {
 		if _, supports := b.Features[feature]; !supports {
 			return b.ID, true
 		}
@@ -114,7 +119,7 @@ func (i *Image) ActiveBrokers() (ids []BrokerID) {
 
 // Configs returns a resource's overrides, or nil. The map must not be modified.
 func (i *Image) Configs(r ConfigResource) map[string]string {
-	c, _ := i.configs.get(r.key())
+	c, _ := btree.Get(i.configs, r.key())
 	return c
 }
 
@@ -122,7 +127,7 @@ func (i *Image) Configs(r ConfigResource) map[string]string {
 // the resources of other types.
 func (i *Image) ConfigsOfType(t ResourceType) iter.Seq[map[string]string] {
 	return func(yield func(map[string]string) bool) {
-		for k, c := range i.configs.from(ConfigResource{Type: t}.key()) {
+		for k, c := range btree.From(i.configs, ConfigResource{Type: t}.key()) {
 			if k.resource().Type != t || !yield(c) {
 				return
 			}
@@ -133,7 +138,7 @@ func (i *Image) ConfigsOfType(t ResourceType) iter.Seq[map[string]string] {
 // ConfigResources yields every resource with overrides, ordered by type and name.
 func (i *Image) ConfigResources() iter.Seq2[ConfigResource, map[string]string] {
 	return func(yield func(ConfigResource, map[string]string) bool) {
-		for k, c := range i.configs.all() {
+		for k, c := range btree.All(i.configs) {
 			if !yield(k.resource(), c) {
 				return
 			}
@@ -144,8 +149,8 @@ func (i *Image) ConfigResources() iter.Seq2[ConfigResource, map[string]string] {
 // FinalizedFeatures returns a copy of the nonzero finalized levels and their epoch, which is a
 // metadata offset.
 func (i *Image) FinalizedFeatures() (levels map[string]int16, epoch int64) {
-	levels = make(map[string]int16, i.features.len())
-	for name, level := range i.features.all() {
+	levels = make(map[string]int16, btree.Len(i.features))
+	for name, level := range btree.All(i.features) {
 		levels[name] = level
 	}
 	return levels, i.offset
@@ -153,7 +158,7 @@ func (i *Image) FinalizedFeatures() (levels map[string]int16, epoch int64) {
 
 // FeatureLevel is the finalized level of a feature, 0 when it is not finalized.
 func (i *Image) FeatureLevel(name string) int16 {
-	level, _ := i.features.get(name)
+	level, _ := btree.Get(i.features, name)
 	return level
 }
 

@@ -1,6 +1,9 @@
 package metadata
 
-import "sluice/protocol/logrecord"
+import (
+	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
+)
 
 // A leaderChange is a broker event that affects many partitions. Unused fields are NoBroker.
 type leaderChange struct {
@@ -20,7 +23,7 @@ func (m *Machine) leaderChangesOf(c leaderChange, concerns func(t *Topic, index 
 	}
 	mayLead := m.mayLead(alive)
 	var records []logrecord.ClusterRecord
-	for _, t := range m.next.topics.all() {
+	for t := range btree.Values(m.next.topics) {
 		for i := range t.Partitions {
 			if !concerns(t, int32(i)) {
 				continue

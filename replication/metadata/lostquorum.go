@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // The operations in this file are part of the recovery from a lost quorum.
@@ -29,7 +30,7 @@ func FollowCopies(copies func(t *Topic, index int32) Copies, atRisk func(t *Topi
 	return func(m *Machine, _ int64) (Result, error) {
 		var records []logrecord.ClusterRecord
 		image := &Image{state: m.next}
-		for _, t := range m.next.topics.all() {
+		for t := range btree.Values(m.next.topics) {
 			for i, p := range t.Partitions {
 				if p.LeaderEpoch > math.MaxInt32-2*lostLeaderEpochs {
 					return Result{}, fmt.Errorf("the leader epoch %d of %s-%d is too high to continue from", p.LeaderEpoch, t.Name, i)

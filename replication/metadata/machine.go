@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/base/assert"
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // Settings holds the node's static configuration and the machine's dependencies.
@@ -66,7 +67,7 @@ type Machine struct {
 	random   random
 
 	next      state
-	edit      *edit // owns the tree nodes copied since the last publish
+	edit      *btree.Edit // owns the tree nodes copied since the last publish
 	owned     map[*Topic]struct{}
 	touched   touched
 	offset    int64 // of the last record replayed, -1 when there was none
@@ -92,7 +93,7 @@ func NewMachine(s Settings) *Machine {
 		settings:     s,
 		random:       random{s.Random},
 		next:         empty,
-		edit:         new(edit),
+		edit:         new(btree.Edit),
 		owned:        map[*Topic]struct{}{},
 		touched:      newTouched(),
 		offset:       -1,
@@ -164,7 +165,7 @@ func (m *Machine) Publish(controllerID BrokerID) *Delta {
 
 // seal ends the current edit. Its nodes become shared and are copied on write.
 func (m *Machine) seal() {
-	m.edit = new(edit)
+	m.edit = new(btree.Edit)
 	if len(m.owned) > 0 {
 		m.owned = map[*Topic]struct{}{}
 	}

@@ -101,7 +101,7 @@ func testID(kind byte, n int64) (id uuid.UUID) {
 }
 
 func (h *harness) epoch(d *datadriven.TestData) int64 {
-	if b, found := h.machine.next.brokers.get(BrokerID(intArg(d, "id", 1))); found {
+	if b, found := h.machine.next.broker(BrokerID(intArg(d, "id", 1))); found {
 		return intArg(d, "epoch", int64(b.Epoch))
 	}
 	return intArg(d, "epoch", -1)
@@ -272,7 +272,7 @@ func (h *harness) deleteTopics(d *datadriven.TestData) string {
 			t.Topic = &rest[0]
 		}
 		if kind == "id" || kind == "both" {
-			topic, found := h.machine.next.topics.get(rest[0])
+			topic, found := h.machine.next.topic(rest[0])
 			if !found {
 				return "no topic " + rest[0]
 			}
@@ -390,7 +390,7 @@ func (h *harness) alterPartition(d *datadriven.TestData) string {
 	t := kmsg.NewAlterPartitionRequestTopic()
 	p := kmsg.NewAlterPartitionRequestTopicPartition()
 	p.Partition = int32(intArg(d, "partition", 0))
-	if topic, found := h.machine.next.topics.get(stringArg(d, "topic")); found {
+	if topic, found := h.machine.next.topic(stringArg(d, "topic")); found {
 		t.TopicID = topic.ID
 		if int(p.Partition) < len(topic.Partitions) {
 			now := topic.Partitions[p.Partition]

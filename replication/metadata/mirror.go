@@ -12,6 +12,7 @@ import (
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // CreateMarkedTopic creates a topic that is read-only from the start, unless it exists with that ID.
@@ -31,7 +32,7 @@ func CreateMarkedTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, mark mirr
 // GrowMarkedTopic gives a topic that is being copied a number of partitions, unless it has so many.
 func GrowMarkedTopic(topic uuid.UUID, partitions int32) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		t, exists := m.next.topicIDs.get(keyOf(topic))
+		t, exists := m.next.topicByID(topic)
 		switch {
 		case !exists || m.markOf(t).Phase != mirror.Copying || int(partitions) <= len(t.Partitions):
 			return Result{}, nil
@@ -50,7 +51,7 @@ func GrowMarkedTopic(topic uuid.UUID, partitions int32) Op {
 // INVALID_UPDATE_VERSION otherwise.
 func SwapMark(topic uuid.UUID, old, next mirror.Mark) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		t, exists := m.next.topicIDs.get(keyOf(topic))
+		t, exists := m.next.topicByID(topic)
 		if !exists {
 			return Result{}, reject(kerr.UnknownTopicOrPartition, "The topic does not exist.")
 		}
@@ -80,7 +81,7 @@ func ForgetMirror(name string) Op {
 		if m.goalOf(name) != mirror.Delete {
 			return Result{}, nil
 		}
-		for t := range valuesOf(&m.next.topics) {
+		for t := range btree.Values(m.next.topics) {
 			if m.markOf(t).Mirror == name {
 				return Result{}, reject(kerr.InvalidUpdateVersion, "Topic %s is still read-only.", t.Name)
 			}

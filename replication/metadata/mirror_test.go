@@ -5,12 +5,13 @@ import (
 
 	"sluice/internal/contract/mirror"
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 func TestSwapMark_ServesABrokerThatKnowsNoCuts(t *testing.T) {
 	m := newCluster(t, 1, 1)
 	var topic *Topic
-	for only := range valuesOf(&m.next.topics) {
+	for only := range btree.Values(m.next.topics) {
 		topic = only
 	}
 	known := mirror.Mark{Mirror: "m", Phase: mirror.Copying}

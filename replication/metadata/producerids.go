@@ -19,7 +19,7 @@ func AllocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
 		first := max(m.next.nextProducerID, 0)
-		if b, known := m.next.brokers.get(BrokerID(req.BrokerID)); !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
+		if b, known := m.next.broker(BrokerID(req.BrokerID)); !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
 			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 			return Result{Response: resp}, nil
 		}

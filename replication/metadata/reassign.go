@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // AlterPartitionReassignments starts or cancels reassignments (KIP-455). Each partition succeeds or
@@ -47,7 +48,7 @@ func AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) Op 
 
 // reassign returns the record of one reassignment, or nil if nothing changes.
 func (m *Machine) reassign(topic string, in *kmsg.AlterPartitionAssignmentsRequestTopicPartition, allowFactorChange bool) (logrecord.ClusterRecord, *Error) {
-	t, found := m.next.topics.get(topic)
+	t, found := m.next.topic(topic)
 	if !found {
 		return nil, reject(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", topic)
 	}
@@ -135,12 +136,12 @@ func ListPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) Op 
 			}
 		}
 		if req.Topics == nil {
-			for _, t := range m.next.topics.all() {
+			for t := range btree.Values(m.next.topics) {
 				list(t, allPartitions(t))
 			}
 		}
 		for _, in := range req.Topics {
-			if t, found := m.next.topics.get(in.Topic); found {
+			if t, found := m.next.topic(in.Topic); found {
 				list(t, in.Partitions)
 			}
 		}

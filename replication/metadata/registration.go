@@ -8,6 +8,7 @@ import (
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // RegisterBroker registers a broker as fenced, after removing any previous incarnation from its
@@ -25,7 +26,7 @@ func RegisterBroker(req *kmsg.BrokerRegistrationRequest) Op {
 			return refusal, nil //nolint:nilerr // the rejection is in the response
 		}
 		var records []logrecord.ClusterRecord
-		before, known := m.next.brokers.get(BrokerID(req.BrokerID))
+		before, known := m.next.broker(BrokerID(req.BrokerID))
 		if known && before.IncarnationID == req.IncarnationID {
 			record.Fenced, record.InControlledShutdown, record.BrokerEpoch = before.Fenced, before.InControlledShutdown, int64(before.Epoch)
 		} else {
@@ -50,7 +51,7 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, nowMs i
 		return nil, reject(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", m.settings.ClusterID, req.ClusterID)
 	}
 	id := BrokerID(req.BrokerID)
-	if before, known := m.next.brokers.get(id); known && before.IncarnationID != req.IncarnationID && m.validSession(id, before.Epoch, nowMs) {
+	if before, known := m.next.broker(id); known && before.IncarnationID != req.IncarnationID && m.validSession(id, before.Epoch, nowMs) {
 		return nil, reject(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
 	}
 	if req.IsMigratingZkBroker {
@@ -80,7 +81,7 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, nowMs i
 	if !supported[FeatureMetadataVersion] {
 		return nil, reject(kerr.InvalidRegistration, "Request features do not contain 'metadata.version'")
 	}
-	for name := range m.next.features.all() {
+	for name := range btree.All(m.next.features) {
 		if f, known := m.feature(name); !supported[name] && !(known && f.Unserved) {
 			if rejected := m.checkFeature(name, 0, 0); rejected != nil {
 				return nil, rejected
@@ -111,7 +112,7 @@ func (m *Machine) checkDirectories(broker BrokerID, directories [][16]byte) *Err
 		}
 		seen[d] = true
 	}
-	for id, b := range m.next.brokers.all() {
+	for id, b := range btree.All(m.next.brokers) {
 		if id == broker {
 			continue
 		}
@@ -173,7 +174,7 @@ func UnregisterController(req *kmsg.UnregisterControllerRequest) Op {
 		if m.next.metadataVersion() < levelControllerRemoval {
 			return Result{}, reject(kerr.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.")
 		}
-		if _, known := m.next.controllers.get(id); !known {
+		if _, known := btree.Get(m.next.controllers, id); !known {
 			return Result{}, reject(kerr.ControllerIDNotRegistered, "Controller ID %d is not currently registered.", id)
 		}
 		resp := req.ResponseKind().(*kmsg.UnregisterControllerResponse)
@@ -187,7 +188,7 @@ func UnregisterBroker(req *kmsg.UnregisterBrokerRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
 		id := BrokerID(req.BrokerID)
-		b, known := m.next.brokers.get(id)
+		b, known := m.next.broker(id)
 		if !known {
 			rejected := reject(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", id)
 			resp.ErrorCode, resp.ErrorMessage = rejected.Code, rejected.message()

@@ -75,7 +75,7 @@ func TestELR_LosesABrokerThatStoppedUncleanly(t *testing.T) {
 	}
 	for version, want := range map[int16]int{2: 2, 3: 1} { // before version 3, a request cannot claim a clean shutdown
 		m := eligible()
-		before, _ := m.next.brokers.get(4)
+		before, _ := m.next.broker(4)
 		req := registration(m, 4)
 		req.Version, req.PreviousBrokerEpoch = version, int64(before.Epoch)
 		expect(t, version, len(planned(t, m, RegisterBroker(req)).Records), want)
@@ -89,7 +89,7 @@ func TestELR_LosesABrokerThatStoppedUncleanly(t *testing.T) {
 
 func TestReplay_ANewIncarnationEndsTheSession(t *testing.T) {
 	m := ledBy(t, 1)
-	before, _ := m.next.brokers.get(2)
+	before, _ := m.next.broker(2)
 	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 2, IncarnationID: before.IncarnationID}, &logrecord.RegisterBrokerRecord{BrokerID: 3})
 	expect(t, "sessions", []bool{m.sessions[2] != nil, m.sessions[3] != nil}, "[true false]")
 }

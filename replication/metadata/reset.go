@@ -7,6 +7,7 @@ import (
 
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // Reset deletes all topics, including internal ones, and all dynamic configs, ACLs, credentials,
@@ -15,12 +16,12 @@ import (
 func Reset() Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		var records []logrecord.ClusterRecord
-		for _, t := range m.next.topics.all() {
+		for t := range btree.Values(m.next.topics) {
 			if !owntopic.Find(t.Name).SurvivesReset {
 				records = append(records, &logrecord.RemoveTopicRecord{TopicID: t.ID}) // also deletes its configs
 			}
 		}
-		for key, configs := range m.next.configs.all() {
+		for key, configs := range btree.All(m.next.configs) {
 			if r := key.resource(); r.Type != TopicResource {
 				records = append(records, m.resetConfigs(r, configs)...)
 			}
@@ -46,18 +47,18 @@ func (m *Machine) resetConfigs(r ConfigResource, configs map[string]string) (rec
 }
 
 func (m *Machine) resetSecurity() (records []logrecord.ClusterRecord) {
-	for _, entry := range m.next.security.acls.all() {
+	for entry := range btree.Values(m.next.security.acls) {
 		records = append(records, &logrecord.RemoveAccessControlEntryRecord{ID: entry.ID})
 	}
-	for _, credential := range m.next.security.scram.all() {
+	for credential := range btree.Values(m.next.security.scram) {
 		records = append(records, &logrecord.RemoveUserScramCredentialRecord{Name: credential.Name, Mechanism: credential.Mechanism})
 	}
-	for _, quota := range m.next.security.quotas.all() {
+	for quota := range btree.Values(m.next.security.quotas) {
 		for _, key := range slices.Sorted(maps.Keys(quota.Values)) {
 			records = append(records, &logrecord.ClientQuotaRecord{Entity: quota.Entity, QuotaKey: key, Remove: true})
 		}
 	}
-	for _, token := range m.next.security.tokens.all() {
+	for token := range btree.Values(m.next.security.tokens) {
 		records = append(records, &logrecord.RemoveDelegationTokenRecord{TokenID: token.TokenID})
 	}
 	return records

@@ -12,6 +12,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // PartitionsPerStep leaves room for a topic's configs among the changes that a controller makes at once.
@@ -22,7 +23,7 @@ const PartitionsPerStep = 9_000
 // PartitionsPerStep gets that many with each call, until it has all.
 func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch int32, offline []int32) Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
-		if t, exists := m.next.topicIDs.get(keyOf(id)); exists {
+		if t, exists := m.next.topicByID(id); exists {
 			if t.Name != in.Topic {
 				return Result{}, reject(kerr.TopicAlreadyExists, "Topic '%s' has the ID %s.", t.Name, id)
 			}
@@ -92,7 +93,7 @@ func (m *Machine) lastKnownLeader(leader BrokerID) []int32 {
 // that ISR again. In between, an ordinary election may come first.
 func SetOnline(topic uuid.UUID, index int32, online bool) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		t, exists := m.next.topicIDs.get(keyOf(topic))
+		t, exists := m.next.topicByID(topic)
 		if !exists || index < 0 || int(index) >= len(t.Partitions) {
 			return Result{}, reject(kerr.UnknownTopicOrPartition, "The partition does not exist.")
 		}
@@ -122,14 +123,14 @@ func SetOnline(topic uuid.UUID, index int32, online bool) Op {
 // then create empty logs. AssignReplicasToDirs would also elect one of them before it has been filled.
 func RecreateLost(topic uuid.UUID, index int32, brokers []BrokerID) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		t, exists := m.next.topicIDs.get(keyOf(topic))
+		t, exists := m.next.topicByID(topic)
 		if !exists || index < 0 || int(index) >= len(t.Partitions) {
 			return Result{}, reject(kerr.UnknownTopicOrPartition, "The partition does not exist.")
 		}
 		p := &t.Partitions[index]
 		directories := slices.Clone(p.Directories)
 		for i, directory := range p.Directories {
-			b, registered := m.next.brokers.get(p.Replicas[i])
+			b, registered := m.next.broker(p.Replicas[i])
 			// A directory that has returned since the caller looked keeps its replica.
 			if registered && slices.Contains(brokers, b.ID) && !b.Online(directory) && len(b.Directories) > 0 {
 				choices := slices.Clone(b.Directories)
@@ -151,7 +152,7 @@ func RecreateLost(topic uuid.UUID, index int32, brokers []BrokerID) Op {
 // ElectRestored makes a replica the leader of a partition that has none, in an unclean election.
 func ElectRestored(topic uuid.UUID, index int32, leader BrokerID) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		t, exists := m.next.topicIDs.get(keyOf(topic))
+		t, exists := m.next.topicByID(topic)
 		if !exists {
 			return Result{}, reject(kerr.UnknownTopicOrPartition, "The partition does not exist.")
 		}
@@ -170,7 +171,7 @@ func ElectRestored(topic uuid.UUID, index int32, leader BrokerID) Op {
 // later epochs than metadata that has been recovered from an old copy.
 func RaiseLeaderEpoch(topic uuid.UUID, index int32, least record.LeaderEpoch) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		t, exists := m.next.topicIDs.get(keyOf(topic))
+		t, exists := m.next.topicByID(topic)
 		if !exists || index < 0 || int(index) >= len(t.Partitions) {
 			return Result{}, reject(kerr.UnknownTopicOrPartition, "The partition does not exist.")
 		}
@@ -222,7 +223,7 @@ func (i *Image) lacks(r logrecord.ClusterRecord) bool {
 		_, known := i.ACL(r.ID)
 		return !known && !i.ACLIndex().Contains(ACLOf(r))
 	case *logrecord.ClientQuotaRecord:
-		quota, _ := i.security.quotas.get(quotaKey(r.Entity))
+		quota, _ := btree.Get(i.security.quotas, quotaKey(r.Entity))
 		return !r.Remove && (quota == nil || !hasKey(quota.Values, r.QuotaKey))
 	case *logrecord.ConfigRecord:
 		resource := ConfigResource{Type: ResourceType(r.ResourceType), Name: r.ResourceName}

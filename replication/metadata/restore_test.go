@@ -23,7 +23,7 @@ func TestRaiseLeaderEpoch_OnlyWithoutALeader(t *testing.T) {
 		m := withPartition(t, Partition{ISR: brokers(1), Leader: leader})
 		replay(t, m, planned(t, m, RaiseLeaderEpoch(testID('t', 1), 0, 7)).Records...)
 		replay(t, m, planned(t, m, RaiseLeaderEpoch(testID('t', 1), 0, 5)).Records...)
-		topic, _ := m.next.topics.get("t")
+		topic, _ := m.next.topic("t")
 		if p := topic.Partitions[0]; (p.LeaderEpoch == 7) != (leader == NoBroker) || p.Leader != leader {
 			t.Errorf("with leader %d: %+v", leader, p)
 		}
@@ -37,7 +37,7 @@ func TestRestoreTopic_CreatesALargeTopicInSteps(t *testing.T) {
 	restore := RestoreTopic(in, testID('t', 2), leaderEpoch, []int32{partitions - 1, 0})
 	for _, want := range []int{PartitionsPerStep, 2 * PartitionsPerStep, partitions, partitions} {
 		replay(t, m, planned(t, m, restore).Records...)
-		topic, _ := m.next.topicIDs.get(keyOf(testID('t', 2)))
+		topic, _ := m.next.topicByID(testID('t', 2))
 		if len(topic.Partitions) != want {
 			t.Fatalf("the topic has %d partitions, want %d", len(topic.Partitions), want)
 		}
@@ -57,10 +57,10 @@ func TestRecreateLost_MovesOnlyNamedLostReplicasAndElectsNone(t *testing.T) {
 	m := withPartition(t, Partition{ISR: brokers(1), Leader: NoBroker}, 1, 3)
 	recreate := RecreateLost(testID('t', 1), 0, brokers(1, 2))
 	replay(t, m, planned(t, m, recreate).Records...)
-	topic, _ := m.next.topics.get("t")
+	topic, _ := m.next.topic("t")
 	p := topic.Partitions[0]
 	for i, id := range p.Replicas {
-		if b, _ := m.next.brokers.get(id); b.Online(p.Directories[i]) != (id != 3) || p.Leader != NoBroker {
+		if b, _ := m.next.broker(id); b.Online(p.Directories[i]) != (id != 3) || p.Leader != NoBroker {
 			t.Errorf("broker %d in %+v", id, p)
 		}
 	}
@@ -78,12 +78,12 @@ func TestRecreateLost_PrefersUncordonedDirectories(t *testing.T) {
 	first, second := testID('d', 101), testID('d', 102)
 	for want, cordoned := range map[uuid.UUID][]uuid.UUID{second: {first}, first: {first, second}} {
 		m := withPartition(t, Partition{ISR: brokers(1), Leader: NoBroker}, 1)
-		b, _ := m.next.brokers.get(1)
+		b, _ := m.next.broker(1)
 		replay(t, m, &logrecord.BrokerRegistrationChangeRecord{
 			BrokerID: 1, BrokerEpoch: int64(b.Epoch), LogDirs: []uuid.UUID{first, second}, CordonedLogDirs: cordoned,
 		})
 		replay(t, m, planned(t, m, RecreateLost(testID('t', 1), 0, brokers(1))).Records...)
-		topic, _ := m.next.topics.get("t")
+		topic, _ := m.next.topic("t")
 		if got := topic.Partitions[0].Directories[0]; got != want {
 			t.Errorf("with %v cordoned the replica is in %v, want %v", cordoned, got, want)
 		}

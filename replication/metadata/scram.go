@@ -8,11 +8,12 @@ import (
 
 	"sluice/internal/auth/scram"
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // ScramCredential returns a user's credential for one mechanism, or nil. It must not be modified.
 func (i *Image) ScramCredential(user string, mechanism int8) *logrecord.UserScramCredentialRecord {
-	credential, _ := i.security.scram.get(scramKey(user, mechanism))
+	credential, _ := btree.Get(i.security.scram, scramKey(user, mechanism))
 	return credential
 }
 
@@ -72,7 +73,7 @@ func (m *Machine) deleteScram(d kmsg.AlterUserSCRAMCredentialsRequestDeletion) s
 	if err := m.checkScram(d.Name, d.Mechanism); err != nil {
 		return scramChange{err: err}
 	}
-	if _, found := m.next.security.scram.get(scramKey(d.Name, d.Mechanism)); !found {
+	if _, found := btree.Get(m.next.security.scram, scramKey(d.Name, d.Mechanism)); !found {
 		return scramChange{err: reject(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")}
 	}
 	return scramChange{record: &logrecord.RemoveUserScramCredentialRecord{Name: d.Name, Mechanism: d.Mechanism}}

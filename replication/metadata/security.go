@@ -10,14 +10,15 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // security holds the ACLs, SCRAM credentials, client quotas and delegation tokens.
 type security struct {
-	acls   tree[uuidKey, *logrecord.AccessControlEntryRecord]
-	scram  tree[string, *logrecord.UserScramCredentialRecord]
-	quotas tree[string, *ClientQuota]
-	tokens tree[string, *logrecord.DelegationTokenRecord]
+	acls   btree.Map[uuidKey, *logrecord.AccessControlEntryRecord]
+	scram  btree.Map[string, *logrecord.UserScramCredentialRecord]
+	quotas btree.Map[string, *ClientQuota]
+	tokens btree.Map[string, *logrecord.DelegationTokenRecord]
 
 	aclIndex acl.Index // derived from acls
 }
@@ -30,21 +31,21 @@ type ClientQuota struct {
 
 // AccessControlEntries yields all entries by id, ascending. They must not be modified.
 func (i *Image) AccessControlEntries() iter.Seq[*logrecord.AccessControlEntryRecord] {
-	return valuesOf(&i.security.acls)
+	return btree.Values(i.security.acls)
 }
 
 // ScramCredentials yields all SCRAM credentials by user and mechanism, ascending. They must not be
 // modified.
 func (i *Image) ScramCredentials() iter.Seq[*logrecord.UserScramCredentialRecord] {
-	return valuesOf(&i.security.scram)
+	return btree.Values(i.security.scram)
 }
 
 // ClientQuotas yields the quotas of all entities. They must not be modified.
-func (i *Image) ClientQuotas() iter.Seq[*ClientQuota] { return valuesOf(&i.security.quotas) }
+func (i *Image) ClientQuotas() iter.Seq[*ClientQuota] { return btree.Values(i.security.quotas) }
 
 // DelegationTokens yields all tokens by id, ascending. They must not be modified.
 func (i *Image) DelegationTokens() iter.Seq[*logrecord.DelegationTokenRecord] {
-	return valuesOf(&i.security.tokens)
+	return btree.Values(i.security.tokens)
 }
 
 // uuidKey converts an id to a tree key.
@@ -73,13 +74,13 @@ func quotaKey(entity []logrecord.QuotaEntity) string {
 }
 
 func (m *Machine) replayScram(r *logrecord.UserScramCredentialRecord) error {
-	m.next.security.scram.put(m.edit, scramKey(r.Name, r.Mechanism), r)
+	btree.Put(&m.next.security.scram, m.edit, scramKey(r.Name, r.Mechanism), r)
 	m.touched.security = true
 	return nil
 }
 
 func (m *Machine) replayRemoveScram(r *logrecord.RemoveUserScramCredentialRecord) error {
-	if !m.next.security.scram.remove(m.edit, scramKey(r.Name, r.Mechanism)) {
+	if !btree.Remove(&m.next.security.scram, m.edit, scramKey(r.Name, r.Mechanism)) {
 		return fmt.Errorf("user %q has no SCRAM credential of mechanism %d", r.Name, r.Mechanism)
 	}
 	m.touched.security = true
@@ -87,13 +88,13 @@ func (m *Machine) replayRemoveScram(r *logrecord.RemoveUserScramCredentialRecord
 }
 
 func (m *Machine) replayToken(r *logrecord.DelegationTokenRecord) error {
-	m.next.security.tokens.put(m.edit, r.TokenID, r)
+	btree.Put(&m.next.security.tokens, m.edit, r.TokenID, r)
 	m.touched.security = true
 	return nil
 }
 
 func (m *Machine) replayRemoveToken(r *logrecord.RemoveDelegationTokenRecord) error {
-	m.next.security.tokens.remove(m.edit, r.TokenID)
+	btree.Remove(&m.next.security.tokens, m.edit, r.TokenID)
 	m.touched.security = true
 	return nil
 }
@@ -103,7 +104,7 @@ func (m *Machine) replayQuota(r *logrecord.ClientQuotaRecord) error {
 	slices.SortFunc(entity, func(a, b logrecord.QuotaEntity) int { return cmp.Compare(a.EntityType, b.EntityType) })
 	key := quotaKey(entity)
 	next := &ClientQuota{Entity: entity, Values: map[string]float64{}}
-	if before, found := m.next.security.quotas.get(key); found {
+	if before, found := btree.Get(m.next.security.quotas, key); found {
 		for name, value := range before.Values {
 			next.Values[name] = value
 		}
@@ -114,9 +115,9 @@ func (m *Machine) replayQuota(r *logrecord.ClientQuotaRecord) error {
 		next.Values[r.QuotaKey] = r.Value
 	}
 	if len(next.Values) == 0 {
-		m.next.security.quotas.remove(m.edit, key)
+		btree.Remove(&m.next.security.quotas, m.edit, key)
 	} else {
-		m.next.security.quotas.put(m.edit, key, next)
+		btree.Put(&m.next.security.quotas, m.edit, key, next)
 	}
 	m.touched.security = true
 	return nil

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"sluice/replication/internal/btree"
 )
 
 // A session is the active controller's in-memory state for a broker. After a failover, every
@@ -32,7 +34,7 @@ func (m *Machine) Activate(nowMs int64) {
 	for i := range m.periodicTask {
 		m.periodicTask[i].nextMs = nowMs + m.periodicTask[i].intervalMs
 	}
-	for id, b := range m.next.brokers.all() {
+	for id, b := range btree.All(m.next.brokers) {
 		if !b.Fenced && id != m.settings.NodeID {
 			m.sessions[id] = &session{b.Epoch, nowMs, -1, -1}
 		}
@@ -50,7 +52,7 @@ func (m *Machine) touchSession(c *sessionUpdate) {
 		m.sessions[c.broker] = s
 	}
 	s.contactMs, s.metadataOffset = c.nowMs, c.metadataOffset
-	if b, found := m.next.brokers.get(c.broker); found && b.Fenced {
+	if b, found := m.next.broker(c.broker); found && b.Fenced {
 		s.shutdownOffset = -1
 	} else if c.shuttingDown && s.shutdownOffset < 0 {
 		s.shutdownOffset = m.offset
@@ -75,7 +77,7 @@ func (m *Machine) expired(s *session, nowMs int64) bool {
 // lowestActiveOffset returns the lowest metadata offset among the active brokers.
 func (m *Machine) lowestActiveOffset() int64 {
 	lowest := int64(math.MaxInt64)
-	for id := range m.next.brokers.all() {
+	for id := range btree.All(m.next.brokers) {
 		if s := m.sessions[id]; s != nil && m.next.active(id) && s.shutdownOffset < 0 {
 			lowest = min(lowest, s.metadataOffset)
 		}
@@ -126,7 +128,7 @@ func (m *Machine) NextSilentMs(forMs int64) int64 {
 // unfencedRemote looks up an unfenced remote broker. The local broker shares this process, so its
 // session could expire only after a process pause or a clock jump.
 func (m *Machine) unfencedRemote(id BrokerID) (*Broker, bool) {
-	b, found := m.next.brokers.get(id)
+	b, found := m.next.broker(id)
 	return b, found && !b.Fenced && id != m.settings.NodeID
 }
 

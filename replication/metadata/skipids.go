@@ -33,7 +33,7 @@ func (m *Machine) skipIDs(highest int64) []logrecord.ClusterRecord {
 // skipIDsIfSchemasLost begins an epoch if an operation's records let _schemas continue without committed
 // records. That comes first, so that no broker sees the new leader in the old epoch.
 func (m *Machine) skipIDsIfSchemasLost(records []logrecord.ClusterRecord) []logrecord.ClusterRecord {
-	t, exists := m.next.topics.get(owntopic.Schemas)
+	t, exists := m.next.topic(owntopic.Schemas)
 	if !exists {
 		return records
 	}

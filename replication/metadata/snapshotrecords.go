@@ -6,6 +6,7 @@ import (
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // SnapshotRecords calls each with the records that rebuild the image, in Kafka's snapshot order:
@@ -15,7 +16,7 @@ import (
 func (i *Image) SnapshotRecords(each func(logrecord.ClusterRecord)) {
 	i.featureRecords(each)
 	i.nodeRecords(each)
-	for _, t := range i.topicIDs.all() {
+	for t := range btree.Values(i.topicIDs) {
 		each(&logrecord.TopicRecord{Name: t.Name, TopicID: t.ID})
 		for p := range t.Partitions {
 			each(i.partitionRecord(t.ID, int32(p), &t.Partitions[p]))
@@ -50,7 +51,7 @@ func (i *Image) featureRecords(each func(logrecord.ClusterRecord)) {
 	if level := i.metadataVersion(); level > 0 {
 		each(&logrecord.FeatureLevelRecord{Name: FeatureMetadataVersion, FeatureLevel: level})
 	}
-	for name, level := range i.features.all() {
+	for name, level := range btree.All(i.features) {
 		if name != FeatureMetadataVersion {
 			each(&logrecord.FeatureLevelRecord{Name: name, FeatureLevel: level})
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 
 // DelegationToken returns the token with the given id, or nil. It must not be modified.
 func (i *Image) DelegationToken(id string) *logrecord.DelegationTokenRecord {
-	token, _ := i.security.tokens.get(id)
+	token, _ := btree.Get(i.security.tokens, id)
 	return token
 }
 
@@ -35,7 +36,7 @@ func CreateDelegationToken(token logrecord.DelegationTokenRecord, periodMs, maxL
 		switch {
 		case m.MetadataVersion() < levelDelegationTokens:
 			return Result{}, &Error{Code: kerr.UnsupportedVersion.Code}
-		case size > maxTokenPrincipalBytes || m.next.security.tokens.len() >= maxTokens:
+		case size > maxTokenPrincipalBytes || btree.Len(m.next.security.tokens) >= maxTokens:
 			return Result{}, &Error{Code: kerr.PolicyViolation.Code}
 		}
 		token.IssueTimestamp, token.MaxTimestamp = nowMs, saturatingAdd(nowMs, maxLifetimeMs)
@@ -95,7 +96,7 @@ func ExpireDelegationToken(id, principal string, periodMs int64) Op {
 func RemoveExpiredDelegationTokens() Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
 		result := Result{Splittable: true}
-		for id, token := range m.next.security.tokens.all() {
+		for id, token := range btree.All(m.next.security.tokens) {
 			if tokenExpired(token, nowMs) {
 				result.Records = append(result.Records, &logrecord.RemoveDelegationTokenRecord{TokenID: id})
 			}
@@ -108,7 +109,7 @@ func (m *Machine) findToken(id string) (*logrecord.DelegationTokenRecord, error)
 	if m.MetadataVersion() < levelDelegationTokens {
 		return nil, &Error{Code: kerr.UnsupportedVersion.Code}
 	}
-	token, found := m.next.security.tokens.get(id)
+	token, found := btree.Get(m.next.security.tokens, id)
 	if !found {
 		return nil, &Error{Code: kerr.DelegationTokenNotFound.Code}
 	}

@@ -3,6 +3,8 @@ package metadata
 import (
 	"strings"
 	"unicode/utf16"
+
+	"sluice/replication/internal/btree"
 )
 
 // maxTopicName is the longest topic name, in UTF-16 units as in Kafka. It leaves space for the
@@ -55,7 +57,7 @@ func (m *Machine) spellings() spellings {
 		return nil
 	}
 	s := spellings{}
-	for name := range m.next.topics.from("") {
+	for name := range btree.From(m.next.topics, "") {
 		s.add(name)
 	}
 	// Last, so that an earlier topic cannot keep an internal one from being created.

@@ -7,6 +7,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/btree"
 )
 
 // ids converts between record ids and BrokerIDs.
@@ -22,14 +23,14 @@ func ids[To, From ~int32](from []From) []To {
 }
 
 func (m *Machine) replayTopic(r *logrecord.TopicRecord) error {
-	if t, found := m.next.topics.get(r.Name); found {
+	if t, found := m.next.topic(r.Name); found {
 		return fmt.Errorf("topic %q already exists with id %s", r.Name, t.ID)
 	}
-	if t, found := m.next.topicIDs.get(keyOf(r.TopicID)); found {
+	if t, found := m.next.topicByID(r.TopicID); found {
 		return fmt.Errorf("topic id %s is taken by %q", r.TopicID, t.Name)
 	}
 	if key, can := collisionKey(r.Name); can {
-		m.next.collisions.put(m.edit, key+"\x00"+r.Name, r.Name)
+		btree.Put(&m.next.collisions, m.edit, key+"\x00"+r.Name, r.Name)
 	}
 	m.putTopic(&Topic{Name: r.Name, ID: r.TopicID})
 	return nil
@@ -38,15 +39,15 @@ func (m *Machine) replayTopic(r *logrecord.TopicRecord) error {
 // putTopic stores a topic owned by the current edit.
 func (m *Machine) putTopic(t *Topic) {
 	m.owned[t] = struct{}{}
-	m.next.topics.put(m.edit, t.Name, t)
-	m.next.topicIDs.put(m.edit, keyOf(t.ID), t)
+	btree.Put(&m.next.topics, m.edit, t.Name, t)
+	btree.Put(&m.next.topicIDs, m.edit, keyOf(t.ID), t)
 	m.touched.topic(t.ID)
 }
 
 // mutableTopic returns a topic that the current edit may modify. Its partitions' slices are shared:
 // replace them instead of writing to them.
 func (m *Machine) mutableTopic(id uuid.UUID) (*Topic, error) {
-	t, found := m.next.topicIDs.get(keyOf(id))
+	t, found := m.next.topicByID(id)
 	if !found {
 		return nil, fmt.Errorf("no topic has id %s", id)
 	}
@@ -59,17 +60,17 @@ func (m *Machine) mutableTopic(id uuid.UUID) (*Topic, error) {
 }
 
 func (m *Machine) replayRemoveTopic(r *logrecord.RemoveTopicRecord) error {
-	t, found := m.next.topicIDs.get(keyOf(r.TopicID))
+	t, found := m.next.topicByID(r.TopicID)
 	if !found {
 		return fmt.Errorf("no topic has id %s", r.TopicID)
 	}
-	m.next.topics.remove(m.edit, t.Name)
-	m.next.topicIDs.remove(m.edit, keyOf(t.ID))
+	btree.Remove(&m.next.topics, m.edit, t.Name)
+	btree.Remove(&m.next.topicIDs, m.edit, keyOf(t.ID))
 	if key, can := collisionKey(t.Name); can {
-		m.next.collisions.remove(m.edit, key+"\x00"+t.Name)
+		btree.Remove(&m.next.collisions, m.edit, key+"\x00"+t.Name)
 	}
 	configs := ConfigResource{TopicResource, t.Name}.key()
-	if m.next.configs.remove(m.edit, configs) {
+	if btree.Remove(&m.next.configs, m.edit, configs) {
 		m.touched.configs[configs] = struct{}{}
 	}
 	m.touched.topic(t.ID)
@@ -170,14 +171,14 @@ func (p Partition) merge(r *logrecord.PartitionChangeRecord) (Partition, error) 
 
 func (m *Machine) replayClearELR(r *logrecord.ClearELRRecord) error {
 	if r.TopicName != "" {
-		t, found := m.next.topics.get(r.TopicName)
+		t, found := m.next.topic(r.TopicName)
 		if !found {
 			return fmt.Errorf("unknown topic %q", r.TopicName)
 		}
 		return m.clearELR(t)
 	}
 	var having []*Topic
-	for _, t := range m.next.topics.all() {
+	for t := range btree.Values(m.next.topics) {
 		if slices.ContainsFunc(t.Partitions, Partition.hasELR) {
 			having = append(having, t)
 		}

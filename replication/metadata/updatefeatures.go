@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/replication/internal/btree"
 )
 
 // The upgrade types of UpdateFeatures.
@@ -23,7 +24,7 @@ func UpdateFeatures(req *kmsg.UpdateFeaturesRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
 		proposed := map[string]int16{}
-		for name, level := range m.next.features.all() {
+		for name, level := range btree.All(m.next.features) {
 			proposed[name] = level
 		}
 		var updates []kmsg.UpdateFeaturesRequestFeatureUpdate
@@ -191,7 +192,7 @@ func (m *Machine) reasonNotSupported(feature string, level int16) string {
 	if reason := unsupported("Local controller "+strconv.Itoa(int(m.settings.NodeID)), local); reason != "" {
 		return reason
 	}
-	for id, b := range m.next.brokers.all() {
+	for id, b := range btree.All(m.next.brokers) {
 		if reason := unsupported("Broker "+strconv.Itoa(int(id)), b.Features[feature]); reason != "" {
 			return reason
 		}
@@ -199,7 +200,7 @@ func (m *Machine) reasonNotSupported(feature string, level int16) string {
 	if m.next.metadataVersion() < LevelControllerRegistration {
 		return ""
 	}
-	for id, c := range m.next.controllers.all() {
+	for id, c := range btree.All(m.next.controllers) {
 		if id == m.settings.NodeID {
 			continue
 		}
@@ -208,7 +209,7 @@ func (m *Machine) reasonNotSupported(feature string, level int16) string {
 		}
 	}
 	for _, id := range m.voters() {
-		if _, registered := m.next.controllers.get(id); !registered && id != m.settings.NodeID {
+		if _, registered := btree.Get(m.next.controllers, id); !registered && id != m.settings.NodeID {
 			return fmt.Sprintf("controller %d has not registered, and may not support this feature", id)
 		}
 	}
@@ -223,7 +224,7 @@ func (m *Machine) elrSafetyRecords() []logrecord.ClusterRecord {
 		value := strconv.Itoa(int(m.settings.MinInSyncReplicas))
 		records = append(records, &logrecord.ConfigRecord{ResourceType: int8(BrokerResource), Name: configMinInSyncReplicas, Value: &value})
 	}
-	for key, configs := range m.next.configs.all() {
+	for key, configs := range btree.All(m.next.configs) {
 		r := key.resource()
 		if _, set := configs[configMinInSyncReplicas]; set && r.Type == BrokerResource && r.Name != "" {
 			records = append(records, &logrecord.ConfigRecord{ResourceType: int8(BrokerResource), ResourceName: r.Name, Name: configMinInSyncReplicas})

@@ -47,7 +47,7 @@ func (x Index) Contains(b Binding) bool {
 		return false
 	}
 	principal, _ := ParsePrincipal(b.Principal)
-	_, found := slices.BinarySearchFunc(rulesOf((*root).get(b.Name), principal.Name), b, (*rule).Compare)
+	_, found := slices.BinarySearchFunc(rulesOf(valueAt(*root, b.Name), principal.Name), b, (*rule).Compare)
 	return found
 }
 
@@ -58,14 +58,14 @@ func (x Index) update(b Binding, edit func(rules []*rule, at int, found bool) []
 		return x
 	}
 	principal, _ := ParsePrincipal(b.Principal)
-	principals := (*root).get(b.Name)
+	principals := valueAt(*root, b.Name)
 	rules := slices.Clone(rulesOf(principals, principal.Name))
 	at, found := slices.BinarySearchFunc(rules, b, (*rule).Compare)
 	var value *[]*rule
 	if rules = edit(rules, at, found); len(rules) > 0 {
 		value = &rules
 	}
-	*root = (*root).with(b.Name, principals.with(principal.Name, value))
+	*root = withValue(*root, b.Name, withValue(principals, principal.Name, value))
 	return x
 }
 
@@ -81,7 +81,7 @@ func (x *Index) root(b Binding) **trie[*byPrincipal] {
 }
 
 func rulesOf(principals *byPrincipal, name string) []*rule {
-	if rules := principals.get(name); rules != nil {
+	if rules := valueAt(principals, name); rules != nil {
 		return *rules
 	}
 	return nil
@@ -102,8 +102,8 @@ func newSearch(s Subject, op Operation) search {
 
 // visitPatterns visits the wildcard and the prefixes that match a name, least specific first.
 func (s *search) visitPatterns(x *Index, t ResourceType, name string) {
-	s.visit(x.literal[t].get(Wildcard))
-	x.prefixed[t].eachPrefix(name, s.visit)
+	s.visit(valueAt(x.literal[t], Wildcard))
+	eachPrefix(x.prefixed[t], name, s.visit)
 }
 
 // visit considers the rules of one resource pattern. Later matches replace earlier ones.

@@ -28,10 +28,10 @@ func TestIndex_IgnoresWhatItCannotHold(t *testing.T) {
 
 // The node that "ab" and "ac" share has no value.
 func TestTrie_VisitsOnlyValues(t *testing.T) {
-	tree := (*trie[int])(nil).with("ab", 1).with("ac", 2)
+	tree := withValue(withValue(nil, "ab", 1), "ac", 2)
 	var seen []int
-	tree.eachPrefix("abc", func(v int) { seen = append(seen, v) })
-	if !slices.Equal(seen, []int{1}) || tree.any(func(v int) bool { return v == 0 }) {
+	eachPrefix(tree, "abc", func(v int) { seen = append(seen, v) })
+	if !slices.Equal(seen, []int{1}) || anyValue(tree, func(v int) bool { return v == 0 }) {
 		t.Errorf("the prefixes have the values %v", seen)
 	}
 }

@@ -72,7 +72,7 @@ func (p *Policy) Decide(x *Index, subject Subject, a Action) Decision {
 	}
 	s := newSearch(subject, a.Operation)
 	s.visitPatterns(x, a.Type, a.Name)
-	s.visit(x.literal[a.Type].get(a.Name))
+	s.visit(valueAt(x.literal[a.Type], a.Name))
 	switch {
 	case s.deny != nil:
 		return Decision{Reason: MatchingACL, ACL: s.deny}
@@ -98,5 +98,5 @@ func (p *Policy) MayWriteSomeTopic(x *Index, subject Subject) bool {
 		s.visitPatterns(x, Topic, s.allow.Name)
 		return s.deny == nil
 	}
-	return p.Decide(x, subject, Write.On(Topic, probeTopic)).Allowed || x.prefixed[Topic].any(grants) || x.literal[Topic].any(grants)
+	return p.Decide(x, subject, Write.On(Topic, probeTopic)).Allowed || anyValue(x.prefixed[Topic], grants) || anyValue(x.literal[Topic], grants)
 }

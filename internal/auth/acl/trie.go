@@ -7,6 +7,7 @@ import (
 
 // A trie is a persistent radix tree. An update copies the path to its key and shares the rest, so
 // readers of older versions need no lock. The nil trie is empty, and a zero value is an absent key.
+// It has no methods, because every package that uses a metadata image would compile those again.
 type trie[V comparable] struct {
 	label    string // this node's part of the key
 	value    V
@@ -14,8 +15,8 @@ type trie[V comparable] struct {
 	children []*trie[V]
 }
 
-// child returns the only child that can lead to key, or nil.
-func (t *trie[V]) child(key string) *trie[V] {
+// childFor returns the only child that can lead to key, or nil.
+func childFor[V comparable](t *trie[V], key string) *trie[V] {
 	if key != "" {
 		if i := strings.IndexByte(t.initials, key[0]); i >= 0 {
 			return t.children[i]
@@ -24,8 +25,8 @@ func (t *trie[V]) child(key string) *trie[V] {
 	return nil
 }
 
-func (t *trie[V]) get(key string) (value V) {
-	for ; t != nil && strings.HasPrefix(key, t.label); t = t.child(key) {
+func valueAt[V comparable](t *trie[V], key string) (value V) {
+	for ; t != nil && strings.HasPrefix(key, t.label); t = childFor(t, key) {
 		if key = key[len(t.label):]; key == "" {
 			return t.value
 		}
@@ -34,24 +35,24 @@ func (t *trie[V]) get(key string) (value V) {
 }
 
 // eachPrefix calls f with the value of every prefix of key, shortest first.
-func (t *trie[V]) eachPrefix(key string, f func(V)) {
+func eachPrefix[V comparable](t *trie[V], key string, f func(V)) {
 	var absent V
-	for ; t != nil && strings.HasPrefix(key, t.label); t = t.child(key) {
+	for ; t != nil && strings.HasPrefix(key, t.label); t = childFor(t, key) {
 		if key = key[len(t.label):]; t.value != absent {
 			f(t.value)
 		}
 	}
 }
 
-// any reports whether f holds for some value.
-func (t *trie[V]) any(f func(V) bool) bool {
+// anyValue reports whether f holds for some value.
+func anyValue[V comparable](t *trie[V], f func(V) bool) bool {
 	var absent V
 	return t != nil && (t.value != absent && f(t.value) ||
-		slices.ContainsFunc(t.children, func(c *trie[V]) bool { return c.any(f) }))
+		slices.ContainsFunc(t.children, func(c *trie[V]) bool { return anyValue(c, f) }))
 }
 
-// with returns a trie in which key has the given value.
-func (t *trie[V]) with(key string, value V) *trie[V] {
+// withValue returns a trie in which key has the given value.
+func withValue[V comparable](t *trie[V], key string, value V) *trie[V] {
 	if t == nil {
 		return newTrie(key, value, nil)
 	}
@@ -65,7 +66,7 @@ func (t *trie[V]) with(key string, value V) *trie[V] {
 	if common == len(t.label) {
 		own, children = t.value, slices.Clone(t.children)
 	} else {
-		children = []*trie[V]{t.relabel(t.label[common:])}
+		children = []*trie[V]{relabel(t, t.label[common:])}
 	}
 	if rest == "" {
 		return newTrie(label, value, children)
@@ -74,7 +75,7 @@ func (t *trie[V]) with(key string, value V) *trie[V] {
 	if !found {
 		children = slices.Insert(children, i, nil)
 	}
-	children[i] = children[i].with(rest, value)
+	children[i] = withValue(children[i], rest, value)
 	if children[i] == nil {
 		children = slices.Delete(children, i, i+1)
 	}
@@ -90,7 +91,7 @@ func newTrie[V comparable](label string, value V, children []*trie[V]) *trie[V] 
 	case len(children) == 0:
 		return &trie[V]{label: label, value: value}
 	case len(children) == 1 && value == absent:
-		return children[0].relabel(label + children[0].label)
+		return relabel(children[0], label+children[0].label)
 	}
 	initials := make([]byte, len(children))
 	for i, c := range children {
@@ -99,6 +100,6 @@ func newTrie[V comparable](label string, value V, children []*trie[V]) *trie[V] 
 	return &trie[V]{label, value, string(initials), children}
 }
 
-func (t *trie[V]) relabel(label string) *trie[V] {
+func relabel[V comparable](t *trie[V], label string) *trie[V] {
 	return &trie[V]{label, t.value, t.initials, t.children}
 }

@@ -19,6 +19,7 @@ import (
 
 	"sluice/broker/metrics"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/lru"
 	"sluice/internal/broker/backend"
 	"sluice/internal/contract/report"
 )
@@ -77,16 +78,19 @@ type Log struct {
 
 	mu sync.Mutex
 	// The two are apart so that the many errors of a failover cannot displace a refusal.
-	recent   lru[kept]
-	retried  lru[run]
-	logins   lru[kept]     // apart from recent, or a client without an account could displace its entries
-	lines    int           // logged in the interval that ends at linesEnd
-	linesEnd time.Duration // moved by the first line after it
+	recent   lru.Cache[key, *kept]
+	retried  lru.Cache[key, *run]
+	logins   lru.Cache[key, *kept] // apart from recent, or a client without an account could displace its entries
+	lines    int                   // logged in the interval that ends at linesEnd
+	linesEnd time.Duration         // moved by the first line after it
 }
 
 // NewLog returns an empty Log that writes its lines to log.
 func NewLog(log *zap.Logger, c clock.Clock) *Log {
-	return &Log{log: log, clock: c, recent: newLRU[kept](), retried: newLRU[run](), logins: newLRU[kept]()}
+	return &Log{
+		log: log, clock: c,
+		recent: lru.New[key, *kept](maxKept), retried: lru.New[key, *run](maxKept), logins: lru.New[key, *kept](maxKept),
+	}
 }
 
 // Note records a refusal.
@@ -116,7 +120,7 @@ func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	if k.kind == report.RefusedLogin {
 		list = l.logins
 	}
-	r, known := list.touch(k)
+	r, known := touch(list, k)
 	if !known || now-r.lastAt >= keepFor {
 		*r = kept{logAt: now, Refusal: report.Refusal{
 			Kind: k.kind, ClientID: strings.Clone(k.clientID), User: strings.Clone(k.user), Topic: strings.Clone(k.topic), Group: strings.Clone(k.group),
@@ -136,8 +140,21 @@ func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	return r.Refusal, true
 }
 
+// touch makes k the newest key and returns its value, which is zero unless k was known.
+func touch[V any](list lru.Cache[key, *V], k key) (value *V, known bool) {
+	value, known = list.Get(k)
+	if known {
+		return value, true
+	}
+	// A cut text would keep the whole of a long one in memory, or alias a buffer that is reused.
+	k.clientID, k.user, k.topic, k.group = strings.Clone(k.clientID), strings.Clone(k.user), strings.Clone(k.topic), strings.Clone(k.group)
+	value = new(V)
+	list.Put(k, value)
+	return value, false
+}
+
 func (l *Log) persistsLocked(k key, now time.Duration) bool {
-	r, known := l.retried.touch(k)
+	r, known := touch(l.retried, k)
 	if !known || now-r.lastAt > longestPause {
 		r.firstAt = now
 	}
@@ -162,9 +179,9 @@ func (l *Log) takeLineLocked(now time.Duration) bool {
 func (l *Log) Clear() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.recent.DeleteAll()
-	l.retried.DeleteAll()
-	l.logins.DeleteAll()
+	l.recent.Clear()
+	l.retried.Clear()
+	l.logins.Clear()
 	l.lines = 0
 }
 
@@ -187,9 +204,8 @@ func (l *Log) Recent() report.Refusals {
 }
 
 // unexpired returns the refusals of a list that are still reported, newest first.
-func unexpired(list lru[kept], now time.Duration) (all []report.Refusal) {
-	for item := range list.Range {
-		r := item.Value()
+func unexpired(list lru.Cache[key, *kept], now time.Duration) (all []report.Refusal) {
+	for _, r := range list.NewestFirst() {
 		if now-r.lastAt >= keepFor {
 			break
 		}

@@ -7,13 +7,14 @@ package telemetry
 import (
 	"errors"
 	"io"
+	"maps"
 	"sync"
 
-	"github.com/jellydator/ttlcache/v3"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/base/clock"
+	"sluice/internal/base/lru"
 	"sluice/protocol/compress"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -43,8 +44,8 @@ type Service struct {
 	o Options
 
 	mu            sync.Mutex
-	subscriptions *subscriptions                        // as of the last request; nil before the first
-	instances     *ttlcache.Cache[uuid.UUID, *instance] // the maxInstances that were seen last
+	subscriptions *subscriptions                  // as of the last request; nil before the first
+	instances     lru.Cache[uuid.UUID, *instance] // the maxInstances that were seen last
 }
 
 type instance struct {
@@ -56,7 +57,7 @@ type instance struct {
 
 // New returns a Service.
 func New(o Options) *Service {
-	return &Service{o: o, instances: ttlcache.New(ttlcache.WithCapacity[uuid.UUID, *instance](maxInstances))}
+	return &Service{o: o, instances: lru.New[uuid.UUID, *instance](maxInstances)}
 }
 
 // Subscribed reports whether the cluster has any subscription.
@@ -77,8 +78,11 @@ func (s *Service) elapsedMs() int64 { return s.o.Clock.Elapsed().Milliseconds() 
 // instanceLocked returns a client's state. A change of the subscriptions restarts its pacing, so that it
 // can ask for the new ones at once.
 func (s *Service) instanceLocked(c Client, nowMs int64) *instance {
-	item, _ := s.instances.GetOrSetFunc(c.Instance, func() *instance { return new(instance) })
-	i := item.Value()
+	i, found := s.instances.Get(c.Instance)
+	if !found {
+		i = new(instance)
+		s.instances.Put(c.Instance, i)
+	}
 	i.seenMs = nowMs
 	if current := s.subscriptionsLocked(); i.from != current {
 		i.from, i.pacer = current, newPacer(current.offerTo(c))
@@ -148,8 +152,8 @@ func (s *Service) LastPushes() (pushes []Push) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nowMs := s.elapsedMs()
-	for id, item := range s.instances.Items() {
-		switch i := item.Value(); {
+	for id, i := range maps.Collect(s.instances.NewestFirst()) {
+		switch {
 		case nowMs-i.seenMs > max(keptIntervals*int64(i.intervalMs), minKeptMs):
 			s.instances.Delete(id)
 		case i.last != nil && !i.terminated && len(i.metrics) > 0:

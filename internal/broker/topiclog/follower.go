@@ -48,7 +48,27 @@ type round struct {
 }
 
 // Follower is one node's access to the state in a Log. The zero T is the state of an empty log.
-type Follower[T any] struct {
+// It is an interface, so that only the callers of Follow compile the generic code behind it.
+type Follower[T any] interface {
+	// Close fails the waiting calls and all later ones.
+	Close()
+	// Cached returns the state as last read, and the time since then. It returns nil if there is none, or
+	// if its topic has been deleted, as by a reset.
+	Cached() (state *T, age time.Duration)
+	// Refresh starts to catch up, and does not wait.
+	Refresh()
+	// Latest returns a state that includes every change acknowledged before the call, as far as the log's
+	// leader knows. It retries until ctx ends.
+	Latest(ctx context.Context) (*T, error)
+	// Confirmed is Latest for a caller that must not miss a change. A leader that was paused or cut off
+	// lacks its successor's changes, so Confirmed also waits for the other in-sync replicas.
+	Confirmed(ctx context.Context) (*T, error)
+	// Write makes a change. It retries until ctx ends, and returns a *Failure or the error of plan.
+	Write(ctx context.Context, plan Plan[T]) error
+}
+
+// A driver implements Follower.
+type driver[T any] struct {
 	log    Log
 	edit   func(*T) Editor[T]
 	nowMs  func() int64
@@ -72,160 +92,156 @@ type Follower[T any] struct {
 }
 
 // Follow returns a Follower that has read nothing yet. nowMs supplies the timestamps of its records.
-func Follow[T any](log Log, edit func(*T) Editor[T], nowMs func() int64, logger *zap.Logger) *Follower[T] {
-	f := &Follower[T]{log: log, edit: edit, nowMs: nowMs, system: clock.System(), writing: make(chan struct{}, 1)}
-	f.logger = logger.With(zap.String("topic", log.Name()))
-	f.open, f.close = context.WithCancel(context.Background())
-	return f
+func Follow[T any](log Log, edit func(*T) Editor[T], nowMs func() int64, logger *zap.Logger) Follower[T] {
+	return newDriver(log, edit, nowMs, logger)
 }
 
-// Close fails the waiting calls and all later ones.
-func (f *Follower[T]) Close() {
-	f.mu.Lock()
-	f.close() // under the lock, so that no round begins during the wait below
-	f.mu.Unlock()
-	f.rounds.Wait()
+func newDriver[T any](log Log, edit func(*T) Editor[T], nowMs func() int64, logger *zap.Logger) *driver[T] {
+	d := &driver[T]{log: log, edit: edit, nowMs: nowMs, system: clock.System(), writing: make(chan struct{}, 1)}
+	d.logger = logger.With(zap.String("topic", log.Name()))
+	d.open, d.close = context.WithCancel(context.Background())
+	return d
 }
 
-// Cached returns the state as last read, and the time since then. It returns nil if there is none, or
-// if its topic has been deleted, as by a reset.
-func (f *Follower[T]) Cached() (state *T, age time.Duration) {
-	v := f.current.Load()
-	if v == nil || v.head.Topic != f.log.ID() {
+func (d *driver[T]) Close() {
+	d.mu.Lock()
+	d.close() // under the lock, so that no round begins during the wait below
+	d.mu.Unlock()
+	d.rounds.Wait()
+}
+
+func (d *driver[T]) Cached() (state *T, age time.Duration) {
+	v := d.current.Load()
+	if v == nil || v.head.Topic != d.log.ID() {
 		return nil, 0
 	}
-	return v.state, f.system.Elapsed() - v.checked
+	return v.state, d.system.Elapsed() - v.checked
 }
 
-// Refresh starts to catch up, and does not wait.
-func (f *Follower[T]) Refresh() { f.join() }
+func (d *driver[T]) Refresh() { d.join() }
 
-// Latest returns a state that includes every change acknowledged before the call, as far as the log's
-// leader knows. It retries until ctx ends.
-func (f *Follower[T]) Latest(ctx context.Context) (*T, error) {
-	v, err := f.sync(ctx)
+func (d *driver[T]) Latest(ctx context.Context) (*T, error) {
+	v, err := d.sync(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return v.state, nil
 }
 
-// Confirmed is Latest for a caller that must not miss a change. A leader that was paused or cut off
-// lacks its successor's changes, so Confirmed also waits for the other in-sync replicas.
-func (f *Follower[T]) Confirmed(ctx context.Context) (*T, error) {
+func (d *driver[T]) Confirmed(ctx context.Context) (*T, error) {
 	cause := errLoading
 	for range backoff.Loop(ctx) {
-		v, err := f.sync(ctx)
+		v, err := d.sync(ctx)
 		if err != nil {
 			return nil, err
 		}
-		cause = f.log.Confirm(ctx, v.head)
+		cause = d.log.Confirm(ctx, v.head)
 		if cause == nil {
 			return v.state, nil
 		}
 	}
-	return nil, f.failure(Unreadable, cause)
+	return nil, d.failure(Unreadable, cause)
 }
 
-func (f *Follower[T]) sync(ctx context.Context) (*view[T], error) {
+func (d *driver[T]) sync(ctx context.Context) (*view[T], error) {
 	cause := errLoading
 	for range backoff.Loop(ctx) {
-		r := f.join()
+		r := d.join()
 		select {
 		case <-r.done:
 		case <-ctx.Done():
-			return nil, f.failure(Unreadable, cause)
+			return nil, d.failure(Unreadable, cause)
 		}
 		if r.err == nil {
-			return f.current.Load(), nil
+			return d.current.Load(), nil
 		}
 		cause = r.err
-		if f.open.Err() != nil {
+		if d.open.Err() != nil {
 			break
 		}
 	}
-	return nil, f.failure(Unreadable, cause)
+	return nil, d.failure(Unreadable, cause)
 }
 
-func (f *Follower[T]) failure(kind Kind, cause error) error {
-	return &Failure{Kind: kind, Topic: f.log.Name(), Cause: cause}
+func (d *driver[T]) failure(kind Kind, cause error) error {
+	return &Failure{Kind: kind, Topic: d.log.Name(), Cause: cause}
 }
 
 // join returns a round that begins after the call. One in progress would not do: it may have asked for
 // the head before the caller's last write.
-func (f *Follower[T]) join() *round {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.open.Err() != nil {
+func (d *driver[T]) join() *round {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.open.Err() != nil {
 		failed := &round{done: make(chan struct{}), err: errClosed}
 		close(failed.done)
 		return failed
 	}
-	if f.next == nil {
-		f.next = &round{done: make(chan struct{})}
+	if d.next == nil {
+		d.next = &round{done: make(chan struct{})}
 	}
-	if !f.running {
-		f.running = true
-		f.rounds.Go(f.runRounds)
+	if !d.running {
+		d.running = true
+		d.rounds.Go(d.runRounds)
 	}
-	return f.next
+	return d.next
 }
 
-func (f *Follower[T]) runRounds() {
-	for r := f.takeRound(); r != nil; r = f.takeRound() {
-		r.err = f.catchUp(f.open)
+func (d *driver[T]) runRounds() {
+	for r := d.takeRound(); r != nil; r = d.takeRound() {
+		r.err = d.catchUp(d.open)
 		close(r.done)
 	}
 }
 
-func (f *Follower[T]) takeRound() *round {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	r := f.next
-	f.next = nil
-	f.running = r != nil
+func (d *driver[T]) takeRound() *round {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := d.next
+	d.next = nil
+	d.running = r != nil
 	return r
 }
 
 // catchUp publishes a view of the log's current head.
-func (f *Follower[T]) catchUp(ctx context.Context) error {
-	checked := f.system.Elapsed()
-	head, err := f.log.Head(ctx)
+func (d *driver[T]) catchUp(ctx context.Context) error {
+	checked := d.system.Elapsed()
+	head, err := d.log.Head(ctx)
 	if err != nil {
 		return err
 	}
 	empty := &view[T]{state: new(T), head: Head{Topic: head.Topic}, lastEpoch: record.NoLeaderEpoch}
-	from := f.current.Load()
+	from := d.current.Load()
 	if from == nil || from.head.Topic != head.Topic || from.head.End > head.End {
 		from = empty
 	}
-	next, err := f.follow(ctx, from, head)
+	next, err := d.follow(ctx, from, head)
 	if from != empty && (errors.Is(err, errGap) || errors.Is(err, ErrDiverged)) {
-		f.logger.Info("reading an internal topic again from the start", zap.NamedError("reason", err))
-		next, err = f.follow(ctx, empty, head)
+		d.logger.Info("reading an internal topic again from the start", zap.NamedError("reason", err))
+		next, err = d.follow(ctx, empty, head)
 	}
 	if err != nil {
 		return err
 	}
 	next.checked = checked
-	f.current.Store(next)
+	d.current.Store(next)
 	return nil
 }
 
 // follow returns the view that continues from an older one to at least head.End.
-func (f *Follower[T]) follow(ctx context.Context, from *view[T], head Head) (*view[T], error) {
+func (d *driver[T]) follow(ctx context.Context, from *view[T], head Head) (*view[T], error) {
 	if from.head == head || head.End == 0 {
 		return &view[T]{state: from.state, head: head, lastEpoch: from.lastEpoch}, nil
 	}
-	editor, skipped := f.edit(from.state), 0
+	editor, skipped := d.edit(from.state), 0
 	r := replay{next: from.head.End, lastEpoch: from.lastEpoch, gapless: from.head.End > 0, apply: func(rec record.Record) {
-		f.pending.Load().observe(rec.Headers)
+		d.pending.Load().observe(rec.Headers)
 		if err := editor.Apply(rec); err != nil && skipped < maxSkipWarnings {
 			skipped++
-			f.logger.Warn("skipped a record of an internal topic", zap.Int64("offset", rec.Offset), zap.Error(err))
+			d.logger.Warn("skipped a record of an internal topic", zap.Int64("offset", rec.Offset), zap.Error(err))
 		}
 	}}
-	if err := r.readTo(ctx, f.log, head); err != nil {
+	if err := r.readTo(ctx, d.log, head); err != nil {
 		return nil, err
 	}
 	head.End = r.next

@@ -155,13 +155,13 @@ func (d *directory) advance(subject, from, to string) ([]topiclog.Record, error)
 
 type follower = topiclog.Follower[directory]
 
-func open(t testing.TB, l topiclog.Log) *follower {
+func open(t testing.TB, l topiclog.Log) follower {
 	f := topiclog.Follow(l, (*directory).edit, func() int64 { return 0 }, zap.NewNop())
 	t.Cleanup(f.Close)
 	return f
 }
 
-func register(t testing.TB, f *follower, subject string) (id int) {
+func register(t testing.TB, f follower, subject string) (id int) {
 	err := f.Write(t.Context(), func(d *directory) ([]topiclog.Record, error) {
 		id = d.lastID + 1
 		records, err := d.advance(subject, absent, live)
@@ -173,7 +173,7 @@ func register(t testing.TB, f *follower, subject string) (id int) {
 	return id
 }
 
-func remove(t testing.TB, f *follower, subject string, permanent bool) {
+func remove(t testing.TB, f follower, subject string, permanent bool) {
 	err := f.Write(t.Context(), func(d *directory) ([]topiclog.Record, error) {
 		if permanent {
 			return d.advance(subject, deleted, absent)
@@ -186,7 +186,7 @@ func remove(t testing.TB, f *follower, subject string, permanent bool) {
 }
 
 // subjects returns the live subjects in order.
-func subjects(t testing.TB, f *follower) []string {
+func subjects(t testing.TB, f follower) []string {
 	d, err := f.Latest(t.Context())
 	if err != nil {
 		t.Error(err)
@@ -202,7 +202,7 @@ func TestWrites_HappenOnceAndAreReadEverywhere(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			log := &faultyLog{random: rand.New(rand.NewPCG(seed, 0)), lossRate: 0.2}
 			defer log.late.Wait()
-			followers := []*follower{open(t, log), open(t, log), open(t, log)}
+			followers := []follower{open(t, log), open(t, log), open(t, log)}
 			ids := make([]int, nodes*rounds)
 			var writers sync.WaitGroup
 			for node, f := range followers {
@@ -229,13 +229,13 @@ func TestWrites_HappenOnceAndAreReadEverywhere(t *testing.T) {
 }
 
 func TestIdleNode_NoticesWhatItMissed(t *testing.T) {
-	for name, alter := range map[string]func(*faultyLog, *follower){
-		"compaction removed a tombstone": func(log *faultyLog, busy *follower) {
+	for name, alter := range map[string]func(*faultyLog, follower){
+		"compaction removed a tombstone": func(log *faultyLog, busy follower) {
 			remove(t, busy, "old", false)
 			remove(t, busy, "old", true)
 			log.batches = nil
 		},
-		"an unclean election replaced a record": func(log *faultyLog, _ *follower) {
+		"an unclean election replaced a record": func(log *faultyLog, _ follower) {
 			log.batches, log.end = nil, 0
 			log.epoch++
 		},

@@ -18,7 +18,10 @@ import (
 // Table is the last value of each key in a compacted topic. Services share one, each through a Section
 // of its own. It suits a few thousand small values: a node that reads one holds them all, and the
 // cluster commits one update at a time.
-type Table struct{ follower *Follower[entries] }
+type Table struct {
+	topic    string
+	follower Follower[entries]
+}
 
 // entries has no nil value.
 type entries map[string][]byte
@@ -41,9 +44,9 @@ func NewTable(log Log, nowMs func() int64, logger *zap.Logger) *Table {
 		maps.Copy(next, *from)
 		return next
 	}
-	follower := Follow(log, edit, nowMs, logger)
+	follower := newDriver(log, edit, nowMs, logger)
 	follower.compressesLarge = true
-	return &Table{follower}
+	return &Table{topic: log.Name(), follower: follower}
 }
 
 // Close fails the waiting calls and all later ones.
@@ -127,7 +130,7 @@ func (s Section[V]) decode(all *entries, key string) (*V, error) {
 	}
 	value := new(V)
 	if err := json.Unmarshal(encoded, value); err != nil {
-		return nil, s.Table.follower.failure(Unreadable, fmt.Errorf("the value of %q: %w", s.Prefix+key, err))
+		return nil, &Failure{Kind: Unreadable, Topic: s.Table.topic, Cause: fmt.Errorf("the value of %q: %w", s.Prefix+key, err)}
 	}
 	return value, nil
 }

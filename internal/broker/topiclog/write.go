@@ -43,10 +43,9 @@ func (a *attempt) observe(headers []record.Header) {
 	}
 }
 
-// Write makes a change. It retries until ctx ends, and returns a *Failure or the error of plan.
-func (f *Follower[T]) Write(ctx context.Context, plan Plan[T]) error {
+func (d *driver[T]) Write(ctx context.Context, plan Plan[T]) error {
 	// Many changes have been made before, or are refused. They need not wait for a turn.
-	v, err := f.sync(ctx)
+	v, err := d.sync(ctx)
 	if err != nil {
 		return err
 	}
@@ -55,25 +54,25 @@ func (f *Follower[T]) Write(ctx context.Context, plan Plan[T]) error {
 		return err
 	}
 	select {
-	case f.writing <- struct{}{}:
-		defer func() { <-f.writing }()
+	case d.writing <- struct{}{}:
+		defer func() { <-d.writing }()
 	case <-ctx.Done():
-		return f.failure(Unwritable, errors.New("other writes are waiting"))
+		return d.failure(Unwritable, errors.New("other writes are waiting"))
 	}
-	if pause := f.resume - f.system.Elapsed(); pause > 0 {
-		_ = clock.Sleep(ctx, f.system, pause) // the next step notices the end of ctx
+	if pause := d.resume - d.system.Elapsed(); pause > 0 {
+		_ = clock.Sleep(ctx, d.system, pause) // the next step notices the end of ctx
 	}
-	if err := f.log.Prepare(ctx); err != nil {
-		return f.failure(Unwritable, err)
+	if err := d.log.Prepare(ctx); err != nil {
+		return d.failure(Unwritable, err)
 	}
-	w := &write[T]{Follower: f, plan: plan, planned: v.state, records: records, attempt: attempt{token: rand.Text()}}
-	f.pending.Store(&w.attempt)
-	defer f.pending.Store(nil)
+	w := &write[T]{driver: d, plan: plan, planned: v.state, records: records, attempt: attempt{token: rand.Text()}}
+	d.pending.Store(&w.attempt)
+	defer d.pending.Store(nil)
 	if err := w.run(ctx); err != nil {
 		return err
 	}
 	select { // so that Cached has the change at once
-	case <-f.join().done:
+	case <-d.join().done:
 	case <-ctx.Done():
 	}
 	return nil
@@ -81,7 +80,7 @@ func (f *Follower[T]) Write(ctx context.Context, plan Plan[T]) error {
 
 // A write is a change whose turn has come.
 type write[T any] struct {
-	*Follower[T]
+	*driver[T]
 	attempt
 	plan    Plan[T]
 	planned *T // what records were planned on

@@ -57,13 +57,17 @@ func (r Report[T]) In(configs map[string]string) T {
 
 // From returns the row that serves the report. It calls read once for each request that asks.
 func (r Report[T]) From(read func() T) Row {
+	return rowOf(r.names, func() map[string]string { return r.encode(read()) })
+}
+
+func rowOf(names []string, read func() map[string]string) Row {
 	return func(wanted []string) map[string]string {
 		isWanted := func(name string) bool { return slices.Contains(wanted, name) }
-		if !slices.ContainsFunc(r.names, isWanted) {
+		if !slices.ContainsFunc(names, isWanted) {
 			return nil
 		}
-		configs := r.encode(read())
-		maps.DeleteFunc(configs, func(name, _ string) bool { return slices.Contains(r.names, name) && !isWanted(name) })
+		configs := read()
+		maps.DeleteFunc(configs, func(name, _ string) bool { return slices.Contains(names, name) && !isWanted(name) })
 		return configs
 	}
 }

@@ -1,4 +1,11 @@
-package metadata
+// Package btree is a persistent ordered map: a copy-on-write B-tree that shares unchanged nodes with
+// earlier versions. Iteration is in key order, which keeps records and responses deterministic.
+//
+// Each node belongs to the edit that created it. An edit modifies its own nodes in place and copies
+// the others, so a bulk load does not copy a path per entry.
+//
+// The types have no methods, because every package that uses a metadata image would compile those again.
+package btree
 
 import (
 	"cmp"
@@ -6,34 +13,32 @@ import (
 	"slices"
 )
 
-// A tree is a persistent ordered map: a copy-on-write B-tree that shares unchanged nodes with
-// earlier versions. Iteration is in key order, which keeps records and responses deterministic.
-//
-// Each node belongs to the edit that created it. An edit modifies its own nodes in place and copies
-// the others, so a bulk load does not copy a path per entry.
-type tree[K cmp.Ordered, V any] struct {
+// A Map is one version of a tree. The zero Map is empty. Two that are equal have the same entries,
+// once their edits have ended.
+type Map[K cmp.Ordered, V any] struct {
 	root *node[K, V]
 	size int
 }
 
-// An edit identifies one series of changes between two published images.
-type edit struct{ _ byte }
+// An Edit identifies one series of changes between two published versions.
+type Edit struct{ _ byte }
 
 // nodeMax is the maximum number of entries per node. It keeps a copied path near one kilobyte.
 const nodeMax = 32
 
 type node[K cmp.Ordered, V any] struct {
-	owner    *edit
+	owner    *Edit
 	keys     []K
 	values   []V
 	children []*node[K, V] // nil in a leaf, else len(keys)+1
 }
 
-func (t *tree[K, V]) len() int { return t.size }
+// Len returns the number of entries.
+func Len[K cmp.Ordered, V any](t Map[K, V]) int { return t.size }
 
 // search returns the index or insertion point of key. It omits the standard library's NaN handling
 // for speed.
-func (n *node[K, V]) search(key K) (at int, found bool) {
+func search[K cmp.Ordered, V any](n *node[K, V], key K) (at int, found bool) {
 	low, high := 0, len(n.keys)
 	for low < high {
 		if middle := int(uint(low+high) >> 1); n.keys[middle] < key {
@@ -45,9 +50,10 @@ func (n *node[K, V]) search(key K) (at int, found bool) {
 	return low, low < len(n.keys) && n.keys[low] == key
 }
 
-func (t *tree[K, V]) get(key K) (V, bool) {
+// Get returns the value of key, and whether there is one.
+func Get[K cmp.Ordered, V any](t Map[K, V], key K) (V, bool) {
 	for n := t.root; n != nil; {
-		i, found := n.search(key)
+		i, found := search(n, key)
 		if found {
 			return n.values[i], true
 		}
@@ -60,76 +66,83 @@ func (t *tree[K, V]) get(key K) (V, bool) {
 	return zero, false
 }
 
-// all yields the entries in ascending key order.
-func (t *tree[K, V]) all() iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { t.root.walk(yield) }
+// All yields the entries in ascending key order.
+func All[K cmp.Ordered, V any](t Map[K, V]) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) { walk(t.root, yield) }
 }
 
-// from yields the entries with keys not below start, in ascending order.
-func (t *tree[K, V]) from(start K) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { t.root.walkFrom(start, yield) }
+// Values yields the values in ascending key order.
+func Values[K cmp.Ordered, V any](t Map[K, V]) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		walk(t.root, func(_ K, value V) bool { return yield(value) })
+	}
 }
 
-func (n *node[K, V]) walk(yield func(K, V) bool) bool {
+// From yields the entries with keys not below start, in ascending order.
+func From[K cmp.Ordered, V any](t Map[K, V], start K) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) { walkFrom(t.root, start, yield) }
+}
+
+func walk[K cmp.Ordered, V any](n *node[K, V], yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
 	for i := range n.keys {
-		if n.children != nil && !n.children[i].walk(yield) {
+		if n.children != nil && !walk(n.children[i], yield) {
 			return false
 		}
 		if !yield(n.keys[i], n.values[i]) {
 			return false
 		}
 	}
-	return n.children == nil || n.children[len(n.keys)].walk(yield)
+	return n.children == nil || walk(n.children[len(n.keys)], yield)
 }
 
-func (n *node[K, V]) walkFrom(start K, yield func(K, V) bool) bool {
+func walkFrom[K cmp.Ordered, V any](n *node[K, V], start K, yield func(K, V) bool) bool {
 	if n == nil {
 		return true
 	}
-	i, found := n.search(start)
-	if !found && n.children != nil && !n.children[i].walkFrom(start, yield) {
+	i, found := search(n, start)
+	if !found && n.children != nil && !walkFrom(n.children[i], start, yield) {
 		return false
 	}
 	for ; i < len(n.keys); i++ {
 		if !yield(n.keys[i], n.values[i]) {
 			return false
 		}
-		if n.children != nil && !n.children[i+1].walk(yield) {
+		if n.children != nil && !walk(n.children[i+1], yield) {
 			return false
 		}
 	}
 	return true
 }
 
-// put sets key to value in the version of the tree that e is building.
-func (t *tree[K, V]) put(e *edit, key K, value V) {
+// Put sets key to value in the version of the tree that e is building.
+func Put[K cmp.Ordered, V any](t *Map[K, V], e *Edit, key K, value V) {
 	if t.root == nil {
 		t.root = &node[K, V]{owner: e}
 	}
-	root, added := t.root.put(e, key, value)
+	root, added := put(t.root, e, key, value)
 	if added {
 		t.size++
 	}
 	if len(root.keys) > nodeMax {
 		grown := &node[K, V]{owner: e, children: []*node[K, V]{root}}
-		grown.split(e, 0)
+		split(grown, e, 0)
 		root = grown
 	}
 	t.root = root
 }
 
-// remove deletes key and reports whether it was there.
-func (t *tree[K, V]) remove(e *edit, key K) bool {
+// Remove deletes key and reports whether it was there.
+func Remove[K cmp.Ordered, V any](t *Map[K, V], e *Edit, key K) bool {
 	if t.root == nil {
 		return false
 	}
-	if _, found := t.get(key); !found {
+	if _, found := Get(*t, key); !found {
 		return false
 	}
-	root := t.root.remove(e, key)
+	root := remove(t.root, e, key)
 	t.size--
 	if len(root.keys) == 0 {
 		if root.children == nil {
@@ -143,16 +156,16 @@ func (t *tree[K, V]) remove(e *edit, key K) bool {
 }
 
 // own returns n if it belongs to e, and otherwise a copy that does.
-func (n *node[K, V]) own(e *edit) *node[K, V] {
+func own[K cmp.Ordered, V any](n *node[K, V], e *Edit) *node[K, V] {
 	if n.owner == e {
 		return n
 	}
 	return &node[K, V]{owner: e, keys: slices.Clone(n.keys), values: slices.Clone(n.values), children: slices.Clone(n.children)}
 }
 
-func (n *node[K, V]) put(e *edit, key K, value V) (result *node[K, V], added bool) {
-	n = n.own(e)
-	i, found := n.search(key)
+func put[K cmp.Ordered, V any](n *node[K, V], e *Edit, key K, value V) (result *node[K, V], added bool) {
+	n = own(n, e)
+	i, found := search(n, key)
 	if found {
 		n.values[i] = value
 		return n, false
@@ -162,16 +175,16 @@ func (n *node[K, V]) put(e *edit, key K, value V) (result *node[K, V], added boo
 		n.values = slices.Insert(n.values, i, value)
 		return n, true
 	}
-	n.children[i], added = n.children[i].put(e, key, value)
+	n.children[i], added = put(n.children[i], e, key, value)
 	if len(n.children[i].keys) > nodeMax {
-		n.split(e, i)
+		split(n, e, i)
 	}
 	return n, added
 }
 
 // split divides child i in two around its middle entry, which moves up into n. n and the child
 // belong to e.
-func (n *node[K, V]) split(e *edit, i int) {
+func split[K cmp.Ordered, V any](n *node[K, V], e *Edit, i int) {
 	left := n.children[i]
 	middle := len(left.keys) / 2
 	right := &node[K, V]{owner: e, keys: slices.Clone(left.keys[middle+1:]), values: slices.Clone(left.values[middle+1:])}
@@ -189,9 +202,9 @@ func (n *node[K, V]) split(e *edit, i int) {
 	n.children = slices.Insert(n.children, i+1, right)
 }
 
-func (n *node[K, V]) remove(e *edit, key K) *node[K, V] {
-	n = n.own(e)
-	i, found := n.search(key)
+func remove[K cmp.Ordered, V any](n *node[K, V], e *Edit, key K) *node[K, V] {
+	n = own(n, e)
+	i, found := search(n, key)
 	switch {
 	case found && n.children == nil:
 		n.keys = slices.Delete(n.keys, i, i+1)
@@ -205,17 +218,17 @@ func (n *node[K, V]) remove(e *edit, key K) *node[K, V] {
 		}
 		end := len(last.keys) - 1
 		n.keys[i], n.values[i] = last.keys[end], last.values[end]
-		n.children[i] = n.children[i].remove(e, n.keys[i])
+		n.children[i] = remove(n.children[i], e, n.keys[i])
 	default:
-		n.children[i] = n.children[i].remove(e, key)
+		n.children[i] = remove(n.children[i], e, key)
 	}
-	n.refill(e, i)
+	refill(n, e, i)
 	return n
 }
 
 // refill brings child i back to at least a quarter of nodeMax entries by borrowing from or merging
 // with a neighbour.
-func (n *node[K, V]) refill(e *edit, i int) {
+func refill[K cmp.Ordered, V any](n *node[K, V], e *Edit, i int) {
 	const least = nodeMax / 4
 	if len(n.children[i].keys) >= least {
 		return
@@ -223,7 +236,7 @@ func (n *node[K, V]) refill(e *edit, i int) {
 	if i == len(n.children)-1 {
 		i--
 	}
-	left, right := n.children[i].own(e), n.children[i+1].own(e)
+	left, right := own(n.children[i], e), own(n.children[i+1], e)
 	// Merge the siblings and their separator, then split the result if it overflows.
 	left.keys = append(append(left.keys, n.keys[i]), right.keys...)
 	left.values = append(append(left.values, n.values[i]), right.values...)
@@ -233,16 +246,6 @@ func (n *node[K, V]) refill(e *edit, i int) {
 	n.values = slices.Delete(n.values, i, i+1)
 	n.children = slices.Delete(n.children, i+1, i+2)
 	if len(left.keys) > nodeMax {
-		n.split(e, i)
-	}
-}
-
-func valuesOf[K cmp.Ordered, V any](t *tree[K, V]) iter.Seq[V] {
-	return func(yield func(V) bool) {
-		for _, v := range t.all() {
-			if !yield(v) {
-				return
-			}
-		}
+		split(n, e, i)
 	}
 }

@@ -1,4 +1,4 @@
-package metadata
+package btree
 
 import (
 	"fmt"
@@ -13,20 +13,20 @@ import (
 func TestTree_VersionsAreImmutable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type version struct {
-			tree  tree[int, int]
+			tree  Map[int, int]
 			model map[int]int
 		}
 		var versions []version
-		var now tree[int, int]
+		var now Map[int, int]
 		model := map[int]int{}
-		e := new(edit)
+		e := new(Edit)
 		span := rapid.SampledFrom([]int{8, 100, 3000}).Draw(t, "span")
 		for range rapid.IntRange(1, 400).Draw(t, "steps") {
 			key := rapid.IntRange(0, span).Draw(t, "key")
 			switch rapid.IntRange(0, 9).Draw(t, "kind") {
 			case 0, 1, 2:
 				_, had := model[key]
-				if removed := now.remove(e, key); removed != had {
+				if removed := Remove(&now, e, key); removed != had {
 					t.Fatalf("remove(%d) = %t, present %t", key, removed, had)
 				}
 				delete(model, key)
@@ -36,27 +36,27 @@ func TestTree_VersionsAreImmutable(t *testing.T) {
 					copied[k] = v
 				}
 				versions = append(versions, version{now, copied})
-				e = new(edit)
+				e = new(Edit)
 			default:
 				value := rapid.Int().Draw(t, "value")
-				now.put(e, key, value)
+				Put(&now, e, key, value)
 				model[key] = value
 			}
 		}
 		for _, v := range append(versions, version{now, model}) {
-			if err := equalsModel(&v.tree, v.model, span); err != nil {
+			if err := equalsModel(v.tree, v.model, span); err != nil {
 				t.Fatal(err)
 			}
 		}
 	})
 }
 
-func equalsModel(tree *tree[int, int], model map[int]int, span int) error {
-	if tree.len() != len(model) {
-		return fmt.Errorf("len %d, want %d", tree.len(), len(model))
+func equalsModel(tree Map[int, int], model map[int]int, span int) error {
+	if Len(tree) != len(model) {
+		return fmt.Errorf("len %d, want %d", Len(tree), len(model))
 	}
 	var keys, want []int
-	for k, v := range tree.all() {
+	for k, v := range All(tree) {
 		keys = append(keys, k)
 		if model[k] != v {
 			return fmt.Errorf("tree[%d] = %d, want %d", k, v, model[k])
@@ -64,7 +64,7 @@ func equalsModel(tree *tree[int, int], model map[int]int, span int) error {
 	}
 	for k, v := range model {
 		want = append(want, k)
-		if got, found := tree.get(k); !found || got != v {
+		if got, found := Get(tree, k); !found || got != v {
 			return fmt.Errorf("get(%d) = %d %t, want %d", k, got, found, v)
 		}
 	}
@@ -74,7 +74,7 @@ func equalsModel(tree *tree[int, int], model map[int]int, span int) error {
 	}
 	for _, start := range []int{-1, span / 2, span + 1} {
 		var got []int
-		for k := range tree.from(start) {
+		for k := range From(tree, start) {
 			got = append(got, k)
 		}
 		i, _ := slices.BinarySearch(want, start)
@@ -87,19 +87,19 @@ func equalsModel(tree *tree[int, int], model map[int]int, span int) error {
 
 // An iteration can stop early.
 func TestTree_IterationStops(t *testing.T) {
-	var tr tree[int, int]
-	e := new(edit)
+	var tr Map[int, int]
+	e := new(Edit)
 	for i := range 500 {
-		tr.put(e, i, i)
+		Put(&tr, e, i, i)
 	}
 	n := 0
-	for range tr.all() {
+	for range All(tr) {
 		n++
 		if n == 100 {
 			break
 		}
 	}
-	for range tr.from(250) {
+	for range From(tr, 250) {
 		n++
 		if n == 120 {
 			break
@@ -112,14 +112,14 @@ func TestTree_IterationStops(t *testing.T) {
 
 // One change in a tree of ten thousand copies a path, not the tree.
 func TestTree_ChangeIsCheap(t *testing.T) {
-	var tr tree[int, int]
-	e := new(edit)
+	var tr Map[int, int]
+	e := new(Edit)
 	for _, k := range rand.New(rand.NewPCG(1, 2)).Perm(10_000) {
-		tr.put(e, k, k)
+		Put(&tr, e, k, k)
 	}
 	allocated := testing.AllocsPerRun(100, func() {
 		next := tr
-		next.put(new(edit), 20_000, 1)
+		Put(&next, new(Edit), 20_000, 1)
 	})
 	if allocated > 25 {
 		t.Fatalf("%v allocations for one change", allocated)

@@ -48,8 +48,8 @@ func dump(c *Catalog) string {
 			fmt.Fprintln(&b, string(encode(valueOfVersion(v))), len(byID), len(byGUID), len(c.Referrers(v, WithDeleted)))
 		}
 	}
-	fmt.Fprintln(&b, c.Contexts(), maps.Collect(c.highestID.all()), maps.Collect(c.modes.all()), string(encode(maps.Collect(c.configs.all()))))
-	fmt.Fprintln(&b, len(maps.Collect(c.places.all())), len(maps.Collect(c.guids.all())), len(maps.Collect(c.referrers.all())), c.bytes)
+	fmt.Fprintln(&b, c.Contexts(), maps.Collect(entriesOf(&c.highestID)), maps.Collect(entriesOf(&c.modes)), string(encode(maps.Collect(entriesOf(&c.configs)))))
+	fmt.Fprintln(&b, len(maps.Collect(entriesOf(&c.places))), len(maps.Collect(entriesOf(&c.guids))), len(maps.Collect(entriesOf(&c.referrers))), c.bytes)
 	return b.String()
 }
 
@@ -114,7 +114,7 @@ func TestModel(t *testing.T) {
 				if got, want := dump(replay(t, new(Catalog), compact(log))), dump(c); got != want {
 					t.Fatalf("after compaction:\n%s\nbefore:\n%s", got, want)
 				}
-				for _, versions := range c.subjects.all() {
+				for _, versions := range entriesOf(&c.subjects) {
 					for _, v := range versions {
 						if _, err := c.Parse(format.Parse, v); err != nil {
 							t.Fatal(err)
@@ -344,7 +344,7 @@ func FuzzApply(f *testing.F) {
 		}
 		c := editor.Done()
 		dump(c)
-		for subject := range c.subjects.all() {
+		for subject := range entriesOf(&c.subjects) {
 			_, _, _ = c.Register(format.Parse, subject, Proposal{Definition: Definition{Text: `"int"`}})
 			_, _, _ = c.DeleteSubject(subject, true)
 		}

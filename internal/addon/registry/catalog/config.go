@@ -94,7 +94,7 @@ func (c *Catalog) Dealias(subject string) string {
 // Aliases returns, by the subject that they stand for, the sorted aliases that begin with a prefix.
 func (c *Catalog) Aliases(prefix string) map[string][]string {
 	aliases := map[string][]string{}
-	for scope, config := range c.configs.all() {
+	for scope, config := range entriesOf(&c.configs) {
 		if config.Alias != "" && !IsContext(scope) && hasPrefix(scope, prefix) {
 			subject := c.Dealias(scope)
 			aliases[subject] = append(aliases[subject], scope)

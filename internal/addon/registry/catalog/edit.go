@@ -58,15 +58,15 @@ func (e Editor) applyValue(k key, data []byte, timestampMs int64) error {
 	case schemaKey:
 		return e.applySchema(k, data, timestampMs)
 	case configKey:
-		return decoded(data, func(v configValue) { c.configs.set(c.generation, k.Subject, v.Config) })
+		return decoded(data, func(v configValue) { set(&c.configs, c.generation, k.Subject, v.Config) })
 	case modeKey:
-		return decoded(data, func(v modeValue) { c.modes.set(c.generation, k.Subject, v.Mode) })
+		return decoded(data, func(v modeValue) { set(&c.modes, c.generation, k.Subject, v.Mode) })
 	case deleteSubjectKey:
 		return decoded(data, func(v subjectValue) { e.softDelete(k.Subject, v.Version) })
 	case noopKey:
 		return decoded(data, func(v noopValue) { e.applyNoop(ContextOf(k.Subject), v) })
 	case contextKey:
-		c.contexts.set(c.generation, k.Context, struct{}{})
+		set(&c.contexts, c.generation, k.Context, struct{}{})
 	}
 	// CLEAR_SUBJECT needs nothing: tombstones precede it, and an import may reuse the ID of a
 	// soft-deleted version that an older server left without one.
@@ -76,7 +76,7 @@ func (e Editor) applyValue(k key, data []byte, timestampMs int64) error {
 func (e Editor) applyNoop(context string, v noopValue) {
 	e.raiseHighestID(context, v.HighestID)
 	if v.IDEpoch > 0 {
-		e.c.idEpoch.set(e.c.generation, context, v.IDEpoch)
+		set(&e.c.idEpoch, e.c.generation, context, v.IDEpoch)
 	}
 }
 
@@ -86,11 +86,11 @@ func (e Editor) applyTombstone(k key) {
 	case schemaKey:
 		e.removeVersion(place{k.Subject, k.Version})
 	case configKey:
-		c.configs.remove(c.generation, k.Subject)
+		remove(&c.configs, c.generation, k.Subject)
 	case modeKey:
-		c.modes.remove(c.generation, k.Subject)
+		remove(&c.modes, c.generation, k.Subject)
 	case contextKey:
-		c.contexts.remove(c.generation, k.Context)
+		remove(&c.contexts, c.generation, k.Context)
 	}
 }
 
@@ -155,7 +155,7 @@ func (e Editor) addVersion(v *Version) {
 	if i < len(versions) {
 		versions = slices.Clone(versions) // older catalogs can share only an array that grows at its end
 	}
-	c.subjects.set(c.generation, v.Subject, slices.Insert(versions, i, v))
+	set(&c.subjects, c.generation, v.Subject, slices.Insert(versions, i, v))
 	for _, guid := range v.guids() {
 		if !slices.Contains(c.guids.get(guid), id) {
 			add(&c.guids, c.generation, guid, id)
@@ -198,12 +198,12 @@ func (e Editor) softDelete(subject string, upTo int32) {
 		}
 	}
 	if len(versions) > 0 {
-		e.c.subjects.set(e.c.generation, subject, versions)
+		set(&e.c.subjects, e.c.generation, subject, versions)
 	}
 }
 
 func (e Editor) raiseHighestID(context string, id int32) {
 	if id > e.c.highestID.get(context) {
-		e.c.highestID.set(e.c.generation, context, id)
+		set(&e.c.highestID, e.c.generation, context, id)
 	}
 }

@@ -62,9 +62,9 @@ func (e Editor) note(k key, r Record) {
 		spellings = append(slices.Clip(spellings), spelling)
 	}
 	if len(spellings) > 1 || len(spellings) == 1 && spellings[0] != string(own) {
-		c.spellings.set(c.generation, k, spellings)
+		set(&c.spellings, c.generation, k, spellings)
 	} else {
-		c.spellings.remove(c.generation, k)
+		remove(&c.spellings, c.generation, k)
 	}
 
 	digest := digestOf(own)
@@ -72,10 +72,10 @@ func (e Editor) note(k key, r Record) {
 	switch {
 	case r.Value != nil:
 		bytes := bytesPerKey + len(r.Key) + len(r.Value)
-		c.keys.set(c.generation, digest, int32(bytes))
+		set(&c.keys, c.generation, digest, int32(bytes))
 		c.bytes += bytes - before
 	case len(spellings) == 0:
-		c.keys.remove(c.generation, digest)
+		remove(&c.keys, c.generation, digest)
 		c.bytes -= before
 	}
 }

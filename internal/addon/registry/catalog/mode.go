@@ -88,7 +88,7 @@ func (c *Catalog) SetMode(scope string, mode Mode, force bool) ([]Record, error)
 
 func (c *Catalog) clear(scope string) ([]Record, error) {
 	var versions []*Version
-	for subject, list := range c.subjects.all() {
+	for subject, list := range entriesOf(&c.subjects) {
 		if inScope(subject, scope) {
 			versions = append(versions, list...)
 		}
@@ -111,7 +111,7 @@ func (c *Catalog) DeleteMode(scope string, recursive bool) (Mode, []Record, erro
 		return "", nil, subjectNotFound(scope)
 	}
 	var scopes []string
-	for s := range c.modes.all() {
+	for s := range entriesOf(&c.modes) {
 		if s == scope || recursive && inScope(s, scope) {
 			scopes = append(scopes, s)
 		}

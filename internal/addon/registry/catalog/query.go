@@ -35,7 +35,7 @@ func (f Filter) apply(versions []*Version) (passed []*Version) {
 // Subjects returns the subjects that begin with a prefix, in order. A subject counts as deleted if
 // all its versions are.
 func (c *Catalog) Subjects(prefix string, f Filter) (subjects []string) {
-	for subject := range c.subjects.all() {
+	for subject := range entriesOf(&c.subjects) {
 		live := c.latest(subject, Live) != nil
 		if hasPrefix(subject, prefix) && (f == WithDeleted || live == (f == Live)) {
 			subjects = append(subjects, subject)
@@ -94,7 +94,7 @@ func (c *Catalog) Locate(subject string, f Filter) string {
 // Contexts returns the contexts in order, so the default one is first.
 func (c *Catalog) Contexts() []string {
 	contexts := []string{DefaultContext}
-	for context := range c.contexts.all() {
+	for context := range entriesOf(&c.contexts) {
 		contexts = append(contexts, context)
 	}
 	return sortedSet(contexts)

@@ -35,8 +35,8 @@ func (t *table[K, V]) get(k K) V {
 	return v
 }
 
-// all yields the entries in no particular order.
-func (t *table[K, V]) all() iter.Seq2[K, V] {
+// entriesOf yields the entries in no particular order.
+func entriesOf[K comparable, V any](t *table[K, V]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for _, s := range &t.shards {
 			if s == nil {
@@ -52,7 +52,7 @@ func (t *table[K, V]) all() iter.Seq2[K, V] {
 }
 
 // own returns the entries of k's shard, which the generation may modify.
-func (t *table[K, V]) own(generation uint64, k K) map[K]V {
+func own[K comparable, V any](t *table[K, V], generation uint64, k K) map[K]V {
 	slot := &t.shards[maphash.Comparable(seed, k)%shardCount]
 	switch s := *slot; {
 	case s == nil:
@@ -63,20 +63,24 @@ func (t *table[K, V]) own(generation uint64, k K) map[K]V {
 	return (*slot).entries
 }
 
-func (t *table[K, V]) set(generation uint64, k K, v V) { t.own(generation, k)[k] = v }
+func set[K comparable, V any](t *table[K, V], generation uint64, k K, v V) {
+	own(t, generation, k)[k] = v
+}
 
-func (t *table[K, V]) remove(generation uint64, k K) { delete(t.own(generation, k), k) }
+func remove[K comparable, V any](t *table[K, V], generation uint64, k K) {
+	delete(own(t, generation, k), k)
+}
 
 // add appends to a list. The list may share its array with older catalogs, which is safe because
 // they are shorter, and only the latest catalog is edited.
 func add[K comparable, E any](t *table[K, []E], generation uint64, k K, element E) {
-	entries := t.own(generation, k)
+	entries := own(t, generation, k)
 	entries[k] = append(entries[k], element)
 }
 
 // drop removes an element from a copy of a list, and the list if that leaves it empty.
 func drop[K, E comparable](t *table[K, []E], generation uint64, k K, element E) {
-	entries := t.own(generation, k)
+	entries := own(t, generation, k)
 	rest := without(entries[k], element)
 	if len(rest) == 0 {
 		delete(entries, k)

@@ -24,7 +24,7 @@ const Topic = owntopic.Schemas
 
 // Store is one node's access to the catalog.
 type Store struct {
-	*topiclog.Follower[catalog.Catalog]
+	topiclog.Follower[catalog.Catalog]
 	memory *memory.Pool // constant; charged for the latest catalog; may be nil
 }
 

@@ -3,16 +3,16 @@ package quota
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
 
-	"github.com/jellydator/ttlcache/v3"
-
 	"sluice/broker/metrics"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/lru"
 )
 
 const (
@@ -48,9 +48,8 @@ type limiter struct {
 	rules       atomic.Pointer[rules] // replaced by setRules, never modified
 
 	mu sync.Mutex
-	// sensors has at most maxSensors, in the order of their usedAt. The cache's own expiry stays off,
-	// because it does not follow clock.
-	sensors *ttlcache.Cache[group, *sensor]
+	// sensors has at most maxSensors, in the order of their usedAt.
+	sensors lru.Cache[group, *sensor]
 }
 
 // setRules installs rules and drops the sensors whose rule is gone.
@@ -58,8 +57,7 @@ func (l *limiter) setRules(r rules) {
 	l.rules.Store(&r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for g, item := range l.sensors.Items() {
-		s := item.Value()
+	for g, s := range maps.Collect(l.sensors.NewestFirst()) {
 		s.setLimit(r[s.rule])
 		if s.limit == 0 {
 			l.sensors.Delete(g)
@@ -85,23 +83,23 @@ func (l *limiter) update(m match, f func(s *sensor, now float64) float64) (throt
 
 // sensorLocked returns a group's sensor, which it creates if needed, and makes it the most recent.
 func (l *limiter) sensorLocked(g group, now float64) *sensor {
-	if item := l.sensors.Get(g); item != nil {
-		return item.Value()
+	if s, found := l.sensors.Get(g); found {
+		return s
 	}
 	l.dropIdleLocked(now)
 	s := &sensor{rate: sampledRate{window: l.window}, usedAt: now}
-	l.sensors.Set(g, s, ttlcache.NoTTL)
+	l.sensors.Put(g, s)
 	return s
 }
 
 func (l *limiter) dropIdleLocked(now float64) {
 	idleSeconds := max(sensorIdleSeconds, l.window.seconds())
 	var idle []group // a deletion would end the iteration
-	for item := range l.sensors.RangeBackwards {
-		if now-item.Value().usedAt < idleSeconds {
+	for g, s := range l.sensors.OldestFirst() {
+		if now-s.usedAt < idleSeconds {
 			break
 		}
-		idle = append(idle, item.Key())
+		idle = append(idle, g)
 	}
 	for _, g := range idle {
 		l.sensors.Delete(g)
@@ -113,11 +111,10 @@ func (l *limiter) report(key string) (all []metrics.Quota) {
 	defer l.mu.Unlock()
 	now := l.clock.Elapsed().Seconds()
 	l.dropIdleLocked(now)
-	for item := range l.sensors.Range {
+	for _, s := range l.sensors.NewestFirst() {
 		if len(all) == maxReported {
 			break
 		}
-		s := item.Value()
 		sum, seconds := s.rate.measure(now)
 		all = append(all, metrics.Quota{
 			Key: key, User: s.group.user, ClientID: s.group.clientID, IP: s.group.ip,

@@ -16,11 +16,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jellydator/ttlcache/v3"
-
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/lru"
 	"sluice/internal/base/wake"
 	"sluice/replication/metadata"
 )
@@ -66,7 +65,7 @@ func New(s config.QuotaSettings, c clock.Clock) (*Enforcer, error) {
 		if kind == Request || kind == connection {
 			l.maxThrottle = l.window.sampleSeconds
 		}
-		l.sensors = ttlcache.New(ttlcache.WithCapacity[group, *sensor](maxSensors))
+		l.sensors = lru.New[group, *sensor](maxSensors)
 		l.setRules(nil)
 	}
 	e.limiters[Mutation].window = window{float64(s.ControllerWindows), float64(s.ControllerWindowSeconds)}
