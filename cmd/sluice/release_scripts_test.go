@@ -22,27 +22,7 @@ var releaseSource = flag.String("release", "", "run the command scripts of the r
 // liftedRefusals has, for each script, the commands that the last release refuses and this build
 // carries out. They are left out, because the rest of the script expects them to have had no effect.
 // So are the listed checks, which depend on such a failure. Empty it after a release.
-var liftedRefusals = map[string][]string{
-	"cli/apply-loss.txtar": {"exits 1 apply topic.yaml", "exits 1 apply default.yaml"},
-	"cli/config-loss.txtar": {
-		"exits 1 config set topic t retention.ms=1d",
-		"exits 1 config delete topic t retention.ms",
-		"exits 1 topic alter t --set retention.ms=1d",
-		"exits 1 config set broker default log.retention.ms=1d",
-		"exits 1 config delete broker default log.retention.ms",
-	},
-	"cli/record-steps.txtar": {
-		"exits 1 copy skus wide --dry-run",
-		`exits 1 consume users -e --group g --filter '.value.email | endswith("example")'`,
-		`stdout '\A1 2 \z'`, // what that failure has left uncommitted
-		`exits 1 copy users real --filter '.value.email | endswith("example")'`,
-		`exits 1 copy users resumed --filter '.value.email | endswith("example")' --resume progress.json`,
-		`exits 1 consume users -e -o csv --column '.value.email | ascii_upcase'`,
-		"exits 1 produce orders hello",
-		"exits 1 copy users same --dry-run",
-		"exits 1 consume pay -e --value-schema-file 2.avsc",
-	},
-}
+var liftedRefusals = map[string][]string{}
 
 var (
 	runsCommand  = regexp.MustCompile(`^(\[\S+\] )*(! )?(exec|exits|eventually|dump) `)
