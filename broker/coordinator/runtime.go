@@ -120,11 +120,12 @@ const maxDriftMs = 1000
 
 // A Runtime holds the machines of all partitions that this node leads.
 type Runtime[M Machine] struct {
-	options Options[M]
-	loads   chan struct{} // holds a token for each partition that is being loaded
+	options  Options[M]
+	newShard func(*Runtime[M], int32, record.LeaderEpoch, Log) actor[M] // constant; see actor
+	loads    chan struct{}                                              // holds a token for each partition that is being loaded
 
 	mu     sync.RWMutex
-	shards map[int32]*shard[M]
+	shards map[int32]actor[M]
 
 	loadedMu sync.Mutex
 	loaded   Loads
@@ -132,6 +133,15 @@ type Runtime[M Machine] struct {
 	refusedMu sync.Mutex
 	refused   Refusal // the latest; zero if there was none
 	loggedMs  int64   // when a refusal was last logged
+}
+
+// An actor is a shard as the runtime uses it. Behind this interface, only the callers of New compile the
+// shard's generic code.
+type actor[M Machine] interface {
+	leaderEpoch() record.LeaderEpoch
+	load()
+	post(event[M]) bool
+	awaitClosed()
 }
 
 // Loads summarizes the successful partition loads since the runtime was created.
@@ -164,7 +174,7 @@ func New[M Machine](o Options[M]) *Runtime[M] {
 	if o.Outside == nil {
 		o.Outside = func(int32, record.LeaderEpoch, any) {}
 	}
-	return &Runtime[M]{options: o, loads: make(chan struct{}, maxLoads), shards: map[int32]*shard[M]{}}
+	return &Runtime[M]{options: o, newShard: newShard[M], loads: make(chan struct{}, maxLoads), shards: map[int32]actor[M]{}}
 }
 
 // Load makes this node the coordinator of a partition, which serves requests once its log is
@@ -173,12 +183,12 @@ func (rt *Runtime[M]) Load(partition int32, epoch record.LeaderEpoch, log Log) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if s := rt.shards[partition]; s != nil {
-		if s.epoch >= epoch {
+		if s.leaderEpoch() >= epoch {
 			return
 		}
 		s.post(event[M]{kind: closeEvent})
 	}
-	s := newShard(rt, partition, epoch, log)
+	s := rt.newShard(rt, partition, epoch, log)
 	rt.shards[partition] = s
 	s.load()
 }
@@ -188,13 +198,13 @@ func (rt *Runtime[M]) Load(partition int32, epoch record.LeaderEpoch, log Log) {
 func (rt *Runtime[M]) Unload(partition int32, epoch record.LeaderEpoch) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if s := rt.shards[partition]; s != nil && s.epoch <= epoch {
+	if s := rt.shards[partition]; s != nil && s.leaderEpoch() <= epoch {
 		delete(rt.shards, partition)
 		s.post(event[M]{kind: closeEvent})
 	}
 }
 
-func (rt *Runtime[M]) shard(partition int32) *shard[M] {
+func (rt *Runtime[M]) shard(partition int32) actor[M] {
 	rt.mu.RLock()
 	defer rt.mu.RUnlock()
 	return rt.shards[partition]
@@ -314,12 +324,12 @@ func (rt *Runtime[M]) Partitions() []int32 {
 func (rt *Runtime[M]) Close() {
 	rt.mu.Lock()
 	shards := rt.shards
-	rt.shards = map[int32]*shard[M]{}
+	rt.shards = map[int32]actor[M]{}
 	rt.mu.Unlock()
 	for _, s := range shards {
 		s.post(event[M]{kind: closeEvent})
 	}
 	for _, s := range shards {
-		<-s.closed
+		s.awaitClosed()
 	}
 }

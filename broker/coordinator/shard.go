@@ -103,7 +103,7 @@ type shard[M Machine] struct {
 	driftMs int64       // wall clock minus monotonic clock, as the deadlines assume it
 }
 
-func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpoch, log Log) *shard[M] {
+func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpoch, log Log) actor[M] {
 	s := &shard[M]{
 		rt:        rt,
 		partition: partition,
@@ -121,6 +121,10 @@ func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpo
 	s.raiseHighWatermark(highWatermark)
 	return s
 }
+
+func (s *shard[M]) leaderEpoch() record.LeaderEpoch { return s.epoch }
+
+func (s *shard[M]) awaitClosed() { <-s.closed }
 
 // clock reads the wall clock and shifts all deadlines if it has jumped.
 func (s *shard[M]) clock() (nowMs int64) {

@@ -136,28 +136,35 @@ func (c Console) Routes() []route.Route {
 // callRoute returns a route whose handler acts as a Kafka client of the caller.
 func callRoute[Req, Resp any](c Console, pattern string, n need, summary string, handle func(*call, Req) (Resp, error)) route.Route {
 	return c.restrict(n, route.JSON(pattern, n.access, summary, func(ctx context.Context, request Req) (response Resp, err error) {
-		if q, isPaged := any(request).(interface{ checkPaging() error }); isPaged {
-			if err := q.checkPaging(); err != nil {
-				return response, err
-			}
-		}
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		if n == reads {
-			leave, err := enter(ctx, c.shared.reads)
-			if err != nil {
-				return response, err
-			}
-			defer leave()
-		}
-		err = c.run(ctx, func(c *call) (err error) {
-			c.patient = n.level == Write
+		err = c.admit(ctx, n, request, func(c *call) (err error) {
 			response, err = handle(c, request)
 			return err
 		})
 		replaceNilSlices(reflect.ValueOf(&response))
 		return response, err
 	}))
+}
+
+// admit runs a request's handler within the console's limits.
+func (c Console) admit(ctx context.Context, n need, request any, handle func(*call) error) error {
+	if q, isPaged := request.(interface{ checkPaging() error }); isPaged {
+		if err := q.checkPaging(); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if n == reads {
+		leave, err := enter(ctx, c.shared.reads)
+		if err != nil {
+			return err
+		}
+		defer leave()
+	}
+	return c.run(ctx, func(c *call) error {
+		c.patient = n.level == Write
+		return handle(c)
+	})
 }
 
 func (c Console) restrict(n need, r route.Route) route.Route {
