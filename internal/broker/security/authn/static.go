@@ -6,9 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"sluice/broker/config"
 	"sluice/internal/auth/scram"
+	"sluice/internal/base/assert"
 	"sluice/internal/base/java"
 	"sluice/protocol/logrecord"
 )
@@ -50,12 +52,14 @@ func (o Options) staticModule() java.LoginModule {
 // staticCredentials adds the static users to the metadata's, which take precedence.
 type staticCredentials struct {
 	Credentials
-	static []*logrecord.UserScramCredentialRecord
+	// static hashes the passwords at its first call, so that a start does not. It hashes all at once, or the
+	// time of a login would show whether the user exists.
+	static func() []*logrecord.UserScramCredentialRecord
 }
 
 func (s staticCredentials) ScramCredential(user string, mechanism int8) *logrecord.UserScramCredentialRecord {
 	found := s.Credentials.ScramCredential(user, mechanism)
-	for _, c := range s.static {
+	for _, c := range s.static() {
 		if found == nil && c.Name == user && c.Mechanism == mechanism {
 			return c
 		}
@@ -64,20 +68,25 @@ func (s staticCredentials) ScramCredential(user string, mechanism int8) *logreco
 }
 
 func (o Options) withStaticUsers() (func() Credentials, error) {
-	var static []*logrecord.UserScramCredentialRecord
 	for i, u := range o.Users {
 		if u.Name == "" || u.Password == "" || slices.ContainsFunc(o.Users[:i], func(other StaticUser) bool { return other.Name == u.Name }) {
 			return nil, errors.New("each user needs a unique name and a password")
 		}
+	}
+	users := slices.Clone(o.Users)
+	static := sync.OnceValue(func() []*logrecord.UserScramCredentialRecord { return hashPasswords(users) })
+	return func() Credentials { return staticCredentials{o.Credentials(), static} }, nil
+}
+
+func hashPasswords(users []StaticUser) (credentials []*logrecord.UserScramCredentialRecord) {
+	for _, u := range users {
 		for _, m := range []scram.Mechanism{scram.SHA256, scram.SHA512} {
 			c := &logrecord.UserScramCredentialRecord{Name: u.Name, Mechanism: int8(m), Salt: []byte(rand.Text()), Iterations: scram.MinIterations}
 			salted, err := m.SaltPassword(u.Password, c.Salt, scram.MinIterations)
-			if err != nil {
-				return nil, err
-			}
+			assert.That(err == nil, "PBKDF2 accepts the hashes and the salt of static users")
 			c.StoredKey, c.ServerKey = m.Keys(salted)
-			static = append(static, c)
+			credentials = append(credentials, c)
 		}
 	}
-	return func() Credentials { return staticCredentials{o.Credentials(), static} }, nil
+	return credentials
 }
