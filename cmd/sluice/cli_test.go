@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,6 +36,9 @@ func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0))))
 	testscript.Main(m, programs)
 }
+
+// newRootCommand returns the root with all commands.
+func newRootCommand() *cobra.Command { return newRootCommandFor([]string{"help"}) }
 
 // The scripts of the client commands. Each has a broker of its own, in memory, at $SLUICE_BOOTSTRAP. UPDATE_SCRIPTS=1 writes what is printed
 // into them, to be read before it is committed.

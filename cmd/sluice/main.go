@@ -9,19 +9,14 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/control"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
-	"sluice/cmd/sluice/internal/cli/kubernetes"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/cli/recovery"
-	"sluice/cmd/sluice/internal/cli/restore"
 	"sluice/cmd/sluice/internal/redpanda"
 )
 
@@ -49,24 +44,7 @@ func execute(args ...string) error {
 	return root.ExecuteContext(context.Background())
 }
 
-// newRootCommandFor leaves the other commands out if args start a broker. Declaring their flags
-// would take a tenth of its start.
 func newRootCommandFor(args []string) *cobra.Command {
-	if len(args) == 0 || args[0] == "serve" {
-		return newRootCommandWith(nil)
-	}
-	return newRootCommand()
-}
-
-func newRootCommand() *cobra.Command { return newRootCommandWith(newOtherCommands()) }
-
-// newOtherCommands returns all commands but serve.
-func newOtherCommands() []*cobra.Command {
-	own := []*cobra.Command{newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), recovery.NewCommand(parseSettings), newRecoverQuorumCommand(), restore.NewCommand(), control.NewResetCommand()}
-	return slices.Concat(own, control.NewCommands(), newClientCommands(), []*cobra.Command{newDocsCommand(), newVersionCommand(), kubernetes.NewCommand()})
-}
-
-func newRootCommandWith(others []*cobra.Command) *cobra.Command {
 	serve := newServeCommand()
 	var asksVersion bool
 	root := &cobra.Command{
@@ -89,7 +67,9 @@ one node on localhost:9092, with a web console on http://localhost:9644.`,
 	// sixth of the binary.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
 	root.AddCommand(serve)
-	root.AddCommand(others...)
+	for _, c := range commandsFor(args) {
+		root.AddCommand(c.declare())
+	}
 	addGenerated(root)
 	acceptSpellings(root)
 	readValuesAlike(root)

@@ -43,3 +43,12 @@ func TestCost_ServeDeclaresNoOtherCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestCost_ACommandDeclaresOnlyItself(t *testing.T) {
+	for _, c := range commands() {
+		name := c.declare().Name()
+		if got := commandsFor([]string{name}); name != "docs" && (len(got) != 1 || got[0].name != c.name) {
+			t.Errorf("%s, listed as %s, declares %d commands", name, c.name, len(got))
+		}
+	}
+}

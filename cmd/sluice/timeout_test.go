@@ -59,7 +59,7 @@ var errHung = errors.New("the command ignores --timeout")
 
 // runWithTimeout runs a command line with a short --timeout.
 func runWithTimeout(t *testing.T, timeout, path, flags, arguments string) error {
-	root := newRootCommand()
+	root := newRootCommandFor(strings.Fields(path))
 	root.SetArgs(strings.Fields(path + " --timeout " + timeout + " " + flags + " " + arguments))
 	root.SetIn(strings.NewReader(""))
 	root.SetOut(io.Discard)

@@ -11,7 +11,8 @@ import (
 	"sluice/internal/base/timespan"
 )
 
-func newClockCommand() *cobra.Command {
+// NewClockCommand returns `sluice clock`.
+func NewClockCommand() *cobra.Command {
 	advance := &cobra.Command{
 		Use:   "advance DURATION",
 		Short: "Advance the clock and wait for the effects",

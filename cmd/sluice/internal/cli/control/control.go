@@ -33,11 +33,6 @@ const (
 // responseLimits protect the command from whatever listens on the address that it was given.
 var responseLimits = strictjson.Limits{Bytes: 16 << 20, Depth: 32, Length: 100_000, Values: 1_000_000}
 
-// NewCommands returns `sluice fault`, `node`, `clock`, `snapshot` and `trace`.
-func NewCommands() []*cobra.Command {
-	return []*cobra.Command{newFaultCommand(), newNodeCommand(), newClockCommand(), newSnapshotCommand(), newTraceCommand()}
-}
-
 func parent(use, short string, children ...*cobra.Command) *cobra.Command {
 	return exit.Parent(&cobra.Command{Use: use, Short: short}, children...)
 }

@@ -15,7 +15,8 @@ type faultList struct {
 	Faults []broker.FaultStatus `json:"faults"`
 }
 
-func newFaultCommand() *cobra.Command {
+// NewFaultCommand returns `sluice fault`.
+func NewFaultCommand() *cobra.Command {
 	return parent("fault", "Make requests fail, move a leader or force a rebalance, for tests",
 		newFaultAddCommand(),
 		calling(&cobra.Command{Use: "list", Short: "List the faults and their hits", Args: cobra.NoArgs},

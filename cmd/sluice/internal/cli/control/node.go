@@ -16,7 +16,8 @@ type nodeList struct {
 	Nodes []broker.NodeStatus `json:"nodes"`
 }
 
-func newNodeCommand() *cobra.Command {
+// NewNodeCommand returns `sluice node`.
+func NewNodeCommand() *cobra.Command {
 	action := func(verb, short string) *cobra.Command {
 		return calling(&cobra.Command{Use: verb + " NODE", Short: short, Args: cobra.ExactArgs(1)},
 			func(args []string) (request, error) { return nodeRequest(args[0], verb, nil) }, showNodes)

@@ -17,7 +17,8 @@ type snapshotList struct {
 	Snapshots []broker.Snapshot `json:"snapshots"`
 }
 
-func newSnapshotCommand() *cobra.Command {
+// NewSnapshotCommand returns `sluice snapshot`.
+func NewSnapshotCommand() *cobra.Command {
 	return parent("snapshot", "Save and restore a broker's whole state, for tests",
 		calling(&cobra.Command{Use: "save NAME", Short: "Save the current state; clients reconnect", Args: cobra.ExactArgs(1)},
 			named("PUT /snapshots/%s"), func(w io.Writer, s broker.Snapshot) error { return showSnapshots(w, s) }),

@@ -32,7 +32,8 @@ type tracer struct {
 	limit  uint
 }
 
-func newTraceCommand() *cobra.Command {
+// NewTraceCommand returns `sluice trace`.
+func NewTraceCommand() *cobra.Command {
 	var t tracer
 	cmd := &cobra.Command{
 		Use:   "trace",

@@ -97,7 +97,7 @@ func TestDoctor_BrokerWithWrongSettings(t *testing.T) {
 	}{
 		{"none", nil, nil},
 		{"advertised name of a container", map[string]string{"advertised.listeners": "PLAINTEXT://kafka-nosuch:9092"}, []string{"advertised-unresolvable"}},
-		{"advertised name that does not exist", map[string]string{"advertised.listeners": "PLAINTEXT://nosuch.invalid:9092"}, []string{"advertised-unresolvable"}},
+		{"advertised name that does not exist", map[string]string{"advertised.listeners": "PLAINTEXT://nosuch..invalid:9092"}, []string{"advertised-unresolvable"}},
 		{"advertised port that is closed", map[string]string{"advertised.listeners": "PLAINTEXT://" + closedPort(t)}, []string{"advertised-refused"}},
 		{"advertised port of another cluster", map[string]string{"advertised.listeners": "PLAINTEXT://" + elsewhere.Address()}, []string{"advertised-other-cluster"}},
 		{"offsets topic with more replicas than brokers", map[string]string{"offsets.topic.replication.factor": "3"}, []string{"offsets-replication"}},
@@ -129,7 +129,7 @@ func TestDoctor_WrongAddress(t *testing.T) {
 		target connect.Target
 		want   []string
 	}{
-		{"no port is Kafka's", at("nosuch.invalid"), []string{"bootstrap-unresolvable"}},
+		{"no port is Kafka's", at("nosuch..invalid"), []string{"bootstrap-unresolvable"}},
 		{"not an address", at("a:b:c"), []string{"bootstrap-unresolvable"}},
 		{"port that is no number", at("localhost:kafka-nosuch"), []string{"bootstrap-malformed"}},
 		{"closed port", at(closedPort(t)), []string{"bootstrap-refused"}},

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/apply"
+	"sluice/cmd/sluice/internal/cli/cluster"
+	"sluice/cmd/sluice/internal/cli/config"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/control"
+	"sluice/cmd/sluice/internal/cli/doctor"
+	"sluice/cmd/sluice/internal/cli/group"
+	"sluice/cmd/sluice/internal/cli/kubernetes"
+	"sluice/cmd/sluice/internal/cli/migrate"
+	"sluice/cmd/sluice/internal/cli/mirror"
+	"sluice/cmd/sluice/internal/cli/probe"
+	"sluice/cmd/sluice/internal/cli/queue"
+	"sluice/cmd/sluice/internal/cli/record"
+	"sluice/cmd/sluice/internal/cli/recovery"
+	"sluice/cmd/sluice/internal/cli/restore"
+	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/cmd/sluice/internal/cli/security"
+	"sluice/cmd/sluice/internal/cli/topic"
+	"sluice/cmd/sluice/internal/cli/transaction"
+)
+
+// A command is one of the root's children, before its flags are declared.
+type command struct {
+	name    string // the Name of what declare returns
+	declare func() *cobra.Command
+}
+
+// commands returns all commands but serve, in the order of the reference.
+func commands() []command {
+	return []command{
+		{"demo", newDemoCommand},
+		{"format", newFormatCommand},
+		{"random-uuid", newRandomUUIDCommand},
+		{"dump", newDumpCommand},
+		{"repair", newRepairCommand},
+		{"recover", func() *cobra.Command { return recovery.NewCommand(parseSettings) }},
+		{"recover-quorum", newRecoverQuorumCommand},
+		{"restore", restore.NewCommand},
+		{"reset", control.NewResetCommand},
+		{"fault", control.NewFaultCommand},
+		{"node", control.NewNodeCommand},
+		{"clock", control.NewClockCommand},
+		{"snapshot", control.NewSnapshotCommand},
+		{"trace", control.NewTraceCommand},
+		{"topic", topic.NewCommand},
+		{"produce", record.NewProduceCommand},
+		{"consume", record.NewConsumeCommand},
+		{"copy", record.NewCopyCommand},
+		{"group", group.NewCommand},
+		{"transaction", transaction.NewCommand},
+		{"queue", queue.NewCommand},
+		{"schema", schema.NewCommand},
+		{"config", config.NewCommand},
+		{"quota", security.NewQuotaCommand},
+		{"user", security.NewUserCommand},
+		{"acl", security.NewACLCommand},
+		{"apply", apply.NewApplyCommand},
+		{"export", apply.NewExportCommand},
+		{"cluster", cluster.NewCommand},
+		{"mirror", mirror.NewCommand},
+		{"migrate", migrate.NewCommand},
+		{"perf", record.NewPerfCommand},
+		{"doctor", func() *cobra.Command { return doctor.NewCommand(programVersion()) }},
+		{"wait", probe.NewWaitCommand},
+		{"context", connect.NewContextCommand},
+		{"docs", newDocsCommand},
+		{"version", newVersionCommand},
+		{"kubernetes", kubernetes.NewCommand},
+	}
+}
+
+// commandsFor returns the commands that args can reach. Declaring the flags of all would take a tenth of
+// a broker's start, and a third of a short command's time.
+func commandsFor(args []string) []command {
+	if len(args) == 0 || args[0] == "serve" {
+		return nil
+	}
+	all := commands()
+	i := slices.IndexFunc(all, func(c command) bool { return c.name == args[0] })
+	if i < 0 || args[0] == "docs" { // help, completions, suggestions and the reference name the others
+		return all
+	}
+	return all[i : i+1]
+}
