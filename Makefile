@@ -58,11 +58,17 @@ release: ## create dist/release, a git repository with the module path MODULE an
 
 # ---- testing
 
+# A revision plays the same cases on every run. The part `new-seeds` draws others.
+export RAPID_SEED ?= 1
+# The longest models of the add-ons, which CI runs as the part `models`.
+export LONG_MODELS := ^Test(MirrorModel|MirrorMigrationModel|RecoverModel|OperatorModel|Operator|Copies_Model)$$
+
 # The linter vets the code, so the tests do not.
 .PHONY: test
 test: ## check formatting and run the unit tests
-	@unformatted=$$(gofmt -l cmd broker protocol storage replication internal compat-tests tools); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
-	go test -vet=off ./...
+	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l cmd broker protocol storage replication internal compat-tests tools) && \
+	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
+	go test -vet=off -skip '$(LONG_MODELS)' ./...
 
 .PHONY: test-addon
 test-addon: ## run the unit tests of one add-on and of its commands, as in ADDON=mirror

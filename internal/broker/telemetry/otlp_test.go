@@ -64,8 +64,8 @@ func TestForwarder_NamesTheSenderAndBoundsItsQueue(t *testing.T) {
 }
 
 func TestForwarder_KeepsItsURLOutOfErrors(t *testing.T) {
-	collector := httptest.NewServer(http.NotFoundHandler())
-	collector.Close()
+	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer collector.Close()
 	f := NewForwarder(collector.URL+"?token=secret", 1, collector.Client(), clock.System(), zap.NewNop())
 	if err := f.post(t.Context(), nil); err == nil || strings.Contains(err.Error(), "secret") {
 		t.Errorf("got %v", err)

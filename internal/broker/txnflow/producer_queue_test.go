@@ -26,7 +26,7 @@ func TestProducerQueues(t *testing.T) {
 			t.Fatal("Busy")
 		}
 		done.Add(writes)
-		for _, i := range rand.Perm(writes) {
+		for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(writes) {
 			go qs.Run(slots[i], func() {
 				defer done.Done()
 				if !mu.TryLock() {
