@@ -69,6 +69,7 @@ func (g *guarded) expect(conn net.Conn, request kmsg.Request, want *kerr.Error) 
 }
 
 func TestACL_EveryAPIVersionDeniesAClientWithoutRights(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := startGuarded(t)
 		for _, resource := range []acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID} {
@@ -106,6 +107,7 @@ func TestACL_EveryAPIVersionDeniesAClientWithoutRights(t *testing.T) {
 }
 
 func TestACL_RevocationReachesOpenSessions(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := startGuarded(t)
 		conn := g.Dial("node:9092")
@@ -134,6 +136,7 @@ func TestACL_RevocationReachesOpenSessions(t *testing.T) {
 }
 
 func TestACL_RegexMatchesOnlyDescribableTopics(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := startGuarded(t)
 		_, err := g.Admin.CreateTopic(t.Context(), 1, 1, nil, "top-secret")
@@ -161,6 +164,7 @@ func TestACL_RegexMatchesOnlyDescribableTopics(t *testing.T) {
 }
 
 func TestACL_AutoCreationNeedsTheClientsRights(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := startGuarded(t)
 		g.add(acl.Allow, acl.Alter, acl.Cluster, acl.ClusterName)
@@ -179,6 +183,7 @@ func TestACL_AutoCreationNeedsTheClientsRights(t *testing.T) {
 }
 
 func TestAudit_RecordsChangesAndDenials(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := startGuarded(t)
 		g.Logs.TakeAll()
@@ -221,6 +226,7 @@ TOPIC:t deleted the records of partition 0 before offset 0
 }
 
 func TestACL_StreamsTopicsNeedTheClientsRights(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := startGuarded(t)
 		join := streamsJoin(1)
@@ -240,6 +246,7 @@ func TestACL_StreamsTopicsNeedTheClientsRights(t *testing.T) {
 }
 
 func TestACL_UnusableSettingsStopTheStart(t *testing.T) {
+	t.Parallel()
 	for key, value := range map[string]string{
 		"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:a;admin",
 		"allow.everyone.if.no.acl.found": "yes", "early.start.listeners": "MISSING",

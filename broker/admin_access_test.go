@@ -11,6 +11,7 @@ import (
 
 // A controller has no client listener, but its console reaches the brokers' plaintext one.
 func TestAdmin_RemoteCallersNeedALoginOnEveryNodeIfClientsDo(t *testing.T) {
+	t.Parallel()
 	const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";`
 	for protocol, want := range map[string][2]int{"PLAINTEXT": {200, 200}, "SASL_PLAINTEXT": {403, 401}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 )
 
 func TestAdminFallback(t *testing.T) {
+	t.Parallel()
 	c := broker.Config{Admin: "127.0.0.1:0", AdminFallback: true}
 	for range 2 { // the second broker asks for the first one's port
 		b := brokertest.StartOnLoopback(t, 1, c)

@@ -33,6 +33,7 @@ func stop(t *testing.T, b *broker.Broker) {
 
 // Records and group offsets survive a restart on the same directory.
 func TestStart_ServesAndForgetsNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	first := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir})
 	cl := first.Client(kgo.DefaultProduceTopic("kept"), kgo.AllowAutoTopicCreation())
@@ -80,6 +81,7 @@ func TestStart_ServesAndForgetsNothing(t *testing.T) {
 
 // A start logs one line, with the address, the data directory and the durability.
 func TestStart_LogsOneLine(t *testing.T) {
+	t.Parallel()
 	core, lines := observer.New(zap.InfoLevel)
 	dir := t.TempDir()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir, Admin: "127.0.0.1:0", Log: zap.New(core)})
@@ -94,6 +96,7 @@ func TestStart_LogsOneLine(t *testing.T) {
 
 // Each reason not to start has a clear error.
 func TestStart_Refuses(t *testing.T) {
+	t.Parallel()
 	taken := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: t.TempDir()})
 	dir := t.TempDir()
 	brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir}) // locks it
@@ -133,6 +136,7 @@ func TestStart_Refuses(t *testing.T) {
 
 // TestAdmin_ReadyFollowsTheBroker asks the admin server before and after the broker stops.
 func TestAdmin_ReadyFollowsTheBroker(t *testing.T) {
+	t.Parallel()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
 	if err := b.Nodes[0].Ready(); err != nil {
 		t.Errorf("ready: %v", err)
@@ -161,6 +165,7 @@ func TestAdmin_ReadyFollowsTheBroker(t *testing.T) {
 // A failed start keeps the clean shutdown marker, so the next one needs no recovery and reports no
 // possible loss.
 func TestStart_ThatFails_LeavesTheMarkOfACleanStop(t *testing.T) {
+	t.Parallel()
 	taken := brokertest.StartOnLoopback(t, 1, broker.Config{})
 	dir := t.TempDir()
 	brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir}).Stop()
@@ -175,6 +180,7 @@ func TestStart_ThatFails_LeavesTheMarkOfACleanStop(t *testing.T) {
 
 // An unregistered broker leads nothing and reports that it is not ready.
 func TestReady_Unregistered(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, 1, broker.Config{})
 		if err := b.Nodes[0].Ready(); err != nil {

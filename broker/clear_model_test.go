@@ -40,6 +40,7 @@ type clearModel struct {
 // After a clear, no reader gets a record that was acknowledged before it, and each gets every later
 // committed record once. No client sees an error, and a deduplication ID counts only since the clear.
 func TestClear_Model(t *testing.T) {
+	t.Parallel()
 	for seed := range *clearSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			brokertest.Run(t, 3, func(c *brokertest.Cluster) {

@@ -72,6 +72,7 @@ func httpText(c *brokertest.Cluster, method, path, body string) string {
 }
 
 func TestClear_EveryReplicaServesAnOldPosition(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, nil, "orders"))
 		c.Send("orders", "a", "b", "c")
@@ -101,6 +102,7 @@ func TestClear_EveryReplicaServesAnOldPosition(t *testing.T) {
 }
 
 func TestClear_LagIsZeroUntilASnapshotBringsTheRecordsBack(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{Admin: "localhost:0"}, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		c.Send("orders", "a", "b", "c")
@@ -127,6 +129,7 @@ func TestClear_LagIsZeroUntilASnapshotBringsTheRecordsBack(t *testing.T) {
 }
 
 func TestClear_EmptiesQueuesUnderAWorker(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateQueue(queueclient.Spec{Name: "jobs", Partitions: 1})
 		worker := c.Worker("jobs", "jobs")
@@ -146,6 +149,7 @@ func TestClear_EmptiesQueuesUnderAWorker(t *testing.T) {
 }
 
 func TestClear_SeedsAgainAndSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		config := broker.Config{DataDir: t.TempDir(), Init: filepath.Join(t.TempDir(), "setup.yaml")}
 		const file = "topics: [{name: prices, partitions: 1, configs: {cleanup.policy: compact}, records: [{key: a, value: one}, {key: b, value: two}]}]"
@@ -166,6 +170,7 @@ func TestClear_SeedsAgainAndSurvivesARestart(t *testing.T) {
 }
 
 func TestClear_DuringTraffic(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		consumer := c.Client(kgo.ConsumeTopics("orders"), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
@@ -197,6 +202,7 @@ func TestClear_DuringTraffic(t *testing.T) {
 }
 
 func TestClear_Route(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{Admin: "localhost:0"}, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		c.Send("orders", "a")
@@ -214,6 +220,7 @@ func TestClear_Route(t *testing.T) {
 }
 
 func TestClear_NeedsTheWholeClusterInOneProcess(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.NewSeparate(t, brokertest.Combined, brokertest.Broker)
 		s.StartNodes()

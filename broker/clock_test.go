@@ -17,6 +17,7 @@ import (
 // TestClock_DrivesDataTimers advances only the injected clock. Retention, offset expiry and the
 // transaction timeout must follow it, and the broker must stay registered.
 func TestClock_DrivesDataTimers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		check := func(err error) {
 			t.Helper()

@@ -34,6 +34,7 @@ func awaitSum(c *brokertest.Cluster, nodes []*broker.Broker, want int, series ..
 }
 
 func TestMetrics_AddUpOverACluster(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := brokertest.Start(t, 3, broker.Config{Admin: "127.0.0.1:0", Overrides: map[string]string{"offsets.topic.num.partitions": "1"}})
 		cl, nodes := cluster.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())), cluster.Nodes
@@ -75,6 +76,7 @@ func TestMetrics_AddUpOverACluster(t *testing.T) {
 
 // Each partition has one replica, so the coordinator must ask the other brokers.
 func TestMetrics_LagInSecondsAndSums(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{Admin: "127.0.0.1:0", Overrides: map[string]string{"default.replication.factor": "1"}}
 	brokertest.RunWith(t, 3, config, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 3)

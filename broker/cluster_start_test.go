@@ -33,6 +33,7 @@ func (s slowThirdNode) MkdirAll(path string, perm fs.FileMode) error {
 // The first client of a cluster finds every node, so that it can create a replicated topic. A node
 // that takes very long to start does not keep clients from the others.
 func TestStartCluster_FirstClientFindsEveryNode(t *testing.T) {
+	t.Parallel()
 	for delay, want := range map[time.Duration]int{0: 3, 5 * time.Second: 3, time.Minute: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			network := new(memnet.Network)

@@ -20,6 +20,7 @@ import (
 // Three nodes survive the loss of the active controller. Any broker forwards to the new one,
 // partitions get new leaders, and acknowledged records remain.
 func TestCluster_SurvivesTheActiveController(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := brokertest.Start(t, 3, broker.Config{Overrides: map[string]string{"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}})
 		cl := cluster.Client(kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
@@ -81,6 +82,7 @@ func TestCluster_SurvivesTheActiveController(t *testing.T) {
 
 // A partition is reassigned and moved back under writes, with the expected leader each time.
 func TestCluster_Reassignment(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := brokertest.Start(t, 3, broker.Config{})
 		cl := cluster.Client(kgo.DefaultProduceTopic("moving"))
@@ -123,6 +125,7 @@ func TestCluster_Reassignment(t *testing.T) {
 
 // A duplicate node id and a wrong cluster id fail the start with a clear error.
 func TestStart_RefusalsOfACluster(t *testing.T) {
+	t.Parallel()
 	if _, err := broker.StartCluster(t.Context(), broker.Config{Dev: true, Ephemeral: true}, 12); err == nil {
 		t.Error("a cluster of twelve nodes")
 	}
@@ -169,6 +172,7 @@ func TestCluster_Restarts(t *testing.T) {
 
 // A setting shared by all nodes cannot name one node's address or directory.
 func TestStartCluster_SharedPlaces(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for want, c := range map[string]broker.Config{
 		"log.dirs=" + dir + " would be the same for all nodes":                    {Environment: []string{"KAFKA_LOG_DIRS=" + dir}},

@@ -127,6 +127,7 @@ func (c absence) divergences() (problems []string) {
 }
 
 func TestCompaction_ReplicaThatWasAwayHasTheLeadersContents(t *testing.T) {
+	t.Parallel()
 	withAbsence(t, func(c absence) {
 		c.missDeletions()
 		c.StartNodes(3)
@@ -139,6 +140,7 @@ func TestCompaction_ReplicaThatWasAwayHasTheLeadersContents(t *testing.T) {
 }
 
 func TestCompaction_DoctorNamesReplicasThatHaveParted(t *testing.T) {
+	t.Parallel()
 	withAbsence(t, func(c absence) {
 		c.missDeletions()
 		// Like an earlier release, the other brokers do not know what they have removed.

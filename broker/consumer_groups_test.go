@@ -43,6 +43,7 @@ func beat(t *testing.T, cl *kgo.Client, member string, epoch int32, want error, 
 }
 
 func TestV23_ConsumerProtocolBasics(t *testing.T) {
+	t.Parallel()
 	core, logs := observer.New(zap.InfoLevel)
 	configs := map[string]string{"group.consumer.assignment.interval.ms": "0", "offsets.topic.segment.bytes": "1100000"} // which limits one write
 	cl := brokertest.StartOnLoopback(t, 1, broker.Config{Log: zap.New(core), Overrides: configs}).Client()
@@ -112,6 +113,7 @@ func TestV23_ConsumerProtocolBasics(t *testing.T) {
 }
 
 func TestConsumerGroups_DevProfileEnablesTheFeature(t *testing.T) {
+	t.Parallel()
 	c := broker.Config{DataDir: t.TempDir()}
 	b := brokertest.StartOnLoopback(t, 1, c)
 	downgrade := kmsg.NewPtrUpdateFeaturesRequest()
@@ -125,6 +127,7 @@ func TestConsumerGroups_DevProfileEnablesTheFeature(t *testing.T) {
 }
 
 func TestConsumerGroups_SurviveTheirCoordinator(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := brokertest.Start(t, 3, broker.Config{Overrides: map[string]string{
 			"offsets.topic.num.partitions": "1", "group.consumer.heartbeat.interval.ms": "100", "group.consumer.session.timeout.ms": "60000",

@@ -19,6 +19,7 @@ import (
 // TestControls_PowerFailureDuringRestore starts a cluster from disks that lost power at points
 // throughout a restore, including its stop and its start. All nodes must agree on one state.
 func TestControls_PowerFailureDuringRestore(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx := t.Context()

@@ -43,6 +43,7 @@ func (l lab) inject(f broker.Fault) {
 }
 
 func TestControls_ErrorHitsOnlyItsTargets(t *testing.T) {
+	t.Parallel()
 	inLab(t, 1, func(l lab) {
 		l.inject(broker.Fault{API: "Produce", Topic: "t", Partition: new(int32(0)), Error: "INVALID_RECORD", Count: 1})
 		producer := l.Connect()
@@ -77,6 +78,7 @@ func TestControls_ErrorHitsOnlyItsTargets(t *testing.T) {
 }
 
 func TestControls_Drop(t *testing.T) {
+	t.Parallel()
 	inLab(t, 1, func(l lab) {
 		l.inject(broker.Fault{API: "Produce", Drop: broker.DropBefore, Count: 1})
 		l.Produce(l.Connect(kgo.DisableIdempotentWrite()), kgo.StringRecord("once"))
@@ -92,6 +94,7 @@ func TestControls_Drop(t *testing.T) {
 }
 
 func TestControls_TraceShowsDelayAndThrottle(t *testing.T) {
+	t.Parallel()
 	inLab(t, 1, func(l lab) {
 		events, err := l.Controls.Trace(l.Ctx, broker.TraceFilter{APIs: []string{"produce", "fetch"}, Topic: "t", Bodies: true})
 		l.Must(err)
@@ -107,6 +110,7 @@ func TestControls_TraceShowsDelayAndThrottle(t *testing.T) {
 }
 
 func TestControls_Nodes(t *testing.T) {
+	t.Parallel()
 	inLab(t, 3, func(l lab) {
 		before, producer := fmt.Sprint(l.Controls.Nodes()), l.Connect()
 		fullISR := func() bool { return len(l.Partition().ISR) == 3 }
@@ -137,7 +141,7 @@ func TestControls_Nodes(t *testing.T) {
 		l.Must(l.Controls.SlowFollower(l.Ctx, leader, 0))
 		l.Eventually("the slow node rejoins", fullISR)
 
-		for _, control := range []func(context.Context, int32) error{l.Controls.StopNode, l.Controls.StartNode} {
+		for _, control := range []func(context.Context, int32) error{l.Controls.StopNode, l.Nodes[0].Controls().StartNode} {
 			for id := range int32(3) {
 				l.Must(control(l.Ctx, id+1))
 			}
@@ -154,6 +158,7 @@ func TestControls_Nodes(t *testing.T) {
 }
 
 func TestControls_Rebalance(t *testing.T) {
+	t.Parallel()
 	for _, options := range [][]kgo.Opt{nil, {kgo.ServerSideBalancer()}} {
 		inLab(t, 1, func(l lab) {
 			l.Produce(l.Connect(), &kgo.Record{})
@@ -168,6 +173,7 @@ func TestControls_Rebalance(t *testing.T) {
 }
 
 func TestControls_Clock(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		inLab(t, nodes, func(l lab) {
 			const day = 24 * time.Hour
@@ -203,6 +209,7 @@ func TestControls_Clock(t *testing.T) {
 }
 
 func TestControls_ShareGroups(t *testing.T) {
+	t.Parallel()
 	inLab(t, 1, func(l lab) {
 		l.Must(l.Nodes[0].Reset(l.Ctx))
 		q := newQueue(l.Cluster, "sluice.share.delay.ms=3600000")
@@ -230,6 +237,7 @@ func TestControls_ShareGroups(t *testing.T) {
 }
 
 func TestControls_Snapshots(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		inLab(t, nodes, func(l lab) {
 			old := l.Connect()
@@ -259,6 +267,7 @@ func TestControls_Snapshots(t *testing.T) {
 }
 
 func TestControls_BadRequests(t *testing.T) {
+	t.Parallel()
 	inLab(t, 1, func(l lab) {
 		for _, c := range [][3]string{
 			{"POST /faults", `{"api":"Produce"}`, "400"}, {"POST /faults", `{"node":7,"delay_ms":1}`, "404"},
@@ -278,6 +287,7 @@ func TestControls_BadRequests(t *testing.T) {
 }
 
 func TestControls_OnlyWhereResetIsAllowed(t *testing.T) {
+	t.Parallel()
 	for c, want := range map[*broker.Config]string{
 		{AutoFormat: true}: "403",
 		{AutoFormat: true, Overrides: map[string]string{"sluice.controls.enable": "true"}}: "200",

@@ -36,6 +36,7 @@ func (d *fullDisk) MkdirAll(dir string, perm fs.FileMode) error {
 // Coordinators whose topics are created on a full disk, beyond the help of its reserve, start
 // serving once there is space.
 func TestFullDisk_CoordinatesLater(t *testing.T) {
+	t.Parallel()
 	network, disk := new(memnet.Network), &fullDisk{FS: vfs.NewMem()}
 	disk.free.Store(1 << 29)
 	b, err := Start(standin.With(t.Context(), standin.Hooks{Disk: disk}), Config{

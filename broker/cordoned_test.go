@@ -15,6 +15,7 @@ import (
 
 // A broker with all log directories cordoned accepts no topic until one is uncordoned.
 func TestCordonedLogDirs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		one, two := t.TempDir(), t.TempDir()
 		b := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{"log.dirs": one + "," + two, "cordoned.log.dirs": "*"}})

@@ -14,6 +14,7 @@ import (
 // Once CreateTopics has returned, every broker knows the topic and every partition has a leader
 // that serves it. The requests go to single brokers, so the client does not retry them.
 func TestCluster_CreatedTopicIsServedEverywhere(t *testing.T) {
+	t.Parallel()
 	cl := brokertest.StartOnLoopback(t, 3, broker.Config{}).Client()
 	const partitions = 6
 	for i := range 15 {

@@ -42,6 +42,7 @@ func (c *lossCluster) expectSegments(bases ...int64) {
 }
 
 func TestAcceptedGap_LaterLossIsFetchedAgain(t *testing.T) {
+	t.Parallel()
 	for name, second := range map[string]int{"first": 0, "before": 10, "next": 30, "after": 40} {
 		t.Run(name, func(t *testing.T) {
 			runLossCluster(t, "1", []int32{1, 2, 3}, func(c *lossCluster) {
@@ -65,6 +66,7 @@ func TestAcceptedGap_LaterLossIsFetchedAgain(t *testing.T) {
 }
 
 func TestAcceptedGap_OnlyReplica(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "1", []int32{1}, func(c *lossCluster) {
 		for range 3 {
 			c.writeSegment()
@@ -91,6 +93,7 @@ func TestAcceptedGap_OnlyReplica(t *testing.T) {
 
 // Node 1 accepts a gap, and later fetches those records from node 2. The acceptance ends with that.
 func TestAcceptedGap_EndsWhenItIsFilled(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "1", []int32{1, 2}, func(c *lossCluster) {
 		c.writeSegment()
 		c.shutDown(2, 1)
@@ -114,6 +117,7 @@ const recoveryFile = "/data/t-0/sluice-recovery"
 const acceptedByOffset = `{"accepted_to":40}` + "\n"
 
 func TestAcceptedGap_OffsetOfVersion2(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		replicas []int32
 		lacking  []int32 // the nodes without the second segment

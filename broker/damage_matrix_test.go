@@ -46,6 +46,7 @@ func (c damageCell) String() string { return path.Join(c.role, c.stop, c.fileTyp
 // The stops "accepted" and "restored" make the damage the second fault of its node. In a third of
 // the cells, the damaged node also runs on a full disk first.
 func TestDamageMatrix(t *testing.T) {
+	t.Parallel()
 	exceptions := undetectableCells(t)
 	single, three := buildDamageFixtures(t, 1), buildDamageFixtures(t, 3)
 	for _, role := range []string{"single", "leader", "follower"} {

@@ -100,6 +100,7 @@ func openFiles(t *testing.T) int {
 // Two brokers and their clients run on an in-memory network under synctest, so a 45 s session
 // timeout and ten minutes of retention take no real time.
 func TestNetwork_FakeTime(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memnet.Network)
 		for _, address := range []string{"one:9092", "two:9092"} {

@@ -16,6 +16,7 @@ import (
 )
 
 func TestEphemeral_BehavesLikeAFullDisk(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const recordBytes, fit = 256 << 10, 15
 		b := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{"sluice.ephemeral.max.bytes": "4194304"}})

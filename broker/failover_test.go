@@ -11,6 +11,7 @@ import (
 
 // The times are virtual. Each node is isolated in turn, so the active controller is among them.
 func TestFailover_IsolatedNode(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		overrides     map[string]string
 		after, within time.Duration

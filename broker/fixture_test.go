@@ -37,6 +37,7 @@ func beginFixtureWait(c *brokertest.Cluster, body string) <-chan string {
 }
 
 func TestFixture_OnlyTheKeyReplacesALogin(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{Admin: "localhost:0", Users: []broker.User{{Name: "app", Password: "test"}}}
 	refuses := func(c *brokertest.Cluster, prefixes ...string) {
 		for _, prefix := range prefixes {
@@ -57,6 +58,7 @@ func TestFixture_OnlyTheKeyReplacesALogin(t *testing.T) {
 }
 
 func TestFixture_WaitOutlastsThePortsTimeoutsAndARestart(t *testing.T) {
+	t.Parallel()
 	brokertest.RunAsFixture(t, 1, broker.Config{}, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		c.Must(c.Controls.StopNode(c.Context(), 1))
@@ -71,6 +73,7 @@ func TestFixture_WaitOutlastsThePortsTimeoutsAndARestart(t *testing.T) {
 }
 
 func TestFixture_LogsAWaitThatIsSlowOrAbandoned(t *testing.T) {
+	t.Parallel()
 	const line = "a test is still waiting"
 	brokertest.RunAsFixture(t, 1, broker.Config{}, func(c *brokertest.Cluster) {
 		c.Contains(<-beginFixtureWait(c, `{"until": "group", "name": "short", "timeout_ms": 1000}`), "after 1s, group short")
@@ -89,6 +92,7 @@ func TestFixture_LogsAWaitThatIsSlowOrAbandoned(t *testing.T) {
 }
 
 func TestFixture_ReadsATransactionOnceItsCommitHasReturned(t *testing.T) {
+	t.Parallel()
 	brokertest.RunAsFixture(t, 3, broker.Config{}, func(c *brokertest.Cluster) {
 		read := func() string { return fixtureCall(c, "/key/read", `{"topic": "orders"}`) }
 		c.CreateTopic("orders", 1)
@@ -105,6 +109,7 @@ func TestFixture_ReadsATransactionOnceItsCommitHasReturned(t *testing.T) {
 }
 
 func TestFixture_LimitsOnRecords(t *testing.T) {
+	t.Parallel()
 	brokertest.RunAsFixture(t, 1, broker.Config{}, func(c *brokertest.Cluster) {
 		send := func(mib int) string {
 			return fixtureCall(c, "/key/send", `{"topic": "large", "value": "`+base64.StdEncoding.EncodeToString(make([]byte, mib<<20))+`"}`)

@@ -17,6 +17,7 @@ import (
 // A client that gives up on an isolated broker repeats its request elsewhere, so that broker must
 // drop it. A client that waits, or that exits without waiting for the response, still gets its way.
 func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		waits, outage  time.Duration
 		topicIsDeleted bool
@@ -53,6 +54,7 @@ func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
 
 // The manual recommends deleting by topic ID, because a request can take effect twice.
 func TestForward_RepeatedDeletionByIDSparesANewerTopic(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := brokertest.Start(t, 3, broker.Config{})
 		admin := kadm.NewClient(w.Kafka)

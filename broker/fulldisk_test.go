@@ -58,6 +58,7 @@ func (c fillable) fill(topic string) (acknowledged int) {
 // Everything that deletes records frees a disk without a free byte, also after a restart on it.
 // Writes then resume on every replica.
 func TestFullDisk_CanBeFreed(t *testing.T) {
+	t.Parallel()
 	frees := map[string]func(c fillable, records int){
 		"retention": func(c fillable, _ int) {
 			c.Set(kmsg.ConfigResourceTypeTopic, "jobs", "retention.ms", "1000")
@@ -131,6 +132,7 @@ func TestFullDisk_CanBeFreed(t *testing.T) {
 
 // A disk that ignores case has room for one spelling of a topic's name.
 func TestCaseInsensitiveDisk_RefusesASecondSpelling(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := smallDisks(t, 1)
 		admin := kadm.NewClient(c.Client())
@@ -158,6 +160,7 @@ func TestCaseInsensitiveDisk_RefusesASecondSpelling(t *testing.T) {
 // The controller cannot see a broker's disk. That broker keeps the first spelling intact, and
 // stores the second once the first is deleted.
 func TestCaseInsensitiveDisk_OfOneBroker(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
 		c.Disk(3).SetRules(vfs.Rules{FoldCase: true})
@@ -184,6 +187,7 @@ func TestCaseInsensitiveDisk_OfOneBroker(t *testing.T) {
 // Whichever file another program holds open on Windows, the broker goes on: it accepts records,
 // applies retention, and deletes and recreates the topic once it can.
 func TestWindowsSharing_AnyFileMayBeOpen(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{
 		"replication-offset-checkpoint", "log-start-offset-checkpoint", "t-0/partition.metadata", "t-0/leader-epoch-checkpoint",
 		"t-0/00000000000000000000.log", "t-0/00000000000000000000.index", "t-0/00000000000000000001.snapshot",

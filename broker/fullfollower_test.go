@@ -20,6 +20,7 @@ import (
 // A follower that cannot write holds up acks=all only until the controller knows of it, not for
 // replica.lag.time.max.ms. Time is virtual.
 func TestFullFollower_DoesNotStallProducers(t *testing.T) {
+	t.Parallel()
 	for _, topic := range []string{"events", "created later"} {
 		t.Run(topic, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -56,6 +57,7 @@ func TestFullFollower_DoesNotStallProducers(t *testing.T) {
 
 // If no replica can create its log, the partition gets a leader once they can.
 func TestFullFollower_AllReplicasFull(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
 		var full atomic.Bool
@@ -81,6 +83,7 @@ func TestFullFollower_AllReplicasFull(t *testing.T) {
 
 // Only node 1 ignores case, so only it cannot store the second topic. The others serve that topic.
 func TestUnusableName_ReplicaGivesWay(t *testing.T) {
+	t.Parallel()
 	for _, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			c := brokertest.NewReplicated(t, brokertest.NewDisks(3))

@@ -41,6 +41,7 @@ func startKerberosCluster(t *testing.T, realm *kerberostest.Realm, environ []str
 }
 
 func TestKerberos_Cluster(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	realm := kerberostest.NewRealm(t)
@@ -73,6 +74,7 @@ func TestKerberos_Cluster(t *testing.T) {
 }
 
 func TestSASL_RequestInTheMiddleOfALogin(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9094", "sasl.enabled.mechanisms": "OAUTHBEARER",
 		"connection.failed.authentication.delay.ms": "0",

@@ -32,6 +32,7 @@ func fillEachBroker(ctx context.Context, c *brokertest.Separate, cl *kgo.Client)
 }
 
 func TestLeastPrivilege_Queues(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		ctx, client := c.Context(), queues.NewClient(c.Kafka)
 		c.Must(client.Create(ctx, queues.Spec{Name: "t", Partitions: 3, Replicas: 1, DeleteOnAck: true}))
@@ -74,6 +75,7 @@ func TestLeastPrivilege_Queues(t *testing.T) {
 
 // A follower asks for the leader's offsets when it is out of range or its disk is full.
 func TestLeastPrivilege_FollowerBehindTheLogStart(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		c.Must(c.Admin.CreateTopic(c.Context(), 3, 3, nil, "t"))
 		c.StopNode(3)
@@ -90,6 +92,7 @@ func TestLeastPrivilege_FollowerBehindTheLogStart(t *testing.T) {
 }
 
 func TestLeastPrivilege_Repair(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, map[string]*string{"segment.ms": new("50")}, "t"))
 		for range 3 {
@@ -108,6 +111,7 @@ func TestLeastPrivilege_Repair(t *testing.T) {
 }
 
 func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		ctx, cancel := context.WithTimeout(c.Context(), time.Minute) // the producer retries without a limit
 		defer cancel()
@@ -157,6 +161,7 @@ func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
 }
 
 func TestLeastPrivilege_ControllersMustBeSuperUsers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewSeparate(t, brokertest.Combined, brokertest.Combined, brokertest.Combined)
 		c.UseDisks()

@@ -14,6 +14,7 @@ import (
 // When clients hold all of max.connections, the inter-broker listener still accepts its connections
 // and a client's is closed.
 func TestListeners_InterBrokerBypassesMaxConnections(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "BROKERS://brokers:9092,CLIENTS://clients:9093", "inter.broker.listener.name": "BROKERS",
 		"listener.security.protocol.map": "BROKERS:PLAINTEXT,CLIENTS:PLAINTEXT",

@@ -180,6 +180,7 @@ var replicaLosses = map[string]func(*lossCluster){
 }
 
 func TestLostReplica_LastLeaderIsRestored(t *testing.T) {
+	t.Parallel()
 	for name, lose := range replicaLosses {
 		for _, minISR := range []string{"1", "2"} {
 			for _, stop := range []string{"stopped", "killed"} {
@@ -203,6 +204,7 @@ func TestLostReplica_LastLeaderIsRestored(t *testing.T) {
 
 // Node 2 is available but stale. The partition waits for node 3, across a restart of node 1 too.
 func TestLostReplica_WaitsForTheCompleteReplica(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "1", []int32{1, 2, 3}, func(c *lossCluster) {
 		c.shutDown(2)
 		c.writeSegment()
@@ -220,6 +222,7 @@ func TestLostReplica_WaitsForTheCompleteReplica(t *testing.T) {
 }
 
 func TestLostReplica_AllShort_LongestLeads(t *testing.T) {
+	t.Parallel()
 	for longest := int32(1); longest <= 3; longest++ {
 		runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 			c.shutDown(3, 2, 1)
@@ -237,6 +240,7 @@ func TestLostReplica_AllShort_LongestLeads(t *testing.T) {
 
 // The high watermark checkpoints are ahead of what any replica had flushed.
 func TestLostReplica_PowerFailureOfAll(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait() // as in Crash
@@ -251,6 +255,7 @@ func TestLostReplica_PowerFailureOfAll(t *testing.T) {
 }
 
 func TestLostReplica_WipedDataDirectory(t *testing.T) {
+	t.Parallel()
 	for _, minISR := range []string{"1", "2"} {
 		runLossCluster(t, minISR, []int32{1, 2, 3}, func(c *lossCluster) {
 			c.shutDown(3, 2, 1)
@@ -265,6 +270,7 @@ func TestLostReplica_WipedDataDirectory(t *testing.T) {
 }
 
 func TestLostReplica_OnlyReplica(t *testing.T) {
+	t.Parallel()
 	for name, lose := range replicaLosses {
 		t.Run(name, func(t *testing.T) {
 			runLossCluster(t, "1", []int32{1}, func(c *lossCluster) {
@@ -285,6 +291,7 @@ func TestLostReplica_OnlyReplica(t *testing.T) {
 }
 
 func TestLostReplica_OnlyReplica_RestoredFromBackup(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "1", []int32{1}, func(c *lossCluster) {
 		c.shutDown(1)
 		backup := c.Disk(1).CrashClone(vfs.CrashConfig{ProcessOnly: true})
@@ -306,6 +313,7 @@ func TestLostReplica_OnlyReplica_RestoredFromBackup(t *testing.T) {
 // The last leader and the only ELR member both return to a backup. The last leader opens its log while
 // the other still counts as eligible, and is elected once that one has registered too.
 func TestLostReplica_LastLeaderAndEligibleReplicaFromBackup(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		var backups []*vfs.Mem
 		for _, id := range []int32{1, 2} {
@@ -329,6 +337,7 @@ func TestLostReplica_LastLeaderAndEligibleReplicaFromBackup(t *testing.T) {
 
 // A coordinator loads its partition when a withheld leadership starts.
 func TestLostReplica_GroupOffsets(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "1", []int32{1, 2, 3}, func(c *lossCluster) {
 		c.withClient(func(ctx context.Context, cl *kgo.Client) {
 			offsets := kadm.Offsets{}
@@ -350,6 +359,7 @@ func TestLostReplica_GroupOffsets(t *testing.T) {
 // The last leader loses its partition directory, and cannot create it again at first. It must not
 // lead with an empty log once it can, even after another restart.
 func TestLostReplica_DirectoryOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	for _, restarts := range []bool{false, true} {
 		runLossCluster(t, "1", []int32{1, 2, 3}, func(c *lossCluster) {
 			c.shutDown(3, 2, 1)

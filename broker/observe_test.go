@@ -36,6 +36,7 @@ func scrape(c *brokertest.Cluster, node *broker.Broker, names ...string) map[str
 
 // The transaction metrics follow a transaction from its start to its end.
 func TestMetrics_Transactions(t *testing.T) {
+	t.Parallel()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
 	cl := b.Client(kgo.TransactionalID("observed"), kgo.DefaultProduceTopic("watched"), kgo.AllowAutoTopicCreation(), kgo.TransactionTimeout(time.Minute))
 	const (
@@ -97,6 +98,7 @@ func TestMetrics_Transactions(t *testing.T) {
 // Unknown topic names get no series. Otherwise clients could exhaust memory, or corrupt the page
 // with invalid text.
 func TestMetrics_UnknownTopics(t *testing.T) {
+	t.Parallel()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
 	cl := b.Client(kgo.MaxVersions(kversion.V2_8_0())) // topics by their names
 	produce := kmsg.NewPtrProduceRequest()

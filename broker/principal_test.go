@@ -16,6 +16,7 @@ import (
 )
 
 func TestTLS_PrincipalOnBothPorts(t *testing.T) {
+	t.Parallel()
 	const mapping = `RULE:^CN=(.*)\.test$/$1/U`
 	for _, test := range []struct {
 		rules, clientAuth string

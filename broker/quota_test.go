@@ -71,6 +71,7 @@ func fetchedBatches(response kmsg.Response) (batches []byte) {
 }
 
 func TestV34_ProduceQuotaSpansConnectionsAndRestarts(t *testing.T) {
+	t.Parallel()
 	config := quotaConfig()
 	config.DataDir = t.TempDir()
 	q := startWithQuota(t, config, "producer_byte_rate", 1)
@@ -97,6 +98,7 @@ func TestV34_ProduceQuotaSpansConnectionsAndRestarts(t *testing.T) {
 }
 
 func TestV34_ThrottledFetchKeepsItsSession(t *testing.T) {
+	t.Parallel()
 	q := startWithQuota(t, quotaConfig(), "consumer_byte_rate", 1)
 	q.fill(7000, 7000, 7000)
 	request := q.fetchRequest(0)
@@ -118,6 +120,7 @@ func TestV34_ThrottledFetchKeepsItsSession(t *testing.T) {
 }
 
 func TestQuota_ShareFetchAcquiresNothingWhileThrottled(t *testing.T) {
+	t.Parallel()
 	q := startWithQuota(t, quotaConfig(), "consumer_byte_rate", 1)
 	q.fill(20_000, 20_000)
 	members := 0
@@ -167,6 +170,7 @@ func TestQuota_KeysHaveKafkasOrder(t *testing.T) {
 }
 
 func TestQuota_RequestTime(t *testing.T) {
+	t.Parallel()
 	q := startWithQuota(t, quotaConfig(), "request_percentage", 1e-15)
 	for _, clientID := range []string{"slow", "other"} { // the client's ApiVersions uses up the quota
 		if _, throttled := q.send(clientID, kmsg.NewPtrMetadataRequest()); throttled != (clientID == "slow") {
@@ -176,6 +180,7 @@ func TestQuota_RequestTime(t *testing.T) {
 }
 
 func TestQuota_ControllerMutations(t *testing.T) {
+	t.Parallel()
 	q := startWithQuota(t, quotaConfig(), "controller_mutation_rate", 0.001)
 	created, throttled := q.send("slow", &kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{
 		{Topic: "a", NumPartitions: 2, ReplicationFactor: 1}, {Topic: "b", NumPartitions: 1, ReplicationFactor: 1},
@@ -213,6 +218,7 @@ func TestQuota_ConnectionRate(t *testing.T) {
 }
 
 func TestQuota_CallbackClassStopsTheStart(t *testing.T) {
+	t.Parallel()
 	_, err := brokertest.TryStart(t, 1, broker.Config{Overrides: map[string]string{"client.quota.callback.class": "com.example.Tiers"}})
 	if err == nil || !strings.Contains(err.Error(), "client.quota.callback.class=com.example.Tiers") {
 		t.Errorf("got %v", err)
@@ -221,6 +227,7 @@ func TestQuota_CallbackClassStopsTheStart(t *testing.T) {
 
 // KAFKA-21397
 func TestQuota_BatchLargerThanTheBurstIsDelivered(t *testing.T) {
+	t.Parallel()
 	q := startWithQuota(t, quotaConfig(), "consumer_byte_rate", 1)
 	q.fill(50_000)
 	if response, _ := q.send("slow", q.fetchRequest(0)); len(fetchedBatches(response)) < 50_000 {

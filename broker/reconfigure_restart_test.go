@@ -11,6 +11,7 @@ import (
 // A thread count that was changed in several steps still applies after a restart, however far it is
 // from the static value (KAFKA-20890).
 func TestDynamicConfig_SurvivesARestart(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "1", []int32{1}, func(c *lossCluster) {
 		c.withClient(func(ctx context.Context, cl *kgo.Client) {
 			for _, value := range []string{"2", "4", "8"} {

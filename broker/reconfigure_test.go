@@ -36,6 +36,7 @@ func TestCordonedLogDirs_RelativePaths(t *testing.T) {
 
 // KAFKA-20820.
 func TestLogDirs_SymbolicLink(t *testing.T) {
+	t.Parallel()
 	target, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(target, link); err != nil {
 		t.Skip("this system allows no symbolic link:", err)
@@ -50,6 +51,7 @@ func TestLogDirs_SymbolicLink(t *testing.T) {
 
 // KAFKA-21265.
 func TestDescribeConfigs_InternalList(t *testing.T) {
+	t.Parallel()
 	const key = "sluice.balance.excluded.topics"
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.Set(kmsg.ConfigResourceTypeBroker, "", key, "a,b")
@@ -70,6 +72,7 @@ func TestDescribeConfigs_InternalList(t *testing.T) {
 
 // KAFKA-20437.
 func TestSecure_ProtocolsChangeWhileRunning(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9093", "ssl.keystore.location": "ssl/testdata/broker.p12", "ssl.keystore.password": "opensesame",
 	}})

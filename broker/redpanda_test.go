@@ -12,6 +12,7 @@ import (
 
 // The settings that `redpanda start` relies on: a registry on two ports, and Redpanda's probes.
 func TestRedpandaPorts(t *testing.T) {
+	t.Parallel()
 	c := brokertest.Start(t, 1, broker.Config{
 		Admin: "localhost:9644", SchemaRegistry: "localhost:8081,localhost:18081",
 		Overrides: map[string]string{"sluice.console.browsers.only": "true"},

@@ -30,6 +30,7 @@ func threeNodes(t *testing.T) *brokertest.Separate {
 // Records acknowledged with acks=all survive a leader restart, in order and once, and the producer
 // sees no error.
 func TestThreeNodes_LeaderStops(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := threeNodes(t)
 		c.UseDisks()
@@ -99,6 +100,7 @@ func TestThreeNodes_LeaderStops(t *testing.T) {
 
 // Transactions stay atomic with partitions, groups and coordinators spread over three nodes.
 func TestThreeNodes_Transactions(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := threeNodes(t)
 		c.StartNodes()
@@ -148,6 +150,7 @@ func TestThreeNodes_Transactions(t *testing.T) {
 
 // An auto-created topic is in the first Metadata response from any node.
 func TestThreeNodes_TopicsOnDemand(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := threeNodes(t)
 		c.StartNodes()

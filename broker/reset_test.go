@@ -21,6 +21,7 @@ import (
 // TestReset_ClientsContinue repeatedly resets a broker under a producer, a group and an open
 // transaction. Each finds an empty cluster and continues on its existing connections.
 func TestReset_ClientsContinue(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, 1, broker.Config{DataDir: t.TempDir()})
 		idempotent := b.Client(kgo.DefaultProduceTopic("orders"), kgo.AllowAutoTopicCreation(), kgo.RecordRetries(20))
@@ -96,6 +97,7 @@ func TestReset_ClientsContinue(t *testing.T) {
 
 // Any node can reset the cluster, not only the active controller.
 func TestReset_Cluster(t *testing.T) {
+	t.Parallel()
 	cluster := brokertest.StartOnLoopback(t, 3, broker.Config{})
 	for _, asked := range cluster.Nodes {
 		if _, err := kadm.NewClient(cluster.Client()).CreateTopic(t.Context(), 6, 3, nil, "orders"); err != nil {
@@ -115,6 +117,7 @@ func TestReset_Cluster(t *testing.T) {
 
 // A controller-only node has no partitions to reset.
 func TestReset_ControllerOnly(t *testing.T) {
+	t.Parallel()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{
 		"process.roles": "controller", "controller.listener.names": "CONTROLLER", "listeners": "CONTROLLER://127.0.0.1:0", "controller.quorum.voters": "1@127.0.0.1:9093",
 	}})
@@ -125,6 +128,7 @@ func TestReset_ControllerOnly(t *testing.T) {
 
 // Reset is refused outside the dev profile, and for requests from web pages.
 func TestReset_Refused(t *testing.T) {
+	t.Parallel()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
 	post := func(b *broker.Broker, header string) (int, string) {
 		t.Helper()

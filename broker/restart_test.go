@@ -56,6 +56,7 @@ func askVersions(c *brokertest.Separate, id int32) error {
 
 // A node that completed a controlled shutdown can register again immediately.
 func TestRestart_AfterControlledShutdown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startThreeNodes(t)
 		for _, id := range c.IDs() { // a new active controller has no old sessions, so include a node that is only a follower
@@ -73,6 +74,7 @@ func TestRestart_AfterControlledShutdown(t *testing.T) {
 // Killed nodes serve within a second of restarting, alone or all together, although their old
 // sessions last nine. Until then they refuse connections.
 func TestRestart_AfterAKill(t *testing.T) {
+	t.Parallel()
 	for _, everyone := range []bool{false, true} {
 		t.Run(fmt.Sprintf("everyone=%t", everyone), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -29,6 +29,7 @@ func startFormatted(c *brokertest.Separate, accounts ...string) {
 
 // The nodes are those that docs/operate/authentication.md describes.
 func TestSASL_Cluster(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	core, logs := observer.New(zap.DebugLevel)

@@ -63,6 +63,7 @@ func (c *lossCluster) expectRepaired(ids ...int32) {
 const valueAt = 67 // in a batch of lossCluster
 
 func TestScrubber_DamagedLeaderResignsAndRepairsItself(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		c.flipInBatch(1, 13, valueAt)
 		awaitFirstPass()
@@ -72,6 +73,7 @@ func TestScrubber_DamagedLeaderResignsAndRepairsItself(t *testing.T) {
 }
 
 func TestScrubber_EveryReplicaDamagedInOneSegment(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		for _, id := range c.IDs() { // each of the three offsets has one healthy copy
 			c.flipInBatch(id, int64(12+id), valueAt)
@@ -83,6 +85,7 @@ func TestScrubber_EveryReplicaDamagedInOneSegment(t *testing.T) {
 }
 
 func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		for _, id := range c.IDs() {
 			c.flipInBatch(id, 13, valueAt)
@@ -107,6 +110,7 @@ func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
 }
 
 func TestScrubber_ReassignmentThatMeetsDamageCompletes(t *testing.T) {
+	t.Parallel()
 	for field, at := range map[string]int64{"base offset": 6, "low base offset byte": 7, "length": 10, "leader epoch": 14, "magic": 16, "value": valueAt} {
 		for _, offset := range []int64{10, 13, 19} {
 			t.Run(fmt.Sprint(field, " ", offset), func(t *testing.T) {

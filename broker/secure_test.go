@@ -62,6 +62,7 @@ func dialTLS(c *brokertest.Separate, secure *tls.Config) kgo.Opt {
 // Three nodes use mutual TLS with clients, between brokers and in the quorum. Between brokers they
 // have only CLUSTER_ACTION.
 func TestSecure_Cluster(t *testing.T) {
+	t.Parallel()
 	c := threeNodes(t)
 	c.Configure(map[string]string{
 		"listener.security.protocol.map": "BROKER:SSL,CONTROLLER:SSL,NODES:SSL", "inter.broker.listener.name": "NODES", "ssl.client.auth": "required",
@@ -106,6 +107,7 @@ func TestSecure_Cluster(t *testing.T) {
 
 // Invalid certificates fail the start with a clear error.
 func TestSecure_BadStart(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		settings map[string]string
 		want     string
@@ -133,6 +135,7 @@ func TestSecure_BadStart(t *testing.T) {
 
 // A dynamic config replaces a listener's certificate, as with Kafka's tools. An unusable one is rejected.
 func TestSecure_NewCertificate(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9093", "ssl.keystore.location": "ssl/testdata/broker.p12", "ssl.keystore.password": "opensesame",
 		"listener.name.ssl.ssl.allow.dn.changes": "true", "listener.name.ssl.ssl.allow.san.changes": "true",

@@ -35,6 +35,7 @@ func runners(c *brokertest.Cluster, brokers ...int32) map[string][]int32 {
 // TestServices_HandOver checks for every service at once that it runs on all brokers or on exactly one, and
 // that it follows a stop, a return and an isolation of that one.
 func TestServices_HandOver(t *testing.T) {
+	t.Parallel()
 	settings := broker.Config{
 		TieredStorage: "file:///" + filepath.ToSlash(t.TempDir()),
 		Overrides:     map[string]string{"sluice.balance.enable": "true", "sluice.tiered.state.interval.ms": "1000"},

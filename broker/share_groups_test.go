@@ -129,6 +129,7 @@ func (q *queue) closeSession(member string) {
 func offsetOfT(at int64) kadm.Offsets { return kadm.Offsets{"t": {0: {Topic: "t", At: at}}} }
 
 func TestV24_ShareGroups(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue(brokertest.Start(t, 1, shareConfig()))
 		q.produce(q.Kafka, 2500)
@@ -167,6 +168,7 @@ func TestV24_ShareGroups(t *testing.T) {
 }
 
 func TestShareGroups_ReadCommittedSkipsAbortedRecords(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, 1, shareConfig())
 		q, producer := newQueue(b, "share.isolation.level=read_committed"), b.Client(kgo.TransactionalID("x"))
@@ -182,6 +184,7 @@ func TestShareGroups_ReadCommittedSkipsAbortedRecords(t *testing.T) {
 }
 
 func TestShareGroups_DeadLetters(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, 1, shareConfig())
 		q := newQueue(b, "share.delivery.count.limit=2", "errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
@@ -218,6 +221,7 @@ func TestShareGroups_DeadLetters(t *testing.T) {
 
 // A leader that has crashed starts with an old high watermark, until its follower fetches again.
 func TestShareGroups_DeadLetterHasItsCopyAfterACrash(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)
 		s.Configure(map[string]string{
@@ -253,6 +257,7 @@ func TestShareGroups_DeadLetterHasItsCopyAfterACrash(t *testing.T) {
 }
 
 func TestShareGroups_DeadLetterRetriesTheReadOfItsCopy(t *testing.T) {
+	t.Parallel()
 	for unreadable, want := range map[time.Duration]string{2 * time.Second: "[0=0 0=0]", time.Minute: "[0=0 =]"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := brokertest.NewOnDisks(t, brokertest.NewDisks(1), 1)
@@ -301,6 +306,7 @@ func (q *queue) awaitLag(want int64) {
 }
 
 func TestShareGroups_StartOver(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, 1, shareConfig())
 		q := newQueue(b)
@@ -335,6 +341,7 @@ func TestShareGroups_StartOver(t *testing.T) {
 
 // Each node leads one partition of the topic and one of the share state.
 func TestShareGroups_SurviveALeaderChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := brokertest.Start(t, 3, shareConfig())
 		q := newQueue(cluster)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestShareGroups_JoinIsAssignedAtOnceInTheDevProfile(t *testing.T) {
+	t.Parallel()
 	q := newQueue(brokertest.StartOnLoopback(t, 1, shareConfig()))
 	join := kmsg.ShareGroupHeartbeatRequest{GroupID: "new", MemberID: "m", SubscribedTopicNames: []string{"t"}}
 	resp, err := join.RequestWith(t.Context(), q.Kafka)

@@ -15,6 +15,7 @@ import (
 
 // KAFKA-21344: a consumer that acknowledges after each poll advances the session epoch by two.
 func TestShareGroups_NoPartitionStarves(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue(brokertest.Start(t, 1, shareConfig()))
 		_, err := q.Admin.CreatePartitions(q.Context(), 1, "t")
@@ -60,6 +61,7 @@ func TestShareGroups_NoPartitionStarves(t *testing.T) {
 
 // KAFKA-20910: the session of a member that has left still holds the state from before the reset.
 func TestShareGroups_ResetFencesALeaderWithTheOldState(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue(brokertest.Start(t, 1, shareConfig()))
 		q.produce(q.Kafka, 10)

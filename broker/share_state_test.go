@@ -9,6 +9,7 @@ import (
 
 // As in Kafka, the message of a coordinator failure names the operation.
 func TestShareState_NotCoordinatorMessage(t *testing.T) {
+	t.Parallel()
 	inLab(t, 1, func(l lab) {
 		node, topic := l.Connect().SeedBrokers()[0], [16]byte{1}
 		wantFailure := func(prefix string, code int16, message *string) {

@@ -24,6 +24,7 @@ import (
 // max.decompressed.message.bytes limits single records. A search by time must not mistake a batch
 // that decompresses to more for a disk failure.
 func TestListOffsets_ByTime_OfARecordLimit(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := brokertest.Start(t, 1, broker.Config{})
 		cl := b.Client(kgo.DefaultProduceTopic("limited"), kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerLinger(time.Second))
@@ -60,6 +61,7 @@ func TestListOffsets_ByTime_OfARecordLimit(t *testing.T) {
 // A missing or empty log directory may be an unmounted volume. Formatting it would leave its
 // partitions leaderless, even after the volume returns.
 func TestStart_RequiresFormattedLogDirectories(t *testing.T) {
+	t.Parallel()
 	a, b := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")
 	c := broker.Config{Properties: map[string]string{
 		"node.id": "1", "process.roles": "broker,controller", "controller.quorum.bootstrap.servers": "localhost:9093", "controller.listener.names": "CONTROLLER",
@@ -100,6 +102,7 @@ func TestStart_RequiresFormattedLogDirectories(t *testing.T) {
 
 // Unrelated directories whose names end in a number must not be renamed as stray partitions.
 func TestStart_InADirectoryOfAnotherKind(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	report := filepath.Join(dir, "report-2026")
 	if err := os.Mkdir(report, 0o700); err != nil {
@@ -128,6 +131,7 @@ func TestStart_InADirectoryOfAnotherKind(t *testing.T) {
 // The dev profile replaces a missing log directory with an empty one. Its partitions stay
 // leaderless across restarts instead of getting empty logs.
 func TestStart_WithMissingLogDirectory(t *testing.T) {
+	t.Parallel()
 	const partitions = 8
 	rename := func(t *testing.T, from, to string) {
 		t.Helper()
@@ -222,6 +226,7 @@ func TestStart_WithMissingLogDirectory(t *testing.T) {
 
 // The active segment is never compacted, so it must roll within max.compaction.lag.ms.
 func TestCompactedTopic_RollsByMaxCompactionLag(t *testing.T) {
+	t.Parallel()
 	for policy, want := range map[string]int{"compact": 2, "compact,delete": 2, "delete": 1} {
 		dir := t.TempDir()
 		cl := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir}).Client(kgo.DefaultProduceTopic("t"))

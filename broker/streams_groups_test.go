@@ -49,6 +49,7 @@ func beatUntil(t *testing.T, cl *kgo.Client, req *kmsg.StreamsGroupHeartbeatRequ
 }
 
 func TestStreamsGroups_CreateTopicsAndSurviveTheirCoordinator(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := brokertest.Start(t, 3, broker.Config{Overrides: map[string]string{
 			"offsets.topic.num.partitions": "1", "group.streams.session.timeout.ms": "60000", "auto.create.topics.enable": "false",
@@ -68,6 +69,7 @@ func TestStreamsGroups_CreateTopicsAndSurviveTheirCoordinator(t *testing.T) {
 }
 
 func TestStreamsGroups_ReportAFailedCreation(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cl := brokertest.Start(t, 1, broker.Config{}).Client()
 		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "t"); err != nil {

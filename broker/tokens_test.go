@@ -23,6 +23,7 @@ func startWithLogins(t *testing.T, overrides map[string]string) *brokertest.Clus
 }
 
 func TestDelegationToken_Expires(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startWithLogins(t, map[string]string{
 			"delegation.token.secret.key": "key", "delegation.token.expiry.time.ms": "10000",
@@ -56,6 +57,7 @@ func TestDelegationToken_Expires(t *testing.T) {
 }
 
 func TestV32_NodesAndClientsOutliveTheirTokens(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		settings := map[string]string{
 			"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "min.insync.replicas": "3",

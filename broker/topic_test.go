@@ -13,6 +13,7 @@ import (
 )
 
 func TestCreateTopic(t *testing.T) {
+	t.Parallel()
 	node := brokertest.Start(t, 1, broker.Config{}).Nodes[0]
 	for _, step := range []struct {
 		topic broker.Topic
@@ -30,6 +31,7 @@ func TestCreateTopic(t *testing.T) {
 }
 
 func TestCreateTopic_EveryNodeServesItAtOnce(t *testing.T) {
+	t.Parallel()
 	inLab(t, 3, func(l lab) {
 		nodes := l.Connect().SeedBrokers()
 		for i := range 20 {

@@ -67,6 +67,7 @@ func (l failoverLab) commit(producer *kgo.Client) {
 // An isolated coordinator does not learn that it has been replaced, and clients still reach it. It
 // must not fail a producer whose transactions have continued on the new coordinator.
 func TestTransactions_DeposedCoordinator(t *testing.T) {
+	t.Parallel()
 	inFailoverLab(t, func(l failoverLab, producer *kgo.Client) {
 		// The partition's leader opens this transaction on the new coordinator, but the producer
 		// sends EndTxn to the one it has cached.
@@ -81,6 +82,7 @@ func TestTransactions_DeposedCoordinator(t *testing.T) {
 // needs its own cluster: behind an earlier request's uncommitted write, any request times out with
 // the same error.
 func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
+	t.Parallel()
 	type request func(l lab, node *kgo.Broker, id int64, epoch int16) (code int16)
 	addPartitions := func(verifyOnly bool) request {
 		return func(l lab, node *kgo.Broker, id int64, epoch int16) int16 {

@@ -21,6 +21,7 @@ import (
 // gets the reason, and an impossible producer id fences no producer. The coordinator's error takes
 // precedence over others.
 func TestTransactions_Refused(t *testing.T) {
+	t.Parallel()
 	b := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{"transaction.state.log.num.partitions": "50"}})
 	cl := b.Client(kgo.MaxVersions(kversion.V2_8_0())) // before transaction version 2
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)

@@ -56,6 +56,7 @@ func readResponse(c *brokertest.Separate, conn net.Conn, r kmsg.Request, correla
 
 // Pipelined transactional writes keep their order, although only some wait for the remote coordinator.
 func TestThreeNodes_PipelinedTransaction(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := threeNodes(t)
 		c.StartNodes()

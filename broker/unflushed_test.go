@@ -10,6 +10,7 @@ import (
 // beside it. If it led, the complete replica would later truncate acknowledged records. Redpanda's
 // article "Why fsync()" shows that loss.
 func TestLostReplica_PowerFailureOfTheLeaderAlone(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		c.shutDown(2)
 		c.writeSegment()

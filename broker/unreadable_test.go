@@ -14,6 +14,7 @@ import (
 // The server reads most of a fetch's records only when it sends them. A failure there must reach
 // the scrubber, or the consumer reconnects to the same leader for hours (KAFKA-16304).
 func TestFetch_UnreadableRecordsAreRepaired(t *testing.T) {
+	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 		const first, count, valueBytes = 30, 4, 100_000
 		time.Sleep(100 * time.Millisecond) // for a new segment

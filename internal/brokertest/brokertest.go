@@ -47,7 +47,7 @@ import (
 type Cluster struct {
 	*testing.T
 	Nodes    []*broker.Broker // in order of id
-	Controls *broker.Controls
+	Controls Controls
 	Network  *memnet.Network        // nil on loopback
 	Logs     *observer.ObservedLogs // the nodes' warnings and errors, unless the config has a Log
 
@@ -63,13 +63,18 @@ type Cluster struct {
 	connected func() []*assembly.Node // the nodes that run and are not isolated
 	users     []broker.User
 	stop      func(context.Context) error
+	// quiescing has a token during Quiesce, because two calls of synctest.Wait must not overlap. It is nil
+	// outside a bubble.
+	quiescing chan struct{}
 
 	mu      sync.Mutex
 	clients []*kgo.Client // those made since the last Disconnect
 }
 
-// smallTopics replace the 50 partitions of each internal topic, which dominate the cost of a test.
-var smallTopics = map[string]string{
+// cheapDefaults replace what would dominate the cost of a test: the 50 partitions of each internal
+// topic, and the two records that an idle controller commits in every second of virtual time.
+var cheapDefaults = map[string]string{
+	"metadata.max.idle.interval.ms":                "10000",
 	"offsets.topic.num.partitions":                 "3",
 	"share.coordinator.state.topic.num.partitions": "3",
 	"transaction.state.log.num.partitions":         "1",
@@ -87,17 +92,18 @@ func RunWith(t *testing.T, nodes int, config broker.Config, test func(*Cluster))
 
 // Start starts a cluster on an in-memory network, inside or outside a bubble. It selects the dev
 // profile unless config has AutoFormat, keeps the data in memory unless config names a directory,
-// and gives the internal topics few partitions unless config sets their number.
+// and adds the cheapDefaults that config does not set. It ends with Converge.
 func Start(t *testing.T, nodes int, config broker.Config) *Cluster {
 	t.Helper()
 	c, err := TryStart(t, nodes, config)
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.Converge()
 	return c
 }
 
-// TryStart is Start for a start that may fail.
+// TryStart is Start without Converge, for a start that may fail or a test of the first moments.
 func TryStart(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 	if config.Network == nil {
 		config.Network = new(memnet.Network)
@@ -129,11 +135,22 @@ func StartOnLoopback(t *testing.T, nodes int, config broker.Config) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.Converge()
+	return c
+}
+
+func newCluster(t *testing.T, network *memnet.Network) *Cluster {
+	c := &Cluster{T: t, Network: network}
+	if inBubble() {
+		c.quiescing = make(chan struct{}, 1)
+		watchClock(t)
+	}
 	return c
 }
 
 func start(ctx context.Context, t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
-	c := &Cluster{T: t, Network: config.Network, users: config.Users}
+	c := newCluster(t, config.Network)
+	c.users = config.Users
 	if config.Log == nil {
 		config.Log = c.observe()
 	}
@@ -155,7 +172,7 @@ func start(ctx context.Context, t *testing.T, nodes int, config broker.Config) (
 		c.active = cluster.ActiveController
 	}
 	t.Cleanup(c.Stop)
-	c.Controls = c.Nodes[0].Controls()
+	c.Controls = Controls{c.Nodes[0].Controls(), c}
 	c.connect()
 	return c, nil
 }
@@ -174,7 +191,7 @@ func (c *Cluster) follow(latest func() []*assembly.Node) {
 func withDefaults(config broker.Config) broker.Config {
 	config.Dev = !config.AutoFormat
 	config.Ephemeral = config.DataDir == "" && config.Overrides["log.dirs"] == ""
-	overrides := maps.Clone(smallTopics)
+	overrides := maps.Clone(cheapDefaults)
 	maps.DeleteFunc(overrides, func(key, _ string) bool { return config.Properties[key] != "" })
 	maps.Copy(overrides, config.Overrides)
 	config.Overrides = overrides

@@ -40,6 +40,7 @@ func (c *Cluster) Contains(got any, want string) {
 // separated by spaces.
 func (c *Cluster) Logged(text, field, want string) {
 	c.Helper()
+	c.Quiesce()
 	var values []string
 	for _, entry := range c.Logs.FilterMessageSnippet(text).All() {
 		values = append(values, fmt.Sprint(entry.ContextMap()[field]))
@@ -61,16 +62,18 @@ func (c *Cluster) Warnings() string {
 // Pass lets virtual time pass. Outside a bubble it fails the test, which should use Eventually.
 func (c *Cluster) Pass(d time.Duration) {
 	c.Helper()
-	if time.Now().Year() > 2020 { // a bubble's clock starts in 2000
+	if !inBubble() {
 		c.Fatal("Pass would wait in real time")
 	}
 	c.Must(clock.Sleep(c.Context(), clock.System(), d))
+	c.Quiesce()
 }
 
 // Eventually is Until for a condition that cannot fail.
 func (c *Cluster) Eventually(what string, done func() bool) {
 	c.Helper()
 	Until(c.T, what, func(context.Context) (bool, error) { return done(), nil })
+	c.Quiesce()
 }
 
 // patience ends a wait for what will never happen. A busy machine takes far less.

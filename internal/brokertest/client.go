@@ -9,10 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"sluice/broker"
 	"sluice/internal/addon/queue"
+	"sluice/internal/assembly"
 )
 
 // connect sets the standing clients once there is a broker. They send nothing until a test uses them.
@@ -23,6 +25,24 @@ func (c *Cluster) connect() {
 	c.Kafka = c.Client()
 	c.Admin = kadm.NewClient(c.Kafka)
 	c.Queues = queue.NewClient(c.Kafka)
+}
+
+// avoidStoppedNodes refreshes the standing clients' list of brokers if it has one that is not connected.
+// They could otherwise spend all attempts of a request on it. They keep their producer ID, as an
+// application's clients do.
+func (c *Cluster) avoidStoppedNodes() {
+	if c.Kafka == nil {
+		return
+	}
+	brokers := slices.DeleteFunc(c.connected(), func(n *assembly.Node) bool { return !n.IsBroker() })
+	if len(brokers) == 0 || len(c.Kafka.DiscoveredBrokers()) <= len(brokers) {
+		return
+	}
+	c.Quiesce() // for the other brokers to learn of the stop
+	ctx, cancel := context.WithTimeout(c.Context(), time.Second)
+	defer cancel()
+	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	_, _ = request.RequestWith(ctx, c.Kafka) // the test may have injected a fault
 }
 
 // Disconnect closes all Kafka clients. The next start of a Separate cluster makes new standing ones.

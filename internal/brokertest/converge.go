@@ -21,16 +21,23 @@ import (
 // coordinator has loaded its partitions. It waits for no ISR to grow, and for no client or background service.
 //
 // Call it after a change of the metadata, before a request that may go to any broker. The methods that
-// create topics, partitions, configs or ACLs do.
+// start nodes or create topics, partitions, configs or ACLs do.
 func (c *Cluster) Converge() {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), patience)
+	c.Must(c.converge(c.Context()))
+}
+
+func (c *Cluster) converge(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	// The first pause is short, because a test in virtual time may count its own milliseconds.
 	policy := retry.Policy{First: time.Millisecond, Max: 100 * time.Millisecond, Random: noJitter}
 	if err := policy.Do(ctx, nil, func() error { return converged(ctx, c.connected()) }); err != nil {
-		c.Fatalf("the cluster does not converge: %v", err)
+		return fmt.Errorf("the cluster does not converge: %w", err)
 	}
+	c.avoidStoppedNodes()
+	c.Quiesce()
+	return nil
 }
 
 // converged returns the first thing that the nodes still have to do, or nil.

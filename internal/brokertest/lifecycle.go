@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"testing/synctest"
 	"time"
 
 	"sluice/broker"
@@ -34,13 +33,14 @@ type started struct {
 	err       error
 }
 
-// StartNodes starts the given nodes, or all, together and waits for them. It skips running nodes.
+// StartNodes starts the given nodes, or all, together and ends with Converge. It skips running nodes.
 func (s *Separate) StartNodes(ids ...int32) {
 	s.Helper()
 	s.Must(s.TryStartNodes(ids...))
+	s.Converge()
 }
 
-// TryStartNodes is StartNodes for a start that may fail.
+// TryStartNodes is StartNodes without Converge, for a start that may fail or a cluster that cannot converge.
 func (s *Separate) TryStartNodes(ids ...int32) error {
 	if len(ids) == 0 {
 		ids = s.IDs()
@@ -92,9 +92,9 @@ func (s *Separate) hooks(id int32) standin.Hooks {
 	}}
 	switch {
 	case s.Mount != nil:
-		hooks.Disk = s.Mount(id, s.Disk(id))
+		hooks.Disk = s.Mount(id, s.Disks[s.index(id)])
 	case s.Disks != nil:
-		hooks.Disk = s.Disk(id)
+		hooks.Disk = s.Disks[s.index(id)]
 	}
 	return hooks
 }
@@ -118,7 +118,6 @@ func (s *Separate) reap(id int32) error {
 func (s *Separate) Settle(d time.Duration) {
 	s.Helper()
 	s.Pass(d)
-	synctest.Wait()
 	for i, id := range s.IDs() {
 		if len(s.runs[i].starting) > 0 {
 			_ = s.reap(id) // Exit has it
@@ -148,12 +147,13 @@ func (s *Separate) connectedNodes() (nodes []*assembly.Node) {
 // Exit returns why a node's last start or run has failed, or nil.
 func (s *Separate) Exit(id int32) error { return s.runs[s.index(id)].exit }
 
-// StopNode stops a node cleanly.
+// StopNode stops a node cleanly, and keeps the standing clients away from it.
 func (s *Separate) StopNode(id int32) {
 	s.Helper()
 	n := s.Node(id)
 	s.Nodes[s.index(id)] = nil
 	s.Must(n.Stop(s.Context()))
+	s.avoidStoppedNodes()
 }
 
 // StopNodes closes all clients, and stops all running nodes cleanly. They stop serving in order while
@@ -222,7 +222,7 @@ func (s *Separate) haltAll(context.Context) error {
 func (s *Separate) Crash(ids ...int32) {
 	// A record that is committed between two clones would be on the later disk alone, as if a majority
 	// had lost it. That node would then rightly refuse to start.
-	synctest.Wait()
+	s.Quiesce()
 	wasIsolated := map[int32]bool{}
 	for _, id := range ids {
 		wasIsolated[id] = s.Isolated(id)

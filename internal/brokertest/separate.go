@@ -59,15 +59,15 @@ type Separate struct {
 // is also the node's index.
 func NewSeparate(t *testing.T, roles ...string) *Separate {
 	s := newSeparate(t, 0, roles, new(memnet.Network), links.New(links.ByHost))
-	s.Configure(smallTopics)
+	s.Configure(cheapDefaults)
 	return s
 }
 
 func newSeparate(t *testing.T, firstID int32, roles []string, network *memnet.Network, routes *links.Network) *Separate {
 	s := &Separate{
-		Cluster: &Cluster{T: t, Network: network, Nodes: make([]*broker.Broker, len(roles))},
-		firstID: firstID, runs: make([]run, len(roles)), links: routes,
+		Cluster: newCluster(t, network), firstID: firstID, runs: make([]run, len(roles)), links: routes,
 	}
+	s.Nodes = make([]*broker.Broker, len(roles))
 	log := s.observe()
 	var voters []string
 	for i, id := range s.IDs() {
@@ -118,8 +118,11 @@ func (s *Separate) Node(id int32) *broker.Broker { return s.Nodes[s.index(id)] }
 // Config returns a node's entry of Configs.
 func (s *Separate) Config(id int32) broker.Config { return s.Configs[s.index(id)] }
 
-// Disk returns a node's entry of Disks.
-func (s *Separate) Disk(id int32) *vfs.Mem { return s.Disks[s.index(id)] }
+// Disk returns a node's entry of Disks, once the nodes are idle.
+func (s *Separate) Disk(id int32) *vfs.Mem {
+	s.Quiesce()
+	return s.Disks[s.index(id)]
+}
 
 // Internals returns the parts of a running node, for what no client can see.
 func (s *Separate) Internals(id int32) *assembly.Node { return s.runs[s.index(id)].internals }

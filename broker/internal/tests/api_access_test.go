@@ -175,6 +175,7 @@ func transactionalBatch() []byte {
 // TestHandlers_ConsultTheAuthorizer enforces the rules that the pipeline does not: it fails if a
 // handler responds without asking the authorizer, asks for the wrong right, or ignores the answer.
 func TestHandlers_ConsultTheAuthorizer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startSecuredNode(t)
 		for kind, keys := range map[api.ListenerKind][]kmsg.Key{api.BrokerListener: apitest.CheckedOnBrokers, api.ControllerListener: apitest.CheckedOnControllers} {

@@ -11,6 +11,7 @@ import (
 
 // After the barrier, a request that is sent once finds its leader and its coordinator.
 func TestConverge_OutlastsAFailover(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		ctx := c.Context()
 		c.Admin.FindGroupCoordinators(ctx, "g") // creates the offsets topic, and may find no coordinator yet

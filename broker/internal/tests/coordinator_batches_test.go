@@ -64,6 +64,7 @@ func syncAlone(c *brokertest.Cluster, group, assignment string) (*kmsg.SyncGroup
 }
 
 func TestLargeOperation_ClassicGroup(t *testing.T) {
+	t.Parallel()
 	for codec := range 5 {
 		brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 			assignment := incompressible(1, 3<<20)
@@ -83,6 +84,7 @@ func TestLargeOperation_ClassicGroup(t *testing.T) {
 }
 
 func TestLargeOperation_ConsumerAndShareGroups(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		var topics []string
 		for i := range 12 {
@@ -107,6 +109,7 @@ func TestLargeOperation_ConsumerAndShareGroups(t *testing.T) {
 }
 
 func TestShareState_HonoursTheCodec(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		c.Set(kmsg.ConfigResourceTypeGroupConfig, "share", "share.auto.offset.reset", "earliest")
@@ -127,6 +130,7 @@ func notedOffsets(partitions int32, at int64) kadm.Offsets {
 }
 
 func TestLargeOperation_OffsetsSurviveCompaction(t *testing.T) {
+	t.Parallel()
 	configs := slices.Concat(smallBatches, []string{"log.roll.ms=1000", "log.cleaner.backoff.ms=1000", "log.cleaner.min.cleanable.ratio=0.01"})
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		group := strings.Repeat("g", 200) // so that the tombstones exceed a batch too
@@ -162,6 +166,7 @@ func TestLargeOperation_OffsetsSurviveCompaction(t *testing.T) {
 }
 
 func TestLargeOperation_Transaction(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		producer := c.Client(kgo.TransactionalID("x"))
 		c.Must(producer.BeginTransaction())
@@ -195,6 +200,7 @@ func TestLargeOperation_Transaction(t *testing.T) {
 }
 
 func TestLargeOperation_BeyondTheLimitNamesTheSetting(t *testing.T) {
+	t.Parallel()
 	for limits, setting := range map[string]string{
 		"offsets.topic.segment.bytes=1100000":                               "segment.bytes",
 		"socket.request.max.bytes=1100000":                                  "max.message.bytes",

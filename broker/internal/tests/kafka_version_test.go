@@ -27,6 +27,7 @@ func advertised(c *brokertest.Cluster) *kmsg.ApiVersionsResponse {
 
 // The nodes go on using the requests that the release lacks, such as those that verify a transaction.
 func TestKafkaVersion_ClusterServesTransactionsAndGroups(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 3, broker.Config{KafkaVersion: "2.8"}, func(c *brokertest.Cluster) {
 		versions := advertised(c)
 		c.Equal(len(versions.SupportedFeatures)+len(versions.FinalizedFeatures), "0")
@@ -54,6 +55,7 @@ func TestKafkaVersion_ClusterServesTransactionsAndGroups(t *testing.T) {
 }
 
 func TestKafkaVersion_FeaturesAreThoseOfANewCluster(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{KafkaVersion: "4.1"}, func(c *brokertest.Cluster) {
 		var levels []string
 		for _, f := range advertised(c).FinalizedFeatures {
@@ -74,6 +76,7 @@ func TestKafkaVersion_FeaturesAreThoseOfANewCluster(t *testing.T) {
 }
 
 func TestKafkaVersion_DataOpensInEveryRelease(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	configs := map[string][]string{
 		"3.4": {"message.format.version=2.8", "segment.bytes=1000"},
@@ -99,6 +102,7 @@ func TestKafkaVersion_DataOpensInEveryRelease(t *testing.T) {
 }
 
 func TestKafkaVersion_IsOnlyForDevelopment(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{AutoFormat: true, Ephemeral: true, Listen: "127.0.0.1:0", KafkaVersion: "3.9"}
 	if b, err := broker.Start(t.Context(), config); err == nil {
 		t.Errorf("it has started, and stops with %v", b.Stop(t.Context()))
@@ -106,6 +110,7 @@ func TestKafkaVersion_IsOnlyForDevelopment(t *testing.T) {
 }
 
 func TestKafkaVersion_StoredConfigsWithoutEffectAreNamed(t *testing.T) {
+	t.Parallel()
 	const difference = "message.timestamp.difference.max.ms"
 	dir := t.TempDir()
 	brokertest.RunWith(t, 1, broker.Config{DataDir: dir, KafkaVersion: "3.3"}, func(c *brokertest.Cluster) {
@@ -139,6 +144,7 @@ func configFindings(c *brokertest.Cluster) []health.Finding {
 
 // SQS clients have queues in every release, and their tests must be able to wait for one.
 func TestKafkaVersion_AWaitGetsEveryAPI(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{KafkaVersion: "3.9"}, func(c *brokertest.Cluster) {
 		request := &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"jobs"}}
 		c.Must(request.RequestWith(c.Context(), c.Client(kgo.ClientID(client.WaitClientID)).Broker(1)))
@@ -148,6 +154,7 @@ func TestKafkaVersion_AWaitGetsEveryAPI(t *testing.T) {
 }
 
 func TestKafkaVersion_AnIncompleteDescriptionKeepsTheDeadLetterTopic(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{KafkaVersion: "3.9"}, func(c *brokertest.Cluster) {
 		c.Must(queue.NewClient(c.Client(kgo.ClientID(client.WaitClientID))).Create(c.Context(), queue.Spec{Name: "jobs", DeadLetterTopic: "dlq.failed"}))
 		described, err := queue.NewClient(c.Kafka).Describe(c.Context(), "jobs")

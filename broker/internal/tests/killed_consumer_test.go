@@ -71,6 +71,7 @@ func startGroupCoordinator(c *brokertest.Cluster) {
 }
 
 func TestClassicGroup_DropsOnlyAKilledMemberEarly(t *testing.T) {
+	t.Parallel()
 	kill := (*manualMember).kill
 	for name, test := range map[string]struct {
 		config     broker.Config
@@ -123,6 +124,7 @@ func TestClassicGroup_DropsOnlyAKilledMemberEarly(t *testing.T) {
 
 // Its JoinGroup stays at the barrier, so the group becomes stable with partitions that nobody reads.
 func TestClassicGroup_DropsAMemberThatWasKilledWhileJoining(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		startGroupCoordinator(c)
 		leader := newManualMember(c, nil)

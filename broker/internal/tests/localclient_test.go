@@ -121,6 +121,7 @@ func (w *localWorld) limit(key string, value float64) {
 }
 
 func TestClient_HasTheUsersACLsOnEveryBroker(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		w.Must(w.admin.CreateACLs(w.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("10.0.0.1").Topics("t").
 			Operations(kadm.OpWrite).ResourcePatternType(kadm.ACLPatternLiteral)))
@@ -142,6 +143,7 @@ func TestClient_HasTheUsersACLsOnEveryBroker(t *testing.T) {
 
 // The time is virtual. A rate of 1,000 allows a burst of 10,000 bytes.
 func TestClient_ProduceQuotaOutlastsTheClient(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		w.limit("producer_byte_rate", 1000)
 		w.Must(w.produce(w.client(alice), 0, 15_000))
@@ -159,6 +161,7 @@ func TestClient_ProduceQuotaOutlastsTheClient(t *testing.T) {
 }
 
 func TestClient_FetchQuota(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		w.limit("consumer_byte_rate", 1000)
 		producer := w.client(alice)
@@ -174,6 +177,7 @@ func TestClient_FetchQuota(t *testing.T) {
 }
 
 func TestClient_ConsumerGroupAndProduceWithoutAcks(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		producer := w.client(alice, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 		for i := range int32(4) {
@@ -190,6 +194,7 @@ func TestClient_ConsumerGroupAndProduceWithoutAcks(t *testing.T) {
 }
 
 func TestClient_ShareSessionLastsAsLongAsTheClient(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		var starts kadm.Offsets
 		starts.AddOffset("t", 0, 0, -1)
@@ -223,6 +228,7 @@ func TestClient_ShareSessionLastsAsLongAsTheClient(t *testing.T) {
 }
 
 func TestClient_LeaderHintsNameBrokersByID(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		topics, err := w.admin.ListTopics(w.Context(), "t")
 		w.Must(topics, err)
@@ -245,6 +251,7 @@ func TestClient_LeaderHintsNameBrokersByID(t *testing.T) {
 }
 
 func TestBrokers_FreesIdleConnectionsAndReportsAStoppedBroker(t *testing.T) {
+	t.Parallel()
 	withLocalWorld(t, func(w *localWorld) {
 		for range 10 {
 			w.Must(w.produce(w.client(alice), 1, 1))

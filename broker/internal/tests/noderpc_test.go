@@ -111,6 +111,7 @@ var calls = []struct {
 }
 
 func TestCall_NeedsClusterActionButNoOtherRight(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {
 		peer := n.peer(interBrokerPort, nodeID)
 		for _, call := range calls {
@@ -131,6 +132,7 @@ func TestCall_NeedsClusterActionButNoOtherRight(t *testing.T) {
 
 // The client has every right on the cluster, and shares the inter-broker listener.
 func TestCall_FromAClientIsRefused(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {
 		expectRefusals := func() {
 			n.Helper()
@@ -163,6 +165,7 @@ func TestCall_FromAClientIsRefused(t *testing.T) {
 }
 
 func TestCall_WithoutTheRPC(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {
 		n.register(3) // of an earlier release
 		peer := n.peer(interBrokerPort, unofferedID)
@@ -182,6 +185,7 @@ func TestCall_WithoutTheRPC(t *testing.T) {
 
 // Outside a call, which is also how they go to an older peer, the same principal's requests are denied.
 func TestNodeAPIs_NeedNoTopicACLsOnlyInACall(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {
 		for _, key := range []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets} {
 			for clientID, want := range map[string]bool{nodeID: false, unofferedID: true} {
@@ -203,6 +207,7 @@ func TestNodeAPIs_NeedNoTopicACLsOnlyInACall(t *testing.T) {
 
 // Every node API must be served in the version that AsNode uses.
 func TestNodeAPIs_AreServed(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {
 		for key := range kmsg.Key(kmsg.MaxKey + 1) {
 			if !noderpc.IsNodeAPI(key.Int16()) {
@@ -220,6 +225,7 @@ func TestNodeAPIs_AreServed(t *testing.T) {
 }
 
 func TestApiVersions_OffersCallsOnlyToNodes(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {
 		for _, test := range []struct {
 			port               int
@@ -246,6 +252,7 @@ func TestApiVersions_OffersCallsOnlyToNodes(t *testing.T) {
 }
 
 func TestCall_Refusals(t *testing.T) {
+	t.Parallel()
 	withRPCNode(t, "off", func(n rpcNode) {
 		conns := map[int]net.Conn{interBrokerPort: n.dial(interBrokerPort), controllerPort: n.dial(controllerPort)} // which must survive
 		for name, test := range map[string]struct {
@@ -279,6 +286,7 @@ func TestCall_Refusals(t *testing.T) {
 
 // Nodes of later releases must keep reading and writing these bytes.
 func TestWireFormat(t *testing.T) {
+	t.Parallel()
 	request := encode(&noderpc.Request{Method: noderpc.Report, Payload: []byte("{}")}, "c")
 	if got, want := hex.EncodeToString(request), "534c"+"0000"+"00000001"+"000163"+"0004"+"000000027b7d"; got != want {
 		t.Errorf("request %s, want %s", got, want)

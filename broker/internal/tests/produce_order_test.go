@@ -29,6 +29,7 @@ func leadOn(c *brokertest.Cluster, node int32) {
 }
 
 func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		for range 2 { // the second producer is newer than a deletion
 			s := brokertest.NewSequencer(c)
@@ -46,6 +47,7 @@ func TestFirstBatch_IsNotOvertakenInANewLog(t *testing.T) {
 // A cluster with Kafka's defaults issues the same IDs after each start without data, so an ID does
 // not show that its producer is new. OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal to librdkafka.
 func TestFirstBatch_AnEmptyLogAcceptsAnySequence(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
@@ -55,6 +57,7 @@ func TestFirstBatch_AnEmptyLogAcceptsAnySequence(t *testing.T) {
 }
 
 func TestProducerIDs_DifferAfterAStartWithoutData(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		var earlier record.ProducerID
 		brokertest.Run(t, nodes, func(c *brokertest.Cluster) { earlier = brokertest.NewSequencer(c).ID })
@@ -73,12 +76,14 @@ func TestProducerIDs_DifferAfterAStartWithoutData(t *testing.T) {
 }
 
 func TestProducerIDs_StartAtZeroWithKafkasDefaults(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{AutoFormat: true, Listen: "localhost:9092"}, func(c *brokertest.Cluster) {
 		c.Equal(brokertest.NewSequencer(c).ID, "0")
 	})
 }
 
 func TestFirstBatch_IsNotOvertakenInALogWithRecords(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
@@ -95,6 +100,7 @@ func TestFirstBatch_IsNotOvertakenInALogWithRecords(t *testing.T) {
 }
 
 func TestFirstBatch_IsNotOvertakenInARecreatedTopic(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
@@ -111,6 +117,7 @@ func TestFirstBatch_IsNotOvertakenInARecreatedTopic(t *testing.T) {
 }
 
 func TestFirstBatch_IsNotOvertakenAfterAnInjectedError(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := brokertest.NewSequencer(c)
 		c.CreateTopic("t", 1)
@@ -123,6 +130,7 @@ func TestFirstBatch_IsNotOvertakenAfterAnInjectedError(t *testing.T) {
 }
 
 func TestFirstBatch_AnAbandonedOneCostsOneRetry(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := brokertest.NewSequencer(c)
 		s.SendSequence(1, 0, kerr.UnknownTopicOrPartition)
@@ -137,6 +145,7 @@ func TestFirstBatch_AnAbandonedOneCostsOneRetry(t *testing.T) {
 
 // The Java producer does this if its first batch has failed for good.
 func TestFirstBatch_IsNotOvertakenInTheNextEpoch(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		s := brokertest.NewSequencer(c)
 		s.SendSequence(1, 0, kerr.UnknownTopicOrPartition)
@@ -154,6 +163,7 @@ func TestFirstBatch_IsNotOvertakenInTheNextEpoch(t *testing.T) {
 
 // OUT_OF_ORDER_SEQUENCE_NUMBER would be fatal to librdkafka here. A follower takes the batch too.
 func TestFirstBatch_ALiveProducerContinuesInAnEmptyLog(t *testing.T) {
+	t.Parallel()
 	for name, empty := range map[string]func(*brokertest.Sequencer){
 		"deletion": recreateTopic,
 		"reset": func(s *brokertest.Sequencer) {
@@ -190,6 +200,7 @@ func TestFirstBatch_ALiveProducerContinuesInAnEmptyLog(t *testing.T) {
 
 // A broker that starts learns of no deletion: the topic is simply there.
 func TestFirstBatch_ALiveProducerContinuesAfterARestart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker)
 		c.UseDisks()
@@ -207,6 +218,7 @@ func TestFirstBatch_ALiveProducerContinuesAfterARestart(t *testing.T) {
 
 // A broker that catches up from a metadata snapshot sees neither the first topic nor its deletion.
 func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		c.Converge() // or a client that asks node 3 for metadata might never learn of broker 1
 		c.Must(c.Controls.IsolateNode(c.Context(), 3))
@@ -239,6 +251,7 @@ func TestFirstBatch_ALiveProducerContinuesOnABrokerThatWasCutOff(t *testing.T) {
 }
 
 func TestFirstBatch_RealProducersContinueAfterAReset(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // with topic IDs, franz-go never follows a recreated topic

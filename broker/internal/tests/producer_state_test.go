@@ -15,6 +15,7 @@ import (
 
 // A broker that can remember ten producers gets thirty.
 func TestProducerState_ABrokerAtItsLimitStillDetectsRetries(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		c.Send("t", "first")

@@ -18,6 +18,7 @@ import (
 
 // A fixture sends its first control when it reads "ready", possibly before the node runs again.
 func TestControls_WorkFromTheReadyLineOn(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memnet.Network)
 		web := &http.Client{Transport: &http.Transport{DialContext: network.DialContext, DisableKeepAlives: true}}

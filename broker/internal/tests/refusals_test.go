@@ -29,6 +29,7 @@ func refusalFindings(c *brokertest.Cluster) []health.Finding {
 }
 
 func TestRefusedRecords_NameTheDecidingConfig(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		var settings []string
 		for _, test := range []struct {
@@ -59,6 +60,7 @@ func TestRefusedRecords_NameTheDecidingConfig(t *testing.T) {
 }
 
 func TestRefusedRecords_RetriesCountOnceTheyPersist(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
@@ -72,6 +74,7 @@ func TestRefusedRecords_RetriesCountOnceTheyPersist(t *testing.T) {
 }
 
 func TestRefusedOffsetsAndAcknowledgements(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		var offsets kadm.Offsets
@@ -99,6 +102,7 @@ func TestRefusedOffsetsAndAcknowledgements(t *testing.T) {
 }
 
 func TestRefusedOffsets_InATransaction(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		producer := c.Client(kgo.TransactionalID("copy"))
@@ -125,6 +129,7 @@ func topicIDOf(c *brokertest.Cluster, name string) [16]byte {
 }
 
 func TestRefusedRequests(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		sendUntilClosed := func(frames ...string) {
 			conn := c.Dial(c.Addresses()[0])
@@ -149,6 +154,7 @@ func TestRefusedRequests(t *testing.T) {
 
 // librdkafka closes its connection while a fetch waits for records.
 func TestRefusedRequests_OmitConsumersThatExit(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		fetch := &kmsg.FetchRequest{
@@ -166,6 +172,7 @@ func TestRefusedRequests_OmitConsumersThatExit(t *testing.T) {
 }
 
 func TestRefusedProducer_WithoutRights(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{
 		Users:     []broker.User{{Name: "admin", Password: "a"}, {Name: "app", Password: "b"}},
 		Overrides: map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin"},
@@ -181,6 +188,7 @@ func TestRefusedProducer_WithoutRights(t *testing.T) {
 }
 
 func TestRefusedLogins(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{Users: []broker.User{{Name: "admin", Password: "a"}}}, func(c *brokertest.Cluster) {
 		logIn := func(clientID string) {
 			kafka := c.BareClient(kgo.ClientID(clientID), kgo.SASL(plain.Auth{User: "admin", Pass: "old"}.AsMechanism()))

@@ -17,6 +17,7 @@ import (
 )
 
 func TestRefusedLogins_OnAListenerWithoutSASL(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		logIn := func(clientID string) {
 			kafka := c.BareClient(kgo.ClientID(clientID), kgo.SASL(plain.Auth{User: "u", Pass: "p"}.AsMechanism()))
@@ -34,6 +35,7 @@ func TestRefusedLogins_OnAListenerWithoutSASL(t *testing.T) {
 
 // On the simulated network, every connection has its own address.
 func TestRefusedConnections_AboveTheLimitOfAnAddress(t *testing.T) {
+	t.Parallel()
 	const limit = 20
 	c := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{"max.connections.per.ip": strconv.Itoa(limit)}})
 	c.Equal(refusalFindings(c), "[]") // the test's client connects first
@@ -47,6 +49,7 @@ func TestRefusedConnections_AboveTheLimitOfAnAddress(t *testing.T) {
 }
 
 func TestRefusedConnections_ForTLS(t *testing.T) {
+	t.Parallel()
 	const keys = "../../ssl/testdata/"
 	config := broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",

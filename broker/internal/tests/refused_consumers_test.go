@@ -12,6 +12,7 @@ import (
 )
 
 func TestRefusedConsumers(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		c.Send("t", "a")
@@ -35,6 +36,7 @@ func TestRefusedConsumers(t *testing.T) {
 }
 
 func TestRefusedTopics_BlameAutoCreationOnlyIfItIsOff(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
@@ -49,6 +51,7 @@ func TestRefusedTopics_BlameAutoCreationOnlyIfItIsOff(t *testing.T) {
 }
 
 func TestRefusedRecords_AfterALongThrottle(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		c.Must(c.Kafka.Request(c.Context(), &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{

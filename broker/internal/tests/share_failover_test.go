@@ -18,6 +18,7 @@ var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers")
 
 // The properties of the core's model test, with real logs, clients and node restarts.
 func TestQueue_Failovers(t *testing.T) {
+	t.Parallel()
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			brokertest.Run(t, 3, func(w *brokertest.Cluster) { failovers(w, rand.New(rand.NewPCG(seed, 0))) })

@@ -13,6 +13,7 @@ import (
 )
 
 func TestQueue_LockOfTwelveHours(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"}, fmt.Sprint(queuewire.LockMs, "=", queuewire.MaxLockMs))
 		w.Send("q", "job")
@@ -23,6 +24,7 @@ func TestQueue_LockOfTwelveHours(t *testing.T) {
 }
 
 func TestQueue_OneDeliveryOrUnlimited(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"}, queuewire.MaxDeliveries+"=1")
 		worker := w.Worker("q", "q")

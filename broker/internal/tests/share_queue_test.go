@@ -26,6 +26,7 @@ const (
 )
 
 func TestQueue_BackoffBlocksTheKey(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", FIFO: true, Backoff: 10 * time.Second, MaxBackoff: 25 * time.Second, MaxDeliveries: 4})
 		w.Send("q", "a:1", "a:2")
@@ -42,6 +43,7 @@ func TestQueue_BackoffBlocksTheKey(t *testing.T) {
 }
 
 func TestQueue_DelayAndExpiryWithoutConsumers(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Delay: 10 * time.Second, TTL: time.Minute}, queuewire.TTLHeader+"=ttl")
 		w.Send("q", "1", "2 delay-ms=0", "3 delay-ms=30000", "4 delay-ms=soon ttl=15000")
@@ -55,6 +57,7 @@ func TestQueue_DelayAndExpiryWithoutConsumers(t *testing.T) {
 }
 
 func TestQueue_AbortedRecordsClaimNothing(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", FIFO: true}, queuewire.DedupContent+"=true", queuewire.DedupWindowMs+"=20000")
 		producer, worker := w.Client(kgo.TransactionalID("x")), w.Worker("q", "q")
@@ -75,6 +78,7 @@ func TestQueue_AbortedRecordsClaimNothing(t *testing.T) {
 }
 
 func TestQueue_ConfigChangesKeepLocks(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", NoDeadLetters: true})
 		w.Set(group, "q", queuewire.DelayHeader, "")
@@ -96,6 +100,7 @@ func TestQueue_ConfigChangesKeepLocks(t *testing.T) {
 }
 
 func TestQueue_RecordsBeyondMaxBytesAreNotCounted(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "1", "2", "3")
@@ -107,6 +112,7 @@ func TestQueue_RecordsBeyondMaxBytesAreNotCounted(t *testing.T) {
 }
 
 func TestQueue_LooksAhead(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", append([]string{"late delay-ms=3600000"}, slices.Repeat([]string{"x"}, 20_000)...)...)
@@ -123,6 +129,7 @@ func TestQueue_LooksAhead(t *testing.T) {
 }
 
 func TestQueue_LosslessDeadLettersWaitForTheirTopic(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		worker := w.Worker("q", "q")
@@ -148,6 +155,7 @@ func TestQueue_LosslessDeadLettersWaitForTheirTopic(t *testing.T) {
 
 // The source's limit may have been raised since the dead-letter topic was created.
 func TestQueue_LosslessDeadLettersMayExceedTheirTopicsLimit(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Replicas: 3})
 		w.Set(topic, "dlq.q", "max.message.bytes", "1000")

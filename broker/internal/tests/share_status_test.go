@@ -19,6 +19,7 @@ import (
 )
 
 func TestStatus_OpenTransaction(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		producer := w.Client(kgo.TransactionalID("x"))
@@ -37,6 +38,7 @@ func TestStatus_OpenTransaction(t *testing.T) {
 }
 
 func TestStatus_LockLimitAndTimeouts(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Backoff: time.Minute}, "share.partition.max.record.locks=100")
 		w.Send("q", slices.Repeat([]string{"x"}, 101)...)
@@ -48,6 +50,7 @@ func TestStatus_LockLimitAndTimeouts(t *testing.T) {
 }
 
 func TestStatus_BlockedRecordNamesItsPredecessor(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", FIFO: true})
 		w.Send("q", "a:0", "b:1", "b:2")
@@ -65,6 +68,7 @@ func inspect(w *brokertest.Cluster, name string, peek int) *queuewire.Status {
 }
 
 func TestStatus_RetentionIsAnnouncedCountedAndLogged(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Set(topic, "q", "retention.ms", fmt.Sprint((10 * time.Hour).Milliseconds()))
@@ -88,6 +92,7 @@ func TestStatus_RetentionIsAnnouncedCountedAndLogged(t *testing.T) {
 
 // A reset moves the start offset without the leader, which must not take that for a loss.
 func TestStatus_ResetAndPurgeLoseNothing(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "0", "1", "2")
@@ -103,6 +108,7 @@ func TestStatus_ResetAndPurgeLoseNothing(t *testing.T) {
 
 // A queue that was configured by hand starts at the end of the log, but only once.
 func TestQueue_KeepsItsStartAcrossARestart(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, nil, "q"))
 		w.Set(group, "q", queuewire.Enable, "true")
@@ -117,6 +123,7 @@ func TestQueue_KeepsItsStartAcrossARestart(t *testing.T) {
 }
 
 func TestQueue_HintsAtAnOrdinaryConsumer(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.CreateQueue(queue.Spec{Name: "r"})
@@ -134,6 +141,7 @@ func TestQueue_HintsAtAnOrdinaryConsumer(t *testing.T) {
 }
 
 func TestStatus_AMalformedHeaderIsLoggedAndFound(t *testing.T) {
+	t.Parallel()
 	for _, header := range []string{"delay-ms=5s", "delay-ms=60000.0", "ttl-ms=1h"} {
 		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 			found := func() bool {

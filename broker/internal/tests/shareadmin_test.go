@@ -14,6 +14,7 @@ import (
 
 // A queue stays loaded without members, and its timers must not overwrite a reset.
 func TestOffsets_ResetFencesAnIdleQueue(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", NoDeadLetters: true}, "sluice.share.ttl.header=ttl")
 		w.Send("t", "0")
@@ -30,6 +31,7 @@ func TestOffsets_ResetFencesAnIdleQueue(t *testing.T) {
 }
 
 func TestAddedPartitions_AreCountedAndPurgedWithoutWorkers(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", Partitions: 1})
 		w.AddPartitions("t", 3)

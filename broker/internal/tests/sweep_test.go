@@ -25,6 +25,7 @@ func wantLogStart(w *brokertest.Cluster, want string) {
 }
 
 func TestDeleteOnAck_WaitsForEveryGroup(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopic(w.Context(), 1, 3, map[string]*string{"sluice.delete.on.ack.enable": new("true")}, "t"))
 		w.Send("t", "0", "1", "2", "3")
@@ -48,6 +49,7 @@ func TestDeleteOnAck_WaitsForEveryGroup(t *testing.T) {
 
 // After an unclean election, a group's offset can lie beyond records that it has never read.
 func TestDeleteOnAck_DistrustsAPositionBeyondTheLog(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, map[string]*string{"sluice.delete.on.ack.enable": new("true")}, "t"))
 		w.Send("t", "0", "1", "2")
@@ -60,6 +62,7 @@ func TestDeleteOnAck_DistrustsAPositionBeyondTheLog(t *testing.T) {
 }
 
 func TestDeleteOnAck_KeepsTheDeduplicationWindow(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", FIFO: true, DeleteOnAck: true}, "sluice.share.dedup.window.ms=20000")
 		w.Send("t", "0 dedup-id=1")
@@ -72,6 +75,7 @@ func TestDeleteOnAck_KeepsTheDeduplicationWindow(t *testing.T) {
 
 // A group on an unreachable coordinator may need any record.
 func TestDeleteOnAck_NeedsEveryCoordinator(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", Replicas: 3, DeleteOnAck: true})
 		w.Send("t", "0")
@@ -88,6 +92,7 @@ func TestDeleteOnAck_NeedsEveryCoordinator(t *testing.T) {
 }
 
 func TestSweep_LoadsQueuesAfterARestart(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", TTL: time.Second})
 		w.Restart(1)
@@ -100,6 +105,7 @@ func TestSweep_LoadsQueuesAfterARestart(t *testing.T) {
 }
 
 func TestSweep_LoadsAddedPartitions(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", Partitions: 1, TTL: time.Second})
 		w.AddPartitions("t", 2)
@@ -113,6 +119,7 @@ func TestSweep_LoadsAddedPartitions(t *testing.T) {
 
 // A share group that never got a record would start again at the end of the log.
 func TestDeleteOnAck_IgnoresAGroupThatNeedsNothing(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "t", DeleteOnAck: true})
 		stray := w.Worker("stray", "t")
@@ -125,6 +132,7 @@ func TestDeleteOnAck_IgnoresAGroupThatNeedsNothing(t *testing.T) {
 }
 
 func TestDeleteOnAck_NamesTheGroupThatHoldsIt(t *testing.T) {
+	t.Parallel()
 	for name, hold := range map[string]func(*brokertest.Cluster){
 		"a position": func(w *brokertest.Cluster) { w.Must(w.Admin.CommitAllOffsets(w.Context(), "stray", at(0))) },
 		"no position, but starts at the beginning": func(w *brokertest.Cluster) {
@@ -158,6 +166,7 @@ func TestDeleteOnAck_NamesTheGroupThatHoldsIt(t *testing.T) {
 }
 
 func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		advance := func(d time.Duration) { w.Must(w.Controls.AdvanceClock(w.Context(), d)) }
 		configs := map[string]*string{"retention.ms": new("-1"), queuewire.KeepFinishedMs: new("3600000")}

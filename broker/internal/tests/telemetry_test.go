@@ -82,6 +82,7 @@ func (w *telemetryWorld) pushes() []telemetry.Push {
 }
 
 func TestAPIs_AreAdvertisedOnlyWithASubscription(t *testing.T) {
+	t.Parallel()
 	runTelemetry(t, 1, func(w *telemetryWorld) {
 		advertised := func() bool {
 			keys := w.ask(new(kmsg.ApiVersionsRequest)).(*kmsg.ApiVersionsResponse).ApiKeys
@@ -94,6 +95,7 @@ func TestAPIs_AreAdvertisedOnlyWithASubscription(t *testing.T) {
 }
 
 func TestOffer_JoinsTheMatchingSubscriptions(t *testing.T) {
+	t.Parallel()
 	runTelemetry(t, 1, func(w *telemetryWorld) {
 		first := w.get([16]byte{})
 		describe := func() string {
@@ -112,6 +114,7 @@ func TestOffer_JoinsTheMatchingSubscriptions(t *testing.T) {
 }
 
 func TestPush_HasKafkasErrors(t *testing.T) {
+	t.Parallel()
 	bomb, err := compress.Compress(nil, compress.Zstd, compress.DefaultLevel, make([]byte, 4001))
 	if err != nil {
 		t.Fatal(err)
@@ -149,6 +152,7 @@ func TestPush_HasKafkasErrors(t *testing.T) {
 }
 
 func TestConsole_ShowsARealClientUntilItCloses(t *testing.T) {
+	t.Parallel()
 	runTelemetry(t, 3, func(w *telemetryWorld) {
 		w.subscribe("s", "metrics=*", "interval.ms=1000", "match=client_id=shop")
 		client := w.Client(kgo.ClientID("shop"), kgo.AllowAutoTopicCreation())

@@ -13,6 +13,7 @@ import (
 )
 
 func TestCreateMatchAndDelete(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		read := acl.Binding{
 			Type: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Allow,
@@ -31,6 +32,7 @@ func TestCreateMatchAndDelete(t *testing.T) {
 }
 
 func TestWithoutAnAuthorizer(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		_, err := access.DescribeACLs(w.Context(), w.Kafka, acl.Everything())
 		w.Equal(errors.Is(err, kerr.SecurityDisabled), "true")

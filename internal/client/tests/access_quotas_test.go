@@ -12,6 +12,7 @@ import (
 )
 
 func TestAlterAndDescribe(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		alice := access.Entity{"user": new("alice")}

@@ -13,6 +13,7 @@ import (
 )
 
 func TestSetListAndDelete(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		for _, name := range []string{"bob", "alice"} {

@@ -57,6 +57,7 @@ func lags(g *groups.Group) string {
 }
 
 func TestLag(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "g", offsets.Selection{"t": {0}}, at(4))
@@ -73,6 +74,7 @@ func TestLag(t *testing.T) {
 }
 
 func TestAnOfflinePartitionAffectsOnlyItself(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "g", offsets.Selection{"t": nil}, at(4))
@@ -109,6 +111,7 @@ func TestAnOfflinePartitionAffectsOnlyItself(t *testing.T) {
 }
 
 func TestEveryType(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		fill(w)
 		for kind, options := range map[groups.Type][]kgo.Opt{
@@ -148,6 +151,7 @@ func TestEveryType(t *testing.T) {
 }
 
 func TestPlanReset(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "g", offsets.Selection{"t": {0}}, at(4))
@@ -181,6 +185,7 @@ func TestPlanReset(t *testing.T) {
 
 // The client limits itself to the APIs and versions of an older broker.
 func TestOlderProtocolVersions(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "a", offsets.Selection{"t": {0}}, at(4))

@@ -20,6 +20,7 @@ import (
 
 // Only the controller knows the default number of partitions, and so how many topics fit a request.
 func TestCreateTopics_SplitsARefusedRequest(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		created, err := client.CreateTopics(w.Context(), w.Admin, true, -1, -1, nil, "a", "b", "c", "d", "e")
 		w.Must(errors.Join(err, created.Error()))
@@ -32,6 +33,7 @@ func TestCreateTopics_SplitsARefusedRequest(t *testing.T) {
 }
 
 func TestDeleteACLs_AFilterMatchesMoreThanARequestMayRemove(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		other := acl.Binding{Type: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "User:b", Host: "*", Operation: acl.Read, Permission: acl.Allow}
 		bindings := []acl.Binding{other}
@@ -54,6 +56,7 @@ func TestDeleteACLs_AFilterMatchesMoreThanARequestMayRemove(t *testing.T) {
 
 // One fetch covers many partitions, and must not take a transaction's marker for a record.
 func TestLastRecords_OfManyPartitions(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", client.Many)
 		for p := range int32(client.Many) {

@@ -23,6 +23,7 @@ func lastStableOffset(w *brokertest.Cluster) int64 {
 }
 
 func TestAbortEndsOnlyAnOpenTransaction(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 3, nil, "t"))
@@ -73,6 +74,7 @@ func hang(w *brokertest.Cluster, producerID int64) {
 }
 
 func TestOnlyATransactionWithoutACoordinatorHangs(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 1, nil, "t"))

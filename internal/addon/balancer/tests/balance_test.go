@@ -95,6 +95,7 @@ var quickBalancer = map[string]string{"sluice.balance.interval.ms": "1000", "slu
 
 // The brokers have only CLUSTER_ACTION.
 func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, quickBalancer, func(c *brokertest.Separate) {
 		l := balanceLab{c.Cluster, c.Kafka}
 		c.CreateAssigned("t", [][]int32{{1, 2}, {1, 2}, {1, 2}})
@@ -133,6 +134,7 @@ func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 }
 
 func TestBalancer_GivesWayToAnOperator(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, quickBalancer, func(c *brokertest.Separate) {
 		l := balanceLab{c.Cluster, c.Kafka}
 		c.CreateAssigned("t", [][]int32{{1}, {1}, {1}, {1}})
@@ -159,6 +161,7 @@ func TestBalancer_GivesWayToAnOperator(t *testing.T) {
 
 // The broker in charge goes, with its part of a queue and of the internal topics.
 func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
+	t.Parallel()
 	extra := map[string]string{
 		"sluice.balance.enable": "true", "sluice.balance.interval.ms": "1000", "sluice.balance.gone.ms": "20000", "sluice.balance.max.disk.percent": "100",
 		"offsets.topic.replication.factor": "2", "share.coordinator.state.topic.replication.factor": "2", "share.coordinator.state.topic.min.isr": "1",
@@ -194,6 +197,7 @@ func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
 
 // The defaults of the configs are those with which the commands plan for Apache Kafka.
 func TestBalancer_DefaultPolicy(t *testing.T) {
+	t.Parallel()
 	cl := brokertest.StartOnLoopback(t, 1, broker.Config{}).Client()
 	c, err := reassign.ReadCluster(t.Context(), cl)
 	status, statusErr := reassign.ReadBalancer(t.Context(), cl, &c)

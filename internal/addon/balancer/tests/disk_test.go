@@ -29,6 +29,7 @@ func (v volumes) Usage(path string) (totalBytes, freeBytes int64, err error) {
 
 // One replica leaves a filling disk, under the throttle, and no second one while its files may remain.
 func TestBalancer_RelievesADisk(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var filling atomic.Bool
 		c := brokertest.NewReplicated(t, brokertest.NewDisks(1))

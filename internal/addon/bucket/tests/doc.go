@@ -1,2 +1,2 @@
-// Package tests tests backups and restores on clusters from internal/brokertest.
+// Package tests tests tiered storage, backups and restores on clusters from internal/brokertest.
 package tests

@@ -28,8 +28,9 @@ var counters sync.Map
 var stalls sync.Map
 
 func init() {
+	open := addon.OpenStore
 	addon.OpenStore = func(l bucket.Location, fsys vfs.FS, getenv func(string) string) (objstore.Store, error) {
-		store, err := objstore.Open(l, fsys, getenv)
+		store, err := open(l, fsys, getenv)
 		if requests, counted := counters.Load(filepath.Clean(l.Dir)); counted {
 			store = countingStore{store, requests.(*atomic.Int64)}
 		}

@@ -8,6 +8,7 @@ import (
 
 // A bulk action spares what its dialog did not show.
 func TestBulkActionsTakeOnlyWhatWasShown(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		at := func(topic, offset string) string {
 			return `[{"topic":"` + topic + `","partition":0,"offset":"` + offset + `"}]`

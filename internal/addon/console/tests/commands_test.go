@@ -8,6 +8,7 @@ import (
 )
 
 func TestACL_IsWrittenAsBrokersMatchIt(t *testing.T) {
+	t.Parallel()
 	deny := func(principal, host, topic string) string {
 		return fmt.Sprintf(`POST acl {"principal":%q,"host":%q,"resource":%q,"operation":"READ","permission":"DENY","resource_type":"TOPIC","pattern":"LITERAL"}`,
 			principal, host, topic)
@@ -25,6 +26,7 @@ func TestACL_IsWrittenAsBrokersMatchIt(t *testing.T) {
 }
 
 func TestChanges_NameWhatIsMissing(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin := c.as("admin")
 		admin.expect(1, `PUT configs?kind=broker&name=99 {"key":"log.retention.ms","value":"1d"}`, 404, "Broker 99")

@@ -24,6 +24,7 @@ func (c consoleWorld) fill(topic string) {
 }
 
 func TestEveryNodeShowsTheWholeCluster(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.fill("t")
 		for node := range c.Nodes {
@@ -50,6 +51,7 @@ func TestEveryNodeShowsTheWholeCluster(t *testing.T) {
 }
 
 func TestUnreachableAdvertisedAddress(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{Overrides: map[string]string{"advertised.listeners": "PLAINTEXT://outside.invalid:1"}}
 	withNodes(t, 1, config, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
@@ -59,6 +61,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 }
 
 func TestAccessLevels(t *testing.T) {
+	t.Parallel()
 	for level, want := range map[string][4]int{
 		"off": {404, 403, 403, 403}, "": {200, 200, 403, 403}, "read": {200, 200, 404, 403}, "write": {200, 200, 404, 200},
 	} {
@@ -78,6 +81,7 @@ func TestAccessLevels(t *testing.T) {
 }
 
 func TestBadInput(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.fill("t")
 		for line, status := range map[string]int{
@@ -110,6 +114,7 @@ func TestBadInput(t *testing.T) {
 }
 
 func TestRefusalsNameTheirCause(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.expect(1, `POST topic?topic=t {"configs":{"cleanup.policy":"compact"}}`, 200)
 		c.expect(1, `POST record?topic=t {"value":{"base64":""}}`, 400, "INVALID_RECORD", "needs a key")
@@ -119,6 +124,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 }
 
 func TestTimesAllowForTheTestClock(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST /api/v1/clock/advance {"ms":86400000}`, 200)
 		c.expect(0, "POST topic?topic=t", 200)
@@ -144,6 +150,7 @@ func TestTimesAllowForTheTestClock(t *testing.T) {
 }
 
 func TestExportFailsVisiblyAtAnOversizedBatch(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.fill("t")
 		producer := c.kafka(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
@@ -163,6 +170,7 @@ func TestExportFailsVisiblyAtAnOversizedBatch(t *testing.T) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.fill("t")
 		producer := c.kafka(kgo.TransactionalID("tx"), kgo.ProducerBatchCompression(kgo.GzipCompression()))
@@ -178,6 +186,7 @@ func TestTransactions(t *testing.T) {
 }
 
 func TestGroupsOfEveryType(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.fill("t")
 		for kind, options := range map[string][]kgo.Opt{
@@ -215,6 +224,7 @@ func TestGroupsOfEveryType(t *testing.T) {
 
 // A group that has committed nothing has every record still to read.
 func TestLagWithoutCommits(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.fill("t")
 		c.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
@@ -228,6 +238,7 @@ func TestLagWithoutCommits(t *testing.T) {
 
 // An assignment can name a topic that the user may not describe. Its offsets must stay hidden.
 func TestLagOfAHiddenTopic(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin, alice := c.as("admin"), c.as("alice")
 		admin.fill("t")
@@ -245,6 +256,7 @@ func TestLagOfAHiddenTopic(t *testing.T) {
 }
 
 func TestACLsApplyOnEveryBroker(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin, alice := c.as("admin"), c.as("alice")
 		admin.fill("open")

@@ -11,6 +11,7 @@ import (
 
 // A consumer moves no high watermark, and its traffic must still end the recorder's idle turns.
 func TestChartsShowAConsumerOfAnIdleBroker(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":1}`, 200)
 		c.send(c.kafka(kgo.ProducerLinger(0)), "t", "v")

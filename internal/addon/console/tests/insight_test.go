@@ -51,6 +51,7 @@ func pass(seconds int) {
 }
 
 func TestOverviewCoversEveryTopic(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		for _, topic := range []string{"a", "b", "c", "d", "z"} {
 			c.fill(topic)
@@ -66,6 +67,7 @@ func TestOverviewCoversEveryTopic(t *testing.T) {
 }
 
 func TestChartsAndDiagnoses(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.expect(1, `POST topic?topic=t {"partitions":1}`, 200)
 		producer := c.kafka(kgo.ProducerLinger(0))
@@ -118,6 +120,7 @@ func TestChartsAndDiagnoses(t *testing.T) {
 }
 
 func TestAnOffsetResetIsNotConsumption(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":1}`, 200)
 		c.send(c.kafka(), "t", make([]string, 1000)...)
@@ -133,6 +136,7 @@ func TestAnOffsetResetIsNotConsumption(t *testing.T) {
 }
 
 func TestThrottlingIsDiagnosed(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.send(c.kafka(kgo.ProducerBatchCompression(kgo.NoCompression())), "t", strings.Repeat("x", 100_000))
@@ -150,6 +154,7 @@ func TestThrottlingIsDiagnosed(t *testing.T) {
 }
 
 func TestInsightsRespectACLs(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin, alice := c.as("admin"), c.as("alice")
 		admin.fill("hidden")
@@ -180,6 +185,7 @@ func TestInsightsRespectACLs(t *testing.T) {
 
 // A stalled follower of __consumer_offsets delays every coordinator.
 func TestLiveViewDoesNotWaitForASlowBroker(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 3, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":1,"replication_factor":3}`, 200)
 		c.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
@@ -206,6 +212,7 @@ func TestLiveViewDoesNotWaitForASlowBroker(t *testing.T) {
 }
 
 func TestManagedTopicsCannotBeChanged(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.expect(0, "POST topic?topic=_schemas", 200)
@@ -225,6 +232,7 @@ func TestManagedTopicsCannotBeChanged(t *testing.T) {
 }
 
 func TestSearchesAndFilters(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.send(c.kafka(), "t", `{"name":"Zo\u00eb","n":1}`, `{"name":"Al","n":2}`, "text")
@@ -255,6 +263,7 @@ func TestSearchesAndFilters(t *testing.T) {
 }
 
 func TestTransactionalRecordsAreMarked(t *testing.T) {
+	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.expect(1, `POST topic?topic=t {"partitions":1}`, 200)
 		write := func(id string) *kgo.Client {
@@ -292,6 +301,7 @@ func TestTransactionalRecordsAreMarked(t *testing.T) {
 }
 
 func TestResetPreviewChangesNothing(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.send(c.kafka(), "t", "a", "b", "c")
@@ -302,6 +312,7 @@ func TestResetPreviewChangesNothing(t *testing.T) {
 }
 
 func TestResendingADeadLetterTargetsItsQueue(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.expect(0, `POST queue?queue=q {"topic":"t","ttl_ms":20000,"lock_ms":5000,"dead_letter_topic":"dlq.custom"}`, 200)
@@ -322,6 +333,7 @@ func TestResendingADeadLetterTargetsItsQueue(t *testing.T) {
 }
 
 func TestReassignmentsAreListed(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 3, broker.Config{}, func(c consoleWorld) {
 		admin := kadm.NewClient(c.kafka())
 		create := kmsg.CreateTopicsRequest{TimeoutMillis: 5000, Topics: []kmsg.CreateTopicsRequestTopic{{

@@ -10,6 +10,7 @@ import (
 )
 
 func TestElementsAreLimited(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"configs":{"max.message.bytes":"4000000"}}`, 200)
 		c.expect(0, `POST record?topic=t {"headers":[`+strings.Repeat("{},", 100_000)+`{}]}`, 413, "more than 100000 elements")
@@ -25,6 +26,7 @@ func TestElementsAreLimited(t *testing.T) {
 }
 
 func TestRoutesThatDiscardRecordsNeedDestroyAccess(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{Overrides: map[string]string{"delete.topic.enable": "false"}}
 	withNodes(t, 1, config, func(c consoleWorld) {
 		for _, line := range []string{

@@ -9,6 +9,7 @@ import (
 )
 
 func TestOverviewReportsFailingDeadLetters(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		const enable = `PUT configs?kind=topic&name=dlq.q {"key":"errors.deadletterqueue.group.enable","value":`
 		c.expect(0, `POST queue?queue=q {"ttl_ms":1000,"partitions":1}`, 200)
@@ -24,6 +25,7 @@ func TestOverviewReportsFailingDeadLetters(t *testing.T) {
 }
 
 func TestRefusedRecords_WithoutAcksAreInTheConsole(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.CreateTopic("profiles", 1, "cleanup.policy=compact")
 		producer := c.Client(kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())

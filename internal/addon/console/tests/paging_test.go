@@ -11,6 +11,7 @@ import (
 )
 
 func TestListsInPages(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		for _, name := range []string{"t10", "t2", "t1"} {
 			c.expect(0, "POST topic?topic="+name+` {"partitions":3}`, 200)

@@ -7,6 +7,7 @@ import (
 )
 
 func TestProtectionRespectsACLs(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin, alice := c.as("admin"), c.as("alice")
 		admin.expect(1, "GET protection", 200, `"findings":[]`, `"backup":null`, `"voter":true`)
@@ -23,6 +24,7 @@ func TestProtectionRespectsACLs(t *testing.T) {
 }
 
 func TestProtectionShowsALostBroker(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 3, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":3,"replication_factor":1}`, 200)
 		c.Must(c.Controls.StopNode(c.Context(), 3))

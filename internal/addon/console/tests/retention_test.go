@@ -10,6 +10,7 @@ import (
 )
 
 func TestAShorterRetentionIsForecastAndTakesEffect(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		const loss, shorter = "retention deletes 1 offset of topic t", `configs?kind=topic&name=t {"key":"retention.ms","value":"1h"`
 		c.CreateTopic("t", 1)

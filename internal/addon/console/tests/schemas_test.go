@@ -28,6 +28,7 @@ func encoded(topic, document, choice string) string {
 }
 
 func TestSchemaRecords(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{SchemaRegistry: "localhost:0"}, func(c consoleWorld) {
 		c.expect(0, "GET settings", 200, `"registry":"built-in"`)
 		c.expect(0, "POST queue?queue=t", 200)
@@ -74,6 +75,7 @@ func TestSchemaRecords(t *testing.T) {
 }
 
 func TestSchemasFollowTheTopicsContext(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{SchemaRegistry: "localhost:0"}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":1,"configs":{"confluent.schema.validation.context.name":".prod"}}`, 200)
 		c.expect(0, registration("t-value", personV1), 200, `"id":1`)
@@ -87,6 +89,7 @@ func TestSchemasFollowTheTopicsContext(t *testing.T) {
 }
 
 func TestSubjectChanges(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{SchemaRegistry: "localhost:0"}, func(c consoleWorld) {
 		c.expect(0, registration("s", personV1), 200)
 		c.expect(0, `PUT subject/compatibility?subject=s {"level":"NONE"}`, 200)
@@ -107,6 +110,7 @@ func TestSubjectChanges(t *testing.T) {
 }
 
 func TestNumericKeys(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":20}`, 200)
 		keys := []string{"AAAAAAAAACo=", "AAAAKg==", "NDI="} // 42 as a Long, an Integer and text
@@ -121,6 +125,7 @@ func TestNumericKeys(t *testing.T) {
 }
 
 func TestSchemasRespectACLs(t *testing.T) {
+	t.Parallel()
 	withRegistry := func(s *brokertest.Separate) {
 		secured(s)
 		s.Configs[1].SchemaRegistry, s.Configs[2].SchemaRegistry = "localhost:0", "localhost:0"
@@ -142,6 +147,7 @@ func TestSchemasRespectACLs(t *testing.T) {
 }
 
 func TestWithoutARegistry(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.expect(0, "GET settings", 200, `"registry":""`)
@@ -152,6 +158,7 @@ func TestWithoutARegistry(t *testing.T) {
 }
 
 func TestExternalRegistry(t *testing.T) {
+	t.Parallel()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "node" || password != "a:b" || r.URL.Path != "/prefix/schemas/ids/1" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -194,6 +201,7 @@ func TestExternalRegistry(t *testing.T) {
 }
 
 func TestSample_NeedsTheRightToSeeTheSchema(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin, alice := c.as("admin"), c.as("alice")
 		admin.expect(1, "POST topic?topic=t", 200)

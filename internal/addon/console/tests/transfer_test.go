@@ -41,6 +41,7 @@ func (c consoleWorld) fetch(method, path, body string) []byte {
 
 // Every form of export, read back as `sluice produce` does, gives the stored records.
 func TestExportsRoundTrip(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{SchemaRegistry: "localhost:0"}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.expect(0, registration("t-key", `"string"`), 200, `"id":1`)
@@ -100,6 +101,7 @@ func TestExportsRoundTrip(t *testing.T) {
 }
 
 func TestSearchByADecodedKey(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{SchemaRegistry: "localhost:0"}, func(c consoleWorld) {
 		c.expect(0, `POST topic?topic=t {"partitions":20}`, 200)
 		c.expect(0, registration("t-key", `"string"`), 200)
@@ -117,6 +119,7 @@ func upload(name string, data []byte, rest string) string {
 }
 
 func TestSchemaFiles(t *testing.T) {
+	t.Parallel()
 	set, err := proto.Marshal(&descriptorpb.FileDescriptorSet{File: []*descriptorpb.FileDescriptorProto{
 		{Name: new("money.proto"), Package: new("pay"), MessageType: []*descriptorpb.DescriptorProto{{Name: new("Money"), Field: []*descriptorpb.FieldDescriptorProto{
 			{Name: new("cents"), Number: new(int32(1)), Type: descriptorpb.FieldDescriptorProto_TYPE_INT64.Enum(), Label: descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL.Enum()},
@@ -152,6 +155,7 @@ func TestSchemaFiles(t *testing.T) {
 }
 
 func TestCopyOfASearch(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 3, broker.Config{}, func(c consoleWorld) {
 		c.CreateTopic("t", 3)
 		c.CreateTopic("u", 3, "max.message.bytes=500")
@@ -190,6 +194,7 @@ func TestCopyOfASearch(t *testing.T) {
 }
 
 func TestCopyNeedsTheUsersRights(t *testing.T) {
+	t.Parallel()
 	withCluster(t, secured, func(c consoleWorld) {
 		admin, alice := c.as("admin"), c.as("alice")
 		admin.fill("t")
@@ -203,6 +208,7 @@ func TestCopyNeedsTheUsersRights(t *testing.T) {
 }
 
 func TestTransfersHideNoRecord(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.CreateTopic("t", 1)
 		c.SendTo("t", 0, "k:junk", "k:2")
@@ -227,6 +233,7 @@ func TestTransfersHideNoRecord(t *testing.T) {
 }
 
 func TestCopyWithAPartitioner(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.CreateTopic("t", 2)
 		c.CreateTopic("u", 9)
@@ -241,6 +248,7 @@ func TestCopyWithAPartitioner(t *testing.T) {
 }
 
 func TestASchemaFileAppliesToEveryWrite(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.CreateTopic("t", 1)
 		c.expect(0, upload("order.proto", []byte(`syntax = "proto3"; message Order { int64 id = 1; }`), ""), 200)
@@ -265,6 +273,7 @@ func TestASchemaFileAppliesToEveryWrite(t *testing.T) {
 }
 
 func TestTimeIsThatOfARecord(t *testing.T) {
+	t.Parallel()
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.CreateTopic("t", 1)
 		producer := c.kafka(kgo.TransactionalID("tx"))
@@ -283,6 +292,7 @@ func TestTimeIsThatOfARecord(t *testing.T) {
 }
 
 func TestSchemaFile_WarnsOfAnotherMessage(t *testing.T) {
+	t.Parallel()
 	shop := []byte(`syntax = "proto3"; message Order { int32 id = 1; } message Refund { int32 cents = 5; }`)
 	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
 		c.expect(0, "POST topic?topic=t", 200)

@@ -19,6 +19,7 @@ import (
 // TestConsoleTypes checks that the front end's types match the routes. To regenerate them, run
 // `make console-types`.
 func TestConsoleTypes(t *testing.T) {
+	t.Parallel()
 	const prefix = "/api/v1"
 	network := new(memnet.Network)
 	demo, err := broker.StartDemo(t.Context(), broker.Config{Network: network, Listen: "localhost:0", Admin: "localhost:0"}) // it has every route

@@ -7,6 +7,7 @@ import (
 )
 
 func TestUsers_AChangeReachesEveryMechanism(t *testing.T) {
+	t.Parallel()
 	withSCRAM := func(s *brokertest.Separate) {
 		secured(s)
 		s.Configure(map[string]string{"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"})

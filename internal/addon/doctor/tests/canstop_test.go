@@ -11,6 +11,7 @@ import (
 )
 
 func TestCanStop_Routes(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		want := func(id int32, path, text string) {
 			t.Helper()

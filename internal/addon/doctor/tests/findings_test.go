@@ -40,6 +40,7 @@ func wantFindings(c *brokertest.Separate, id int32, want ...string) {
 }
 
 func TestFindings_Metric(t *testing.T) {
+	t.Parallel()
 	brokertest.RunLeastPrivilege(t, nil, func(c *brokertest.Separate) {
 		wantFindings(c, 1)
 		if strings.Contains(c.Get(2, "/metrics"), "\nsluice_findings") {
@@ -92,6 +93,7 @@ func (a *authority) write(path string, c *x509.Certificate, key []byte) {
 }
 
 func TestFindings_CertificateOfAController(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker)
 		trustStore, keyStore := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "node.pem")
@@ -153,6 +155,7 @@ func newDynamicQuorum(t *testing.T) *brokertest.Separate {
 }
 
 func TestFindings_LostVoter(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newDynamicQuorum(t)
 		wantFindings(c, 0)
@@ -178,12 +181,13 @@ func TestFindings_LostVoter(t *testing.T) {
 		c.Configs[2].Properties["log.dirs"] = t.TempDir()
 		c.Configs[2].Properties["controller.quorum.bootstrap.servers"] = "node2:9093"
 		c.Must(broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}))
-		c.StartNodes(2)
+		c.Must(c.TryStartNodes(2)) // two clusters do not converge
 		wantFindings(c, 0, "broker-fenced", "two-clusters")
 	})
 }
 
 func TestVoter_NewAddress(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newDynamicQuorum(t)
 		restart := func(listens, advertises string) (stored uint16) {
@@ -214,6 +218,7 @@ func TestVoter_NewAddress(t *testing.T) {
 }
 
 func TestFindings_Backups(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewSeparate(t, brokertest.Combined, brokertest.Broker, brokertest.Broker)
 		c.UseDisks()

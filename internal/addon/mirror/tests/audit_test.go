@@ -119,6 +119,7 @@ func revokeAll(c *brokertest.Cluster, user string) {
 }
 
 func TestMirrorAudit_Verify(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"t", "__heartbeat"} {
 			l.source.CreateTopic(topic, 1, "retention.ms=3600000")
@@ -152,6 +153,7 @@ func TestMirrorAudit_Verify(t *testing.T) {
 }
 
 func TestMirrorAudit_HiddenIsNotDeleted(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		grant := func(bindings ...acl.Binding) { l.Must(access.CreateACLs(l.Context(), l.source.Kafka, bindings)) }
 		grant(mirrorACL("*", acl.Topic, "*", acl.Allow), mirrorACL("*", acl.Group, "*", acl.Allow))
@@ -180,6 +182,7 @@ func TestMirrorAudit_HiddenIsNotDeleted(t *testing.T) {
 }
 
 func TestMirrorAudit_RehearsalsAndMovedGroups(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"t", "u"} {
 			l.source.CreateTopic(topic, 1)
@@ -206,6 +209,7 @@ func TestMirrorAudit_RehearsalsAndMovedGroups(t *testing.T) {
 }
 
 func TestMirrorAudit_ForcedStopAfterARehearsal(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		sendEach(l.source, "t", "a", "b", "c")
@@ -223,6 +227,7 @@ func TestMirrorAudit_ForcedStopAfterARehearsal(t *testing.T) {
 }
 
 func TestMirrorAudit_Console(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		call := func(method, path, body string) string {
 			l.Helper()
@@ -261,6 +266,7 @@ func TestMirrorAudit_Console(t *testing.T) {
 }
 
 func TestMirrorAudit_Stages(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, app := range []string{"shop", "rest", "side"} {
 			l.source.CreateTopic(app, 1)
@@ -297,6 +303,7 @@ func TestMirrorAudit_Stages(t *testing.T) {
 }
 
 func TestMirrorAudit_Drill(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
 		for _, topic := range []string{"idle", "used"} {
 			l.source.CreateTopic(topic, 1)
@@ -328,6 +335,7 @@ func TestMirrorAudit_Drill(t *testing.T) {
 }
 
 func TestMirrorAudit_DivergedCopyResumes(t *testing.T) {
+	t.Parallel()
 	for _, later := range [][]string{{}, {"x", "y"}, {"x", "y", "z"}} {
 		runMirror(t, 1, func(l mirrorLink) {
 			l.source.CreateTopic("t", 2)
@@ -360,6 +368,7 @@ func TestMirrorAudit_DivergedCopyResumes(t *testing.T) {
 }
 
 func TestMirrorAudit_OffsetsWaitForOutput(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)
 		l.source.CreateTopic("out", 1)
@@ -385,6 +394,7 @@ func TestMirrorAudit_OffsetsWaitForOutput(t *testing.T) {
 
 // A rehearsal finishes jobs on the copy. That must neither delete them nor count after the stop.
 func TestMirrorAudit_Queues(t *testing.T) {
+	t.Parallel()
 	for _, force := range []bool{false, true} {
 		runMirror(t, 1, func(l mirrorLink) {
 			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1, DeleteOnAck: true, MaxDeliveries: 7})
@@ -407,6 +417,7 @@ func TestMirrorAudit_Queues(t *testing.T) {
 
 // A delayed job holds the start offset, so the later ones are finished only in the share coordinator's state.
 func TestMirrorAudit_FinishedJobsStayFinished(t *testing.T) {
+	t.Parallel()
 	for _, force := range []bool{false, true} {
 		runMirror(t, 3, func(l mirrorLink) {
 			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
@@ -433,6 +444,7 @@ func TestMirrorAudit_FinishedJobsStayFinished(t *testing.T) {
 }
 
 func TestMirrorAudit_FewerReplicas(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
 		l.Must(l.source.Admin.CreateTopic(l.Context(), 1, 3, nil, "t"))
 		l.create("t")
@@ -445,6 +457,7 @@ func TestMirrorAudit_FewerReplicas(t *testing.T) {
 }
 
 func TestMirrorAudit_ConfigsPrecedeRecords(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.CreateTopic("adopted", 1)
 		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*"}})
@@ -459,6 +472,7 @@ func TestMirrorAudit_ConfigsPrecedeRecords(t *testing.T) {
 }
 
 func TestMirrorAudit_SourceWithoutDescribeConfigs(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "retention.ms=1000000")
 		l.source.Send("t", "a")
@@ -477,6 +491,7 @@ func TestMirrorAudit_SourceWithoutDescribeConfigs(t *testing.T) {
 }
 
 func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("orders", 1)
 		prefixed := mirrorACL("bob", acl.Topic, "payroll.", acl.Allow)
@@ -492,6 +507,7 @@ func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
 }
 
 func TestMirrorAudit_APatternMakesNoTopicACopy(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"empty", "occupied"} {
 			l.source.CreateTopic(topic, 1)
@@ -510,6 +526,7 @@ func TestMirrorAudit_APatternMakesNoTopicACopy(t *testing.T) {
 }
 
 func TestMirrorAudit_ListsOverridesThatAreNotCopied(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "flush.messages=1", "min.insync.replicas=1", "leader.replication.throttled.replicas=*")
 		l.create("t")
@@ -521,6 +538,7 @@ func TestMirrorAudit_ListsOverridesThatAreNotCopied(t *testing.T) {
 }
 
 func TestMirrorAudit_UsersAndQuotas(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		addShop := func(c *brokertest.Cluster) {
 			l.Must(access.SetCredential(l.Context(), c.Kafka, access.Credential{User: "shop", Mechanism: kadm.ScramSha256, Iterations: 4096}, "secret"))
@@ -542,6 +560,7 @@ func TestMirrorAudit_UsersAndQuotas(t *testing.T) {
 }
 
 func TestMirrorAudit_AShortTransactionIsNoLoss(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.create("t")
@@ -555,6 +574,7 @@ func TestMirrorAudit_AShortTransactionIsNoLoss(t *testing.T) {
 }
 
 func TestMirrorAudit_NamesTheTopicThatNarrowsARight(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("orders", 1)
 		l.CreateTopic("smoke", 1)

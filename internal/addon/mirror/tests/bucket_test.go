@@ -62,6 +62,7 @@ func (l mirrorLink) storedEnds() (ends []int64) {
 }
 
 func TestMirrorBucket_ADrillIsNoLoss(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		then func(mirrorLink) // before the next upload
 		want string
@@ -127,6 +128,7 @@ func (l mirrorLink) emptyAndStall() {
 }
 
 func TestMirrorBucket_AForcedStopNamesAnEmptiedTopic(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.emptyAndStall()
 		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "`sluice restore t`")
@@ -136,6 +138,7 @@ func TestMirrorBucket_AForcedStopNamesAnEmptiedTopic(t *testing.T) {
 }
 
 func TestMirrorBucket_KeepsItsCopyWhileTheMirrorCopiesAgain(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.emptyAndStall()
 		l.source.Nodes[0].Controls().ClearFaults()
@@ -147,6 +150,7 @@ func TestMirrorBucket_KeepsItsCopyWhileTheMirrorCopiesAgain(t *testing.T) {
 }
 
 func TestMirrorBucket_ADrillStaysUndoneAfterAFailover(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"busy", "quiet"} {
 			l.source.CreateTopic(topic, 1)

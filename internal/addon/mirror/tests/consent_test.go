@@ -9,6 +9,7 @@ import (
 )
 
 func TestMirrorConsent_EndsWithAnAbandonedStop(t *testing.T) {
+	t.Parallel()
 	for _, resumed := range []bool{false, true} {
 		runMirror(t, 1, func(l mirrorLink) {
 			l.source.CreateTopic("t", 1)
@@ -33,6 +34,7 @@ func TestMirrorConsent_EndsWithAnAbandonedStop(t *testing.T) {
 }
 
 func TestMirrorConsent_ReachesOnlyTheStage(t *testing.T) {
+	t.Parallel()
 	var audit status.Audit
 	for _, subject := range []string{"topic a-1", "a-1-0", "topic a", "a-1", "group g-1", "schemas"} {
 		audit = audit.With(status.Missing.Found(subject, "!").Losing())

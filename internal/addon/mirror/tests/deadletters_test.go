@@ -12,6 +12,7 @@ import (
 )
 
 func TestMirror_DeadLettersKeepTheirCount(t *testing.T) {
+	t.Parallel()
 	for redriven, want := range map[int64]string{1: "ready=1 dead=1", 2: "ready=2"} {
 		runMirror(t, 1, func(l mirrorLink) {
 			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
@@ -32,6 +33,7 @@ func TestMirror_DeadLettersKeepTheirCount(t *testing.T) {
 }
 
 func TestMirror_EndsAClientsTransactionAmongDeadLetters(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
 		openTransaction(l.source, "x", "dlq.jobs", "open")

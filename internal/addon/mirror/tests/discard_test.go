@@ -49,6 +49,7 @@ func (l tieredStandby) loseDisks() {
 }
 
 func TestMirrorDiscard_IsNotRestored(t *testing.T) {
+	t.Parallel()
 	runTieredStandby(t, func(l tieredStandby) {
 		l.source.CreateTopic("table", 1, "cleanup.policy=compact")
 		l.source.Send("table", "a:real")
@@ -84,6 +85,7 @@ func TestMirrorDiscard_IsNotRestored(t *testing.T) {
 }
 
 func TestMirrorDiscard_KeepsATransactionOpenWhereTheRestoreEnds(t *testing.T) {
+	t.Parallel()
 	runTieredStandby(t, func(l tieredStandby) {
 		l.source.Send("t", "real")
 		l.awaitCopy("t")
@@ -106,6 +108,7 @@ func TestMirrorDiscard_KeepsATransactionOpenWhereTheRestoreEnds(t *testing.T) {
 }
 
 func TestMirrorDiscard_HaltsIfAnEarlierOneIsRestored(t *testing.T) {
+	t.Parallel()
 	runTieredStandby(t, func(l tieredStandby) {
 		l.source.Send("t", "real")
 		l.awaitCopy("t")
@@ -124,6 +127,7 @@ func TestMirrorDiscard_HaltsIfAnEarlierOneIsRestored(t *testing.T) {
 }
 
 func TestMirrorDiscard_AnIntactCopyNeedsNoBucket(t *testing.T) {
+	t.Parallel()
 	for name, offload := range map[string]func(tieredStandby){
 		"after local retention": func(l tieredStandby) {
 			l.Set(kmsg.ConfigResourceTypeTopic, "t", "local.retention.ms", "1")
@@ -154,6 +158,7 @@ func TestMirrorDiscard_AnIntactCopyNeedsNoBucket(t *testing.T) {
 
 // The restored log ends inside a remote segment, so no stored state describes its end.
 func TestMirrorDiscard_AnEmptyReplicaJoinsARestoredLog(t *testing.T) {
+	t.Parallel()
 	runTieredStandby(t, func(l tieredStandby) {
 		l.source.Send("t", "real")
 		l.awaitCopy("t")
@@ -177,6 +182,7 @@ func TestMirrorDiscard_AnEmptyReplicaJoinsARestoredLog(t *testing.T) {
 
 // A broker opens no log for a partition without a leader whose directory it has lost.
 func TestMirrorRecover_RestoresAPartitionOfWhichNoBrokerHasALog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		primary, standby := newRegions(t, 0)
 		backups := map[string]string{"tiered": "remote.storage.enable", "copied": "sluice.backup.enable"}
@@ -203,6 +209,7 @@ func TestMirrorRecover_RestoresAPartitionOfWhichNoBrokerHasALog(t *testing.T) {
 }
 
 func TestMirrorDiscard_OfAllRecordsOutlastsAFailover(t *testing.T) {
+	t.Parallel()
 	runTieredStandby(t, func(l tieredStandby) {
 		l.awaitCopy("t")
 		l.switchOver(mirrors.Stop{Force: true})
@@ -230,6 +237,7 @@ func TestMirrorDiscard_OfAllRecordsOutlastsAFailover(t *testing.T) {
 }
 
 func TestMirrorDiscard_MovesALocalGroupBeforeAReopenedTransaction(t *testing.T) {
+	t.Parallel()
 	runTieredStandby(t, func(l tieredStandby) {
 		l.source.Send("t", "real")
 		open := openTransaction(l.source, "open", "t", "txn")

@@ -24,6 +24,7 @@ import (
 )
 
 func TestMirrorDrill_AForcedStopNamesATopicWithoutACopy(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)
 		l.source.CreateTopic("out", 1)
@@ -47,6 +48,7 @@ func TestMirrorDrill_AForcedStopNamesATopicWithoutACopy(t *testing.T) {
 }
 
 func TestMirrorDrill_AGroupThatOnlyCountsAsMoved(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"shop", "orders"} {
 			l.source.CreateTopic(topic, 1)
@@ -67,6 +69,7 @@ func TestMirrorDrill_AGroupThatOnlyCountsAsMoved(t *testing.T) {
 }
 
 func TestMirrorDrill_LeftoversAreNamed(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1, DeleteOnAck: true})
 		sendEach(l.source, "jobs", "a")
@@ -94,6 +97,7 @@ func TestMirrorDrill_LeftoversAreNamed(t *testing.T) {
 }
 
 func TestMirrorDrill_GoingBackFollowsTheStandby(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "retention.ms=60000")
 		l.source.CreateTopic("gone", 1)
@@ -125,6 +129,7 @@ func TestMirrorDrill_GoingBackFollowsTheStandby(t *testing.T) {
 }
 
 func TestMirrorACLs_AFailedCopyOpensNoNewTopic(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		wide := mirrorACL("eve", acl.Topic, "hr", acl.Allow)
 		wide.Pattern = acl.Prefixed
@@ -150,6 +155,7 @@ func TestMirrorACLs_AFailedCopyOpensNoNewTopic(t *testing.T) {
 }
 
 func TestMirrorDrill_ADeliberateDenyHolds(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		deny := func(topic string) {
 			l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{mirrorACL("*", acl.Topic, topic, acl.Deny)}))
@@ -174,6 +180,7 @@ func TestMirrorDrill_ADeliberateDenyHolds(t *testing.T) {
 }
 
 func TestMirrorDrill_AStopLiftsTheFenceOnlyOnRequest(t *testing.T) {
+	t.Parallel()
 	for _, stop := range []mirrors.Stop{{}, {LiftFences: true}, {Force: true}} {
 		runMirror(t, 1, func(l mirrorLink) {
 			deny := func(kind acl.ResourceType) {
@@ -200,6 +207,7 @@ func TestMirrorDrill_AStopLiftsTheFenceOnlyOnRequest(t *testing.T) {
 
 // A rejoin works on fewer partitions at a time.
 func TestMirrorRejoin_ManyTopics(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		topics := []string{"a", "b", "c"}
 		for _, topic := range topics {
@@ -227,6 +235,7 @@ func TestMirrorRejoin_ManyTopics(t *testing.T) {
 }
 
 func TestMirrorDrill_GoingBackLateRevivesNoKey(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "cleanup.policy=compact", "delete.retention.ms=20000", "max.compaction.lag.ms=1000")
 		sendEach(l.source, "t", "deleted:1", "kept:1", "kept:2")
@@ -250,6 +259,7 @@ func TestMirrorDrill_GoingBackLateRevivesNoKey(t *testing.T) {
 }
 
 func TestMirrorDrill_RecordsThatItHasPurgedAreMissing(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		sendEach(l.source, "t", "a", "b")
@@ -264,6 +274,7 @@ func TestMirrorDrill_RecordsThatItHasPurgedAreMissing(t *testing.T) {
 }
 
 func TestMirrorDrill_AForcedStageGivesUpOnlyItsOwnRewind(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"copied", "forced"} {
 			l.source.CreateTopic(topic, 1)

@@ -33,6 +33,7 @@ import (
 )
 
 func TestMirror_LeastRights(t *testing.T) {
+	t.Parallel()
 	const password = "a-secret-of-the-source"
 	secure := func(source, destination *broker.Config) {
 		source.Users = []broker.User{{Name: "admin", Password: "x"}, {Name: "mirror", Password: password}}
@@ -102,6 +103,7 @@ func TestMirror_LeastRights(t *testing.T) {
 }
 
 func TestMirror_Schemas(t *testing.T) {
+	t.Parallel()
 	withRegistries := func(source, destination *broker.Config) {
 		source.SchemaRegistry, destination.SchemaRegistry = "old:8081", "new:8081"
 	}
@@ -141,6 +143,7 @@ func TestMirror_Schemas(t *testing.T) {
 }
 
 func TestMirror_ForcedStopSkipsTheSourcesIDs(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		register := func(address, subject, text string) int32 {
 			c, err := schemas.New(schemas.Options{URL: address, HTTP: l.HTTP()})
@@ -178,6 +181,7 @@ func TestMirror_ForcedStopSkipsTheSourcesIDs(t *testing.T) {
 }
 
 func TestMirror_SetupFileMetricsAndFindings(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "setup.yaml")
 	text := "mirrors:\n  - {name: old, from: 'old:9092', topics: t, exclude-groups: moved, start: 1h, sasl-user: reader, password-env: SECRET}\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -227,6 +231,7 @@ func TestMirror_SetupFileMetricsAndFindings(t *testing.T) {
 
 // The report of so many partitions needs several configs.
 func TestMirror_ManyPartitionsAndALargeRecord(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 300, "max.message.bytes=9000000")
 		producer := l.source.Client(kgo.ProducerBatchMaxBytes(9_000_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -238,6 +243,7 @@ func TestMirror_ManyPartitionsAndALargeRecord(t *testing.T) {
 }
 
 func TestMirror_TieredCopy(t *testing.T) {
+	t.Parallel()
 	bucket := t.TempDir()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
@@ -266,6 +272,7 @@ func TestMirror_TieredCopy(t *testing.T) {
 }
 
 func TestMirror_FullDisk(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "segment.bytes=1048576")
 		l.create("t")
@@ -283,6 +290,7 @@ func TestMirror_FullDisk(t *testing.T) {
 }
 
 func TestFirstBatch_ALiveProducerContinuesAfterAMirror(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		before, after := brokertest.NewSequencer(l.source), brokertest.NewSequencer(l.Cluster)

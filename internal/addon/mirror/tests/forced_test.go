@@ -18,6 +18,7 @@ import (
 )
 
 func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)
 		l.source.CreateTopic("out", 1)
@@ -37,6 +38,7 @@ func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
 }
 
 func TestMirrorForced_AHaltedTopicFreezesNoOffsetsAndIsNamed(t *testing.T) {
+	t.Parallel()
 	for state, halt := range map[status.State]func(mirrorLink){
 		status.Occupied: func(l mirrorLink) {
 			l.Must(l.Admin.DeleteTopic(l.Context(), "other"))
@@ -60,6 +62,7 @@ func TestMirrorForced_AHaltedTopicFreezesNoOffsetsAndIsNamed(t *testing.T) {
 }
 
 func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.commitBesideHalted(status.Gap, skipARecord)
 		l.source.Stop()
@@ -69,6 +72,7 @@ func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
 }
 
 func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.commitBesideHalted(status.Gap, skipARecord)
 		l.accept(l.awaitState(status.Gap))
@@ -83,6 +87,7 @@ func TestMirrorForced_AResumedTopicHoldsOffsetsAgain(t *testing.T) {
 }
 
 func TestMirrorForced_AResumedTopicIsNamedUntilItHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.commitBesideHalted(status.Gap, skipARecord)
 		openTransaction(l.source, "tx", "other", "x")
@@ -93,6 +98,7 @@ func TestMirrorForced_AResumedTopicIsNamedUntilItHasCaughtUp(t *testing.T) {
 }
 
 func TestMirror_AnOfflinePartitionFreezesNoOffsets(t *testing.T) {
+	t.Parallel()
 	for _, side := range []string{"source", "copy"} {
 		t.Run(side, func(t *testing.T) {
 			runMirror(t, 3, func(l mirrorLink) {
@@ -145,6 +151,7 @@ func (l mirrorLink) commitBesideHalted(state status.State, halt func(mirrorLink)
 }
 
 func TestMirrorForced_NamesAGroupWithoutOffsets(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)
 		sendEach(l.source, "in", "a", "b")
@@ -158,6 +165,7 @@ func TestMirrorForced_NamesAGroupWithoutOffsets(t *testing.T) {
 }
 
 func TestMirrorForced_SaysThatOffsetsAreUnknown(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("in", 1)
 		l.Must(l.source.Controls.AddFault(broker.Fault{API: "ListGroups", Error: "UNKNOWN_SERVER_ERROR"}))
@@ -169,6 +177,7 @@ func TestMirrorForced_SaysThatOffsetsAreUnknown(t *testing.T) {
 
 // The commands wait for a minute. A frozen source accepts connections, and never responds.
 func TestMirror_ReportsAFrozenSourceWithinAMinute(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.Must(l.source.Controls.AddFault(broker.Fault{API: "ApiVersions", ClientID: "sluice-mirror", DelayMs: 60_000}))
 		l.create(".*")

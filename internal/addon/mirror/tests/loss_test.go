@@ -14,6 +14,7 @@ import (
 )
 
 func TestMirrorLoss_AStoppedMirrorStaysStopped(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		primary, standby := newRegions(t, 0)
 		l := mirrorLink{standby.Cluster, primary.Cluster, "old"}
@@ -43,6 +44,7 @@ func fillTables(c *brokertest.Cluster) {
 }
 
 func TestMirrorLoss_ARestoredTableHasNotDiverged(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		primary, standby := newRegions(t, 0)
 		l := mirrorLink{standby.Cluster, primary.Cluster, "old"}
@@ -60,6 +62,7 @@ func TestMirrorLoss_ARestoredTableHasNotDiverged(t *testing.T) {
 }
 
 func TestMirrorLoss_GoingBackAfterARestoreNeedsNoConsent(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		primary, standby := newRegions(t, 0)
 		l := mirrorLink{standby.Cluster, primary.Cluster, "old"}
@@ -79,6 +82,7 @@ func TestMirrorLoss_GoingBackAfterARestoreNeedsNoConsent(t *testing.T) {
 }
 
 func TestMirrorLoss_OnlyAnAbortMarkerIsNoLoss(t *testing.T) {
+	t.Parallel()
 	for outcome, want := range map[kgo.TransactionEndTry]status.State{kgo.TryAbort: status.Running, kgo.TryCommit: status.Discards} {
 		t.Run(string(want), func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {
@@ -103,6 +107,7 @@ func TestMirrorLoss_OnlyAnAbortMarkerIsNoLoss(t *testing.T) {
 }
 
 func TestMirrorLoss_SaysThatNoResumeRepairsACopy(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.source.Send("t", "only in the copy")
@@ -124,6 +129,7 @@ func TestMirrorLoss_SaysThatNoResumeRepairsACopy(t *testing.T) {
 
 // The backup ends before the second transaction, so it has the outcome of the first but not its marker.
 func TestMirrorLoss_GoingBackHaltsAtWhatOnlyTheBackupHasCommitted(t *testing.T) {
+	t.Parallel()
 	for outcome, want := range map[kgo.TransactionEndTry]status.State{kgo.TryAbort: status.Running, kgo.TryCommit: status.Occupied} {
 		t.Run(string(want), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -35,6 +35,7 @@ import (
 //   - An application that has moved keeps its ACLs, and its fence stays on the source.
 //   - Its offsets advance while another application's topic waits for the operator.
 func TestMirrorMigrationModel(t *testing.T) {
+	t.Parallel()
 	for seed := *mirrorFirstSeed; seed < *mirrorFirstSeed+*mirrorSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {

@@ -29,6 +29,7 @@ func (l mirrorLink) refused(err, want error) {
 }
 
 func TestMirror_FollowsTopicsPartitionsConfigsAndGroups(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("shop.orders", 1, "retention.ms=123456789", "max.message.bytes=2000000")
 		l.source.CreateTopic("shop.secret", 1)
@@ -61,6 +62,7 @@ func TestMirror_FollowsTopicsPartitionsConfigsAndGroups(t *testing.T) {
 
 // The two clusters hand out the same producer IDs. Without the reset, a first batch here would pass for a retry.
 func TestMirror_PlannedStop(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.source.Send("t", "first")
@@ -96,6 +98,7 @@ func TestMirror_PlannedStop(t *testing.T) {
 }
 
 func TestMirror_ForcedStopAndBack(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		sendEach(l.source, "t", "a", "b")
@@ -133,6 +136,7 @@ func TestMirror_ForcedStopAndBack(t *testing.T) {
 }
 
 func TestMirror_StartTime(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		what  string
 		start time.Duration // after the first record
@@ -157,6 +161,7 @@ func TestMirror_StartTime(t *testing.T) {
 }
 
 func TestMirror_RetentionOutrunsIt(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.source.Send("t", "a")
@@ -181,6 +186,7 @@ func TestMirror_RetentionOutrunsIt(t *testing.T) {
 }
 
 func TestMirror_SourceChangesItsHistory(t *testing.T) {
+	t.Parallel()
 	recreate := func(l mirrorLink) {
 		l.Must(l.source.Admin.DeleteTopic(l.Context(), "t"))
 		l.source.CreateTopic("t", 1)
@@ -233,6 +239,7 @@ func TestMirror_SourceChangesItsHistory(t *testing.T) {
 }
 
 func TestMirror_AddressLeadsToAnotherCluster(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.create("t")
@@ -251,6 +258,7 @@ func TestMirror_AddressLeadsToAnotherCluster(t *testing.T) {
 
 // The source's configs decide, whatever the operator sets on the copy.
 func TestMirror_MissedTombstones(t *testing.T) {
+	t.Parallel()
 	for key, value := range map[string]string{"retention.ms": "-1", "delete.retention.ms": "86400000", "cleanup.policy": "delete"} {
 		t.Run(key, func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {
@@ -280,6 +288,7 @@ func TestMirror_MissedTombstones(t *testing.T) {
 }
 
 func TestMirror_ExistingTopics(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, topic := range []string{"empty", "used", "wide"} {
 			l.source.CreateTopic(topic, 2)
@@ -306,6 +315,7 @@ func TestMirror_ExistingTopics(t *testing.T) {
 }
 
 func TestMirror_ClientsCannotLiftTheMark(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.source.Send("t", "a")
@@ -339,6 +349,7 @@ func TestMirror_ClientsCannotLiftTheMark(t *testing.T) {
 }
 
 func TestMirror_GroupsThatReadTheCopy(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		sendEach(l.source, "t", "a", "b", "c")
@@ -364,6 +375,7 @@ func TestMirror_GroupsThatReadTheCopy(t *testing.T) {
 }
 
 func TestMirror_Throttle(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		producer := l.source.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -381,6 +393,7 @@ func TestMirror_Throttle(t *testing.T) {
 }
 
 func TestMirror_AnAbandonedStopOnlyCopies(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		open := openTransaction(l.source, "x", "t", "a")
@@ -400,6 +413,7 @@ func TestMirror_AnAbandonedStopOnlyCopies(t *testing.T) {
 }
 
 func TestMirror_ASilentSourceCountsAsLag(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.create("t")

@@ -43,6 +43,7 @@ const mirrorPartitions = 3
 //
 // A seed fixes the order of the steps, but not that of the nodes' goroutines.
 func TestMirrorModel(t *testing.T) {
+	t.Parallel()
 	seeds := []int{16} // loses the standby's data disks just after a rewind
 	for i := range *mirrorSeeds {
 		seeds = append(seeds, *mirrorFirstSeed+i)

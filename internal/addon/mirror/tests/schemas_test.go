@@ -45,6 +45,7 @@ func storedAvro(subject string, id int32, text string) schemas.Stored {
 }
 
 func TestMirrorSchemas_AConflictHoldsOnlyItsOwnRecords(t *testing.T) {
+	t.Parallel()
 	runRegistries(t, func(l mirrorLink, theirs, ours *schemas.Client) {
 		// The source has deleted this version for good, and has used its number again.
 		l.Must(ours.Import(l.Context(), []schemas.Stored{storedAvro("a", 1, `{"type":"fixed","name":"A","size":1}`)}))
@@ -73,6 +74,7 @@ func TestMirrorSchemas_AConflictHoldsOnlyItsOwnRecords(t *testing.T) {
 }
 
 func TestMirrorSchemas_TheAuditNamesLostRulesAndConfigs(t *testing.T) {
+	t.Parallel()
 	runRegistries(t, func(l mirrorLink, theirs, ours *schemas.Client) {
 		first, second := storedAvro("s", 1, `"int"`), storedAvro("s", 2, `"long"`)
 		second.Version = 2

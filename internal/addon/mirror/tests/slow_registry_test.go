@@ -45,6 +45,7 @@ func (l mirrorLink) slowRegistry() *definition.Registry {
 }
 
 func TestMirrorSchemas_ASlowRegistryDelaysOnlyItsRecords(t *testing.T) {
+	t.Parallel()
 	runRegistries(t, func(l mirrorLink, theirs, _ *schemas.Client) {
 		for i := range 8 { // reading them takes longer than a pass may
 			l.Must(theirs.Register(l.Context(), fmt.Sprint("s", i), schemas.Definition{Text: `"int"`}, false))

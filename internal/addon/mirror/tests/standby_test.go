@@ -61,6 +61,7 @@ func sendBytes(c *brokertest.Cluster, topic string, count, size int) {
 
 // A Java consumer sends 0.8 MB under this load.
 func TestMirror_RequestBytes(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		const partitions, perSecond, seconds = 2000, 20, 20
 		l.source.CreateTopic("t", partitions)
@@ -89,6 +90,7 @@ func TestMirror_RequestBytes(t *testing.T) {
 }
 
 func TestMirror_UnderAQuota(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		sendBytes(l.source, "t", 12, 300_000)
@@ -109,6 +111,7 @@ func TestMirror_UnderAQuota(t *testing.T) {
 }
 
 func TestMirror_AFailingPartitionFailsTheService(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		failing := func() bool {
 			return sumOfMetric(l.Cluster, "new:9644", `sluice_service_failing_seconds\{service="mirror-copier"\}`) > 0
@@ -124,6 +127,7 @@ func TestMirror_AFailingPartitionFailsTheService(t *testing.T) {
 }
 
 func TestMirror_FollowsPurges(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
 		topics := []string{"app-repartition", "archive"}
 		for _, topic := range topics {
@@ -151,6 +155,7 @@ func TestMirror_FollowsPurges(t *testing.T) {
 }
 
 func TestMirror_FollowsThePurgesThatTheOperatorChooses(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		topics := []string{"app-repartition", "plain"}
 		for _, topic := range topics {
@@ -175,6 +180,7 @@ func TestMirror_FollowsThePurgesThatTheOperatorChooses(t *testing.T) {
 }
 
 func TestMirror_GoesBackToASourceThatHasPurged(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		sendEach(l.source, "t", "purged", "kept")
@@ -191,6 +197,7 @@ func TestMirror_GoesBackToASourceThatHasPurged(t *testing.T) {
 }
 
 func TestMirror_StopsACopyWithAShorterRetention(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		l.source.Send("t", "expired here")
@@ -206,6 +213,7 @@ func TestMirror_StopsACopyWithAShorterRetention(t *testing.T) {
 }
 
 func TestMirror_StopWaitsForRecordsThatAnInheritedRetentionHasDeleted(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "retention.ms=60000")
 		l.source.Send("t", "expired here")
@@ -222,6 +230,7 @@ func TestMirror_StopWaitsForRecordsThatAnInheritedRetentionHasDeleted(t *testing
 }
 
 func TestMirror_BatchAboveSegmentBytes(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "max.message.bytes=9000000")
 		sendBytes(l.source, "t", 1, 2_000_000)
@@ -236,6 +245,7 @@ func TestMirror_BatchAboveSegmentBytes(t *testing.T) {
 }
 
 func TestMirror_MissedAbortMarker(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1, "cleanup.policy=compact", "delete.retention.ms=60000", "max.compaction.lag.ms=1000")
 		producer := openTransaction(l.source, "x", "t")
@@ -270,6 +280,7 @@ func TestMirror_MissedAbortMarker(t *testing.T) {
 }
 
 func TestMirror_RestartWithoutItsSeed(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)
 		source := definition.Source{Seeds: l.source.Addresses()[2:]}
@@ -293,6 +304,7 @@ func TestMirror_RestartWithoutItsSeed(t *testing.T) {
 }
 
 func TestMirror_SchemaBeforeItsRecord(t *testing.T) {
+	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		open := func(address string) *schemas.Client {
 			c, err := schemas.New(schemas.Options{URL: address, HTTP: l.HTTP()})
@@ -359,6 +371,7 @@ func TestMirror_SchemaBeforeItsRecord(t *testing.T) {
 }
 
 func TestMirror_LoginFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	runMirror(t, 1, func(l mirrorLink) {
 		write := func(password string) {
@@ -393,6 +406,7 @@ func alterLoginDir(ctx context.Context, c *brokertest.Cluster) error {
 
 // On its way from the source, a batch gets other content than its checksum says.
 func TestMirror_WrongChecksum(t *testing.T) {
+	t.Parallel()
 	var network *memnet.Network
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("t", 1)

@@ -26,6 +26,7 @@ func (c withoutReports) Write(request []byte) (int, error) {
 
 // An earlier release would upload the login to the bucket, and its controller accepts any cluster config.
 func TestMirror_GivesNoLoginToAnEarlierRelease(t *testing.T) {
+	t.Parallel()
 	var network *memnet.Network
 	runMirror(t, 2, func(l mirrorLink) {
 		source, spec := definition.Source{Seeds: l.source.Addresses()}, mirror.Spec{Topics: []string{"t"}}

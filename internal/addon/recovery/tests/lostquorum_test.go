@@ -61,6 +61,7 @@ func staleSurvivor(t *testing.T, static bool) *site {
 }
 
 func TestRecoverQuorum_FromABrokerThatIsAhead(t *testing.T) {
+	t.Parallel()
 	for _, static := range []bool{false, true} {
 		t.Run(fmt.Sprint("static ", static), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -80,6 +81,7 @@ func TestRecoverQuorum_FromABrokerThatIsAhead(t *testing.T) {
 }
 
 func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := staleSurvivor(t, false)
 		s.Crash(4)
@@ -125,6 +127,7 @@ func (s *site) wantExit(id int32, want string) {
 // The restored nodes have the later epoch. A copy of their metadata would hide that the survivor's
 // partitions belong to another history.
 func TestRecoverQuorum_AfterAPartialRestore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 4, false)
 		s.create("t", 2, 4, 1, 2)
@@ -158,6 +161,7 @@ func TestRecoverQuorum_AfterAPartialRestore(t *testing.T) {
 
 // Both survivors have metadata from before node 1 left the ISR.
 func TestRecoverQuorum_PrefersTheLongerLogToTheISR(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 4, false)
 		s.create("t", 2, 1, 2, 4)
@@ -185,6 +189,7 @@ func TestRecoverQuorum_PrefersTheLongerLogToTheISR(t *testing.T) {
 
 // Two empty static voters are a majority, and must still elect the survivor.
 func TestReplaceStaticVoters_BothAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 3, true)
 		s.create("t", 1, 1, 2, 3)
@@ -198,6 +203,7 @@ func TestReplaceStaticVoters_BothAtOnce(t *testing.T) {
 
 // The command logs in with the node's own credentials.
 func TestRecoverQuorum_AsksOverSecuredListeners(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const jaasKey = "listener.name.internal.plain.sasl.jaas.config"
 		jaas := func(password string) string {
@@ -226,6 +232,7 @@ func TestRecoverQuorum_AsksOverSecuredListeners(t *testing.T) {
 }
 
 func TestElectUnclean_TakesTheMostCompleteLog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 6, true)
 		s.create("t", 1, 4, 5, 6)
@@ -252,6 +259,7 @@ func TestElectUnclean_TakesTheMostCompleteLog(t *testing.T) {
 
 // The controller elects the last leader even after an unclean stop, and its files show a clean one.
 func TestBackup_OfOnlyTheLastLeaderTruncatesNoOtherReplica(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 5, true)
 		s.create("t", 1, 4, 5)
@@ -273,6 +281,7 @@ func TestBackup_OfOnlyTheLastLeaderTruncatesNoOtherReplica(t *testing.T) {
 // The chosen history elects the node that has discarded the other. Its log is longer, but has leader
 // epochs that this history has not reached, so no follower could copy it.
 func TestDiscard_OfTheLastLeader(t *testing.T) {
+	t.Parallel()
 	for name, kept := range map[string][]string{"another replica has records": {"backed up"}, "it has none": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

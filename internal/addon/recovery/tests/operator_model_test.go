@@ -40,6 +40,7 @@ var (
 //
 // A seed fixes the operator's choices, but not the order of the nodes' goroutines.
 func TestOperatorModel(t *testing.T) {
+	t.Parallel()
 	for seed := *operatorFirst; seed < *operatorFirst+*operatorSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -41,6 +41,7 @@ var (
 //
 // A seed fixes the losses, but not the order of the nodes' goroutines.
 func TestRecoverModel(t *testing.T) {
+	t.Parallel()
 	seeds := []int{173} // The comparison with an emptied bucket directly follows an election.
 	for n := range *recoverSeeds {
 		if seed := *recoverFirst + n; !slices.Contains(seeds, seed) {

@@ -30,6 +30,7 @@ func on(node int32, flags ...string) invocation { return invocation{node, flags}
 // TestRecover_Procedures runs the shortest procedure for each loss of a three-node cluster with a bucket. The
 // manual gives their lengths.
 func TestRecover_Procedures(t *testing.T) {
+	t.Parallel()
 	const apply, accept, report = "--apply", "--accept-loss", "--report"
 	both := []string{brokertest.DataDir, siteMetadataDir}
 	for name, c := range map[string]struct {
@@ -110,6 +111,7 @@ func (d *disaster) alter(topic, key, value string) {
 }
 
 func TestRecover_ADeletedTopicComesBackOnlyByName(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 3, false, true, func(d *disaster) {
 		d.create("tiered", 2, 1, 2, 3)
 		d.alter("tiered", "remote.storage.enable", "true")
@@ -145,6 +147,7 @@ func TestRecover_ADeletedTopicComesBackOnlyByName(t *testing.T) {
 
 // A look must leave every file as it is, whatever it plans.
 func TestRecover_ALookChangesNothing(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 3, false, false, func(d *disaster) {
 		d.create("plain", 2, 1, 2, 3)
 		d.send("kept", "plain")
@@ -164,6 +167,7 @@ func TestRecover_ALookChangesNothing(t *testing.T) {
 
 // After a recovery, the start of a controller's log names it as the only voter. It must not return to that.
 func TestRecover_ASalvagedLogBeginsNoSecondQuorum(t *testing.T) {
+	t.Parallel()
 	for _, byHand := range []bool{false, true} {
 		atDisaster(t, 3, false, false, func(d *disaster) {
 			d.lose(2, 3)
@@ -195,6 +199,7 @@ func TestRecover_ASalvagedLogBeginsNoSecondQuorum(t *testing.T) {
 }
 
 func TestRecover_ANewClusterToATime(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 3, false, true, func(d *disaster) {
 		d.create("tiered", 2, 1, 2, 3)
 		d.alter("tiered", "remote.storage.enable", "true")
@@ -223,6 +228,7 @@ func TestRecover_ANewClusterToATime(t *testing.T) {
 
 // The records that only the bucket had go with it. Consumers and new replicas must get past them.
 func TestRecover_ALostBucketWithOffloadedRecords(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 3, false, true, func(d *disaster) {
 		d.create("tiered", 2, 1, 2, 3)
 		d.alter("tiered", "remote.storage.enable", "true")
@@ -244,6 +250,7 @@ func TestRecover_ALostBucketWithOffloadedRecords(t *testing.T) {
 
 // Clients may still hold the IDs of a history that the cluster has left.
 func TestRecover_SkipsTheIDsOfAnotherHistory(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 4, false, false, func(d *disaster) {
 		epoch := func() idepoch.Epoch {
 			d.Settle(5 * time.Second)
@@ -272,6 +279,7 @@ func TestRecover_SkipsTheIDsOfAnotherHistory(t *testing.T) {
 }
 
 func TestRecover_MovesGroupsBackToTheEnd(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 4, false, false, func(d *disaster) {
 		d.create("single", 1, 4)
 		d.send("lost", "single")
@@ -284,6 +292,7 @@ func TestRecover_MovesGroupsBackToTheEnd(t *testing.T) {
 }
 
 func TestRecover_MovesIdleGroupsBackBesideABusyOne(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 3, false, false, func(d *disaster) {
 		d.create("t", 1, 1)
 		d.commit("busy", "t", 1)
@@ -300,6 +309,7 @@ func TestRecover_MovesIdleGroupsBackBesideABusyOne(t *testing.T) {
 }
 
 func TestRecover_ConsentReachesOnlyTheNamedTopic(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 5, false, true, func(d *disaster) {
 		d.create("payments", 1, 4, 5)
 		d.create("notes", 2, 1, 2, 3)

@@ -50,6 +50,7 @@ func (c *restoredMajority) startGated(allow func(kmsg.Key) bool) error {
 // own. In either order, its logs must still vouch for the records when its history is the one to keep.
 // Only a start that ends between the two cannot tell whose broker epoch it has got.
 func TestRestoredMajority_RegistrationAndFirstFetch(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct{ registers, fetches bool }{
 		"the fetch comes first":        {fetches: true},
 		"the registration comes first": {registers: true, fetches: true},

@@ -62,6 +62,7 @@ func metadataFiles(c *brokertest.Separate, id int32) map[string][]byte {
 var consentStep = regexp.MustCompile(`create the empty file (\S+)`)
 
 func TestRestoredMajority_EitherStepWorks(t *testing.T) {
+	t.Parallel()
 	for _, keep := range []string{"the leader's", "this node's"} {
 		t.Run(keep, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -120,6 +121,7 @@ func (c *restoredMajority) electControllerAgain() {
 
 // Both histories reuse leader epochs, so their logs can differ in a way that no fetch reveals.
 func TestRestoredMajority_RecordsOnBothSides(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
 		c.StartNodes()

@@ -96,6 +96,7 @@ func (d *disaster) expectBackup(value string) {
 }
 
 func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]func(*disaster){
 		"interrupted": func(d *disaster) {
 			d.interruptUndeletion()
@@ -130,6 +131,7 @@ func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 }
 
 func TestUndelete_IsGivenUpWithTheGracePeriod(t *testing.T) {
+	t.Parallel()
 	atDisaster(t, 3, false, true, func(d *disaster) {
 		d.admin(func(ctx context.Context, admin *kadm.Client) {
 			d.Must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "sluice.tiered.delete.grace.ms", Value: new("60000")}}))

@@ -35,6 +35,7 @@ func (w *registryWorld) addACL(p acl.Permission, op acl.Operation, pattern acl.P
 }
 
 func TestAccess_EveryRouteNeedsItsRight(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, securedRegistry(map[string]string{}), func(w *registryWorld) {
 		w.expect("GET /subjects", "", `401 {"error_code":401,`)
 		w.logIn("nobody")
@@ -84,6 +85,7 @@ func TestAccess_EveryRouteNeedsItsRight(t *testing.T) {
 }
 
 func TestAccess_ReferencesAndAliasesRevealNothing(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, securedRegistry(map[string]string{}), func(w *registryWorld) {
 		w.logIn("admin")
 		w.expect("POST /subjects/secret/versions", avroRecord("Secret"), "200")
@@ -110,6 +112,7 @@ func TestAccess_ReferencesAndAliasesRevealNothing(t *testing.T) {
 }
 
 func TestAccess_AReaderMayReadWhatASchemaImports(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, securedRegistry(map[string]string{}), func(w *registryWorld) {
 		referring := func(name, typ string) string {
 			return `{"schema":"{\"type\":\"record\",\"name\":\"` + name + `\",\"fields\":[{\"name\":\"f\",\"type\":\"` + typ + `\"}]}",` +
@@ -142,6 +145,7 @@ func TestAccess_AReaderMayReadWhatASchemaImports(t *testing.T) {
 }
 
 func TestAccess_AnACLOnEitherResourceClosesASubject(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, securedRegistry(map[string]string{"allow.everyone.if.no.acl.found": "true"}), func(w *registryWorld) {
 		w.addACL(acl.Allow, acl.Read, acl.Literal, "a")
 		w.addACL(acl.Allow, acl.Read, acl.Literal, "/subjects/b-value")
@@ -153,6 +157,7 @@ func TestAccess_AnACLOnEitherResourceClosesASubject(t *testing.T) {
 }
 
 func TestAccess_WebPagesAreRefused(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, broker.Config{Overrides: map[string]string{"sluice.admin.trusted.hosts": "listed.test"}}, func(w *registryWorld) {
 		w.header.Set("Origin", "http://other.test")
 		w.expect("POST /subjects/a/versions", avroRecord("R"), "403")
@@ -171,11 +176,13 @@ func TestAccess_WebPagesAreRefused(t *testing.T) {
 
 // The open listener beside the one that requires certificates must not open the registry.
 func TestAccess_ClientCertificates(t *testing.T) {
+	t.Parallel()
 	expectCertificatesOnly(startBesideTLS(t, "required"))
 }
 
 // The registry chooses its listener when the broker starts, and must know the dynamic configs by then.
 func TestAccess_ClientCertificatesByDynamicConfig(t *testing.T) {
+	t.Parallel()
 	w := startBesideTLS(t, "none")
 	w.Set(kmsg.ConfigResourceTypeBroker, "1", "listener.name.ssl.ssl.client.auth", "required")
 	w.Restart(1)

@@ -14,6 +14,7 @@ import (
 // Each line of a script is "METHOD PATH [BODY]". Between backquotes, a body has text that becomes a
 // JSON string.
 func TestAPI(t *testing.T) {
+	t.Parallel()
 	scripts, _ := filepath.Glob("testdata/registry/*")
 	for _, script := range scripts {
 		t.Run(filepath.Base(script), func(t *testing.T) {
@@ -41,6 +42,7 @@ func quoteTexts(body string) string {
 }
 
 func TestHTTP_Limits(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
 		const register = "POST /subjects/s/versions"
 		for _, accepted := range []string{"application/json; charset=utf-8", "application/vnd.schemaregistry+json", "application/octet-stream"} {
@@ -72,6 +74,7 @@ func TestHTTP_Limits(t *testing.T) {
 
 // Release 0.4 serves these reads, on which a consumer that sends no subject depends.
 func TestReadByID_FindsTheOnlySchemaWithThatID(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
 		w.expect("POST /subjects/:.a:pay/versions", proposal("", `"int"`), "200")
 		w.expect("POST /subjects/:.a:pay/versions", proposal("", `"long"`), "200")

@@ -28,6 +28,7 @@ func (w *registryWorld) schemasPartition() kadm.PartitionDetail {
 }
 
 func TestCluster_ConcurrentWritersGetDistinctIDsThroughFailovers(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.expect("POST /subjects/first/versions", avroRecord("First"), `"id":1,`)
 		if replicas := w.schemasPartition().Replicas; len(replicas) != 3 {
@@ -66,6 +67,7 @@ func TestCluster_ConcurrentWritersGetDistinctIDsThroughFailovers(t *testing.T) {
 }
 
 func TestCluster_ReadsByIDOutliveTheLeader(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.expect("POST /subjects/a/versions", avroRecord("R"), "200")
 		survivor := w.schemasPartition().Leader%3 + 1
@@ -83,6 +85,7 @@ func TestCluster_ReadsByIDOutliveTheLeader(t *testing.T) {
 
 // A broker that has missed a registration must not answer with the schema that has the ID in another context.
 func TestCluster_AnOldCatalogDoesNotChooseTheContext(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.expect("POST /subjects/users/versions", avroRecord("User"), `200 {"id":1,`)
 		w.expect("POST /subjects/:.prod:carts/versions", avroRecord("Cart"), `200 {"id":1,`)
@@ -118,6 +121,7 @@ func TestCluster_AnOldCatalogDoesNotChooseTheContext(t *testing.T) {
 }
 
 func TestCluster_ResetAndSnapshots(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.expect("POST /subjects/saved/versions", avroRecord("Saved"), `"id":1,`)
 		w.Must(w.Controls.SaveSnapshot(w.Context(), "s"))
@@ -134,6 +138,7 @@ func TestCluster_ResetAndSnapshots(t *testing.T) {
 }
 
 func TestTopic_RecordsOfOtherWritersCount(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
 		// The client's request creates the topic, which must then be the registry's kind.
 		producer := w.Client(kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("_schemas"))
@@ -151,6 +156,7 @@ func TestTopic_RecordsOfOtherWritersCount(t *testing.T) {
 }
 
 func TestTopic_WithRetentionIsRefused(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
 		w.CreateTopic("_schemas", 1)
 		w.expect("POST /subjects/a/versions", avroRecord("R"), "cleanup.policy=compact")
@@ -158,6 +164,7 @@ func TestTopic_WithRetentionIsRefused(t *testing.T) {
 }
 
 func TestTopic_LostHistoryIsNotANewRegistry(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
 		admin := w.Admin
 		set := func(key, value string) {
@@ -182,6 +189,7 @@ func TestTopic_LostHistoryIsNotANewRegistry(t *testing.T) {
 }
 
 func TestTopic_CompactionIsNoLoss(t *testing.T) {
+	t.Parallel()
 	c := broker.Config{Overrides: map[string]string{"log.cleaner.backoff.ms": "100", "log.initial.task.delay.ms": "0"}}
 	runRegistry(t, 1, c, func(w *registryWorld) {
 		w.CreateTopic("_schemas", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0")
@@ -198,6 +206,7 @@ func TestTopic_CompactionIsNoLoss(t *testing.T) {
 }
 
 func TestTopic_IsNotSharedWithConfluentsServer(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{Overrides: map[string]string{"offsets.topic.num.partitions": "2"}}, func(w *registryWorld) {
 		w.expect("POST /subjects/a/versions", avroRecord("A"), "200")
 		joined := make(chan struct{})
@@ -215,6 +224,7 @@ func TestTopic_IsNotSharedWithConfluentsServer(t *testing.T) {
 
 // Clients do not retry "not found", so a leader that has been replaced unawares must not say it.
 func TestCluster_AReplacedLeaderDoesNotDenyANewSchema(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.expect("POST /subjects/a/versions", avroRecord("A"), `200 {"id":1,`)
 		old := w.schemasPartition().Leader
@@ -261,6 +271,7 @@ func TestCluster_AReplacedLeaderDoesNotDenyANewSchema(t *testing.T) {
 
 // Nor do clients retry a refusal, so a replaced leader must not base one on its old catalog.
 func TestCluster_AReplacedLeaderDoesNotRefuseAValidRequest(t *testing.T) {
+	t.Parallel()
 	const referrer = `{"schema":"[\"null\",\"B\"]","references":[{"name":"B","subject":"b","version":1}]}`
 	requests := map[string]string{
 		"POST /subjects/referrer/versions":    referrer,

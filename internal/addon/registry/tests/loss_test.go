@@ -15,6 +15,7 @@ import (
 )
 
 func TestTopic_ASingleBrokerSkipsTheIDsOfLostRecords(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		crashed, truncated bool
 		nextID             string

@@ -35,6 +35,7 @@ func (w *registryWorld) produce(topic string, records ...batches.Record) (outcom
 }
 
 func TestValidation(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.CreateTopic("ids", 1, "confluent.value.schema.validation=true")
 		w.CreateTopic("keys", 1, "redpanda.key.schema.id.validation=true")
@@ -106,6 +107,7 @@ func TestValidation(t *testing.T) {
 }
 
 func TestValidation_FollowsTheRegistryOnEveryBroker(t *testing.T) {
+	t.Parallel()
 	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
 		w.CreateTopic("t", 3, "confluent.value.schema.validation=true")
 		producer := w.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()))

@@ -1,2 +1,0 @@
-// Package tests tests tiered storage on clusters from internal/brokertest.
-package tests
