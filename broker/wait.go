@@ -22,14 +22,16 @@ func (b *Broker) WaitForGroup(ctx context.Context, group string) error {
 }
 
 // WaitForAssignment returns once a group will get a record that is sent now to a topic, also with
-// auto.offset.reset=latest. The topic "" stands for all that its current members subscribe to.
+// auto.offset.reset=latest. The topic "" stands for all that its current members subscribe to. The group ""
+// stands for all that have members and read the topic, of which there must be one.
 func (b *Broker) WaitForAssignment(ctx context.Context, group, topic string) error {
 	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Assigned(ctx, kafka, group, topic) })
 }
 
 // WaitForIdle returns once, at one moment, every group with members is stable and has committed all that
 // they subscribe to, no queue with workers has a due job, and no transaction is open. It cannot know of a
-// consumer that has not joined yet, so call WaitForAssignment first.
+// consumer that has not joined yet, so call WaitForAssignment first. If a client commits a record before it
+// has handled it, as librdkafka and kafka-go's ReadMessage do, use WaitForRecords instead.
 func (b *Broker) WaitForIdle(ctx context.Context) error {
 	warn := func(err error) {
 		b.log.Warn("the application is idle, but may not have finished", zap.NamedError("because", err))

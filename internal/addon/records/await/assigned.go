@@ -17,20 +17,60 @@ import (
 // Assigned waits until a group will get a record that is sent now, whatever its auto.offset.reset is. That
 // needs a member and a position for each partition of a topic or, if topic is "", of all that the members
 // subscribe to. A position is a committed offset, or a Fetch that the test controls have seen.
+//
+// The ID "" stands for all groups that have members and read the topic, of which there must be one.
 func Assigned(ctx context.Context, cl *kgo.Client, id, topic string) error {
 	c := newRemote(cl)
 	return poll(ctx, func() error { return assigned(ctx, c, id, topic) })
 }
 
 func assigned(ctx context.Context, c cluster, id, topic string) error {
-	g, err := c.group(ctx, id)
+	before, err := awaitedGroups(ctx, c, id, topic)
 	if err != nil {
 		return err
 	}
+	for _, g := range before {
+		if err := positioned(ctx, c, g, topic); err != nil {
+			return err
+		}
+	}
+	// A rebalance in the meantime may have discarded the positions.
+	after, err := awaitedGroups(ctx, c, id, topic)
+	same := func(a, b *groups.Group) bool {
+		return a.ID == b.ID && a.State == b.State && reflect.DeepEqual(a.Members, b.Members)
+	}
+	if err == nil && !slices.EqualFunc(before, after, same) {
+		return errMembersChanged
+	}
+	return err
+}
+
+// awaitedGroups returns the groups that the arguments of Assigned select, or fails if there is none.
+func awaitedGroups(ctx context.Context, c cluster, id, topic string) ([]*groups.Group, error) {
+	if id != "" {
+		g, err := c.group(ctx, id)
+		return []*groups.Group{g}, err
+	}
+	active, err := c.activeGroups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	active = slices.DeleteFunc(active, func(g *groups.Group) bool {
+		readsOthers := topic != "" && showsAllTopics(g) && !slices.Contains(subscribed(g), topic)
+		return g.State == abandoned || readsOthers
+	})
+	if len(active) == 0 {
+		return nil, missingGroup{topic: topic}
+	}
+	return active, nil
+}
+
+// positioned returns nil if a group has a member and a position for each partition of the topic.
+func positioned(ctx context.Context, c cluster, g *groups.Group, topic string) error {
 	if g.State != stable {
 		return errUnstable(g)
 	}
-	topics, err := narrow(id, subscribed(g), topic)
+	topics, err := narrow(g.ID, subscribed(g), topic)
 	if err != nil {
 		return err
 	}
@@ -43,21 +83,14 @@ func assigned(ctx context.Context, c cluster, id, topic string) error {
 		}
 		for _, p := range partitions {
 			if !isAssigned(g, p) {
-				return fmt.Errorf("group %s has not assigned %s-%d to a member", id, name, p.Partition)
+				return fmt.Errorf("group %s has not assigned %s-%d to a member", g.ID, name, p.Partition)
 			}
 			if needsReset(g, p) {
 				uncommitted = append(uncommitted, p)
 			}
 		}
 	}
-	if err := fetching(ctx, c, g, uncommitted); err != nil {
-		return err
-	}
-	after, err := c.group(ctx, id)
-	if err == nil && (after.State != stable || !reflect.DeepEqual(g.Members, after.Members)) {
-		return errMembersChanged
-	}
-	return err
+	return fetching(ctx, c, g, uncommitted)
 }
 
 // needsReset reports whether auto.offset.reset, or that of a share group, decides the position.

@@ -27,6 +27,8 @@ var pauses = retry.Policy{First: 10 * time.Millisecond, Max: 200 * time.Millisec
 type Unmet struct {
 	Seen  error // what the wait last saw instead
 	Cause error // of the context
+
+	forRecords bool // set by Topic, so that Explain adds the groups that may have yet to write them
 }
 
 func (u *Unmet) Error() string   { return u.Seen.Error() }
@@ -58,7 +60,7 @@ func poll(ctx context.Context, look func() error) error {
 			notify(ctx, seen)
 		}
 	}
-	return &Unmet{seen, context.Cause(ctx)}
+	return &Unmet{Seen: seen, Cause: context.Cause(ctx)}
 }
 
 // ended also covers the moment between a deadline, which fails requests, and the context's timer.

@@ -55,7 +55,7 @@ func newRemote(cl *kgo.Client) *remote {
 func (r *remote) group(ctx context.Context, id string) (*groups.Group, error) {
 	g, err := groups.Describe(ctx, r.cl, id)
 	if err == nil && !g.Exists() {
-		return nil, fmt.Errorf("group %s does not exist", id)
+		return nil, missingGroup{id: id}
 	}
 	return g, err
 }

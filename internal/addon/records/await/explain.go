@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxListed is how many groups, transactions or refusals an error names.
+	// maxListed is how many groups, topics, transactions or refusals an error names.
 	maxListed = 5
 	// explainTimeout is how long each search for a cause may outlast the wait.
 	explainTimeout = 2 * time.Second
@@ -38,18 +38,45 @@ func summarize(all []error) (summary error) {
 	return summary
 }
 
-// Explain adds to an *Unmet the requests that the brokers have recently refused, as far as the user may
-// see them. It returns any other result of a wait as it is. ctx may have ended.
+// Explain adds to an *Unmet its likely causes, as far as the user may see them: the groups or topics that
+// exist in place of a missing one, the groups with a lag, and the recent refusals. It returns any other
+// result of a wait as it is. ctx may have ended.
 func Explain(ctx context.Context, cl *kgo.Client, err error) error {
-	if !errors.As(err, new(*Unmet)) {
+	unmet, timedOut := errors.AsType[*Unmet](err)
+	if !timedOut {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTimeout)
 	defer cancel()
-	return summarize([]error{err, summarize(refusals(ctx, cl))})
+	refused := Refusals(ctx, cl) // first, because the other searches grow with the cluster
+	causes := []error{err, existing(ctx, cl, unmet.Seen)}
+	if unmet.forRecords {
+		causes = append(causes, lagging(ctx, newRemote(cl)))
+	}
+	return summarize(append(causes, summarize(refused)))
 }
 
-func refusals(ctx context.Context, cl *kgo.Client) (all []error) {
+// lagging names the groups with members that have a lag. It fetches nothing, because the user has not
+// asked for their topics, so a transaction's marker counts too.
+func lagging(ctx context.Context, c cluster) error {
+	active, _ := c.activeGroups(ctx) // the wait's own error matters more
+	var topics []string
+	for _, g := range active {
+		topics = append(topics, subscribed(g)...)
+	}
+	logs := c.logs(ctx, sortedSet(topics))
+	var all []error
+	for _, g := range active {
+		behind, err := reader{Group: g, topics: subscribed(g)}.behind(logs)
+		if err == nil && len(behind) > 0 {
+			all = append(all, errLag(g, behind))
+		}
+	}
+	return summarize(all)
+}
+
+// Refusals describes the requests that the brokers have recently refused, other than those of waits.
+func Refusals(ctx context.Context, cl *kgo.Client) (all []error) {
 	for _, b := range reportingBrokers(ctx, cl) {
 		// The wait's own error matters more than a broker that does not respond.
 		recent, _ := readReport(ctx, cl, b.NodeID, report.OfRefusals)

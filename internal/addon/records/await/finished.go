@@ -113,6 +113,9 @@ func unchanged(before, after map[string]offsets.Topic) error {
 
 // readable returns nil if all offsets of a topic are known.
 func readable(name string, t offsets.Topic) error {
+	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
+		return &offsets.MissingError{Topic: name}
+	}
 	err := t.Err
 	for _, log := range t.Partitions {
 		err = cmp.Or(err, log.Err)
@@ -122,14 +125,25 @@ func readable(name string, t offsets.Topic) error {
 
 // caughtUp returns nil if the reader has no committed record left in the logs of its topics.
 func (r reader) caughtUp(ctx context.Context, c cluster, logs map[string]offsets.Topic) error {
-	var behind []groups.Partition
+	behind, err := r.behind(logs)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(behind, func(p groups.Partition) bool { return c.hasRecords(ctx, p) }) {
+		return nil
+	}
+	return errLag(r.Group, behind)
+}
+
+// behind returns the partitions in which the reader has a lag.
+func (r reader) behind(logs map[string]offsets.Topic) (behind []groups.Partition, _ error) {
 	for _, name := range r.topics {
 		if !r.mustExist && errors.Is(logs[name].Err, kerr.UnknownTopicOrPartition) {
 			continue
 		}
 		partitions, err := positions(r.Group, name, logs[name])
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, p := range partitions {
 			if p.Lag > 0 && !(r.drained && p.Stored) { // a queue counts only the partitions that it has state for
@@ -137,10 +151,7 @@ func (r reader) caughtUp(ctx context.Context, c cluster, logs map[string]offsets
 			}
 		}
 	}
-	if !slices.ContainsFunc(behind, func(p groups.Partition) bool { return c.hasRecords(ctx, p) }) {
-		return nil
-	}
-	return errLag(r.Group, behind)
+	return behind, nil
 }
 
 // positions returns a group's position and lag in every partition of a topic, in order. Unlike

@@ -28,8 +28,8 @@ func groupFinished(ctx context.Context, c cluster, id, topic string) error {
 			return nil, errUnstable(g)
 		}
 		topics, err := narrow(id, sortedSet(append(g.Topics(), subscribed(g)...)), topic)
-		// A share group that has begun to read does not wait for the topics that nobody has created.
-		mustExist := g.Type != groups.Share || len(g.Partitions) == 0
+		// A group that has begun to read does not wait for its other topics, which may never be created.
+		mustExist := topic != "" || len(g.Partitions) == 0
 		return []reader{{Group: g, topics: topics, mustExist: mustExist}}, err
 	}
 	return finished(ctx, c, find, func() error { return nil })
@@ -48,10 +48,10 @@ func showsAllTopics(g *groups.Group) bool {
 // narrow returns the topics of a group that a wait is about: the given one, or all for "".
 func narrow(id string, topics []string, topic string) ([]string, error) {
 	switch {
-	case topic != "" && !slices.Contains(topics, topic):
-		return nil, fmt.Errorf("group %s does not read topic %s", id, topic)
 	case len(topics) == 0:
 		return nil, fmt.Errorf("group %s reads no topic", id)
+	case topic != "" && !slices.Contains(topics, topic):
+		return nil, fmt.Errorf("group %s does not read topic %s, but %s", id, topic, nearest(topics, topic))
 	case topic != "":
 		return []string{topic}, nil
 	}

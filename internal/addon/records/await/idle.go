@@ -18,7 +18,8 @@ import (
 // and transactions that the user may describe.
 //
 // A consumer that crashes looks like one that is closed on purpose. So a group that loses its members
-// during the wait does not fail it, but warn is told if that group still has a lag.
+// during the wait does not fail it, but warn is told if that group still has a lag. It is also told if no
+// group had members, which is right only in the test of a producer.
 func Idle(ctx context.Context, cl *kgo.Client, warn func(error)) error {
 	return untilIdle(ctx, newRemote(cl), warn)
 }
@@ -34,6 +35,9 @@ func untilIdle(ctx context.Context, c cluster, warn func(error)) error {
 	}
 	if err := poll(ctx, func() error { return idle(ctx, c, saw) }); err != nil {
 		return err
+	}
+	if len(topics) == 0 {
+		warn(errors.New("no group had members, so the wait has checked no consumer"))
 	}
 	for _, r := range latest {
 		delete(topics, r.ID)

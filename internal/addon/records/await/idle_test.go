@@ -40,7 +40,7 @@ func (*oneGroup) logs(context.Context, []string) map[string]offsets.Topic {
 func (*oneGroup) transactions(context.Context) ([]transactions.Listing, error) { return nil, nil }
 func (*oneGroup) hasRecords(context.Context, groups.Partition) bool            { return true }
 
-func TestIdle_WarnsOfAGroupThatLeavesWithALag(t *testing.T) {
+func TestIdle_WarnsUnlessTheConsumersHaveFinished(t *testing.T) {
 	for name, test := range map[string]struct {
 		before   string // the state at the first look
 		then     oneGroup
@@ -50,7 +50,8 @@ func TestIdle_WarnsOfAGroupThatLeavesWithALag(t *testing.T) {
 		"killed":                 {stable, oneGroup{state: abandoned}, 1},
 		"commits as it closes":   {stable, oneGroup{state: empty, committed: 2}, 0},
 		"finishes":               {stable, oneGroup{state: stable, committed: 2}, 0},
-		"killed before the wait": {abandoned, oneGroup{state: abandoned}, 0},
+		"killed before the wait": {abandoned, oneGroup{state: abandoned}, 1},
+		"never joined":           {empty, oneGroup{state: empty}, 1},
 	} {
 		c := oneGroup{state: test.before}
 		ctx := Watch(t.Context(), func(error) { c = test.then })
@@ -69,6 +70,17 @@ func TestGroupFinished_NeedsOnlyTheSubscriptions(t *testing.T) {
 			if (err == nil) != want {
 				t.Errorf("%s at offset %d: %v", state, committed, err)
 			}
+		}
+	}
+}
+
+func TestAwaitedGroups_NeedsALiveReader(t *testing.T) {
+	for _, test := range []struct {
+		state, topic string
+		found        bool
+	}{{stable, "", true}, {stable, "t", true}, {stable, "other", false}, {empty, "", false}, {abandoned, "", false}} {
+		if _, err := awaitedGroups(t.Context(), &oneGroup{state: test.state}, "", test.topic); (err == nil) != test.found {
+			t.Errorf("%+v: got %v", test, err)
 		}
 	}
 }

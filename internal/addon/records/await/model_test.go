@@ -24,9 +24,10 @@ type model struct {
 	random *rand.Rand
 	ends   map[string]int64
 	groups []*modelGroup
-	open   bool // a transaction
-	kafka  bool // the broker hides subscriptions during a rebalance
-	fuel   int  // the remaining events that make new work
+	input  string // the topic with the first record, which the first group reads
+	open   bool   // a transaction
+	kafka  bool   // the broker hides subscriptions during a rebalance
+	fuel   int    // the remaining events that make new work
 
 	condition func() bool
 	held      bool // the condition has been true at some moment of this attempt
@@ -52,9 +53,9 @@ func newModel(seed uint64) *model {
 		g.queue = g.kind == groups.Share && m.random.IntN(2) == 0
 		m.groups = append(m.groups, g)
 	}
-	topic := m.anyTopic()
-	m.ends[topic]++
-	m.groups[0].subscribe(topic)
+	m.input = m.anyTopic()
+	m.ends[m.input]++
+	m.groups[0].subscribe(m.input)
 	return m
 }
 
@@ -224,9 +225,16 @@ func (m *model) hasLag(g *modelGroup) bool {
 
 func (m *model) firstHasFinished() bool { return !m.hasLag(m.groups[0]) }
 
+func (g *modelGroup) lacksPosition(topic string) bool {
+	return !g.queue && slices.Contains(g.topics, topic) && !g.positioned[topic] && g.committed[topic] == 0
+}
+
 func (m *model) firstHasPositions() bool {
-	g := m.groups[0]
-	return g.queue || !slices.ContainsFunc(g.topics, func(topic string) bool { return !g.positioned[topic] && g.committed[topic] == 0 })
+	return !slices.ContainsFunc(modelTopics, m.groups[0].lacksPosition)
+}
+
+func (m *model) anyLacksPosition(topic string) bool {
+	return slices.ContainsFunc(m.groups, func(g *modelGroup) bool { return g.lacksPosition(topic) })
 }
 
 func (m *model) isIdle() bool {
@@ -244,6 +252,14 @@ func TestModel_NoWaitSucceedsEarly(t *testing.T) {
 		"group":    {func(m *model) error { return groupFinished(ctx, m, "0", "") }, (*model).firstHasFinished},
 		"queue":    {func(m *model) error { return queueEmpty(ctx, m, "0") }, (*model).firstHasFinished},
 		"assigned": {func(m *model) error { return assigned(ctx, m, "0", "") }, (*model).firstHasPositions},
+		"all assigned": {
+			func(m *model) error { return assigned(ctx, m, "", "") },
+			func(m *model) bool { return !slices.ContainsFunc(modelTopics, m.anyLacksPosition) },
+		},
+		"all assigned in a topic": {
+			func(m *model) error { return assigned(ctx, m, "", m.input) },
+			func(m *model) bool { return !m.anyLacksPosition(m.input) },
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(5000) {

@@ -30,6 +30,14 @@ type Records struct {
 
 // Topic waits until a topic has the records. It holds one fetch in memory.
 func Topic(ctx context.Context, cl *kgo.Client, want Records) error {
+	err := untilRecords(ctx, cl, want)
+	if unmet, timedOut := errors.AsType[*Unmet](err); timedOut {
+		unmet.forRecords = true
+	}
+	return err
+}
+
+func untilRecords(ctx context.Context, cl *kgo.Client, want Records) error {
 	if want.Count < 0 {
 		return errors.New("the number of records must not be negative")
 	}
@@ -53,7 +61,7 @@ func Topic(ctx context.Context, cl *kgo.Client, want Records) error {
 	t := tally{Records: want}
 	for t.matches < want.Count {
 		if ctx.Err() != nil {
-			return &Unmet{summarize([]error{t.describe(), heldBack(ctx, cl, want.Topic)}), context.Cause(ctx)}
+			return &Unmet{Seen: summarize([]error{t.describe(), heldBack(ctx, cl, want.Topic)}), Cause: context.Cause(ctx)}
 		}
 		notify(ctx, t.describe())
 		if err := t.add(ctx, consumer.PollFetches(ctx)); err != nil && !ended(ctx) {

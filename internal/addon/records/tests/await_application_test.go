@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/addon/queue"
+	"sluice/internal/addon/records/await"
 	"sluice/internal/brokertest"
 )
 
@@ -33,6 +34,17 @@ func assignment(c *brokertest.Cluster, group string) func(context.Context) error
 
 func noLag(c *brokertest.Cluster, group string) func(context.Context) error {
 	return func(ctx context.Context) error { return c.Nodes[0].WaitForGroup(ctx, group) }
+}
+
+// heartbeats lets a member of a consumer group join and get its assignment.
+func heartbeats(c *brokertest.Cluster, request *kmsg.ConsumerGroupHeartbeatRequest) {
+	for range 3 {
+		response, err := request.RequestWith(c.Context(), c.Kafka)
+		c.Must(err)
+		c.Must(kerr.ErrorForCode(response.ErrorCode))
+		request.MemberEpoch = response.MemberEpoch
+		c.Pass(time.Second)
+	}
 }
 
 func TestAwait_RebalanceHidesNoSubscription(t *testing.T) {
@@ -60,21 +72,12 @@ func TestAwait_RegexHasYetToMatchANewTopic(t *testing.T) {
 			Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000, SubscribedTopicRegex: new("t.*"),
 			Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
 		}
-		heartbeats := func() {
-			for range 3 {
-				response, err := request.RequestWith(c.Context(), c.Kafka)
-				c.Must(err)
-				c.Must(kerr.ErrorForCode(response.ErrorCode))
-				request.MemberEpoch = response.MemberEpoch
-				c.Pass(time.Second)
-			}
-		}
-		heartbeats()
+		heartbeats(c, &request)
 		c.Equal(within(c, noLag(c, "g")), "")
 		c.CreateTopic("t2", 1)
 		c.Send("t2", "tea")
 		c.Contains(within(c, noLag(c, "g")), "is in the state Assigning")
-		heartbeats()
+		heartbeats(c, &request)
 		c.Contains(within(c, noLag(c, "g")), "in t2-0 it has committed nothing")
 	})
 }
@@ -204,5 +207,50 @@ func TestAwait_KilledGroupBlocksOnlyItsOwnWaits(t *testing.T) {
 		mustWait(c, assignment(c, "g"))
 		c.Equal(within(c, assignment(c, "killed")), "group killed is in the state Abandoned, with 1 member")
 		c.Contains(within(c, noLag(c, "killed")), "a lag of 1")
+	})
+}
+
+func TestAwait_AssignedWithoutAName(t *testing.T) {
+	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+		readersOf := func(topic string) func(context.Context) error {
+			return func(ctx context.Context) error { return c.Nodes[0].WaitForAssignment(ctx, "", topic) }
+		}
+		c.Equal(within(c, readersOf("")), "no group has members; the cluster lists no groups")
+		c.CreateTopic("orders", 3)
+		c.CreateTopic("refunds", 1)
+		listener(c, "billing", "orders")
+		mustWait(c, readersOf(""))
+		c.Equal(within(c, readersOf("refunds")), "no group has a member that reads topic refunds; existing groups: billing")
+
+		c.Must(c.Controls.AddFault(broker.Fault{API: "ListOffsets", DelayMs: 8000}))
+		slow := listener(c, "support", "refunds", kgo.ClientID("slow"))
+		c.Pass(2 * time.Second)
+		c.Equal(within(c, readersOf("orders")), "")
+		c.Equal(within(c, readersOf("")), "group support has not begun to fetch refunds-0")
+		mustWait(c, readersOf(""))
+		c.Send("refunds", "tea")
+		c.Equal(len(c.Poll(slow)), "1")
+
+		invoice := func(ctx context.Context) error { return c.Nodes[0].WaitForRecords(ctx, "invoices", 1, "") }
+		c.Equal(within(c, invoice), "the topic invoices does not exist; existing topics: orders, refunds; "+
+			"group support has a lag of 1 and 1 member; in refunds-0 it has committed nothing")
+	})
+}
+
+func TestAwait_GroupNeedsOnlyOneOfItsTopics(t *testing.T) {
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		request := kmsg.ConsumerGroupHeartbeatRequest{
+			Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"orders", "retries"},
+			Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		}
+		heartbeats(c, &request)
+		c.Contains(within(c, noLag(c, "g")), "the topic orders does not exist; the cluster lists no topics")
+		c.CreateTopic("orders", 1)
+		heartbeats(c, &request)
+		c.Equal(within(c, noLag(c, "g")), "")
+		named := func(ctx context.Context) error { return await.Group(ctx, c.Kafka, "g", "retries") }
+		c.Equal(within(c, named), "the topic retries does not exist")
+		c.Send("orders", "tea")
+		c.Contains(within(c, noLag(c, "g")), "a lag of 1")
 	})
 }

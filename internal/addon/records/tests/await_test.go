@@ -76,16 +76,16 @@ func TestAwait_SaysWhatItSaw(t *testing.T) {
 		jobs := func(ctx context.Context) error { return node.WaitForQueue(ctx, "q") }
 		large := func(ctx context.Context) error { return node.WaitForRecords(ctx, "t", 2, ".value > 5") }
 		c.CreateQueue(queue.Spec{Name: "other"}) // so that the coordinators are running
-		c.Equal(within(c, group), "group g does not exist")
+		c.Equal(within(c, group), "group g does not exist; existing groups: other")
 		c.Equal(within(c, jobs), "no such queue: q")
-		c.Equal(within(c, large), "the topic t does not exist")
+		c.Equal(within(c, large), "the topic t does not exist; existing topics: other, other.dlq")
 
 		c.CreateTopic("t", 1)
 		c.Send("t", "9", "1")
 		commitAt(c, "g", "t", 1)
 		c.Equal(within(c, group), "group g has a lag of 1 and 0 members; in t-0 it is at offset 1 of 2")
 		c.Equal(within(c, large), `topic t has 1 of 2 matching records, among 2; the last other one has the key null and the value "1"`)
-		c.Equal(within(c, func(ctx context.Context) error { return await.Group(ctx, c.Kafka, "g", "other") }), "group g does not read topic other")
+		c.Equal(within(c, func(ctx context.Context) error { return await.Group(ctx, c.Kafka, "g", "other") }), "group g does not read topic other, but t")
 
 		// A wait in progress finds a new partition, and leaves a fault to the test's own clients.
 		c.Must(node.Controls().AddFault(broker.Fault{API: "Fetch", Error: "TOPIC_AUTHORIZATION_FAILED"}))

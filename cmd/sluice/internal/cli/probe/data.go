@@ -31,7 +31,7 @@ type dataFlags struct {
 
 func (d *dataFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&d.group, "group", "g", "", "wait until the group `ID` has no lag; with --topic, in that topic")
-	cmd.Flags().BoolVar(&d.assigned, "assigned", false, "with --group, wait instead until a record that is sent now will reach it")
+	cmd.Flags().BoolVar(&d.assigned, "assigned", false, "wait until a record that is sent now will reach the group, by default every\ngroup that has members")
 	cmd.Flags().BoolVar(&d.idle, "idle", false, "wait until all running consumers have finished, and no transaction is open")
 	cmd.Flags().StringVar(&d.queue, "queue", "", "wait until the queue `NAME` has no unfinished record")
 	cmd.Flags().StringVarP(&d.records.Topic, "topic", "t", "", "wait until the topic `NAME` exists")
@@ -61,7 +61,7 @@ func (v *givenOnce) Set(text string) error {
 }
 
 func (d *dataFlags) any() bool {
-	return d.idle || d.group != "" || d.queue != "" || d.records.Topic != ""
+	return d.idle || d.assigned || d.group != "" || d.queue != "" || d.records.Topic != ""
 }
 
 // check refuses an empty name, as from an unset variable, which must not pass for success.
@@ -75,8 +75,6 @@ func (d *dataFlags) check(cmd *cobra.Command) error {
 	switch {
 	case d.records.Topic == "" && (counts || d.filter != ""):
 		return exit.Usagef("--records and --filter need --topic")
-	case d.assigned && d.group == "":
-		return exit.Usagef("--assigned needs --group")
 	case d.records.Count < 0:
 		return exit.Usagef("--records must not be negative")
 	case d.filter == "":
@@ -117,7 +115,7 @@ func (d *dataFlags) awaitEach(ctx context.Context, cmd *cobra.Command, f *connec
 			met[0] = fmt.Sprintf("topic %s exists", d.records.Topic)
 		}
 	}
-	if d.group != "" {
+	if d.group != "" || d.assigned {
 		wait, result := await.Group, "has no lag"
 		if d.assigned {
 			wait, result = await.Assigned, "has its partitions"
@@ -125,7 +123,11 @@ func (d *dataFlags) awaitEach(ctx context.Context, cmd *cobra.Command, f *connec
 		if err := wait(ctx, c.Client, d.group, d.records.Topic); err != nil {
 			return "", err
 		}
-		met = append(met, fmt.Sprintf("group %s %s", d.group, result))
+		subject := "group " + d.group
+		if d.group == "" {
+			subject = "each group"
+		}
+		met = append(met, subject+" "+result)
 	}
 	if d.queue != "" {
 		if err := await.Queue(ctx, c.Client, d.queue); err != nil {

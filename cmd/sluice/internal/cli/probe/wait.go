@@ -50,7 +50,8 @@ Transaction markers and aborted records count neither as records nor as lag.
 
 --idle comes last. It waits for a moment at which every group with members is stable and has no lag,
 no queue with workers has a due job, and no transaction is open. It cannot know of a consumer that has
-not joined yet, so wait with --group and --assigned before you send.
+not joined yet, so wait with --assigned before you send. --idle and --group judge by committed offsets.
+If a client commits a record before it has handled it, as librdkafka does, wait for its output instead.
 
 The exit code is 0 on success. After --timeout it is 1, as Docker, systemd and Kubernetes expect of a
 health check, and the message says what the command saw instead. A usage error exits 2.`,
@@ -58,7 +59,7 @@ health check, and the message says what the command saw instead. A usage error e
   sluice wait --timeout 2m -b kafka:9092
   sluice wait --timeout 3s --quiet --admin localhost:9644     # as a container's health check
   sluice wait --group billing
-  sluice wait --group billing --assigned && sluice produce orders tea && sluice wait --idle
+  sluice wait --assigned && sluice produce orders tea && sluice wait --topic invoices --records 1
   sluice wait --topic invoices --records 3 --filter '.value.total > 100'`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
