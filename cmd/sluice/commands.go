@@ -35,6 +35,7 @@ type command struct {
 // commands returns all commands but serve, in the order of the reference.
 func commands() []command {
 	return []command{
+		{"run", newRunCommand},
 		{"demo", newDemoCommand},
 		{"format", newFormatCommand},
 		{"random-uuid", newRandomUUIDCommand},

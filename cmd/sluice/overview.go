@@ -10,7 +10,7 @@ import (
 )
 
 // dailyCommands get a line each in `sluice --help`.
-var dailyCommands = []string{"serve", "topic", "produce", "consume", "group", "queue", "schema", "wait", "doctor", "demo"}
+var dailyCommands = []string{"serve", "run", "topic", "produce", "consume", "group", "queue", "schema", "wait", "doctor", "demo"}
 
 // commandSubjects get a line each too, with only the names. A command in neither list is under "other".
 var commandSubjects = []struct {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
@@ -100,22 +101,25 @@ the environment over the file, and the file over the profile.`,
 				}
 				f.config = args[0]
 			}
-			if f.fixture {
-				f.applyFixtureDefaults(cmd.Flags().Changed)
+			if err := f.complete(cmd); err != nil {
+				return err
 			}
-			f.adminSet = cmd.Flag("admin").Changed
-			if flag := cmd.Flag("data"); flag.Changed && f.data == "" {
-				return exit.Usagef("--data is empty: name a directory, or leave it out")
-			}
-			if f.drill != "" && f.config != "" {
-				return exit.Usagef("--drill would restore into the data directories of --config: give it --data, or on a staging cluster set sluice.tiered.read.only=true")
-			}
-			f.ephemeral = f.ephemeral || f.drill != "" && f.data == ""
 			return serve(cmd.Context(), f)
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
+	f.addBrokerFlags(flags)
+	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print Apache Kafka's startup log lines, for tools that wait for them")
+	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input closes, such as when the parent process exits")
+	f.addFixtureFlags(flags)
+	addImageFlag(flags, &f.image)
+	addImageArgumentsFlag(flags, &f.imageArguments)
+	return cmd
+}
+
+// addBrokerFlags defines the flags that `sluice run` has too.
+func (f *serveFlags) addBrokerFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.config, "config", "", "a Kafka server.properties `FILE`")
 	flags.StringVar(&f.profile, "profile", "", "the defaults to use, `NAME`: dev or kafka (default $SLUICE_PROFILE, else dev; with --config kafka)")
 	flags.StringVar(&f.kafka, "kafka-version", os.Getenv("SLUICE_KAFKA_VERSION"), "for development: behave as this `RELEASE` of Apache Kafka, from 2.8 on, such as 3.9\n($SLUICE_KAFKA_VERSION)")
@@ -144,12 +148,22 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&f.clusterID, "cluster-id", "", "the `ID` of the cluster to create in an empty data directory (default a new one)")
 	flags.StringVar(&f.logFormat, "log-format", "console", "log `FORMAT`: console or json")
-	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print Apache Kafka's startup log lines, for tools that wait for them")
-	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input closes, such as when the parent process exits")
-	f.addFixtureFlags(flags)
-	addImageFlag(flags, &f.image)
-	addImageArgumentsFlag(flags, &f.imageArguments)
-	return cmd
+}
+
+// complete sets the fields that depend on which flags were given.
+func (f *serveFlags) complete(cmd *cobra.Command) error {
+	if f.fixture {
+		f.applyFixtureDefaults(cmd.Flags().Changed)
+	}
+	f.adminSet = cmd.Flag("admin").Changed
+	if flag := cmd.Flag("data"); flag.Changed && f.data == "" {
+		return exit.Usagef("--data is empty: name a directory, or leave it out")
+	}
+	if f.drill != "" && f.config != "" {
+		return exit.Usagef("--drill would restore into the data directories of --config: give it --data, or on a staging cluster set sluice.tiered.read.only=true")
+	}
+	f.ephemeral = f.ephemeral || f.drill != "" && f.data == ""
+	return nil
 }
 
 func serve(ctx context.Context, f serveFlags) error {
@@ -221,6 +235,11 @@ func serve(ctx context.Context, f serveFlags) error {
 	case <-b.Failed():
 	}
 	tell(supervisorStopping)
+	return stopBroker(ctx, b)
+}
+
+// stopBroker also returns the error of a broker that has failed earlier.
+func stopBroker(ctx context.Context, b running) error {
 	stopping, cancelStop := context.WithTimeout(ctx, stopTimeout)
 	defer cancelStop()
 	return errors.Join(b.Stop(stopping), b.Err())

@@ -11,6 +11,7 @@ import (
 // earlier releases, and of the same idea in our other commands.
 var spellings = map[string]map[string]string{
 	"sluice serve":                  {"override": "set"},
+	"sluice run":                    {"override": "set"},
 	"sluice topic create":           {"replication-factor": "replicas", "config": "set"},
 	"sluice produce":                {"broker-list": "bootstrap-server", "compression-codec": "compression", "request-required-acks": "acks"},
 	"sluice consume":                {"max-messages": "max", "offset": "from"},

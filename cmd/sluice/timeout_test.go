@@ -23,7 +23,7 @@ import (
 
 // offlineCommands contact no broker, so they need no --timeout. The hooks of "kubernetes" run only in
 // a pod, and have fixed timeouts.
-var offlineCommands = []string{"serve", "demo", "format", "random-uuid", "dump", "repair", "recover-quorum", "context", "docs", "version", "completion", "help", "kubernetes"}
+var offlineCommands = []string{"serve", "run", "demo", "format", "random-uuid", "dump", "repair", "recover-quorum", "context", "docs", "version", "completion", "help", "kubernetes"}
 
 const anyFile = "timeout_test.go"
 

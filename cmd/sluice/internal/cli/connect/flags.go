@@ -22,6 +22,11 @@ const DefaultAddress = "localhost:9092"
 // DefaultSource is Target.Source when the user has named no cluster.
 const DefaultSource = "the default"
 
+const environmentSource = "$SLUICE_BOOTSTRAP"
+
+// LoginVariable has the NAME:PASSWORD for the brokers of $SLUICE_BOOTSTRAP. `sluice run --user` sets it.
+const LoginVariable = "SLUICE_BOOTSTRAP_LOGIN"
+
 // Annotation marks the flags of this package, so that help texts can show them apart.
 const Annotation = "sluice_connection"
 
@@ -136,7 +141,7 @@ func (f *Flags) Target() (Target, error) {
 		}
 	} else if len(environment) > 0 {
 		t.Seeds = environment
-		t.Source = "$SLUICE_BOOTSTRAP"
+		t.Source = environmentSource
 	}
 	if len(f.Bootstrap) > 0 {
 		t.Seeds = splitAddresses(strings.Join(f.Bootstrap, ","))
@@ -149,6 +154,11 @@ func (f *Flags) Target() (Target, error) {
 		return t, exit.Usagef("%s: %w", t.Source, err)
 	}
 	f.overrideSecurity(&t.Security, os.Getenv)
+	// Like a context's login, this one must reach no other address, and gives way to the flags.
+	if login := os.Getenv(LoginVariable); login != "" && t.Source == environmentSource && t.Security.Mechanism == "" {
+		t.Security.Mechanism = credentials.Plain
+		t.Security.User, t.Security.Password, _ = strings.Cut(login, ":")
+	}
 	return t, t.Security.check()
 }
 

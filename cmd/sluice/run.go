@@ -1,0 +1,124 @@
+package main
+
+// `sluice run` is a fixture for any program. The broker runs in this process, so it cannot be left
+// behind, and the command is a child in the same process group, so it shares the terminal.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.uber.org/zap"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/assembly/fixture"
+	"sluice/internal/base/memory"
+)
+
+type runFlags struct {
+	serveFlags
+	variables []string // the names of --env
+}
+
+func newRunCommand() *cobra.Command {
+	f := runFlags{serveFlags: serveFlags{fixture: true}}
+	cmd := &cobra.Command{
+		Use:   "run [flags] -- COMMAND [ARGUMENT...]",
+		Short: "Run a command, such as a test suite, with a broker of its own",
+		Long: `Start a broker in memory on free ports, run the command, and stop the broker. The flags that
+configure the broker of "sluice serve" apply, such as --listen, --nodes, --set and --init.
+
+The command finds the address in $KAFKA_BOOTSTRAP_SERVERS, $SPRING_KAFKA_BOOTSTRAP_SERVERS and
+$SLUICE_BOOTSTRAP, so the sluice commands that it runs need no flags. --schema-registry also sets
+$SCHEMA_REGISTRY_URL, and --sqs sets $AWS_ENDPOINT_URL_SQS.
+
+Standard input and output, signals and the exit code are the command's. The broker's warnings go to
+standard error, and after a failure so do the requests that it has refused.`,
+		Example: `  sluice run -- cargo test
+  sluice run --env KAFKA_BROKERS -- npm test
+  sluice run --listen localhost:9092 --schema-registry localhost:0 -- dotnet test`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 || args[0] == "" {
+				return exit.Usagef("name the command to run, as in: sluice run -- cargo test")
+			}
+			for _, name := range f.variables {
+				if name == "" || strings.ContainsAny(name, "=, ") {
+					return exit.Usagef("--env %q: want the name of one variable, which gets the broker's address", name)
+				}
+			}
+			if err := f.complete(cmd); err != nil {
+				return err
+			}
+			child := newChild(args)
+			if err := f.run(cmd.Context(), child); err != nil {
+				return err
+			}
+			return exitLike(child.ProcessState)
+		},
+	}
+	flags := cmd.Flags()
+	flags.SetInterspersed(false) // the flags after the command are its own, also without "--"
+	f.addBrokerFlags(flags)
+	flags.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // their help gives the defaults of serve
+	flags.StringArrayVar(&f.variables, "env", nil, "also put the broker's address in the variable `NAME`; may be given several times")
+	return cmd
+}
+
+// run returns nil if the broker has served until the child ended, with whatever status.
+func (f runFlags) run(ctx context.Context, child *exec.Cmd) error {
+	log, level, err := newLoggerTo(f.logOutput(), f.logLevel, f.logFormat)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Sync() }() // fails only if the reader is gone
+	tuning, err := chooseTuning(os.Getenv, memory.CgroupLimit())
+	if err != nil {
+		return err
+	}
+	// Unlike serve, this neither coarsens the timers nor ignores SIGPIPE: the child would inherit both.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	tuning.limitMemory()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go tuning.manageHeap(ctx)
+
+	c, err := f.brokerConfig(log)
+	if err != nil {
+		return err
+	}
+	c.LogLevel = &level
+	ctx = f.configureFixture(ctx, &c)
+	b, err := f.start(ctx, c)
+	if err != nil {
+		return err
+	}
+	child.Env = childEnvironment(b, c.Users, f.variables)
+	err = runChild(child)
+	if err == nil && !child.ProcessState.Success() {
+		showRefusals(ctx, b, log)
+	}
+	return errors.Join(err, stopBroker(ctx, b))
+}
+
+// showRefusals repeats at the end of the output what the warnings may have said long before.
+func showRefusals(ctx context.Context, b running, log *zap.Logger) {
+	if b.Nodes()[0].AdminAddress() == "" { // --admin off
+		return
+	}
+	refusals, err := fixture.Refusals(ctx, ownerURL(ctx, b))
+	if err != nil {
+		log.Warn("failed to list the refused requests", zap.Error(err))
+	}
+	_ = log.Sync() // so that the queued warnings come first; fails only if the reader is gone
+	for _, refusal := range refusals {
+		fmt.Fprintln(os.Stderr, "sluice:", output.Clean(refusal))
+	}
+}
