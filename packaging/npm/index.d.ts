@@ -54,14 +54,17 @@ export interface Broker {
   admin: string
   schemaRegistryUrl?: string
   controls: Controls
-  createTopic(name: string, options?: { partitions?: number }): Promise<void>
+  createTopic(name: string, options?: number | { partitions?: number }): Promise<void>
   /** Resolves once the broker has stored the record. */
+  send(topic: string, value: Data, key: Data, headers?: Record<string, Data>): Promise<void>
   send(topic: string, value: Data, options?: { key?: Data, headers?: Record<string, Data> }): Promise<void>
   /** Resolves to the committed records that the topic has now, by partition and offset. */
   records(topic: string): Promise<StoredRecord[]>
   /** Resolves to the values of those records as text. One that has a schema is JSON. */
   values(topic: string): Promise<(string | null)[]>
-  /** Resolves once a record that is sent now will reach the group. */
+  /** Resolves once a record that is sent now will reach the group or, without one, all that have members. */
+  waitForAssignment(options?: WaitOptions & { topic?: string }): Promise<void>
+  waitForAssignment(group: string, topic: string, options?: WaitOptions): Promise<void>
   waitForAssignment(group: string, options?: WaitOptions & { topic?: string }): Promise<void>
   /** Resolves once all running consumers have finished, and no transaction is open. */
   waitForIdle(options?: WaitOptions): Promise<void>
@@ -70,6 +73,7 @@ export interface Broker {
   /** Resolves once the queue has no unfinished record. */
   waitForQueue(queue: string, options?: WaitOptions): Promise<void>
   /** Resolves once the topic has that many committed records that pass the jq filter. */
+  waitForRecords(topic: string, records: number, filter: string, options?: WaitOptions): Promise<void>
   waitForRecords(topic: string, records?: number, options?: WaitOptions & { filter?: string }): Promise<void>
   /** Empties the broker. Create new clients afterwards. */
   reset(): Promise<void>

@@ -17,7 +17,7 @@ func TestBillsAnOrder(t *testing.T) {
 
 	kafka.WaitForAssignment(t, "billing", "orders")
 	kafka.Send(t, "orders", "tea")
-	kafka.WaitForIdle(t)
+	kafka.WaitForRecords(t, "invoices", 1, "")
 	if got := kafka.Values(t, "invoices"); !slices.Equal(got, []string{"invoice for tea"}) {
 		t.Errorf("the invoices are %q", got)
 	}

@@ -17,6 +17,6 @@ afterAll(async () => {
 test('bills an order', async () => {
   await kafka.waitForAssignment('billing')
   await kafka.send('orders', 'tea')
-  await kafka.waitForIdle()
+  await kafka.waitForRecords('invoices', 1)
   expect(await kafka.values('invoices')).toEqual(['invoice for tea'])
 })

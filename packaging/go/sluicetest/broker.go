@@ -6,7 +6,7 @@
 //	startApplication(t, kafka.BootstrapServers)
 //	kafka.WaitForAssignment(t, "billing", "orders")
 //	kafka.Send(t, "orders", "tea")
-//	kafka.WaitForIdle(t)
+//	kafka.WaitForRecords(t, "invoices", 1, "")
 //	invoices := kafka.Values(t, "invoices")
 //
 // A method that fails calls t.Fatalf, so call it on the goroutine of that test. Parallel tests may
@@ -20,6 +20,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -93,6 +94,16 @@ func Start(t testing.TB, o Options) *Broker {
 	return b
 }
 
+// StartShared is Start for TestMain, which has no test. The broker runs until Close, or until this
+// process ends.
+func StartShared(o Options) (*Broker, error) {
+	b, err := start(o.command(), "shared", stopTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("the broker did not start: %w", err)
+	}
+	return b, nil
+}
+
 func start(cmd *exec.Cmd, test string, killAfter time.Duration) (*Broker, error) {
 	// Standard input ends with this process, however it ends, and the broker with it.
 	stdin, err := cmd.StdinPipe()
@@ -116,6 +127,8 @@ func start(cmd *exec.Cmd, test string, killAfter time.Duration) (*Broker, error)
 	go func() {
 		defer close(shown)
 		showWarnings(test, io.MultiReader(strings.NewReader(said), log))
+		// A caller may keep only the address. The garbage collector would then close the pipe.
+		runtime.KeepAlive(stdin)
 	}()
 	b.stop = sync.OnceValue(func() error {
 		kill := time.AfterFunc(killAfter, func() { _ = cmd.Process.Kill() }) // Wait reports it
@@ -164,6 +177,9 @@ func (b *Broker) Stop(t testing.TB) {
 		t.Fatalf("the broker has failed: %v", err)
 	}
 }
+
+// Close is Stop without a test.
+func (b *Broker) Close() error { return b.stop() }
 
 // Reset deletes all topics, groups, transactions, schemas and faults, and applies the set-up file.
 // Create new clients afterwards.
