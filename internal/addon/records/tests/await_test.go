@@ -78,7 +78,7 @@ func TestAwait_SaysWhatItSaw(t *testing.T) {
 		c.CreateQueue(queue.Spec{Name: "other"}) // so that the coordinators are running
 		c.Equal(within(c, group), "group g does not exist; existing groups: other")
 		c.Equal(within(c, jobs), "no such queue: q")
-		c.Equal(within(c, large), "the topic t does not exist; existing topics: other, other.dlq")
+		c.Equal(within(c, large), "the topic t does not exist; existing topics: dlq.other, other")
 
 		c.CreateTopic("t", 1)
 		c.Send("t", "9", "1")
