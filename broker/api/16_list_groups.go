@@ -21,7 +21,8 @@ import (
 // It lists the groups of which this node is the coordinator: clients ask all brokers.
 //
 // Differences from Apache Kafka: the tagged field queuewire.Using narrows the list, and the response then
-// has queuewire.HiddenUse if ACLs hide such a group, or it has members that may not have committed.
+// has queuewire.HiddenUse if ACLs hide such a group, or it has members that may not have committed. The
+// type queuewire.GroupType widens the list.
 
 func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply {
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
@@ -33,6 +34,9 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 	list := func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup { return m.ListGroups(filter) }
 	reply, complete := c.Pending()
 	listAll(h.Groups, list, func(listed []kmsg.ListGroupsResponseGroup, err error) {
+		if err == nil && slices.Contains(request.TypesFilter, queuewire.GroupType) {
+			listed = append(listed, h.unlistedQueues(listed)...)
+		}
 		complete(c.listGroupsResponse(request, listed, err))
 	})
 	return reply

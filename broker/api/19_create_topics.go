@@ -10,7 +10,7 @@ package api
 //
 // As in Kafka, topics succeed or fail independently, validate_only changes nothing, and new topics
 // have leaders when the response arrives. Unlike Kafka, sluice.cap.replication.factor lowers a
-// replication factor that exceeds the number of brokers.
+// replication factor that exceeds the number of brokers, and the request can carry queuewire.WithConfigs.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +20,8 @@ import (
 
 func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) Reply {
 	request = h.topicCreator().CapReplicas(request, c.ClientID)
-	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(metadata.CreateTopicsWithin(request, c.mutationQuota(6))))
+	op := h.topicsOp(c, &request.UnknownTags, 6, func(q metadata.MutationQuota) metadata.Op { return metadata.CreateTopicsWithin(request, q) })
+	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(op))
 }
 
 // awaitCreatedTopics delays a forwarded CreateTopics response until the brokers serve its topics.

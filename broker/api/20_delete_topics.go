@@ -6,7 +6,8 @@ package api
 // flexible; 5 adds the error message and may return THROTTLING_QUOTA_EXCEEDED; 6 takes names or
 // ids, and returns both.
 //
-// Differences from Apache Kafka: results are in request order; Kafka shuffles them.
+// Differences from Apache Kafka: results are in request order; Kafka shuffles them. The request can
+// carry queuewire.WithConfigs.
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,7 +21,8 @@ func (h *Handlers) deleteTopics(c *Context, request *kmsg.DeleteTopicsRequest) R
 		code, message := deletionDisabled(request.Version)
 		return Respond(deleteTopicsFailed(request, code, message))
 	}
-	return h.change(c, request, int64(request.TimeoutMillis), metadata.DeleteTopicsWithin(request, c.mutationQuota(5)))
+	op := h.topicsOp(c, &request.UnknownTags, 5, func(q metadata.MutationQuota) metadata.Op { return metadata.DeleteTopicsWithin(request, q) })
+	return h.change(c, request, int64(request.TimeoutMillis), op)
 }
 
 func deleteTopicsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {

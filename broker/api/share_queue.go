@@ -31,6 +31,10 @@ func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffs
 	if inspect == nil || inspect.Peek != 0 && len(request.Groups) != 1 {
 		return
 	}
+	if g.ErrorCode == 0 && len(g.Topics) == 0 {
+		h.noteHiddenTopics(c, g)
+		return
+	}
 	results := map[sharestate.Key]*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}
 	for _, t := range g.Topics {
 		for i, p := range t.Partitions {
@@ -82,8 +86,13 @@ func (h *Handlers) hintAtQueue(groupID, clientID, clientHost string) {
 	}
 }
 
-// moveShareOffsets resets or purges partitions, and returns the outcome for each topic.
+// moveShareOffsets starts, resets or purges partitions, and returns the outcome for each topic.
 func (h *Handlers) moveShareOffsets(c *Context, request *kmsg.AlterShareGroupOffsetsRequest, offsets map[sharestate.Key]int64) (map[uuid.UUID]error, error) {
+	if len(request.Topics) == 1 {
+		if start := queuewire.Get[queuewire.Start](&request.Topics[0].UnknownTags); start != nil {
+			return h.startQueue(request.GroupID, start, offsets)
+		}
+	}
 	if queuewire.Get[queuewire.Purge](&request.UnknownTags) == nil {
 		return h.ShareOffsets.Change(request.GroupID, func(m *group.Machine, nowMs int64) (*group.ShareChange, machine.Effects, error) {
 			return m.AlterShareOffsets(nowMs, request.GroupID, offsets)

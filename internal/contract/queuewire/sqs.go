@@ -42,6 +42,16 @@ func AllowPolicyIn(configs map[string]string) string {
 	return attributes.Policy
 }
 
+// CreatedBySQS reports whether a group's configs are those of a queue from CreateQueue. Such a queue
+// exists only while the topic with its name does.
+func CreatedBySQS(configs map[string]string) bool {
+	var attributes struct {
+		Created int64 `json:"created"`
+	}
+	_ = json.Unmarshal([]byte(configs[SQSAttributes]), &attributes) // unset, or edited by hand
+	return attributes.Created != 0
+}
+
 // PolicyAllows reports whether the JSON of an AllowPolicy, which may be empty, admits a queue's dead letters.
 func PolicyAllows(policy, queue string) bool {
 	if policy == "" {
