@@ -43,7 +43,7 @@ func withStatus(err error) error {
 	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter), errors.Is(err, queue.ErrNoOriginal):
 		return web.Errorf(http.StatusNotFound, "%w", err)
 	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered),
-		errors.Is(err, kafkaclient.ErrRecreated), errors.Is(err, replay.ErrTooFewPartitions):
+		errors.Is(err, queue.ErrNotStarted), errors.Is(err, kafkaclient.ErrRecreated), errors.Is(err, replay.ErrTooFewPartitions):
 		return web.Errorf(http.StatusConflict, "%w", err)
 	case !ok:
 		return err

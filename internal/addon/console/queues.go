@@ -39,6 +39,9 @@ func newQueueStatus(d queue.Description) queueStatus {
 	if d.Error != "" {
 		s.Problems = append(s.Problems, d.Error)
 	}
+	if d.NotStarted {
+		s.Problems = append(s.Problems, "The queue is not started; "+queue.StartAdvice(d.Topics)+".")
+	}
 	if d.Lost > 0 {
 		s.Problems = append(s.Problems, fmt.Sprintf("Retention, DeleteRecords or compaction removed %d of the records before they were finished.", d.Lost))
 	}

@@ -71,8 +71,8 @@ func errWithoutDeadLetters(name string, configs map[string]string) error {
 
 // countUnfinished counts the records of a dead-letter queue, whatever their source.
 func (c *Client) countUnfinished(ctx context.Context, dead string) (count int64, err error) {
-	partitions, err := c.partitions(ctx, dead, &queuewire.Inspect{})
-	for _, p := range partitions {
+	r, err := c.reading(ctx, dead, &queuewire.Inspect{})
+	for _, p := range r.partitions {
 		if p.err != nil {
 			return 0, p.err
 		}

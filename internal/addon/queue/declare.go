@@ -3,6 +3,7 @@ package queue
 // Queues as declarations: what differs from a Spec, and the Spec of an existing queue.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,20 +12,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"sluice/internal/contract/queuewire"
 )
 
 // Pending returns the group configs that a queue lacks to match a Spec, once the broker has confirmed
-// that it would accept them. exists is false if Create has not completed the queue.
+// that it would accept them. exists is false if the queue is missing, or only Create can give
+// it its topic.
 func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string, exists bool, err error) {
 	if err := s.check(); err != nil {
 		return nil, false, err
 	}
 	current, err := c.settings(ctx, s.Name)
 	if err == nil {
-		var topics []string
-		topics, err = c.topics(ctx, s.Name)
-		exists = len(topics) > 0
+		var r reading
+		r, err = c.reading(ctx, s.Name, nil)
+		startable := s.Topic == "" && current[queuewire.Enable] == "true"
+		exists = len(r.partitions) > 0 && (!r.notStarted || startable)
 	}
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return nil, false, err
@@ -41,22 +46,52 @@ func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string
 		if !s.DeadLettersReady || current[deadLetterTopicKey] != "" && !toQueue {
 			delete(configs, deadLetterTopicKey)
 		}
-	} else if !s.DeadLettersReady {
-		if err := c.checkDeadLetters(ctx, s.parts()); err != nil {
+	} else if q := s.ownParts(); q.DeadLetterTopic != "" {
+		found, err := c.snapshot(ctx, q)
+		if err != nil {
+			return nil, false, err
+		}
+		if err := c.checkDeadLetters(ctx, q, found.deadLetters); err != nil {
 			return nil, false, err
 		}
 	}
 	if len(configs) == 0 {
 		return nil, exists, nil
 	}
-	request := alterGroupRequest(s.Name, nil, configs)
+	request := setting(s.Name, configs).Request()
 	request.ValidateOnly = true
-	return configs, exists, c.sendAlterGroup(ctx, request)
+	return configs, exists, c.alterGroup(ctx, request)
 }
 
 // Update sets group configs of a queue, and keeps the others.
 func (c *Client) Update(ctx context.Context, name string, configs map[string]string) error {
-	return c.alterGroup(ctx, name, nil, configs)
+	return c.alterGroup(ctx, setting(name, configs).Request())
+}
+
+// LostDeadLetterTopic returns the dead-letter topic of a Spec if the existing queue names it too, and
+// it is missing. Otherwise it returns "".
+func (c *Client) LostDeadLetterTopic(ctx context.Context, s Spec) (string, error) {
+	topic := s.ownParts().DeadLetterTopic
+	if first, listed := c.known.starts.Lookup(topic, 0); topic == "" || listed && first.Err == nil {
+		return "", nil
+	}
+	if _, err := c.layout(ctx, topic); !isMissing(err) {
+		return "", refusal("describe topic "+topic, ignore(err, kerr.TopicAuthorizationFailed), nil)
+	}
+	configs, err := c.settings(ctx, s.Name)
+	if configs[deadLetterTopicKey] != topic {
+		return "", err
+	}
+	return topic, nil
+}
+
+// CreateDeadLetterTopic creates the dead-letter topic of a Spec as Create does, unless it exists.
+func (c *Client) CreateDeadLetterTopic(ctx context.Context, s Spec) error {
+	found, err := c.snapshot(ctx, s.ownParts())
+	if err := cmp.Or(err, found.source.denied); err != nil {
+		return err
+	}
+	return c.ensureTopics(ctx, s.missingDeadLetters(found, found.source.configs)...)
 }
 
 // SpecOf returns a Spec that gives a queue the same group configs. It has no settings of topics.

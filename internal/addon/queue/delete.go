@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,12 +23,43 @@ type Deleted struct {
 // Delete removes a queue without consumers: its group, its configs and the topics it owns. If the
 // caller lacks a permission for one of those, it removes none.
 func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
-	return c.remove(ctx, name, false)
+	var d deletion
+	err := whileOutdated(ctx, func() (err error) {
+		d, err = c.planDeletion(ctx, name)
+		if err != nil {
+			return err
+		}
+		return c.undefine(ctx, d.result.Deleted, replacing(name, d.configs, nil))
+	})
+	if err != nil {
+		return nothingDeleted(name), err
+	}
+	// The groups go after the write, or a polling worker would start the queue again.
+	groupsErr := retryStep(ctx, func() error { return c.deleteGroups(ctx, d.groups) })
+	recordsErr := c.deleteRecords(ctx, name, d.unread)
+	if err := errors.Join(groupsErr, recordsErr); err != nil {
+		return d.result, fmt.Errorf("%w: %w", ErrLeftBehind, err)
+	}
+	return d.result, nil
 }
 
-func (c *Client) remove(ctx context.Context, name string, dryRun bool) (Deleted, error) {
-	d := Deleted{Name: name, Deleted: []string{}, Kept: []string{}}
-	configs, err := c.settings(ctx, name)
+func nothingDeleted(name string) Deleted {
+	return Deleted{Name: name, Deleted: []string{}, Kept: []string{}}
+}
+
+// A deletion is what Delete removes.
+type deletion struct {
+	result  Deleted
+	configs map[string]string
+	groups  []string
+	// unread is the result of unreadEnds. It is from before the write, so that it covers no job of a
+	// later queue.
+	unread kadm.Offsets
+}
+
+func (c *Client) planDeletion(ctx context.Context, name string) (d deletion, err error) {
+	d.result = nothingDeleted(name)
+	d.configs, err = c.settings(ctx, name)
 	if err != nil {
 		return d, err
 	}
@@ -35,46 +67,31 @@ func (c *Client) remove(ctx context.Context, name string, dryRun bool) (Deleted,
 	if err != nil {
 		return d, err
 	}
-	if _, err := c.layout(ctx, name); err == nil && len(used) == 0 {
-		used = append(used, name) // an interrupted Delete has removed the group
+	if len(used) == 0 { // the queue is not started
+		switch _, err := c.layout(ctx, name); {
+		case err == nil:
+			used = append(used, name)
+		case !isMissing(err) && !errors.Is(err, kerr.TopicAuthorizationFailed):
+			return d, refusal("describe topic "+name, err, nil)
+		}
 	}
-	if topic := configs[deadLetterTopicKey]; topic != "" {
+	if topic := d.configs[deadLetterTopicKey]; topic != "" && !slices.Contains(used, topic) {
 		used = append(used, topic)
 	}
 	doomed, err := c.exclusiveTopics(ctx, name, used, c.topicsUsed)
 	if err != nil {
 		return d, err
 	}
-	groups, err := c.deletableGroups(ctx, name, configs)
+	d.groups, err = c.deletableGroups(ctx, name, d.configs)
 	if err != nil {
 		return d, err
 	}
-	if dryRun {
-		return Deleted{name, append(d.Deleted, doomed...), append(d.Kept, without(used, doomed)...)}, nil
+	d.result.Deleted = append(d.result.Deleted, doomed...)
+	d.result.Kept = append(d.result.Kept, without(used, doomed)...)
+	if d.configs[queuewire.SQSAttributes] != "" && slices.Contains(d.result.Kept, name) {
+		d.unread, err = c.unreadEnds(ctx, name)
 	}
-	// A caller without DELETE on a topic may have it on the cluster, which no API reports. Such a topic
-	// goes first, so that a denial finds the queue whole.
-	doubtful, err := c.topicsWithoutDelete(ctx, doomed)
-	if err != nil {
-		return d, err
-	}
-	if err := c.deleteTopics(ctx, doubtful, &d); err != nil {
-		return d, err
-	}
-	if err := c.deleteGroups(ctx, groups); err != nil {
-		return d, err
-	}
-	if err := c.deleteTopics(ctx, without(doomed, doubtful), &d); err != nil {
-		return d, err
-	}
-	d.Kept = append(d.Kept, without(used, doomed)...)
-	if configs[queuewire.SQSAttributes] != "" && slices.Contains(d.Kept, name) {
-		if err := c.emptyUnread(ctx, name); err != nil {
-			return d, err
-		}
-	}
-	// The configs go last, because they let another call find what an interrupted one has left.
-	return d, c.alterGroup(ctx, name, configs, nil)
+	return d, err
 }
 
 func without(all, excluded []string) []string {
@@ -85,7 +102,7 @@ func without(all, excluded []string) []string {
 // the caller may not remove those groups and the configs.
 func (c *Client) deletableGroups(ctx context.Context, name string, configs map[string]string) (groups []string, err error) {
 	add := func(group string, allowed []kadm.ACLOperation, err error) error {
-		if err == nil && !allowsDelete(allowed) {
+		if err == nil && !allows(allowed, kadm.OpDelete) {
 			err = kerr.GroupAuthorizationFailed
 		}
 		if err == nil {
@@ -96,6 +113,10 @@ func (c *Client) deletableGroups(ctx context.Context, name string, configs map[s
 	shares, err := c.admin.DescribeShareGroups(ctx, name)
 	if err := add(name, shares[name].AuthorizedOperations, cmp.Or(err, shares[name].Err)); err != nil {
 		return nil, err
+	}
+	// The write checks this too, but a preview has none, and release 0.6 would delete the topics first.
+	if len(groups) > 0 && !allows(shares[name].AuthorizedOperations, kadm.OpAlterConfigs) {
+		return nil, refusal("configure group "+name, kerr.GroupAuthorizationFailed, nil)
 	}
 	if len(shares[name].Members) > 0 {
 		return nil, errHasConsumers(name)
@@ -110,36 +131,15 @@ func (c *Client) deletableGroups(ctx context.Context, name string, configs map[s
 	if err := add(id, redrives[id].AuthorizedOperations, err); err != nil {
 		return nil, err
 	}
-	trial := alterGroupRequest(name, configs, nil)
-	trial.ValidateOnly = true
-	return groups, c.sendAlterGroup(ctx, trial)
+	return groups, nil
 }
 
-func allowsDelete(allowed []kadm.ACLOperation) bool {
-	return slices.Contains(allowed, kadm.OpDelete) || slices.Contains(allowed, kadm.OpAll)
+func allows(allowed []kadm.ACLOperation, op kadm.ACLOperation) bool {
+	return slices.Contains(allowed, op) || slices.Contains(allowed, kadm.OpAll)
 }
 
 func errHasConsumers(group string) error {
 	return refusal("delete group "+group, kerr.NonEmptyGroup, new("stop its consumers first; one that was killed counts until its session times out"))
-}
-
-func (c *Client) topicsWithoutDelete(ctx context.Context, topics []string) ([]string, error) {
-	if len(topics) == 0 {
-		return nil, nil // no names would ask for all topics
-	}
-	details, err := c.admin.ListTopics(kadm.WithAuthorizedOps(ctx), topics...)
-	allowed := func(topic string) bool { return allowsDelete(details[topic].AuthorizedOperations) }
-	return slices.DeleteFunc(slices.Clone(topics), allowed), refusal("describe topics", err, nil)
-}
-
-func (c *Client) deleteTopics(ctx context.Context, topics []string, d *Deleted) error {
-	for _, topic := range topics {
-		if deleted, err := c.admin.DeleteTopic(ctx, topic); err != nil {
-			return refusal("delete topic "+topic, err, &deleted.ErrMessage)
-		}
-		d.Deleted = append(d.Deleted, topic)
-	}
-	return nil
 }
 
 func (c *Client) deleteGroups(ctx context.Context, groups []string) error {
@@ -156,15 +156,18 @@ func (c *Client) deleteGroups(ctx context.Context, groups []string) error {
 	return nil
 }
 
-// emptyUnread deletes the records of a queue's topic if it is kept only because other queues write
-// their dead letters to it. A later queue of that name then starts with just the letters that follow.
-func (c *Client) emptyUnread(ctx context.Context, name string) error {
+// unreadEnds returns the ends of a queue's topic if it is kept only because other queues write their
+// dead letters to it. Delete empties it, so that a later queue starts with just the letters that follow.
+func (c *Client) unreadEnds(ctx context.Context, name string) (kadm.Offsets, error) {
 	if unread, err := c.exclusiveTopics(ctx, name, []string{name}, c.topicsRead); len(unread) == 0 {
-		return err
+		return nil, err
 	}
-	ends, err := offsetsOf(c.admin.ListEndOffsets(ctx, name))
-	if err != nil {
-		return err
+	return offsetsOf(c.admin.ListEndOffsets(ctx, name))
+}
+
+func (c *Client) deleteRecords(ctx context.Context, name string, ends kadm.Offsets) error {
+	if len(ends) == 0 {
+		return nil
 	}
 	deleted, err := c.admin.DeleteRecords(ctx, ends)
 	return refusal("delete the records of "+name, cmp.Or(err, deleted.Error()), nil)

@@ -30,6 +30,9 @@ type Description struct {
 	Dead       int64       `json:"dead"` // dead letters that have not been redriven; -1 if unknown
 	Partitions []Partition `json:"partitions"`
 	Error      string      `json:"error,omitempty"` // why the counts are incomplete
+	// NotStarted means that the queue's group reads no topic. The records of the topic with the queue's
+	// name then count as unscanned.
+	NotStarted bool `json:"notStarted,omitempty"`
 
 	toQueue bool // DeadLetterTopic is another queue's topic
 }
@@ -44,19 +47,22 @@ type Partition struct {
 	err error
 }
 
+// listedTypes selects the share groups, and the queues that have no group.
+var listedTypes = []string{"share", queuewire.GroupType}
+
 // List describes the queues that the caller may see, by name.
 func (c *Client) List(ctx context.Context) ([]Description, error) {
-	groups, err := c.admin.ListGroupsByType(ctx, []string{"share"})
+	groups, err := c.admin.ListGroupsByType(ctx, listedTypes)
 	if err != nil {
 		return nil, refusal("list groups", err, nil)
 	}
 	return c.DescribeAll(ctx, groups.Groups())
 }
 
-// NamesOn returns the share groups that one broker coordinates, in no particular order. Not all need
-// be queues.
+// NamesOn returns the queues that one broker coordinates and its other share groups, in no
+// particular order.
 func (c *Client) NamesOn(ctx context.Context, broker int32) ([]string, error) {
-	listed, err := (&kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}).RequestWith(ctx, c.kafka.Broker(int(broker)))
+	listed, err := (&kmsg.ListGroupsRequest{TypesFilter: listedTypes}).RequestWith(ctx, c.kafka.Broker(int(broker)))
 	if err == nil {
 		err = kerr.ErrorForCode(listed.ErrorCode)
 	}
@@ -118,15 +124,16 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	if err != nil {
 		return d, err
 	}
-	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
-	if err != nil {
+	r, err := c.reading(ctx, name, &queuewire.Inspect{})
+	if err := cmp.Or(err, r.checkExists(name, d.Configs)); err != nil {
 		return d, err
 	}
 	d.Consumers = consumers
-	d.Topics = topicsOf(partitions)
-	d.Partitions = partitions
+	d.Topics = topicsOf(r.partitions)
+	d.Partitions = r.partitions
+	d.NotStarted = r.notStarted
 	var incomplete error
-	for _, p := range partitions {
+	for _, p := range r.partitions {
 		d.Add(p.Counts)
 		d.LockTimeouts += p.LockTimeouts
 		d.Lost += p.Lost
@@ -172,20 +179,21 @@ func (c *Client) partitions(ctx context.Context, name string, inspect *queuewire
 	if partitions, has := c.known.partitions[name]; has {
 		return partitions, nil
 	}
+	g, err := c.describeOffsets(ctx, name, inspect)
+	return partitionsOf(g, inspect != nil), err
+}
+
+func (c *Client) describeOffsets(ctx context.Context, name string, inspect *queuewire.Inspect) (g kmsg.DescribeShareGroupOffsetsResponseGroup, _ error) {
 	request := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
 	if inspect != nil {
 		queuewire.Put(&request.Groups[0].UnknownTags, inspect)
 	}
 	response, err := request.RequestWith(ctx, c.kafka)
-	if err != nil {
-		return nil, refusal("describe group "+name, err, nil)
+	if err == nil && len(response.Groups) > 0 {
+		g = response.Groups[0]
+		err = kerr.ErrorForCode(g.ErrorCode)
 	}
-	all := []Partition{}
-	for _, g := range response.Groups {
-		err = cmp.Or(err, refusal("describe group "+name, kerr.ErrorForCode(g.ErrorCode), nil))
-		all = append(all, partitionsOf(g, inspect != nil)...)
-	}
-	return all, err
+	return g, refusal("describe group "+name, err, nil)
 }
 
 // partitionsOf returns a group's partitions in order.

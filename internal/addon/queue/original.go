@@ -21,7 +21,7 @@ func (c *Client) Original(ctx context.Context, name string, letter Letter) (*kgo
 		return nil, err
 	}
 	r := redrive{backlog: backlog{client: c, queue: name, topic: topic}}
-	r.sources, err = c.partitions(ctx, name, nil)
+	r.sources, err = c.sources(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -78,12 +78,13 @@ func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, e
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.settings(ctx, name); err != nil {
-		return nil, err
-	}
-	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{Peek: limit})
+	read, err := c.inspect(ctx, name, limit)
 	if err != nil {
 		return nil, err
+	}
+	partitions := read.partitions
+	if read.notStarted && slices.ContainsFunc(partitions, func(p Partition) bool { return p.Total() > 0 }) {
+		return nil, fmt.Errorf("%s: %w; %s", name, ErrNotStarted, StartAdvice(topicsOf(partitions)))
 	}
 	// Short partitions go first, so that the others can use what they leave of their share.
 	slices.SortStableFunc(partitions, func(a, b Partition) int { return len(a.Records) - len(b.Records) })

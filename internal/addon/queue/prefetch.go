@@ -26,8 +26,8 @@ type prefetched struct {
 	redriven     kadm.FetchOffsetsResponses
 }
 
-// Prefetch returns a client that knows the queues as they are now, for Describe and Pending alone. It
-// is c if there are few.
+// Prefetch returns a client that knows the queues as they are now, only for operations that read.
+// It is c if there are few.
 func (c *Client) Prefetch(ctx context.Context, names []string) *Client {
 	if len(names) < client.Many {
 		return c

@@ -22,7 +22,7 @@ func (c *Client) Extent(ctx context.Context, name string, dead bool) (e Extent, 
 		b.to.Each(e.Ends.Add)
 		return e, err
 	}
-	topics, err := c.topics(ctx, name)
+	topics, err := c.Topics(ctx, name)
 	if err != nil || len(topics) == 0 {
 		return Extent{Ends: kadm.Offsets{}}, err
 	}
@@ -65,7 +65,7 @@ func (c *Client) PreviewRedrive(ctx context.Context, name string, most int64) (P
 		return Progress{}, err
 	}
 	r := &redrive{backlog: b}
-	r.sources, err = c.partitions(ctx, name, nil)
+	r.sources, err = c.sources(ctx, name)
 	if err != nil {
 		return Progress{}, err
 	}
@@ -113,5 +113,6 @@ func (c *Client) PreviewLetters(ctx context.Context, name string, letters []Lett
 
 // PreviewDelete returns what Delete would do now, or why it would refuse.
 func (c *Client) PreviewDelete(ctx context.Context, name string) (Deleted, error) {
-	return c.remove(ctx, name, true)
+	d, err := c.planDeletion(ctx, name)
+	return d.result, err
 }

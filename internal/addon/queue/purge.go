@@ -2,11 +2,18 @@ package queue
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/internal/base/retry"
 	"sluice/internal/contract/queuewire"
 )
+
+// workerStart outlasts two default heartbeat intervals, because a queue with workers is theirs to start.
+var workerStart = retry.Policy{First: retryBackoff, Patience: 12 * time.Second}
 
 // Purge finishes all of a queue's records, including those in flight, and returns how many there
 // were just before. Consumers may stay connected. Other groups of the topic are not affected.
@@ -18,10 +25,7 @@ func (c *Client) Purge(ctx context.Context, name string) (purged int64, err erro
 // PurgeBefore is Purge for the records before the ends of an Extent, or for all if ends is nil. The
 // count includes the later ones.
 func (c *Client) PurgeBefore(ctx context.Context, name string, ends kadm.Offsets) (purged int64, err error) {
-	if _, err := c.settings(ctx, name); err != nil {
-		return 0, err
-	}
-	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
+	partitions, err := c.startedPartitions(ctx, name)
 	if err != nil || len(partitions) == 0 {
 		return 0, err
 	}
@@ -34,7 +38,23 @@ func (c *Client) PurgeBefore(ctx context.Context, name string, ends kadm.Offsets
 		offsets.Add(limited(current[p.Topic][p.Partition], ends))
 		purged += p.Total() - p.Uncommitted
 	}
-	return purged, retryStep(ctx, func() error { return c.moveStart(ctx, name, offsets, true) })
+	request := offsetsRequest(name, offsets)
+	queuewire.Put(&request.UnknownTags, queuewire.Purge{})
+	return purged, retryStep(ctx, func() error { return c.alterOffsets(ctx, request) })
+}
+
+// startedPartitions starts a queue if that is needed, and returns its partitions with their status.
+func (c *Client) startedPartitions(ctx context.Context, name string) ([]Partition, error) {
+	for range workerStart.Loop(ctx) {
+		r, err := c.inspect(ctx, name, 0)
+		if err != nil || !r.notStarted || len(r.partitions) == 0 {
+			return r.partitions, err
+		}
+		if err := c.TryStart(ctx, name); err != nil && !kerr.IsRetriable(err) {
+			return nil, err
+		}
+	}
+	return nil, fmt.Errorf("%s: %w", name, ErrNotStarted)
 }
 
 // PurgeDead discards a queue's dead letters and returns their number.

@@ -4,6 +4,13 @@
 // Every operation is a sequence of Kafka requests, so the broker authorizes it like any other
 // client's. Operations that change something can be repeated after a failure.
 //
+// Two rules keep interrupted and simultaneous operations from breaking a queue:
+//
+//  1. The metadata alone says whether a queue exists. Create and Delete change its configs and its
+//     topics in one write, on the condition that nobody else has done so since they read them.
+//  2. A queue is started once its group has state for a topic. Whoever needs that state starts the
+//     queue, and starting it twice changes nothing. Operations that only read do not start it.
+//
 // Concurrency: a Client is safe for concurrent use.
 package queue
 
@@ -32,6 +39,11 @@ var (
 	ErrNotFound      = errors.New("no such queue")
 	ErrExists        = errors.New("a group with this name already exists")
 	ErrNoDeadLetters = errors.New("the queue has no dead-letter topic")
+	ErrNotStarted    = errors.New("the queue is not started")
+	// ErrOtherGroup is the ErrExists for a group that is not a queue.
+	ErrOtherGroup = fmt.Errorf("%w", ErrExists)
+	// ErrLeftBehind means that Delete has deleted the queue, and has failed afterwards.
+	ErrLeftBehind = errors.New("the queue is deleted, but a part of it is left")
 )
 
 const (
@@ -40,6 +52,8 @@ const (
 	maxAttempts  = 50
 	retryBackoff = 100 * time.Millisecond
 )
+
+var stepPolicy = retry.Policy{First: retryBackoff, Attempts: maxAttempts}
 
 // Client runs queue operations.
 type Client struct {
@@ -58,7 +72,7 @@ func refusal(action string, err error, message *string) error {
 
 // retryStep repeats a step while metadata propagates or a leader moves.
 func retryStep(ctx context.Context, step func() error) error {
-	return retry.Policy{First: retryBackoff, Attempts: maxAttempts}.Do(ctx, kerr.IsRetriable, step)
+	return stepPolicy.Do(ctx, kerr.IsRetriable, step)
 }
 
 // configs returns all configs of a topic, or those that are set on a group.
@@ -75,9 +89,17 @@ func describeConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigRes
 	if err != nil {
 		return nil, err
 	}
-	configs := map[string]string{}
+	return configsIn(response, kind, name)
+}
+
+// configsIn returns what Client.configs does, for one resource of a response.
+func configsIn(response *kmsg.DescribeConfigsResponse, kind kmsg.ConfigResourceType, name string) (configs map[string]string, err error) {
+	configs = map[string]string{}
 	for _, r := range response.Resources {
-		err = cmp.Or(err, refusal("describe the configs of "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage))
+		if r.ResourceType != kind || r.ResourceName != name {
+			continue
+		}
+		err = refusal("describe the configs of "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage)
 		for _, e := range r.Configs {
 			if e.Value != nil && (kind == kmsg.ConfigResourceTypeTopic || e.Source == kmsg.ConfigSourceGroupConfig) {
 				configs[e.Name] = *e.Value
@@ -96,8 +118,10 @@ func (c *Client) settings(ctx context.Context, name string) (map[string]string, 
 	if isQueue(configs) {
 		return configs, err
 	}
-	return nil, cmp.Or(err, fmt.Errorf("%w: %s", ErrNotFound, name))
+	return nil, cmp.Or(err, notFound(name))
 }
+
+func notFound(name string) error { return fmt.Errorf("%w: %s", ErrNotFound, name) }
 
 func isQueue(groupConfigs map[string]string) bool {
 	for key := range groupConfigs {
@@ -106,35 +130,6 @@ func isQueue(groupConfigs map[string]string) bool {
 		}
 	}
 	return false
-}
-
-// alterGroup atomically replaces a group's old configs with new ones, and keeps any others.
-func (c *Client) alterGroup(ctx context.Context, name string, old, configs map[string]string) error {
-	return c.sendAlterGroup(ctx, alterGroupRequest(name, old, configs))
-}
-
-func alterGroupRequest(name string, old, configs map[string]string) *kmsg.IncrementalAlterConfigsRequest {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name}
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(configs[key])})
-	}
-	for _, key := range slices.Sorted(maps.Keys(old)) {
-		if _, replaced := configs[key]; !replaced {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
-		}
-	}
-	return &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-}
-
-func (c *Client) sendAlterGroup(ctx context.Context, request *kmsg.IncrementalAlterConfigsRequest) error {
-	response, err := request.RequestWith(ctx, c.kafka)
-	if err != nil {
-		return err
-	}
-	for _, r := range response.Resources {
-		err = cmp.Or(err, refusal("configure group "+r.ResourceName, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage))
-	}
-	return err
 }
 
 // owner returns the queue that a topic was created for. It is empty for a missing topic.
@@ -155,12 +150,9 @@ func offsetsOf(listed kadm.ListedOffsets, err error) (kadm.Offsets, error) {
 	return listed.Offsets(), refusal("list offsets", cmp.Or(err, listed.Error()), nil)
 }
 
-// moveStart sets a group's start offsets. Without purge, the group must have no members.
-func (c *Client) moveStart(ctx context.Context, name string, offsets kadm.Offsets, purge bool) error {
-	request := kmsg.AlterShareGroupOffsetsRequest{GroupID: name}
-	if purge {
-		queuewire.Put(&request.UnknownTags, queuewire.Purge{})
-	}
+// offsetsRequest returns the request that sets a group's start offsets.
+func offsetsRequest(name string, offsets kadm.Offsets) *kmsg.AlterShareGroupOffsetsRequest {
+	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: name}
 	for topic, partitions := range offsets {
 		t := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic}
 		for index, o := range partitions {
@@ -168,11 +160,15 @@ func (c *Client) moveStart(ctx context.Context, name string, offsets kadm.Offset
 		}
 		request.Topics = append(request.Topics, t)
 	}
+	return request
+}
+
+func (c *Client) alterOffsets(ctx context.Context, request *kmsg.AlterShareGroupOffsetsRequest) error {
 	response, err := request.RequestWith(ctx, c.kafka)
 	if err != nil {
 		return err
 	}
-	action := "set the offsets of group " + name
+	action := "set the offsets of group " + request.GroupID
 	err = refusal(action, kerr.ErrorForCode(response.ErrorCode), response.ErrorMessage)
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {

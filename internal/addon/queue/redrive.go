@@ -116,7 +116,7 @@ func (c *Client) openRedrive(ctx context.Context, name string, o RedriveOptions)
 	if _, _, err := producer.ProducerID(ctx); err != nil {
 		return nil, refusal("initialize transactional ID "+redriveID(name), err, nil)
 	}
-	r.sources, err = c.partitions(ctx, name, nil)
+	r.sources, err = c.sources(ctx, name)
 	if err != nil {
 		return nil, err
 	}

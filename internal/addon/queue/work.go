@@ -122,25 +122,34 @@ func (c *Client) Work(ctx context.Context, name string, o WorkOptions) error {
 	return w.failure
 }
 
-// workTopics returns a queue's topics. It reads the configs only to explain why there are none, so
-// that a worker needs no DESCRIBE_CONFIGS.
+// workTopics returns a queue's topics, and starts the queue if that is needed. It does without the
+// configs if it may not read them, so that a worker needs no DESCRIBE_CONFIGS.
 func (c *Client) workTopics(ctx context.Context, name string, timeout time.Duration) (topics []string, err error) {
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+	var r reading
 	err = retryStep(ctx, func() (err error) {
-		topics, err = c.topics(ctx, name)
+		r, err = c.reading(ctx, name, nil)
 		return err
 	})
-	if err != nil || len(topics) > 0 {
+	topics = topicsOf(r.partitions)
+	if err != nil || len(topics) > 0 && !r.notStarted {
 		return topics, err
 	}
-	if _, err := c.settings(ctx, name); errors.Is(err, ErrNotFound) {
+	configs, err := c.settings(ctx, name)
+	err = cmp.Or(ignore(err, kerr.GroupAuthorizationFailed), r.checkExists(name, configs))
+	switch {
+	case err != nil:
 		return nil, err
+	case !r.notStarted:
+		return nil, refusal("work on queue "+name, kerr.TopicAuthorizationFailed, new("it has no topic that this user may read"))
+	case len(topics) == 0:
+		return nil, fmt.Errorf("%s: %w; %s", name, ErrNotStarted, StartAdvice(topics))
 	}
-	return nil, refusal("work on queue "+name, kerr.TopicAuthorizationFailed, new("it has no topic that this user may read"))
+	return topics, c.Start(ctx, name)
 }
 
 // keepUnlessDeadLettered turns a rejection into a retry, unless the job's leader confirms that it

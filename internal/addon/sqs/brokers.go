@@ -101,6 +101,7 @@ func (c *call) callPartition(q *queue, topic uuid.UUID, index int32, op kmsg.Key
 // for too long.
 func (c *call) retry(q *queue, step func() error) (err error) {
 	var giveUp time.Duration // counted from the first failure, which may end a long poll
+	var refused error        // why the caller cannot start the queue, which another caller still may
 	for range backoff.On(c.Clock).Loop(c.ctx) {
 		err = step()
 		if err == nil || sqswire.ErrorFrom(err).SenderFault() {
@@ -109,12 +110,18 @@ func (c *call) retry(q *queue, step func() error) (err error) {
 		if c.lookUp(q.name) == nil {
 			return sqswire.ErrNoQueue
 		}
+		// As in Kafka, a leader has no better code for a partition of which the group has no state.
+		if errors.Is(err, kerr.UnknownServerError) && refused == nil {
+			if failure := c.start(q); failure != nil && sqswire.ErrorFrom(failure).SenderFault() {
+				refused = sqswire.Unavailable.Errorf("The queue is not started, and this request cannot start it: %v", failure)
+			}
+		}
 		giveUp = cmp.Or(giveUp, c.Clock.Elapsed()+patience)
 		if c.Clock.Elapsed() >= giveUp || c.stopping.Err() != nil {
 			break
 		}
 	}
-	return err
+	return cmp.Or(refused, err)
 }
 
 // withKafka calls use with a Kafka client that acts as the caller.

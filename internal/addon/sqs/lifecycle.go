@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	queueclient "sluice/internal/addon/queue"
@@ -54,10 +55,6 @@ func (c *call) createQueue(in *createInput) (target, error) {
 // ensure makes one attempt to create a queue, unless it exists.
 func (c *call) ensure(in *createInput) error {
 	name := in.QueueName
-	// Configs without a queue mean that another node is creating or deleting it, or was interrupted.
-	c.awaitMetadata(func() bool {
-		return c.lookUp(name) != nil || groupConfigs(c.Image(), name)[queuewire.SQSAttributes] == ""
-	})
 	if q := c.lookUp(name); q != nil {
 		return c.checkSame(q, in.Attributes)
 	}
@@ -75,7 +72,10 @@ func (c *call) ensure(in *createInput) error {
 	if q := c.lookUp(name); q != nil { // another node was faster
 		return c.checkSame(q, in.Attributes)
 	}
-	return sqswire.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
+	if errors.Is(err, queueclient.ErrOtherGroup) {
+		return sqswire.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
+	}
+	return sqswire.Unavailable.Errorf("Another request has just created or deleted the queue. Repeat this one.")
 }
 
 // checkSame fails if an existing queue has other values for the given attributes.
@@ -152,8 +152,8 @@ func (c *call) create(in *createInput) error {
 		kept := topicConfigs(image, name)
 		spec.FromBeginning = kept[queuewire.Owner] == name && kept[queuewire.DeadLetterSources] != ""
 	}
+	spec.KeepDefined = true
 	if spec.Topic == "" {
-		spec.Atomic = true
 		c.admitWaitingSources(spec, settings)
 	}
 	if err := c.prepareDeadLetters(name, settings); err != nil {
@@ -196,6 +196,10 @@ func (c *call) deleteQueue(in *target) (none, error) {
 		}
 		err = c.manage(q, func(queues *queueclient.Client) error {
 			_, err := queues.Delete(c.ctx, q.name)
+			if errors.Is(err, queueclient.ErrLeftBehind) { // a retry would find no queue
+				c.Log.Warn("failed to clean up after DeleteQueue; delete the group if it remains", zap.String("group", q.name), zap.Error(err))
+				return nil
+			}
 			return err
 		})
 		if err == nil {

@@ -3,13 +3,12 @@ package sqs
 import (
 	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	queueclient "sluice/internal/addon/queue"
 	"sluice/internal/addon/sqs/attribute"
@@ -105,8 +104,8 @@ func (s *Server) lookUp(name string) *queue {
 		// DeleteQueue keeps the topic of a dead-letter queue, and its sources go on writing to it.
 		return broker.Queue(groupConfigs(image, target)) != nil || topicConfigs(image, target)[queuewire.Owner] == target
 	})
-	if q.Created != 0 && (q.own == nil || queueclient.Unfinished(configs)) {
-		return nil // CreateQueue or DeleteQueue is under way, or was interrupted
+	if q.Created != 0 && q.own == nil {
+		return nil // see queuewire.CreatedBySQS
 	}
 	q.headers = sqswire.Headers{Delay: features.DelayHeader, Dedup: features.DedupHeader, TTL: features.TTLHeader}
 	if q.FIFO {
@@ -137,25 +136,24 @@ func (c *call) topics(q *queue) (topics []*metadata.Topic, err error) {
 
 func (c *call) subscribedTopics(name string) (topics []string, err error) {
 	key := subscriber{name, c.user.Name}
-	if topics = c.queues.subscription(key, c.Clock.Elapsed()); topics != nil {
+	if topics = c.queues.subscription(key, c.Clock.Elapsed()); len(topics) > 0 {
 		return topics, nil
 	}
-	err = c.withKafka(func(kafka *kgo.Client) error {
-		request := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
-		response, err := request.RequestWith(c.ctx, kafka)
-		if err != nil {
-			return err
-		}
-		for _, g := range response.Groups {
-			err = cmp.Or(err, kerr.ErrorForCode(g.ErrorCode))
-			for _, t := range g.Topics {
-				topics = append(topics, t.Topic)
-			}
-		}
+	err = c.withKafka(func(kafka *kgo.Client) (err error) {
+		topics, err = queueclient.NewClient(kafka).Topics(c.ctx, name)
 		return err
 	})
 	c.queues.putSubscription(key, topics, c.Clock.Elapsed())
 	return topics, err
+}
+
+// start starts a queue whose group or topic has been deleted, or whose creation was interrupted.
+func (c *call) start(q *queue) error {
+	topics, err := c.topics(q)
+	if !slices.ContainsFunc(topics, func(t *metadata.Topic) bool { return t.Name == q.name }) {
+		return err
+	}
+	return c.withQueues(func(queues *queueclient.Client) error { return queues.TryStart(c.ctx, q.name) })
 }
 
 // subscriptionLifetime is how long the topics of a queue are used without asking its coordinator again.

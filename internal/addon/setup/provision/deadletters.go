@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/addon/queue"
 	"sluice/internal/addon/setup"
 	"sluice/internal/contract/queuewire"
 )
@@ -29,6 +30,18 @@ func (p *planner) deadLetterQueue(declared []setup.Queue) func(context.Context, 
 			func(ctx context.Context) error { return p.queues.AdmitDeadLetters(ctx, target, q.Name) })
 		return nil
 	}
+}
+
+// deadLetterTopic plans the dead-letter topic of an existing queue, if that topic has been deleted and
+// has no entry of its own.
+func (p *planner) deadLetterTopic(ctx context.Context, place setup.Place, spec queue.Spec) error {
+	topic, err := p.known.queues.LostDeadLetterTopic(ctx, spec)
+	if topic == "" || slices.ContainsFunc(p.file.Topics, func(t setup.Topic) bool { return t.Name == topic }) {
+		return err
+	}
+	p.add(place, Step{Action: "create", Kind: "topic", Name: topic, Detail: "dead letters of " + spec.Name},
+		func(ctx context.Context) error { return p.queues.CreateDeadLetterTopic(ctx, spec) })
+	return nil
 }
 
 // declaresDeadLetters reports whether the file has a queue's dead-letter topic under topics, with the

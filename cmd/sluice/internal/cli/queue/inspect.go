@@ -65,7 +65,13 @@ func writeSummaries(w io.Writer, queues []queue.Description) error {
 		table.Row(slices.Concat([]any{d.Name, strings.Join(d.Topics, ","), d.Consumers}, countCells(d.Counts), []any{dead},
 			trouble.cells(d.Uncommitted, d.LockTimeouts, d.Lost))...)
 	}
-	return table.Write(w)
+	err := table.Write(w)
+	for _, d := range queues {
+		if d.NotStarted {
+			fmt.Fprintf(w, "queue %s is not started; %s\n", output.Clean(d.Name), queue.StartAdvice(d.Topics))
+		}
+	}
+	return err
 }
 
 func incomplete(d queue.Description) error {

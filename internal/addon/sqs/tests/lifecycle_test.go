@@ -1,0 +1,109 @@
+package tests
+
+import (
+	"flag"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/addon/queue"
+	"sluice/internal/addon/queue/lifecycletest"
+	"sluice/internal/brokertest"
+	"sluice/internal/client"
+	"sluice/internal/contract/queuewire"
+)
+
+var lifecycleSeeds = flag.Uint64("lifecycle-seeds", 25, "rounds of TestLifecycle on one node; three nodes get a fifth as many")
+
+func TestLifecycle(t *testing.T) {
+	for nodes, seeds := range map[int]uint64{1: *lifecycleSeeds, 3: *lifecycleSeeds / 5} {
+		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
+			runSQS(t, nodes, func(w *brokertest.Cluster, _ sqsClient) {
+				cluster := lifecycletest.Cluster{NewClient: w.Client, Dial: w.Network.DialContext, HTTP: w.HTTP()}
+				for _, node := range w.Nodes {
+					cluster.SQS = append(cluster.SQS, node.SQSAddress())
+				}
+				for seed := range seeds {
+					cluster.Run(w.T, seed)
+				}
+			})
+		})
+	}
+}
+
+func replaceTopic(w *brokertest.Cluster, name string) {
+	w.Must(w.Admin.DeleteTopic(w.Context(), name))
+	w.CreateTopic(name, 1)
+}
+
+func TestADamagedQueueDeliversAgain(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		deleteGroup := func(name string) { w.Must(w.Admin.DeleteGroup(w.Context(), name)) }
+		for name, damage := range map[string]func(string){
+			"group": deleteGroup, "group.fifo": deleteGroup,
+			"topic": func(name string) { replaceTopic(w, name) },
+			"unfinished": func(name string) { // as release 0.6 leaves it if its creator dies
+				deleteGroup(name)
+				change := client.ConfigChange{Name: queuewire.Enable, Op: kmsg.IncrementalAlterConfigOpDelete}
+				w.Must(client.AlterConfigs(w.Context(), w.Kafka, kmsg.ConfigResourceTypeGroupConfig, name, change))
+			},
+		} {
+			c.create(name)
+			damage(name)
+			c.send(name, "a")
+			w.Equal(w.Counts(name, "unscanned=1").NotStarted, "true")
+			w.Pass(10 * time.Second) // the leader forgets the group
+			c.do("DeleteMessage", name, c.receive(name, "a")[0].handle())
+			w.Equal(w.Counts(name, "").NotStarted, "false")
+		}
+	})
+}
+
+func TestAQueueWithoutItsTopicExistsNowhere(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q", "VisibilityTimeout", "77")
+		w.Must(w.Admin.DeleteTopic(w.Context(), "q"))
+		c.Equal(c.do("ListQueues", "", nil).QueueURLs, "[]")
+		w.Equal(fmt.Sprint(w.Queues.List(w.Context())), "[] <nil>")
+		w.Equal(w.Queues.Work(w.Context(), "q", queue.WorkOptions{}), "no such queue: q")
+		c.create("q")
+		c.Equal(c.attributes("q")["VisibilityTimeout"], "30")
+	})
+}
+
+func TestCounts_SayWhyTheyCannotStartAQueue(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q")
+		w.Deny(kadm.NewACLs().Groups("q").Operations(kadm.OpRead))
+		c.Equal(c.counts("q"), "0 0 0")
+		replaceTopic(w, "q")
+		w.Contains(c.try("GetQueueAttributes", "q", object{"AttributeNames": []string{"All"}}).Message, "not started")
+	}, brokertest.WithAuthorizer...)
+}
+
+func TestDeleteQueue_UnderLongPollsLeavesNoGroup(t *testing.T) {
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		w.CreateTopic("kept", 1)
+		for _, name := range []string{"q", "kept"} {
+			c.create(name)
+			var polls sync.WaitGroup
+			for node := range 3 {
+				polls.Go(func() {
+					code := ""
+					for code == "" {
+						code = sqsClientOf(w, node+1).try("ReceiveMessage", name, object{"WaitTimeSeconds": 2}).code
+					}
+					w.Contains(code, "NonExistentQueue")
+				})
+			}
+			w.Pass(time.Second)
+			c.do("DeleteQueue", name, nil)
+			polls.Wait()
+		}
+		w.Equal(fmt.Sprint(w.Admin.ListGroups(w.Context())), "map[] <nil>")
+	})
+}
