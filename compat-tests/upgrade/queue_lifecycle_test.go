@@ -1,0 +1,50 @@
+package upgrade
+
+import (
+	"flag"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/compat-tests/sluicetest"
+	"sluice/internal/addon/queue/lifecycletest"
+)
+
+var queueSeeds = flag.Uint64("queue-seeds", 10, "rounds of TestQueueLifecycle for each release of the controller")
+
+func (r release) before06() bool {
+	return r.lacksHistory() || strings.HasPrefix(r.revision, "71eb59c6")
+}
+
+// Node 1 runs the current build and node 2 the release. Both are coordinators, leaders and SQS endpoints.
+func TestQueueLifecycle(t *testing.T) {
+	t.Parallel()
+	for _, r := range slices.DeleteFunc(releases(t), release.before06) {
+		for _, controller := range []release{r, current(t)} {
+			t.Run(r.revision+"/controller "+controller.revision, func(t *testing.T) {
+				t.Parallel()
+				hosts := sluicetest.LoopbackHosts(t, 3)
+				hosts[0].Roles, hosts[1].Roles, hosts[2].Roles = "broker", "broker", "controller"
+				n := &nodes{Cluster: sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Binary: r.binary, Properties: []string{
+					"offsets.topic.num.partitions=4", "offsets.topic.replication.factor=2", "default.replication.factor=2", "min.insync.replicas=1",
+					"share.coordinator.state.topic.num.partitions=4", "share.coordinator.state.topic.replication.factor=2",
+				}})}
+				n.Nodes[0].Binary, n.Nodes[2].Binary = sluicetest.Binary(t), controller.binary
+				for i, host := range hosts[:2] {
+					n.queues = append(n.queues, host.IP+sqsPort)
+					n.Nodes[i].Args = append(n.Nodes[i].Args, "--sqs", n.queues[i])
+				}
+				n.Launch()
+				n.WaitReady()
+				cluster := lifecycletest.Cluster{
+					NewClient: connect(t, n).newClient, Dial: new(net.Dialer).DialContext, HTTP: http.DefaultClient, SQS: n.queues, Mixed: true,
+				}
+				for seed := range *queueSeeds {
+					cluster.Run(t, seed)
+				}
+			})
+		}
+	}
+}
