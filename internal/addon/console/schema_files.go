@@ -35,16 +35,17 @@ func (c *call) codec(topic string) (*schemas.Codec, error) {
 }
 
 // encodeAttached treats a part of a record as `sluice produce` does without a schema flag. It returns
-// a warning if the part does not fit, and so stays as it is.
+// a warning if the part does not fit, and so stays as it is, or if a decimal is in doubt.
 func (c *call) encodeAttached(r *kgo.Record, part schemas.Part) (warning string) {
 	attached, err := schemas.Attached(c.topicOverrides(r.Topic), part)
 	if attached != nil {
-		err = pipeline.EncodeAttached(attached, recordjson.Decoded{Record: r}, part, false)
+		input := &schemas.Input{Warn: func(text string) { warning = text }}
+		err = pipeline.EncodeAttached(input, attached, recordjson.Decoded{Record: r}, part, false)
 	}
 	if err != nil {
 		return shorten(fmt.Appendf(nil, "Written as it is, although the topic has a schema file: %v", err))
 	}
-	return ""
+	return warning
 }
 
 // schemaFiles says which parts of a topic's records have a schema without a registry.

@@ -239,13 +239,13 @@ func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) (w
 	}
 	var data []byte
 	if err == nil {
-		data, err = encoder.Encode(*part.Of(r))
+		data, err = encoder.EncodeNext(&schemas.Input{Warn: func(text string) { warning = text }}, *part.Of(r))
 	}
 	if err != nil {
 		return "", badRequest("Cannot encode the %s: %w", part, err)
 	}
 	part.Replace(r, data)
-	return "", nil
+	return warning, nil
 }
 
 func (c *call) encoder(topic string, part schemas.Part, choice schemaChoice) (*schemas.Encoder, error) {

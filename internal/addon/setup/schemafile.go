@@ -44,14 +44,13 @@ func (t *Topic) attach(part schemas.Part, file, message string) (*schemas.Local,
 }
 
 // encodeAttached encodes the JSON of first records. Bytes that are encoded already stay as they are.
-func (c *checker) encodeAttached(records []Record, attached map[schemas.Part]*schemas.Local) {
-	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
-		local := attached[part]
-		if local == nil {
-			continue
-		}
-		for _, r := range records {
-			if err := pipeline.EncodeAttached(local, r.Decoded, part, true); err != nil {
+func (c *checker) encodeAttached(s *Seeds, attached map[schemas.Part]*schemas.Local) {
+	for r, input := range WithInputs(s.Loaded, &s.Warnings) {
+		for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
+			if attached[part] == nil {
+				continue
+			}
+			if err := pipeline.EncodeAttached(input, attached[part], r.Decoded, part, true); err != nil {
 				c.problems.add(r.Place, "%v", err)
 			}
 		}

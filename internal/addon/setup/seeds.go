@@ -2,7 +2,9 @@ package setup
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -39,7 +41,24 @@ func (c *checker) seeds(topic string, configs Configs, s *Seeds, attached map[sc
 		}
 		s.Loaded = c.appendRecord(s.Loaded, i.Place, slices.Concat([]byte(`{"value":`), i.json, []byte("}")), o)
 	}
-	c.encodeAttached(s.Loaded, attached)
+	c.encodeAttached(s, attached)
+}
+
+// WithInputs yields each record with the input to encode it in, and appends the warnings of that encoding.
+// Each file is an input of its own, or an export would change the meaning of the list beside it.
+func WithInputs(records []Record, warnings *[]string) iter.Seq2[Record, *schemas.Input] {
+	return func(yield func(Record, *schemas.Input) bool) {
+		var input *schemas.Input
+		for i, r := range records {
+			if i == 0 || r.Path != records[i-1].Path {
+				input = new(schemas.Input)
+			}
+			input.Warn = func(text string) { *warnings = append(*warnings, r.Wrap(errors.New(text)).Error()) }
+			if !yield(r, input) {
+				return
+			}
+		}
+	}
 }
 
 func (c *checker) appendRecord(to []Record, p Place, line []byte, o recordjson.InputOptions) []Record {

@@ -103,6 +103,8 @@ type Seeds struct {
 	// Loaded holds the records of both fields. A partition of -1 is not chosen yet. A key or value
 	// whose subject the file declares is JSON.
 	Loaded []Record `yaml:"-"`
+	// Warnings come from encoding Loaded with the topic's schema files. Each names its place.
+	Warnings []string `yaml:"-"`
 }
 
 // Record is a first record.

@@ -149,7 +149,8 @@ func (in *invocation) encoder(ctx context.Context, c connection, id string, late
 	if err != nil {
 		return nil, err
 	}
-	return encoder.Encode, nil
+	input := &schemas.Input{Warn: func(text string) { fmt.Fprintln(in.Err, "warning:", text) }}
+	return func(value []byte) ([]byte, error) { return encoder.EncodeNext(input, value) }, nil
 }
 
 // splitPair reads KEY=VALUE or KEY:VALUE.

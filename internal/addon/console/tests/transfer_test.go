@@ -88,7 +88,7 @@ func TestExportsRoundTrip(t *testing.T) {
 				}
 				for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
 					if origin := back.Schema(part); origin != nil {
-						err = errors.Join(err, codec.Restore(c.Context(), back.Record, part, *origin))
+						err = errors.Join(err, codec.Restore(c.Context(), new(schemas.Input), back.Record, part, *origin))
 					}
 				}
 				c.Must(err)
@@ -288,6 +288,17 @@ func TestTimeIsThatOfARecord(t *testing.T) {
 		c.expect(0, "GET records/export"+query, 200, "wanted", "!older")
 		c.expect(0, "POST records/search"+query, 200, `"offset":"4"`, `!"offset":"2"`)
 		c.expect(0, "POST records/copy"+query+` {"target":"u"}`, 200, `"copied":"1"`)
+	})
+}
+
+func TestSchemaFile_WarnsOfTextForADecimal(t *testing.T) {
+	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
+		c.CreateTopic("t", 1)
+		c.expect(0, upload("price.avsc", []byte(`{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}`), ""), 200)
+		c.expect(0, encoded("t", `"5k"`, ""), 200, `"warning":"the decimal`)
+		c.expect(0, `POST record?topic=t {"value":{"base64":"IjVrIg=="}}`, 200, `"warning":"the decimal`) // "5k"
+		c.expect(0, encoded("t", `"100"`, ""), 400, "which is 32236.00")
+		c.expect(0, encoded("t", "32236.00", ""), 200, `"base64":"BjEwMA=="`, "!warning")
 	})
 }
 

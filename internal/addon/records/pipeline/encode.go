@@ -29,7 +29,7 @@ func CheckAttached(attached *schemas.Local, r *kgo.Record, part schemas.Part) er
 // encodes JSON, and keeps bytes that are encoded already. It leaves anything else as it is too, and
 // returns why the topic's consumers may fail on it. With isJSON, the caller knows that data which is
 // valid JSON is meant as JSON.
-func EncodeAttached(attached *schemas.Local, r recordjson.Decoded, part schemas.Part, isJSON bool) error {
+func EncodeAttached(input *schemas.Input, attached *schemas.Local, r recordjson.Decoded, part schemas.Part, isJSON bool) error {
 	data, from := *part.Of(r.Record), r.Schema(part)
 	if data == nil {
 		return nil
@@ -43,7 +43,7 @@ func EncodeAttached(attached *schemas.Local, r recordjson.Decoded, part schemas.
 		}
 		return fmt.Errorf("the %s: %w", part, ErrJSONOrEncoded)
 	}
-	err := attached.Encoder().Apply(r.Record, part, from)
+	err := attached.Encoder().Apply(input, r.Record, part, from)
 	if err != nil && from == nil && !isJSON && !json.Valid(data) { // a syntax error would not explain binary data
 		return fmt.Errorf("the %s does not fit the schema: it is not JSON, and as encoded data: %w", part, attached.Validate(data))
 	}

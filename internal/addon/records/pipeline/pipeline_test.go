@@ -81,7 +81,7 @@ func TestEncodeAttached(t *testing.T) {
 		{object, false, `[]`, "unfit"},
 	} {
 		r := recordjson.Decoded{Record: &kgo.Record{Value: []byte(test.data)}}
-		err := EncodeAttached(test.attached, r, schemas.Value, test.isJSON)
+		err := EncodeAttached(new(schemas.Input), test.attached, r, schemas.Value, test.isJSON)
 		got := string(r.Value)
 		if err != nil && got != test.data {
 			t.Errorf("%q does not fit, but became %q", test.data, got)

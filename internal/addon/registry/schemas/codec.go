@@ -288,7 +288,12 @@ func (c *Codec) Encoder(ctx context.Context, choice Choice) (*Encoder, error) {
 
 // Encode returns a JSON document as a key or value, with the schema's id before it if it has one.
 func (e *Encoder) Encode(document []byte) ([]byte, error) {
-	payload, err := e.schema.Encode(document, e.Message)
+	return e.EncodeNext(new(Input), document)
+}
+
+// EncodeNext is Encode for the next document of a user's input.
+func (e *Encoder) EncodeNext(input *Input, document []byte) ([]byte, error) {
+	payload, err := encode(input, e.schema, document, e.Message)
 	if err != nil {
 		return nil, err
 	}

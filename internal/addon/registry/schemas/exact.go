@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/registry/schema"
+	"sluice/internal/addon/registry/schema/avro"
 	"sluice/internal/addon/registry/schema/jsontree"
 	"sluice/internal/addon/registry/schema/protobuf"
 	"sluice/internal/contract/schemawire"
@@ -50,11 +51,21 @@ func unwrap(s schema.Schema) schema.Schema {
 var errUnknownFields = errors.New(`the original has fields that this schema lacks, and encoding the changed JSON would drop them: ` +
 	`remove the line's field "stored" to accept that`)
 
-// Payload encodes a document. from is where the document was decoded from, or nil. It supplies the
-// Protobuf message unless one is given, and its stored payload as long as that means the same.
-func Payload(s schema.Schema, document []byte, message string, from *Origin) ([]byte, error) {
+// Input is what a reader of records keeps from one document to the next. Only Avro needs it.
+type Input = avro.Input
+
+func encode(input *Input, s schema.Schema, document []byte, message string) ([]byte, error) {
+	if a, isAvro := unwrap(s).(*avro.Schema); isAvro {
+		return a.EncodeNext(input, document)
+	}
+	return s.Encode(document, message)
+}
+
+// Payload encodes the next document of an input. from is where it was decoded from, or nil. That supplies
+// the Protobuf message unless one is given, and its stored payload as long as that means the same.
+func Payload(input *Input, s schema.Schema, document []byte, message string, from *Origin) ([]byte, error) {
 	if from == nil || from.Type != s.Type() {
-		return s.Encode(document, message)
+		return encode(input, s, document, message)
 	}
 	if _, isLocal := s.(*Local); isLocal {
 		message = "" // the schema has its message, and refuses any other
@@ -74,7 +85,7 @@ func Payload(s schema.Schema, document []byte, message string, from *Origin) ([]
 			return nil, errUnknownFields
 		}
 	}
-	return s.Encode(document, message)
+	return encode(input, s, document, message)
 }
 
 func sameJSON(a, b []byte) bool {
@@ -85,8 +96,8 @@ func sameJSON(a, b []byte) bool {
 }
 
 // Apply replaces the JSON in a part of a record by its encoding. from is as for Payload.
-func (e *Encoder) Apply(r *kgo.Record, part Part, from *Origin) error {
-	payload, err := Payload(e.schema, *part.Of(r), e.Message, from)
+func (e *Encoder) Apply(input *Input, r *kgo.Record, part Part, from *Origin) error {
+	payload, err := Payload(input, e.schema, *part.Of(r), e.Message, from)
 	if err != nil {
 		return &RecordError{fmt.Errorf("the %s does not fit %s: %w", part, e.Origin.describe(), err)}
 	}
@@ -106,7 +117,7 @@ func (o Origin) describe() string {
 
 // Restore replaces the JSON in a part of a record by its encoding with the schema that it was decoded
 // from. A record that named its schema in a header does so again.
-func (c *Codec) Restore(ctx context.Context, r *kgo.Record, part Part, from Origin) error {
+func (c *Codec) Restore(ctx context.Context, input *Input, r *kgo.Record, part Part, from Origin) error {
 	ref := schemawire.Ref{ID: from.ID}
 	if from.GUID != "" {
 		guid, err := schemawire.ParseGUID(from.GUID)
@@ -125,7 +136,7 @@ func (c *Codec) Restore(ctx context.Context, r *kgo.Record, part Part, from Orig
 	if e.schema.Type() != from.Type {
 		return &RecordError{fmt.Errorf("%s is of type %s in this registry, not %s", from.describe(), e.schema.Type(), schema.Abbreviate(string(from.Type)))}
 	}
-	payload, err := Payload(e.schema, *part.Of(r), "", &from)
+	payload, err := Payload(input, e.schema, *part.Of(r), "", &from)
 	if err != nil {
 		return &RecordError{fmt.Errorf("the %s does not fit %s: %w", part, from.describe(), err)}
 	}

@@ -22,14 +22,14 @@ func TestPayload_DropsNoUnknownFieldUnasked(t *testing.T) {
 		return new(d.Exact())
 	}
 	withUnknown := []byte{0, 1 << 3, 1, 2 << 3, 7}
-	if got, err := Payload(s, []byte(`{"a":1}`), "", originOf(withUnknown...)); err != nil || !bytes.Equal(got, withUnknown) {
+	if got, err := Payload(new(Input), s, []byte(`{"a":1}`), "", originOf(withUnknown...)); err != nil || !bytes.Equal(got, withUnknown) {
 		t.Errorf("unchanged: %v, %v", got, err)
 	}
-	if got, err := Payload(s, []byte(`{"a":2}`), "", originOf(withUnknown...)); !errors.Is(err, errUnknownFields) {
+	if got, err := Payload(new(Input), s, []byte(`{"a":2}`), "", originOf(withUnknown...)); !errors.Is(err, errUnknownFields) {
 		t.Errorf("edited: %v, %v", got, err)
 	}
 	repeated := originOf(0, 1<<3, 9, 1<<3, 1)
-	if got, err := Payload(s, []byte(`{"a":2}`), "", repeated); repeated.Stored == nil || err != nil || !bytes.Equal(got, []byte{0, 1 << 3, 2}) {
+	if got, err := Payload(new(Input), s, []byte(`{"a":2}`), "", repeated); repeated.Stored == nil || err != nil || !bytes.Equal(got, []byte{0, 1 << 3, 2}) {
 		t.Errorf("edited, with known fields only: %v, %v", got, err)
 	}
 }

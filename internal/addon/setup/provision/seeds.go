@@ -45,6 +45,7 @@ type seeding struct {
 	partitions int // that the file declares, or 0
 	records    []seed
 	digest     []byte // of the records
+	warnings []string // from encoding them
 }
 
 // A seed is a record whose key and value may await the ID of their schema.
@@ -104,6 +105,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 	if err == nil {
 		err = s.check(t, partitions)
 	}
+	p.plan.Notes = append(p.plan.Notes, s.warnings...)
 	s.noteForeignID(t)
 	s.noteExpiry(ctx, t, existing != nil)
 	p.plan.Steps = append(p.plan.Steps, Step{Action: "seed", Kind: "topic", Name: t.Name, Detail: units.Count(len(s.records), "record"), place: t.Place, run: s.run})
@@ -111,11 +113,11 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 }
 
 func (p *planner) encodeSeeds(t setup.Topic) (*seeding, error) {
-	s := &seeding{planner: p, topic: t.Name, partitions: int(t.Partitions)}
+	s := &seeding{planner: p, topic: t.Name, partitions: int(t.Partitions), warnings: slices.Clone(t.Warnings)}
 	h := sha256.New()
-	for _, r := range t.Loaded {
-		key, keyErr := p.encode(schemas.Key.SubjectIn(t.Name, t.Configs), r.Key, r.KeySchema)
-		value, valueErr := p.encode(schemas.Value.SubjectIn(t.Name, t.Configs), r.Value, r.ValueSchema)
+	for r, input := range setup.WithInputs(t.Loaded, &s.warnings) {
+		key, keyErr := p.encode(input, schemas.Key.SubjectIn(t.Name, t.Configs), r.Key, r.KeySchema)
+		value, valueErr := p.encode(input, schemas.Value.SubjectIn(t.Name, t.Configs), r.Value, r.ValueSchema)
 		if err := cmp.Or(keyErr, valueErr); err != nil {
 			return nil, r.Wrap(err)
 		}
@@ -135,12 +137,12 @@ func (p *planner) encodeSeeds(t setup.Topic) (*seeding, error) {
 
 // encode applies the schema that the file declares for a subject. Data that names a schema already, as
 // from an export of records, stays as it is.
-func (p *planner) encode(subject string, data []byte, from *schemas.Origin) (payload, error) {
+func (p *planner) encode(input *schemas.Input, subject string, data []byte, from *schemas.Origin) (payload, error) {
 	v := p.latest(subject)
 	if _, _, unframed := schemawire.Split(data, nil); v == nil || data == nil || unframed == nil {
 		return payload{data: data}, nil
 	}
-	encoded, err := schemas.Payload(v.parsed, data, "", from)
+	encoded, err := schemas.Payload(input, v.parsed, data, "", from)
 	if err != nil {
 		return payload{}, fmt.Errorf("the record does not match the schema of %s: %w", subject, err)
 	}

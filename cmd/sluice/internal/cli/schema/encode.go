@@ -86,10 +86,11 @@ func (e *Encoder) choice(part schemas.Part, topic string) (schemas.Choice, error
 
 // Encoder encodes the records of one command. It is not safe for concurrent use.
 type Encoder struct {
-	// Warn receives the first key and the first value that do not fit an attached schema. It must be set
-	// before Encode.
+	// Warn receives the first key and the first value that do not fit an attached schema, and the doubts
+	// about decimals. It must be set before Encode.
 	Warn   func(string)
-	warned map[schemas.Part]bool // set with each warning
+	warned map[schemas.Part]bool // set with each warning about an attached schema
+	input schemas.Input // all keys and values of the command
 
 	flags    *EncodeFlags
 	chosen   map[schemas.Part]*schemas.Encoder
@@ -107,6 +108,7 @@ func (f *EncodeFlags) Open(ctx context.Context, cluster *connect.Flags, topic st
 	}
 	e = &Encoder{flags: f, chosen: map[schemas.Part]*schemas.Encoder{}, attached: map[schemas.Part]*schemas.Local{}, isJSON: map[schemas.Part]bool{}}
 	e.warned = map[schemas.Part]bool{}
+	e.input.Warn = func(text string) { e.Warn(text) }
 	e.configs = sync.OnceValues(func() (map[string]string, error) { return topicConfigs(ctx, cluster, topic) })
 	e.registry = sync.OnceValues(func() (*Registry, error) { return f.registry.Open(cluster) })
 	for _, part := range []schemas.Part{schemas.Value, schemas.Key} { // an optional key follows the value
@@ -233,7 +235,7 @@ func (e *Encoder) Encode(ctx context.Context, r recordjson.Decoded) error {
 func (e *Encoder) encodeAttached(r recordjson.Decoded, part schemas.Part) {
 	local, err := e.attachedTo(part)
 	if local != nil {
-		err = cleaned(pipeline.EncodeAttached(local, r, part, e.isJSON[part] || r.FromTable))
+		err = cleaned(pipeline.EncodeAttached(&e.input, local, r, part, e.isJSON[part] || r.FromTable))
 	}
 	if err != nil && !e.warned[part] {
 		e.warned[part] = true
@@ -248,7 +250,7 @@ func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part sch
 	case *part.Of(r.Record) == nil:
 		return nil
 	case e.chosen[part] != nil:
-		return cleaned(e.chosen[part].Apply(r.Record, part, from))
+		return cleaned(e.chosen[part].Apply(&e.input, r.Record, part, from))
 	case from == nil && *e.flags.of(part) == noSchema:
 		return nil
 	case from == nil:
@@ -265,7 +267,7 @@ func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part sch
 		if local == nil {
 			return fmt.Errorf("the %s was decoded with a schema file: give --%[1]s-schema-file, or --%[1]s-schema none to write its JSON", part)
 		}
-		return cleaned(local.Encoder().Apply(r.Record, part, from))
+		return cleaned(local.Encoder().Apply(&e.input, r.Record, part, from))
 	}
 	registry, err := e.registry()
 	if err != nil {
@@ -279,5 +281,5 @@ func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part sch
 		return err
 	}
 	e.codec.UseContext(r.Topic, configs)
-	return registry.Explain(e.codec.Restore(ctx, r.Record, part, *from))
+	return registry.Explain(e.codec.Restore(ctx, &e.input, r.Record, part, *from))
 }

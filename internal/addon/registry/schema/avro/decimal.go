@@ -1,18 +1,21 @@
 package avro
 
 // A string for a decimal has two meanings. Applications put amounts in quotes, and Avro's JSON encoding
-// writes the bytes of the unscaled number, so "2" is either 2.00 or 0.50. The encoder refuses a string
-// for which both meanings are likely. A number without quotes, and a string that consists of escapes,
-// have only one.
+// writes the bytes of the unscaled number, so "2" is either 2.00 or 0.50. Once an input has shown
+// that it is in Avro's encoding, its strings are bytes. Until then, the encoder refuses a string for
+// which both meanings are likely, and warns if it takes another one for bytes. Messages advise a number
+// without quotes, because escapes do not survive every reader: YAML resolves them.
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/big"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
+	"unicode"
 
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schema/jsontree"
@@ -40,43 +43,116 @@ var plainNumber = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompi
 
 // decimal returns the bytes of a decimal that is given as a number or as a string.
 func (e *encoder) decimal(n *node, v *jsontree.Value) ([]byte, error) {
-	size := -1
+	d := quotedDecimal{Value: v, typ: n.logical, size: -1}
 	if n.kind == kindFixed {
-		size = n.size
+		d.size = n.size
 	}
 	if v.Kind == jsontree.Number {
-		return n.logical.parseDecimal(v, size)
+		return d.asNumber()
 	}
-	data, err := bytesOf(n, v)
+	var err error
+	d.data, err = bytesOf(n, v)
 	if err != nil {
 		return nil, err
 	}
-	if len(data) > maxDecimalText || !amountText().MatchString(v.Text) || e.isEscaped(v, data) {
-		return data, nil
-	}
-	hasPoint := strings.Contains(v.Text, ".")
-	if e.inDefault || e.inAvroJSON {
-		// Read as bytes, "12.50" would silently become another number.
-		if _, err := strconv.ParseFloat(v.Text, 64); err == nil && hasPoint {
-			return nil, fmt.Errorf("write the decimal %s without quotes", v.Describe())
+	if e.inDefault { // it is a part of the schema, and shows nothing about the input
+		if d.isFraction() {
+			return nil, fmt.Errorf("the schema's default %s is not the bytes of a decimal: give the field a value", v.Describe())
 		}
-		return data, nil
+		return d.data, nil
 	}
-	asBytes, withinPrecision := n.logical.formatDecimal(data)
-	mayBeBytes := withinPrecision && (size < 0 || size == len(data))
+	if d.size < 0 || d.size == len(d.data) {
+		d.amount, _ = d.typ.formatDecimal(d.data)
+	}
+	return e.quoted(d)
+}
+
+// A quotedDecimal is a string in the place of a decimal.
+type quotedDecimal struct {
+	*jsontree.Value
+	typ    logical
+	size   int    // of a fixed, or -1
+	data   []byte // one for each character
+	amount string // the number that data encodes, or "" if data does not fit the precision and size
+}
+
+func (d quotedDecimal) asNumber() ([]byte, error) { return d.typ.parseDecimal(d.Value, d.size) }
+
+func (d quotedDecimal) isAmountText() bool {
+	return len(d.data) <= maxDecimalText && amountText().MatchString(d.Text)
+}
+
+// isFraction reports whether the string is a number with a point, such as "12.50" or ".5".
+func (d quotedDecimal) isFraction() bool {
+	if !strings.Contains(d.Text, ".") || !d.isAmountText() {
+		return false
+	}
+	_, err := strconv.ParseFloat(d.Text, 64)
+	return err == nil
+}
+
+func (d quotedDecimal) refusal() error {
+	if d.amount == "" {
+		return fmt.Errorf("expected a decimal, such as 12.5 without quotes, got %s", d.Describe())
+	}
+	return fmt.Errorf("%s is ambiguous for a decimal: write a number without quotes, which is %s if the string is Avro's bytes",
+		d.Describe(), schema.Abbreviate(d.amount))
+}
+
+// isBinary reports whether text would not have the character. Tabs and line ends do stray into text, and
+// so do the controls above ASCII when Windows-1252 is read as Latin-1.
+func isBinary(c rune) bool { return c < ' ' && !unicode.IsSpace(c) }
+
+// quoted returns the bytes of a decimal that the input gives as a string.
+func (e *encoder) quoted(d quotedDecimal) ([]byte, error) {
+	// Decode prints the bytes that do not fit as a string, and its output is not Avro's encoding.
+	fits := d.amount != ""
+	if fits && strings.ContainsFunc(d.Text, isBinary) {
+		e.seen.isAvroJSON = true
+	}
 	switch {
-	case plainNumber().MatchString(v.Text) && (hasPoint || !mayBeBytes):
-		return n.logical.parseDecimal(v, size)
-	case mayBeBytes:
-		return nil, fmt.Errorf("%s is ambiguous for a decimal: write a number without quotes, or %s for the bytes of %s",
-			v.Describe(), schema.Abbreviate(string(appendEscaped(nil, data))), schema.Abbreviate(asBytes))
+	case e.isEscaped(d.Value, d.data):
+		return d.data, nil
+	case e.seen.isAvroJSON && fits:
+		return e.quotedInAvroJSON(d)
+	case e.inWrapper && d.isFraction(): // as bytes, "12.50" would silently become another number
+		return nil, d.refusal()
+	case e.inWrapper:
+		return d.data, nil
+	case !d.isAmountText():
+		e.doubt(textAsBytes, d, "Avro's bytes for "+cmp.Or(d.amount, "no valid number"))
+		return d.data, nil
+	case plainNumber().MatchString(d.Text) && (d.isFraction() || !fits):
+		return d.asNumber()
 	}
-	return nil, fmt.Errorf("expected a decimal, such as 12.5, got %s", v.Describe())
+	return nil, d.refusal()
+}
+
+// quotedInAvroJSON reads bytes, except for a number such as "12.50" that someone has added by hand. Fewer
+// than one in a million strings of four or more bytes spell a number with a point, but a large file of
+// prices does have a "1.5", which is 32230.93.
+func (e *encoder) quotedInAvroJSON(d quotedDecimal) ([]byte, error) {
+	switch {
+	case !d.isFraction() || !plainNumber().MatchString(d.Text):
+		return d.data, nil
+	case len(d.Text) > len("1.5"):
+		e.doubt(pointInAvroJSON, d, "that number, not as Avro's bytes for "+d.amount)
+		return d.asNumber()
+	}
+	e.doubt(pointInAvroJSON, d, "Avro's bytes for "+d.amount)
+	return d.data, nil
+}
+
+func (e *encoder) doubt(kind doubtKind, d quotedDecimal, meaning string) {
+	if e.seen.doubts[kind] == "" {
+		e.seen.doubts[kind] = fmt.Sprintf("the decimal %q is read as %s, and others like it get no warning: a number without quotes has only one meaning",
+			schema.Abbreviate(d.Text), schema.Abbreviate(meaning))
+	}
 }
 
 // isEscaped reports whether the document spells each byte of the string v as an escape.
 func (e *encoder) isEscaped(v *jsontree.Value, data []byte) bool {
-	if e.inDefault { // the offset is one in the schema
+	if len(data) == 0 { // "" usually stands for a missing amount
 		return false
 	}
 	source, escaped := e.document[v.Offset:], appendEscaped(nil, data)

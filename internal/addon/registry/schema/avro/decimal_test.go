@@ -3,6 +3,7 @@ package avro
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -24,8 +25,8 @@ func TestValuesReadBackOrAreRefused(t *testing.T) {
 		{smallPrice, "'100'", "100.00", ""},
 		{fixedPrice, "'100'", "100.00", ""},
 		{price, "'0.125'", "", "does not fit"},
-		{price, "'100'", "", `"\u0031\u0030\u0030" for the bytes of 32236.00`},
-		{price, "'2'", "", "bytes of 0.50"},
+		{price, "'100'", "", "which is 32236.00"},
+		{price, "'2'", "", "which is 0.50"},
 		{optional, "'100'", "", "without quotes"},
 		{price, "'n/a'", "", "without quotes"},
 		{price, `'N\/A'`, "", "without quotes"},
@@ -57,7 +58,7 @@ func TestValuesReadBackOrAreRefused(t *testing.T) {
 		{optional, "{'bytes':'12.50'}", "", "without quotes"},
 		{"{'type':'array','items':" + optional + "}", "[{'bytes':'2'},'2']", "", "without quotes"},
 		{withDefault("'2'"), "{}", "{'p':0.50}", ""},
-		{withDefault("'0.00'"), "{}", "", "without quotes"},
+		{withDefault("'0.00'"), "{}", "", "give the field a value"},
 
 		// A bare value prefers a branch that keeps it.
 		{"[" + price + ",'string']", "'12.50'", "{'string':'12.50'}", ""},
@@ -79,6 +80,56 @@ func TestValuesReadBackOrAreRefused(t *testing.T) {
 		}
 		if got, err := s.Decode(payload); err != nil || string(got) != quote(c.want) {
 			t.Errorf("%+v: got %s, %v", c, got, err)
+		}
+	}
+}
+
+func TestInputDecidesWhatStringsMean(t *testing.T) {
+	const optional = "['null'," + price + "]"
+	pair := func(name, first, second string) string {
+		return "{'type':'record','name':'" + name + "','fields':[{'name':'a','type':" + first + "},{'name':'b','type':" + second + "}]}"
+	}
+	// Each result is a document as it reads back, or "refused". A "!" precedes it for each warning.
+	for name, c := range map[string]struct{ schema, documents, want string }{
+		"Avro's JSON":           {price, `'8¢' '\u0004\u00e2' '8¢' '12' 'd'`, "refused 12.50 144.98 125.94 1.00"},
+		"with wrappers":         {optional, `{'bytes':'d'} {'bytes':'5.'} {'bytes':'\u0001'} {'bytes':'5.'}`, "1.00 refused 0.01 136.14"},
+		"placeholders":          {optional, `'5k' '<NA>' '100'`, "!136.75 10117614.70 refused"},
+		"an empty string":       {price, `'\u0001' ''`, "0.01 !''"},
+		"escaped text":          {price, `'\u0032' '2'`, "0.50 refused"},
+		"controls of text":      {price, `'\t5' '\u00805' '2'`, "!23.57 -327.15 refused"},
+		"the output of Decode":  {smallPrice, `'\u0010\u0000\u0000' '2'`, `'\u0010\u0000\u0000' refused`},
+		"too long for bytes":    {smallPrice, `'\u0001' '100' '12.50' 'n/a'`, "0.01 100.00 12.50 refused"},
+		"an amount by hand":     {price, `'d' '\u0001' '12.50' '9.99'`, "!1.00 0.01 !12.50 9.99"},
+		"bytes with a point":    {price, `'1.5' '\u0001' '1.5'`, "1.50 0.01 !32230.93"},
+		"a default":             {record("{'name':'p','type':" + price + `,'default':'\u0000'}`), "{} {'p':'2'}", "{'p':0.00} refused"},
+		"a document that fails": {pair("A", price, "'int'"), `{'a':'\u0001'} {'a':'d'} {'a':'2','b':1}`, "refused refused refused"},
+		"a branch that fails": {
+			"[" + pair("A", price, "'int'") + "," + pair("B", "'string'", "'null'") + "]",
+			`{'a':'d','b':null} {'a':'\u0001','b':null} {'a':'2','b':1}`, `{'B':{'a':'d','b':null}} {'B':{'a':'\u0001','b':null}} refused`,
+		},
+	} {
+		s, got := mustParse(t, c.schema), ""
+		input := &Input{Warn: func(string) { got += "!" }}
+		for document := range strings.FieldsSeq(quote(c.documents)) {
+			result := []byte("refused")
+			if payload, err := s.EncodeNext(input, []byte(document)); err == nil {
+				result, _ = s.Decode(payload)
+			}
+			got += string(result) + " "
+		}
+		if got != quote(c.want)+" " {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestAvroJSONLoadsUnchanged(t *testing.T) {
+	s := mustParse(t, price)
+	input := &Input{Warn: func(text string) { t.Error(text) }}
+	for cents := 256; cents < 1<<16; cents++ {
+		document, _ := json.Marshal(string([]rune{rune(cents >> 8), rune(cents & 0xff)}))
+		if got, err := s.EncodeNext(input, document); err != nil || !bytes.Equal(got, []byte{4, byte(cents >> 8), byte(cents)}) {
+			t.Fatalf("%s gives %x, %v", document, got, err)
 		}
 	}
 }

@@ -15,15 +15,21 @@ import (
 // Encode implements schema.Schema. A field that the document omits gets its default, and a member
 // that is no field is an error.
 func (s *Schema) Encode(document []byte, _ string) ([]byte, error) {
+	return s.EncodeNext(new(Input), document)
+}
+
+// EncodeNext is Encode for the next document of an input.
+func (s *Schema) EncodeNext(input *Input, document []byte) ([]byte, error) {
 	v, err := jsontree.ParseDocument(document)
 	if err != nil {
 		return nil, err
 	}
 	// Defaults come from the schema, so its size counts too.
-	e := encoder{document: document, budget: schema.PayloadBudget(len(document) + len(s.canonical)), out: []byte{}}
+	e := encoder{document: document, budget: schema.PayloadBudget(len(document) + len(s.canonical)), seen: input.seen, out: []byte{}}
 	if err := e.value(s.root, v, 0); err != nil {
 		return nil, err
 	}
+	input.advance(e.seen)
 	return e.out, nil
 }
 
@@ -32,8 +38,9 @@ type encoder struct {
 	budget   schema.Budget
 	// inDefault is set while a field's default is encoded. There a union's value has no wrapper.
 	inDefault bool
-	// inAvroJSON is set inside the wrapper of an optional value, which only Avro's JSON encoding has.
-	inAvroJSON bool
+	// inWrapper is set inside the wrapper of an optional value, which only Avro's JSON encoding has.
+	inWrapper bool
+	seen observations // of the input so far, without the readings of unions that have failed
 	out        []byte
 }
 

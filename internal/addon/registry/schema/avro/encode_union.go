@@ -48,18 +48,19 @@ func (e *encoder) union(n *node, v *jsontree.Value, depth int) error {
 		return schema.ErrPayloadSteps
 	}
 	readings, wrapped := e.readings(n, v)
-	start := len(e.out)
+	start, seen := len(e.out), e.seen
 	var cause error // of the reading that the user most likely meant
 	for _, r := range readings {
 		e.varint(r.branch)
-		outer := e.inAvroJSON
-		e.inAvroJSON = outer || r.value != v && n.isOptional()
+		outer := e.inWrapper
+		e.inWrapper = outer || r.value != v && n.isOptional()
 		err := e.value(n.branches[r.branch], r.value, depth)
-		e.inAvroJSON = outer
+		e.inWrapper = outer
 		if err == nil || errors.Is(err, schema.ErrTooComplex) {
 			return err
 		}
 		e.out = e.out[:start]
+		e.seen = seen
 		if len(readings) == 1 || wrapped && r.value != v {
 			cause = err
 		}
