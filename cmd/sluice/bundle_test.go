@@ -69,7 +69,7 @@ func TestBundle_HasNoSecretsOrRecords(t *testing.T) {
 		"client.txt": "sluice ", "doctor.json": `"clusterId"`, "quorum.json": `"CurrentVoters"`,
 		"broker-1/version.json": "v1.2.3", "broker-1/ready.txt": "ready", "broker-1/metrics.txt": `topic="orders"`,
 		"broker-1/configs.json": `"plugin.api.key": "[hidden]"`, "broker-1/metadata.json": `"retention.ms": "123456789"`,
-		"broker-1/goroutines.txt": "sluice/broker/server", "broker-1/heap.pprof": "inuse_space", "broker-1/cpu.pprof": "nanoseconds",
+		"broker-1/goroutines.txt": "/broker/server.", "broker-1/heap.pprof": "inuse_space", "broker-1/cpu.pprof": "nanoseconds",
 	}
 	if got := slices.Sorted(maps.Keys(files)); !slices.Equal(got, slices.Sorted(maps.Keys(want))) {
 		t.Errorf("the bundle has %q; missing.txt: %s", got, files["missing.txt"])

@@ -52,7 +52,7 @@ func refusal(from, path string) string {
 	if addon := addonOf(to); addon != "" && !mayImportAddon(from, addon) {
 		return "addonImports does not give it the add-on " + addon
 	}
-	if host, _, _ := strings.Cut(path, "/"); !strings.Contains(host, ".") || matches(commonModules, path) {
+	if host, _, _ := strings.Cut(path, "/"); ours || !strings.Contains(host, ".") || matches(commonModules, path) {
 		return ""
 	}
 	for pattern, owners := range moduleOwners {
@@ -79,14 +79,14 @@ func TestImports(t *testing.T) {
 
 func TestImports_Refused(t *testing.T) {
 	for from, path := range map[string]string{
-		"internal/client/groups":     "sluice/broker/config",
-		"internal/base/clock":        "sluice/protocol/record",
-		"replication/replica":        "sluice/internal/addon/bucket/layout",
-		"internal/addon/bucket/tier": "sluice/internal/broker/node",
-		"cmd/sluice":                 "sluice/internal/brokertest",
-		"broker/coordinator":         "sluice/internal/addon/queue",
-		"internal/addon/registry":    "sluice/internal/addon/sqs",
-		"internal/broker/share":      "sluice/broker",
+		"internal/client/groups":     module + "/broker/config",
+		"internal/base/clock":        module + "/protocol/record",
+		"replication/replica":        module + "/internal/addon/bucket/layout",
+		"internal/addon/bucket/tier": module + "/internal/broker/node",
+		"cmd/sluice":                 module + "/internal/brokertest",
+		"broker/coordinator":         module + "/internal/addon/queue",
+		"internal/addon/registry":    module + "/internal/addon/sqs",
+		"internal/broker/share":      module + "/broker",
 		"storage/partlog":            "net/http",
 		"broker/config":              "github.com/minio/minio-go/v7",
 		"broker":                     "example.com/unknown",

@@ -47,8 +47,8 @@ const (
 // field api.Deps.SchemaValidator reveals the type, but only a node could make a value that does not
 // panic, and no node gave one out. These members made package api import the schema registry.
 var unusable = []string{
-	"sluice/broker/internal/registry/validate.Validator.Schemas: removed",
-	"sluice/broker/internal/registry/validate.Validator.Store: removed",
+	"broker/internal/registry/validate.Validator.Schemas: removed",
+	"broker/internal/registry/validate.Validator.Store: removed",
 }
 
 func incompatibleChanges(oldDir, newDir string) ([]string, error) {
@@ -73,7 +73,7 @@ func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 // loadMerged returns one package with the declarations of every package in a module. Only the
 // names that another module can import are exported.
 func loadMerged(dir string) (*types.Package, error) {
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, "./...")
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedModule | packages.NeedTypes}, "./...")
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", dir, err)
 	}
@@ -82,13 +82,15 @@ func loadMerged(dir string) (*types.Package, error) {
 	}
 	merged := types.NewPackage("module", "module")
 	for _, p := range loaded {
-		importable := p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal")
+		// `make release` changes the module's path, but not that of the earlier releases.
+		path := strings.TrimPrefix(p.PkgPath, p.Module.Path+"/")
+		importable := p.Name != "main" && !slices.Contains(strings.Split(path, "/"), "internal")
 		for _, name := range p.Types.Scope().Names() {
 			object, prefix := p.Types.Scope().Lookup(name), hiddenPrefix
 			if importable && object.Exported() {
 				prefix = publicPrefix
 			}
-			merged.Scope().Insert(move(object, merged, prefix+p.PkgPath+"."+name))
+			merged.Scope().Insert(move(object, merged, prefix+path+"."+name))
 		}
 	}
 	return merged, nil

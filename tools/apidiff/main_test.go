@@ -40,7 +40,7 @@ type Box[T any] struct{ Value T }`,
 
 func writeModule(t *testing.T, sources map[string]string, from, to string) string {
 	t.Helper()
-	files := fstest.MapFS{"go.mod": {Data: []byte("module m\ngo 1.26\n")}}
+	files := fstest.MapFS{"go.mod": {Data: []byte(strings.ReplaceAll("module \"m\"\ngo 1.26\n", from, to))}}
 	for name, text := range sources {
 		files[name] = &fstest.MapFile{Data: []byte(strings.ReplaceAll(text, from, to))}
 	}
@@ -55,10 +55,11 @@ func TestIncompatibleChanges(t *testing.T) {
 	before := writeModule(t, released, "", "")
 	for _, c := range []struct{ name, from, to, want string }{
 		{"types moved behind aliases", "", "", ""},
+		{"module renamed", `"m`, `"example.test/m`, ""},
 		{"field added", "Size int", "Size, Age int", ""},
-		{"function removed", "func Open", "func open", "m/a.Open: removed"},
-		{"signature changed", "Open()", "Open(int)", "m/a.Open: changed"},
-		{"package no longer importable", "package b\nimport \"m/a\"", "package main\nimport \"m/a\"\nfunc main() {}", "m/b.Log: removed"},
+		{"function removed", "func Open", "func open", "a.Open: removed"},
+		{"signature changed", "Open()", "Open(int)", "a.Open: changed"},
+		{"package no longer importable", "package b\nimport \"m/a\"", "package main\nimport \"m/a\"\nfunc main() {}", "b.Log: removed"},
 		{"method of a moved type removed", "Close", "close", "Close: removed"},
 		{"field of a moved type removed", "Size", "size", "Size: removed"},
 		{"field of a moved generic type removed", "Value", "value", "Value: removed"},
