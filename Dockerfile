@@ -10,7 +10,7 @@ COPY . .
 ARG VERSION=
 RUN CGO_ENABLED=0 go build -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
 RUN image/layout /root-of-image /sluice && mkdir -p /root-of-image/etc/ssl/certs && cp /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs
-RUN mkdir -p /root-of-image/usr/share/doc/sluice && packaging/notices /sluice > /root-of-image/usr/share/doc/sluice/THIRD-PARTY-NOTICES.txt
+RUN mkdir -p /root-of-image/usr/share/doc/sluice && CGO_ENABLED=0 go run -trimpath ./packaging/stage notices /sluice > /root-of-image/usr/share/doc/sluice/THIRD-PARTY-NOTICES.txt
 
 FROM docker.io/library/debian:bookworm-slim AS base
 RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd

@@ -54,3 +54,6 @@ jobs:
           binary=bin/sluice$(go env GOEXE)
           make build BINARY="$binary"
           SLUICE=$GITHUB_WORKSPACE/$binary compat-tests/fixtures/run pytest
+      - name: Install with pip, uv, npm, pnpm, Yarn and Maven
+        if: ${{ !cancelled() && runner.os == 'macOS' }}
+        run: packaging/test-installs

@@ -29,6 +29,10 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -q
           apt-get install -y -q --no-install-recommends maven openjdk-17-jdk-headless python3-venv
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+          package-manager-cache: false
       - run: make dist VERSION="$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v7
         with:

@@ -16,7 +16,7 @@ type layer struct {
 // from that layer and those below.
 var layers = []layer{
 	{"test support", []string{"internal/brokertest", "internal/broker/golden"}},
-	{"programs", []string{"cmd/...", "examples/..."}},
+	{"programs", []string{"cmd/...", "examples/...", "packaging/stage"}},
 	{"assembly", []string{"broker", "broker/internal/...", "internal/assembly/..."}},
 	{"broker", []string{
 		"broker/...", "internal/broker/...",

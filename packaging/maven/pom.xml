@@ -1,17 +1,91 @@
-<!-- The libraries that the classes of sluice-junit are compiled against. A user's build brings its own versions, or none. -->
+<!--
+  `mvn install` builds the artifacts for this JVM's platform, and ./build those of a release.
+
+    junit/       sluice-junit           the JUnit extension and the Spring annotation; it depends on nothing
+    platforms/   sluice-kafka-OS-ARCH   one binary; it depends on sluice-junit
+    all/         sluice-kafka           depends on each platform that is built
+-->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>sluice</groupId>
-  <artifactId>compile-class-path</artifactId>
-  <version>1</version>
-  <dependencies>
-    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>5.11.4</version></dependency>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>3.9.2</version></dependency>
-    <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.19</version></dependency>
-    <dependency><groupId>org.springframework</groupId><artifactId>spring-test</artifactId><version>6.2.19</version></dependency>
-    <dependency>
-      <groupId>org.springframework.kafka</groupId><artifactId>spring-kafka-test</artifactId><version>3.3.16</version>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
-  </dependencies>
+  <artifactId>sluice-build</artifactId>
+  <version>${revision}</version>
+  <packaging>pom</packaging>
+  <properties>
+    <revision>0.7.0-SNAPSHOT</revision>
+    <!-- The repository's root, as each module sees it. -->
+    <sluice.root>${project.basedir}/../../..</sluice.root>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+  </properties>
+  <modules>
+    <module>junit</module>
+    <module>all</module>
+  </modules>
+  <profiles>
+    <profile>
+      <id>linux-amd64</id>
+      <activation><os><name>linux</name><arch>amd64</arch></os></activation>
+      <modules><module>platforms/linux-amd64.xml</module></modules>
+    </profile>
+    <profile>
+      <id>linux-arm64</id>
+      <activation><os><name>linux</name><arch>aarch64</arch></os></activation>
+      <modules><module>platforms/linux-arm64.xml</module></modules>
+    </profile>
+    <profile>
+      <id>darwin-amd64</id>
+      <activation><os><family>mac</family><arch>x86_64</arch></os></activation>
+      <modules><module>platforms/darwin-amd64.xml</module></modules>
+    </profile>
+    <profile>
+      <id>darwin-arm64</id>
+      <activation><os><family>mac</family><arch>aarch64</arch></os></activation>
+      <modules><module>platforms/darwin-arm64.xml</module></modules>
+    </profile>
+    <profile>
+      <id>windows-amd64</id>
+      <activation><os><family>windows</family><arch>amd64</arch></os></activation>
+      <modules><module>platforms/windows-amd64.xml</module></modules>
+    </profile>
+    <profile>
+      <id>windows-arm64</id>
+      <activation><os><family>windows</family><arch>aarch64</arch></os></activation>
+      <modules><module>platforms/windows-arm64.xml</module></modules>
+    </profile>
+  </profiles>
+  <build>
+    <directory>${project.basedir}/target/${project.artifactId}</directory>
+    <pluginManagement>
+      <plugins>
+        <plugin><artifactId>maven-resources-plugin</artifactId><version>3.3.1</version></plugin>
+        <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.13.0</version></plugin>
+        <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.5.2</version></plugin>
+        <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.3</version></plugin>
+        <plugin><artifactId>maven-deploy-plugin</artifactId><version>3.1.3</version></plugin>
+        <plugin>
+          <artifactId>maven-jar-plugin</artifactId><version>3.4.2</version>
+          <configuration>
+            <archive>
+              <addMavenDescriptor>false</addMavenDescriptor>
+              <manifest><addDefaultEntries>false</addDefaultEntries></manifest>
+              <manifestEntries><Automatic-Module-Name>${sluice.module}</Automatic-Module-Name></manifestEntries>
+            </archive>
+          </configuration>
+        </plugin>
+      </plugins>
+    </pluginManagement>
+    <plugins>
+      <!-- Users get POMs without a parent, properties or profiles. Gradle would ignore a profile for a platform. -->
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.6.0</version>
+        <configuration>
+          <outputDirectory>${project.build.directory}</outputDirectory>
+          <pomElements>
+            <name>expand</name><description>expand</description><dependencies>expand</dependencies><profiles>remove</profiles>
+          </pomElements>
+        </configuration>
+        <executions><execution><phase>process-resources</phase><goals><goal>flatten</goal></goals></execution></executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

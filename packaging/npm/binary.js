@@ -7,6 +7,9 @@ const platform = `${process.platform}-${process.arch}`
 
 /** @returns {string} */
 module.exports = function binary() {
+  if (!fs.existsSync(binaries)) {
+    throw new Error('sluice-kafka is not built: install the file from `npm pack --ignore-scripts=false ./packaging/npm`')
+  }
   const platforms = fs.readdirSync(binaries)
   if (!platforms.includes(platform)) {
     throw new Error(`sluice-kafka has no binary for ${platform}, only for ${platforms.join(', ')}`)

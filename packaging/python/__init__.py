@@ -3,6 +3,7 @@
 import os
 from importlib import import_module
 from importlib.metadata import files
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -20,10 +21,13 @@ def __getattr__(name: str) -> object:
 
 
 def binary() -> str:
-    """Return the path of the installed sluice binary."""
+    """Return the path of the installed sluice binary, or else its name for a search of the PATH."""
     for file in files("sluice-kafka") or []:
         if file.name in ("sluice", "sluice.exe"):
-            return str(file.locate())
+            # `pip install --target` moves the binary beside the package, but records its former place.
+            for path in (Path(__file__).parent.parent / file.parent.name / file.name, Path(str(file.locate()))):
+                if path.is_file():
+                    return str(path)
     return "sluice"
 
 

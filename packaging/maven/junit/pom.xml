@@ -1,0 +1,49 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent><groupId>sluice</groupId><artifactId>sluice-build</artifactId><version>${revision}</version></parent>
+  <artifactId>sluice-junit</artifactId>
+  <name>sluice-junit</name>
+  <description>A Kafka-compatible broker for JUnit and Spring tests, without the binary</description>
+  <properties><sluice.module>sluice.junit</sluice.module></properties>
+  <!-- The classes are compiled against these libraries. A user's build brings its own versions, or none. -->
+  <dependencies>
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>5.11.4</version></dependency>
+    <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>3.9.2</version></dependency>
+    <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.19</version></dependency>
+    <dependency><groupId>org.springframework</groupId><artifactId>spring-test</artifactId><version>6.2.19</version></dependency>
+    <dependency>
+      <groupId>org.springframework.kafka</groupId><artifactId>spring-kafka-test</artifactId><version>3.3.16</version>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+  </dependencies>
+  <build>
+    <sourceDirectory>../src</sourceDirectory>
+    <resources><resource><directory>../src</directory><includes><include>META-INF/**</include></includes></resource></resources>
+    <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.0</version>
+        <configuration><sources><source>${sluice.root}/compat-tests/fixtures/junit/src/main/java</source></sources></configuration>
+        <executions><execution><goals><goal>add-source</goal></goals></execution></executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <release>17</release>
+          <parameters>true</parameters>
+          <proc>none</proc>
+          <!-- Spring's classes name annotations of libraries that it does not depend on, hence -classfile. -->
+          <compilerArgs><arg>-Xlint:all,-classfile</arg></compilerArgs>
+        </configuration>
+      </plugin>
+      <plugin>
+        <artifactId>maven-source-plugin</artifactId><version>3.3.1</version>
+        <configuration><archive><addMavenDescriptor>false</addMavenDescriptor></archive></configuration>
+        <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId>
+        <configuration><pomElements><dependencies>remove</dependencies></pomElements></configuration>
+      </plugin>
+    </plugins>
+  </build>
+</project>

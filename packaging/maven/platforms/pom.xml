@@ -1,0 +1,44 @@
+<!-- The parent of the modules beside it, which set sluice.os and sluice.arch. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent><groupId>sluice</groupId><artifactId>sluice-build</artifactId><version>${revision}</version></parent>
+  <artifactId>sluice-platform</artifactId>
+  <packaging>pom</packaging>
+  <description>A Kafka-compatible broker for JUnit and Spring tests, with the binary for ${sluice.platform}</description>
+  <properties>
+    <sluice.platform>${sluice.os}-${sluice.arch}</sluice.platform>
+    <sluice.module>sluice.kafka.${sluice.os}.${sluice.arch}</sluice.module>
+    <sluice.staged>${project.build.outputDirectory}/sluice/${sluice.platform}</sluice.staged>
+  </properties>
+  <dependencies>
+    <dependency><groupId>sluice</groupId><artifactId>sluice-junit</artifactId><version>${revision}</version></dependency>
+  </dependencies>
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
+        <configuration><executable>go</executable><workingDirectory>${sluice.root}</workingDirectory></configuration>
+        <executions>
+          <execution>
+            <id>build</id><phase>compile</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <arguments>
+                <argument>run</argument><argument>./packaging/stage</argument><argument>build</argument>
+                <argument>${sluice.staged}</argument><argument>${sluice.platform}</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <execution>
+            <id>sums</id><phase>compile</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <arguments>
+                <argument>run</argument><argument>./packaging/stage</argument><argument>sums</argument>
+                <argument>${sluice.staged}</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+</project>

@@ -1,0 +1,7 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent><groupId>sluice</groupId><artifactId>sluice-platform</artifactId><version>${revision}</version><relativePath>pom.xml</relativePath></parent>
+  <artifactId>sluice-kafka-windows-amd64</artifactId>
+  <name>sluice-kafka-windows-amd64</name>
+  <properties><sluice.os>windows</sluice.os><sluice.arch>amd64</sluice.arch></properties>
+</project>
