@@ -5,15 +5,15 @@ export GOTOOLCHAIN := $(shell awk '/^toolchain/ { print $$2 }' go.mod)
 RELEASE_TABLE := docs/reference/releases.md
 RELEASE_COMMITS := $(shell awk '$$2 ~ /^[0-9]+\.[0-9]+$$/ && $$4 ~ /^[0-9a-f]+$$/ { print $$4 }' $(RELEASE_TABLE))
 NEXT_RELEASE := $(lastword $(shell awk '$$2 ~ /^[0-9]+\.[0-9]+$$/ { print $$2 }' $(RELEASE_TABLE)))
-COMMIT = $(shell git describe --always --exclude '*' --dirty=.dirty 2>/dev/null)
-VERSION ?= $(or $(shell git describe --tags --exact-match --dirty 2>/dev/null),$(NEXT_RELEASE).0-dev$(addprefix +,$(COMMIT)))
+COMMIT = $(shell git describe --always --abbrev=8 --exclude '*' --dirty=.dirty 2>/dev/null)
+VERSION ?= $(or $(shell git describe --tags --exact-match --exclude 'packaging/*' --dirty 2>/dev/null),$(NEXT_RELEASE).0-dev$(addprefix +,$(COMMIT)))
 LDFLAGS := -s -w -X main.version=$(VERSION)
 # The admin port speaks HTTP/1.1.
 TAGS := nethttpomithttp2
 # The linker strips the debug information, so the compiler writes none. It also collects no garbage
 # below 256 MiB. For a debugger, run `make build GCFLAGS= LDFLAGS=`.
 GCFLAGS := -dwarf=false -d=gcstart=256
-# Builds, tests and linters use one set of flags, so each package compiles once.
+# Builds, tests and linters use one set of flags, so each package compiles once. packaging/stage reads it too.
 export GOFLAGS := -trimpath -tags=$(TAGS) '-gcflags=all=$(GCFLAGS)' $(GOFLAGS)
 export CGO_ENABLED := 0
 MAKEFLAGS += --no-print-directory
