@@ -44,8 +44,8 @@ type seeding struct {
 	topic      string
 	partitions int // that the file declares, or 0
 	records    []seed
-	digest     []byte // of the records
-	warnings []string // from encoding them
+	digest     []byte   // of the records
+	warnings   []string // from encoding them
 }
 
 // A seed is a record whose key and value may await the ID of their schema.

@@ -90,7 +90,7 @@ type Encoder struct {
 	// about decimals. It must be set before Encode.
 	Warn   func(string)
 	warned map[schemas.Part]bool // set with each warning about an attached schema
-	input schemas.Input // all keys and values of the command
+	input  schemas.Input         // all keys and values of the command
 
 	flags    *EncodeFlags
 	chosen   map[schemas.Part]*schemas.Encoder

@@ -206,7 +206,7 @@ func TestEncodeErrorsNameTheField(t *testing.T) {
 		"{'items':[],'itmes':1}":          "field itmes: record R has no such field",
 		"{'items':[{'n':1,'p':0.25}]}":    "field items[0].p: 0.25 does not fit a decimal of precision 3 and scale 1",
 		"{'items':[{'n':1,'p':1e99999}]}": "field items[0].p: 1e99999 does not fit a decimal of precision 3 and scale 1",
-		"{'items':[{'n':1,'p':'2,5'}]}":   `field items[0].p: expected a decimal, such as 12.5, got "2,5"`,
+		"{'items':[{'n':1,'p':'2,5'}]}":   `field items[0].p: expected a decimal, such as 12.5 without quotes, got "2,5"`,
 	} {
 		if _, err := s.Encode([]byte(quote(document)), ""); err == nil || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", document, err, want)

@@ -40,8 +40,8 @@ type encoder struct {
 	inDefault bool
 	// inWrapper is set inside the wrapper of an optional value, which only Avro's JSON encoding has.
 	inWrapper bool
-	seen observations // of the input so far, without the readings of unions that have failed
-	out        []byte
+	seen      observations // of the input so far, without the readings of unions that have failed
+	out       []byte
 }
 
 func mismatch(n *node, v *jsontree.Value) error {
