@@ -34,17 +34,35 @@ func build(dir, platform, version string) error {
 	return os.WriteFile(filepath.Join(dir, "THIRD-PARTY-NOTICES.txt"), text, 0o644)
 }
 
-// buildEnvironment takes the toolchain and the flags from the same files as the Makefile. With any
-// others, Go would compile every package again.
+// buildEnvironment returns the toolchain and the flags of `make build`. With any others, Go would compile
+// every package again.
 func buildEnvironment() ([]string, error) {
 	toolchain, toolchainErr := lastMatch("go.mod", `(?m)^toolchain (\S+)`)
-	flags, flagsErr := lastMatch("packaging/goflags", `(?m)^(-.*)`)
+	flags, flagsErr := makeVariable("GOFLAGS")
 	return []string{
 		"GOTOOLCHAIN=" + toolchain,
-		"GOFLAGS=" + flags + " " + os.Getenv("GOFLAGS"),
+		"GOFLAGS=" + flags,
 		"CGO_ENABLED=0",
 		"GOGC=" + cmp.Or(os.Getenv("GOGC"), "400"),
 	}, errors.Join(toolchainErr, flagsErr)
+}
+
+var makeReference = regexp.MustCompile(`\$\([^)]*\)`)
+
+// makeVariable returns the value of a line "NAME := ..." in the Makefile, without needing make. The line
+// may refer to other such variables, and to its own value in the environment.
+func makeVariable(name string) (string, error) {
+	value, err := lastMatch("Makefile", `(?m)^(?:export )?`+regexp.QuoteMeta(name)+` := (.*)`)
+	value = makeReference.ReplaceAllStringFunc(value, func(reference string) string {
+		other := strings.Trim(reference, "$()")
+		if other == name {
+			return os.Getenv(name)
+		}
+		text, otherErr := makeVariable(other)
+		err = errors.Join(err, otherErr)
+		return text
+	})
+	return value, err
 }
 
 // lastMatch returns the first group of a pattern's last match in a file.

@@ -9,14 +9,14 @@ import (
 
 func TestSpell(t *testing.T) {
 	for version, want := range map[string]string{
-		"v0.1.0": "0.1.0 0.1.0 0.1.0",
-		"v0.1.0-rc1": "0.1.0-rc1 0.1.0~rc1 0.1.0rc1",
-		"v1.2.3-beta.10": "1.2.3-beta.10 1.2.3~beta.10 1.2.3b10",
-		"v1.2.3-alpha": "1.2.3-alpha 1.2.3~alpha 1.2.3a0",
-		"v1.2.3-Try-2": "1.2.3-Try-2 1.2.3~Try.2 1.2.3.dev0+try.2",
-		"v0.1.0-3-gabc1234": "0.0.0+gv0103gabc1234 0.0.0+gv0103gabc1234 0.0.0+gv0103gabc1234",
-		"v0.1.0-dirty": "0.0.0+gv010dirty 0.0.0+gv010dirty 0.0.0+gv010dirty",
-		"abc1234": "0.0.0+gabc1234 0.0.0+gabc1234 0.0.0+gabc1234",
+		"v0.1.0":                  "0.1.0 0.1.0 0.1.0",
+		"v0.1.0-rc1":              "0.1.0-rc1 0.1.0~rc1 0.1.0rc1",
+		"v1.2.3-beta.10":          "1.2.3-beta.10 1.2.3~beta.10 1.2.3b10",
+		"v1.2.3-alpha":            "1.2.3-alpha 1.2.3~alpha 1.2.3a0",
+		"v1.2.3-Try-2":            "1.2.3-Try-2 1.2.3~Try.2 1.2.3.dev0+try.2",
+		"v0.1.0-3-gabc1234":       "0.0.0+gv0103gabc1234 0.0.0+gv0103gabc1234 0.0.0+gv0103gabc1234",
+		"v0.1.0-dirty":            "0.0.0+gv010dirty 0.0.0+gv010dirty 0.0.0+gv010dirty",
+		"abc1234":                 "0.0.0+gabc1234 0.0.0+gabc1234 0.0.0+gabc1234",
 		"0.5.0-dev+abc1234.dirty": "0.5.0-dev+abc1234.dirty 0.5.0~dev+abc1234.dirty 0.5.0.dev0+abc1234.dirty",
 	} {
 		if npm, debian, python := spell(version); npm+" "+debian+" "+python != want {
@@ -41,6 +41,22 @@ func TestFixedVersionsNameTheNextRelease(t *testing.T) {
 		if got, err := lastMatch(file, pattern); got != want {
 			t.Errorf("%s names the release %q, not %s: %v", file, got, want, err)
 		}
+	}
+}
+
+func TestFlagsComeFromTheMakefile(t *testing.T) {
+	t.Chdir("../..")
+	if _, err := buildEnvironment(); err != nil {
+		t.Errorf("the repository's Makefile: %v", err)
+	}
+	t.Chdir(t.TempDir())
+	t.Setenv("FLAGS", "-v")
+	os.WriteFile("Makefile", []byte("A := b c\nexport FLAGS := '-a=$(A)' $(FLAGS)\nCOMPUTED := $(shell date)\n"), 0o644)
+	if got, err := makeVariable("FLAGS"); err != nil || got != "'-a=b c' -v" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if got, err := makeVariable("COMPUTED"); err == nil {
+		t.Errorf("a function of make gave %q", got)
 	}
 }
 
