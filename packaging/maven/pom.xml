@@ -81,7 +81,7 @@
         <configuration>
           <outputDirectory>${project.build.directory}</outputDirectory>
           <pomElements>
-            <name>expand</name><description>expand</description><dependencies>expand</dependencies><profiles>remove</profiles>
+            <name>resolve</name><description>resolve</description><dependencies>resolve</dependencies><profiles>remove</profiles>
           </pomElements>
         </configuration>
         <executions><execution><phase>process-resources</phase><goals><goal>flatten</goal></goals></execution></executions>
