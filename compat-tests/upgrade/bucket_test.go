@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -14,7 +13,7 @@ import (
 func (c *cluster) awaitObject(pattern string) {
 	c.t.Helper()
 	c.eventually(func(context.Context) error {
-		found, err := filepath.Glob(filepath.Join(strings.TrimPrefix(c.nodes.bucket, "file://"), pattern))
+		found, err := filepath.Glob(filepath.Join(c.nodes.bucketDir(), pattern))
 		if len(found) == 0 {
 			return errors.Join(fmt.Errorf("the bucket has no %s", pattern), err)
 		}

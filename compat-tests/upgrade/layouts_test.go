@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -64,6 +65,8 @@ func (n *nodes) addServices(node *sluicetest.Process, registry, sqs string) {
 }
 
 func newBucket(t *testing.T) string { return "file://" + t.TempDir() }
+
+func (n *nodes) bucketDir() string { return strings.TrimPrefix(n.bucket, "file://") }
 
 func setFlags(settings ...string) []string {
 	var flags []string

@@ -36,6 +36,12 @@ func (r release) lacksHistory() bool {
 	return r.lacksMirrors() || strings.HasPrefix(r.revision, "0e160d25")
 }
 
+// lacksUnfinishedMarks reports whether the release has no marks of unfinished restores and queues, no
+// term in its heartbeats, and no cuts or choice of purges in its mirrors.
+func (r release) lacksUnfinishedMarks() bool {
+	return r.lacksHistory() || strings.HasPrefix(r.revision, "71eb59c6")
+}
+
 // lacksIDEpochs reports whether the release goes on with the next IDs after a loss. Later ones skip
 // idsPerLoss schema IDs.
 func (r release) lacksIDEpochs() bool { return r.lacksHistory() }

@@ -42,7 +42,11 @@ func (r release) workloads() []workload {
 	if r.lacksHistory() {
 		return all
 	}
-	return append(all, compactionBounds)
+	all = append(all, compactionBounds)
+	if r.lacksUnfinishedMarks() {
+		return all
+	}
+	return append(all, unfinishedQueue)
 }
 
 func topics(c *cluster) func() {
