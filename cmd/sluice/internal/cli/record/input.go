@@ -133,7 +133,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), lineBytesMax)
-	lines.Split(splitLine)
+	lines.Split(splitLines())
 	number := 0
 	return func() (recordjson.Decoded, error) {
 		for lines.Scan() && lines.Err() == nil { // after a read error, Scan yields the partial line
@@ -162,15 +162,22 @@ func (o inputOptions) skips(line []byte) bool {
 	return len(bytes.TrimSpace(line)) == 0 && (o.json || !bytes.Contains(line, []byte(o.separator)) || o.valueIsJSON && !o.tombstones)
 }
 
-// splitLine is bufio.ScanLines, but a carriage return before the newline belongs to the record.
-func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	if end := bytes.IndexByte(data, '\n'); end >= 0 {
-		return end + 1, data[:end], nil
+// splitLines is bufio.ScanLines, but a carriage return before the newline belongs to the record.
+func splitLines() bufio.SplitFunc {
+	searched := 0 // bytes of the current line; searching them after each read would take quadratic time
+	return func(data []byte, atEOF bool) (advance int, line []byte, err error) {
+		if i := bytes.IndexByte(data[searched:], '\n'); i >= 0 {
+			end := searched + i
+			searched = 0
+			return end + 1, data[:end], nil
+		}
+		if atEOF && len(data) > 0 {
+			searched = 0
+			return len(data), data, nil
+		}
+		searched = len(data)
+		return 0, nil, nil
 	}
-	if atEOF && len(data) > 0 {
-		return len(data), data, nil
-	}
-	return 0, nil, nil
 }
 
 func (o inputOptions) parse(line []byte) (recordjson.Decoded, error) {

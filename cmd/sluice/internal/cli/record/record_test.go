@@ -1,11 +1,14 @@
 package record
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 	"time"
 
@@ -155,6 +158,19 @@ func TestInput_Limits(t *testing.T) {
 	}
 	if _, err := next(); err == nil || errors.Is(err, io.EOF) || !strings.Contains(err.Error(), "line 2 is longer") {
 		t.Fatalf("%v, want that line 2 is too long", err)
+	}
+}
+
+func TestSplitLines_AcrossReads(t *testing.T) {
+	want := []string{"a long line", "", "b\r", "last"}
+	lines := bufio.NewScanner(iotest.OneByteReader(strings.NewReader(strings.Join(want, "\n"))))
+	lines.Split(splitLines())
+	var got []string
+	for lines.Scan() {
+		got = append(got, lines.Text())
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
