@@ -18,6 +18,7 @@ import (
 )
 
 func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
+	t.Parallel()
 	for name, withheld := range map[string]*kadm.ACLBuilder{
 		"topic":             kadm.NewACLs().Topics("q").Operations(kadm.OpDelete),
 		"dead-letter topic": kadm.NewACLs().Topics("dlq.q").Operations(kadm.OpDelete),
@@ -46,6 +47,7 @@ func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
 }
 
 func TestACLs(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		// A resource without ACLs allows everything, so the first grant takes all other rights away.
@@ -85,6 +87,7 @@ func TestACLs(t *testing.T) {
 }
 
 func TestDelete_KeepsTheTopicsOfHiddenGroups(t *testing.T) {
+	t.Parallel()
 	group := func(op kadm.ACLOperation) *kadm.ACLBuilder { return kadm.NewACLs().Groups("other").Operations(op) }
 	cluster := func() *kadm.ACLBuilder { return kadm.NewACLs().Clusters().Operations(kadm.OpDescribe) }
 	reads := func(topic string) func(*brokertest.Cluster) {
@@ -121,6 +124,7 @@ func TestDelete_KeepsTheTopicsOfHiddenGroups(t *testing.T) {
 }
 
 func TestPurgeDead_KeepsTheRecordsOfAHiddenGroup(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.CreateQueue(queue.Spec{Name: "q"})

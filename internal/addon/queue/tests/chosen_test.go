@@ -51,6 +51,7 @@ func values(w *brokertest.Cluster) func([]queue.Message, error) []string {
 
 // Whatever the mix of operations, each letter is dead, redriven once or purged.
 func TestChosenLetters_Model(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(4) {
 		brokertest.Run(t, 1+2*int(seed%2), func(w *brokertest.Cluster) {
 			ctx, random := w.Context(), rand.New(rand.NewPCG(seed, 0))
@@ -85,6 +86,7 @@ func TestChosenLetters_Model(t *testing.T) {
 }
 
 func TestChosenLetters_StayGoneAfterOffsetsExpireAndARestart(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		killJobs(w, 6)
@@ -101,6 +103,7 @@ func TestChosenLetters_StayGoneAfterOffsetsExpireAndARestart(t *testing.T) {
 }
 
 func TestChosenLetters_OnlyTheirOffsetsNeverExpire(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		var offsets kadm.Offsets
@@ -120,6 +123,7 @@ func TestChosenLetters_OnlyTheirOffsetsNeverExpire(t *testing.T) {
 }
 
 func TestChosenLetters_AMistakeChangesNothing(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		const n = 2*queue.MaxSettledRuns + 4

@@ -17,6 +17,7 @@ import (
 )
 
 func TestCreateRejectsMistakes(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		for want, spec := range map[string]queue.Spec{
 			"needs a name":         {},
@@ -33,6 +34,7 @@ func TestCreateRejectsMistakes(t *testing.T) {
 }
 
 func TestDescribeNeedsAName(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		_, err := w.Queues.Describe(w.Context(), "")
 		w.Equal(err, "cannot find the queue: its name is missing (INVALID_REQUEST)")
@@ -40,6 +42,7 @@ func TestDescribeNeedsAName(t *testing.T) {
 }
 
 func TestCreateDropsTheConfigsOfAnEarlierQueue(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Bind: []string{"eu"}, Delay: time.Hour})
 		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
@@ -50,6 +53,7 @@ func TestCreateDropsTheConfigsOfAnEarlierQueue(t *testing.T) {
 }
 
 func TestCreateWithWaitingWorkers(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		worker := w.Worker("q", "q")
 		w.CreateQueue(queue.Spec{Name: "other"}) // starts the coordinators
@@ -75,6 +79,7 @@ func TestCreateWithWaitingWorkers(t *testing.T) {
 }
 
 func TestCreate_KeepsUnfinishedJobsPastRetention(t *testing.T) {
+	t.Parallel()
 	const day = 24 * time.Hour
 	for name, spec := range map[string]queue.Spec{
 		"own topic":    {Name: "q", TTL: 14 * day},
@@ -101,6 +106,7 @@ func TestCreate_KeepsUnfinishedJobsPastRetention(t *testing.T) {
 }
 
 func TestCreate_RefusesATopicWhoseRetentionIsTooShort(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, map[string]*string{"retention.ms": new("3600000")}, "events"))
 		for _, spec := range []queue.Spec{{TTL: 2 * time.Hour}, {Delay: 2 * time.Hour}} {
@@ -116,6 +122,7 @@ func TestCreate_RefusesATopicWhoseRetentionIsTooShort(t *testing.T) {
 }
 
 func TestCreate_UsesKafkasConfigsWithinKafkasBounds(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		for want, spec := range map[string]queue.Spec{
 			"20000 3  ":     {Name: "kafka", Lock: 20 * time.Second, MaxDeliveries: 3},

@@ -29,6 +29,7 @@ func wantLeft(w *brokertest.Cluster, topics string) {
 }
 
 func TestCreate_NamesTheReplicationFactorAtFault(t *testing.T) {
+	t.Parallel()
 	for _, key := range []string{"offsets.topic.replication.factor", "share.coordinator.state.topic.replication.factor", "default.replication.factor"} {
 		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 			ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
@@ -42,6 +43,7 @@ func TestCreate_NamesTheReplicationFactorAtFault(t *testing.T) {
 }
 
 func TestCreate_WritesAllOrNothing(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		// Without these rights, the check of the broker's configs is blind.
 		denied, err := w.Admin.CreateACLs(w.Context(), kadm.NewACLs().Clusters().Deny("User:ANONYMOUS").
@@ -66,6 +68,7 @@ func TestCreate_WritesAllOrNothing(t *testing.T) {
 }
 
 func TestLifecycle_NeedsOnlyTheDocumentedACLs(t *testing.T) {
+	t.Parallel()
 	settings := broker.Config{Overrides: map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin;User:ANONYMOUS"}}
 	for _, name := range []string{"admin", "create", "list", "work", "purge", "delete"} {
 		settings.Users = append(settings.Users, broker.User{Name: name, Password: name})
@@ -109,6 +112,7 @@ func TestLifecycle_NeedsOnlyTheDocumentedACLs(t *testing.T) {
 }
 
 func TestWork_DoesNotTakeAHiddenTopicForNone(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("q", 1)
 		w.Send("q", "unrelated")
@@ -120,6 +124,7 @@ func TestWork_DoesNotTakeAHiddenTopicForNone(t *testing.T) {
 }
 
 func TestATopicThatIsCreatedAgain_TakesARedriveAndAPurge(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "a")
@@ -138,6 +143,7 @@ func TestATopicThatIsCreatedAgain_TakesARedriveAndAPurge(t *testing.T) {
 }
 
 func TestCreate_IsDelayedByAMutationQuota(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.AlterClientQuotas(w.Context(), []kadm.AlterClientQuotaEntry{{
 			Entity: kadm.ClientQuotaEntity{{Type: "client-id"}}, Ops: []kadm.AlterClientQuotaOp{{Key: "controller_mutation_rate", Value: 1}},

@@ -11,6 +11,7 @@ import (
 )
 
 func TestPeekLimitsWhatItDecodes(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
 		producer := w.Client(kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerBatchMaxBytes(4_000_000))

@@ -106,6 +106,7 @@ func (m *queueModel) exportedCounts() map[string]int64 {
 
 // Describe needs the share coordinator, so the metrics must say why a queue stands still without it.
 func TestQueue_ReportsThatItCannotSave(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewReplicated(t, brokertest.NewDisks(3))
 		c.Configure(map[string]string{

@@ -62,6 +62,7 @@ type queueModel struct {
 // Every accepted job is waiting, in flight, finished, dead-lettered or removed by a rule that the
 // user set, and describe, peek and the metrics say which. In the end every job can be finished.
 func TestQueueRule(t *testing.T) {
+	t.Parallel()
 	for seed := range *queueSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

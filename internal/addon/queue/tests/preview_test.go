@@ -14,6 +14,7 @@ import (
 
 // Whatever a dead-letter topic holds, a dry run reports what the redrive then does.
 func TestPreviewRedrive_PredictsTheRedrive(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		r := rand.New(rand.NewPCG(1, 0))
 		c.CreateQueue(queue.Spec{Name: "q", TTL: 10 * time.Second})

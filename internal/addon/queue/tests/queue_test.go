@@ -28,6 +28,7 @@ func wantError(w *brokertest.Cluster, want error) func(any, error) {
 }
 
 func TestLifecycleOnACluster(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 6, Delay: time.Hour})
@@ -57,6 +58,7 @@ func TestLifecycleOnACluster(t *testing.T) {
 }
 
 func TestRedrive_ResumesAndReachesOnlyItsQueue(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", FIFO: true})
 		w.CreateQueue(queue.Spec{Name: "other", Topic: "q"})
@@ -84,6 +86,7 @@ func TestRedrive_ResumesAndReachesOnlyItsQueue(t *testing.T) {
 }
 
 func TestRedrive_ReadsTheOriginalOfAPlainDeadLetter(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"}, "sluice.share.dead.letter.lossless.enable=false", "errors.deadletterqueue.copy.record.enable=false")
 		w.Send("q", "gone", "kept h=1")
@@ -103,6 +106,7 @@ func TestRedrive_ReadsTheOriginalOfAPlainDeadLetter(t *testing.T) {
 }
 
 func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "owner"})
 		w.CreateQueue(queue.Spec{Name: "guest"})
@@ -116,6 +120,7 @@ func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
 }
 
 func TestDelete_KeepsTheTopicOfAMemberWithoutOffsets(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		for _, name := range []string{"read", "left", "unread"} {
 			w.CreateQueue(queue.Spec{Name: name, NoDeadLetters: true})
@@ -131,6 +136,7 @@ func TestDelete_KeepsTheTopicOfAMemberWithoutOffsets(t *testing.T) {
 }
 
 func TestPurge_DoesNotCountWhatAnOpenTransactionHolds(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "before")
@@ -143,6 +149,7 @@ func TestPurge_DoesNotCountWhatAnOpenTransactionHolds(t *testing.T) {
 }
 
 func TestList_OfManyQueuesEqualsTheirDescriptions(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
 		killAll(w, kgo.NoCompression(), []byte("first"), []byte("second"))

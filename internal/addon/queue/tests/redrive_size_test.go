@@ -56,6 +56,7 @@ func takeAll(w *brokertest.Cluster, status kgo.AckStatus, values ...[]byte) {
 }
 
 func TestRedrive_AnyRecordThatTheTopicAccepted(t *testing.T) {
+	t.Parallel()
 	const limit, framing = 100_000, 72
 	small := []byte("small")
 	for name, c := range map[string]struct {
@@ -82,6 +83,7 @@ func TestRedrive_AnyRecordThatTheTopicAccepted(t *testing.T) {
 }
 
 func TestRedrive_PassesALetterThatTheTopicNowRefuses(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		killAll(w, kgo.NoCompression(), []byte("first"), noise(10_000), []byte("last"))
@@ -100,6 +102,7 @@ func TestRedrive_PassesALetterThatTheTopicNowRefuses(t *testing.T) {
 }
 
 func TestRedrive_OnlyItsTransactionsMayExceedTheLimit(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopics(w.Context(), 1, 1, nil, "adopted", "other"))
 		w.CreateQueue(queue.Spec{Name: "q"})
@@ -136,6 +139,7 @@ func TestRedrive_OnlyItsTransactionsMayExceedTheLimit(t *testing.T) {
 }
 
 func TestHeaders_LiftNoSizeLimit(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		for _, topic := range []string{"q", "dlq.q"} {

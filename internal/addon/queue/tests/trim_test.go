@@ -14,6 +14,7 @@ import (
 )
 
 func TestRedrive_NamesRefusedLettersAlsoIfItCannotTrim(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", TTL: time.Second})
 		w.Send("q", "job")

@@ -73,6 +73,7 @@ func (c *crew) wait(w *brokertest.Cluster) []string {
 }
 
 func TestWork_VerdictsOnACluster(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 6, Backoff: time.Second})
 		w.Send("q", "1:a", "2:b", "3:bad", "4:flaky")
@@ -89,6 +90,7 @@ func TestWork_VerdictsOnACluster(t *testing.T) {
 }
 
 func TestWork_HoldsOnlyWhatItRunsAndFinishesThatOnAStop(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3}, "sluice.share.lock.duration.ms=2000")
 		w.Send("q", "k:a", "k:b", "k:c", "k:d", "k:e")
@@ -103,6 +105,7 @@ func TestWork_HoldsOnlyWhatItRunsAndFinishesThatOnAStop(t *testing.T) {
 }
 
 func TestWork_LeaderChangeDuringAJob(t *testing.T) {
+	t.Parallel()
 	for _, fault := range []string{"move", "stop"} {
 		t.Run(fault, func(t *testing.T) {
 			brokertest.Run(t, 3, func(w *brokertest.Cluster) {
@@ -134,6 +137,7 @@ func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 }
 
 func TestWork_AFailedHandlerStopsItAndKeepsTheJobs(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		broken := errors.New("broken")
 		options := queue.WorkOptions{Handle: func(queue.Job) (queue.Outcome, error) { return queue.Outcome{}, broken }}
@@ -146,6 +150,7 @@ func TestWork_AFailedHandlerStopsItAndKeepsTheJobs(t *testing.T) {
 }
 
 func TestWork_NeedsOnlyRead(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		// A resource without ACLs allows everything, so the first grant takes all other rights away.
 		allow := func(on *kadm.ACLBuilder, operation kadm.ACLOperation) {

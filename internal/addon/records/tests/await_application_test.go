@@ -48,6 +48,7 @@ func heartbeats(c *brokertest.Cluster, request *kmsg.ConsumerGroupHeartbeatReque
 }
 
 func TestAwait_RebalanceHidesNoSubscription(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("orders", 1)
 		c.CreateTopic("refunds", 1)
@@ -65,6 +66,7 @@ func TestAwait_RebalanceHidesNoSubscription(t *testing.T) {
 }
 
 func TestAwait_RegexHasYetToMatchANewTopic(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t1", 1)
 		commitAt(c, "g", "t1", 0)
@@ -83,6 +85,7 @@ func TestAwait_RegexHasYetToMatchANewTopic(t *testing.T) {
 }
 
 func TestAwait_AssignedNeedsAPosition(t *testing.T) {
+	t.Parallel()
 	for name, protocol := range map[string]kgo.Opt{
 		"eager":       kgo.Balancers(kgo.RangeBalancer()),
 		"cooperative": kgo.Balancers(kgo.CooperativeStickyBalancer()),
@@ -106,6 +109,7 @@ func TestAwait_AssignedNeedsAPosition(t *testing.T) {
 }
 
 func TestAwait_AssignedIgnoresFetchesFromBeforeARebalance(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 2)
 		listener(c, "g", "t")
@@ -120,6 +124,7 @@ func TestAwait_AssignedIgnoresFetchesFromBeforeARebalance(t *testing.T) {
 }
 
 func TestAwait_AssignedWithoutControlsNeedsACommit(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		commitAt(c, "old", "t", 0)
@@ -131,6 +136,7 @@ func TestAwait_AssignedWithoutControlsNeedsACommit(t *testing.T) {
 }
 
 func TestAwait_IdleFollowsAChain(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		idle := c.Nodes[0].WaitForIdle
 		c.Equal(within(c, idle), "")
@@ -164,6 +170,7 @@ func TestAwait_IdleFollowsAChain(t *testing.T) {
 }
 
 func TestAwait_IdleNeedsEveryCoordinator(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		commitAt(c, "g", "t", 0)
@@ -174,6 +181,7 @@ func TestAwait_IdleNeedsEveryCoordinator(t *testing.T) {
 }
 
 func TestAwait_NamesTheCausesSinceTheLastReset(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		record := func(ctx context.Context) error { return c.Nodes[0].WaitForRecords(ctx, "t", 1, "") }
 		refuse := func() {
@@ -193,6 +201,7 @@ func TestAwait_NamesTheCausesSinceTheLastReset(t *testing.T) {
 }
 
 func TestAwait_KilledGroupBlocksOnlyItsOwnWaits(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		process, kill := context.WithCancel(c.Context())
@@ -211,6 +220,7 @@ func TestAwait_KilledGroupBlocksOnlyItsOwnWaits(t *testing.T) {
 }
 
 func TestAwait_AssignedWithoutAName(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		readersOf := func(topic string) func(context.Context) error {
 			return func(ctx context.Context) error { return c.Nodes[0].WaitForAssignment(ctx, "", topic) }
@@ -238,6 +248,7 @@ func TestAwait_AssignedWithoutAName(t *testing.T) {
 }
 
 func TestAwait_GroupNeedsOnlyOneOfItsTopics(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		request := kmsg.ConsumerGroupHeartbeatRequest{
 			Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"orders", "retries"},

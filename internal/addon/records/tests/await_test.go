@@ -40,6 +40,7 @@ func commitAt(c *brokertest.Cluster, group, topic string, offset int64) {
 // In any history of transactions, a group has caught up exactly if no committed record and no open
 // transaction follows its offset, and a topic has exactly its committed records.
 func TestAwait_CountsOnlyCommittedRecords(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
 		r, node := rand.New(rand.NewPCG(1, 0)), c.Nodes[0]
 		c.CreateTopic("t", 1)
@@ -70,6 +71,7 @@ func TestAwait_CountsOnlyCommittedRecords(t *testing.T) {
 }
 
 func TestAwait_SaysWhatItSaw(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		node := c.Nodes[1]
 		group := func(ctx context.Context) error { return node.WaitForGroup(ctx, "g") }

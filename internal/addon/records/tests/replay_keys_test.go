@@ -42,6 +42,7 @@ func byPartition(records []*kgo.Record) map[int32][]string {
 // A copy of a topic that has grown and been compacted has the same committed records in the same
 // partitions, whichever client has placed them. A copy from -N has the last N of each partition.
 func TestCopyOfAGrownAndCompactedTopic(t *testing.T) {
+	t.Parallel()
 	for seed, keys := range pipeline.Partitioners() {
 		t.Run(string(keys), func(t *testing.T) {
 			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
@@ -74,6 +75,7 @@ func TestCopyOfAGrownAndCompactedTopic(t *testing.T) {
 
 // Compaction removes the rest of the range while the copy is interrupted.
 func TestACopyThatCompactionOvertakesMissesNoKeySilently(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", 1, "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01")
 		w.Send("t", "a:1", "b:1", "c:1")
@@ -105,6 +107,7 @@ func TestACopyThatCompactionOvertakesMissesNoKeySilently(t *testing.T) {
 }
 
 func TestADryRunFindsWhatTheTargetRefuses(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", 1)
 		w.CreateTopic("compacted", 1, "cleanup.policy=compact")
@@ -125,6 +128,7 @@ func TestADryRunFindsWhatTheTargetRefuses(t *testing.T) {
 }
 
 func TestAnOpenTransactionIsReportedAndNotCounted(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", 1)
 		w.Send("t", "a:1", "b:2")

@@ -63,6 +63,7 @@ func fillAtRandom(w *brokertest.Cluster, random *rand.Rand) {
 // However often a copy is interrupted and resumed, the target has each selected, committed record once,
 // unchanged, in the partition that the job asks for and in the order of its source partition.
 func TestCopyIsExactAcrossInterruptions(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			brokertest.Run(t, 3, func(w *brokertest.Cluster) { copyWithInterruptions(w, seed) })
@@ -146,6 +147,7 @@ func copyWithInterruptions(w *brokertest.Cluster, seed uint64) {
 }
 
 func TestCopyReportsWhatItCannotCopy(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("t", 1)
 		w.Send("t", "a:1", "b:2")
@@ -166,6 +168,7 @@ func TestCopyReportsWhatItCannotCopy(t *testing.T) {
 }
 
 func TestCopyKeepsAnyTimestamp(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		timestamps := []int64{1, 1767225600000, 1767225600000_123, 1767225600000_123456, math.MaxInt64}
 		w.CreateTopic("t", 1)

@@ -202,6 +202,7 @@ func (w *provisioned) observe() string {
 
 // Whatever has happened to a cluster, its export gives an empty one the same state, and changes neither again.
 func TestExport_ThenApplyGivesTheSameCluster(t *testing.T) {
+	t.Parallel()
 	for seed := range *exportSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -229,6 +230,7 @@ func TestExport_ThenApplyGivesTheSameCluster(t *testing.T) {
 
 // A copy that is repeated while the source changes ends with the source's versions, and leaves no mode behind.
 func TestCopyTo_FollowsARegistry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, source, target := rand.New(rand.NewPCG(1, 0)), startServing(t), startServing(t)
 		for range 10 {
@@ -251,6 +253,7 @@ func TestCopyTo_FollowsARegistry(t *testing.T) {
 }
 
 func TestExport_NamesWhatItLeavesOut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.CreateTopic("__heartbeat", 1)
@@ -277,6 +280,7 @@ const numbered = `schemas:
   - {subject: price, id: 1, schema: [Cur], references: [{name: Cur, subject: cur, version: 2}]}`
 
 func TestApply_CompletesAnInterruptedImport(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.ask("PUT", "/mode/cur", object{"mode": "IMPORT"})
@@ -296,6 +300,7 @@ register schema cur`)
 }
 
 func TestSeeds_WarnOfAForeignSchemaID(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		const file = `{schemas: [{subject: %s-value, id: %d, schema: '"int"'}], topics: [{name: %[1]s, records: [{valueBase64: AAAAAAcC}]}]}`
@@ -306,6 +311,7 @@ func TestSeeds_WarnOfAForeignSchemaID(t *testing.T) {
 
 // The ID of the default context's schema would mean another schema to the topic's consumers.
 func TestSeeds_UseTheContextOfTheirTopic(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.apply(`{schemas: [{subject: t-value, schema: '"string"'}, {subject: ":.c:t-value", schema: '"int"'}],
@@ -317,6 +323,7 @@ func TestSeeds_UseTheContextOfTheirTopic(t *testing.T) {
 }
 
 func TestApply_TakesARuleWithoutItsDefaultsForTheStoredOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		const file = `registry: [{subject: s, config: {overrideRuleSet: {domainRules: [{name: e, type: ENCRYPT, tags: [b, a]%s}]}}}]`
@@ -328,6 +335,7 @@ func TestApply_TakesARuleWithoutItsDefaultsForTheStoredOne(t *testing.T) {
 }
 
 func TestSeeds_WarnIfRetentionWouldDeleteThem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		const old = `records: [{value: a}, {value: b, timestamp: "1999-01-31T12:00:00Z"}]`
@@ -346,6 +354,7 @@ func TestSeeds_WarnIfRetentionWouldDeleteThem(t *testing.T) {
 }
 
 func TestExport_NamesHiddenTopics(t *testing.T) {
+	t.Parallel()
 	hidden := func() *kadm.ACLBuilder { return kadm.NewACLs().Topics("secret").Operations(kadm.OpAll) }
 	for want, denied := range map[string][]*kadm.ACLBuilder{
 		"topic secret is left out":                   {hidden()},

@@ -123,6 +123,7 @@ func (w *provisioned) records(topic string) (lines []string) {
 }
 
 func TestApply_IsIdempotentAndExportsItself(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 3, "")
 		w.equal(w.apply(shop), `
@@ -164,6 +165,7 @@ create acl User:*: DENY DELETE on TOPIC dlq.`)
 }
 
 func TestApply_UpdatesAndDeletesNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, shop)
 		w.equal(w.apply(`
@@ -186,6 +188,7 @@ update user bob: the password for SCRAM-SHA-256`)
 }
 
 func TestPlan_FindsMistakesBeforeAnyChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, shop)
 		for file, want := range map[string]string{
@@ -221,6 +224,7 @@ func manySeeds() (file string, records int) {
 }
 
 func TestSeeds_AreWrittenOnceByConcurrentRuns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 3, "")
 		file, records := manySeeds()
@@ -249,6 +253,7 @@ func (i *interrupter) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE
 }
 
 func TestSeeds_ResumeOnlyWhatIsTheirOwn(t *testing.T) {
+	t.Parallel()
 	for _, foreign := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := startProvisioned(t, 1, "")
@@ -273,6 +278,7 @@ func TestSeeds_ResumeOnlyWhatIsTheirOwn(t *testing.T) {
 }
 
 func TestInit_IsAppliedAgainAfterAReset(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			w := startProvisioned(t, nodes, shop)
@@ -290,6 +296,7 @@ func TestInit_IsAppliedAgainAfterAReset(t *testing.T) {
 
 // A client that ignores readiness sees a node's port open before the file is applied.
 func TestInit_KeepsEarlyClientsWaiting(t *testing.T) {
+	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			c := configOf(filepath.Join(t.TempDir(), "setup.yaml"))
@@ -324,6 +331,7 @@ func TestInit_KeepsEarlyClientsWaiting(t *testing.T) {
 }
 
 func TestSeeds_AreSkippedIfAClientWritesFirst(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, "")
 		w.apply("topics: [{name: a}]")
@@ -339,6 +347,7 @@ func TestSeeds_AreSkippedIfAClientWritesFirst(t *testing.T) {
 }
 
 func TestExport_KeepsTheOrderOfVersions(t *testing.T) {
+	t.Parallel()
 	const first = `{subject: cur, schema: {type: enum, name: Cur, symbols: [CHF]}}`
 	const file = `schemas:
   - ` + first + `
@@ -366,6 +375,7 @@ func TestExport_KeepsTheOrderOfVersions(t *testing.T) {
 
 // The server has no flag that could decide, so a refusal would keep a broker with data from starting.
 func TestInit_TakesNewSchemaIDsIfTheFilesAreTaken(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := broker.Config{SchemaRegistry: "localhost:0", DataDir: t.TempDir(), Init: filepath.Join(t.TempDir(), "setup.yaml")}
 		for _, entry := range []string{`subject: first, schema: '"int"'`, `subject: second, schema: '"long"'`} {
@@ -381,6 +391,7 @@ func TestInit_TakesNewSchemaIDsIfTheFilesAreTaken(t *testing.T) {
 }
 
 func TestInit_AMistakeStopsTheStart(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]string{
 		"topics: [{name: a, replicas: 2}]":         "setup.yaml:1: cannot create topic a",
 		`schemas: [{subject: s, schema: '"int"'}]`: "add --schema-registry",
@@ -399,6 +410,7 @@ func TestInit_AMistakeStopsTheStart(t *testing.T) {
 }
 
 func TestPlan_ATopicLargerThanOneRequest(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, "")
 		w.CreateTopic("old", 1)
@@ -411,6 +423,7 @@ func TestPlan_ATopicLargerThanOneRequest(t *testing.T) {
 }
 
 func TestAwait_DecodesAndStopsAtARefusal(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, shop)
 		w.Must(w.Nodes[0].WaitForRecords(t.Context(), "orders", 1, `.key == "max" and .value.total.cents == 990`))

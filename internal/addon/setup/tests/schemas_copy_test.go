@@ -37,6 +37,7 @@ func (w *provisioned) texts(subject string) (texts []string) {
 }
 
 func TestApply_WarnsIfTheFilesSchemaIDsAreTaken(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.apply(`schemas: [{subject: other, schema: '"int"'}]`)
@@ -52,6 +53,7 @@ func TestApply_WarnsIfTheFilesSchemaIDsAreTaken(t *testing.T) {
 }
 
 func TestApply_KeepsEveryVersionUnderNewIDs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.apply(`schemas: [{subject: other, schema: '"int"'}]`)
@@ -86,6 +88,7 @@ func TestApply_KeepsEveryVersionUnderNewIDs(t *testing.T) {
 // Whatever the target holds, and in whatever order records come, each copy names its own schema. The target's
 // latest schema is then the source's, unless the target had one of its own.
 func TestMapper_KeepsTheLatestSchema(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source, target := startServing(t), startServing(t)
 		define := func(n int) schemas.Definition {
@@ -145,6 +148,7 @@ func (w *provisioned) copied(m *schemas.Mapper, id int32, payload, context strin
 // Deserializers read payloads that do not strictly fit their schema. With the source's ID, such a record
 // would name another schema in the target.
 func TestMapper_MapsPayloadsThatDoNotStrictlyFit(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source, target := startServing(t), startServing(t)
 		source.apply(`schemas:
@@ -181,6 +185,7 @@ func TestMapper_MapsPayloadsThatDoNotStrictlyFit(t *testing.T) {
 }
 
 func TestMapper_NamesTheLevelThatRefusesTheLatestVersion(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source, target := startServing(t), startServing(t)
 		source.apply(`schemas: [{subject: t-value, id: 1, schema: '"boolean"'}, {subject: t-value, id: 2, schema: '"int"'}]`)
@@ -196,6 +201,7 @@ func TestMapper_NamesTheLevelThatRefusesTheLatestVersion(t *testing.T) {
 
 // A registration that states no rules or metadata inherits those of the latest version.
 func TestCopies_KeepTheEndOfRulesAndMetadata(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const history = `schemas:
   - {subject: a-value, id: 1, schema: '"int"', metadata: {properties: {a: b}}, rules: {domainRules: [{name: e, type: ENCRYPT}]}}
@@ -217,6 +223,7 @@ func TestCopies_KeepTheEndOfRulesAndMetadata(t *testing.T) {
 }
 
 func TestApply_GivesOnlyNewVersionsTheRulesOfAConfig(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.applyWithNewIDs(`registry: [{config: {defaultMetadata: {properties: {a: b}}, overrideRuleSet: {domainRules: [{name: e, type: ENCRYPT}]}}}]
@@ -230,6 +237,7 @@ schemas: [{subject: new, schema: '"int"'}, {subject: old, id: 1, schema: '"long"
 }
 
 func TestMapper_UsesTheContextsOfBothTopics(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const file = `schemas:
   - {subject: unit, id: 2, schema: {type: enum, name: Unit, symbols: [METRE]}}
@@ -258,6 +266,7 @@ func TestMapper_UsesTheContextsOfBothTopics(t *testing.T) {
 }
 
 func TestMapper_NamesTheLevelThatRefusesADeletedVersion(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source, target := startServing(t), startServing(t)
 		source.apply(`schemas: [{subject: t-value, id: 1, schema: '"boolean"', deleted: true}, {subject: t-value, id: 2, schema: '"int"'}]`)
@@ -272,6 +281,7 @@ func TestMapper_NamesTheLevelThatRefusesADeletedVersion(t *testing.T) {
 
 // Without the right to delete, a registration would leave an old schema as the subject's latest.
 func TestMapper_RegistersNoOldSchemaThatItCannotDelete(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		source, target := startServing(t), startProvisioned(t, 1, "")
 		source.apply(`schemas: [{subject: t-value, schema: '"long"'}]`)
@@ -289,6 +299,7 @@ acls: [{user: alice, allow: [produce], topics: [t]}]`)
 }
 
 func TestDecode_UsesTheContextOfTheTopicsSubject(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.apply(`schemas:
@@ -307,6 +318,7 @@ func TestDecode_UsesTheContextOfTheTopicsSubject(t *testing.T) {
 }
 
 func TestExport_SelectsTopicsWithWhatTheyNeed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startServing(t)
 		w.apply(`topics: [{name: shop.a}, {name: shop.b}, {name: events}, {name: other}]

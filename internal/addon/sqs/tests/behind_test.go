@@ -13,6 +13,7 @@ import (
 // Each case changes something through node 2 while node 1 is cut off, and asks node 1 about it as soon
 // as that is back, before its metadata is current.
 func TestANodeThatIsBehindCatchesUpBeforeItAnswers(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(current sqsClient) (ask func(behind sqsClient)){
 		"the first move task": func(current sqsClient) func(sqsClient) {
 			current.create("source", "RedrivePolicy", redriveTo("dead", 1))
@@ -69,6 +70,7 @@ func TestANodeThatIsBehindCatchesUpBeforeItAnswers(t *testing.T) {
 }
 
 func TestAHandleThatCannotBeCheckedFailsOnlyItsEntry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := brokertest.NewSeparate(t, brokertest.Controller, brokertest.Broker)
 		w.Configs[1].Properties["sluice.sqs.address"] = "localhost:9324"

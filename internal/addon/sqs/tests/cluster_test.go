@@ -13,6 +13,7 @@ import (
 )
 
 func TestVisibility_SurvivesANewLeader(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		nodes   int
 		replace func(*brokertest.Cluster)
@@ -59,6 +60,7 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 }
 
 func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		const q = "q.fifo"
 		c.create(q)
@@ -76,6 +78,7 @@ func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
 }
 
 func TestANodeThatIsBehindDoesNotDenyAQueue(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("first") // so that the coordinators' topics exist
 		w.Must(w.Controls.IsolateNode(w.Context(), 1))
@@ -89,6 +92,7 @@ func TestANodeThatIsBehindDoesNotDenyAQueue(t *testing.T) {
 }
 
 func TestDelete_WaitsForTheHighWatermarkOfANewLeader(t *testing.T) {
+	t.Parallel()
 	for _, visibility := range []string{"30", "120"} { // only the second lease is saved
 		runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 			const q = "q.fifo"
@@ -108,6 +112,7 @@ func TestDelete_WaitsForTheHighWatermarkOfANewLeader(t *testing.T) {
 }
 
 func TestDelete_IsNotRefusedByADeposedLeader(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		const q = "q.fifo"
 		c.create(q)
@@ -124,6 +129,7 @@ func TestDelete_IsNotRefusedByADeposedLeader(t *testing.T) {
 }
 
 func TestLongPoll_WatchesEveryLeader(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Partitions: 3}))
 		producer := w.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -141,6 +147,7 @@ func TestLongPoll_WatchesEveryLeader(t *testing.T) {
 
 // Workers on one node keep each group in order while the other nodes, which lead the queue, restart.
 func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		const q, groups, each = "q.fifo", "abc", 20
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: q, FIFO: true, Partitions: 3}))
@@ -186,6 +193,7 @@ func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
 }
 
 func TestControls_CoverSQS(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		controls := w.Controls
 		c.create("q.fifo", "VisibilityTimeout", "600")
@@ -210,5 +218,6 @@ func TestControls_CoverSQS(t *testing.T) {
 }
 
 func TestEndpoint_IsOffByDefault(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) { w.Equal(w.Nodes[0].SQSAddress(), "") })
 }

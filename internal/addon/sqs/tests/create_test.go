@@ -55,6 +55,7 @@ func createThrough(w *brokertest.Cluster, name string, before func(kmsg.Key) err
 // Wherever a node dies during CreateQueue, the queue is either whole or absent, and the SDK's retry
 // gives one that delivers.
 func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("first") // creates the internal topics
 		for requests := range int32(100) {
@@ -89,6 +90,7 @@ func TestCreateQueue_SurvivesTheDeathOfItsNode(t *testing.T) {
 
 // The slower creator may also fail to read the topic's configs, as on a broker that lacks the topic.
 func TestCreateQueue_ASlowerNodeLeavesTheQueueAlone(t *testing.T) {
+	t.Parallel()
 	for _, readErr := range []error{nil, net.ErrClosed} {
 		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 			c.create("first") // creates the internal topics
@@ -117,6 +119,7 @@ func TestCreateQueue_ASlowerNodeLeavesTheQueueAlone(t *testing.T) {
 
 // The creator's own start comes after a worker has started the queue, and must not reset it.
 func TestCreateQueue_ASecondStartChangesNothing(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("first") // creates the internal topics
 		w.Must(createThrough(w, "q", func(key kmsg.Key) error {
@@ -141,6 +144,7 @@ func pausedAt(w *brokertest.Cluster, key kmsg.Key, act func()) *queue.Client {
 }
 
 func TestCreate_AtTheEndSkipsOnlyTheEarlierRecords(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		w.CreateTopic("q", 1)
 		w.Send("q", "earlier")
@@ -154,6 +158,7 @@ func TestCreate_AtTheEndSkipsOnlyTheEarlierRecords(t *testing.T) {
 }
 
 func TestCreate_GivesWayToAFasterCreatorButNotToAProducer(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		w.Must(pausedAt(w, kmsg.CreateTopics, func() { w.CreateTopic("q", 1) }).Create(w.Context(), queue.Spec{Name: "q"}))
 		sendAndReceive(c, "q", "a")
@@ -168,6 +173,7 @@ func TestCreate_GivesWayToAFasterCreatorButNotToAProducer(t *testing.T) {
 }
 
 func TestStart_RefusesADeletedTopicOrQueue(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
@@ -177,6 +183,7 @@ func TestStart_RefusesADeletedTopicOrQueue(t *testing.T) {
 }
 
 func TestDelete_OfADeadLetterQueueKeepsTheMessagesOfItsNamesake(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
@@ -192,6 +199,7 @@ func TestDelete_OfADeadLetterQueueKeepsTheMessagesOfItsNamesake(t *testing.T) {
 }
 
 func TestDelete_ReportsTheGroupOfALateWorker(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		join := kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: "late", SubscribedTopicNames: []string{"q"}}
@@ -203,6 +211,7 @@ func TestDelete_ReportsTheGroupOfALateWorker(t *testing.T) {
 
 // Without a topic to create, only the condition on the configs decides between two creators.
 func TestCreateQueue_OnAnExistingTopicHasOneWinner(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		w.CreateTopic("q", 1)
 		slower := pausedAt(w, kmsg.IncrementalAlterConfigs, func() { c.create("q", "VisibilityTimeout", "77") })

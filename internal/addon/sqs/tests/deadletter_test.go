@@ -14,6 +14,7 @@ import (
 )
 
 func TestDeadLetters_KeepTheOrderOfTheirGroup(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead.fifo")
 		c.create("q.fifo", "VisibilityTimeout", "2", "RedrivePolicy", redriveTo("dead.fifo", 1))
@@ -31,6 +32,7 @@ func TestDeadLetters_KeepTheOrderOfTheirGroup(t *testing.T) {
 }
 
 func TestDeadLetter_CanBeSentBackWithItsOwnIDs(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead.fifo")
 		c.create("q.fifo", "RedrivePolicy", redriveTo("dead.fifo", 1))
@@ -44,6 +46,7 @@ func TestDeadLetter_CanBeSentBackWithItsOwnIDs(t *testing.T) {
 }
 
 func TestLastDelivery_StaysUntilTheNextReceive(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "VisibilityTimeout", "0", "RedrivePolicy", redriveTo("dead", 1))
@@ -61,6 +64,7 @@ func TestLastDelivery_StaysUntilTheNextReceive(t *testing.T) {
 }
 
 func TestRedrivePolicy_OutlastsItsTarget(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
@@ -78,6 +82,7 @@ func TestRedrivePolicy_OutlastsItsTarget(t *testing.T) {
 }
 
 func TestCancelMoveTask_ReportsWhatHasMoved(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
@@ -93,6 +98,7 @@ func TestCancelMoveTask_ReportsWhatHasMoved(t *testing.T) {
 }
 
 func TestLastDelivery_MovesAtOnceIfItsHolderReleasesIt(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("dead.fifo")
 		c.create("q.fifo", "RedrivePolicy", redriveTo("dead.fifo", 1))
@@ -105,6 +111,7 @@ func TestLastDelivery_MovesAtOnceIfItsHolderReleasesIt(t *testing.T) {
 }
 
 func TestDeadLetters_WaitWhileTheAllowPolicyExcludesTheirSource(t *testing.T) {
+	t.Parallel()
 	for _, lossless := range []string{"true", "false"} {
 		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 			allow := func(policy string) {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestElasticMQ_QueuesAreDeclared(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{SQS: "localhost:9324", Init: "../elasticmq/testdata/elasticmq.conf", Environment: []string{"ORDERS_DELAY=0s"}}
 	brokertest.RunWith(t, 1, config, func(w *brokertest.Cluster) {
 		c := sqsClientOf(w, 1)
@@ -42,6 +43,7 @@ func writeConf(t *testing.T, dir, text string) string {
 
 // The data outlives the file's edits. A delivery limit without its dead-letter queue would drop messages.
 func TestElasticMQ_EditsApplyToExistingQueues(t *testing.T) {
+	t.Parallel()
 	data, dir := t.TempDir(), t.TempDir()
 	for _, target := range []string{"", "a", "b", ""} {
 		text, want := "queues { q {}, a {}, b {} }\n", ""
@@ -65,6 +67,7 @@ func TestElasticMQ_EditsApplyToExistingQueues(t *testing.T) {
 }
 
 func TestElasticMQ_Mistakes(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]string{
 		"queues {\n q {":       ":2: this { is not closed",
 		"queues = [q]":         "queues must be an object",
@@ -91,6 +94,7 @@ func TestElasticMQ_Mistakes(t *testing.T) {
 
 // ElasticMQ 1.7.1 starts with each of these.
 func TestElasticMQ_WarnsOfWhatHasNoEffect(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]string{
 		"queues.q.delay = 1 hour":                                              "is 3600, but SQS allows 0 to 900; using 900",
 		"queues.q.delay = 30":                                                  "rounded down to 0 seconds",
@@ -111,6 +115,7 @@ func TestElasticMQ_WarnsOfWhatHasNoEffect(t *testing.T) {
 }
 
 func TestElasticMQ_IncludesAFile(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	writeConf(t, dir, "q.deadLettersQueue { name = undeclared, maxReceiveCount = 1 }")
 	path := filepath.Join(dir, "MAIN.CONF")

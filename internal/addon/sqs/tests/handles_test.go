@@ -11,6 +11,7 @@ import (
 
 // After a restore, an old handle names the offset of a new message, with the mark of the old one.
 func TestHandle_OfAnotherRecordAtTheOffset(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		c.send("q", "old")
@@ -31,6 +32,7 @@ func TestHandle_OfAnotherRecordAtTheOffset(t *testing.T) {
 }
 
 func TestLateHandles(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "VisibilityTimeout", "1", "RedrivePolicy", redriveTo("dead", 2))
@@ -50,6 +52,7 @@ func TestLateHandles(t *testing.T) {
 }
 
 func TestEarlierHandle_ChangesTheVisibilityOfALaterDelivery(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		c.send("q", "a")
@@ -66,6 +69,7 @@ func TestEarlierHandle_ChangesTheVisibilityOfALaterDelivery(t *testing.T) {
 }
 
 func TestFIFOReceive_ReturnsSeveralOfOneGroup(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
 		c.send("q.fifo", "a1", "b1", "a2", "a3", "b2", "a4")
@@ -81,6 +85,7 @@ func TestFIFOReceive_ReturnsSeveralOfOneGroup(t *testing.T) {
 }
 
 func TestMoveTask_WaitsForAMessageInFlight(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead.fifo")
 		c.create("q.fifo", "RedrivePolicy", redriveTo("dead.fifo", 1))

@@ -20,6 +20,7 @@ import (
 var lifecycleSeeds = flag.Uint64("lifecycle-seeds", 25, "rounds of TestLifecycle on one node; three nodes get a fifth as many")
 
 func TestLifecycle(t *testing.T) {
+	t.Parallel()
 	for nodes, seeds := range map[int]uint64{1: *lifecycleSeeds, 3: *lifecycleSeeds / 5} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			runSQS(t, nodes, func(w *brokertest.Cluster, _ sqsClient) {
@@ -41,6 +42,7 @@ func replaceTopic(w *brokertest.Cluster, name string) {
 }
 
 func TestADamagedQueueDeliversAgain(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		deleteGroup := func(name string) { w.Must(w.Admin.DeleteGroup(w.Context(), name)) }
 		for name, damage := range map[string]func(string){
@@ -64,6 +66,7 @@ func TestADamagedQueueDeliversAgain(t *testing.T) {
 }
 
 func TestAQueueWithoutItsTopicExistsNowhere(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q", "VisibilityTimeout", "77")
 		w.Must(w.Admin.DeleteTopic(w.Context(), "q"))
@@ -76,6 +79,7 @@ func TestAQueueWithoutItsTopicExistsNowhere(t *testing.T) {
 }
 
 func TestCounts_SayWhyTheyCannotStartAQueue(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		w.Deny(kadm.NewACLs().Groups("q").Operations(kadm.OpRead))
@@ -86,6 +90,7 @@ func TestCounts_SayWhyTheyCannotStartAQueue(t *testing.T) {
 }
 
 func TestDeleteQueue_UnderLongPollsLeavesNoGroup(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		w.CreateTopic("kept", 1)
 		for _, name := range []string{"q", "kept"} {

@@ -15,6 +15,7 @@ import (
 
 // Every address has port 0, so the restart must give each listener its own port back.
 func TestFreePort_IsKeptAcrossARestart(t *testing.T) {
+	t.Parallel()
 	brokertest.RunWith(t, 3, broker.Config{Listen: "localhost:0", SQS: "localhost:0"}, func(w *brokertest.Cluster) {
 		node, c := w.Nodes[0], sqsClientOf(w, 1)
 		kafka := node.Address()
@@ -28,6 +29,7 @@ func TestFreePort_IsKeptAcrossARestart(t *testing.T) {
 
 // The open listener beside the one that requires certificates must not open the endpoint.
 func TestClientCertificates(t *testing.T) {
+	t.Parallel()
 	const keys = "../../../../broker/ssl/testdata/"
 	s := brokertest.Start(t, 1, broker.Config{SQS: "localhost:0", Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",

@@ -16,6 +16,7 @@ import (
 )
 
 func TestStandardQueue(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		c.send("q", "a", "b")
@@ -49,6 +50,7 @@ func TestStandardQueue(t *testing.T) {
 }
 
 func TestLongPoll(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q", "ReceiveMessageWaitTimeSeconds", "20")
 		began := time.Now()
@@ -67,6 +69,7 @@ func TestLongPoll(t *testing.T) {
 }
 
 func TestFIFOQueue(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
 		original := c.send("q.fifo", "a1")
@@ -95,6 +98,7 @@ func TestFIFOQueue(t *testing.T) {
 }
 
 func TestDeduplicationScope(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		for scope, want := range map[string]string{"queue": "a", "messageGroup": "a b"} {
 			c.create(scope+".fifo", "DeduplicationScope", scope)
@@ -111,6 +115,7 @@ func TestDeduplicationScope(t *testing.T) {
 }
 
 func TestBatches_FailByEntry(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		r := c.do("SendMessageBatch", "q", object{"Entries": []object{{"Id": "1", "MessageBody": "a"}, {"Id": "2", "MessageBody": "\x00"}, {"Id": "3", "MessageBody": "b"}}})
@@ -128,6 +133,7 @@ func TestBatches_FailByEntry(t *testing.T) {
 
 // These mistakes have been reported against other implementations of SQS.
 func TestReportedBugs(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		// softwaremill/elasticmq#1188
 		r := c.try("GetQueueUrl", "", object{"QueueName": "q"})
@@ -146,6 +152,7 @@ func TestReportedBugs(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		c.create("q.fifo")
@@ -188,6 +195,7 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestInFlightLimit(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q", "VisibilityTimeout", "3600")
 		records := make([]*kgo.Record, jobcall.MaxLeases+1)
@@ -207,6 +215,7 @@ func TestInFlightLimit(t *testing.T) {
 }
 
 func TestLargestMessage_IsDeadLetteredAndMovedBack(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
@@ -222,6 +231,7 @@ func TestLargestMessage_IsDeadLetteredAndMovedBack(t *testing.T) {
 }
 
 func TestKafkaClients_ShareTheQueues(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "jobs"}))
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "audit", Topic: "jobs"}))
@@ -248,6 +258,7 @@ func TestKafkaClients_ShareTheQueues(t *testing.T) {
 
 // A broker writes the message, but not as its own record, which would have no limit.
 func TestSendMessage_ObeysTheTopicsSizeLimit(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		w.Set(kmsg.ConfigResourceTypeTopic, "q", "max.message.bytes", "1000")

@@ -115,6 +115,7 @@ func (m *handleModel) recentHandle() sqsMessage {
 // final, a receipt handle never acts on another message, and no message overtakes one of its group.
 // A handle that showed another message fails a poll, and one that deleted it fails the last check.
 func TestReceiptHandleModel(t *testing.T) {
+	t.Parallel()
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {

@@ -66,6 +66,7 @@ func stateLeader(w *brokertest.Cluster) int32 {
 }
 
 func TestMoveTask_ContinuesOnAnotherBroker(t *testing.T) {
+	t.Parallel()
 	const messages = 40
 	for name, lose := range map[string]func(*brokertest.Cluster, int32) error{
 		"stopped":  func(w *brokertest.Cluster, node int32) error { return w.Controls.StopNode(w.Context(), node) },
@@ -106,6 +107,7 @@ func TestMoveTask_ContinuesOnAnotherBroker(t *testing.T) {
 
 // A mover that has crashed leaves its batch hidden, as this test's receive does.
 func TestMoveTask_WaitsForTheMessagesOfItsPredecessor(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(4)
 		c.do("StartMessageMoveTask", "", slowMove)
@@ -124,6 +126,7 @@ func TestMoveTask_WaitsForTheMessagesOfItsPredecessor(t *testing.T) {
 
 // The source has a redrive policy of its own, so a counted delivery would send its messages on.
 func TestMoveTask_ThatFailsLeavesItsMessagesAsTheyWere(t *testing.T) {
+	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 			last, dead := "last"+suffix, "dead"+suffix
@@ -165,6 +168,7 @@ func (c sqsClient) sendToGroups(queue string, messages, groups int) {
 
 // A mover that drops a receive at the end of its turn leaves the batch hidden from its successor for a minute.
 func TestMoveTask_IsHandedOverWithoutAHiddenBatch(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		const messages = 60
 		c.createChain("dead.fifo", "q.fifo")
@@ -187,6 +191,7 @@ func TestMoveTask_IsHandedOverWithoutAHiddenBatch(t *testing.T) {
 }
 
 func TestMoveTask_HasOnlyItsStartersRights(t *testing.T) {
+	t.Parallel()
 	for revoked, filter := range map[string]*kadm.ACLBuilder{
 		"WRITE permission on topic q":            kadm.NewACLs().Topics("q").Operations(kadm.OpWrite),
 		"READ permission on topic dead":          kadm.NewACLs().Topics("dead").Operations(kadm.OpRead),
@@ -211,6 +216,7 @@ func TestMoveTask_HasOnlyItsStartersRights(t *testing.T) {
 }
 
 func TestServiceState_TakesNoClientsRecords(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic(owntopic.ServiceState, 1, owntopic.ProtectionKey+"=false")
 		written := w.Client(kgo.ClientID("__admin_client")).ProduceSync(w.Context(), &kgo.Record{Topic: owntopic.ServiceState, Key: []byte("k")})
@@ -222,6 +228,7 @@ func TestServiceState_TakesNoClientsRecords(t *testing.T) {
 
 // Under an earlier release, a client could have written a task in the name of any user.
 func TestServiceState_IsNotReadWithoutItsSeal(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(1)
 		w.CreateTopic(owntopic.ServiceState, 1, owntopic.ProtectionKey+"=false")
@@ -240,6 +247,7 @@ func TestServiceState_IsNotReadWithoutItsSeal(t *testing.T) {
 }
 
 func TestServiceState_IsNotSealedBesideAnEarlierBroker(t *testing.T) {
+	t.Parallel()
 	brokertest.Run(t, 2, func(w *brokertest.Cluster) {
 		active := w.ActiveController()
 		w.Must(apitest.Register(w.Dial(active.ControllerAddress()), active.ClusterID(), 3))
@@ -249,6 +257,7 @@ func TestServiceState_IsNotSealedBesideAnEarlierBroker(t *testing.T) {
 }
 
 func TestMoveTask_NamesAnEarlierBroker(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 2, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(1)
 		active := w.ActiveController()
@@ -260,6 +269,7 @@ func TestMoveTask_NamesAnEarlierBroker(t *testing.T) {
 }
 
 func TestMoveTask_IsReportedWhileItCannotStoreItsProgress(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(20)
 		c.do("StartMessageMoveTask", "", slowMove)
@@ -277,6 +287,7 @@ func TestMoveTask_IsReportedWhileItCannotStoreItsProgress(t *testing.T) {
 }
 
 func TestMoveTasks_OfReleaseB3d8959f(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(2)
 		now := time.Now().UnixMilli()
@@ -302,6 +313,7 @@ func TestMoveTasks_OfReleaseB3d8959f(t *testing.T) {
 }
 
 func TestMoveTasks_EndWithTheirQueue(t *testing.T) {
+	t.Parallel()
 	for name, remove := range map[string]func(*brokertest.Cluster, sqsClient){
 		// The queue q keeps the topic, and the new queue is created within the same second.
 		"DeleteQueue": func(_ *brokertest.Cluster, c sqsClient) { c.do("DeleteQueue", "dead", nil) },
@@ -330,6 +342,7 @@ func TestMoveTasks_EndWithTheirQueue(t *testing.T) {
 }
 
 func TestMoveTasks_OfADeletedQueueAreRemoved(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(0)
 		c.do("StartMessageMoveTask", "", slowMove)
@@ -344,6 +357,7 @@ func TestMoveTasks_OfADeletedQueueAreRemoved(t *testing.T) {
 }
 
 func TestMoveTask_ContinuesFromASnapshot(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(6)
 		c.do("StartMessageMoveTask", "", slowMove)
@@ -357,6 +371,7 @@ func TestMoveTask_ContinuesFromASnapshot(t *testing.T) {
 }
 
 func TestSimultaneousChanges_ThroughAllNodes(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(4)
 		w.Pass(time.Second)
@@ -387,6 +402,7 @@ func TestSimultaneousChanges_ThroughAllNodes(t *testing.T) {
 }
 
 func TestMoveTask_FailsOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(0)
 		body := strings.Repeat("x", 900_000)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestQueryProtocol(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		for _, step := range []struct{ method, path, form, agent, want string }{
 			{"GET", "/health", "", "", "200 OK"},

@@ -15,6 +15,7 @@ import (
 )
 
 func TestAttributesAndTags(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.do("CreateQueue", "", object{"QueueName": "q", "tags": texts{"a": "1", "b": "2"}})
 		c.do("TagQueue", "q", object{"Tags": texts{"c": "3"}})
@@ -36,6 +37,7 @@ func TestAttributesAndTags(t *testing.T) {
 }
 
 func TestDeleteQueue_LeavesNothingForItsNamesake(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
@@ -53,6 +55,7 @@ func TestDeleteQueue_LeavesNothingForItsNamesake(t *testing.T) {
 
 // DeleteQueue asks only about the groups that this request lists.
 func TestListGroups_NarrowedToTheUsersOfATopic(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("source", "RedrivePolicy", redriveTo("dead", 1))
@@ -71,6 +74,7 @@ func TestListGroups_NarrowedToTheUsersOfATopic(t *testing.T) {
 }
 
 func TestListQueues_Pages(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		for _, name := range []string{"a2", "a1", "b", "a3"} {
 			c.create(name)
@@ -82,6 +86,7 @@ func TestListQueues_Pages(t *testing.T) {
 }
 
 func TestDeadLetters(t *testing.T) {
+	t.Parallel()
 	for _, suffix := range []string{"", ".fifo"} {
 		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 			source, dead := "q"+suffix, "dead"+suffix
@@ -128,6 +133,7 @@ func (c sqsClient) lastTask(queue string) string {
 }
 
 func TestMoveTask_IsControlledFromAnyNode(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		other := sqsClientOf(w, 2)
 		c.create("dead")
@@ -159,6 +165,7 @@ func kill(w *brokertest.Cluster, c sqsClient, queue, body string) {
 
 // The dead-letter queue's share group is the only record of which letters are left.
 func TestDeadLetterQueue_IsTheBacklogOfItsSources(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		for _, name := range []string{"other", "q"} {
@@ -187,6 +194,7 @@ func TestDeadLetterQueue_IsTheBacklogOfItsSources(t *testing.T) {
 }
 
 func TestDeadLetterQueue_CreatedAgainHasTheLettersSinceItsDeletion(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
@@ -200,6 +208,7 @@ func TestDeadLetterQueue_CreatedAgainHasTheLettersSinceItsDeletion(t *testing.T)
 }
 
 func TestMoveTask_NamesAMissingDestination(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("kept", "RedrivePolicy", redriveTo("dead", 1))
@@ -215,6 +224,7 @@ func TestMoveTask_NamesAMissingDestination(t *testing.T) {
 }
 
 func TestRetention_MustExceedTheDelay(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		in := object{"QueueName": "q", "Attributes": texts{"DelaySeconds": "900", "MessageRetentionPeriod": "60"}}
 		c.Equal(c.try("CreateQueue", "", in).Message, "Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")

@@ -15,6 +15,7 @@ import (
 )
 
 func TestReceiveAttempt_ReturnsTheSameMessages(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
 		c.send("q.fifo", "a1", "a2")
@@ -45,6 +46,7 @@ func TestReceiveAttempt_ReturnsTheSameMessages(t *testing.T) {
 }
 
 func TestReceiveAttempt_FindsItsLeaderThroughAnyBroker(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q.fifo", FIFO: true, Partitions: 6}))
 		w.Converge()
@@ -61,6 +63,7 @@ func TestReceiveAttempt_FindsItsLeaderThroughAnyBroker(t *testing.T) {
 }
 
 func TestReceive_ReturnsFewerMessagesThanExceedTheBudget(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		body := strings.Repeat("x", 900<<10)
@@ -74,6 +77,7 @@ func TestReceive_ReturnsFewerMessagesThanExceedTheBudget(t *testing.T) {
 }
 
 func TestHealth_IsThatOfElasticMQ(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		request, _ := http.NewRequestWithContext(w.Context(), http.MethodGet, "http://"+c.address+"/health", nil)
 		response, err := w.HTTP().Transport.RoundTrip(request)
@@ -86,6 +90,7 @@ func TestHealth_IsThatOfElasticMQ(t *testing.T) {
 }
 
 func TestReceive_GivesALargeMessageToOneOfManyPolls(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		var polls sync.WaitGroup
@@ -102,6 +107,7 @@ func TestReceive_GivesALargeMessageToOneOfManyPolls(t *testing.T) {
 }
 
 func TestFIFOBatch_FailsOnlyTheEntryWithADelay(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
 		sent := c.do("SendMessageBatch", "q.fifo", object{"Entries": []object{

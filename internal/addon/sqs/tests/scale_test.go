@@ -67,6 +67,7 @@ func TestQueueOperations_CostTheSameBesideManyQueues(t *testing.T) {
 }
 
 func TestQueueOperations_DoNotWaitForAnotherQueue(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		// With this config, another node seems to be creating the queue, and CreateQueue waits for it.
 		w.Set(kmsg.ConfigResourceTypeGroupConfig, "slow", queuewire.SQSAttributes, `{"created":1}`)
@@ -93,6 +94,7 @@ func TestQueueOperations_DoNotWaitForAnotherQueue(t *testing.T) {
 }
 
 func TestDrainedQueue_NoticesARewindAndNewMessages(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo") // its deduplication window keeps the record
 		c.do("DeleteMessage", "q.fifo", object{"ReceiptHandle": sendAndReceive(c, "q.fifo", "a")})

@@ -44,6 +44,7 @@ func (s securedSQS) grant(user string, t acl.ResourceType, name string, operatio
 }
 
 func TestCreateQueue_IsDeniedNothing(t *testing.T) {
+	t.Parallel()
 	runSecuredSQS(t, func(s securedSQS) {
 		s.grant("alice", acl.Topic, "*", acl.All)
 		s.grant("alice", acl.Group, "*", acl.All)
@@ -55,6 +56,7 @@ func TestCreateQueue_IsDeniedNothing(t *testing.T) {
 }
 
 func TestSignatures(t *testing.T) {
+	t.Parallel()
 	runSecuredSQS(t, func(s securedSQS) {
 		s.as("admin").create("q")
 		s.grant("alice", acl.Topic, "q", acl.Write)
@@ -86,6 +88,7 @@ func TestSignatures(t *testing.T) {
 
 // Each step is refused before its grants, which are those that the guide lists.
 func TestLeastPrivilege(t *testing.T) {
+	t.Parallel()
 	runSecuredSQS(t, func(s securedSQS) {
 		admin, alice, bob := s.as("admin"), s.as("alice"), s.as("bob")
 		admin.create("q")
@@ -135,6 +138,7 @@ func TestLeastPrivilege(t *testing.T) {
 }
 
 func TestDenials_NameThePermission(t *testing.T) {
+	t.Parallel()
 	runSecuredSQS(t, func(s securedSQS) {
 		s.as("admin").create("q")
 		alice, send := s.as("alice"), object{"MessageBody": "a"}
@@ -148,6 +152,7 @@ func TestDenials_NameThePermission(t *testing.T) {
 }
 
 func TestQuotas(t *testing.T) {
+	t.Parallel()
 	runSecuredSQS(t, func(s securedSQS) {
 		c := s.as("admin")
 		c.create("q")
@@ -170,6 +175,7 @@ func TestQuotas(t *testing.T) {
 
 // The admin port opens before the metadata log, whose opening can use up an operator's consent to discard it.
 func TestListenerName_IsCheckedBeforeTheAdminPortOpens(t *testing.T) {
+	t.Parallel()
 	config := broker.Config{SQS: "localhost:0", Admin: "no address", Overrides: map[string]string{"sluice.sqs.listener.name": "OTHER"}}
 	_, err := brokertest.TryStart(t, 1, config)
 	if want := "sluice.sqs.listener.name=OTHER: this node has no such listener"; err == nil || err.Error() != want {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestSettings_LeaveStoredMessagesAlone(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		set := func(name, value string) object { return object{"Attributes": texts{name: value}} }
 		c.create("q")
@@ -45,6 +46,7 @@ func TestSettings_LeaveStoredMessagesAlone(t *testing.T) {
 }
 
 func TestWork_KeepsARejectedJobWithoutDeadLetters(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
 		c.send("q", "a")
@@ -57,6 +59,7 @@ func TestWork_KeepsARejectedJobWithoutDeadLetters(t *testing.T) {
 }
 
 func TestPurge_EndsTheDeduplicationIDs(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
 		for range 3 {
@@ -72,6 +75,7 @@ func TestPurge_EndsTheDeduplicationIDs(t *testing.T) {
 }
 
 func TestClear_EndsTheDeduplicationIDs(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
 		for range 3 {
@@ -86,6 +90,7 @@ func TestClear_EndsTheDeduplicationIDs(t *testing.T) {
 }
 
 func TestRedrivePolicy_ThatNamesItsOwnQueueMovesNothing(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))

@@ -10,6 +10,7 @@ import (
 
 // Amazon refuses these requests, but release 0.3 accepted them.
 func TestHarmlessRequests_FailOnlyIfStrict(t *testing.T) {
+	t.Parallel()
 	for _, strict := range []bool{false, true} {
 		runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 			for _, name := range []string{"q", "q.fifo", "deleted"} {
@@ -43,6 +44,7 @@ func TestHarmlessRequests_FailOnlyIfStrict(t *testing.T) {
 }
 
 func TestStrictPauses_EndAfterAMinute(t *testing.T) {
+	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		sendToTwoGroups := func(id string) {
 			for _, group := range []string{"a", "b"} {

@@ -1,4 +1,4 @@
-package probe
+package main
 
 import (
 	"strings"
@@ -17,8 +17,8 @@ func TestWaitInSync_NamesHiddenTopics(t *testing.T) {
 	})
 	warnings := func() string {
 		var stdout, stderr strings.Builder
-		cmd := NewWaitCommand()
-		cmd.SetArgs([]string{"--in-sync", "-b", w.Nodes[0].Address()})
+		cmd := newRootCommand()
+		cmd.SetArgs([]string{"wait", "--in-sync", "-b", w.Nodes[0].Address()})
 		cmd.SetOut(&stdout)
 		cmd.SetErr(&stderr)
 		w.Must(cmd.ExecuteContext(t.Context()))
