@@ -63,7 +63,7 @@ func TestRestart_AfterControlledShutdown(t *testing.T) {
 			time.Sleep(time.Minute)
 			c.StopNode(id)
 			began := time.Now()
-			c.StartNodes(id)
+			c.Must(c.TryStartNodes(id))
 			if took := time.Since(began); took > time.Second {
 				t.Errorf("node %d serves %v after it was started again", id, took)
 			}

@@ -57,7 +57,7 @@ func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 				if test.set != "" {
 					n.Configure(map[string]string{"offsets.topic.replication.factor": test.set, "transaction.state.log.replication.factor": test.set})
 				}
-				n.StartNodes(test.started...)
+				n.Must(n.TryStartNodes(test.started...))
 				wantInternalReplicas(t, n.Client(), test.want)
 				synctest.Wait()
 				fix := zap.String("fix", "sluice cluster reassign start __consumer_offsets --replicas 3")
@@ -75,11 +75,11 @@ func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 func TestDevProfile_InternalTopicsWaitForALateVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := brokertest.NewSeparate(t, combined, combined, combined)
-		n.StartNodes(0, 1)
+		n.Must(n.TryStartNodes(0, 1))
 		early, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		kadm.NewClient(n.Client()).FindGroupCoordinators(early, "g")
-		n.StartNodes(2)
+		n.Must(n.TryStartNodes(2))
 		wantInternalReplicas(t, n.Client(), 3)
 	})
 }

@@ -225,9 +225,16 @@ func (c *Cluster) Clear() {
 // tell.
 func (c *Cluster) ActiveController() *broker.Broker { return c.active() }
 
-// Restart stops a node and starts it again with its data.
+// Restart stops a node, starts it again with its data, and ends with Converge.
 func (c *Cluster) Restart(node int32) {
 	c.Helper()
 	c.Must(c.Controls.StopNode(c.Context(), node))
 	c.Must(c.Controls.StartNode(c.Context(), node))
+}
+
+// RestartUnconverged is Restart for a test whose next request must meet a node that is still loading.
+func (c *Cluster) RestartUnconverged(node int32) {
+	c.Helper()
+	c.Must(c.Controls.StopNode(c.Context(), node))
+	c.Must(c.Controls.Controls.StartNode(c.Context(), node))
 }

@@ -52,7 +52,7 @@ func failovers(w *brokertest.Cluster, rng *rand.Rand) {
 			work()
 		}
 		if n%50 == 0 {
-			w.Restart(1 + rng.Int32N(3))
+			w.RestartUnconverged(1 + rng.Int32N(3))
 		}
 	}
 	for attempt := 0; ; attempt++ {

@@ -131,7 +131,7 @@ func (m *copyModel) handOver() {
 	m.write()
 	m.pause()
 	m.pause()
-	m.Must(m.Controls.StartNode(m.Context(), 1))
+	m.Must(m.Nodes[0].Controls().StartNode(m.Context(), 1))
 	m.sleep(time.Second)
 }
 

@@ -130,13 +130,13 @@ func TestRestoreToATime_FindsLaterRecordsWhenALeaderReturns(t *testing.T) {
 		w.Must(w.Controls.StopNode(w.Context(), 2))
 		w.settle()
 		w.Must(w.Controls.StopNode(w.Context(), 1))
-		w.Must(w.Controls.StartNode(w.Context(), 2))
+		w.Must(w.Nodes[0].Controls().StartNode(w.Context(), 2))
 		w.sleep(30 * time.Second)
 
 		w.Must(w.Controls.AddFault(broker.Fault{ClientID: "broker-3-restore", Drop: "before"}))
 		returned := make(chan error, 1)
 		time.AfterFunc(20*time.Second, func() {
-			returned <- w.Controls.StartNode(w.Context(), 1)
+			returned <- w.Nodes[0].Controls().StartNode(w.Context(), 1)
 			w.Controls.ClearFaults()
 		})
 		failures := w.command(request).Failures

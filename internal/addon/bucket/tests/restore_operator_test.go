@@ -365,7 +365,7 @@ func (o *operator) restartNode(c *copyOfCluster) {
 	node := int32(1 + o.random.IntN(o.nodes))
 	c.Must(c.Controls.StopNode(o.Context(), node))
 	c.sleep(time.Duration(o.random.IntN(6)) * time.Second)
-	c.Must(c.Controls.StartNode(o.Context(), node))
+	c.Must(c.Nodes[0].Controls().StartNode(o.Context(), node))
 }
 
 // excuseOffloaded lets every copy of the cluster lose what it no longer has on its disks. The step's cluster

@@ -396,7 +396,7 @@ func TestInterruptedRestore_IsCompletedByAnother(t *testing.T) {
 		w.loseDisks(3)
 		w.ask(w.Context(), "admin", backup.Request{}, "restoring topic t")
 		w.settle() // the new cluster uploads a state of its own
-		w.Restart(1)
+		w.RestartUnconverged(1)
 		report := w.restore()
 		w.Equal(fmt.Sprint(report.Failures, report.Groups), "[] 1")
 		for partition := range int32(20) {

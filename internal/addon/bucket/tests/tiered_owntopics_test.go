@@ -121,7 +121,7 @@ func TestOwnTopics_IgnoreStoredAndInheritedRetention(t *testing.T) {
 		l.write(30)
 		l.awaitOffloaded()
 		l.idle()
-		l.Must(errors.Join(l.Controls.StopNode(l.Ctx, 1), l.Controls.StartNode(l.Ctx, 1)))
+		l.Must(errors.Join(l.Controls.StopNode(l.Ctx, 1), l.Nodes[0].Controls().StartNode(l.Ctx, 1)))
 		l.wantValues(0)
 		l.Want("the schemas", l.Values(owntopic.Schemas), "[kept]")
 

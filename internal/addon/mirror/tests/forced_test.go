@@ -66,7 +66,7 @@ func TestMirrorForced_AHaltedTopicIsNamedAfterARestart(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.commitBesideHalted(status.Gap, skipARecord)
 		l.source.Stop()
-		l.Restart(1)
+		l.RestartUnconverged(1)
 		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other is behind the groups' offsets")
 	})
 }

@@ -288,7 +288,7 @@ func (m *queueModel) replaceNode(crash bool) {
 	m.StopNode(id)
 	m.send()
 	m.work()
-	m.StartNodes(id)
+	m.Must(m.TryStartNodes(id))
 	time.Sleep(5 * time.Second) // to rejoin the ISRs
 }
 

@@ -112,7 +112,7 @@ func TestRedrive_OnlyItsTransactionsMayExceedTheLimit(t *testing.T) {
 		for _, topic := range []string{"q", "dlq.q", "adopted", "other"} {
 			w.Set(kmsg.ConfigResourceTypeTopic, topic, "max.message.bytes", "10000")
 		}
-		w.Restart(1) // no share partition is loaded
+		w.RestartUnconverged(1) // no share partition is loaded
 		for _, c := range []struct {
 			id, topic string
 			size      int

@@ -185,7 +185,7 @@ func TestAccess_ClientCertificatesByDynamicConfig(t *testing.T) {
 	t.Parallel()
 	w := startBesideTLS(t, "none")
 	w.Set(kmsg.ConfigResourceTypeBroker, "1", "listener.name.ssl.ssl.client.auth", "required")
-	w.Restart(1)
+	w.RestartUnconverged(1)
 	expectCertificatesOnly(w)
 }
 

@@ -53,7 +53,7 @@ func TestCluster_ConcurrentWritersGetDistinctIDsThroughFailovers(t *testing.T) {
 			leader := w.schemasPartition().Leader
 			w.Must(w.Controls.StopNode(w.Context(), leader))
 			w.pass(time.Second)
-			w.Must(w.Controls.StartNode(w.Context(), leader))
+			w.Must(w.Nodes[0].Controls().StartNode(w.Context(), leader))
 			w.pass(time.Second)
 		}
 		writers.Wait()

@@ -18,7 +18,7 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 		nodes   int
 		replace func(*brokertest.Cluster)
 	}{
-		"restart": {1, func(w *brokertest.Cluster) { w.Restart(1) }},
+		"restart": {1, func(w *brokertest.Cluster) { w.RestartUnconverged(1) }},
 		"move": {3, func(w *brokertest.Cluster) {
 			for _, node := range []int32{1, 2} {
 				w.Must(w.Controls.MoveLeader(w.Context(), "q.fifo", 0, node))
@@ -183,7 +183,7 @@ func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
 		}
 		for _, node := range []int32{2, 3, 2, 3} {
 			w.Pass(2 * time.Second)
-			w.Restart(node)
+			w.RestartUnconverged(node)
 		}
 		all.Wait()
 		for _, group := range []byte(groups) {

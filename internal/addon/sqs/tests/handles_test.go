@@ -61,7 +61,7 @@ func TestEarlierHandle_ChangesTheVisibilityOfALaterDelivery(t *testing.T) {
 		c.do("ChangeMessageVisibility", "q", first.hiddenFor(0))
 		third := c.receiveWith("q", object{"VisibilityTimeout": 0}, "a")[0]
 		c.do("ChangeMessageVisibility", "q", first.hiddenFor(3600))
-		w.Restart(1)
+		w.RestartUnconverged(1)
 		c.receive("q", "")
 		c.do("DeleteMessage", "q", third.handle())
 		c.Equal(c.counts("q"), "0 0 0")

@@ -87,7 +87,7 @@ func TestFIFOQueue(t *testing.T) {
 
 		// A duplicate gets the original's ID, even from a new leader, and does not extend the window.
 		w.Pass(4 * time.Minute)
-		w.Restart(1)
+		w.RestartUnconverged(1)
 		duplicate := c.send("q.fifo", "a1")
 		c.Equal(duplicate.MessageID+duplicate.SequenceNumber, original.MessageID+original.SequenceNumber)
 		c.receive("q.fifo", "")

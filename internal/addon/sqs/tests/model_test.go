@@ -82,11 +82,11 @@ func (m *handleModel) step() {
 		m.finishDeadLetters()
 		m.saveOrRestore()
 	case m.fifo:
-		m.Restart(1)
+		m.RestartUnconverged(1)
 		m.receiveSome() // repeats an interrupted dead letter within the deduplication window
 	default:
 		m.finishDeadLetters()
-		m.Restart(1)
+		m.RestartUnconverged(1)
 	}
 }
 

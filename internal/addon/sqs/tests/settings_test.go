@@ -69,7 +69,7 @@ func TestPurge_EndsTheDeduplicationIDs(t *testing.T) {
 			}
 			c.Equal(c.counts("q.fifo"), "1 0 0")
 		}
-		w.Restart(1) // a new leader reads the purged records' IDs again
+		w.RestartUnconverged(1) // a new leader reads the purged records' IDs again
 		c.Equal(c.receive("q.fifo", "a")[0].Attributes["MessageDeduplicationId"], "id")
 	})
 }
