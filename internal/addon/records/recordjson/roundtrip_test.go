@@ -52,7 +52,7 @@ func TestRoundTrip(t *testing.T) {
 			}
 			back, err := Parse(line, InputOptions{})
 			if err == nil && back.ValueSchema != nil {
-				err = local.Encoder().Apply(back.Record, schemas.Value, back.ValueSchema)
+				err = local.Encoder().Apply(new(schemas.Input), back.Record, schemas.Value, back.ValueSchema)
 			}
 			if err != nil || !bytes.Equal(back.Value, r.Value) || !reflect.DeepEqual(back.Key, r.Key) ||
 				!reflect.DeepEqual(back.Headers, r.Headers) || !back.Timestamp.Equal(r.Timestamp) {
