@@ -124,6 +124,8 @@ func (w *Window) apply(nowMs int64, rules Rules, s *span, ackType int8) {
 // fail ends an unsuccessful delivery. Exhausted applies only at the delivery limit.
 func (w *Window) fail(rules Rules, s *span, cause Cause) {
 	switch {
+	case cause == Exhausted && s.acceptedLate:
+		w.move(s, acknowledged)
 	case cause == Exhausted && s.deliveries < rules.DeliveryLimit:
 		w.move(s, available)
 	case cause == Exhausted && s.leased && rules.DeadLetters:
@@ -140,10 +142,14 @@ func (w *Window) fail(rules Rules, s *span, cause Cause) {
 // consumer would never reach the delivery limit.
 func (w *Window) ReleaseAll(rules Rules, member string) {
 	w.release(rules, math.MaxInt64, func(s *span) bool { return s.holder == member })
+	w.overdue.set(member, nil)
 }
 
 // Expire releases the records whose locks have timed out, and returns their number.
 func (w *Window) Expire(nowMs int64, rules Rules) int64 {
+	if w.watched {
+		w.noteOverdue(nowMs)
+	}
 	return w.release(rules, nowMs, func(s *span) bool { return s.expiresMs <= nowMs })
 }
 

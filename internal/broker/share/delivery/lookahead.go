@@ -28,6 +28,9 @@ type Scan struct {
 // NextScan returns what to read below endOffset, or false if the look-ahead is complete.
 func (q *Queue) NextScan(endOffset int64, pressure Pressure) (Scan, bool) {
 	start := q.window.StartOffset()
+	if q.next < start {
+		q.barrier = q.window.revision // records without entries have ended, and block no key meanwhile
+	}
 	if q.recalled && q.Policy.DedupWindowMs > 0 {
 		q.next = max(q.next, start-DedupHorizon)
 	} else {
@@ -162,6 +165,7 @@ func (q *Queue) ForgetIdle(nowMs, highWatermark int64) {
 
 // Bytes estimates the memory of the queue and its window.
 func (q *Queue) Bytes() int64 {
-	const runBytes, spanBytes = 24, 96
-	return q.entries.bytes() + int64(cap(q.unwanted)*runBytes+len(q.ids.ring)*dedupSlotBytes) + q.window.total.spans*spanBytes
+	const runBytes, spanBytes, offsetBytes = 24, 96, 8
+	window := q.window.total.spans*spanBytes + q.window.overdue.capacity*offsetBytes
+	return q.entries.bytes() + int64(cap(q.unwanted)*runBytes+len(q.ids.ring)*dedupSlotBytes) + window
 }

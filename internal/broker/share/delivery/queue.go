@@ -40,8 +40,8 @@ type Queue struct {
 	// barrier is a revision that must be saved before the queue delivers, expires or skips anything.
 	// The queue learns of changes from the journal, which misses those made before Watch and cannot
 	// apply those to records without an entry. Such a change may still be lost with the leader, so
-	// acting on it could break key order. Watch and Index set the barrier; it is never cleared, as
-	// the saved revision passes it.
+	// acting on it could break key order. Watch, NextScan and Index set the barrier; it is never
+	// cleared, as the saved revision passes it.
 	barrier Revision
 	// limit is the delivery count at which a record is spent. Advance takes it from the rules.
 	limit int16
@@ -146,7 +146,10 @@ func (q *Queue) apply(nowMs int64, c change) {
 		for s := range q.within(c.Range) {
 			q.drop(Range{next, s.offset - 1})
 			next = s.offset + 1
-			q.backOff(nowMs, s, c.deliveries)
+			// After a late acceptance the entry stays busy, or its TTL could make it a dead letter.
+			if !q.window.Finished(s.offset) {
+				q.backOff(nowMs, s, c.deliveries)
+			}
 		}
 		q.drop(Range{next, min(c.Last, q.next-1)})
 	case acquired, archiving: // the entries stay busy
@@ -327,6 +330,8 @@ func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
 		q.window.edit(g.Range, func(s *span) {
 			switch {
 			case s.state != acquired || s.holder != member || s.deliveries != g.Deliveries:
+			case s.acceptedLate:
+				q.window.move(s, acknowledged)
 			case gone:
 				q.events.Lost += s.Len()
 				q.window.move(s, acknowledged)

@@ -1,6 +1,7 @@
 package delivery_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -27,8 +28,10 @@ type job struct {
 	deliveries       int16
 	accepted, dead   bool
 	rejected         bool
-	leased           bool // its last delivery
-	durable          bool // its acceptance is saved
+	leased           bool     // its last delivery
+	durable          bool     // its acceptance is saved
+	overdue          []string // the members whose locks have timed out, and that have not answered
+	acceptedLate     bool     // during the current delivery
 }
 
 // queueModel runs a queue against the real share coordinator.
@@ -123,11 +126,15 @@ func (m *queueModel) acquire(member string) {
 	receiving.Receiving = true
 	m.q.Advance(m.nowMs, receiving)
 	lease := member == "0"
+	acquirable := m.q.Acquirable(m.rules)
 	acquire, inOrder := m.q.Acquire, m.features.KeyOrder && lease
 	if inOrder {
 		acquire = m.q.AcquireInOrder
 	}
 	grants := acquire(m.nowMs, m.rules, delivery.Demand{Member: member, Lease: lease, MaxRecords: 1 + m.rng.Int64N(12)})
+	if acquirable != (len(grants) > 0) {
+		m.t.Fatalf("acquirable is %v, but the grants are %v", acquirable, grants)
+	}
 	if locked, _ := m.w.Counts(); locked > m.rules.Window {
 		m.t.Fatalf("%d locks", locked)
 	}
@@ -181,19 +188,90 @@ func (m *queueModel) acknowledge(member string) {
 		}
 		j.rejected = j.rejected || kind == delivery.Reject
 		j.untilMs, j.retryMs, j.accepted = 0, m.nowMs+m.backoff(j), kind == delivery.Accept
+		j.accepted = j.accepted || j.acceptedLate && kind == delivery.Release
+		j.acceptedLate = false
 	}
 }
 
+// answerLate answers some jobs that the member does not hold, whether or not it has had them.
+func (m *queueModel) answerLate(member string) {
+	for _, j := range m.jobs[m.w.StartOffset():] {
+		held, had := j.untilMs > m.nowMs, slices.Contains(j.overdue, member)
+		if m.w.Finished(j.Offset) || held && j.holder == member || m.rng.IntN(3) == 0 || !had && m.rng.IntN(20) > 0 {
+			continue
+		}
+		kind := []int8{delivery.Accept, delivery.Accept, delivery.Release, delivery.Reject, delivery.Renew}[m.rng.IntN(5)]
+		dying := m.q.Standing(delivery.Claim{Offset: j.Offset}) == delivery.GivenUp
+		counts := had && kind == delivery.Accept && !dying
+		before, _ := m.w.Unsaved()
+		err := m.answer(member, j.Offset, kind)
+		after, _ := m.w.Unsaved()
+		j.accepted = counts && !held
+		if (err == nil) != j.accepted || (after > before) != j.accepted || errors.Is(err, delivery.ErrLate) != (had && !j.accepted) {
+			m.t.Fatalf("answer %d of %s to %+v: %v, with %d changes", kind, member, j, err, after-before)
+		}
+		j.acceptedLate = j.acceptedLate || counts && held
+		if kind != delivery.Renew {
+			j.forget(member)
+		}
+	}
+}
+
+func (j *job) forget(member string) {
+	j.overdue = slices.DeleteFunc(j.overdue, func(o string) bool { return o == member })
+}
+
+// disconnect ends a member's session, as its death does.
+func (m *queueModel) disconnect(member string) {
+	m.w.ReleaseAll(m.rules, member)
+	for _, j := range m.jobs {
+		j.forget(member)
+		if j.holder == member && j.untilMs > m.nowMs {
+			j.endUnanswered()
+			j.retryMs = m.nowMs + m.backoff(j)
+		}
+	}
+}
+
+func (j *job) endUnanswered() {
+	j.untilMs, j.accepted, j.acceptedLate = 0, j.acceptedLate, false
+}
+
+// expire checks that each lock ends on time, and no sooner, whatever late answers there were.
+func (m *queueModel) expire() {
+	m.w.Expire(m.nowMs, m.rules)
+	for _, j := range m.jobs {
+		if j.untilMs == 0 {
+			continue
+		}
+		_, holder := m.w.Delivery(j.Offset)
+		if held := !m.w.Finished(j.Offset) && holder == j.holder; held != (j.untilMs > m.nowMs) {
+			m.t.Fatalf("at %d, %q holds %+v", m.nowMs, holder, j)
+		}
+		if j.untilMs <= m.nowMs {
+			j.endUnanswered()
+			if !j.leased {
+				j.overdue = append(j.overdue, j.holder)
+			}
+		}
+	}
+}
+
+func (m *queueModel) answer(member string, first int64, kinds ...int8) error {
+	ack := delivery.Ack{Range: delivery.Range{First: first, Last: first + int64(len(kinds)) - 1}, Types: kinds}
+	_, err := m.q.Acknowledge(m.nowMs, m.rules, member, []delivery.Ack{ack})
+	return err
+}
+
 func (m *queueModel) ack(member string, offset int64, kind int8) {
-	ack := delivery.Ack{Range: delivery.Range{First: offset, Last: offset}, Types: []int8{kind}}
-	if _, err := m.w.Acknowledge(m.nowMs, m.rules, member, []delivery.Ack{ack}); err != nil {
+	if err := m.answer(member, offset, kind); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
 func (m *queueModel) tick() {
 	m.nowMs += m.rng.Int64N(40)
-	m.w.Expire(m.nowMs, m.rules)
+	m.expire()
 	due := m.w.DeadLetters(m.rng.Int64N(10))
 	for _, d := range due {
 		for _, j := range m.jobs[d.First : d.Last+1] {
@@ -227,7 +305,7 @@ func (m *queueModel) releaseLast() {
 		if m.q.Standing(claim) == delivery.GivenUp {
 			m.t.Fatalf("given up before a consumer has asked: %+v", j)
 		}
-		j.untilMs = 0
+		j.endUnanswered()
 		j.retryMs = 0
 		return
 	}
@@ -239,12 +317,18 @@ func (m *queueModel) step(size int) {
 		m.failOver()
 		for _, j := range m.jobs {
 			j.untilMs, j.retryMs, j.accepted = 0, 0, j.durable
+			j.overdue, j.acceptedLate = nil, false
 		}
 		m.rebuild()
 	case n < 3: // a config change
 		m.rebuild()
 	case n < 6:
 		m.releaseLast()
+	case n < 7:
+		m.disconnect(member)
+	case n < 9: // all workers hang
+		m.nowMs += m.rules.LockMs
+		m.tick()
 	case n < 25:
 		m.tick()
 	case n < 55:
@@ -255,15 +339,17 @@ func (m *queueModel) step(size int) {
 		m.acquire(member)
 	case n < 160 && len(m.jobs) < size:
 		m.produce()
+	case n >= 188:
+		m.answerLate(member)
 	default:
 		m.acknowledge(member)
 	}
 	m.q.Advance(m.nowMs, m.rules)
 }
 
-// Under every combination of features, with restarts, leader changes and lost responses: nothing is
-// lost, keys stay in order, also as dead letters, and no record is delivered early, too often, expired,
-// unrouted or as a duplicate.
+// Under every combination of features, with restarts, leader changes, lost responses and workers that
+// die, hang or answer late: nothing is lost, keys stay in order, also as dead letters, and no record is
+// delivered early, too often, after an acceptance, expired, unrouted or as a duplicate.
 func TestQueueModel(t *testing.T) {
 	const size = 300
 	for seed := range *seeds {

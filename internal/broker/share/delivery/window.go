@@ -65,9 +65,12 @@ type status struct {
 	// holder, leased and expiresMs are set while the record is acquired, and zero otherwise, so that
 	// equal neighbours join.
 	holder    string
-	leased    bool // the lock is a lease
 	expiresMs int64
-	unsaved   Revision // of its last change; move sets it and Saved clears it
+	leased    bool // the lock is a lease
+	// acceptedLate means that an earlier holder has done the work, so this delivery is the last.
+	// Queue.acceptLate sets it on an acquired record, and unlock clears it.
+	acceptedLate bool
+	unsaved      Revision // of its last change; move sets it and Saved clears it
 }
 
 func (s *status) finished() bool { return s.state == acknowledged || s.state == archived }
@@ -81,6 +84,7 @@ func (s *status) unlock() {
 	s.holder = ""
 	s.leased = false
 	s.expiresMs = 0
+	s.acceptedLate = false
 }
 
 // Window is the delivery state of one share partition.
@@ -97,6 +101,9 @@ type Window struct {
 	provisional bool
 	// givenUp outlasts the start offset. Restore fills it, and move adds each record that is archiving.
 	givenUp givenUp
+	// overdue outlasts a Queue. Expire adds to it while the window is watched, and a member's entries
+	// go with its answers, or with ReleaseAll.
+	overdue overdue
 
 	// Watch resets the next three fields.
 	watched bool // by a Queue

@@ -1,0 +1,83 @@
+package delivery_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"sluice/broker/config"
+	"sluice/internal/broker/share/delivery"
+	"sluice/protocol/record"
+)
+
+// newOverdue returns a queue whose jobs have all timed out with member a.
+func newOverdue(t *testing.T, jobs int64) *queueModel {
+	m := newQueueModel(t, 0, config.Queue{}, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: jobs, DeadLetters: true})
+	for offset := range jobs {
+		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset}, present: true})
+	}
+	m.scan(jobs, delivery.Relaxed)
+	m.take("a", jobs)
+	m.nowMs += m.rules.LockMs
+	m.w.Expire(m.nowMs, m.rules)
+	return m
+}
+
+// take acquires once all changes are saved.
+func (m *queueModel) take(member string, jobs int64) []delivery.Grant {
+	revision, _ := m.w.Unsaved()
+	m.w.Saved(revision)
+	m.q.Advance(m.nowMs, m.rules)
+	return m.q.Acquire(m.nowMs, m.rules, delivery.Demand{Member: member, MaxRecords: jobs})
+}
+
+func TestLate_OnePollWithMixedAnswers(t *testing.T) {
+	m := newOverdue(t, 6)
+	unsent := m.take("b", 1)
+	m.take("a", 2)
+	err := m.answer("a", 0, delivery.Accept, delivery.Release, delivery.Accept, delivery.Accept, delivery.Reject, delivery.Accept)
+	m.q.Revoke(m.nowMs, "b", unsent, false)
+	if left := fmt.Sprint(m.take("c", 6)); !errors.Is(err, delivery.ErrLate) || left != "[{{1 1} 3} {{4 4} 2}]" {
+		t.Errorf("%s is left after %v", left, err)
+	}
+}
+
+func TestLate_AfterAnotherWorkersVerdict(t *testing.T) {
+	m := newOverdue(t, 3)
+	m.take("b", 3)
+	m.ack("b", 1, delivery.Accept)
+	m.ack("b", 2, delivery.Reject)
+	m.take("b", 0)
+	m.w.Archive(m.w.DeadLetters(1))
+	m.ack("a", 1, delivery.Accept)
+	if err := m.answer("a", 2, delivery.Accept); !errors.Is(err, delivery.ErrLate) {
+		t.Errorf("accepting a job that has a dead letter: %v", err)
+	}
+}
+
+func TestLate_RemembersOnlyTheLargestFetch(t *testing.T) {
+	m := newOverdue(t, 10_001)
+	m.ack("a", 1, delivery.Accept)
+	if err := m.answer("a", 0, delivery.Accept); err == nil {
+		t.Error("the oldest lock is still remembered")
+	}
+}
+
+// A config change rebuilds the queue, which then has no entry to block the accepted job's key.
+func TestQueue_AcceptanceBeforeTheScanIsSavedBeforeTheKeysNextJob(t *testing.T) {
+	m := newQueueModel(t, 0, config.Queue{KeyOrder: true}, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: 20})
+	for offset := range int64(2) {
+		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: []byte("k")}, present: true})
+	}
+	m.scan(2, delivery.Relaxed)
+	m.take("a", 1)
+	m.rebuild()
+	m.ack("a", 0, delivery.Accept)
+	m.scan(2, delivery.Relaxed)
+	if m.q.Deliverable() {
+		t.Error("the next job is deliverable before the save")
+	}
+	if len(m.take("a", 1)) == 0 {
+		t.Error("the next job is not delivered after the save")
+	}
+}
