@@ -12,7 +12,8 @@ import (
 //
 // 2: renewal of locks (KIP-1222).
 //
-// A partition's acknowledgements apply together or not at all. Success means that they are saved.
+// A partition's acknowledgements apply together or not at all, except that a queue applies the
+// others beside one that comes after its lock. Success means that they are saved.
 
 func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRequest) Reply {
 	if err := h.checkShareMember(c, request.GroupID, request.MemberID); err != nil {
@@ -40,6 +41,7 @@ func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRe
 	}
 	return c.async(func() kmsg.Response {
 		parts.awaitSaved()
+		session.BeginAbsence()
 		c.reportRefusedAcks(*request.GroupID, parts)
 		return c.shareAcknowledgeResponse(parts, settings.LockDurationMs)
 	})

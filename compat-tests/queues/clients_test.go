@@ -17,7 +17,10 @@ import (
 	"sluice/internal/addon/queue/jobtext"
 )
 
-const patience = time.Minute
+const (
+	patience       = time.Minute
+	confluentKafka = "confluent-kafka==2.16.1"
+)
 
 // must fails the test if the last of a call's results is an error.
 func must(t testing.TB) func(...any) {
@@ -62,7 +65,7 @@ func TestWorkers(t *testing.T) {
 			return sluicetest.Java(sluicetest.InstallJava(t, examples+"java/pom.xml", "out/java", examples+"java/Worker.java"), "Worker")
 		},
 		"librdkafka": func(t *testing.T) []string {
-			return []string{sluicetest.InstallPython(t, "out/python", "confluent-kafka==2.16.1"), examples + "python/worker.py"}
+			return []string{sluicetest.InstallPython(t, "out/python", confluentKafka), examples + "python/worker.py"}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

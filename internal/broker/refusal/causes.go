@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/server"
+	"sluice/internal/broker/share/delivery"
 	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/queuewire"
 	"sluice/internal/contract/report"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
@@ -52,6 +54,12 @@ func causeOf(kind report.RefusalKind, code int16, err error) cause {
 	}
 	if errors.Is(err, producer.ErrOvertakes) { // its code would blame the replicas
 		return cause{reason: "an earlier batch of the producer was refused", change: "remove the cause of that refusal", retried: true}
+	}
+	if errors.Is(err, delivery.ErrLate) { // a queue's own config overrides the one that its code would name
+		return cause{
+			reason: "a job's lock expired before its worker answered, so the queue has retried the job or given it up", setting: queuewire.LockMs,
+			change: "lower max.poll.records in the worker, or set that config of the group above the time that the jobs of one poll take",
+		}
 	}
 	c := causeOfCode(kind, kerr.TypedErrorForCode(code))
 	// Such a message says more than the code, which stands for several causes.
