@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,8 +44,9 @@ type member struct {
 	// assigned is the coordinator's last assignment, by topic ID. It is empty while epoch is 0.
 	assigned map[[16]byte][]int32
 
-	sessions map[int32]*session // by leader; route adds them, and they last until the worker stops
-	running  sync.WaitGroup     // the sessions' goroutines
+	sessions  map[int32]*session // by leader; route adds them, and they last until the worker stops
+	running   sync.WaitGroup     // the sessions' goroutines
+	supplying atomic.Int32       // the sessions whose last fetch returned a job; they keep it current
 }
 
 func newMember(w *worker, topics []string) *member {
@@ -120,7 +122,7 @@ func (m *member) route(ctx context.Context) error {
 	}
 	for leader := range led {
 		if m.sessions[leader] == nil {
-			s := newSession(m.worker, m.id, leader)
+			s := newSession(m.worker, m.id, leader, &m.supplying)
 			m.sessions[leader] = s
 			m.running.Go(func() { s.run(ctx) })
 		}

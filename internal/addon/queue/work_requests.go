@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// fetchWaitMs is short, because verdicts and the other leaders' fetches wait for a fetch.
-	fetchWaitMs = 100
+	// fetchWait is short, because verdicts and the other leaders' fetches wait for a fetch.
+	fetchWait = 100 * time.Millisecond
 	// renewVersion is the first version of ShareFetch with renewals and a strict record limit.
 	renewVersion    = 2
 	recordLimitMode = 1
@@ -34,10 +34,10 @@ const (
 type span struct{ from, to int64 } // to is exclusive
 
 // fetch acquires up to limit jobs. It can return jobs together with an error.
-func (s *session) fetch(ctx context.Context, limit int) (jobs []*held, err error) {
+func (s *session) fetch(ctx context.Context, limit int, wait time.Duration) (jobs []*held, err error) {
 	bounded, cancel := context.WithTimeout(ctx, workRequestTimeout)
 	defer cancel()
-	response, err := s.fetchRequest(limit).RequestWith(bounded, s.broker())
+	response, err := s.fetchRequest(limit, wait).RequestWith(bounded, s.broker())
 	action := fmt.Sprintf("fetch from broker %d", s.leader)
 	switch {
 	case err != nil:
@@ -84,10 +84,10 @@ func (s *session) fetch(ctx context.Context, limit int) (jobs []*held, err error
 	return jobs, err
 }
 
-func (s *session) fetchRequest(limit int) *kmsg.ShareFetchRequest {
+func (s *session) fetchRequest(limit int, wait time.Duration) *kmsg.ShareFetchRequest {
 	request := &kmsg.ShareFetchRequest{
 		GroupID: &s.worker.queue, MemberID: &s.member, ShareSessionEpoch: s.epoch,
-		MaxWaitMillis: fetchWaitMs, MinBytes: 1, MaxBytes: fetchBytes,
+		MaxWaitMillis: int32(wait.Milliseconds()), MinBytes: 1, MaxBytes: fetchBytes,
 		MaxRecords: int32(limit), BatchSize: int32(limit), ShareAcquireMode: recordLimitMode,
 	}
 	for _, c := range s.sources { // in the order of their topics

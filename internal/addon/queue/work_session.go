@@ -2,8 +2,10 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,9 +31,10 @@ type held struct {
 // session is a worker's share session with one leader. Its requests are numbered, so one goroutine
 // sends them all, and only that goroutine uses the fields after the channels.
 type session struct {
-	worker *worker
-	member string
-	leader int32
+	worker    *worker
+	member    string
+	leader    int32
+	supplying *atomic.Int32 // member.supplying
 
 	assignments chan []source // holds the newest assignment that run has not seen
 	ended       chan *held    // jobs whose handler has returned; has room for every slot
@@ -44,11 +47,17 @@ type session struct {
 
 	lock    time.Duration // the length of a lock, from the last fetch that acquired a record
 	renewal clock.Timer   // nil unless a renewal is scheduled, which it is while there are jobs
+
+	supplies bool // the last fetch returned a job, and there are sources; it counts in supplying
+	// pause is the time without slots after the last fetch, and 0 unless that fetch was empty and did
+	// not wait. resume is nil once the pause is over.
+	pause  time.Duration
+	resume <-chan time.Time
 }
 
-func newSession(w *worker, member string, leader int32) *session {
+func newSession(w *worker, member string, leader int32, supplying *atomic.Int32) *session {
 	return &session{
-		worker: w, member: member, leader: leader,
+		worker: w, member: member, leader: leader, supplying: supplying,
 		assignments: make(chan []source, 1), ended: make(chan *held, w.Concurrency), renewalDue: wake.NewSignal(),
 	}
 }
@@ -70,7 +79,7 @@ func (s *session) run(ctx context.Context) {
 		var slots, stop <-chan struct{}
 		if w.stopping.Err() == nil {
 			stop = w.stopping.Done()
-			if len(s.sources) > 0 && len(s.ended) == 0 && len(s.renewalDue) == 0 {
+			if len(s.sources) > 0 && s.resume == nil && len(s.ended) == 0 && len(s.renewalDue) == 0 {
 				slots = w.slots
 			}
 		}
@@ -78,6 +87,9 @@ func (s *session) run(ctx context.Context) {
 		case <-stop:
 		case sources := <-s.assignments:
 			s.sources = sources
+			s.setSupplies(s.supplies && len(sources) > 0)
+		case <-s.resume:
+			s.resume = nil
 		case job := <-s.ended:
 			s.settle(ctx, job)
 		case <-s.renewalDue:
@@ -94,7 +106,7 @@ func (s *session) run(ctx context.Context) {
 
 // fill fetches jobs for slots that the caller has taken, starts them, and returns the other slots.
 func (s *session) fill(ctx context.Context, slots int) {
-	jobs, err := s.fetch(ctx, slots)
+	jobs, err := s.fetchInTurn(ctx, slots)
 	s.worker.returnSlots(slots - len(jobs))
 	for _, job := range jobs {
 		s.start(job)
@@ -105,6 +117,38 @@ func (s *session) fill(ctx context.Context, slots int) {
 		s.worker.stale.Notify()
 		_ = clock.Sleep(s.worker.stopping, clock.System(), workBackoff) // run checks for a stop
 	}
+}
+
+// fetchInTurn fetches without waiting while another leader supplies jobs, which need the slots. If
+// it finds none, the session pauses instead, for twice as long each time.
+func (s *session) fetchInTurn(ctx context.Context, slots int) ([]*held, error) {
+	others := s.supplying.Load()
+	if s.supplies {
+		others--
+	}
+	wait := fetchWait
+	if others > 0 {
+		wait = 0
+	}
+	jobs, err := s.fetch(ctx, slots, wait)
+	s.setSupplies(len(jobs) > 0)
+	if len(jobs) > 0 || wait > 0 {
+		s.pause = 0
+		return jobs, err
+	}
+	s.pause = min(max(2*s.pause, time.Millisecond), fetchWait)
+	s.resume = time.After(s.pause)
+	return nil, err
+}
+
+func (s *session) setSupplies(supplies bool) {
+	switch {
+	case supplies && !s.supplies:
+		s.supplying.Add(1)
+	case !supplies && s.supplies:
+		s.supplying.Add(-1)
+	}
+	s.supplies = supplies
 }
 
 func (s *session) start(job *held) {
@@ -160,7 +204,10 @@ func (s *session) report(ctx context.Context, job *held, kind int8) {
 	if job.lost != nil {
 		return
 	}
-	if err := s.acknowledge(ctx, job.source, span{job.Offset, job.Offset + 1}, kind); err != nil {
+	err := s.acknowledge(ctx, job.source, span{job.Offset, job.Offset + 1}, kind)
+	// A lock can expire while the process is suspended, and the queue still takes the acceptance.
+	expired := kind == ackRenew && errors.Is(err, kerr.InvalidRecordState)
+	if err != nil && !expired {
 		job.lose(err)
 	}
 }

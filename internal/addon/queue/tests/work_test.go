@@ -104,6 +104,43 @@ func TestWork_HoldsOnlyWhatItRunsAndFinishesThatOnAStop(t *testing.T) {
 	})
 }
 
+// The bubble's time passes only in waits and in jobs, so the counts are exact.
+func TestWork_IdleLeadersDoNotHoldUpABacklog(t *testing.T) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		w.SendTo("q", 0, slices.Repeat([]string{"a"}, 40)...)
+		c := startCrew(w, queue.WorkOptions{Max: 41}, 10*time.Millisecond)
+		<-c.started
+		w.Pass(95 * time.Millisecond)
+		w.Equal(len(c.started), "9")
+		w.SendTo("q", 1, "b")
+		w.Equal(len(c.wait(w)), "41")
+		for range 39 {
+			<-c.started
+		}
+		w.Equal(<-c.started, "a") // b has not waited for the whole backlog
+	})
+}
+
+func TestWork_WorkersShareOnePartition(t *testing.T) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		var crews []*crew
+		for range 3 {
+			crews = append(crews, startCrew(w, queue.WorkOptions{}, 2*time.Second))
+		}
+		w.Pass(3 * time.Second)
+		w.SendTo("q", 0, "a", "a", "a")
+		w.Pass(time.Second)
+		for _, c := range crews {
+			c.stop()
+		}
+		for _, c := range crews {
+			w.Equal(c.wait(w), "[a/1]")
+		}
+	})
+}
+
 func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"move", "stop"} {
