@@ -123,6 +123,7 @@ func (e *encoder) quoted(d quotedDecimal) ([]byte, error) {
 		e.doubt(textAsBytes, d, "Avro's bytes for "+cmp.Or(d.amount, "no valid number"))
 		return d.data, nil
 	case plainNumber().MatchString(d.Text) && (d.isFraction() || !fits):
+		e.seen.hasNumbers = true
 		return d.asNumber()
 	}
 	return nil, d.refusal()
@@ -130,16 +131,17 @@ func (e *encoder) quoted(d quotedDecimal) ([]byte, error) {
 
 // quotedInAvroJSON reads bytes, except for a number such as "12.50" that someone has added by hand. Fewer
 // than one in a million strings of four or more bytes spell a number with a point, but a large file of
-// prices does have a "1.5", which is 32230.93.
+// prices does have a "1.5", which is 32230.93. So that is a number only after another one in quotes.
 func (e *encoder) quotedInAvroJSON(d quotedDecimal) ([]byte, error) {
 	switch {
 	case !d.isFraction() || !plainNumber().MatchString(d.Text):
 		return d.data, nil
-	case len(d.Text) > len("1.5"):
-		e.doubt(pointInAvroJSON, d, "that number, not as Avro's bytes for "+d.amount)
+	case len(d.Text) > len("1.5") || e.seen.hasNumbers:
+		e.seen.hasNumbers = true
+		e.doubt(fractionAsNumber, d, "that number, not as Avro's bytes for "+d.amount)
 		return d.asNumber()
 	}
-	e.doubt(pointInAvroJSON, d, "Avro's bytes for "+d.amount)
+	e.doubt(fractionAsBytes, d, "Avro's bytes for "+d.amount)
 	return d.data, nil
 }
 

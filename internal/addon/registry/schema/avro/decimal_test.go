@@ -100,7 +100,9 @@ func TestInputDecidesWhatStringsMean(t *testing.T) {
 		"the output of Decode":  {smallPrice, `'\u0010\u0000\u0000' '2'`, `'\u0010\u0000\u0000' refused`},
 		"too long for bytes":    {smallPrice, `'\u0001' '100' '12.50' 'n/a'`, "0.01 100.00 12.50 refused"},
 		"an amount by hand":     {price, `'d' '\u0001' '12.50' '9.99'`, "!1.00 0.01 !12.50 9.99"},
-		"bytes with a point":    {price, `'1.5' '\u0001' '1.5'`, "1.50 0.01 !32230.93"},
+		"bytes with a point":    {price, `'\u0001' '1.5' '12.50'`, "0.01 !32230.93 !12.50"},
+		"amounts after bytes":   {price, `'\u0004a' '12.50' '9.5'`, "11.21 !12.50 9.50"},
+		"amounts around bytes":  {price, `'1.5' '\u0001' '1.5'`, "1.50 0.01 !1.50"},
 		"a default":             {record("{'name':'p','type':" + price + `,'default':'\u0000'}`), "{} {'p':'2'}", "{'p':0.00} refused"},
 		"a document that fails": {pair("A", price, "'int'"), `{'a':'\u0001'} {'a':'d'} {'a':'2','b':1}`, "refused refused refused"},
 		"a branch that fails": {

@@ -13,14 +13,16 @@ type Input struct {
 // observations are what the decimals of an input have shown. No field is ever cleared or replaced.
 type observations struct {
 	isAvroJSON bool               // set by a string that can only be bytes
+	hasNumbers bool               // set by a string that is read as a number
 	doubts     [doubtKinds]string // the first warning of each kind, or ""
 }
 
 type doubtKind int
 
 const (
-	textAsBytes     doubtKind = iota // bytes that may be meant as text, such as "<NA>"
-	pointInAvroJSON                  // a number with a point in Avro's JSON encoding, such as "1.5"
+	textAsBytes      doubtKind = iota // bytes that may be meant as text, such as "<NA>"
+	fractionAsBytes                   // "1.5" in Avro's JSON encoding
+	fractionAsNumber                  // "12.50" in Avro's JSON encoding
 	doubtKinds
 )
 
