@@ -90,7 +90,7 @@ func (a *Addon) apply(ctx context.Context, seedRound string) error {
 		return err
 	}
 	for _, note := range plan.Notes {
-		a.env.Log.Warn("the cluster differs from the set-up file", zap.String("difference", note))
+		a.env.Log.Warn("check this entry of the set-up file", zap.String("note", note))
 	}
 	for _, warning := range plan.Retention.Warnings() {
 		a.env.Log.Warn("the set-up file changes a retention", zap.String("effect", warning))
