@@ -47,7 +47,7 @@ func documentedCommands(parent *cobra.Command) (commands []*cobra.Command) {
 
 func documentedFlags(cmd *cobra.Command) (flags []*pflag.Flag) {
 	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && f.Name != "help" {
+		if isInHelp(f) {
 			flags = append(flags, portable(*f))
 		}
 	})

@@ -14,7 +14,6 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -41,7 +40,7 @@ $SLUICE_BOOTSTRAP, so the sluice commands that it runs need no flags. --schema-r
 $SCHEMA_REGISTRY_URL, and --sqs sets $AWS_ENDPOINT_URL_SQS.
 
 Standard input and output, signals and the exit code are the command's. The broker's warnings go to
-standard error, and after a failure so do the requests that it has refused.`,
+standard error, and after a failure so do the requests of producers and consumers that it has refused.`,
 		Example: `  sluice run -- cargo test
   sluice run --env KAFKA_BROKERS -- npm test
   sluice run --listen localhost:9092 --schema-registry localhost:0 -- dotnet test`,
@@ -67,7 +66,7 @@ standard error, and after a failure so do the requests that it has refused.`,
 	flags := cmd.Flags()
 	flags.SetInterspersed(false) // the flags after the command are its own, also without "--"
 	f.addBrokerFlags(flags)
-	flags.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // their help gives the defaults of serve
+	flags.VisitAll(omitFromHelp) // their help gives the defaults of serve
 	flags.StringArrayVar(&f.variables, "env", nil, "also put the broker's address in the variable `NAME`; may be given several times")
 	return cmd
 }

@@ -57,9 +57,7 @@ func runChild(child *exec.Cmd) error {
 	}
 	go func() {
 		for s := range signals {
-			if !sentByTerminal(s) { // many programs skip their clean-up at a second Ctrl-C
-				_ = child.Process.Signal(s) // fails only if the child has ended
-			}
+			passOn(s, child.Process)
 		}
 	}()
 	if err := child.Wait(); !errors.As(err, new(*exec.ExitError)) {

@@ -12,6 +12,19 @@ import (
 
 var childSignals = []os.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2}
 
+// passOn sends a signal to the child, unless the terminal has: many programs skip their clean-up at a
+// second Ctrl-C. Sending fails only if the child has ended.
+func passOn(s os.Signal, child *os.Process) {
+	if !sentByTerminal(s) {
+		_ = child.Signal(s)
+		return
+	}
+	// The terminal misses a child that has made a process group of its own, as timeout does.
+	if group, err := unix.Getpgid(child.Pid); err == nil && group == child.Pid {
+		_ = unix.Kill(-group, s.(unix.Signal))
+	}
+}
+
 // sentByTerminal reports whether a key may have sent the signal to the whole process group. Go does not
 // reveal the sender.
 func sentByTerminal(s os.Signal) bool {

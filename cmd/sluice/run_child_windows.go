@@ -7,8 +7,8 @@ import (
 
 var childSignals = []os.Signal{os.Interrupt, syscall.SIGTERM}
 
-// sentByTerminal is always true: both signals stand for events that a console sends to all its processes.
-func sentByTerminal(os.Signal) bool { return true }
+// passOn has nothing to do: both signals stand for events that a console sends to all its processes.
+func passOn(os.Signal, *os.Process) {}
 
 // interruptSelf is never called, because Windows ends every process with an exit code.
 func interruptSelf() {}

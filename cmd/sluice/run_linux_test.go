@@ -84,19 +84,32 @@ func TestRun_LeavesNothingWhenItIsKilled(t *testing.T) {
 	}
 }
 
-// The terminal sends Ctrl-C to both processes. This test sends only the parent's, because the kernel may
-// merge the child's with one that is passed on.
-func TestRun_DoesNotRepeatCtrlC(t *testing.T) {
+func openTerminal(t *testing.T) (keyboard, terminal *os.File) {
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	noError(t, err)
-	defer keyboard.Close()
+	t.Cleanup(func() { _ = keyboard.Close() })
 	noError(t, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
 	noError(t, err)
-	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
+	terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	noError(t, err)
-	defer terminal.Close()
-	_, err = keyboard.WriteString("tea\n")
+	t.Cleanup(func() { _ = terminal.Close() })
+	return keyboard, terminal
+}
+
+func TestRun_PassesCtrlCToAnotherProcessGroup(t *testing.T) {
+	keyboard, terminal := openTerminal(t)
+	r := startShellRun(t, terminal, `exec setsid sh -c 'echo; exec sleep 60'`)
+	_, err := keyboard.WriteString("\x03")
+	noError(t, err)
+	r.endsWith(t, "signal: interrupt")
+}
+
+// The terminal sends Ctrl-C to both processes. This test sends only the parent's, because the kernel may
+// merge the child's with one that is passed on.
+func TestRun_DoesNotRepeatCtrlC(t *testing.T) {
+	keyboard, terminal := openTerminal(t)
+	_, err := keyboard.WriteString("tea\n")
 	noError(t, err)
 
 	r := startShellRun(t, terminal, `read typed </dev/tty; trap 'echo again' INT; trap 'echo $typed; exit 9' TERM; echo; `+idleLoop)

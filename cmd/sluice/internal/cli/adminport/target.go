@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,10 @@ import (
 
 // DefaultAddress is the admin port that is used when the user names no cluster.
 const DefaultAddress = "localhost:9644"
+
+// RunVariable has BOOTSTRAP=ADMIN, the addresses of the brokers of `sluice run` and of their admin port.
+// Without the first part, a command for another cluster could reset that of the run.
+const RunVariable = "SLUICE_RUN"
 
 // Flags select an admin port. Every command that acts through the admin port uses them, so that it
 // acts on the cluster that the user named, or refuses.
@@ -50,7 +55,7 @@ func (f *Flags) Resolve(cmd *cobra.Command) (address string, err error) {
 
 // Open returns a client of the admin port. --admin overrides the environment and the current
 // context. In every other case where a cluster is named, the port must report the same instance id
-// as one of that cluster's bootstrap servers.
+// as one of that cluster's bootstrap servers, or be the one that RunVariable gives for them.
 func (f *Flags) Open(cmd *cobra.Command) (*Client, error) {
 	c, err := f.find(cmd)
 	if err == nil {
@@ -83,6 +88,10 @@ func (f *Flags) find(cmd *cobra.Command) (*Client, error) {
 			return c, nil
 		}
 		failures = append(failures, err)
+	}
+	admin, isOfRun := strings.CutPrefix(os.Getenv(RunVariable), strings.Join(target.Seeds, ",")+"=")
+	if isOfRun && admin != "" && f.Admin == "" { // a stopped node cannot report its admin port
+		return f.client(admin, target.Security), nil
 	}
 	return nil, fmt.Errorf("nothing was done: no admin port of %s (from %s) was found: %w",
 		strings.Join(target.Seeds, ","), target.Source, errors.Join(failures...))
