@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def __getattr__(name: str) -> object:
-    """Import the fixture's classes on first use, because they need pytest and binary() does not."""
+    """Import the fixture's classes on first use, because binary() needs none of their imports."""
     if name in ("Broker", "ControlError", "Controls", "StoredRecord"):
         return getattr(import_module("sluice_kafka.sluice_broker"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
