@@ -9,6 +9,9 @@ const child = spawn(require('./binary.js')(), process.argv.slice(2), { stdio: 'i
 // Ctrl-C reaches the binary directly, and a second interrupt would cut its shutdown short.
 process.on('SIGINT', () => isatty(0) || child.kill('SIGINT'))
 process.on('SIGTERM', () => child.kill('SIGTERM'))
+if (process.platform !== 'win32') { // where kill throws for most of these
+  for (const signal of /** @type {const} */ (['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'])) process.on(signal, () => child.kill(signal))
+}
 child.on('exit', (code, signal) => {
   process.exitCode = signal ? 128 + constants.signals[signal] : (code ?? 1)
 })
