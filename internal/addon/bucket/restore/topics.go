@@ -48,6 +48,7 @@ func (r *run) topics(ctx context.Context) error {
 			r.Report.Harm(loss)
 		}
 	}
+	queues := r.namesakeOffsets()
 	failures := make([]error, len(r.Store.Topics))
 	var all errgroup.Group
 	all.SetLimit(backup.Parallel)
@@ -57,7 +58,7 @@ func (r *run) topics(ctx context.Context) error {
 		}
 		r.progress(fmt.Sprintf("restoring topic %s (%d of %d)", t.Name, i+1, len(r.Store.Topics)))
 		all.Go(func() error {
-			failures[i] = r.topic(ctx, t, slots)
+			failures[i] = r.topic(ctx, t, queues[t.Name], slots)
 			return nil
 		})
 	}
@@ -76,9 +77,13 @@ func (r *run) topics(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) topic(ctx context.Context, t *backup.Recoverable, slots topicSlots) error {
+func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.Offset, slots topicSlots) error {
+	_, existed := r.Image().TopicByID(t.ID)
 	if err := r.createTopic(ctx, t); err != nil {
 		return err
+	}
+	if !existed { // a coordinator of release 0.6 would reset a queue that is in use
+		r.startQueue(ctx, t, queue)
 	}
 	free := slots.tiered
 	if len(t.Copies) > 0 {

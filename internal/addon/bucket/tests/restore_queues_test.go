@@ -1,0 +1,43 @@
+package tests
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"sluice/internal/addon/queue"
+	"sluice/internal/base/retry"
+)
+
+func TestRestoredQueue_IsNotStartedByAPollingWorker(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a, b, c]}]")
+		queues := queue.NewClient(w.Kafka)
+		w.Must(queues.Purge(w.Context(), "jobs"))
+		w.fill("jobs", "d")
+		w.sleep(time.Minute)
+		w.deleteTopic("jobs")
+		w.settle()
+
+		ctx, stop := context.WithCancel(w.Context())
+		defer stop()
+		var polling sync.WaitGroup
+		polling.Go(func() {
+			for range retry.Every(5 * time.Millisecond).Loop(ctx) {
+				kafka := w.Client() // without cached metadata, as in an SQS request
+				attempt, cancel := context.WithTimeout(ctx, 5*time.Millisecond)
+				_ = queue.NewClient(kafka).TryStart(attempt, "jobs") // fails while the partition has no leader
+				cancel()
+				kafka.Close()
+			}
+		})
+		w.Equal(w.restore("jobs").Failures, "[]")
+		stop()
+		polling.Wait()
+		jobs, err := queues.Describe(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(jobs.Total(), "1")
+	})
+}
