@@ -17,6 +17,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/sharestate"
 	"sluice/internal/contract/kafkaerr"
+	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
@@ -117,17 +118,27 @@ func (h *Handlers) startQueue(name string, start *queuewire.Start, offsets map[s
 	})
 }
 
-// noteHiddenTopics lets a client tell a queue that is not started from one whose topics it may not
-// describe. g has no topics.
-func (h *Handlers) noteHiddenTopics(c *Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
-	topics, err := h.ShareOffsets.Partitions(g.GroupID)
+// explainNoTopics adds a queuewire.NoTopics to a group that was described without topics.
+func (h *Handlers) explainNoTopics(c *Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
+	topics, exists, err := h.ShareOffsets.Find(g.GroupID)
 	g.ErrorCode, g.ErrorMessage = c.errorFor(err)
-	hidden := func(t logrecord.ShareTopic) bool {
+	hidden := slices.ContainsFunc(topics, func(t logrecord.ShareTopic) bool {
 		return h.topicName(t.ID) != "" && !c.may(acl.Describe, acl.Topic, t.Name)
+	})
+	queuewire.Put(&g.UnknownTags, queuewire.NoTopics{Hidden: hidden, NoGroup: !exists, Startable: !hidden && h.startable(g.GroupID, exists)})
+}
+
+// startable reports whether a queue that reads no topic may be started on the one with its name.
+func (h *Handlers) startable(name string, hasGroup bool) bool {
+	image := h.Controller.Image()
+	topicConfigs := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})
+	groupConfigs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: name})
+	if topicConfigs[mirror.MarkKey] != "" { // it would repeat the jobs that the source has finished
+		return false
 	}
-	if slices.ContainsFunc(topics, hidden) {
-		queuewire.Put(&g.UnknownTags, queuewire.HiddenTopics{})
-	}
+	// A group that is left has lost its topic. A deleted one may have read any topic, and the queue
+	// would then run unrelated records as jobs.
+	return hasGroup || topicConfigs[queuewire.Owner] == name || queuewire.CreatedBySQS(groupConfigs)
 }
 
 // unlistedQueues returns the queues that a list of this broker's groups lacks, as empty share groups.

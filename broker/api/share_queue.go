@@ -32,7 +32,7 @@ func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffs
 		return
 	}
 	if g.ErrorCode == 0 && len(g.Topics) == 0 {
-		h.noteHiddenTopics(c, g)
+		h.explainNoTopics(c, g)
 		return
 	}
 	results := map[sharestate.Key]*kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}

@@ -18,18 +18,17 @@ import (
 )
 
 // Pending returns the group configs that a queue lacks to match a Spec, once the broker has confirmed
-// that it would accept them. exists is false if the queue is missing, or only Create can give
-// it its topic.
+// that it would accept them. exists is false if the queue is missing or not started, in which case
+// Create replaces its configs.
 func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string, exists bool, err error) {
 	if err := s.check(); err != nil {
 		return nil, false, err
 	}
 	current, err := c.settings(ctx, s.Name)
 	if err == nil {
-		var r reading
-		r, err = c.reading(ctx, s.Name, nil)
-		startable := s.Topic == "" && current[queuewire.Enable] == "true"
-		exists = len(r.partitions) > 0 && (!r.notStarted || startable)
+		var topics []string
+		topics, err = c.topics(ctx, s.Name)
+		exists = len(topics) > 0
 	}
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return nil, false, err

@@ -30,9 +30,10 @@ type Description struct {
 	Dead       int64       `json:"dead"` // dead letters that have not been redriven; -1 if unknown
 	Partitions []Partition `json:"partitions"`
 	Error      string      `json:"error,omitempty"` // why the counts are incomplete
-	// NotStarted means that the queue's group reads no topic. The records of the topic with the queue's
-	// name then count as unscanned.
+	// NotStarted means that the queue's group reads no topic. The records of the topic on which a worker
+	// would start it then count as unscanned.
 	NotStarted bool `json:"notStarted,omitempty"`
+	NoGroup    bool `json:"-"` // implies NotStarted
 
 	toQueue bool // DeadLetterTopic is another queue's topic
 }
@@ -125,13 +126,14 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 		return d, err
 	}
 	r, err := c.reading(ctx, name, &queuewire.Inspect{})
-	if err := cmp.Or(err, r.checkExists(name, d.Configs)); err != nil {
+	if err != nil {
 		return d, err
 	}
 	d.Consumers = consumers
 	d.Topics = topicsOf(r.partitions)
 	d.Partitions = r.partitions
 	d.NotStarted = r.notStarted
+	d.NoGroup = r.noGroup
 	var incomplete error
 	for _, p := range r.partitions {
 		d.Add(p.Counts)

@@ -73,6 +73,7 @@ func sizeOf(r *kgo.Record) int {
 }
 
 // Peek returns the first unfinished records of each partition, limit in all, without acquiring them.
+// A queue that is not started has none.
 func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, error) {
 	out, err := newSample(limit)
 	if err != nil {
@@ -83,9 +84,6 @@ func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, e
 		return nil, err
 	}
 	partitions := read.partitions
-	if read.notStarted && slices.ContainsFunc(partitions, func(p Partition) bool { return p.Total() > 0 }) {
-		return nil, fmt.Errorf("%s: %w; %s", name, ErrNotStarted, StartAdvice(topicsOf(partitions)))
-	}
 	// Short partitions go first, so that the others can use what they leave of their share.
 	slices.SortStableFunc(partitions, func(a, b Partition) int { return len(a.Records) - len(b.Records) })
 	for i, p := range partitions {

@@ -2,11 +2,14 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/base/retry"
 	"sluice/internal/contract/queuewire"
@@ -50,11 +53,24 @@ func (c *Client) startedPartitions(ctx context.Context, name string) ([]Partitio
 		if err != nil || !r.notStarted || len(r.partitions) == 0 {
 			return r.partitions, err
 		}
-		if err := c.TryStart(ctx, name); err != nil && !kerr.IsRetriable(err) {
+		err = c.TryStart(ctx, name)
+		if errors.Is(err, ErrNotFound) && c.isOtherGroup(ctx, name) {
+			return nil, nil
+		}
+		if err != nil && !kerr.IsRetriable(err) {
 			return nil, err
 		}
 	}
 	return nil, fmt.Errorf("%s: %w", name, ErrNotStarted)
+}
+
+// isOtherGroup reports whether a group of another type is known to have a queue's name. The queue then
+// cannot start, and has nothing to purge.
+func (c *Client) isOtherGroup(ctx context.Context, name string) bool {
+	groups, _, err := c.listGroups(ctx, queuewire.Using{Group: name})
+	return err == nil && slices.ContainsFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool {
+		return g.Group == name && g.ProtocolType != "share"
+	})
 }
 
 // PurgeDead discards a queue's dead letters and returns their number.

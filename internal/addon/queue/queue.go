@@ -8,8 +8,8 @@
 //
 //  1. The metadata alone says whether a queue exists. Create and Delete change its configs and its
 //     topics in one write, on the condition that nobody else has done so since they read them.
-//  2. A queue is started once its group has state for a topic. Whoever needs that state starts the
-//     queue, and starting it twice changes nothing. Operations that only read do not start it.
+//  2. A queue is started once its group has state for a topic. Whoever takes or purges jobs starts the
+//     queue if its coordinator allows that, and starting it twice changes nothing.
 //
 // Concurrency: a Client is safe for concurrent use.
 package queue

@@ -1,12 +1,13 @@
 package queue
 
 // Rule 2 of the package. Only the group records which topics a queue reads, so a queue that is not
-// started stands for the topic with its name.
+// started stands for the topic with its name, if its coordinator allows that.
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,10 +19,12 @@ import (
 
 // reading is what a queue reads, as far as the caller may describe it.
 type reading struct {
-	// partitions are the group's or, with notStarted, those that Start would give it. All records of
+	// partitions are the group's or, with notStarted, those that a start would give it. All records of
 	// the latter count as unscanned.
 	partitions []Partition
 	notStarted bool
+	noGroup    bool  // implies notStarted
+	denied     error // why the partitions that a start would give it are unknown
 }
 
 // reading returns a queue's partitions, with their status if inspect is set.
@@ -31,18 +34,25 @@ func (c *Client) reading(ctx context.Context, name string, inspect *queuewire.In
 		return r, err
 	}
 	g, err := c.describeOffsets(ctx, name, cmp.Or(inspect, &queuewire.Inspect{}))
-	// Without the last check, a queue on a hidden topic would be started on an unrelated one with its name.
-	if err != nil || len(g.Topics) > 0 || queuewire.Get[queuewire.HiddenTopics](&g.UnknownTags) != nil {
+	why := cmp.Or(queuewire.Get[queuewire.NoTopics](&g.UnknownTags), &queuewire.NoTopics{})
+	if err != nil || len(g.Topics) > 0 || why.Hidden {
 		return reading{partitions: partitionsOf(g, true)}, err
 	}
+	r.notStarted = true
+	r.noGroup = why.NoGroup
+	if !why.Startable {
+		return r, nil
+	}
 	from, err := c.locate(ctx, name, false)
-	if isMissing(err) {
-		return reading{partitions: r.partitions, notStarted: true}, nil
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		r.denied = err
+	}
+	if r.denied != nil || isMissing(err) {
+		return r, nil
 	}
 	if err != nil {
-		return r, ignore(err, kerr.TopicAuthorizationFailed)
+		return r, err
 	}
-	r.notStarted = true
 	ends, err := offsetsOf(c.admin.ListEndOffsets(ctx, name))
 	for _, start := range from.offsets.Sorted() {
 		p := Partition{Topic: name, Partition: start.Partition, StartOffset: start.At}
@@ -52,22 +62,12 @@ func (c *Client) reading(ctx context.Context, name string, inspect *queuewire.In
 	return r, err
 }
 
-// checkExists returns ErrNotFound if a queue's configs are all that is left of an SQS queue.
-func (r reading) checkExists(name string, configs map[string]string) error {
-	if r.notStarted && len(r.partitions) == 0 && queuewire.CreatedBySQS(configs) {
-		return notFound(name)
-	}
-	return nil
-}
-
 // inspect returns the partitions of a queue that must exist, with their status.
 func (c *Client) inspect(ctx context.Context, name string, peek int) (reading, error) {
-	configs, err := c.settings(ctx, name)
-	if err != nil {
+	if _, err := c.settings(ctx, name); err != nil {
 		return reading{}, err
 	}
-	r, err := c.reading(ctx, name, &queuewire.Inspect{Peek: peek})
-	return r, cmp.Or(err, r.checkExists(name, configs))
+	return c.reading(ctx, name, &queuewire.Inspect{Peek: peek})
 }
 
 // sources returns the partitions that a queue reads, or will once it is started.
@@ -82,24 +82,25 @@ func (c *Client) Topics(ctx context.Context, name string) ([]string, error) {
 	return topicsOf(partitions), err
 }
 
-// Started reports whether a queue's group reads a topic.
-func (c *Client) Started(ctx context.Context, name string) (bool, error) {
+// CheckStarted returns ErrNotStarted, with advice, if a queue's group reads no topic.
+func (c *Client) CheckStarted(ctx context.Context, name string) error {
 	r, err := c.reading(ctx, name, nil)
-	return !r.notStarted, err
+	if err != nil || !r.notStarted {
+		return err
+	}
+	return notStarted(name, topicsOf(r.partitions))
+}
+
+func notStarted(name string, topics []string) error {
+	return fmt.Errorf("%s: %w; %s", name, ErrNotStarted, StartAdvice(topics))
 }
 
 // StartAdvice says what starts a queue that is not started, given its topics.
 func StartAdvice(topics []string) string {
 	if len(topics) == 0 {
-		return "no topic has its name, so create that topic, or create the queue again"
+		return "its topic is missing or unknown, so create the queue again"
 	}
 	return "its next worker starts it at the first record of its topic"
-}
-
-// Start makes a queue read the topic with its name from the first record, unless it reads that topic
-// already. It needs a worker's permissions.
-func (c *Client) Start(ctx context.Context, name string) error {
-	return retryStart(ctx, func() error { return c.TryStart(ctx, name) })
 }
 
 // retryStart is retryStep, and also waits for the coordinator to learn of a new queue.
@@ -107,8 +108,21 @@ func retryStart(ctx context.Context, start func() error) error {
 	return stepPolicy.Do(ctx, func(err error) bool { return kerr.IsRetriable(err) || errors.Is(err, ErrNotFound) }, start)
 }
 
-// TryStart makes one attempt at Start.
+// Startable returns the partitions that TryStart would give a queue now.
+func (c *Client) Startable(ctx context.Context, name string) ([]Partition, error) {
+	r, err := c.reading(ctx, name, nil)
+	if err != nil || !r.notStarted {
+		return nil, err
+	}
+	return r.partitions, r.denied
+}
+
+// TryStart makes one attempt to start a queue at the first record of the topic with its name, if that is
+// needed and its coordinator allows it. It needs a worker's permissions.
 func (c *Client) TryStart(ctx context.Context, name string) error {
+	if partitions, err := c.Startable(ctx, name); err != nil || len(partitions) == 0 {
+		return err
+	}
 	return c.startAtBeginning(ctx, name, name)
 }
 

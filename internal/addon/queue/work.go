@@ -139,17 +139,17 @@ func (c *Client) workTopics(ctx context.Context, name string, timeout time.Durat
 	if err != nil || len(topics) > 0 && !r.notStarted {
 		return topics, err
 	}
-	configs, err := c.settings(ctx, name)
-	err = cmp.Or(ignore(err, kerr.GroupAuthorizationFailed), r.checkExists(name, configs))
+	_, err = c.settings(ctx, name)
+	err = cmp.Or(ignore(err, kerr.GroupAuthorizationFailed), r.denied)
 	switch {
 	case err != nil:
 		return nil, err
 	case !r.notStarted:
 		return nil, refusal("work on queue "+name, kerr.TopicAuthorizationFailed, new("it has no topic that this user may read"))
 	case len(topics) == 0:
-		return nil, fmt.Errorf("%s: %w; %s", name, ErrNotStarted, StartAdvice(topics))
+		return nil, notStarted(name, topics)
 	}
-	return topics, c.Start(ctx, name)
+	return topics, retryStart(ctx, func() error { return c.TryStart(ctx, name) })
 }
 
 // keepUnlessDeadLettered turns a rejection into a retry, unless the job's leader confirms that it

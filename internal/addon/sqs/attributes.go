@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	queueclient "sluice/internal/addon/queue"
 	"sluice/internal/addon/sqs/attribute"
 	"sluice/internal/addon/sqs/sqswire"
 	"sluice/internal/auth/acl"
@@ -86,12 +88,32 @@ func (c *call) count(q *queue) (total queuewire.Counts, err error) {
 		shards, err := c.shards(q)
 		for _, s := range shards {
 			result, _, err := c.callShard(q, s, jobcall.Count, jobcall.Call{}, nil)
+			if mayBeUnstarted(err) {
+				total, err = c.countUnstarted(q, err)
+				return err
+			}
 			if err != nil {
 				return err
 			}
 			total.Add(result.Counts)
 		}
 		return err
+	})
+	return total, err
+}
+
+// countUnstarted counts what a receive would start a queue with. If it would not start the queue, the
+// leader's failure stands.
+func (c *call) countUnstarted(q *queue, failure error) (total queuewire.Counts, err error) {
+	err = c.withQueues(func(queues *queueclient.Client) error {
+		partitions, err := queues.Startable(c.ctx, q.name)
+		if err != nil || len(partitions) == 0 {
+			return cmp.Or(err, failure)
+		}
+		for _, p := range partitions {
+			total.Add(p.Counts)
+		}
+		return nil
 	})
 	return total, err
 }

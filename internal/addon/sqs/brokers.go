@@ -101,7 +101,6 @@ func (c *call) callPartition(q *queue, topic uuid.UUID, index int32, op kmsg.Key
 // for too long.
 func (c *call) retry(q *queue, step func() error) (err error) {
 	var giveUp time.Duration // counted from the first failure, which may end a long poll
-	var refused error        // why the caller cannot start the queue, which another caller still may
 	for range backoff.On(c.Clock).Loop(c.ctx) {
 		err = step()
 		if err == nil || sqswire.ErrorFrom(err).SenderFault() {
@@ -110,19 +109,17 @@ func (c *call) retry(q *queue, step func() error) (err error) {
 		if c.lookUp(q.name) == nil {
 			return sqswire.ErrNoQueue
 		}
-		// As in Kafka, a leader has no better code for a partition of which the group has no state.
-		if errors.Is(err, kerr.UnknownServerError) && refused == nil {
-			if failure := c.start(q); failure != nil && sqswire.ErrorFrom(failure).SenderFault() {
-				refused = sqswire.Unavailable.Errorf("The queue is not started, and this request cannot start it: %v", failure)
-			}
-		}
 		giveUp = cmp.Or(giveUp, c.Clock.Elapsed()+patience)
 		if c.Clock.Elapsed() >= giveUp || c.stopping.Err() != nil {
 			break
 		}
 	}
-	return cmp.Or(refused, err)
+	return err
 }
+
+// mayBeUnstarted reports whether a leader's error can mean that the queue is not started. As in Kafka,
+// it has no better code for a partition of which the group has no state.
+func mayBeUnstarted(err error) bool { return errors.Is(err, kerr.UnknownServerError) }
 
 // withKafka calls use with a Kafka client that acts as the caller.
 func (c *call) withKafka(use func(*kgo.Client) error) error {

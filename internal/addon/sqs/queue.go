@@ -3,7 +3,6 @@ package sqs
 import (
 	"cmp"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -147,13 +146,14 @@ func (c *call) subscribedTopics(name string) (topics []string, err error) {
 	return topics, err
 }
 
-// start starts a queue whose group or topic has been deleted, or whose creation was interrupted.
+// start starts a queue whose group or topic has been deleted, or whose creation was interrupted. It
+// returns only a refusal of this caller, as a temporary error because another caller may succeed.
 func (c *call) start(q *queue) error {
-	topics, err := c.topics(q)
-	if !slices.ContainsFunc(topics, func(t *metadata.Topic) bool { return t.Name == q.name }) {
-		return err
+	err := c.withQueues(func(queues *queueclient.Client) error { return queues.TryStart(c.ctx, q.name) })
+	if err == nil || !sqswire.ErrorFrom(err).SenderFault() {
+		return nil
 	}
-	return c.withQueues(func(queues *queueclient.Client) error { return queues.TryStart(c.ctx, q.name) })
+	return sqswire.Unavailable.Errorf("The queue is not started, and this request cannot start it: %v", err)
 }
 
 // subscriptionLifetime is how long the topics of a queue are used without asking its coordinator again.

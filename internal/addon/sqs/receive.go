@@ -155,6 +155,9 @@ func (c *call) receive(q *queue, request jobcall.Call, wait time.Duration) (deli
 		}
 		err = c.retry(q, func() error {
 			deliveries, err = c.poll(q, request, deadline-c.Clock.Elapsed())
+			if mayBeUnstarted(err) {
+				return cmp.Or(c.start(q), err)
+			}
 			return err
 		})
 		if c.Clock.Elapsed() >= deadline {

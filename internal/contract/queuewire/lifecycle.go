@@ -58,9 +58,14 @@ type Start struct {
 	Reset   bool     `json:"reset,omitempty"` // set the offsets even if the group reads the topic
 }
 
-// HiddenTopics is set on a group in the response to Inspect, if the group has topics but the caller
-// may describe none of them.
-type HiddenTopics struct{}
+// NoTopics is set on a group that has no topics in the response to Inspect.
+type NoTopics struct {
+	Hidden  bool `json:"hidden,omitempty"`  // it has some, but the caller may describe none of them
+	NoGroup bool `json:"noGroup,omitempty"` // no share group has the name
+	// Startable allows anybody to send a Start for the topic with the queue's name. A coordinator of
+	// release 0.6 never allows it, and would take each Start for a reset.
+	Startable bool `json:"startable,omitempty"`
+}
 
 // GroupType, in the types filter of ListGroups, adds the queues that have no group to the list.
 const GroupType = "sluice-queue"

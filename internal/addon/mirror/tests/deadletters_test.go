@@ -44,3 +44,19 @@ func TestMirror_EndsAClientsTransactionAmongDeadLetters(t *testing.T) {
 		l.Equal(committedValues(l.Cluster, "dlq.jobs"), "3:later")
 	})
 }
+
+func TestMirror_NoWorkerStartsAQueueOnACopy(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
+		l.Must(l.source.Admin.DeleteGroup(l.Context(), "jobs"))
+		l.create(".*")
+		l.awaitCopy("jobs")
+		l.Must(l.Queues.Update(l.Context(), "jobs", map[string]string{queuewire.Enable: "true"}))
+		l.Must(l.Queues.TryStart(l.Context(), "jobs"))
+		l.Equal(l.Counts("jobs", "").NotStarted, "true")
+		l.switchOver(mirrors.Stop{})
+		l.Must(l.Queues.TryStart(l.Context(), "jobs"))
+		l.Equal(l.Counts("jobs", "").NotStarted, "false")
+	})
+}

@@ -25,12 +25,14 @@ func (r *round) check() {
 	ctx, queues, admin := r.t.Context(), queue.NewClient(r.kafka), kadm.NewClient(r.kafka)
 	r.converge()
 	d, err := queues.Describe(ctx, r.name)
-	exists := !errors.Is(err, queue.ErrNotFound)
+	described, hasTopic := !errors.Is(err, queue.ErrNotFound), r.hasTopic()
+	exists := described && (hasTopic || !queuewire.CreatedBySQS(d.Configs))
 	r.must(r.checkExistence(exists))
+	r.must(r.checkListed(described))
 	if exists {
 		r.must(err)
 		r.must(r.checkDefinition(d))
-		if len(d.Topics) == 0 {
+		if !hasTopic {
 			r.must(errorOf(admin.CreateTopic(ctx, 1, -1, nil, r.name)))
 		}
 	} else {
@@ -42,8 +44,31 @@ func (r *round) check() {
 		r.must(err)
 	}
 	r.converge()
+	r.must(r.repairUnknownTopic())
 	r.must(r.checkDelivery())
 	r.must(errorOf(queues.Delete(ctx, r.name)))
+}
+
+func (r *round) hasTopic() bool {
+	topics, err := client.DescribeTopics(r.t.Context(), r.kafka, r.name)
+	r.must(err)
+	return topics[0].ErrorCode == 0
+}
+
+// repairUnknownTopic creates a queue again in the cases where the manual asks for that.
+func (r *round) repairUnknownTopic() error {
+	ctx, queues := r.t.Context(), queue.NewClient(r.kafka)
+	d, err := queues.Describe(ctx, r.name)
+	if err != nil || len(d.Topics) > 0 {
+		return err
+	}
+	topics, err := kadm.NewClient(r.kafka).DescribeTopicConfigs(ctx, r.name)
+	r.must(err)
+	owned := slices.ContainsFunc(topics[0].Configs, func(c kadm.Config) bool { return c.Key == queuewire.Owner && c.MaybeValue() == r.name })
+	if !r.Mixed && (!d.NoGroup || owned || queuewire.CreatedBySQS(d.Configs)) {
+		return errors.New("no worker would start it")
+	}
+	return errorOf(queues.Create(ctx, queue.SpecOf(d)))
 }
 
 // converge returns once every broker has the metadata up to now.
@@ -73,13 +98,17 @@ func (r *round) succeeded(effects ...effect) []*actor {
 	return slices.DeleteFunc(slices.Clone(r.actors), func(a *actor) bool { return a.err != nil || !slices.Contains(effects, a.effect) })
 }
 
-func (r *round) checkExistence(described bool) error {
-	if !described && len(r.succeeded(creates, redefines)) > 0 && !r.has(deletesQueue, deletesTopic) {
+func (r *round) checkExistence(exists bool) error {
+	if !exists && len(r.succeeded(creates, redefines)) > 0 && !r.has(deletesQueue, deletesTopic) {
 		return errors.New("it was created, and is missing")
 	}
-	if _, err := r.sqs(r.SQS[0], "GetQueueUrl", object{}); described != (err == nil) {
-		return errors.Join(fmt.Errorf("it is described: %t, and SQS disagrees", described), err)
+	if _, err := r.sqs(r.SQS[0], "GetQueueUrl", object{}); exists != (err == nil) {
+		return errors.Join(fmt.Errorf("it exists: %t, and SQS disagrees", exists), err)
 	}
+	return nil
+}
+
+func (r *round) checkListed(described bool) error {
 	all, err := queue.NewClient(r.kafka).List(r.t.Context())
 	listed := slices.ContainsFunc(all, func(d queue.Description) bool { return d.Name == r.name })
 	if err == nil && listed != described && (listed || !r.Mixed) {

@@ -123,6 +123,25 @@ func TestWork_DoesNotTakeAHiddenTopicForNone(t *testing.T) {
 	}, brokertest.WithAuthorizer...)
 }
 
+func TestWork_DoesNotStartOnAnUnrelatedTopic(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateTopic("q", 1)
+		w.Send("q", "unrelated")
+		spec := queue.Spec{Name: "q", Topic: "events", FromBeginning: true}
+		w.CreateQueue(spec)
+		w.Send("events", "a", "b")
+		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.TryStart(w.Context(), "q"))
+		w.Equal(w.Counts("q", "").NotStarted, "true")
+		wantError(w, queue.ErrNotStarted)(nil, w.Queues.Work(w.Context(), "q", queue.WorkOptions{}))
+		w.Deny(kadm.NewACLs().Topics("q").Operations(kadm.OpAll))
+		w.Equal(w.Counts("q", "").NotStarted, "true")
+		w.CreateQueue(spec)
+		w.Counts("q", "ready=2")
+	}, brokertest.WithAuthorizer...)
+}
+
 func TestATopicThatIsCreatedAgain_TakesARedriveAndAPurge(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {

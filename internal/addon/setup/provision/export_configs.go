@@ -149,7 +149,7 @@ func (e *export) queueSpecs(queues []queue.Description) map[string]*queue.Spec {
 			e.omit("group %s is left out if it is a queue: %s", d.Name, d.Error)
 			continue
 		}
-		if d.NotStarted && (len(d.Topics) == 0 || d.Configs[queuewire.Enable] == "") {
+		if d.NoGroup {
 			continue // Its configs go under groups. As a queue, `apply` would have to guess its topic.
 		}
 		e.dropLocal(groupKind, d.Name, d.Configs)

@@ -184,7 +184,7 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 			func(ctx context.Context) error { return p.queues.Update(ctx, q.Name, pending) })
 	}
 	if exists {
-		if err := p.repairQueue(ctx, q.Place, spec); err != nil {
+		if err := p.deadLetterTopic(ctx, q.Place, spec); err != nil {
 			return err
 		}
 	}
@@ -200,17 +200,4 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	}
 	_, err = p.createTopic(ctx, ownTopic(q), true)
 	return err
-}
-
-// repairQueue plans the dead-letter topic and the group of an existing queue, if they have been deleted.
-func (p *planner) repairQueue(ctx context.Context, place setup.Place, spec queue.Spec) error {
-	if err := p.deadLetterTopic(ctx, place, spec); err != nil {
-		return err
-	}
-	if started, err := p.known.queues.Started(ctx, spec.Name); started || err != nil {
-		return err
-	}
-	p.add(place, Step{Action: "update", Kind: "queue", Name: spec.Name, Detail: "start it"},
-		func(ctx context.Context) error { return p.queues.Start(ctx, spec.Name) })
-	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"sluice/internal/addon/sqs"
 	"sluice/internal/addon/sqs/attribute"
 	"sluice/internal/brokertest"
+	"sluice/internal/contract/queuewire"
 )
 
 // A watchedConn lets a test act before each request.
@@ -150,9 +151,11 @@ func TestCreate_AtTheEndSkipsOnlyTheEarlierRecords(t *testing.T) {
 		w.Send("q", "earlier")
 		creator := pausedAt(w, kmsg.AlterShareGroupOffsets, func() {
 			c.send("q", "later")
-			c.counts("q") // starts the queue at the first record
+			w.Must(w.Queues.TryStart(w.Context(), "q"))
+			w.Counts("q", "ready=2")
 		})
-		w.Must(creator.Create(w.Context(), queue.Spec{Name: "q", Topic: "q"}))
+		fromSQS := map[string]string{queuewire.SQSAttributes: `{"created":1,"maxBytes":1024}`}
+		w.Must(creator.Create(w.Context(), queue.Spec{Name: "q", Topic: "q", Configs: fromSQS}))
 		c.receive("q", "later")
 	})
 }

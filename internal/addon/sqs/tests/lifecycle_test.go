@@ -65,27 +65,31 @@ func TestADamagedQueueDeliversAgain(t *testing.T) {
 	})
 }
 
-func TestAQueueWithoutItsTopicExistsNowhere(t *testing.T) {
+func TestAQueueWithoutItsTopicIsNoSQSQueue(t *testing.T) {
 	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q", "VisibilityTimeout", "77")
 		w.Must(w.Admin.DeleteTopic(w.Context(), "q"))
 		c.Equal(c.do("ListQueues", "", nil).QueueURLs, "[]")
-		w.Equal(fmt.Sprint(w.Queues.List(w.Context())), "[] <nil>")
-		w.Equal(w.Queues.Work(w.Context(), "q", queue.WorkOptions{}), "no such queue: q")
+		w.Equal(w.Counts("q", "").NotStarted, "true")
+		w.Equal(fmt.Sprint(w.Queues.Peek(w.Context(), "q", 1)), "[] <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Purge(w.Context(), "q")), "0 <nil>")
+		w.Contains(w.Queues.Work(w.Context(), "q", queue.WorkOptions{}), "not started")
 		c.create("q")
 		c.Equal(c.attributes("q")["VisibilityTimeout"], "30")
 	})
 }
 
-func TestCounts_SayWhyTheyCannotStartAQueue(t *testing.T) {
+func TestCounts_DoNotStartAQueue(t *testing.T) {
 	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
-		w.Deny(kadm.NewACLs().Groups("q").Operations(kadm.OpRead))
-		c.Equal(c.counts("q"), "0 0 0")
 		replaceTopic(w, "q")
-		w.Contains(c.try("GetQueueAttributes", "q", object{"AttributeNames": []string{"All"}}).Message, "not started")
+		c.send("q", "a")
+		c.Equal(c.counts("q"), "1 0 0")
+		w.Equal(w.Counts("q", "unscanned=1").NotStarted, "true")
+		w.Deny(kadm.NewACLs().Groups("q").Operations(kadm.OpRead))
+		c.Equal(c.counts("q"), "1 0 0")
 	}, brokertest.WithAuthorizer...)
 }
 

@@ -176,6 +176,16 @@ func (o *Offsets) Partitions(id string) (topics []logrecord.ShareTopic, err erro
 	return topics, err
 }
 
+// Find returns the partitions that a share group has now, and whether the group exists.
+func (o *Offsets) Find(id string) (topics []logrecord.ShareTopic, exists bool, err error) {
+	err = o.submit(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
+		topics = m.SharePartitions(id)
+		exists = m.IsShareGroup(id)
+		return machine.Effects{}, nil
+	})
+	return topics, exists, err
+}
+
 // Describe returns a share partition's saved state and its lag, which is -1 if unknown.
 func (o *Offsets) Describe(ctx context.Context, key sharestate.Key) (s sharestate.State, lag int64, err error) {
 	name, p, missing := persister.Locate(o.State.Image(), key.Topic, key.Partition)

@@ -162,6 +162,9 @@ func newPurge() *cobra.Command {
 				n, err = c.PurgeDead(ctx, name)
 			default:
 				n, err = c.Purge(ctx, name)
+				if err == nil && n == 0 {
+					warnIfNotStarted(ctx, cmd, c, name)
+				}
 			}
 			return purged{name, n}, err
 		},

@@ -74,6 +74,13 @@ func writeSummaries(w io.Writer, queues []queue.Description) error {
 	return err
 }
 
+// warnIfNotStarted explains an empty result, which stands even if this check fails.
+func warnIfNotStarted(ctx context.Context, cmd *cobra.Command, c *queue.Client, name string) {
+	if err := c.CheckStarted(ctx, name); errors.Is(err, queue.ErrNotStarted) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", output.Clean(err.Error()))
+	}
+}
+
 func incomplete(d queue.Description) error {
 	if d.Error == "" {
 		return nil
@@ -174,6 +181,9 @@ func newPeek() *cobra.Command {
 			messages, err := peek(ctx, name, *limit)
 			if err != nil {
 				return nil, err
+			}
+			if len(messages) == 0 && !*dead {
+				warnIfNotStarted(ctx, cmd, c, name)
 			}
 			return peekedRows(ctx, messages, selector)
 		},
