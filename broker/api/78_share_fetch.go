@@ -68,8 +68,6 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 					h.traffic(h.topicName(f.Topic)).Fetched(f.Bytes())
 				}
 			}
-		} else {
-			session.BeginAbsence()
 		}
 		return c.encodeShareFetch(parts, fetch.Settings.LockDurationMs)
 	})

@@ -41,7 +41,6 @@ func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRe
 	}
 	return c.async(func() kmsg.Response {
 		parts.awaitSaved()
-		session.BeginAbsence()
 		c.reportRefusedAcks(*request.GroupID, parts)
 		return c.shareAcknowledgeResponse(parts, settings.LockDurationMs)
 	})

@@ -14,7 +14,7 @@ import (
 	"sluice/internal/addon/queue/jobtext"
 )
 
-// Workers that set nothing but their group neither repeat finished jobs nor idle beside waiting ones.
+// A worker that sets nothing but its group repeats no finished job.
 func TestDefaultWorkers(t *testing.T) {
 	classpath := sluicetest.InstallJava(t, "../../examples/queue/java/pom.xml", "out/java", "defaults/DefaultWorker.java")
 	for name, command := range map[string][]string{
@@ -31,24 +31,6 @@ func TestDefaultWorkers(t *testing.T) {
 				awaitCounts(t, q.queues, "q", 0, 0)
 				if runs := q.runs("200")[0]; runs != 45 {
 					t.Errorf("45 jobs ran %d times", runs)
-				}
-			})
-			t.Run(fmt.Sprintf("%s/nodes=%d/burst", name, nodes), func(t *testing.T) {
-				q := newDefaultQueue(t, nodes, 0)
-				for range 3 {
-					q.startWorker(command)
-				}
-				sluicetest.Until(t, patience, "a job of partition 0 at each worker", func() bool {
-					q.send(0, 3, "300")
-					awaitCounts(t, q.queues, "q", 0, 0)
-					return slices.Min(q.runs("300")) > 0
-				})
-				q.send(0, 45, "200")
-				awaitCounts(t, q.queues, "q", 0, 0)
-				runs := q.runs("200")
-				t.Logf("the workers ran %v jobs", runs)
-				if slices.Min(runs) == 0 || runs[0]+runs[1]+runs[2] != 45 {
-					t.Error("want some jobs for each worker, and 45 in all")
 				}
 			})
 		}

@@ -19,7 +19,7 @@ type ShareConfig struct {
 	InitializeRetryMs    int32 // how long an unfinished ShareChange blocks the next one
 	MaxSize              int
 	Eager                bool // new partitions wait for neither the heartbeat nor the assignment interval
-	Queue                bool // its members share partitions, and leaders change its state even while it has none
+	Queue                bool // partition leaders change its state even while it has no members
 }
 
 // defaultShareConfig returns Kafka's defaults.
@@ -46,7 +46,6 @@ type shareGroup struct {
 
 	// The state that a new coordinator starts without.
 	hashedVersion int64        // the Topics.Version that current.MetadataHash reflects
-	hashedAsQueue bool         // the ShareConfig.Queue that it reflects, unless hashedVersion is noVersion
 	change        *ShareChange // in flight
 	busy          timer        // scheduled while no change may begin
 }

@@ -118,30 +118,3 @@ func TestShare_ResetRaisesTheStateEpochIfALeaderMayHaveState(t *testing.T) {
 	h.apply(effects)
 	reset(h, 3)
 }
-
-// Workers can start before their queue is created.
-func TestShare_AssignmentFollowsTheQueueConfig(t *testing.T) {
-	h, cfg := newConsumerHarness(t), defaultShareConfig("")
-	h.skipReplayLaw = true
-	h.env.Share = func(string) ShareConfig { return cfg }
-	h.reload()
-	for _, want := range []int{2, 4, 2} {
-		cfg.Queue = want == 4
-		for beat := range 6 {
-			h.sleep(2000)
-			_, change, effects := h.m.ShareHeartbeat(h.nowMs, &ShareHeartbeatRequest{ShareGroupHeartbeatRequest: &kmsg.ShareGroupHeartbeatRequest{
-				GroupID: "g", MemberID: fmt.Sprint(beat % 2), SubscribedTopicNames: []string{topicA},
-			}})
-			h.apply(effects)
-			if change != nil {
-				effects, _ = h.m.FinishShareChange(h.nowMs, change, nil)
-				h.apply(effects)
-			}
-		}
-		for i := range 2 {
-			if got := h.m.DescribeShareGroup("g").Members[i].Assignment.TopicPartitions[0].Partitions; len(got) != want {
-				t.Errorf("with Queue=%v, member %d has %v", cfg.Queue, i, got)
-			}
-		}
-	}
-}

@@ -18,22 +18,16 @@ func (g *shareGroup) assignable(topics *Topics) *Topics {
 	}}
 }
 
-// advanceEpoch bumps the group epoch if why names an event, if subscribed partitions have been
-// created, initialized or deleted, or if the group has become a queue or has ceased to be one. It
-// returns the event, if there is one.
+// advanceEpoch bumps the group epoch if why names an event, or if subscribed partitions have
+// been created, initialized or deleted. It returns the event, if there is one.
 func (g *shareGroup) advanceEpoch(o *op, why cause) (event string) {
-	isQueue := o.env.Share(g.id).Queue
-	if why.event == "" && g.hashedVersion == o.topics.Version && g.hashedAsQueue == isQueue {
+	if why.event == "" && g.hashedVersion == o.topics.Version {
 		return ""
 	}
 	g.hashedVersion = o.topics.Version
-	g.hashedAsQueue = isQueue
 	o.onRollback(func() { g.hashedVersion = noVersion })
 	// The upper half of the hash covers the topics, the lower half their initialized partitions.
 	hash := o.topics.hash(maps.Keys(g.topics))<<32 | g.assignable(o.topics).hash(maps.Keys(g.topics))&math.MaxUint32
-	if isQueue {
-		hash ^= 1 // or workers that joined before their queue would keep a plain group's assignment
-	}
 	if why.event == "" {
 		if hash == g.current.MetadataHash {
 			return ""
@@ -57,11 +51,7 @@ func (g *shareGroup) updateTarget(o *op, cfg *ShareConfig) {
 	}
 	ids := sortedKeys(g.members)
 	input := g.assignorInput(ids, g.assignable(o.topics))
-	assign := assignor.Simple
-	if cfg.Queue {
-		assign = assignor.Queue
-	}
-	for i, target := range assign(input) {
+	for i, target := range assignor.Simple(input) {
 		if g.targets[ids[i]] == nil || !slices.Equal(input.Members[i].Previous, target) {
 			o.write(g, logrecord.KeyShareTargetAssignment, ids[i], targetRecord(target))
 		}

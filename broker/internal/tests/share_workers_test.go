@@ -1,8 +1,6 @@
 package tests
 
 import (
-	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -65,18 +63,6 @@ func (s *workerSession) fetch(limit int32) (jobs int64) {
 	return jobs
 }
 
-// waits reports whether a fetch is still waiting some time after an event.
-func (s *workerSession) waits(event func()) bool {
-	done := make(chan int64, 1)
-	go func() { done <- s.fetch(1) }()
-	s.Pass(10 * time.Millisecond)
-	event()
-	s.Pass(100 * time.Millisecond)
-	waiting := len(done) == 0
-	<-done
-	return waiting
-}
-
 func TestWorkers_LateAcceptance(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", FIFO: true, Lock: 2 * time.Second})
@@ -97,53 +83,5 @@ func TestWorkers_LateAcceptance(t *testing.T) {
 		other.fetch(0)
 		w.Must(other.ackErr)
 		w.Counts("q", "ready=1")
-	})
-}
-
-func TestWorkers_DivideABurst(t *testing.T) {
-	for _, partitions := range []int32{1, 12} {
-		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-			w.CreateQueue(queue.Spec{Name: "q", Partitions: partitions})
-			a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
-			burst := func() {
-				for p := range partitions {
-					w.SendTo("q", p, slices.Repeat([]string{"x"}, int(12/partitions))...)
-				}
-				w.Counts("q", "ready=12")
-			}
-			burst()
-			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "4 4 4")
-			a.fetch(0)
-			w.Pass(time.Second)
-			b.fetch(0)
-			c.fetch(0)
-			burst()
-			w.Equal(fmt.Sprint(b.fetch(500), a.fetch(500)), "4 8") // a has proved to be fast
-		})
-	}
-}
-
-func TestWorkers_DoNotWaitAtAnEmptyLeaderWhileAnotherHasJobs(t *testing.T) {
-	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
-		full, empty := openWorkerSession(w, "m", 0), openWorkerSession(w, "m", 1)
-		for _, step := range []struct {
-			name  string
-			event func()
-			waits bool
-		}{
-			{"the queue is empty", func() {}, true},
-			{"jobs arrive", func() { w.SendTo("q", 0, "a", "b") }, false},
-			{"the worker asks this leader again", func() {}, false},
-			{"and a third time", func() {}, false},
-			{"and a fourth time", func() {}, false},
-			{"it has not come for them", func() {}, true},
-			{"it takes one", func() { full.fetch(1) }, true},
-			{"it accepts that", func() { full.fetch(0) }, false},
-		} {
-			if got := empty.waits(step.event); got != step.waits {
-				w.Errorf("%s: the fetch waits: %v", step.name, got)
-			}
-		}
 	})
 }

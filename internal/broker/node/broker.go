@@ -200,7 +200,7 @@ func (n *Node) openShares(node coordhost.Node) {
 	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: n.topicCreator().CreateInternal, Clock: n.clock}
 	n.shares = share.NewLeader(share.Options{
 		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Replicas: replicaTable{n.replicas},
-		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Leaders: n.newPeers("share-interrupts"), Controller: n.channel,
+		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
 		Clock: node.Clock, LogTime: n.options.Test.LogTime, Cleared: n.options.Test.Cleared, Log: n.log,
 	})
 	n.shares.UseMemory(n.memory)
@@ -254,7 +254,6 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.SchemaValidator = n.schemaValidator()
 	deps.AppendedAt = n.appendedAt
 	deps.Calls[noderpc.Unread] = inspected.UnreadHandler()
-	deps.Calls[noderpc.Interrupt] = noderpc.JSON(n.shares.Interrupt)
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

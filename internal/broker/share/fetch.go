@@ -58,20 +58,22 @@ func (f *Fetched) Close() {
 type fetch struct {
 	FetchRequest // MaxRecords and MaxBytes fall by what has been acquired
 	session      *Session
-	turn         int // Session.turn when the fetch began
 	results      []Fetched
-	portion      portion // Ready starts it again for each attempt
-	isQueue      bool    // acquireQueued has found a queue
-	acquired     bool    // some result has grants, so the fetch waits no longer
+	acquired     bool // some result has grants, so the fetch waits no longer
 	done         chan delayed.Outcome
 }
 
 // Fetch acquires records from the session's partitions, waiting up to MaxWait for some.
 func (s *Session) Fetch(r FetchRequest) []Fetched {
-	f := s.beginFetch(r)
-	keys := append(make([]delayed.Key, 0, 1+2*len(f.results)), s.wakeKey)
-	for i := range f.results {
+	l := s.leader
+	l.mu.Lock()
+	ids, turn := s.partitions, s.turn
+	l.mu.Unlock()
+	f := &fetch{FetchRequest: r, session: s, results: make([]Fetched, len(ids)), done: make(chan delayed.Outcome, 1)}
+	var keys []delayed.Key
+	for i := range ids {
 		result := &f.results[i]
+		result.ID = ids[(turn%len(ids)+i)%len(ids)]
 		result.source, result.Err = f.open(result.ID)
 		if result.Err == nil {
 			keys = append(keys, result.source.wakeKey, delayed.Key(result.source.replica.Serial()))
@@ -79,7 +81,7 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 	}
 	ready := f.Ready(delayed.AnyKey)
 	if !ready {
-		s.leader.Waiting.Park(s.ctx, f, keys, r.MaxWait)
+		l.Waiting.Park(s.ctx, f, keys, r.MaxWait)
 		outcome := <-f.done
 		if outcome == delayed.Expired { // take what there is
 			f.MinBytes = 0
@@ -87,42 +89,20 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 		}
 	}
 	f.readQueued()
-	s.endFetch(f)
+	s.passTurn(turn, f.results)
 	return f.results
 }
 
-// beginFetch returns a fetch with a result for each partition, in the order of the session's turn.
-func (s *Session) beginFetch(r FetchRequest) *fetch {
-	s.leader.mu.Lock()
-	s.fetches++
-	s.endAbsenceLocked()
-	ids := s.partitions
-	f := &fetch{FetchRequest: r, session: s, turn: s.turn, portion: portion{atLeast: s.pace.briefJobs}}
-	s.leader.mu.Unlock()
-	f.done = make(chan delayed.Outcome, 1)
-	f.results = make([]Fetched, len(ids))
-	for i := range ids {
-		f.results[i].ID = ids[(f.turn+i)%len(ids)]
-	}
-	return f
-}
-
-// endFetch has the next fetch start after the first partition that delivered, so that none starves.
+// passTurn has the next fetch start after the first partition that delivered, so that none starves.
 // The session epoch cannot serve as the turn, because acknowledgements advance it too.
-func (s *Session) endFetch(f *fetch) {
-	first := slices.IndexFunc(f.results, func(r Fetched) bool { return len(r.Grants) > 0 })
-	queues := f.queues()
-	s.leader.mu.Lock()
-	defer s.leader.mu.Unlock()
-	s.fetches--
-	s.queues = queues
-	if first >= 0 {
-		s.turn = (f.turn + first + 1) % len(f.results)
-		s.pace.delivered(s.leader.nowMs())
+func (s *Session) passTurn(turn int, results []Fetched) {
+	first := slices.IndexFunc(results, func(r Fetched) bool { return len(r.Grants) > 0 })
+	if first < 0 {
 		return
 	}
-	s.waitsToSkip.Store(max(0, s.waitsToSkip.Load()-1))
-	s.beginAbsenceLocked()
+	s.leader.mu.Lock()
+	defer s.leader.mu.Unlock()
+	s.turn = (turn + first + 1) % len(results)
 }
 
 // open checks access first, so that a denied client cannot make the broker load a partition.
@@ -149,7 +129,6 @@ func (f *fetch) Ready(key delayed.Key) bool {
 		enough = f.availableBytes() >= f.MinBytes
 		key = delayed.AnyKey // the bytes that one partition has gained can release the others
 	}
-	f.portion = portion{atLeast: f.portion.atLeast}
 	healthy, moved := false, false
 	for i := range f.results {
 		r := &f.results[i]
@@ -163,7 +142,7 @@ func (f *fetch) Ready(key delayed.Key) bool {
 		healthy = healthy || r.Err == nil
 		moved = moved || errors.Is(r.Err, kerr.NotLeaderForPartition)
 	}
-	return f.acquired || moved || !healthy || f.session.waitsToSkip.Load() > 0
+	return f.acquired || moved || !healthy
 }
 
 func (f *fetch) availableBytes() (total int64) {

@@ -53,7 +53,6 @@ type Options struct {
 	Waiting    *delayed.Purgatory
 	State      *persister.Client
 	Brokers    backend.Peers // for dead letters; reaches this broker too
-	Leaders    backend.Peers // for noderpc.Interrupt, which must not wait behind a dead letter
 	Controller backend.Channel
 	Clock      clock.Clock
 	LogTime    LogTime      // nil if record timestamps follow Clock
@@ -86,7 +85,7 @@ type Leader struct {
 	groups            map[string]*shareGroup // those with a session or a share partition
 	sessions          int                    // over all groups
 	sessionPartitions int                    // over all sessions
-	lastKey           delayed.Key            // the wakeKey of the newest share partition or session; never reused
+	lastKey           delayed.Key            // the wakeKey of the newest share partition; never reused
 }
 
 // shareGroup keeps its partitions loaded while it has a session on this broker, or is a queue.
@@ -96,16 +95,6 @@ type shareGroup struct {
 	partitions map[ID]*sharePartition // open adds one; a closed one stays until evict or open
 	users      map[ID]int             // the sessions that fetch each partition; never 0
 	indexBytes atomic.Int64           // the sum over the partitions that were opened in it; needs no lock
-}
-
-func (g *shareGroup) addUsers(id ID, n int) {
-	g.users[id] += n
-	if p := g.partitions[id]; p != nil {
-		p.users.Store(int64(g.users[id]))
-	}
-	if g.users[id] == 0 {
-		delete(g.users, id)
-	}
 }
 
 // firstKey keeps the purgatory keys of share partitions apart from replica serials.
@@ -182,7 +171,6 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 		leader: l, key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index},
 		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey, groupIndexBytes: &g.indexBytes,
 	}
-	p.users.Store(int64(g.users[id]))
 	p.sends = newSendLog()
 	p.ctx, p.cancel = context.WithCancelCause(l.ctx)
 	context.AfterFunc(p.ctx, p.wake)

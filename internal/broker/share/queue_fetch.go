@@ -18,16 +18,11 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 	p := r.source
 	var scanErr error
 	isQueue, err = p.withQueue(func(q *delivery.Queue) {
-		f.isQueue = true
 		if p.stale || f.session.ctx.Err() != nil || f.MaxBytes <= 0 {
 			return
 		}
 		p.advanceLocked(true)
-		locked, _ := p.window.Counts()
-		f.portion.include(q.Ready()+locked, p.users.Load())
-		demand := f.Demand
-		demand.MaxRecords = min(demand.MaxRecords, f.portion.left())
-		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), demand)
+		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), f.Demand)
 		if len(r.Grants) == 0 && !transient(p.scanErr) {
 			scanErr = p.scanErr
 		}
@@ -40,23 +35,8 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 		r.unread = true
 		f.acquired = true
 		f.MaxRecords -= countOf(r.Grants)
-		f.portion.taken += countOf(r.Grants)
 	}
 	return isQueue, scanErr
-}
-
-// queues returns the partitions that the fetch could read, or nil for a plain share group.
-func (f *fetch) queues() []*sharePartition {
-	if !f.isQueue {
-		return nil
-	}
-	partitions := make([]*sharePartition, 0, len(f.results))
-	for i := range f.results {
-		if r := &f.results[i]; r.Err == nil {
-			partitions = append(partitions, r.source)
-		}
-	}
-	return partitions
 }
 
 func countOf(grants []delivery.Grant) (n int64) {

@@ -5,12 +5,10 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
-	"sluice/broker/delayed"
 	"sluice/internal/broker/share/delivery"
 	"sluice/internal/broker/share/persister"
 	"sluice/internal/contract/kafkaerr"
@@ -34,27 +32,15 @@ type Session struct {
 	group, member string
 	ctx           context.Context // ends when the session is closed or replaced
 	cancel        context.CancelFunc
-	wakeKey       delayed.Key // changes with each Interrupt
-	// waitsToSkip is how many fetches that find no job return at once. Interrupt sets it, and
-	// endFetch lowers it.
-	waitsToSkip atomic.Int32
 
 	// Leader.mu guards the rest.
 	detach func() bool // stops the end of the connection from closing the session
 	epoch  int32       // of the next request; it wraps to 1
-	turn   int         // where in partitions the next fetch starts, modulo their number; endFetch sets it
+	turn   int         // where in partitions the next fetch starts, modulo their number; passTurn sets it
 	// partitions is replaced or appended to, but never modified, so that a fetch can use it
 	// without the lock.
 	partitions []ID
 	has        map[ID]bool // the same partitions; each counts in shareGroup.users
-
-	fetches int // in progress; a client may pipeline its requests
-	// queues holds the partitions that the last fetch could read, and is empty for a plain share
-	// group. endFetch replaces it, and nothing modifies it.
-	queues []*sharePartition
-	pace   pace
-	// endAbsence stops the goroutine of the last absence. It is nil during a fetch.
-	endAbsence context.CancelFunc
 }
 
 // SessionRequest is the session part of a ShareFetch or ShareAcknowledge request.
@@ -70,8 +56,8 @@ func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var has map[ID]bool
-	s = l.sessionLocked(r.Group, r.Member)
-	if s != nil {
+	if g := l.groups[r.Group]; g != nil && g.sessions[r.Member] != nil {
+		s = g.sessions[r.Member]
 		has = s.has
 	}
 	growth := 0
@@ -103,17 +89,8 @@ func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session
 	return s, added, nil
 }
 
-// sessionLocked returns a member's session, or nil.
-func (l *Leader) sessionLocked(group, member string) *Session {
-	if g := l.groups[group]; g != nil {
-		return g.sessions[member]
-	}
-	return nil
-}
-
 func (l *Leader) newSessionLocked(connection context.Context, r SessionRequest) *Session {
-	l.lastKey++
-	s := &Session{leader: l, group: r.Group, member: r.Member, wakeKey: l.lastKey, has: map[ID]bool{}}
+	s := &Session{leader: l, group: r.Group, member: r.Member, has: map[ID]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.detach = context.AfterFunc(connection, s.Close)
 	l.groupLocked(r.Group).sessions[r.Member] = s
@@ -129,7 +106,7 @@ func (s *Session) addLocked(ids []ID) (added []ID) {
 		}
 		s.has[id] = true
 		added = append(added, id)
-		g.addUsers(id, 1)
+		g.users[id]++
 		if g.users[id] == 1 && g.partitions[id] != nil {
 			g.partitions[id].reload() // the group may have been empty, and its offsets altered
 		}
@@ -147,7 +124,10 @@ func (s *Session) forgetLocked(ids []ID) {
 		}
 		delete(s.has, id)
 		s.leader.sessionPartitions--
-		g.addUsers(id, -1)
+		g.users[id]--
+		if g.users[id] == 0 {
+			delete(g.users, id)
+		}
 	}
 	if len(s.has) < len(s.partitions) {
 		s.partitions = slices.DeleteFunc(slices.Clone(s.partitions), func(id ID) bool { return !s.has[id] })
@@ -168,8 +148,8 @@ func (s *Session) removeLocked() {
 func (l *Leader) SessionPartitions(group, member string) []ID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s := l.sessionLocked(group, member); s != nil {
-		return s.partitions
+	if g := l.groups[group]; g != nil && g.sessions[member] != nil {
+		return g.sessions[member].partitions
 	}
 	return nil
 }
@@ -204,9 +184,22 @@ func (s *Session) Acknowledge(settings config.ShareDelivery, id ID, acks []deliv
 	}
 	l.mu.Unlock()
 	if p != nil {
-		tally, loaded := p.acknowledge(rulesOf(settings), s.member, acks, outcome)
+		loaded := p.update(func(w *delivery.Window) {
+			acknowledge := w.Acknowledge
+			if p.queue != nil {
+				acknowledge = p.queue.Acknowledge // it also takes late answers
+			}
+			tally, err := acknowledge(l.nowMs(), rulesOf(settings), s.member, acks)
+			for ackType, records := range tally {
+				l.acknowledged[ackType].Add(records)
+			}
+			if err == nil {
+				p.notifySavedLocked(outcome)
+			} else {
+				outcome <- err
+			}
+		})
 		if loaded {
-			s.noteAnswers(tally)
 			return outcome
 		}
 	}
@@ -219,32 +212,4 @@ func (s *Session) Acknowledge(settings config.ShareDelivery, id ID, acks []deliv
 		outcome <- kafkaerr.New(kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition.Description)
 	}
 	return outcome
-}
-
-// acknowledge sends the outcome of acks once it is known, unless the partition is not loaded.
-func (p *sharePartition) acknowledge(rules delivery.Rules, member string, acks []delivery.Ack, outcome chan<- error) (tally delivery.Tally, loaded bool) {
-	loaded = p.update(func(w *delivery.Window) {
-		var err error
-		if p.queue != nil {
-			tally, err = p.queue.Acknowledge(p.leader.nowMs(), rules, member, acks)
-		} else {
-			tally, err = w.Acknowledge(p.leader.nowMs(), rules, member, acks)
-		}
-		if err == nil {
-			p.notifySavedLocked(outcome)
-		} else {
-			outcome <- err
-		}
-	})
-	return tally, loaded
-}
-
-func (s *Session) noteAnswers(tally delivery.Tally) {
-	l := s.leader
-	for ackType, records := range tally {
-		l.acknowledged[ackType].Add(records)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.pace.answered(l.nowMs(), tally)
 }

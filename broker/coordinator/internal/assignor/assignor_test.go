@@ -149,33 +149,3 @@ func TestSimple_DropsATopicWithoutSubscribers(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
-
-// As members come and go and the topic grows, a small queue shares everything. A large one has
-// several members for each partition, at a size that is linear in the members and the partitions.
-func TestQueue_Overlap(t *testing.T) {
-	for seed := range uint64(40) {
-		rng := rand.New(rand.NewPCG(seed, 0))
-		partitions := 1 + rng.IntN([]int{8, 500}[seed%2])
-		members := make([]Member, 1+rng.IntN([]int{8, 200}[seed/2%2]))
-		for range 6 {
-			seats, total, most := make([]int, partitions), 0, 0
-			for i, assigned := range Queue(Group{Subscriptions: [][]Topic{{{Partitions: int32(partitions)}}}, Members: members}) {
-				small := min(partitions, len(members)) <= queueOverlap
-				if len(assigned) == 0 || small && len(assigned) != partitions {
-					t.Fatalf("seed %d: one of %d members has %d of %d partitions", seed, len(members), len(assigned), partitions)
-				}
-				for _, p := range assigned {
-					seats[p.Index]++
-				}
-				total += len(assigned)
-				most = max(most, len(assigned))
-				members[i].Previous = assigned
-			}
-			if slices.Min(seats) < min(queueOverlap, len(members)) || total > queueOverlap*(partitions+len(members)) || most > 2*total/len(members) {
-				t.Fatalf("seed %d: %d members have up to %d partitions, and the seats are %v", seed, len(members), most, seats)
-			}
-			members = append(members, make([]Member, 1+rng.IntN(2))...)[rng.IntN(2):]
-			partitions += rng.IntN(2)
-		}
-	}
-}

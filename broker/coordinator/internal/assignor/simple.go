@@ -9,17 +9,7 @@ import (
 // to several members when there are more subscribers than partitions, so that none is idle.
 // Members keep their previous partitions as far as the balance allows. Every topic must have at
 // least one partition.
-func Simple(g Group) [][]Partition { return overlapping(g, 1) }
-
-// queueOverlap is how many times more members a partition has with Queue than with Simple.
-const queueOverlap = 8
-
-// Queue is Simple with more members for each partition, so that idle members can help with a
-// backlog. Every member gets every partition if there are at most queueOverlap of either. Beyond
-// that, the size of the assignment grows with their sum, and not with their product.
-func Queue(g Group) [][]Partition { return overlapping(g, queueOverlap) }
-
-func overlapping(g Group, overlap int) [][]Partition {
+func Simple(g Group) [][]Partition {
 	p := newPlan(g)
 	previous := map[*pool]map[int][]Partition{}
 	for _, pool := range p.pools {
@@ -34,7 +24,7 @@ func overlapping(g Group, overlap int) [][]Partition {
 	}
 	assigned := make([][]Partition, len(g.Members))
 	for _, pool := range p.pools {
-		for shared, members := range pool.share(previous[pool], overlap) {
+		for shared, members := range pool.share(previous[pool]) {
 			for _, member := range members {
 				assigned[member] = append(assigned[member], shared)
 			}
@@ -46,11 +36,10 @@ func overlapping(g Group, overlap int) [][]Partition {
 	return assigned
 }
 
-// share returns the members of each partition. All partitions have the same number of seats: overlap
-// times the smallest that seats every member. The seats are divided evenly.
-func (p *pool) share(previous map[int][]Partition, overlap int) map[Partition][]int {
+// share returns the members of each partition. All partitions have the same number of seats, the
+// smallest that seats every member, and the seats are divided evenly.
+func (p *pool) share(previous map[int][]Partition) map[Partition][]int {
 	seats := (len(p.members) + p.partitions - 1) / p.partitions
-	seats = min(overlap*seats, len(p.members))
 	total := seats * p.partitions
 	members := slices.Clone(p.members) // those that held the most get the odd seats
 	slices.SortStableFunc(members, func(a, b int) int { return cmp.Compare(len(previous[b]), len(previous[a])) })
@@ -70,7 +59,6 @@ func (p *pool) share(previous map[int][]Partition, overlap int) map[Partition][]
 		}
 	}
 	next := 0
-	var unfilled []Partition
 	for _, t := range p.topics {
 		for index := range t.Partitions {
 			shared := Partition{t.ID, index}
@@ -78,20 +66,6 @@ func (p *pool) share(previous map[int][]Partition, overlap int) map[Partition][]
 				offer(next, shared)
 				next = (next + 1) % len(members)
 			}
-			if len(seated[shared]) < seats {
-				unfilled = append(unfilled, shared)
-			}
-		}
-	}
-	if overlap == 1 {
-		return seated // a plain share group needs only one member for each partition
-	}
-	// The members that have quota left are already in these partitions, so others exceed theirs.
-	for _, shared := range unfilled {
-		for len(seated[shared]) < seats {
-			quota[next] = 1
-			offer(next, shared)
-			next = (next + 1) % len(members)
 		}
 	}
 	return seated

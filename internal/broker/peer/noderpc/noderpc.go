@@ -69,9 +69,6 @@ const (
 	// Unread returns the time of the oldest unread record at offsets of partitions that the receiver leads.
 	// Package inspect defines the payloads, which are JSON.
 	Unread Method = 14
-	// Interrupt ends the waiting fetch of a queue's worker, for which the sender has jobs. Package share
-	// defines the payloads, which are JSON.
-	Interrupt Method = 15
 )
 
 const (
@@ -95,16 +92,15 @@ var methods = map[Method]struct {
 	Report: {"Report", maxQueryBytes, false},
 	Jobs:   {"Jobs", maxQueryBytes, false},
 
-	AppendAt:  {"AppendAt", maxPayloadBytes, false},
-	Claim:     {"Claim", maxQueryBytes, true},
-	Health:    {"Health", 0, true},
-	Inspect:   {"Inspect", maxQueryBytes, false},
-	Interrupt: {"Interrupt", maxQueryBytes, false},
-	Mirror:    {"Mirror", maxQueryBytes, true},
-	Pulse:     {"Pulse", maxPulseBytes, true},
-	Restore:   {"Restore", maxPayloadBytes, true},
-	Survey:    {"Survey", maxPayloadBytes, true},
-	Unread:    {"Unread", maxQueryBytes, false},
+	AppendAt: {"AppendAt", maxPayloadBytes, false},
+	Claim:    {"Claim", maxQueryBytes, true},
+	Health:   {"Health", 0, true},
+	Inspect:  {"Inspect", maxQueryBytes, false},
+	Mirror:   {"Mirror", maxQueryBytes, true},
+	Pulse:    {"Pulse", maxPulseBytes, true},
+	Restore:  {"Restore", maxPayloadBytes, true},
+	Survey:   {"Survey", maxPayloadBytes, true},
+	Unread:   {"Unread", maxQueryBytes, false},
 }
 
 func (m Method) String() string {

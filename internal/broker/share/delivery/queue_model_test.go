@@ -126,15 +126,11 @@ func (m *queueModel) acquire(member string) {
 	receiving.Receiving = true
 	m.q.Advance(m.nowMs, receiving)
 	lease := member == "0"
-	acquirable := m.q.Acquirable(m.rules)
 	acquire, inOrder := m.q.Acquire, m.features.KeyOrder && lease
 	if inOrder {
 		acquire = m.q.AcquireInOrder
 	}
 	grants := acquire(m.nowMs, m.rules, delivery.Demand{Member: member, Lease: lease, MaxRecords: 1 + m.rng.Int64N(12)})
-	if acquirable != (len(grants) > 0) {
-		m.t.Fatalf("acquirable is %v, but the grants are %v", acquirable, grants)
-	}
 	if locked, _ := m.w.Counts(); locked > m.rules.Window {
 		m.t.Fatalf("%d locks", locked)
 	}

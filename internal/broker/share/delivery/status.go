@@ -73,19 +73,3 @@ func (q *Queue) lacksRoom(p phase, limit int64) bool {
 	first, room := q.first(p, 0), q.room(limit)
 	return first != never && room.allowed(Range{first, first}).Len() == 0
 }
-
-// Acquirable reports whether Acquire would lock a record.
-func (q *Queue) Acquirable(rules Rules) bool {
-	hasRoom := q.counts[retry] > 0 || !q.lacksRoom(fresh, maxDeliveryRanges)
-	return q.Deliverable() && q.window.total.locked < rules.Window && hasRoom
-}
-
-// LockedBy reports whether a member holds a record.
-func (w *Window) LockedBy(member string) bool {
-	for _, s := range w.where(func(t *summary) bool { return t.locked > 0 }) {
-		if s.holder == member {
-			return true
-		}
-	}
-	return false
-}
