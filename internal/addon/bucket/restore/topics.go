@@ -82,9 +82,7 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.O
 	if err := r.createTopic(ctx, t); err != nil {
 		return err
 	}
-	if !existed { // a coordinator of release 0.6 would reset a queue that is in use
-		r.startQueue(ctx, t, queue)
-	}
+	r.startQueue(ctx, t, queue, existed)
 	free := slots.tiered
 	if len(t.Copies) > 0 {
 		free = slots.copied

@@ -6,11 +6,29 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/queue"
 	"sluice/internal/base/retry"
 )
 
 func TestRestoredQueue_IsNotStartedByAPollingWorker(t *testing.T) {
+	restoreBesidePoller(t, func(*restoreWorld) {})
+}
+
+func TestRestoredQueue_GetsItsOffsetsFromARepeatedRestore(t *testing.T) {
+	restoreBesidePoller(t, func(w *restoreWorld) {
+		ctx, interrupt := context.WithTimeout(w.Context(), time.Millisecond) // the restore pauses once it has created the topic
+		defer interrupt()
+		w.ask(ctx, "admin", backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}}, "")
+		w.sleep(time.Minute)
+		w.Must(w.Admin.DeleteGroup(w.Context(), "jobs"))
+		topics, err := w.Admin.ListTopics(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(topics["jobs"].Partitions[0].Leader, "-1")
+	})
+}
+
+func restoreBesidePoller(t *testing.T, before func(*restoreWorld)) {
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})
 		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a, b, c]}]")
@@ -20,6 +38,7 @@ func TestRestoredQueue_IsNotStartedByAPollingWorker(t *testing.T) {
 		w.sleep(time.Minute)
 		w.deleteTopic("jobs")
 		w.settle()
+		before(w)
 
 		ctx, stop := context.WithCancel(w.Context())
 		defer stop()
