@@ -198,14 +198,15 @@ race-build:
 	@CGO_ENABLED=1 go list -race -test -export $(RACE_SHORT_PACKAGES) > /dev/null
 
 RELEASES := $(RELEASE)
-$(addprefix $(RELEASE_PREFIX),$(RELEASES)): $(RELEASE_PREFIX)%:
-	rm -rf $@.tmp && mkdir -p $@.tmp
-	git archive -o $@.tmp/source.tar $*
-	cd $@.tmp && tar xf source.tar && rm source.tar
-	mv $@.tmp $@
-
-release-source: $(addprefix $(RELEASE_PREFIX),$(RELEASES))
-	for dir in $^; do go -C $$dir list -deps ./... > /dev/null || exit 1; done
+# The directories are no targets, because a space in the home directory would break every use of make.
+release-source:
+	set -e; for release in $(RELEASES); do dir="$$RELEASE_PREFIX$$release"; \
+	  if [ ! -d "$$dir" ]; then \
+	    rm -rf "$$dir.tmp"; mkdir -p "$$dir.tmp"; git archive -o "$$dir.tar" $$release; \
+	    tar -xf "$$dir.tar" -C "$$dir.tmp"; rm "$$dir.tar"; mv "$$dir.tmp" "$$dir"; \
+	  fi; \
+	  go -C "$$dir" list -deps ./... > /dev/null; \
+	done
 
 release-binary: release-source
-	for release in $(RELEASES); do go -C $(RELEASE_PREFIX)$$release build -ldflags=-s -o bin/sluice ./cmd/sluice || exit 1; done
+	for release in $(RELEASES); do go -C "$$RELEASE_PREFIX$$release" build -ldflags=-s -o bin/sluice ./cmd/sluice || exit 1; done
