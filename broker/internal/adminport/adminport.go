@@ -7,6 +7,7 @@ package adminport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -139,7 +140,12 @@ func (p *Port) Close() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
-	return p.server.Shutdown(ctx)
+	// The node has already stopped cleanly. Cutting off a slow caller, or a connection that a browser has
+	// opened in advance, must not make the stop fail.
+	if err := p.server.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return nil
 }
 
 func (p *Port) listen() (net.Listener, error) {
