@@ -48,7 +48,7 @@ func (c *Client) reading(ctx context.Context, name string, inspect *queuewire.In
 		r.denied = err
 	}
 	if r.denied != nil || isMissing(err) {
-		return r, nil
+		return r, nil //nolint:nilerr // a queue exists even if its topic is missing or hidden
 	}
 	if err != nil {
 		return r, err
