@@ -14,7 +14,7 @@ import (
 	"sluice/internal/addon/queue/jobtext"
 )
 
-// A worker that sets nothing but its group repeats no finished job.
+// Workers that set nothing but their group neither repeat finished jobs nor idle beside waiting ones.
 func TestDefaultWorkers(t *testing.T) {
 	classpath := sluicetest.InstallJava(t, "../../examples/queue/java/pom.xml", "out/java", "defaults/DefaultWorker.java")
 	for name, command := range map[string][]string{
@@ -23,7 +23,7 @@ func TestDefaultWorkers(t *testing.T) {
 	} {
 		for _, nodes := range []int{1, 3} {
 			t.Run(fmt.Sprintf("%s/nodes=%d/backlog", name, nodes), func(t *testing.T) {
-				q := newDefaultQueue(t, nodes, 2*time.Second)
+				q := newDefaultQueue(t, nodes, queue.Spec{Partitions: 3, Lock: 2 * time.Second})
 				for partition := range int32(3) {
 					q.send(partition, 15, "200") // more than one lock's time in each
 				}
@@ -33,11 +33,33 @@ func TestDefaultWorkers(t *testing.T) {
 					t.Errorf("45 jobs ran %d times", runs)
 				}
 			})
+			t.Run(fmt.Sprintf("%s/nodes=%d/burst", name, nodes), func(t *testing.T) {
+				spec := queue.Spec{Partitions: 3}
+				if nodes > 1 {
+					spec.Partitions = 1 // in a cluster, these clients keep Kafka's assignment
+				}
+				q := newDefaultQueue(t, nodes, spec)
+				for range 3 {
+					q.startWorker(command)
+				}
+				sluicetest.Until(t, patience, "a job of partition 0 at each worker", func() bool {
+					q.send(0, 3, "300")
+					awaitCounts(t, q.queues, "q", 0, 0)
+					return slices.Min(q.runs("300")) > 0
+				})
+				q.send(0, 45, "200")
+				awaitCounts(t, q.queues, "q", 0, 0)
+				runs := q.runs("200")
+				t.Logf("the workers ran %v jobs", runs)
+				if slices.Min(runs) == 0 || runs[0]+runs[1]+runs[2] != 45 {
+					t.Error("want some jobs for each worker, and 45 in all")
+				}
+			})
 		}
 	}
 }
 
-// defaultQueue is a cluster with queue q, which has three partitions, and its workers.
+// defaultQueue is a cluster with queue q and its workers.
 type defaultQueue struct {
 	t        *testing.T
 	address  string
@@ -46,7 +68,7 @@ type defaultQueue struct {
 	workers  []*sluicetest.Program
 }
 
-func newDefaultQueue(t *testing.T, nodes int, lock time.Duration) *defaultQueue {
+func newDefaultQueue(t *testing.T, nodes int, spec queue.Spec) *defaultQueue {
 	q := &defaultQueue{t: t}
 	if nodes == 1 {
 		q.address = sluicetest.Start(t).Address
@@ -58,7 +80,8 @@ func newDefaultQueue(t *testing.T, nodes int, lock time.Duration) *defaultQueue 
 	}
 	q.producer = connect(t, q.address, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	q.queues = queue.NewClient(q.producer)
-	must(t)(q.queues.Create(t.Context(), queue.Spec{Name: "q", Partitions: 3, Lock: lock}))
+	spec.Name = "q"
+	must(t)(q.queues.Create(t.Context(), spec))
 	return q
 }
 

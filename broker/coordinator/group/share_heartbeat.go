@@ -61,7 +61,7 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 		cfg.AssignmentIntervalMs = 0
 	}
 	g.updateTarget(o, cfg)
-	reassigned := g.reconcile(o, id, event != "")
+	reassigned := g.reconcile(o, cfg, req, event != "")
 	o.renewSession(g, id, cfg.SessionTimeoutMs)
 	change := g.initializeSubscribed(o)
 	if change != nil {

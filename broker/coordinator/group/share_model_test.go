@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -117,4 +118,48 @@ func TestShare_ResetRaisesTheStateEpochIfALeaderMayHaveState(t *testing.T) {
 	effects, _ = h.m.FinishShareChange(h.nowMs, deletion, nil)
 	h.apply(effects)
 	reset(h, 3)
+}
+
+// Workers can start before their queue is created, and a single broker can get a second one.
+func TestShare_OnlyAQueueGivesAWorkerFurtherPartitions(t *testing.T) {
+	h, cfg := newConsumerHarness(t), defaultShareConfig("")
+	h.skipReplayLaw = true
+	h.env.Share = func(string) ShareConfig { return cfg }
+	h.reload()
+	var epochs [2]int32
+	var got [2]int // the number of partitions that each member was last told
+	for _, step := range []struct {
+		queue, firstTakesAny bool
+		want                 [2]int
+	}{
+		{firstTakesAny: true, want: [2]int{2, 2}},
+		{queue: true, firstTakesAny: true, want: [2]int{4, 2}},
+		{queue: true, want: [2]int{2, 2}},
+	} {
+		cfg.Queue = step.queue
+		for beat := range 6 {
+			h.sleep(2000)
+			member := beat % 2
+			request := &kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: fmt.Sprint(member), MemberEpoch: epochs[member]}
+			if request.MemberEpoch == joinEpoch {
+				request.SubscribedTopicNames = []string{topicA}
+			}
+			if member == 0 && step.firstTakesAny {
+				queuewire.Put(&request.UnknownTags, queuewire.AnyPartition{})
+			}
+			response, change, effects := h.m.ShareHeartbeat(h.nowMs, &ShareHeartbeatRequest{ShareGroupHeartbeatRequest: request})
+			h.apply(effects)
+			if change != nil {
+				effects, _ = h.m.FinishShareChange(h.nowMs, change, nil)
+				h.apply(effects)
+			}
+			epochs[member] = response.MemberEpoch
+			if a := response.Assignment; a != nil && len(a.TopicPartitions) > 0 {
+				got[member] = len(a.TopicPartitions[0].Partitions)
+			}
+		}
+		if got != step.want {
+			t.Errorf("%+v: the members have %v partitions", step, got)
+		}
+	}
 }

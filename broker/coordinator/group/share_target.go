@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sluice/broker/coordinator/internal/assignor"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 )
 
@@ -62,13 +63,10 @@ func (g *shareGroup) updateTarget(o *op, cfg *ShareConfig) {
 func (g *shareGroup) assignorInput(ids []string, topics *Topics) (input assignor.Group) {
 	seen := map[string]int{} // by the concatenated topic IDs
 	for _, id := range ids {
-		var subscribed []assignor.Topic
+		subscribed := g.subscription(id, topics)
 		var key []byte
-		for _, name := range g.members[id].Topics {
-			if t, ok := topics.ByName(name); ok {
-				subscribed = append(subscribed, assignor.Topic{ID: t.ID, Partitions: t.Partitions})
-				key = append(key, t.ID[:]...)
-			}
+		for _, t := range subscribed {
+			key = append(key, t.ID[:]...)
 		}
 		if _, ok := seen[string(key)]; !ok {
 			seen[string(key)] = len(input.Subscriptions)
@@ -79,12 +77,24 @@ func (g *shareGroup) assignorInput(ids []string, topics *Topics) (input assignor
 	return input
 }
 
-// reconcile moves a member to its target, less the topics that it no longer subscribes to. It
-// reports whether the member's partitions changed.
-func (g *shareGroup) reconcile(o *op, id string, rebalanced bool) bool {
+// subscription returns those of the topics to which a member subscribes.
+func (g *shareGroup) subscription(id string, topics *Topics) (subscribed []assignor.Topic) {
+	for _, name := range g.members[id].Topics {
+		if t, ok := topics.ByName(name); ok {
+			subscribed = append(subscribed, assignor.Topic{ID: t.ID, Partitions: t.Partitions})
+		}
+	}
+	return subscribed
+}
+
+// reconcile moves a member to its target, less the topics that it no longer subscribes to. A queue's
+// worker may get further partitions. It reports whether the member's partitions changed.
+func (g *shareGroup) reconcile(o *op, cfg *ShareConfig, req *ShareHeartbeatRequest, rebalanced bool) bool {
+	id := req.MemberID
 	next := *g.assignment(id)
 	behind := next.MemberEpoch != g.target.Epoch
-	if !behind && !rebalanced {
+	// No epoch changes when a group becomes a queue, or when a worker ceases to take any partition.
+	if !behind && !rebalanced && !cfg.Queue {
 		return false
 	}
 	target := slices.DeleteFunc(flatten(g.targets[id]), func(p assignor.Partition) bool {
@@ -92,6 +102,9 @@ func (g *shareGroup) reconcile(o *op, id string, rebalanced bool) bool {
 		_, subscribed := slices.BinarySearch(g.members[id].Topics, t.Name)
 		return !exists || !subscribed
 	})
+	if cfg.Queue && queuewire.Get[queuewire.AnyPartition](&req.UnknownTags) != nil {
+		target = assignor.Widen(target, g.subscription(id, g.assignable(o.topics)))
+	}
 	changed := !slices.Equal(target, flatten(&next.TargetAssignment))
 	if behind {
 		next.PreviousMemberEpoch, next.MemberEpoch = next.MemberEpoch, g.target.Epoch

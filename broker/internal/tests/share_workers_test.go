@@ -1,6 +1,8 @@
 package tests
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -84,4 +86,50 @@ func TestWorkers_LateAcceptance(t *testing.T) {
 		w.Must(other.ackErr)
 		w.Counts("q", "ready=1")
 	})
+}
+
+func TestWorkers_DivideABurst(t *testing.T) {
+	t.Parallel()
+	for _, partitions := range []int32{1, 12} {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			w.CreateQueue(queue.Spec{Name: "q", Partitions: partitions})
+			a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+			burst := func() {
+				for p := range partitions {
+					w.SendTo("q", p, slices.Repeat([]string{"x"}, int(12/partitions))...)
+				}
+				w.Counts("q", "ready=12")
+			}
+			burst()
+			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "4 4 4")
+			a.fetch(0)
+			w.Pass(time.Second)
+			b.fetch(0)
+			c.fetch(0)
+			burst()
+			w.Equal(fmt.Sprint(b.fetch(500), a.fetch(500)), "4 8") // a has proved to be fast
+			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500)), "0 0")
+			burst()
+			w.Equal(fmt.Sprint(a.fetch(500)), "4") // these jobs may be of another kind
+		})
+	}
+}
+
+// In a cluster, a library's worker would lock jobs at one leader while it runs those of another.
+func TestWorkers_OfAnyClientSharePartitionsOnlyOnASingleBroker(t *testing.T) {
+	t.Parallel()
+	for nodes, want := range map[int]string{1: "3", 3: "1"} {
+		brokertest.Run(t, nodes, func(w *brokertest.Cluster) {
+			w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+			var assignment *kmsg.ShareGroupHeartbeatResponseAssignment
+			for _, member := range []string{"a", "b", "c"} {
+				w.Pass(2 * time.Second)
+				request := kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: member, SubscribedTopicNames: []string{"q"}}
+				response, err := request.RequestWith(w.Context(), w.Client())
+				w.Must(err)
+				assignment = response.Assignment
+			}
+			w.Equal(fmt.Sprint(len(assignment.TopicPartitions[0].Partitions)), want)
+		})
+	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/base/clock"
 	"sluice/internal/client"
+	"sluice/internal/contract/queuewire"
 )
 
 const (
@@ -90,6 +91,7 @@ func (m *member) heartbeat(ctx context.Context) error {
 	defer cancel()
 	action := "send a heartbeat to group " + m.worker.queue
 	request := kmsg.ShareGroupHeartbeatRequest{GroupID: m.worker.queue, MemberID: m.id, MemberEpoch: m.epoch, SubscribedTopicNames: m.topics}
+	queuewire.Put(&request.UnknownTags, queuewire.AnyPartition{})
 	response, err := request.RequestWith(ctx, m.worker.client.kafka)
 	if err != nil {
 		return refusal(action, err, nil)

@@ -59,7 +59,8 @@ type fetch struct {
 	FetchRequest // MaxRecords and MaxBytes fall by what has been acquired
 	session      *Session
 	results      []Fetched
-	acquired     bool // some result has grants, so the fetch waits no longer
+	portion      portion // Ready starts it again for each attempt
+	acquired     bool    // some result has grants, so the fetch waits no longer
 	done         chan delayed.Outcome
 }
 
@@ -67,10 +68,11 @@ type fetch struct {
 func (s *Session) Fetch(r FetchRequest) []Fetched {
 	l := s.leader
 	l.mu.Lock()
-	ids, turn := s.partitions, s.turn
+	ids, turn, briefJobs := s.partitions, s.turn, s.pace.briefJobs
 	l.mu.Unlock()
 	f := &fetch{FetchRequest: r, session: s, results: make([]Fetched, len(ids)), done: make(chan delayed.Outcome, 1)}
-	var keys []delayed.Key
+	f.portion.atLeast = briefJobs
+	keys := make([]delayed.Key, 0, 2*len(ids))
 	for i := range ids {
 		result := &f.results[i]
 		result.ID = ids[(turn%len(ids)+i)%len(ids)]
@@ -89,19 +91,21 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 		}
 	}
 	f.readQueued()
-	s.passTurn(turn, f.results)
+	s.endFetch(turn, f.results)
 	return f.results
 }
 
-// passTurn has the next fetch start after the first partition that delivered, so that none starves.
+// endFetch has the next fetch start after the first partition that delivered, so that none starves.
 // The session epoch cannot serve as the turn, because acknowledgements advance it too.
-func (s *Session) passTurn(turn int, results []Fetched) {
+func (s *Session) endFetch(turn int, results []Fetched) {
 	first := slices.IndexFunc(results, func(r Fetched) bool { return len(r.Grants) > 0 })
-	if first < 0 {
-		return
-	}
 	s.leader.mu.Lock()
 	defer s.leader.mu.Unlock()
+	if first < 0 {
+		s.pace.idled()
+		return
+	}
+	s.pace.delivered(s.leader.nowMs())
 	s.turn = (turn + first + 1) % len(results)
 }
 
@@ -129,6 +133,7 @@ func (f *fetch) Ready(key delayed.Key) bool {
 		enough = f.availableBytes() >= f.MinBytes
 		key = delayed.AnyKey // the bytes that one partition has gained can release the others
 	}
+	f.portion = portion{atLeast: f.portion.atLeast}
 	healthy, moved := false, false
 	for i := range f.results {
 		r := &f.results[i]

@@ -97,6 +97,16 @@ type shareGroup struct {
 	indexBytes atomic.Int64           // the sum over the partitions that were opened in it; needs no lock
 }
 
+func (g *shareGroup) addUsers(id ID, n int) {
+	g.users[id] += n
+	if p := g.partitions[id]; p != nil {
+		p.users.Store(int64(g.users[id]))
+	}
+	if g.users[id] == 0 {
+		delete(g.users, id)
+	}
+}
+
 // firstKey keeps the purgatory keys of share partitions apart from replica serials.
 const firstKey delayed.Key = 1 << 63
 
@@ -171,6 +181,7 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 		leader: l, key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index},
 		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey, groupIndexBytes: &g.indexBytes,
 	}
+	p.users.Store(int64(g.users[id]))
 	p.sends = newSendLog()
 	p.ctx, p.cancel = context.WithCancelCause(l.ctx)
 	context.AfterFunc(p.ctx, p.wake)

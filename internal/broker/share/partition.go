@@ -59,6 +59,9 @@ type sharePartition struct {
 	ctx             context.Context // ends with close
 	cancel          context.CancelCauseFunc
 
+	// users mirrors shareGroup.users for fetches, which acquire without Leader.mu.
+	users atomic.Int64
+
 	// What the coordinator held after the last load or save. Only the sync goroutine uses them.
 	stateEpoch int32
 	savedStart int64

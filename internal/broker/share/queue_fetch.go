@@ -22,7 +22,11 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 			return
 		}
 		p.advanceLocked(true)
-		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), f.Demand)
+		locked, _ := p.window.Counts()
+		f.portion.include(q.Ready()+locked, p.users.Load())
+		demand := f.Demand
+		demand.MaxRecords = min(demand.MaxRecords, f.portion.left())
+		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), demand)
 		if len(r.Grants) == 0 && !transient(p.scanErr) {
 			scanErr = p.scanErr
 		}
@@ -35,6 +39,7 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 		r.unread = true
 		f.acquired = true
 		f.MaxRecords -= countOf(r.Grants)
+		f.portion.taken += countOf(r.Grants)
 	}
 	return isQueue, scanErr
 }

@@ -122,6 +122,26 @@ func TestWork_IdleLeadersDoNotHoldUpABacklog(t *testing.T) {
 	})
 }
 
+func TestWork_WorkersShareOnePartition(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		var crews []*crew
+		for range 3 {
+			crews = append(crews, startCrew(w, queue.WorkOptions{}, 2*time.Second))
+		}
+		w.Pass(3 * time.Second)
+		w.SendTo("q", 0, "a", "a", "a")
+		w.Pass(time.Second)
+		for _, c := range crews {
+			c.stop()
+		}
+		for _, c := range crews {
+			w.Equal(c.wait(w), "[a/1]")
+		}
+	})
+}
+
 func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"move", "stop"} {
