@@ -67,7 +67,7 @@ func TestPage_SumsAsPrometheusWould(t *testing.T) {
 		}), func(one sent) string { return fmt.Sprint(one.row, one.labels) }).Draw(t, "series")
 
 		var text strings.Builder
-		p := newPage(newEncoder(&text, expfmt.NewFormat(expfmt.TypeTextPlain)), limit)
+		p := newPage(&text, expfmt.NewFormat(expfmt.TypeTextPlain), limit)
 		for _, one := range all {
 			p.send(one.row, one.value, one.labels...)
 		}
@@ -85,7 +85,7 @@ func TestPage_SumsAsPrometheusWould(t *testing.T) {
 
 // A metric that names a partition, a topic or a group has as many series as the cluster has of those.
 func TestSubjects_HaveEveryMetricThatGrows(t *testing.T) {
-	p := newPage(nil, 1)
+	p := newPage(io.Discard, expfmt.NewFormat(expfmt.TypeTextPlain), 1)
 	for row, r := range table {
 		var drops []string
 		if tally := p.families[row].tally; tally != nil {
@@ -107,7 +107,7 @@ func TestPage_HoldsNoMoreThanTheLimit(t *testing.T) {
 			yield(Lag{Group: fmt.Sprint(i / 10), Topic: "t", Partition: int32(i % 10)})
 		}
 	}})
-	p := newPage(newEncoder(io.Discard, expfmt.NewFormat(expfmt.TypeTextPlain)), 100)
+	p := newPage(io.Discard, expfmt.NewFormat(expfmt.TypeTextPlain), 100)
 	b.collect(p)
 	if p.mostHeld != 101 {
 		t.Errorf("it has held %d series", p.mostHeld)

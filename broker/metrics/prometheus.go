@@ -84,12 +84,10 @@ func (h *handler) writePage(w http.ResponseWriter, r *http.Request) (mostHeld in
 		defer func() { _ = compressed.Close() }()               // fails only if the caller is gone
 		body = compressed
 	}
-	p := newPage(newEncoder(body, format), h.broker.seriesLimit())
+	p := newPage(body, format, h.broker.seriesLimit())
 	standard, _ := h.runtime.Gather() // a collector that fails leaves out only its own metrics
 	for _, family := range standard {
-		if p.err == nil {
-			p.err = p.encoder.Encode(family)
-		}
+		p.writeFamily(family)
 	}
 	h.broker.collect(p)
 	return p.mostHeld

@@ -43,6 +43,13 @@ var subjects = [...]subject{
 
 func (s subject) rows() []int { return slices.Concat(s.sums, s.maxima) }
 
+func (s subject) mergeOf(row int) merge {
+	if slices.Contains(s.maxima, row) {
+		return byMaximum
+	}
+	return bySum
+}
+
 // writeSubjects writes the section of the reference page.
 func writeSubjects(b *strings.Builder) {
 	b.WriteString("\n## Subjects\n\nA subject with more series than `sluice.metrics.max.series` [loses labels](../operate/monitoring.md#large-clusters) in this order.\n\n")
