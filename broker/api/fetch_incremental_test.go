@@ -58,6 +58,11 @@ func (r spiedReplica) Serial() uint64 {
 	return r.Replica.Serial()
 }
 
+func (r spiedReplica) Committed(appended partition.AppendResult) (bool, error) {
+	r.spy.calls.Add(1)
+	return r.Replica.Committed(appended)
+}
+
 func (r spiedReplica) Readable(q partition.ReadQuery) (int64, error) {
 	r.spy.calls.Add(1)
 	return r.Replica.Readable(q)

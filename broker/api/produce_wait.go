@@ -11,6 +11,7 @@ import (
 	"sluice/broker/metrics"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/backend"
+	"sluice/internal/contract/commitkey"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -25,6 +26,8 @@ type committing struct {
 	traffic  *metrics.Topic
 	settled  bool // answer is final
 }
+
+func (w *committing) key() delayed.Key { return delayed.Key(commitkey.Of(w.replica.Serial())) }
 
 // flusher returns the replica if its flush is to run off the connection's goroutine, or nil. A
 // producer with acks=0 awaits no response, so only a blocking flush slows it down.
@@ -114,7 +117,7 @@ func (p *produceCall) flush() {
 func (p *produceCall) awaitCommit() {
 	keys := make([]delayed.Key, len(p.waiting))
 	for i := range p.waiting {
-		keys[i] = delayed.Key(p.waiting[i].replica.Serial())
+		keys[i] = p.waiting[i].key()
 	}
 	p.handlers.Waiting.Park(p.context, p, keys, milliseconds(p.request.TimeoutMillis))
 }
@@ -127,7 +130,7 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 		if w.settled {
 			continue
 		}
-		if key != delayed.AnyKey && key != delayed.Key(w.replica.Serial()) {
+		if key != delayed.AnyKey && key != w.key() {
 			open++
 			continue
 		}

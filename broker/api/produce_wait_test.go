@@ -159,3 +159,23 @@ func TestProduce_AbandonedFlushesAreLimited(t *testing.T) {
 		}
 	})
 }
+
+// Thousands of requests can wait behind a follower that has stopped.
+func TestProduce_AnAppendChecksNoWaitingRequest(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createFollowed(1)
+		spy, q := w.spy(false), produceRequest(9, -1, "t", newBatch(t, "a"))
+		callsOfOneMore := func() int64 {
+			before := spy.calls.Load()
+			w.dial().sendAll(q)
+			synctest.Wait()
+			return spy.calls.Load() - before
+		}
+		first := callsOfOneMore()
+		for waiting := 1; waiting <= 10; waiting++ {
+			if calls := callsOfOneMore(); calls != first || w.waiting.Len() != waiting+1 {
+				t.Fatalf("request %d made %d calls of the replica, and the first %d", w.waiting.Len(), calls, first)
+			}
+		}
+	})
+}

@@ -43,7 +43,7 @@ type AppendQuery struct {
 	Oversize bool
 	// Start applies if the log does not know the batch's producer. AppendTogether ignores it.
 	Start record.Start
-	// Quiet leaves it to the caller to notify the delayed operations, also after an error, so that one
+	// Quiet leaves it to the caller to notify the delayed fetches, also after an error, so that one
 	// fetch response can carry several appends.
 	Quiet bool
 	// Copied is set for the batches of a mirror. A mirrored topic takes no others, and no other topic takes them.

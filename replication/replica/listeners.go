@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sluice/internal/contract/commitkey"
 	"sluice/protocol/record"
 )
 
@@ -58,5 +59,23 @@ func (r *Replica) notifyCommitted() {
 			one.told = now
 			one.f(now)
 		}
+	}
+}
+
+// woken holds what the waiting writes were last woken for. The result of Committed changes from
+// "not yet" only with these two.
+type woken struct {
+	highWatermark atomic.Int64
+	role          atomic.Pointer[role]
+}
+
+// wakeWrites wakes the writes that wait for their commit, unless that could settle none. Of
+// concurrent callers that see the same change, at least one wakes them.
+func (r *Replica) wakeWrites() {
+	highWatermark, role := r.highWatermark.Load(), r.role.Load()
+	highWatermarkBefore := r.woken.highWatermark.Swap(highWatermark)
+	roleBefore := r.woken.role.Swap(role)
+	if highWatermark != highWatermarkBefore || role != roleBefore {
+		r.set.options.Changed(commitkey.Of(r.serial))
 	}
 }

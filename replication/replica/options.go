@@ -81,7 +81,8 @@ type Options struct {
 	Broker func() *BrokerConfig
 	Topic  func(topic string) *TopicConfig
 	// Changed is called inline when the log end offset, high watermark, log start offset or leader
-	// of the replica with that Serial changes, or the replica is gone. It must not block.
+	// of the replica with that Serial changes, or the replica is gone. A change that can settle a
+	// waiting write causes a second call, with commitkey.Of that serial. It must not block.
 	Changed func(serial uint64)
 	// Progress is called concurrently at start-up for each log opened and each segment scanned. May
 	// be nil.

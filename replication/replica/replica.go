@@ -49,6 +49,7 @@ type Replica struct {
 	// flush lets concurrent appends share one fsync.
 	flush     sync.Mutex
 	listeners listeners
+	woken     woken
 }
 
 // role is an immutable snapshot of the replica's leadership state.
@@ -367,6 +368,7 @@ func (r *Replica) awaitedMember(id partition.BrokerID) (partition.Member, bool) 
 // changed notifies listeners and delayed operations. The caller must not hold the write lock.
 func (r *Replica) changed() {
 	r.notifyCommitted()
+	r.wakeWrites()
 	r.set.options.Changed(r.serial)
 }
 
@@ -374,6 +376,7 @@ func (r *Replica) changed() {
 func (r *Replica) appended(q partition.AppendQuery) {
 	if q.Quiet {
 		r.notifyCommitted()
+		r.wakeWrites()
 		return
 	}
 	r.changed()

@@ -16,6 +16,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/delayed"
 	"sluice/internal/broker/backend"
+	"sluice/internal/contract/commitkey"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -226,7 +227,8 @@ func (w *MarkerWriter) Write(m *Marker, topic string, index int32, done func(err
 		done(nil)
 		return
 	}
-	w.Waiting.Park(context.Background(), &markerCommit{replica: replica, appended: result, done: done}, []delayed.Key{delayed.Key(replica.Serial())}, CommitTimeout)
+	keys := []delayed.Key{delayed.Key(commitkey.Of(replica.Serial()))}
+	w.Waiting.Park(context.Background(), &markerCommit{replica: replica, appended: result, done: done}, keys, CommitTimeout)
 }
 
 // markerCommit waits until a marker is committed.
