@@ -41,7 +41,7 @@ func startNode(t *testing.T, limitMiB int, args ...string) *sluicetest.Process {
 	return p
 }
 
-func newClient(t *testing.T, address string) *kgo.Client {
+func newClient(t testing.TB, address string) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(address))
 	must(t, err)
@@ -49,7 +49,7 @@ func newClient(t *testing.T, address string) *kgo.Client {
 	return client
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func must(t *testing.T, err error) {
 }
 
 // createTopics creates t0, t1 and so on.
-func createTopics(t *testing.T, p *sluicetest.Process, topics int, partitions int32) (names []string) {
+func createTopics(t testing.TB, p *sluicetest.Process, topics int, partitions int32) (names []string) {
 	t.Helper()
 	admin := kadm.NewClient(newClient(t, p.Address))
 	admin.SetTimeoutMillis(int32(patience.Milliseconds()))
