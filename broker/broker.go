@@ -12,12 +12,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/adminport"
-	"sluice/broker/internal/host"
-	"sluice/broker/internal/testctl"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/adminport"
 	"sluice/internal/assembly/fixture"
+	"sluice/internal/assembly/host"
 	"sluice/internal/assembly/standin"
+	"sluice/internal/assembly/testctl"
 	"sluice/internal/broker/node/feature"
 	"sluice/replication/metadata"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"sluice/broker/internal/testctl"
-	"sluice/broker/internal/testctl/snapshot"
+	"sluice/internal/assembly/testctl"
+	"sluice/internal/assembly/testctl/snapshot"
 	"sluice/internal/broker/testhook/fault"
 	"sluice/internal/broker/testhook/trace"
 )

@@ -147,7 +147,7 @@ var systemTime = []string{
 	"internal/broker/service", "internal/addon/balancer", "internal/addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.
-	"internal/broker/activity", "internal/addon/console/...", "broker/internal/testctl/...", "internal/broker/testhook/...",
+	"internal/broker/activity", "internal/addon/console/...", "internal/assembly/testctl/...", "internal/broker/testhook/...",
 	"internal/addon/registry", "internal/broker/web/login", "internal/broker/web/route",
 	"internal/base/clock", "protocol/compress",
 }

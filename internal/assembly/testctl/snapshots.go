@@ -7,9 +7,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/testctl/snapshot"
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/term"
+	"sluice/internal/assembly/testctl/snapshot"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node/datadir"
 )

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"time"
 
-	"sluice/broker/internal/testctl"
+	"sluice/internal/assembly/testctl"
 	"sluice/internal/base/strictjson"
 )
 

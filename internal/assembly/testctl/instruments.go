@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/host"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/host"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node"
 	"sluice/replication/fetcher"

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/host"
+	"sluice/internal/assembly/host"
 	"sluice/internal/broker/testhook/fault"
 	"sluice/replication/metadata"
 )

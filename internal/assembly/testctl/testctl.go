@@ -17,8 +17,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/host"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/host"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/node/kraft"

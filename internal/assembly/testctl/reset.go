@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/host"
+	"sluice/internal/assembly/host"
 	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 )

@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/host"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/host"
 	"sluice/internal/broker/testhook/cleared"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/record"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/broker/internal/testctl/snapshot"
+	"sluice/internal/assembly/testctl/snapshot"
 	"sluice/internal/broker/testhook/fault"
 	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/broker/web/guard"
