@@ -15,6 +15,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
+	"sluice/internal/broker/share/shareadmin"
 	"sluice/internal/broker/sharestate"
 	"sluice/internal/contract/kafkaerr"
 	"sluice/internal/contract/mirror"
@@ -120,7 +121,7 @@ func (h *Handlers) startQueue(name string, start *queuewire.Start, offsets map[s
 
 // explainNoTopics adds a queuewire.NoTopics to a group that was described without topics.
 func (h *Handlers) explainNoTopics(c *Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
-	topics, exists, err := h.ShareOffsets.Find(g.GroupID)
+	topics, exists, err := shareadmin.Find(h.ShareOffsets, g.GroupID)
 	g.ErrorCode, g.ErrorMessage = c.errorFor(err)
 	hidden := slices.ContainsFunc(topics, func(t logrecord.ShareTopic) bool {
 		return h.topicName(t.ID) != "" && !c.may(acl.Describe, acl.Topic, t.Name)

@@ -1,4 +1,4 @@
-// Apidiff reports incompatible changes to the exported API of a Go module.
+// Apidiff fails on a change to the exported API of a Go module, unless that is a listed addition.
 //
 //	apidiff OLD_DIRECTORY NEW_DIRECTORY
 //
@@ -23,7 +23,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: apidiff OLD_DIRECTORY NEW_DIRECTORY")
 		os.Exit(2)
 	}
-	changes, err := incompatibleChanges(os.Args[1], os.Args[2])
+	changes, err := unlistedChanges(os.Args[1], os.Args[2], forUsers)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "apidiff:", err)
 		os.Exit(2)
@@ -31,7 +31,7 @@ func main() {
 	for _, change := range changes {
 		fmt.Println(change)
 	}
-	fmt.Printf("apidiff: %d incompatible changes\n", len(changes))
+	fmt.Printf("apidiff: %d changes that are incompatible or not listed\n", len(changes))
 	if len(changes) > 0 {
 		os.Exit(1)
 	}
@@ -43,15 +43,12 @@ const (
 	hiddenPrefix = "hidden·"
 )
 
-// unusable lists the removed members of an internal type that no working program can have used. The
-// field api.Deps.SchemaValidator reveals the type, but only a node could make a value that does not
-// panic, and no node gave one out. These members made package api import the schema registry.
-var unusable = []string{
-	"broker/internal/registry/validate.Validator.Schemas: removed",
-	"broker/internal/registry/validate.Validator.Store: removed",
-}
+// forUsers lists the additions since the last release, each as this command prints it and with the
+// reason why users need it. Every exported name must keep working in all later releases.
+var forUsers []string
 
-func incompatibleChanges(oldDir, newDir string) ([]string, error) {
+// unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.
+func unlistedChanges(oldDir, newDir string, listed []string) ([]string, error) {
 	before, err := loadMerged(oldDir)
 	if err != nil {
 		return nil, err
@@ -63,8 +60,12 @@ func incompatibleChanges(oldDir, newDir string) ([]string, error) {
 	unprefix := strings.NewReplacer(publicPrefix, "", hiddenPrefix, "")
 	var changes []string
 	for _, change := range apidiff.Changes(before, after).Changes {
-		if message := unprefix.Replace(change.Message); !change.Compatible && !slices.Contains(unusable, message) {
-			changes = append(changes, message)
+		message := unprefix.Replace(change.Message)
+		switch {
+		case !change.Compatible:
+			changes = append(changes, message+" (incompatible)")
+		case !slices.Contains(listed, message):
+			changes = append(changes, message+" (keep it internal, or list it in tools/apidiff if users need it)")
 		}
 	}
 	return changes, nil

@@ -51,23 +51,27 @@ func writeModule(t *testing.T, sources map[string]string, from, to string) strin
 	return dir
 }
 
-func TestIncompatibleChanges(t *testing.T) {
+func TestUnlistedChanges(t *testing.T) {
+	listed := []string{"a.Wanted: added", "a.Open: removed"}
 	before := writeModule(t, released, "", "")
 	for _, c := range []struct{ name, from, to, want string }{
 		{"types moved behind aliases", "", "", ""},
 		{"module renamed", `"m`, `"example.test/m`, ""},
-		{"field added", "Size int", "Size, Age int", ""},
+		{"field added", "Size int", "Size, Age int", "Age: added"},
+		{"function added", "func Open", "func Other() {}\nfunc Open", "a.Other: added"},
+		{"listed function added", "func Open", "func Wanted() {}\nfunc Open", ""},
+		{"internal function added", "type Renamed", "func Other() {}\ntype Renamed", ""},
 		{"function removed", "func Open", "func open", "a.Open: removed"},
 		{"signature changed", "Open()", "Open(int)", "a.Open: changed"},
 		{"package no longer importable", "package b\nimport \"m/a\"", "package main\nimport \"m/a\"\nfunc main() {}", "b.Log: removed"},
 		{"method of a moved type removed", "Close", "close", "Close: removed"},
 		{"field of a moved type removed", "Size", "size", "Size: removed"},
 		{"field of a moved generic type removed", "Value", "value", "Value: removed"},
-		{"method added to a moved interface", "Read(", "Seek(); Read(", "Seek: added"},
+		{"method added to a moved interface", "Read(", "Seek(); Read(", "Seek: added (incompatible)"},
 		{"field of an unexported result removed", "Count", "count", "Count: removed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			changes, err := incompatibleChanges(before, writeModule(t, moved, c.from, c.to))
+			changes, err := unlistedChanges(before, writeModule(t, moved, c.from, c.to), listed)
 			got := strings.Join(changes, "\n")
 			if err != nil || !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 				t.Errorf("got %q, %v; want %q", got, err, c.want)
@@ -78,7 +82,7 @@ func TestIncompatibleChanges(t *testing.T) {
 
 func TestBrokenModuleIsAnError(t *testing.T) {
 	broken := writeModule(t, released, "Size int", "Size undefined")
-	if _, err := incompatibleChanges(broken, broken); err == nil {
+	if _, err := unlistedChanges(broken, broken, nil); err == nil {
 		t.Error("a module that does not compile passed the check")
 	}
 }

@@ -176,8 +176,9 @@ func (o *Offsets) Partitions(id string) (topics []logrecord.ShareTopic, err erro
 	return topics, err
 }
 
-// Find returns the partitions that a share group has now, and whether the group exists.
-func (o *Offsets) Find(id string) (topics []logrecord.ShareTopic, exists bool, err error) {
+// Find returns the partitions that a share group has now, and whether the group exists. A method
+// would be part of the exported API, because api.Deps reveals Offsets.
+func Find(o *Offsets, id string) (topics []logrecord.ShareTopic, exists bool, err error) {
 	err = o.submit(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
 		topics = m.SharePartitions(id)
 		exists = m.IsShareGroup(id)
