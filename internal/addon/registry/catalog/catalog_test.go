@@ -107,7 +107,7 @@ func TestModel(t *testing.T) {
 				apply(c.SetMode(subjects.Draw(t, "subject"), rapid.SampledFrom([]Mode{ReadWrite, Import}).Draw(t, "mode"), rapid.Bool().Draw(t, "force")))
 			},
 			"config": func(t *rapid.T) {
-				_, records, err := c.UpdateConfig(rapid.SampledFrom([]string{"", ":.c:", "a"}).Draw(t, "scope"), ConfigUpdate{"compatibility": json.RawMessage(`"NONE"`)})
+				_, records, err := c.Configure(rapid.SampledFrom([]string{"", ":.c:", "a"}).Draw(t, "scope"), ConfigUpdate{"compatibility": json.RawMessage(`"NONE"`)})
 				apply(records, err)
 			},
 			"": func(t *rapid.T) {
@@ -191,7 +191,7 @@ func TestRecords_HaveConfluentsFormat(t *testing.T) {
 		}
 		c = replay(t, c, written)
 	}
-	apply(c.UpdateConfig("", ConfigUpdate{"compatibility": json.RawMessage(`"full"`)}))
+	apply(c.Configure("", ConfigUpdate{"compatibility": json.RawMessage(`"full"`)}))
 	apply(c.Register(format.Parse, ":.c:a<b", Proposal{Definition: Definition{Text: `"int"`}}))
 	apply(c.DeleteSubject(":.c:a<b", false))
 	written, err := c.SetMode(":.c:", Import, false)
@@ -216,7 +216,7 @@ func TestVersionsOfEarlierReleasesAreFound(t *testing.T) {
 {"keytype":"SCHEMA","subject":"p","version":1} {"id":2,"schemaType":"PROTOBUF","schema":"`+text+`"}`))
 	for _, text := range []string{"045135dd-3f26-927f-3507-46bccfd15663", "5a065f5e-5b1b-6275-a122-0033c2ac0d7b"} {
 		guid, _ := schemawire.ParseGUID(text)
-		if id, found := c.IDOf(guid); !found || id != 1 {
+		if id, found := c.IDIn(DefaultContext, guid); !found || id != 1 {
 			t.Errorf("GUID %s has ID %d", text, id)
 		}
 	}

@@ -25,24 +25,6 @@ const restoreTimeout = 10 * time.Second
 // ErrIDTaken means that a registry uses a version's ID or number for another schema.
 var ErrIDTaken = errors.New("cannot keep its ID")
 
-// CopyTo gives another registry every version of this one, with the same ID, number and soft deletion.
-// It returns how many versions it had to change. It can be repeated, and writes nothing if the error is
-// ErrIDTaken. It copies no Settings, and no permanent deletion.
-func (c *Client) CopyTo(ctx context.Context, target *Client) (int, error) {
-	source, err := c.Contents(ctx)
-	if err != nil {
-		return 0, err
-	}
-	if len(source.Unreadable) > 0 {
-		return 0, fmt.Errorf("the user may not read subject %s", source.Unreadable[0])
-	}
-	lacking, err := target.Lacking(ctx, source.Versions)
-	if err != nil {
-		return 0, err
-	}
-	return len(lacking), target.Import(ctx, lacking)
-}
-
 // Lacking returns those of the versions that the registry does not have, or has in another state of
 // deletion. The error is ErrIDTaken if Import could not add one.
 func (c *Client) Lacking(ctx context.Context, wanted []Stored) ([]Stored, error) {

@@ -229,7 +229,7 @@ func TestExport_ThenApplyGivesTheSameCluster(t *testing.T) {
 }
 
 // A copy that is repeated while the source changes ends with the source's versions, and leaves no mode behind.
-func TestCopyTo_FollowsARegistry(t *testing.T) {
+func TestImport_FollowsARegistry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, source, target := rand.New(rand.NewPCG(1, 0)), startServing(t), startServing(t)
@@ -237,9 +237,13 @@ func TestCopyTo_FollowsARegistry(t *testing.T) {
 			for range 8 {
 				source.changeRegistry(r)
 			}
-			source.Must(source.registry.CopyTo(t.Context(), target.registry))
-			changed, err := source.registry.CopyTo(t.Context(), target.registry)
-			source.equal(fmt.Sprint(changed, err), "0 <nil>")
+			contents, err := source.registry.Contents(t.Context())
+			source.Must(err)
+			lacking, err := target.registry.Lacking(t.Context(), contents.Versions)
+			target.Must(err)
+			target.Must(target.registry.Import(t.Context(), lacking))
+			lacking, err = target.registry.Lacking(t.Context(), contents.Versions)
+			source.equal(fmt.Sprint(len(lacking), err), "0 <nil>")
 		}
 		contents, err := source.registry.Contents(t.Context())
 		source.Must(err)
