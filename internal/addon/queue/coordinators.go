@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -46,17 +47,18 @@ func (c *Client) awaitCoordinators(ctx context.Context) (err error) {
 	return err
 }
 
-// checkCoordinators fails if a coordinator's topic is missing and needs more brokers than there
-// are. Requests would only report that the coordinator is not available. It checks as much as the
-// caller may see.
+// checkCoordinators fails if the controller would refuse a coordinator's topic for lack of brokers.
+// Requests would only report that the coordinator is not available. It checks as much as the caller
+// may ask.
 func (c *Client) checkCoordinators(ctx context.Context) error {
 	brokers, configs := c.brokerConfigs(ctx)
 	for _, needed := range coordinatorTopics {
 		replicas, _ := strconv.Atoi(configs[needed.replicasKey]) // 0 if unknown
-		if replicas <= brokers {
+		if replicas <= brokers {                                 // the usual case needs no further request or right
 			continue
 		}
-		if _, err := c.layout(ctx, needed.topic); errors.Is(err, kerr.UnknownTopicOrPartition) {
+		validated, _ := c.admin.ValidateCreateTopics(ctx, 1, int16(replicas), nil, needed.topic)
+		if errors.Is(validated[needed.topic].Err, kerr.InvalidReplicationFactor) {
 			message := fmt.Sprintf("%s is %d and the cluster has %d; lower it, or start more brokers", needed.replicasKey, replicas, brokers)
 			return refusal("create topic "+needed.topic+", which queues need", kerr.InvalidReplicationFactor, &message)
 		}
@@ -64,17 +66,23 @@ func (c *Client) checkCoordinators(ctx context.Context) error {
 	return nil
 }
 
-// brokerConfigs returns the number of brokers and the configs of one, or none if the caller may
-// not read them. It asks for the caller's rights first, which keeps a denial out of the audit log.
+// brokerConfigs returns the number of registered brokers and the configs of a live one, or none if the
+// caller may not read them. It asks for the caller's rights first, which keeps a denial out of the
+// audit log.
 func (c *Client) brokerConfigs(ctx context.Context) (brokers int, configs map[string]string) {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
+	request.IncludeFencedBrokers = true
 	listed, err := request.RequestWith(ctx, c.kafka)
-	if err != nil || len(listed.Brokers) == 0 || listed.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) == 0 {
+	if err != nil || listed.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribeConfigs) == 0 {
+		return 0, nil
+	}
+	live := slices.IndexFunc(listed.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return !b.IsFenced })
+	if live < 0 {
 		return 0, nil
 	}
 	configs = map[string]string{}
-	described, _ := c.admin.DescribeBrokerConfigs(ctx, listed.Brokers[0].NodeID)
+	described, _ := c.admin.DescribeBrokerConfigs(ctx, listed.Brokers[live].NodeID)
 	for _, broker := range described {
 		for _, config := range broker.Configs {
 			configs[config.Key] = config.MaybeValue()
