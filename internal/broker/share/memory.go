@@ -1,8 +1,11 @@
 package share
 
 import (
+	"slices"
+
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/share/delivery"
+	"sluice/internal/contract/queuewire"
 )
 
 // UseMemory makes the queues take their memory from a node's shares. Call it before any other method.
@@ -36,6 +39,14 @@ func pressureOn(own, used, limit, sizableQueues int64) delivery.Pressure {
 		return delivery.Tight
 	}
 	return delivery.Full
+}
+
+// awaitsMemoryLocked reports whether the queue's records wait because of the pressure on it.
+func (p *sharePartition) awaitsMemoryLocked() bool {
+	if p.queue == nil || p.pressure() == delivery.Relaxed {
+		return false
+	}
+	return slices.ContainsFunc(p.statusLocked(0).Problems, func(problem queuewire.Problem) bool { return problem.Reason == queuewire.MemoryFull })
 }
 
 // accountLocked charges the queue's memory to the broker's budget.

@@ -51,6 +51,7 @@ func (p *sharePartition) hasBadHeader() bool { return p.leader.nowMs() < p.badHe
 // QueueFailures counts the queues that fail on any partition that this broker leads.
 func (l *Leader) QueueFailures() queuewire.Failures {
 	deadLetter, scan, save, badHeader := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
+	memory := map[string]bool{}
 	for _, p := range l.loaded() {
 		if p.ctx.Err() != nil || l.QueueSettings(p.key.Group) == nil {
 			continue
@@ -68,9 +69,12 @@ func (l *Leader) QueueFailures() queuewire.Failures {
 		if p.syncErr != nil {
 			save[p.key.Group] = true
 		}
+		if p.awaitsMemoryLocked() {
+			memory[p.key.Group] = true
+		}
 		p.mu.Unlock()
 	}
-	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save), BadHeader: len(badHeader)}
+	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save), BadHeader: len(badHeader), Memory: len(memory)}
 }
 
 // countsLocked is the part of statusLocked that looks for no problems.

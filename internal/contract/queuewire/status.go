@@ -155,6 +155,8 @@ type Failures struct {
 	Save       int `json:"save"`
 	// BadHeader counts those in which it has recently ignored a malformed delay or TTL header.
 	BadHeader int `json:"badHeader,omitempty"`
+	// Memory counts those with the problem MemoryFull.
+	Memory int `json:"memory,omitempty"`
 }
 
 // Pending is an unfinished record.
