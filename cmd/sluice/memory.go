@@ -11,6 +11,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/base/memory"
+	"sluice/internal/broker/node/liveheap"
 )
 
 // tuning is how serve adjusts the Go runtime. docs/reference/limits.md describes each part.
@@ -59,11 +60,16 @@ func (t tuning) limitMemory() {
 // a fifth of a busy broker's CPU. The ballast is live but never touched, so it is not resident.
 const ballastBytes = 16 << 20
 
-// manageHeap holds the ballast and runs the idle collection until ctx ends.
+// manageHeap holds the ballast, lets the nodes measure the heap, and runs the idle collection until
+// ctx ends.
 func (t tuning) manageHeap(ctx context.Context) {
+	process := liveheap.Process{LimitBytes: memory.Limit()}
 	if t.ballast {
 		defer runtime.KeepAlive(make([]byte, ballastBytes))
+		process.BallastBytes = ballastBytes
 	}
+	stopWatching := liveheap.Watch(process)
+	defer stopWatching()
 	if t.idleGC {
 		collectWhenIdle(ctx)
 	}

@@ -10,7 +10,6 @@ import (
 	"sluice/internal/broker/addon"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/node/datadir"
-	"sluice/internal/broker/node/inspect"
 	"sluice/replication/controller"
 	"sluice/replication/replica"
 )
@@ -54,8 +53,8 @@ func Offline(ctx context.Context, o Options) (addon.Environment, error) {
 }
 
 // openAddons follows the creation of the broker's own components, and precedes its registration.
-func (n *Node) openAddons(background context.Context, inspected *inspect.Node) error {
-	b := n.offer(background, inspected)
+func (n *Node) openAddons(background context.Context) error {
+	b := n.offer(background)
 	for _, a := range n.addons {
 		var err error
 		if a.Open != nil {
@@ -71,7 +70,7 @@ func (n *Node) openAddons(background context.Context, inspected *inspect.Node) e
 	return nil
 }
 
-func (n *Node) offer(background context.Context, inspected *inspect.Node) *addon.Broker {
+func (n *Node) offer(background context.Context) *addon.Broker {
 	return &addon.Broker{
 		ClusterID: n.clusterID, Topic: n.settings.Topic, ReplicaTopic: n.settings.ReplicaTopic,
 		AppliedImage: n.appliedImage, CatchUp: n.catchUp,
@@ -85,7 +84,7 @@ func (n *Node) offer(background context.Context, inspected *inspect.Node) *addon
 		Monitor: addon.Monitor{
 			Metrics: n.metrics, Activity: &n.activity, Connections: n.clients.server.Snapshot, Telemetry: n.telemetry, Shares: n.shares,
 			NewLull:       n.newLull,
-			NewCommitFeed: func() addon.CommitFeed { return inspected.NewOffsetFeed().Changes },
+			NewCommitFeed: func() addon.CommitFeed { return n.inspected.NewOffsetFeed().Changes },
 		},
 		Go: func(work func(context.Context)) { n.running.Go(func() { work(background) }) },
 	}

@@ -49,6 +49,7 @@ type role struct {
 	state        *topiclog.Table // of the services
 	stateChanged wake.Signal     // notified when this broker, as its leader, has updated state
 	refusals     *refusal.Log
+	inspected    *inspect.Node
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
@@ -65,8 +66,8 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.refusals = refusal.NewLog(n.log, n.clock)
 	n.openState()
 	n.openTelemetry()
-	inspected := n.inspect(quorum)
-	if err := n.openAddons(background, inspected); err != nil {
+	n.inspected = n.inspect(quorum)
+	if err := n.openAddons(background); err != nil {
 		return err
 	}
 	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
@@ -94,7 +95,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 		return err
 	}
 	n.isOpen.Store(true)
-	if err := n.serveClients(inspected); err != nil {
+	if err := n.serveClients(); err != nil {
 		return err
 	}
 	n.startServices(n.brokerServices(upgrade))
@@ -227,7 +228,7 @@ func (n *Node) inspect(quorum inspect.Quorum) *inspect.Node {
 }
 
 // serveClients creates the client handlers and starts accepting connections.
-func (n *Node) serveClients(inspected *inspect.Node) error {
+func (n *Node) serveClients() error {
 	deps := n.sharedDeps()
 	deps.Channel = n.channel
 	deps.Telemetry = n.telemetry
@@ -253,14 +254,14 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.SetupDone = n.options.Prepared
 	deps.SchemaValidator = n.schemaValidator()
 	deps.AppendedAt = n.appendedAt
-	deps.Calls[noderpc.Unread] = inspected.UnreadHandler()
+	deps.Calls[noderpc.Unread] = n.inspected.UnreadHandler()
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {
 		n.waiting.Close()
 		return nil
 	})
-	state := inspected.Metrics()
+	state := n.inspected.Metrics()
 	state.Share = n.shares.Metrics
 	state.Services = n.serviceMetrics
 	state.Certificates = n.tls.Metrics

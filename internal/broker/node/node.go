@@ -84,6 +84,8 @@ type Node struct {
 	lastBackup   recent[*report.Backup]
 	lastSkipped  recent[*report.SkippedConfigs]
 	lastContacts recent[[]report.Contact]
+	lastHeap     recent[*report.Heap]
+	lastStrays   recent[report.Strays]
 
 	services       *service.Frame
 	cancel         context.CancelFunc // stops the goroutines in running

@@ -97,3 +97,7 @@ func (n *Node) reportContacts() []report.Contact {
 		return report.FitContacts(contacts.Try(context.Background()))
 	})
 }
+
+func (n *Node) reportStrays() report.Strays {
+	return n.lastStrays.get(func() report.Strays { return inspect.Strays(n.fs, n.replicas.Directories()) })
+}

@@ -32,6 +32,9 @@ func (n *Node) reportTable() report.Table {
 			report.OfScrubber.From(n.reportScrubber),
 			report.OfQueueFailures.From(func() queuewire.Failures { return n.shares.QueueFailures() }),
 			report.OfOversizeOperations.From(n.reportOversizeOperations),
+			report.OfMemory.From(n.reportMemory),
+			report.OfStrays.From(n.reportStrays),
+			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),
 		)
 		if fetching := n.options.Test.Fetching; fetching != nil {
 			state = append(state,

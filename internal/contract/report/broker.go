@@ -18,6 +18,10 @@ var (
 	OfScrubber           = JSON[Scrubber]("sluice.scrub.report")
 	OfQueueFailures      = JSON[queuewire.Failures]("sluice.queue.failures")
 	OfOversizeOperations = JSON[[]OversizeOperation]("sluice.coordinator.oversize.operations")
+	OfMemory             = JSON[Memory]("sluice.memory.report")
+	OfStrays             = JSON[Strays]("sluice.stray.partitions")
+	// OfUnderMinISR has the partitions that a broker leads, and in which it refuses acks=all.
+	OfUnderMinISR = JSON[Partitions]("sluice.under.min.isr.partitions")
 
 	// OfFetchers is absent unless the test controls are on.
 	OfFetchers = LongJSON[Fetchers]("sluice.fetchers")
@@ -72,4 +76,39 @@ type OversizeOperation struct {
 	Bytes     int    `json:"bytes"`
 	MaxBytes  int    `json:"maxBytes"`
 	Setting   string `json:"setting"` // the topic config that raises MaxBytes
+}
+
+// Partitions counts some partitions, and names the first.
+type Partitions struct {
+	Count int      `json:"count"`
+	First []string `json:"first,omitempty"` // up to one more than MaxNamed, which shows that there are others
+}
+
+// Add counts a partition.
+func (p *Partitions) Add(name string) {
+	p.Count++
+	if len(p.First) <= MaxNamed {
+		p.First = append(p.First, name)
+	}
+}
+
+// Strays are the directories with records that a broker keeps until the operator deletes them.
+type Strays struct {
+	Partitions       // named by their paths
+	Bytes      int64 `json:"bytes"` // of their records
+}
+
+// Memory says in which ways a broker is short of memory. It is zero on a healthy one.
+type Memory struct {
+	NearLimit         *Heap `json:"nearLimit,omitempty"`
+	FullRegistryBytes int64 `json:"fullRegistryBytes,omitempty"` // of the schemas, once no more fit
+}
+
+// Heap is the memory that a broker's process cannot free, with the counts that usually explain it.
+type Heap struct {
+	RetainedBytes    int64 `json:"retainedBytes"`
+	LimitBytes       int64 `json:"limitBytes"`
+	Partitions       int64 `json:"partitions"`
+	Groups           int   `json:"groups"`
+	TransactionalIDs int   `json:"transactionalIds"`
 }

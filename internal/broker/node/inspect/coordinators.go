@@ -59,3 +59,16 @@ func (n *Node) groups(yield func(metrics.Group) bool) {
 	})
 	slices.Values(all)(yield)
 }
+
+// Coordinated counts the groups and the transactional IDs that the broker has loaded.
+func (n *Node) Coordinated() (groups, transactionalIDs int) {
+	walk(n, group.Topic, n.Groups, func(m *group.Machine) {
+		for range m.Summaries() {
+			groups++
+		}
+	})
+	for _, ids := range n.transactionalIDs {
+		transactionalIDs += ids
+	}
+	return groups, transactionalIDs
+}

@@ -5,6 +5,7 @@
 package inspect
 
 import (
+	"fmt"
 	"slices"
 
 	"go.uber.org/zap"
@@ -17,6 +18,7 @@ import (
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/testhook/cleared"
+	"sluice/internal/contract/report"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -92,6 +94,21 @@ func (n *Node) partitions(yield func(metrics.Partition) bool) {
 			}
 		}
 	}
+}
+
+// UnderMinISR returns the partitions in which the broker, as their leader, refuses acks=all.
+func (n *Node) UnderMinISR() (found report.Partitions) {
+	for t := range n.Image().Topics() {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; p.Leader != n.ID || len(p.ISR) == len(p.Replicas) {
+				continue // without waiting for the partition's write lock
+			}
+			if r, err := n.Replicas.Get(t.Name, int32(i)); err == nil && r.UnderMinimum() {
+				found.Add(fmt.Sprintf("%s-%d", t.Name, i))
+			}
+		}
+	}
+	return found
 }
 
 // lateTransactionBufferMs is Kafka's grace period beyond transaction.max.timeout.ms, after which
