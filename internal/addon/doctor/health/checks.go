@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
@@ -49,6 +47,8 @@ func checks() []check {
 		{configs: node, run: checkCoverage},
 		{configs: tiering, run: checkRestorable},
 		{run: checkDirectories},
+		{configs: report.OfStrays.Names(), run: checkStrays},
+		{configs: report.OfMemory.Names(), run: checkMemory},
 		{configs: []string{ZooKeeperBrokersConfig}, run: checkZooKeeper},
 		{configs: []string{capConfig}, run: checkCap},
 		replicaCount{
@@ -67,11 +67,9 @@ func checks() []check {
 			config: "default.replication.factor", severity: Error, code: "default-replication",
 			effect: "topics cannot be created without an explicit replication factor",
 		}.check(),
-		replicaCount{
-			config: "min.insync.replicas", severity: Error, code: "min-insync-replicas",
-			effect: "writes with acks=all (most clients' default) are rejected",
-		}.check(),
+		{configs: append(report.InstanceID.Names(), minISRConfig), run: checkMinISR},
 		{run: checkPartitions},
+		{configs: report.OfUnderMinISR.Names(), run: checkUnderMinISR},
 		{run: checkRacks},
 		{configs: node, run: checkSingleReplicas},
 		{configs: report.OfScrubber.Names(), run: checkDamaged},
@@ -121,60 +119,10 @@ func checkDirectories(c Cluster, f *findings) {
 	}
 }
 
-// replicaCount is the check that a config asks for no more replicas than there are brokers.
-type replicaCount struct {
-	config       string
-	topic        string // if set, the config matters only until this topic exists
-	minISRConfig string // if set, it must be lowered together with config
-	severity     Severity
-	code, effect string
-}
-
-func (r replicaCount) check() check { return check{configs: []string{r.config}, run: r.run} }
-
-func (r replicaCount) run(c Cluster, f *findings) {
-	if r.topic != "" && slices.ContainsFunc(c.Topics, func(t kmsg.MetadataResponseTopic) bool { return client.Text(t.Topic) == r.topic }) {
-		return
-	}
-	also := ""
-	if r.minISRConfig != "" {
-		also = fmt.Sprintf(" (and %s no higher)", r.minISRConfig)
-	}
-	orCap := ""
-	if len(c.Brokers) == 1 {
-		orCap = "; for development, Sluice also has " + capConfig + "=true"
-	}
-	for _, b := range c.Brokers {
-		if wanted, _ := strconv.Atoi(b.Configs[r.config]); wanted > len(c.Brokers) && !b.capsReplicas() { // 0 if unknown
-			change := fmt.Sprintf("set %s=%d%s, or start more brokers%s", r.config, len(c.Brokers), also, orCap)
-			if wanted <= c.knownBrokers() {
-				change = "start the brokers that are down"
-			}
-			f.add(r.severity, r.code, fmt.Sprintf("%s is %d and the cluster has %d, so %s", r.config, wanted, len(c.Brokers), r.effect), change)
-			return // the same config on other brokers is the same finding
-		}
-	}
-}
-
-// knownBrokers counts the brokers that are live, are fenced or have a replica.
-func (c Cluster) knownBrokers() int {
-	ids := slices.Clone(c.Fenced)
-	for _, b := range c.Brokers {
-		ids = append(ids, b.ID)
-	}
-	for _, t := range c.Topics {
-		for _, p := range t.Partitions {
-			ids = append(ids, p.Replicas...)
-		}
-	}
-	slices.Sort(ids)
-	return len(slices.Compact(ids))
-}
-
 // checkPartitions finds partitions that cannot be used, or that have lost a replica.
 func checkPartitions(c Cluster, f *findings) {
 	var leaderless, behind []string
-	down := func(id int32) bool { return !slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == id }) }
+	down := func(id int32) bool { return !c.isLive(id) }
 	change := "the brokers that should have their replicas are running, so they have lost files: " + runRecover
 	for _, t := range c.Topics {
 		for _, p := range t.Partitions {

@@ -43,11 +43,9 @@ type Cluster struct {
 	Brokers       []Broker // the live ones, as Metadata lists them
 	HasController bool
 	Topics        []kmsg.MetadataResponseTopic // those that the user may describe
-	// Fenced lists the registered brokers that are not live. Metadata omits them, so it may be empty
-	// although there are some.
-	Fenced []int32
-	Quorum *quorum.Quorum // nil if it could not be read
-	Now    time.Time      // on the front end's clock
+	Fenced        []int32                      // the registered brokers that are not live
+	Quorum        *quorum.Quorum               // nil if it could not be read
+	Now           time.Time                    // on the front end's clock
 
 	members []Member // set by Check
 }

@@ -59,6 +59,10 @@ func TestCheck(t *testing.T) {
 		"[damaged-records]": {HasController: true, Brokers: []Broker{
 			{Configs: map[string]string{scrubReport: `{"damaged":1,"firstDamaged":["t-0"]}`}}, {Configs: map[string]string{scrubReport: `{"damaged":0}`}},
 		}},
+		"[stray-data memory-near-limit registry-full under-min-isr queue-memory-full]": {HasController: true, Brokers: []Broker{{}, {Configs: map[string]string{
+			"sluice.stray.partitions": `{"count":1}`, "sluice.memory.report": `{"nearLimit":{},"fullRegistryBytes":1}`,
+			"sluice.under.min.isr.partitions": `{"count":1}`, queueFailures: `{"memory":1}`,
+		}}}},
 		"[disk-full directory-offline]": {HasController: true, Brokers: []Broker{{Directories: disks}}},
 	} {
 		var codes []string
@@ -113,5 +117,24 @@ func TestDiverged_NamesEachReplicaOnce(t *testing.T) {
 	}
 	if strings.Contains(found[0].Change, "has lost records") || !strings.Contains(found[1].Change, "broker 1 has lost records") {
 		t.Errorf("repairs: %+v", found)
+	}
+}
+
+func TestReplicaCount_CountsAsTheController(t *testing.T) {
+	configs := map[string]string{instanceID: "a", "default.replication.factor": "2", "min.insync.replicas": "2"}
+	one, cordoned := Broker{ID: 1, Configs: configs}, Broker{ID: 2, Directories: []Directory{{FreeBytes: -1, Cordoned: true}}}
+	for want, c := range map[string]Cluster{
+		"[error default-replication warning min-insync-replicas]": {Brokers: []Broker{one}},
+		"[warning broker-fenced error min-insync-replicas]":       {Brokers: []Broker{one}, Fenced: []int32{2}},
+		"[error default-replication]":                             {Brokers: []Broker{one, cordoned}},
+	} {
+		c.HasController = true
+		var got []string
+		for _, f := range Check(c) {
+			got = append(got, string(f.Severity), f.Code)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("found %v, want %s", got, want)
+		}
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"sluice/internal/contract/report"
 )
 
-// checkQueues finds brokers on which an error holds up the jobs of a queue, or that ignore their delays.
+// checkQueues finds brokers on which an error or a lack of memory holds up the jobs of a queue, or
+// that ignore their delays.
 func checkQueues(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		failures := report.OfQueueFailures.In(b.Configs)
@@ -21,6 +22,10 @@ func checkQueues(c Cluster, f *findings) {
 		warn(failures.DeadLetter, "write the dead letters")
 		warn(failures.Scan, "read the records")
 		warn(failures.Save, "read or save the delivery state")
+		if failures.Memory > 0 {
+			f.add(Warning, "queue-memory-full", fmt.Sprintf("broker %d lacks the memory to look ahead in %s, so jobs that are due may wait", b.ID, units.Count(failures.Memory, "queue")),
+				"add memory or raise sluice.queue.index.max.bytes, or reduce the largest backlogs in `sluice queue list`")
+		}
 		if failures.BadHeader > 0 {
 			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d has ignored a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),
 				"write whole milliseconds as text, such as delay-ms=5000; the broker's log names the queue and the offset")

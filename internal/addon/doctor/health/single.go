@@ -32,7 +32,7 @@ func checkCap(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		if b.capsReplicas() {
 			f.add(Warning, "replication-capped",
-				fmt.Sprintf("%s is on, so a new topic gets no more replicas than there are brokers (%d), whatever its creator asks for", capConfig, len(c.Brokers)),
+				fmt.Sprintf("%s is on, so a new topic gets no more replicas than there are brokers (%d), whatever its creator asks for", capConfig, c.registered()),
 				"remove the setting before the data matters")
 			return
 		}

@@ -64,6 +64,10 @@ func (r *report) cluster() health.Cluster {
 		b.Rack = r.Asked.answer.racks[e.Broker]
 		c.Brokers = append(c.Brokers, b)
 	}
+	c.Fenced = r.Asked.answer.fenced
+	if r.Asked.answer.hidesFenced {
+		c.Fenced = c.Down() // few brokers are unregistered while they have replicas
+	}
 	return c
 }
 

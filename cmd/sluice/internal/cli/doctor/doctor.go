@@ -94,8 +94,12 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 	if err != nil {
 		return nil, err
 	}
-	seeds := make([]*endpoint, len(target.Seeds))
-	runConcurrently(len(seeds), func(i int) { seeds[i] = p.probe(ctx, withPort(target.Seeds[i]), bootstrapBroker) })
+	return p.examine(ctx), nil
+}
+
+func (p *prober) examine(ctx context.Context) *report {
+	seeds := make([]*endpoint, len(p.target.Seeds))
+	runConcurrently(len(seeds), func(i int) { seeds[i] = p.probe(ctx, withPort(p.target.Seeds[i]), bootstrapBroker) })
 	first := max(slices.IndexFunc(seeds, func(e *endpoint) bool { return e.answer != nil }), 0)
 	r := &report{Asked: seeds[first], Others: slices.Delete(slices.Clone(seeds), first, first+1), Controller: -1, Brokers: []*endpoint{}}
 	if a := r.Asked.answer; a != nil {
@@ -120,7 +124,7 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 	}
 	r.now = time.Now()
 	r.Findings = diagnose(r)
-	return r, nil
+	return r
 }
 
 // runConcurrently calls do for each i below n, with bounded concurrency, and waits for all calls.

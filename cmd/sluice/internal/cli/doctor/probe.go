@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,6 +53,11 @@ type prober struct {
 	target connect.Target
 	tls    *tls.Config // nil for plaintext
 	step   time.Duration
+
+	// Tests replace these to reach a network in memory.
+	lookUp        func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	dial          func(ctx context.Context, network, address string) (net.Conn, error)
+	clientOptions []kgo.Opt
 }
 
 func newProber(target connect.Target, step time.Duration) (*prober, error) {
@@ -64,7 +70,10 @@ func newProber(target connect.Target, step time.Duration) (*prober, error) {
 		target.Security.PasswordFile = ""
 	}
 	config, err := target.Security.TLSConfig()
-	return &prober{target: target, tls: config, step: step}, err
+	return &prober{
+		target: target, tls: config, step: step,
+		lookUp: net.DefaultResolver.LookupNetIP, dial: (&net.Dialer{Timeout: step}).DialContext, clientOptions: []kgo.Opt{kgo.RequestRetries(0)},
+	}, err
 }
 
 // probe examines an address until a step fails. broker is the expected node id, or bootstrapBroker.
@@ -107,7 +116,7 @@ func (e *endpoint) failed(t trouble, err error) *endpoint {
 func (p *prober) resolve(ctx context.Context, e *endpoint, host string) bool {
 	ctx, cancel := context.WithTimeout(ctx, p.step)
 	defer cancel()
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	found, err := p.lookUp(ctx, "ip", host)
 	if err != nil {
 		e.failed(unresolvable, err)
 		return false
@@ -123,7 +132,7 @@ func (p *prober) reach(ctx context.Context, e *endpoint, port string) bool {
 	var last error
 	for _, ip := range e.IPs {
 		began := time.Now()
-		conn, err := (&net.Dialer{Timeout: p.step}).DialContext(ctx, "tcp", net.JoinHostPort(ip, port))
+		conn, err := p.dial(ctx, "tcp", net.JoinHostPort(ip, port))
 		if err != nil {
 			last = err
 			e.unconnected = append(e.unconnected, ip)
@@ -212,7 +221,7 @@ func unanswered(err error) trouble {
 }
 
 func (p *prober) plainAPIs(ctx context.Context, at string) ([]kmsg.ApiVersionsResponseApiKey, error) {
-	conn, err := (&net.Dialer{Timeout: p.step}).DialContext(ctx, "tcp", at)
+	conn, err := p.dial(ctx, "tcp", at)
 	if err != nil {
 		return nil, err
 	}
@@ -223,7 +232,7 @@ func (p *prober) plainAPIs(ctx context.Context, at string) ([]kmsg.ApiVersionsRe
 func (p *prober) handshake(ctx context.Context, at string, config *tls.Config) (*tls.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.step)
 	defer cancel()
-	plain, err := (&net.Dialer{}).DialContext(ctx, "tcp", at)
+	plain, err := p.dial(ctx, "tcp", at)
 	if err != nil {
 		return nil, err
 	}
@@ -246,7 +255,7 @@ func (p *prober) speaksTLS(ctx context.Context, at string) bool {
 
 // speaksHTTP reports whether the listener responds to an HTTP request.
 func (p *prober) speaksHTTP(ctx context.Context, at string) bool {
-	conn, err := (&net.Dialer{Timeout: p.step}).DialContext(ctx, "tcp", at)
+	conn, err := p.dial(ctx, "tcp", at)
 	if err != nil {
 		return false
 	}
@@ -290,7 +299,7 @@ func verifyChain(chain []*x509.Certificate, config *tls.Config) error {
 func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsResponseApiKey) {
 	there := p.target
 	there.Seeds = []string{e.Address}
-	c, err := there.Client(p.step, kgo.RequestRetries(0))
+	c, err := there.Client(p.step, p.clientOptions...)
 	if err != nil {
 		e.failed(fails, err)
 		return
@@ -314,6 +323,7 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 			})
 			e.answer.findHiddenTopics(ctx, seed)
 		} else if offers(apis, kmsg.DescribeQuorum) {
+			e.answer.readFenced(ctx, seed) // first, because a lost quorum uses up the time
 			e.answer.readQuorum(ctx, seed)
 		}
 		return

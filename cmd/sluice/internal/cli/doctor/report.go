@@ -137,7 +137,7 @@ func (r *report) write(w io.Writer) error {
 		fmt.Fprintln(w, "Topics that this login may not describe were not checked: their partitions may be offline or lack replicas.")
 	}
 	if r.Unprivileged {
-		fmt.Fprintln(w, "The nodes' configs, certificates, clocks, background services and backups were not checked: that needs DescribeConfigs on the cluster.")
+		fmt.Fprintln(w, "The nodes' configs, memory, certificates, clocks, background services and backups were not checked: that needs DescribeConfigs on the cluster.")
 	}
 	return nil
 }

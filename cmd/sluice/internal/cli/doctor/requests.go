@@ -36,6 +36,10 @@ type answer struct {
 	// hidesTopics means that the expected broker may have topics that the user may not describe.
 	hidesTopics bool
 
+	// fenced lists the registered brokers that are not live. It is read only through a bootstrap address.
+	fenced []int32
+	// hidesFenced means that the cluster may have such brokers, and has not listed them.
+	hidesFenced bool
 	// quorum is read only through a bootstrap address, and is nil if that fails.
 	quorum *quorum.Quorum
 	// lacksController means that no controller has answered for the quorum. Metadata names a broker as the controller even then.
@@ -121,6 +125,25 @@ func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 		a.racks[b.NodeID] = client.Text(b.Rack)
 	}
 	return a, nil
+}
+
+// readFenced needs no right. A cluster with ZooKeeper has no fenced brokers, and one with KRaft lists
+// them from Kafka 4.0 on (KIP-1073).
+func (a *answer) readFenced(ctx context.Context, b *kgo.Broker) {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeFencedBrokers = true
+	response, err := request.RequestWith(ctx, b)
+	if err != nil || response.ErrorCode != 0 || response.Version < 2 {
+		a.hidesFenced = true
+		return
+	}
+	for _, registered := range response.Brokers {
+		// With IsFenced, a broker that has returned since Metadata would be in neither list.
+		if !slices.ContainsFunc(a.brokers, func(live member) bool { return live.id == registered.NodeID }) {
+			a.fenced = append(a.fenced, registered.NodeID)
+		}
+	}
+	slices.Sort(a.fenced)
 }
 
 const authorizerClass = "authorizer.class.name"
