@@ -76,9 +76,12 @@ func (c *call) healthFacts(thorough bool) (facts health.Cluster, unreachable []i
 		q, pending := c.quorum()
 		facts.Quorum, facts.HasController = q, q != nil || pending
 	}
-	for b := range c.node.Image.Brokers() { // DescribeCluster lists them to any user too
-		if b.Fenced {
-			facts.Fenced = append(facts.Fenced, int32(b.ID))
+	// Without the fenced brokers, the replication factors in the configs would seem too high.
+	if may(kmsg.ACLOperationDescribe) || may(kmsg.ACLOperationDescribeConfigs) {
+		for b := range c.node.Image.Brokers() {
+			if b.Fenced {
+				facts.Fenced = append(facts.Fenced, int32(b.ID))
+			}
 		}
 	}
 	reading := health.Reading{Configs: may(kmsg.ACLOperationDescribeConfigs), Contacts: thorough, Directories: may(kmsg.ACLOperationDescribe)}

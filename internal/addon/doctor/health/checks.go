@@ -60,14 +60,14 @@ func checks() []check {
 			effect: "transactions do not work", minISRConfig: "transaction.state.log.min.isr",
 		}.check(),
 		replicaCount{
-			config: "share.coordinator.state.topic.replication.factor", topic: "__share_group_state", severity: Warning, code: "share-replication",
+			config: shareReplicasConfig, topic: "__share_group_state", severity: Warning, code: "share-replication",
 			effect: "queues and share groups do not work", minISRConfig: "share.coordinator.state.topic.min.isr",
 		}.check(),
 		replicaCount{
 			config: "default.replication.factor", severity: Error, code: "default-replication",
 			effect: "topics cannot be created without an explicit replication factor",
 		}.check(),
-		{configs: append(report.InstanceID.Names(), minISRConfig), run: checkMinISR},
+		{configs: append(report.InstanceID.Names(), minISRConfig, shareReplicasConfig), run: checkMinISR},
 		{run: checkPartitions},
 		{configs: report.OfUnderMinISR.Names(), run: checkUnderMinISR},
 		{run: checkRacks},

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	minISRConfig = "min.insync.replicas"
-	startBrokers = "start the brokers that are down"
+	minISRConfig        = "min.insync.replicas"
+	shareReplicasConfig = "share.coordinator.state.topic.replication.factor"
+	startBrokers        = "start the brokers that are down"
 )
 
 // replicaCount is the check that the controller can place as many replicas as a config asks for.
@@ -69,10 +70,16 @@ func checkMinISR(c Cluster, f *findings) {
 	switch {
 	case len(c.Down()) > 0:
 		change = startBrokers
-	case report.InstanceID.In(b.Configs) != "": // Sluice requires no more replicas than a partition has
+	case b.capsMinISR():
 		severity, effect = Warning, "writes with acks=all are acknowledged with fewer copies than that"
 	}
 	f.add(severity, "min-insync-replicas", fmt.Sprintf("%s is %d and the cluster has %d, so %s", minISRConfig, wanted, live, effect), change)
+}
+
+// capsMinISR reports whether the broker is known to require no more replicas in sync than a partition
+// has. That holds for Sluice, and for the releases of Kafka that have a share coordinator.
+func (b Broker) capsMinISR() bool {
+	return report.InstanceID.In(b.Configs) != "" || b.Configs[shareReplicasConfig] != ""
 }
 
 // checkUnderMinISR asks the leaders, which also know each topic's own min.insync.replicas.

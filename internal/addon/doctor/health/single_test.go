@@ -13,6 +13,8 @@ func TestCheck_SingleBroker(t *testing.T) {
 		want    string
 	}{
 		{2, nil, "[]"},
+		{1, map[string]string{minISRConfig: "2"}, "[error min-insync-replicas]"},
+		{1, map[string]string{minISRConfig: "2", shareReplicasConfig: "1"}, "[warning min-insync-replicas]"},
 		{1, map[string]string{ZooKeeperBrokersConfig: "1"}, "[]"},
 		{1001, map[string]string{ZooKeeperBrokersConfig: "1"}, "[]"},
 		{2, map[string]string{ZooKeeperBrokersConfig: "1"}, "[warning zookeeper-cluster]"},
