@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client/quorum"
 	nodereport "sluice/internal/contract/report"
@@ -19,7 +20,7 @@ func (a *answer) readQuorum(ctx context.Context, b *kgo.Broker) {
 	asked := time.Now()
 	q, err := quorum.Describe(ctx, b)
 	if err != nil {
-		a.lacksController = quorum.LacksController(err)
+		a.lacksController = quorum.LacksController(err) || connect.TimedOut(err) // the socket may time out before ctx
 		return
 	}
 	a.quorum = &q
