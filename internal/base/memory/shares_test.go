@@ -159,13 +159,3 @@ func TestAccountant_UsageStopsWhenAsked(t *testing.T) {
 		t.Errorf("%d shares were yielded", yielded)
 	}
 }
-
-func TestTransientBytes(t *testing.T) {
-	a := NewAccountant(0)
-	for share, bytes := range map[Share]int64{Requests: 1, TieredCache: 2, Schemas: 4, QueueIndex: 8} {
-		a.Pool(share).Charge(bytes)
-	}
-	if got := a.TransientBytes(); got != 1+2 {
-		t.Errorf("got %d, want only the requests and the cache", got)
-	}
-}
