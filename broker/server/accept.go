@@ -91,8 +91,8 @@ func (s *Server) start(l *listener, socket net.Conn, got room) {
 		socket.Close()
 		return
 	}
-	if tcp, ok := socket.(*net.TCPConn); ok && l.config.SendBufferBytes > 0 {
-		tcp.SetWriteBuffer(l.config.SendBufferBytes) // best effort
+	if tcp, ok := socket.(*net.TCPConn); ok {
+		l.config.limitSendBuffer(tcp)
 	}
 	if l.config.TLS != nil {
 		socket = tls.Server(&handshakeSocket{backlogSocket: backlogSocket{Conn: socket}}, l.config.TLS)
@@ -120,6 +120,21 @@ func (s *Server) start(l *listener, socket net.Conn, got room) {
 		s.admission.release(&l.config, ip)
 		s.observer.ConnectionClosed(l.config.Name)
 	}()
+}
+
+// tlsUnsentBytes is how much the kernel queues for a TLS connection, beyond the bytes in flight.
+const tlsUnsentBytes = 128 << 10
+
+// limitSendBuffer is best effort.
+func (l *ListenerConfig) limitSendBuffer(socket *net.TCPConn) {
+	switch {
+	case l.SendBufferBytes > 0:
+		socket.SetWriteBuffer(l.SendBufferBytes)
+	case l.TLS != nil:
+		// TLS cannot send from the page cache, so the kernel would keep a copy of megabytes for each
+		// paused consumer. A small buffer would prevent that too, but would slow down a long link.
+		limitUnsent(socket, tlsUnsentBytes)
+	}
 }
 
 func remoteIP(socket net.Conn) string {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"net"
 	"testing"
 
@@ -51,6 +52,38 @@ func TestServer_SendBuffer(t *testing.T) {
 		c.Close()
 		if err := s.Shutdown(t.Context()); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestServer_LimitsUnsentBytesOnlyForTLSWithoutABufferSize(t *testing.T) {
+	bound, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer bound.Close()
+	for name, test := range map[string]struct {
+		listener ListenerConfig
+		want     int
+	}{
+		"TLS":             {ListenerConfig{TLS: &tls.Config{}}, tlsUnsentBytes},
+		"TLS with a size": {ListenerConfig{TLS: &tls.Config{}, SendBufferBytes: 1 << 20}, 0},
+		"plaintext":       {ListenerConfig{}, 0},
+	} {
+		socket, err := net.DialTCP("tcp", nil, bound.Addr().(*net.TCPAddr))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer socket.Close()
+		test.listener.limitSendBuffer(socket)
+		raw, err := socket.SyscallConn()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := -1
+		raw.Control(func(fd uintptr) { got, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT) })
+		if err != nil || got != test.want {
+			t.Errorf("%s: the limit is %d, %v; want %d", name, got, err, test.want)
 		}
 	}
 }
