@@ -24,11 +24,14 @@ import (
 
 // Limits bound the resources that clients can use. A zero field takes the default in its comment.
 type Limits struct {
-	FrameBytes                  int                       // socket.request.max.bytes; default 100 MiB
-	InFlight                    int                       // outstanding requests before reading pauses; default 128
-	ResponseBytesPerConnection  int                       // unsent bytes in memory before reading pauses; default 1 MiB
-	QueuedBytes                 int64                     // queued.max.request.bytes, including responses; default 512 MiB
-	CeilingBytes                int64                     // replaces QueuedBytes as the measure of when to refuse instead of wait; default QueuedBytes
+	FrameBytes                 int   // socket.request.max.bytes; default 100 MiB
+	InFlight                   int   // outstanding requests before reading pauses; default 128
+	ResponseBytesPerConnection int   // unsent bytes in memory before reading pauses; default 1 MiB
+	QueuedBytes                int64 // queued.max.request.bytes, including responses; default 512 MiB
+	// CeilingBytes, if it is higher, replaces QueuedBytes as the measure of when to refuse instead of wait.
+	//
+	// Deprecated: No node sets it. Raise QueuedBytes.
+	CeilingBytes                int64
 	Connections                 int                       // max.connections; default unlimited; negative admits only brokers
 	ConnectionsPerIP            int                       // max.connections.per.ip; default unlimited; negative admits only overrides
 	ConnectionsPerIPOverrides   map[string]int            // max.connections.per.ip.overrides, by IP address
