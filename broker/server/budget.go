@@ -25,8 +25,8 @@ const (
 var laneEighths = [lanes]int64{laneShared: 4, laneEstablished: 1, laneNewest: 1, laneFallback: 2}
 
 const (
-	newestFor   = 3 * shedInterval // outlasts the shedding of the lane's current holders
-	newestTried = 64               // bounds the work of one release
+	newestFor   = uploadStall + 2*shedInterval // outlasts the shedding of the lane's current holders
+	newestTried = 64                           // bounds the work of one release
 )
 
 // A budget limits the memory of one class of requests across all connections.

@@ -62,7 +62,7 @@ func TestV33_StalledUploadsDoNotDelayOthers(t *testing.T) {
 					if waited := established.roundTrip(test.request); waited > 0 {
 						t.Errorf("round %d: an established client waited %v", round, waited)
 					}
-					if waited := dial().roundTrip(test.request); waited > 2*shedInterval || round > 5 && waited > 0 {
+					if waited := dial().roundTrip(test.request); waited > uploadStall+shedInterval || round > 5 && waited > 0 {
 						t.Errorf("round %d: a new client waited %v", round, waited)
 					}
 					time.Sleep(shedInterval) // fake time
@@ -80,7 +80,7 @@ func TestV33_StalledUploadsDoNotDelayOthers(t *testing.T) {
 func TestBudget_OversizedFrameSkipsTheBacklog(t *testing.T) {
 	onPipe(t, acknowledging, Limits{QueuedBytes: 8 << 20}, func(t *testing.T, _ *Server, dial func() client) {
 		stall(dial, 60, 4<<20, 3_000_000)
-		if waited := dial().roundTrip(4_000_000); waited > 4*shedInterval {
+		if waited := dial().roundTrip(4_000_000); waited > 2*(uploadStall+shedInterval) {
 			t.Errorf("waited %v", waited)
 		}
 	})

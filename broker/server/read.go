@@ -226,6 +226,7 @@ func (c *Conn) readFrame(r *Request, length int) error {
 		if err != nil {
 			return err
 		}
+		c.upload.activeAt.Store(int64(in.activeAt.Sub(c.stats.openedAt)))
 		have += n
 		r.frame.B = r.frame.B[:min(have, length)]
 	}
@@ -251,13 +252,13 @@ func (c *Conn) growFrame(r *Request, length, have int) error {
 		r.charged = step
 	case r.budget.tryTake(laneShared, step):
 		r.charged = step
-		c.upload.begin(r.budget, length)
+		c.beginUpload(r.budget)
 	default:
 		if err := c.awaitMemory(r, length); err != nil {
 			return err
 		}
 		r.charged, step = 0, whole
-		c.upload.begin(r.budget, length)
+		c.beginUpload(r.budget)
 	}
 	r.frame = NewBuffer(step)
 	if old != nil {

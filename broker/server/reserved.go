@@ -65,10 +65,10 @@ func (c *Conn) awaitGrant(granted <-chan struct{}, expired <-chan time.Time) err
 }
 
 // watchReserved closes the connection if others wait for the response's pool while the client is not on
-// course to read the response within uploadIntervals.
+// course to read the response within responsePatience.
 func (c *Conn) watchReserved(r *Response) {
 	pool, done := r.Reserved, r.Done
-	least := max(shedBytes, r.Size()/uploadIntervals)
+	least := max(shedBytes, r.Size()/int64(responsePatience/shedInterval))
 	var finished atomic.Bool
 	r.Done = func() {
 		finished.Store(true)

@@ -10,28 +10,40 @@ import (
 // until the idle timeout. While a budget is contended, the server sheds such connections.
 const (
 	shedInterval = time.Second
-	shedBytes    = 64 << 10 // the least progress per interval
-	// uploadIntervals raises that minimum for a large frame, which must be on course to arrive
-	// within the clients' default request timeout.
-	uploadIntervals = 30
+	shedBytes    = 64 << 10 // the least that a client must read per interval
+
+	// An upload has no minimum rate: on a congested link, its retry would be just as slow.
+	// uploadStall is its longest pause, which allows for several of TCP's retransmission timeouts.
+	uploadStall = 5 * time.Second
+	// uploadTimeout keeps a trickle from holding up others for ever. By default, Java's client has given
+	// up a request after half of this time, and librdkafka after all of it.
+	uploadTimeout = time.Minute
 )
 
 var (
-	errSlowFrame  = errors.New("request upload stalled while memory is short (queued.max.request.bytes)")
-	errSlowReader = errors.New("client reads responses too slowly while memory is short (queued.max.request.bytes)")
+	errStalledUpload = errors.New("request upload stalled while memory is short (queued.max.request.bytes)")
+	errOverdueUpload = errors.New("request upload has taken a minute while memory is short (queued.max.request.bytes)")
+	errSlowReader    = errors.New("client reads responses too slowly while memory is short (queued.max.request.bytes)")
 )
 
-// upload describes to shed the frame that a connection is receiving.
+// upload describes to shed the frame that a connection is receiving. Only the reader writes it. Its
+// times are durations since the connection opened, and are valid while budget is set.
 type upload struct {
-	budget atomic.Pointer[budget] // nil if there is no frame, or it is small or waits for memory
-	serial atomic.Int64           // changes whenever a frame gets memory
-	length atomic.Int64
+	budget   atomic.Pointer[budget] // nil if there is no frame, or it is small or waits for memory
+	beganAt  atomic.Int64           // when budget was set, so a wait for memory does not count against the client
+	activeAt atomic.Int64           // beganAt, or when bytes last arrived after it
 }
 
-func (u *upload) begin(b *budget, length int) {
-	u.serial.Add(1)
-	u.length.Store(int64(length))
-	u.budget.Store(b)
+// beginUpload records that the frame holds memory of b, unless it already does.
+func (c *Conn) beginUpload(b *budget) {
+	u := &c.upload
+	if u.budget.Load() != nil {
+		return
+	}
+	now := int64(time.Since(c.stats.openedAt))
+	u.beganAt.Store(now)
+	u.activeAt.Store(now)
+	u.budget.Store(b) // last, or shed could judge this frame by the previous one's times
 }
 
 func (u *upload) end() { u.budget.Store(nil) }
@@ -55,43 +67,50 @@ func (s *Server) startShedding(b *budget) {
 	}
 }
 
-// progress is a connection's state at one instant.
-type progress struct {
-	uploadingTo               *budget
-	serial, bytesIn, bytesOut int64
-	backlogged                bool // holds more than shedBytes of responses
-}
-
-func (c *Conn) progress() progress {
+// backlogged reports whether the connection holds more than shedBytes of responses.
+func (c *Conn) backlogged() bool {
 	c.queue.Lock()
 	defer c.queue.Unlock()
-	return progress{c.upload.budget.Load(), c.upload.serial.Load(), c.stats.bytesIn.Load(), c.stats.bytesOut.Load(), c.queue.unsentBytes > shedBytes}
+	return c.queue.unsentBytes > shedBytes
 }
 
 // shed closes stalled connections once per interval, until no budget is contended.
 func (s *Server) shed() {
 	budgets := s.budgets()
+	contendedFor := map[*budget]time.Duration{} // without a break; no value is 0
 	for {
-		before := map[*Conn]progress{}
+		var uploading []*Conn
+		sentBefore := map[*Conn]int64{} // of the backlogged connections
 		s.eachConn(func(c *Conn) {
-			if p := c.progress(); p.uploadingTo != nil || p.backlogged {
-				before[c] = p
+			if c.upload.budget.Load() != nil {
+				uploading = append(uploading, c)
+			}
+			if c.backlogged() {
+				sentBefore[c] = c.stats.bytesOut.Load()
 			}
 		})
 		if !s.pause(shedInterval) {
 			return
 		}
-		contended := map[*budget]bool{}
 		for _, b := range budgets {
 			if b.contended.Swap(false) || b.waiting.Load() > 0 || b == &s.budget && b.overdrawn() {
-				contended[b] = true
+				contendedFor[b] += shedInterval
+			} else {
+				delete(contendedFor, b)
 			}
 		}
-		if len(contended) == 0 {
+		if len(contendedFor) == 0 {
 			break
 		}
-		for c, was := range before {
-			c.closeIfStalled(was, contended)
+		for _, c := range uploading {
+			if shortage := contendedFor[c.upload.budget.Load()]; shortage > 0 {
+				c.shedUpload(shortage)
+			}
+		}
+		for c, sent := range sentBefore {
+			if contendedFor[&s.budget] > 0 && c.backlogged() && c.stats.bytesOut.Load()-sent < shedBytes {
+				c.close(errSlowReader)
+			}
 		}
 	}
 	s.shedding.Store(false)
@@ -102,12 +121,13 @@ func (s *Server) shed() {
 	}
 }
 
-func (c *Conn) closeIfStalled(was progress, contended map[*budget]bool) {
-	switch now := c.progress(); {
-	case contended[now.uploadingTo] && now.serial == was.serial &&
-		now.bytesIn-was.bytesIn < max(shedBytes, c.upload.length.Load()/uploadIntervals):
-		c.close(errSlowFrame)
-	case contended[&c.server.budget] && was.backlogged && now.backlogged && now.bytesOut-was.bytesOut < shedBytes:
-		c.close(errSlowReader)
+// shedUpload closes the connection if its upload has stopped, or has outlasted the clients' timeouts
+// within the current shortage of memory. The time before that has harmed nobody.
+func (c *Conn) shedUpload(shortage time.Duration) {
+	switch now := time.Since(c.stats.openedAt); {
+	case now-time.Duration(c.upload.activeAt.Load()) >= uploadStall:
+		c.close(errStalledUpload)
+	case min(now-time.Duration(c.upload.beganAt.Load()), shortage) >= uploadTimeout:
+		c.close(errOverdueUpload)
 	}
 }

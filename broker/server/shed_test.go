@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/binary"
 	"io"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -151,5 +152,57 @@ func TestShed_UnreadAnswersGiveWay(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
+	})
+}
+
+// Most of these producers wait for memory, the last ones for longer than uploadTimeout.
+func TestShed_SparesUploadsThatMakeProgress(t *testing.T) {
+	for name, link := range map[string]struct {
+		bytes int
+		pause time.Duration
+	}{
+		"steady":      {2500, time.Second / 4},
+		"with pauses": {20_000, uploadStall - time.Millisecond},
+	} {
+		onPipe(t, acknowledging, Limits{QueuedBytes: 4 << 20}, func(t *testing.T, s *Server, dial func() client) {
+			request := requestBytes(1, string(make([]byte, 200_000)))
+			var producers sync.WaitGroup
+			for range 40 {
+				c := dial()
+				producers.Go(func() {
+					for chunk := range slices.Chunk(request, link.bytes) {
+						time.Sleep(link.pause) // fake time
+						if _, err := c.Write(chunk); err != nil {
+							t.Errorf("%s: %v", name, err)
+							return
+						}
+					}
+					c.expect(1, "")
+				})
+			}
+			time.Sleep(uploadTimeout)
+			if s.budget.waiting.Load() == 0 {
+				t.Errorf("%s: nobody waits for memory", name)
+			}
+			producers.Wait()
+		})
+	}
+}
+
+func TestShed_ATrickleGivesWayAfterTheClientsTimeouts(t *testing.T) {
+	onPipe(t, acknowledging, Limits{QueuedBytes: 8 << 20}, func(t *testing.T, _ *Server, dial func() client) {
+		trickle := dial()
+		stall(func() client { return trickle }, 1, 4<<20, 3_000_000)
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for range 2 * uploadTimeout / time.Second {
+				trickle.Write([]byte{0})
+				time.Sleep(time.Second) // fake time
+			}
+		})
+		if waited := dial().roundTrip(4_000_000); waited < uploadTimeout || waited > uploadTimeout+shedInterval {
+			t.Errorf("a request waited %v of fake time", waited)
+		}
+		writer.Wait()
 	})
 }
