@@ -60,6 +60,10 @@ func Load(settings config.SSLSettings) (*Context, error) {
 	}
 	c.server, c.base = common.Clone(), &common
 	c.base.GetClientCertificate = c.clientCertificate
+	if len(c.certificates) > 1 {
+		c.server.Certificates = nil // or crypto/tls would choose for a client that names no host
+		c.server.GetCertificate = c.serverCertificate
+	}
 	c.server.ClientCAs = c.trusted
 	c.server.ClientAuth = map[string]tls.ClientAuthType{"required": tls.RequireAndVerifyClientCert, "requested": tls.VerifyClientCertIfGiven}[settings.ClientAuth]
 	return c, nil
@@ -150,16 +154,6 @@ func (c *Context) Client(host string) *tls.Config {
 	to.InsecureSkipVerify = true // VerifyConnection verifies, and also accepts a common name
 	to.VerifyConnection = func(s tls.ConnectionState) error { return c.verify(s.PeerCertificates, host) }
 	return to
-}
-
-// clientCertificate chooses as crypto/tls does by default: the first that the server accepts, or none.
-func (c *Context) clientCertificate(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	for i := range c.certificates {
-		if request.SupportsCertificate(&c.certificates[i]) == nil {
-			return &c.certificates[i], nil
-		}
-	}
-	return new(tls.Certificate), nil
 }
 
 // verify checks a peer's chain and, if endpoint identification is on, its host name.

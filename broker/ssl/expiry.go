@@ -48,6 +48,15 @@ func (c *Context) Certificates() (all []Certificate) {
 	return all
 }
 
+// hasExpiredIssuer reports whether an authority above the node's certificates has expired.
+func (c *Context) hasExpiredIssuer() bool {
+	return slices.ContainsFunc(c.Certificates(), func(one Certificate) bool {
+		inChain := !one.Trusted && !one.Needed
+		isRoot := one.Trusted && one.Needed
+		return (inChain || isRoot) && time.Now().After(one.NotAfter)
+	})
+}
+
 // Certificates lists the stores that are in use.
 func (s *Source) Certificates() []Certificate { return s.current.Load().Certificates() }
 

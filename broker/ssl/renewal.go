@@ -17,12 +17,24 @@ func (s *Source) checkReplaces(next *Context) error {
 			return err
 		}
 	}
+	if len(next.certificates) == 0 && len(current.certificates) > 0 {
+		return errors.New("the key store of a listener cannot be removed while the broker runs")
+	}
+	repairs := current.hasExpiredIssuer() && !next.hasExpiredIssuer()
 	for _, role := range []func(*Context) error{s.checkAsServer, s.checkAsClient, s.checkAsPeer} {
 		// Stores that fail in a role themselves, as with an expired certificate, are not worth keeping.
 		// Refusing their successors would keep them for good.
-		if err := role(next); err != nil && role(current) == nil {
+		works := role(current) == nil
+		err := role(next)
+		if works && err != nil {
 			return err
 		}
+		if !works && err == nil {
+			repairs = true
+		}
+	}
+	if repairs { // Peers that reject the current certificate gain nothing from its names.
+		return nil
 	}
 	return next.checkKeepsNames(current)
 }
@@ -66,9 +78,7 @@ func (s *Source) checkAsPeer(c *Context) error {
 func (c *Context) checkUsable(usage x509.ExtKeyUsage, role string) error {
 	var failures []error
 	for _, one := range c.certificates {
-		itself := x509.NewCertPool()
-		itself.AddCert(one.Leaf)
-		_, err := one.Leaf.Verify(x509.VerifyOptions{Roots: itself, KeyUsages: []x509.ExtKeyUsage{usage}})
+		err := checkValid(one.Leaf, usage)
 		if err == nil {
 			return nil
 		}
@@ -79,7 +89,7 @@ func (c *Context) checkUsable(usage x509.ExtKeyUsage, role string) error {
 
 // withoutTime removes the current time from an error, which would otherwise be logged as a new one at every check.
 func withoutTime(err error) error {
-	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.Expired {
+	if invalid, _ := errors.AsType[x509.CertificateInvalidError](err); invalid.Reason == x509.Expired {
 		return fmt.Errorf("its validity is from %s to %s", invalid.Cert.NotBefore, invalid.Cert.NotAfter)
 	}
 	return err
@@ -87,13 +97,17 @@ func withoutTime(err error) error {
 
 // checkTrusts returns why a node with c would reject a node with other, or nil.
 func (c *Context) checkTrusts(other *Context, usage x509.ExtKeyUsage) error {
-	for _, one := range other.certificates {
+	presented := other.usable(x509.ExtKeyUsageAny) // an expired certificate may stay beside its successor
+	if len(presented) == 0 {
+		presented = other.certificates
+	}
+	for _, one := range presented {
 		chain := make([]*x509.Certificate, len(one.Certificate))
 		for i, der := range one.Certificate {
 			chain[i], _ = x509.ParseCertificate(der) // validated by Load
 		}
 		if err := c.verifyChain(chain, usage); err != nil {
-			return fmt.Errorf("brokers would refuse each other: ssl.truststore.* does not trust the certificate of %s: %w", one.Leaf.Subject, err)
+			return fmt.Errorf("brokers would refuse each other: ssl.truststore.* does not trust the certificate of %s: %w", one.Leaf.Subject, withoutTime(err))
 		}
 	}
 	return nil
@@ -101,13 +115,10 @@ func (c *Context) checkTrusts(other *Context, usage x509.ExtKeyUsage) error {
 
 // checkKeepsNames returns the name of old that c lacks, or nil. Peers rely on the old names.
 func (c *Context) checkKeepsNames(old *Context) error {
-	switch {
-	case len(old.certificates) == 0:
+	if len(old.certificates) == 0 {
 		return nil
-	case len(c.certificates) == 0:
-		return errors.New("the key store of a listener cannot be removed while the broker runs")
 	}
-	was, is := old.certificates[0].Leaf, c.certificates[0].Leaf
+	was, is := old.byPreference(x509.ExtKeyUsageAny)[0].Leaf, c.byPreference(x509.ExtKeyUsageAny)[0].Leaf
 	if name := is.Subject.String(); !c.settings.AllowDNChanges && !strings.EqualFold(name, was.Subject.String()) {
 		return fmt.Errorf("the new certificate is for %s, the current one for %s (see ssl.allow.dn.changes)", name, was.Subject)
 	}
