@@ -46,6 +46,11 @@ func (f *fetchCall) noteFetched() {
 			}
 		}
 	}
+	// Listing a session copies and sorts it. A session whose partitions all fail would pay that at every
+	// fetch, because nothing is ever recorded of it. Such partitions are never idle, so all have been read.
+	if len(f.parts.all) == f.session.Len() {
+		session = read
+	}
 	f.handlers.Fetching.Note(c.Request.Conn.Context(), c.ClientID, session, read)
 }
 

@@ -38,7 +38,8 @@ func (s *Set) Note(conn context.Context, clientID string, session, read iter.Seq
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.connectionLocked(conn, clientID)
-	if len(c.partitions) == 0 {
+	// A full Set learns nothing of a new connection, and would list its session at every Fetch.
+	if len(c.partitions) == 0 && s.entries < maxEntries {
 		read = session
 	}
 	for p := range read {

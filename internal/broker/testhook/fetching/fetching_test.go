@@ -40,6 +40,7 @@ func TestSet(t *testing.T) {
 		want(s.Report(), "map[a:map[]]")
 		s.Note(other, "a", first(maxEntries+1), first(0))
 		want(len(s.Report()["a"]), "100000")
+		s.Note(t.Context(), "a", func(func(topicpartition.Name) bool) { t.Error("a full set lists a session") }, first(1))
 
 		disconnect()
 		synctest.Wait()
