@@ -20,8 +20,10 @@ import (
 
 func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) Reply {
 	request = h.topicCreator().CapReplicas(request, c.ClientID)
-	op := h.topicsOp(c, &request.UnknownTags, 6, func(q metadata.MutationQuota) metadata.Op { return metadata.CreateTopicsWithin(request, q) })
-	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(op))
+	planned := *request
+	planned.ValidateOnly = false // left to withinMemory
+	op := h.topicsOp(c, &request.UnknownTags, 6, func(q metadata.MutationQuota) metadata.Op { return metadata.CreateTopicsWithin(&planned, q) })
+	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(op, request.ValidateOnly))
 }
 
 // awaitCreatedTopics delays a forwarded CreateTopics response until the brokers serve its topics.

@@ -13,7 +13,10 @@ import (
 )
 
 func (h *Handlers) createPartitions(c *Context, request *kmsg.CreatePartitionsRequest) Reply {
-	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(metadata.CreatePartitionsWithin(request, c.mutationQuota(3))))
+	planned := *request
+	planned.ValidateOnly = false // left to withinMemory
+	op := metadata.CreatePartitionsWithin(&planned, c.mutationQuota(3))
+	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(op, request.ValidateOnly))
 }
 
 func createPartitionsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {

@@ -15,9 +15,11 @@ import (
 // withinMemory refuses an operation that gives this node more replicas than its memory can hold. The node
 // would otherwise be killed, and again at each start. A controller does not know the memory of other
 // nodes, but it spreads replicas evenly.
-func (h *Handlers) withinMemory(op metadata.Op) metadata.Op {
+//
+// op must return its records even for a request that only validates. withinMemory then counts and drops them.
+func (h *Handlers) withinMemory(op metadata.Op, validateOnly bool) metadata.Op {
 	pool := h.Memory.Pool(memory.Partitions)
-	nodeMiB := memory.Assume(h.Config().MemoryBytes()) >> 20
+	nodeMiB := (memory.ItemsPerNode * h.Config().MaxItemBytes()) >> 20
 	return func(m *metadata.Machine, nowMs int64) (metadata.Result, error) {
 		result, err := op(m, nowMs)
 		added := h.addedReplicas(result.Records)
@@ -26,6 +28,9 @@ func (h *Handlers) withinMemory(op metadata.Op) metadata.Op {
 			return metadata.Result{}, &metadata.Error{Code: kerr.PolicyViolation.Code, Message: fmt.Sprintf(
 				"Node %d would have %d partitions, and its memory of %d MiB holds %d. Add memory or brokers, or delete topics or schemas.",
 				h.NodeID, held+added, nodeMiB, limit)}
+		}
+		if validateOnly {
+			return metadata.Result{Response: result.Response}, err
 		}
 		// Until the node applies the records and counts again, concurrent requests must see these replicas.
 		pool.Charge(added * memory.ReplicaBytes)

@@ -20,8 +20,10 @@ func TestCreateTopics_RefusesOnlyWhatTheMemoryCannotHold(t *testing.T) {
 		request := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{
 			{Topic: name, NumPartitions: partitions, ReplicationFactor: 1},
 		}}
-		if got := ask[*kmsg.CreateTopicsResponse](c, request).Topics[0]; got.ErrorCode != want {
-			t.Errorf("%s with %d partitions: error %d, want %d", name, partitions, got.ErrorCode, want)
+		for _, request.ValidateOnly = range []bool{true, false} {
+			if got := ask[*kmsg.CreateTopicsResponse](c, request).Topics[0]; got.ErrorCode != want {
+				t.Errorf("%s with %d partitions, dry run %t: error %d, want %d", name, partitions, request.ValidateOnly, got.ErrorCode, want)
+			}
 		}
 	}
 	create("a", 6, 0)
@@ -30,8 +32,10 @@ func TestCreateTopics_RefusesOnlyWhatTheMemoryCannotHold(t *testing.T) {
 	h.Memory.Pool(memory.Partitions).SetLimit(1)
 	create("a", 6, kerr.TopicAlreadyExists.Code)
 	more := &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: 60_000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 7}}}
-	if got := ask[*kmsg.CreatePartitionsResponse](c, more).Topics[0]; got.ErrorCode != kerr.PolicyViolation.Code {
-		t.Errorf("another partition: error %d", got.ErrorCode)
+	for _, more.ValidateOnly = range []bool{true, false} {
+		if got := ask[*kmsg.CreatePartitionsResponse](c, more).Topics[0]; got.ErrorCode != kerr.PolicyViolation.Code {
+			t.Errorf("another partition, dry run %t: error %d", more.ValidateOnly, got.ErrorCode)
+		}
 	}
 }
 

@@ -75,7 +75,7 @@ func allOrNothing(alterConfigs, changeTopics metadata.Op, count int) metadata.Op
 			return metadata.Result{Response: topics.Response}, nil
 		}
 		queuewire.Put(tags, queuewire.ConfigsIncluded{})
-		if len(topics.Records) > 0 { // a request that only validates has none
+		if len(topics.Records) > 0 { // the configs change only together with a topic
 			topics.Records = append(configs.Records, topics.Records...)
 		}
 		return topics, nil

@@ -50,7 +50,9 @@ func (b *Broker) MemoryBytes() int64 {
 
 // MaxItemBytes returns the most memory that one response or decompressed batch may need. Larger
 // ones are refused, so the soft limit of GOMEMLIMIT does not lower it.
-func (b *Broker) MaxItemBytes() int64 { return memory.Assume(b.layers.runtime.MemoryBytes) / 4 }
+func (b *Broker) MaxItemBytes() int64 {
+	return memory.Assume(b.layers.runtime.MemoryBytes) / memory.ItemsPerNode
+}
 
 // IsSet reports whether the operator has set a config, statically or dynamically.
 func (b *Broker) IsSet(key string) bool {

@@ -31,6 +31,16 @@ func confine(t *testing.T, p *sluicetest.Process, limitMiB int) {
 	p.Under = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, dir}
 }
 
+// requireCgroup skips a test that expects a refusal, which GOMEMLIMIT does not cause.
+func requireCgroup(t *testing.T) {
+	t.Helper()
+	dir, err := newCgroup()
+	if err != nil {
+		t.Skipf("needs a cgroup: %v", err)
+	}
+	must(t, os.Remove(dir))
+}
+
 func newCgroup() (dir string, err error) {
 	groups, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {

@@ -38,6 +38,9 @@ func TestSharing(t *testing.T) {
 	} {
 		for _, limitMiB := range []int{128, 256, 1024} {
 			t.Run(fmt.Sprintf("%s in %d MiB", name, limitMiB), func(t *testing.T) {
+				if name == "state" {
+					requireCgroup(t)
+				}
 				c := startSharedCluster(t, limitMiB)
 				must(t, c.createTopic(t.Context(), wideTopic, widePartitions, 1))
 				stop := c.startQuietApplication(t)
@@ -53,7 +56,7 @@ func TestSharing(t *testing.T) {
 	}
 }
 
-// A slowLink sends about 300 KB a second, which is enough to keep the broker from closing it.
+// A slowLink sends about 300 KB a second.
 type slowLink struct{ net.Conn }
 
 func (l slowLink) Write(p []byte) (written int, err error) {

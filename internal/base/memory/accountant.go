@@ -8,6 +8,7 @@ import (
 // An Accountant holds the shares of one node. A nil Accountant has nil pools, which limit nothing.
 type Accountant struct {
 	nodeBytes int64                               // constant; positive
+	hardBytes int64                               // constant; at least nodeBytes
 	pools     [shareCount]*Pool                   // constant
 	held      [rankCount]atomic.Int64             // the sum of the pools of each rank
 	trackers  [shareCount]atomic.Pointer[Tracker] // nil where the pool has the count
@@ -17,8 +18,13 @@ type Accountant struct {
 type Tracker func() (usedBytes, limitBytes int64)
 
 // NewAccountant returns the accountant of a node with so much memory, which is 0 if it is unknown.
-func NewAccountant(nodeBytes int64) *Accountant {
-	a := &Accountant{nodeBytes: Assume(nodeBytes)}
+func NewAccountant(nodeBytes int64) *Accountant { return NewSoftAccountant(nodeBytes, nodeBytes) }
+
+// NewSoftAccountant returns the accountant of a node that should keep to softBytes, as with GOMEMLIMIT,
+// and is killed only beyond hardBytes. Each is 0 if it is unknown.
+func NewSoftAccountant(softBytes, hardBytes int64) *Accountant {
+	a := &Accountant{nodeBytes: Assume(softBytes)}
+	a.hardBytes = max(Assume(hardBytes), a.nodeBytes)
 	for s := range shareCount {
 		a.pools[s] = &Pool{account: &account{node: a, share: s}}
 	}
@@ -62,7 +68,11 @@ func (a *Accountant) limit(s Share, ownBytes int64) int64 {
 		others[r] = a.held[r].Load()
 	}
 	others[shares[s].rank] -= ownBytes
-	return s.beside(a.nodeBytes, others[stored], others[lasting]+others[working]+others[cached])
+	nodeBytes := a.nodeBytes
+	if shares[s].rank == stored { // These shares refuse work, which a soft limit does not justify.
+		nodeBytes = a.hardBytes
+	}
+	return s.beside(nodeBytes, others[stored], others[lasting]+others[working]+others[cached])
 }
 
 // count records that a share has grown by bytes, which may be negative.

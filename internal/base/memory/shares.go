@@ -58,6 +58,9 @@ const (
 	// ReplicaBytes is what a replica takes from the share Partitions. It is the live heap of an empty one,
 	// so that a node refuses none that it could hold.
 	ReplicaBytes = 2300
+	// ItemsPerNode is how many of the largest responses or decompressed batches fill a node's physical
+	// memory or cgroup.
+	ItemsPerNode = 4
 )
 
 // shares is the only list of shares. docs/reference/limits.md says what happens when one is full.

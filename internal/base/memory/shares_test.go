@@ -159,3 +159,19 @@ func TestAccountant_UsageStopsWhenAsked(t *testing.T) {
 		t.Errorf("%d shares were yielded", yielded)
 	}
 }
+
+func TestAccountant_ASoftLimitLowersNoShareOfStoredData(t *testing.T) {
+	a := NewSoftAccountant(64*mib, 384*mib)
+	for share, wantMiB := range map[Share]int64{Partitions: 256, Schemas: 256, Connections: 32, Requests: 16} {
+		if got := a.Pool(share).Limit(); got != wantMiB*mib {
+			t.Errorf("%s may hold %d bytes, want %d MiB", share, got, wantMiB)
+		}
+	}
+	a.Pool(Partitions).Charge(200 * mib)
+	if got := a.Pool(Requests).Limit(); got != 2*mib {
+		t.Errorf("beside partitions above the soft limit, requests may hold %d bytes", got)
+	}
+	if got := NewSoftAccountant(3*assumedBytes, 0).Pool(Partitions).Limit(); got != 2*assumedBytes {
+		t.Errorf("with only a soft limit known, partitions may hold %d bytes", got)
+	}
+}

@@ -104,7 +104,7 @@ type Node struct {
 // New returns a node that has not started, and holds no resource.
 func New(o Options) *Node {
 	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
-	n.memory = memory.NewAccountant(n.static.MemoryBytes())
+	n.memory = memory.NewSoftAccountant(n.static.MemoryBytes(), memory.ItemsPerNode*n.static.MaxItemBytes())
 	n.settings = liveconfig.New(n.static, o.Log)
 	n.resizeShares()
 	return n

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sluice/broker/config"
+	"sluice/internal/base/memory"
 	"sluice/internal/broker/security/authn"
 	"sluice/protocol/frame"
 	"sluice/storage/logdir"
@@ -64,5 +65,16 @@ func TestStartsImmediately(t *testing.T) {
 		if err := dirs.Close(); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestNew_GOMEMLIMITDoesNotLimitPartitions(t *testing.T) {
+	static, _, err := config.Load(config.Sources{Profile: config.DevProfile()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := New(Options{Static: static.WithRuntime(config.Runtime{MemoryBytes: 3 << 30, SoftMemoryBytes: 64 << 20})})
+	if got := n.Memory().Pool(memory.Partitions).Limit(); got != 2<<30 {
+		t.Errorf("partitions may hold %d bytes", got)
 	}
 }
