@@ -266,6 +266,30 @@ func TestControls_Snapshots(t *testing.T) {
 	}
 }
 
+func TestControls_RestoreAfterARestartReusesNoProducerID(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := brokertest.NewOnDisks(t, brokertest.NewDisks(1), 1)
+		s.Configure(map[string]string{"sluice.controls.enable": "true"})
+		newProducerID := func() int64 {
+			client := s.ClientOf(1)
+			defer client.Close()
+			id, _, err := client.ProducerID(t.Context())
+			s.Must(err)
+			return id
+		}
+		s.StartNodes(1)
+		s.Must(s.Node(1).Controls().SaveSnapshot(t.Context(), "s"))
+		running := newProducerID()
+		s.StopNode(1)
+		s.StartNodes(1)
+		s.Must(s.Node(1).Controls().RestoreSnapshot(t.Context(), "s"))
+		if id := newProducerID(); id <= running {
+			t.Errorf("a new producer has the ID %d, and a running one %d", id, running)
+		}
+	})
+}
+
 func TestControls_BadRequests(t *testing.T) {
 	t.Parallel()
 	inLab(t, 1, func(l lab) {

@@ -43,6 +43,7 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 		err = c.whileStoppedLocked(ctx, "snapshot restored", name, func() error {
 			uploaded = c.remoteSegments()
 			claim = c.remoteClaim()
+			c.retireProducerIDs()
 			if err := c.store().Restore(name); err != nil {
 				return err
 			}
@@ -57,6 +58,14 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 		}
 		return c.reclaim(ctx, claim, uploaded)
 	}))
+}
+
+// retireProducerIDs keeps the stopped nodes from issuing again any ID that their metadata has allocated.
+// The nodes record only the blocks of this process, but a producer can outlive an earlier one.
+func (c *Controls) retireProducerIDs() {
+	for _, n := range c.host.Nodes() {
+		c.nextProducerID.Store(max(c.nextProducerID.Load(), n.Image().NextProducerID()))
+	}
 }
 
 // Snapshots implements broker.Controls.

@@ -25,7 +25,7 @@ type ProducerIDs struct {
 	Image   func() *metadata.Image
 	Channel backend.Channel
 	Log     *zap.Logger
-	// Unused, if set, is the lowest ID that no node of this process has allocated. Lower blocks are
+	// Unused, if set, follows the last ID that the nodes of this process have allocated. Lower blocks are
 	// skipped: after a snapshot restore the controller offers them again, while their producers may
 	// still be running.
 	Unused *atomic.Int64
@@ -148,10 +148,11 @@ func (p *ProducerIDs) allocateUnused() (block, error) {
 			return got, err
 		}
 		unused := p.Unused.Load()
-		if unused-int64(got.next) > maxSkippedIDs {
-			return got, nil
+		if skip := unused - int64(got.next); skip > 0 && skip <= maxSkippedIDs {
+			continue
 		}
-		if int64(got.next) >= unused && p.Unused.CompareAndSwap(unused, int64(got.end)) {
+		// This also lowers a bound that is out of reach, which would protect no ID at the next restore.
+		if claimed := p.Unused.CompareAndSwap(unused, int64(got.end)); claimed {
 			return got, nil
 		}
 	}

@@ -70,5 +70,9 @@ func TestProducerIDs_AfterASnapshotRestore(t *testing.T) {
 		if got, err := p.allocateUnused(); err != nil || got.next != record.ProducerID(test.want) {
 			t.Errorf("a snapshot %s: block %v, %v; want one from %d", name, got, err, test.want)
 		}
+		p.Channel = &countingController{}
+		if got, err := p.allocateUnused(); err != nil || got.next <= record.ProducerID(test.want) {
+			t.Errorf("a snapshot %s, restored again: block %v, %v", name, got, err)
+		}
 	}
 }
