@@ -101,6 +101,7 @@ func runScripts(t *testing.T, dir string, nodes int) {
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits":        exitsScript,
+			"unquoteenv":   unquoteEnvScript,
 			"freeport":     freePortScript,
 			"above":        aboveScript,
 			"eventually":   eventuallyScript,
@@ -236,4 +237,11 @@ func eventuallyScript(ts *testscript.TestScript, neg bool, args []string) {
 		}
 	}
 	ts.Fatalf("nothing that %s matches was printed in time", args[0])
+}
+
+// unquoteEnvScript is `unquoteenv NAME LITERAL`. It sets a variable to the value of a Go string literal.
+func unquoteEnvScript(ts *testscript.TestScript, _ bool, args []string) {
+	value, err := strconv.Unquote(args[1])
+	ts.Check(err)
+	ts.Setenv(args[0], value)
 }

@@ -32,7 +32,7 @@ func main() {
 	}
 	if err := execute(os.Args[1:]...); err != nil {
 		if !exit.IsSilent(err) {
-			fmt.Fprintln(os.Stderr, "sluice:", err)
+			fmt.Fprintln(os.Stderr, "sluice:", output.CleanLines(err.Error()))
 		}
 		os.Exit(exit.Code(err))
 	}

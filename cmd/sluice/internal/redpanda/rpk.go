@@ -16,6 +16,8 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // The binary stands in for Redpanda's rpk in health checks and init steps. It reproduces the text that
@@ -91,7 +93,7 @@ func RunRPK(ctx context.Context, argv []string, p Process) (exitCode int, isRPK 
 	in := &invocation{Process: p, args: rest, flags: pflag.NewFlagSet("rpk "+strings.Join(words, " "), pflag.ContinueOnError)}
 	in.flags.SetOutput(p.Err)
 	if err := run(ctx, in); err != nil && !errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprintf(p.Err, "%s: %v\n", in.flags.Name(), err)
+		fmt.Fprintf(p.Err, "%s: %s\n", in.flags.Name(), output.CleanLines(err.Error()))
 		return 1, true
 	}
 	return 0, true

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
 )
@@ -173,7 +174,7 @@ func clusterConfigSet(ctx context.Context, in *invocation) error {
 	case i < 0 && concernsSecurity(property):
 		return fmt.Errorf("%s concerns security, and cannot change while Sluice runs: %s", property, atStart)
 	case i < 0:
-		_, err := fmt.Fprintf(in.Err, "warning: Sluice has no property %s, and ignores it\n", property)
+		_, err := fmt.Fprintf(in.Err, "warning: Sluice has no property %s, and ignores it\n", output.Clean(property))
 		return err
 	}
 	c.useAdminHost()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/registry/schemas"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/offsets"
@@ -149,7 +150,7 @@ func (in *invocation) encoder(ctx context.Context, c connection, id string, late
 	if err != nil {
 		return nil, err
 	}
-	input := &schemas.Input{Warn: func(text string) { fmt.Fprintln(in.Err, "warning:", text) }}
+	input := &schemas.Input{Warn: func(text string) { fmt.Fprintln(in.Err, "warning:", output.Clean(text)) }}
 	return func(value []byte) ([]byte, error) { return encoder.EncodeNext(input, value) }, nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/auth/credentials"
 	"sluice/internal/auth/oauth"
 	"sluice/internal/base/units"
@@ -209,6 +210,7 @@ func (c *Client) Refused(attempt string, err error, message string) error {
 	if err == nil {
 		return nil
 	}
+	attempt = output.Clean(attempt) // it has names that any client may have chosen
 	code, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
 		return fmt.Errorf("cannot %s: %w", attempt, c.Explain(err))
@@ -216,7 +218,7 @@ func (c *Client) Refused(attempt string, err error, message string) error {
 	if both, ok := errors.AsType[*kadm.ErrAndMessage](err); ok && message == "" {
 		message = both.ErrMessage
 	}
-	return Coded(client.Failed(attempt, code, message))
+	return Coded(client.Failed(attempt, code, output.Clean(message)))
 }
 
 // Failure adds advice and an exit code to an error from the packages of internal/client.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // FindTopic fetches a topic's metadata without auto-creating it.
@@ -39,7 +40,7 @@ func RefusedTopic(c *Client, verb, topic string, err error, message string) erro
 
 // TopicMissing returns the error for a topic that does not exist.
 func TopicMissing(topic string) error {
-	return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist; `sluice topic list` shows those that do", topic))
+	return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist; `sluice topic list` shows those that do", output.Clean(topic)))
 }
 
 // ParsePartitions parses TOPIC and TOPIC:PARTITION,… arguments. A bare topic selects all its

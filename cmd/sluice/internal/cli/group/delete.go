@@ -81,11 +81,11 @@ func newDeleteCommand() *cobra.Command {
 				for _, r := range results {
 					switch verb := dryRun.Verb("deleted", "delete"); {
 					case r.found && len(topics) > 0:
-						fmt.Fprintf(w, "%s the offsets of %s from %s\n", verb, strings.Join(topics, ", "), r.Group)
+						fmt.Fprintf(w, "%s the offsets of %s from %s\n", verb, strings.Join(topics, ", "), output.Clean(r.Group))
 					case r.found:
-						fmt.Fprintf(w, "%s %s\n", verb, r.Group)
+						fmt.Fprintf(w, "%s %s\n", verb, output.Clean(r.Group))
 					case r.Error == "":
-						fmt.Fprintf(w, "%s has nothing to delete\n", r.Group)
+						fmt.Fprintf(w, "%s has nothing to delete\n", output.Clean(r.Group))
 					}
 				}
 				return nil
@@ -120,7 +120,7 @@ func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []s
 	var missing error
 	for _, topic := range topics {
 		if len(stored[topic]) == 0 {
-			missing = cmp.Or(missing, exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", id, topic)))
+			missing = cmp.Or(missing, exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", output.Clean(id), output.Clean(topic))))
 			continue
 		}
 		partitions.Add(topic, stored[topic]...)

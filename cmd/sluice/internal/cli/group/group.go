@@ -91,6 +91,7 @@ func newListCommand() *cobra.Command {
 
 // refusedGroup explains a failed group operation, with advice for the common errors.
 func refusedGroup(c *connect.Client, verb, group string, err error, message string) error {
+	group = output.Clean(group)
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist; `sluice group list` shows those that do", group))

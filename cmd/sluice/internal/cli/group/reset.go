@@ -106,13 +106,13 @@ func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offset
 	switch {
 	case errors.Is(err, groups.ErrActive):
 		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %s` shows them",
-			id, units.Count(len(g.Members), "member"), shell.Operand(id))
+			output.Clean(id), units.Count(len(g.Members), "member"), shell.Operand(output.Clean(id)))
 	case err != nil:
 		return nil, connect.Failure(c, err)
 	case len(moves) == 0 && !g.Exists():
-		return nil, exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist: --topic TOPIC would create it", id))
+		return nil, exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist: --topic TOPIC would create it", output.Clean(id)))
 	case len(moves) == 0:
-		return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", id)
+		return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", output.Clean(id))
 	}
 	if !dryRun {
 		if err := g.Reset(ctx, c.Client, moves); err != nil {

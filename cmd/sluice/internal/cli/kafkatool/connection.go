@@ -16,6 +16,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/auth/kerberos"
 	"sluice/internal/auth/oauth"
 	"sluice/internal/base/retry"
@@ -151,7 +152,7 @@ func (c *connection) pingWithAdvice(client *connect.Client) func(context.Context
 		err := client.Ping(ctx)
 		if errors.Is(err, io.EOF) && !advised {
 			advised = true
-			fmt.Fprintf(c.in.Err, "%s: retrying for up to %v: %v\n", c.in.flags.Name(), c.timeout, client.Explain(err))
+			fmt.Fprintf(c.in.Err, "%s: retrying for up to %v: %v\n", c.in.flags.Name(), c.timeout, output.CleanLines(fmt.Sprint(client.Explain(err))))
 		}
 		return err
 	}

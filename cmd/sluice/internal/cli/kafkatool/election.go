@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/partitions"
 )
 
@@ -75,7 +76,7 @@ func (in *invocation) printElections(electionType string, results []partitions.E
 		in.printf("Valid replica already elected for partitions %s\n", strings.Join(unchanged, ", "))
 	}
 	for _, failure := range failures {
-		in.printf("Error completing leader election (%s) for partition: %s\n", electionType, failure)
+		in.printf("Error completing leader election (%s) for partition: %s\n", electionType, output.Clean(failure))
 	}
 	if failures != nil {
 		return fmt.Errorf("%d replica(s) could not be elected", len(failures))

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
@@ -34,13 +35,13 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 		return err
 	}
 	if results.Error() == nil {
-		t.printf("Deletion of requested %s groups ('%s') was successful.\n", t.kind.noun, strings.Join(names, "', '"))
+		t.printf("Deletion of requested %s groups ('%s') was successful.\n", t.kind.noun, output.Clean(strings.Join(names, "', '")))
 		return nil
 	}
 	t.printf("\nError: Deletion of some %s groups failed:\n", t.kind.noun)
 	for _, result := range results.Sorted() {
 		if result.Err != nil {
-			t.printf("* Group '%s' could not be deleted due to: %v\n", result.Group, result.Err)
+			t.printf("* Group '%s' could not be deleted due to: %v\n", output.Clean(result.Group), result.Err)
 		}
 		if !errors.Is(result.Err, kerr.GroupIDNotFound) {
 			err = errors.Join(err, result.Err)
@@ -75,7 +76,7 @@ func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error
 		err = cmp.Or(err, results[topic][partition])
 	})
 	if err == nil {
-		t.printf("Request succeeded for deleting offsets from group %s.\n", t.groups[0])
+		t.printf("Request succeeded for deleting offsets from group %s.\n", output.Clean(t.groups[0]))
 	}
 	return errors.Join(err, t.printTable("TOPIC|PARTITION|STATUS", rows))
 }

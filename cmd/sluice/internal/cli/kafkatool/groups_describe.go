@@ -34,11 +34,11 @@ func (t *groupsTool) describeEach(describe groupVisitor) func(context.Context, *
 				return err
 			}
 			if !g.Exists() { // Kafka's tool exits with 0 here
-				t.printf("\nError: Group %s not found.\n", g.ID)
+				t.printf("\nError: Group %s not found.\n", output.Clean(g.ID))
 				continue
 			}
 			if len(g.Members) == 0 {
-				fmt.Fprintf(t.Err, "\n%s group '%s' has no active members.\n", capitalize(t.kind.noun), g.ID)
+				fmt.Fprintf(t.Err, "\n%s group '%s' has no active members.\n", capitalize(t.kind.noun), output.Clean(g.ID))
 			}
 			if err := describe(ctx, c, g); err != nil {
 				return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/base/textfile"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
@@ -50,7 +51,7 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client) error {
 		}
 		moves, err := g.PlanReset(ctx, c.Client, goals[name].selection, goals[name].target)
 		if errors.Is(err, groups.ErrActive) {
-			return fmt.Errorf("offsets can only be reset if the group '%s' is inactive, but the current state is %s", g.ID, g.State)
+			return fmt.Errorf("offsets can only be reset if the group '%s' is inactive, but the current state is %s", output.Clean(g.ID), g.State)
 		}
 		if err != nil {
 			return selectionFailure(c, err)
@@ -139,7 +140,7 @@ func (t *groupsTool) goalsFromFile(names []string) (map[string]resetGoal, error)
 		if len(selection) > 0 {
 			goals[name] = resetGoal{selection, groups.To(offsets.AtEach(tables[name]))}
 		} else if !t.allGroups {
-			return nil, fmt.Errorf("%s has no offsets for the group %s", t.file, name)
+			return nil, fmt.Errorf("%s has no offsets for the group %s", t.file, output.Clean(name))
 		}
 	}
 	return goals, nil

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // A tool is a front end.
@@ -82,7 +84,7 @@ func Run(ctx context.Context, argv []string, p Process) (exitCode int, isTool bo
 		}
 		in.flags.SetOutput(p.Err)
 		if err := run(ctx, in); err != nil && !errors.Is(err, pflag.ErrHelp) && !errors.Is(err, errDone) {
-			fmt.Fprintf(p.Err, "%s: %v\n", name, err)
+			fmt.Fprintf(p.Err, "%s: %s\n", name, output.CleanLines(err.Error()))
 			return 1, true
 		}
 		return 0, true

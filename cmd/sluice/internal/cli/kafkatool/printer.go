@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 const (
@@ -114,7 +115,7 @@ func (p *printer) print(r *kgo.Record) (recordOutcome, error) {
 	}
 	line, err := p.format.render(r)
 	if err != nil && p.skipErrors {
-		fmt.Fprintln(p.Err, "Skipping a record:", err)
+		fmt.Fprintln(p.Err, "Skipping a record:", output.CleanLines(err.Error()))
 		p.processed++
 		return skipped, nil
 	}

@@ -61,7 +61,7 @@ var errNoTopic = errors.New("--topic is required")
 
 // fail also reports a refusal on standard output, where scripts look for it.
 func (t *topicsTool) fail(err error) error {
-	t.printf("Error while executing topic command : %v\n", err)
+	t.printf("Error while executing topic command : %s\n", output.CleanLines(err.Error()))
 	return err
 }
 

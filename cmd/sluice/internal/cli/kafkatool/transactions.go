@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/transactions"
 )
 
@@ -161,7 +162,7 @@ func (t *transactionsTool) terminate(ctx context.Context, c *connect.Client) err
 	}
 	_, err := transactions.Abort(ctx, c.Client, t.id)
 	if errors.Is(err, transactions.ErrNotOpen) || errors.Is(err, transactions.ErrCommitted) || errors.Is(err, kerr.TransactionalIDNotFound) {
-		fmt.Fprintln(t.Err, "Nothing was aborted:", err)
+		fmt.Fprintln(t.Err, "Nothing was aborted:", output.CleanLines(err.Error()))
 		return nil
 	}
 	return connect.Failure(c, err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/doctor/stopcheck"
 )
 
@@ -58,7 +59,7 @@ func (p *preStop) run(ctx context.Context) error {
 	err := retryAloud(ctx, p.log, func() error {
 		reason, err := p.attempt(ctx)
 		if err == nil {
-			fmt.Fprintln(p.log, "stopping:", reason)
+			fmt.Fprintln(p.log, "stopping:", output.CleanLines(reason))
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/base/retry"
 )
 
@@ -22,7 +23,7 @@ func retryAloud(ctx context.Context, log io.Writer, attempt func() error) error 
 		err := attempt()
 		if err != nil && err.Error() != reported {
 			reported = err.Error()
-			fmt.Fprintln(log, "waiting:", reported)
+			fmt.Fprintln(log, "waiting:", output.CleanLines(reported))
 		}
 		return err
 	})

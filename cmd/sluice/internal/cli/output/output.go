@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -124,10 +125,16 @@ func (t *Table) Write(w io.Writer) error {
 
 // Clean replaces control characters, so that a name or a client id that came over the network
 // cannot drive the terminal.
-func Clean(s string) string {
+func Clean(s string) string { return cleanExcept(s, "") }
+
+// CleanLines is Clean for a text with a layout of its own, such as a list of errors. It keeps newlines
+// and tabs, so a name in that text still needs Clean to stay on its line.
+func CleanLines(s string) string { return cleanExcept(s, "\n\t") }
+
+func cleanExcept(s, kept string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || r >= 0x7f && r < 0xa0 {
-			return '\ufffd'
+		if unicode.IsControl(r) && !strings.ContainsRune(kept, r) {
+			return unicode.ReplacementChar
 		}
 		return r
 	}, s)

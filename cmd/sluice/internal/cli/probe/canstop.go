@@ -90,7 +90,7 @@ func awaitVerdict(ctx context.Context, f *connect.Flags, query stopcheck.Query, 
 			state = err.Error()
 		}
 		if state != reported {
-			fmt.Fprintln(progress, "waiting:", state)
+			fmt.Fprintln(progress, "waiting:", output.CleanLines(state))
 			reported = state
 		}
 	}

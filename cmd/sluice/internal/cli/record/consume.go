@@ -19,6 +19,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/internal/addon/records/pipeline"
 )
@@ -196,7 +197,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 			kgo.OnPartitionsAssigned(remaining.assigned), kgo.AdjustFetchOffsetsFn(remaining.starting), kgo.OnPartitionsLost(remaining.revoked),
 			kgo.OnPartitionsRevoked(func(ctx context.Context, cl *kgo.Client, partitions map[string][]int32) {
 				if err := cl.CommitMarkedOffsets(ctx); err != nil && !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) { // the group reads those records again
-					fmt.Fprintln(cmd.ErrOrStderr(), "sluice: cannot commit offsets of revoked partitions:", err) //nolint:errcheck // a warning
+					fmt.Fprintln(cmd.ErrOrStderr(), "sluice: cannot commit offsets of revoked partitions:", output.CleanLines(err.Error())) //nolint:errcheck // a warning
 				}
 				remaining.revoked(ctx, cl, partitions)
 			}))

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/contract/topicpartition"
 )
 
@@ -66,7 +67,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 			lastHeard, warned = time.Now(), false
 		} else if problem := c.Unreachable(); problem != "" && !warned && time.Since(lastHeard) > warnAfter {
 			warned = true
-			fmt.Fprintln(cmd.ErrOrStderr(), "sluice: still trying:", problem) //nolint:errcheck // a warning
+			fmt.Fprintln(cmd.ErrOrStderr(), "sluice: still trying:", output.CleanLines(fmt.Sprint(problem))) //nolint:errcheck // a warning
 		}
 		buffer = buffer[:0]
 		var marks []*kgo.Record

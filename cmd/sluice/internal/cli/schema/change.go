@@ -107,7 +107,7 @@ any valid schema.
 				return v, err
 			})
 			if importErr != nil { // scripts read the verdict, so it stays the result
-				fmt.Fprintln(cmd.ErrOrStderr(), "note:", cleanLines(importErr.Error()))
+				fmt.Fprintln(cmd.ErrOrStderr(), "note:", output.CleanLines(importErr.Error()))
 			}
 			if !found || importErr != nil {
 				return checked{args[0], verdict}, err
@@ -123,7 +123,7 @@ any valid schema.
 			if strings.Contains(text, schema.MissingImport) {
 				text += "; " + missingImportAdvice
 			}
-			_, err := fmt.Fprintln(w, cleanLines(text))
+			_, err := fmt.Fprintln(w, output.CleanLines(text))
 			return err
 		},
 		failed: func(result checked) bool { return !result.Compatible },

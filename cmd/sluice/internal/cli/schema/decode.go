@@ -13,6 +13,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schemas"
@@ -140,10 +141,10 @@ func (d *Decoder) warnLocked(r *kgo.Record, warning error) {
 	switch ofMessage := errors.Is(warning, schemas.ErrOtherMessage); {
 	case ofMessage && !d.warnedOfMessage:
 		d.warnedOfMessage = true
-		fmt.Fprintf(d.warnings, "sluice: %s-%d offset %d: %v\n", r.Topic, r.Partition, r.Offset, warning) //nolint:errcheck // a warning
+		fmt.Fprintf(d.warnings, "sluice: %s-%d offset %d: %v\n", r.Topic, r.Partition, r.Offset, output.Clean(fmt.Sprint(warning))) //nolint:errcheck // a warning
 	case warning != nil && !ofMessage && !d.warnedOfVersion:
 		d.warnedOfVersion = true
-		fmt.Fprintf(d.warnings, "sluice: %v; give --schema-registry, or --trust-schema-file if the file is that schema\n", warning) //nolint:errcheck // a warning
+		fmt.Fprintf(d.warnings, "sluice: %v; give --schema-registry, or --trust-schema-file if the file is that schema\n", output.Clean(fmt.Sprint(warning))) //nolint:errcheck // a warning
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schemas"
 )
@@ -227,5 +228,5 @@ func (r *Registry) Explain(err error) error {
 	case failure.Code == 0:
 		text += "; the registry's address is " + r.place
 	}
-	return exit.With(code, errors.New(cleanLines(text)))
+	return exit.With(code, errors.New(output.CleanLines(text)))
 }

@@ -111,6 +111,6 @@ func writeSchema(w io.Writer, v schemas.Version) error {
 	if v.Type != schema.Protobuf && json.Indent(&indented, []byte(text), "", "  ") == nil {
 		text = indented.String()
 	}
-	_, err := fmt.Fprintln(w, cleanLines(strings.TrimSuffix(text, "\n")))
+	_, err := fmt.Fprintln(w, output.CleanLines(strings.TrimSuffix(text, "\n")))
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/client"
 )
@@ -48,7 +49,7 @@ func (f *localFlags) read(part schemas.Part) (*schemas.Local, error) {
 		err = fmt.Errorf("%w; choose with --%s-message", err, part)
 	}
 	if err != nil {
-		return nil, exit.Usagef("--%s-schema-file: %s", part, cleanLines(err.Error()))
+		return nil, exit.Usagef("--%s-schema-file: %s", part, output.CleanLines(err.Error()))
 	}
 	return local, nil
 }
@@ -70,5 +71,5 @@ func cleaned(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errors.New(cleanLines(err.Error()))
+	return errors.New(output.CleanLines(err.Error()))
 }

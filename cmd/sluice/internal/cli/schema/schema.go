@@ -106,12 +106,3 @@ func cutVersion(text string) (subject string, version int) {
 	}
 	return text, schemas.Latest
 }
-
-// cleanLines is output.Clean for text of several lines.
-func cleanLines(text string) string {
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		lines[i] = output.Clean(line)
-	}
-	return strings.Join(lines, "\n")
-}

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
 )
 
@@ -16,7 +15,7 @@ func ACLFailure(c *connect.Client, err error) error {
 	if !ok {
 		return c.Explain(err)
 	}
-	message := output.Clean(failed.Message)
+	message := failed.Message
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 		message = "the cluster has no authorizer; set authorizer.class.name on every node"

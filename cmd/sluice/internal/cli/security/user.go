@@ -116,5 +116,5 @@ func credentialsOf(name string, all []access.Credential) []access.Credential {
 }
 
 func userMissing(name string) error {
-	return exit.With(exit.NotFound, fmt.Errorf("the user %s does not exist; `sluice user list` shows those that do", name))
+	return exit.With(exit.NotFound, fmt.Errorf("the user %s does not exist; `sluice user list` shows those that do", output.Clean(name)))
 }

@@ -79,7 +79,7 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 				return err
 			}
 			if len(credentials) == 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "the user %s already exists\n", name)
+				fmt.Fprintf(cmd.ErrOrStderr(), "the user %s already exists\n", output.Clean(name))
 				return f.Print(cmd.OutOrStdout(), changedUser{User: name}, func(io.Writer) error { return nil })
 			}
 			// A generated password is printed first, so that a partial change cannot lock the user out.
@@ -96,7 +96,7 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 			if err := access.SetPassword(ctx, c.Client, credentials, p.password); err != nil {
 				return connect.Failure(c, err)
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), success, name)
+			fmt.Fprintf(cmd.ErrOrStderr(), success, output.Clean(name))
 			if p.file == "" {
 				return nil
 			}
