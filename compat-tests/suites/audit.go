@@ -126,7 +126,7 @@ func runSingle(ctx context.Context, s *suite, name, dir, log string, env []strin
 		return nil, err
 	}
 	defer output.Close()
-	tests, err := s.parse(output, "")
+	tests, err := s.parse(output, "", messages{})
 	if parent, _, _ := strings.Cut(name, "/"); tests[name] == "" && tests[parent] == failed {
 		tests[name] = failed // The parent's setup needs a broker.
 	}

@@ -71,10 +71,10 @@ func (v verdict) print(ours, kafka *result) {
 		if here == "" {
 			here = "not run"
 		}
-		fmt.Printf("  BROKEN %s: %s\n", name, here)
+		fmt.Printf("  BROKEN %s: %s\n%s", name, here, ours.messageLine(name))
 	}
 	for _, name := range v.unsteady {
-		fmt.Printf("  NOT ALWAYS %s: failed in one of two runs\n", name)
+		fmt.Printf("  NOT ALWAYS %s: failed in one of two runs\n%s", name, ours.messageLine(name))
 	}
 	for _, e := range v.stale {
 		fmt.Printf("  STALE waiting.txt:%d: no test of %s needs it\n", e.Line, e.Tests)

@@ -155,8 +155,8 @@ test test_topics ... ignored`, reading(cargoTests), map[string]string{"test_admi
 	}
 }
 
-func reading(parse func(io.Reader, string) (map[string]string, error)) func(string) (map[string]string, error) {
-	return func(text string) (map[string]string, error) { return parse(strings.NewReader(text), "") }
+func reading(parse func(io.Reader, string, messages) (map[string]string, error)) func(string) (map[string]string, error) {
+	return func(text string) (map[string]string, error) { return parse(strings.NewReader(text), "", messages{}) }
 }
 
 // TestReportIsFresh: docs/reference/compatibility.md is what the outcomes say.

@@ -40,8 +40,8 @@ var kafkaSuites = []suite{
 	},
 }
 
-// classTests reads results.tsv, which a listener in each JVM writes: class, test, outcome, and more. A test that has only begun has failed.
-func classTests(_ io.Reader, dir string) (map[string]string, error) {
+// classTests reads results.tsv, which a listener in each JVM writes: class, test, outcome, milliseconds and message. A test that has only begun has failed.
+func classTests(_ io.Reader, dir string, why messages) (map[string]string, error) {
 	f, err := os.Open(filepath.Join(dir, "results.tsv"))
 	if err != nil {
 		return nil, err
@@ -61,6 +61,9 @@ func classTests(_ io.Reader, dir string) (map[string]string, error) {
 			tests[name] = failed
 		case passed, failed, skipped:
 			tests[name] = outcome
+			if len(fields) > 4 {
+				why.add(name, fields[4])
+			}
 		default:
 			odd = fmt.Errorf("not understood: %s", line)
 		}

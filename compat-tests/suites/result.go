@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -26,6 +27,7 @@ type result struct {
 	commit, date   string
 	runs, seconds  int
 	tests          map[string]string
+	messages       messages
 }
 
 // count says how many tests ended that way.
@@ -66,6 +68,9 @@ func (r *result) merge(earlier *result) {
 			}
 		}
 	}
+	for name, text := range earlier.messages {
+		r.messages[name] = cmp.Or(r.messages[name], text)
+	}
 	r.runs += earlier.runs
 	r.seconds = max(r.seconds, earlier.seconds)
 }
@@ -84,7 +89,7 @@ func (r *result) write(path string) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "suite %s\nversion %s\nserver %s\ncommit %s\ndate %s\nruns %d\nseconds %d\n\n", r.suite, r.version, r.server, r.commit, r.date, r.runs, r.seconds)
 	for _, name := range slices.Sorted(maps.Keys(r.tests)) {
-		fmt.Fprintf(&b, "%s %s\n", r.tests[name], name)
+		fmt.Fprintf(&b, "%s %s\n%s", r.tests[name], name, r.messageLine(name))
 	}
 	return os.WriteFile(path, []byte(b.String()), 0o644)
 }
@@ -96,10 +101,11 @@ func readResult(path string) (*result, error) {
 		return nil, err
 	}
 	defer f.Close()
-	r := &result{tests: map[string]string{}}
+	r := &result{tests: map[string]string{}, messages: messages{}}
 	heads := map[string]*string{"suite": &r.suite, "version": &r.version, "server": &r.server, "commit": &r.commit, "date": &r.date}
 	numbers := map[string]*int{"runs": &r.runs, "seconds": &r.seconds}
 	head := true
+	test := "" // the last one read
 	lines := bufio.NewScanner(f)
 	for n := 1; lines.Scan(); n++ {
 		key, value, _ := strings.Cut(lines.Text(), " ")
@@ -114,6 +120,9 @@ func readResult(path string) (*result, error) {
 			}
 		case !head && slices.Contains([]string{passed, failed, skipped, flaky}, key) && value != "":
 			r.tests[value] = key
+			test = value
+		case test != "" && strings.HasPrefix(key, "\t"):
+			r.messages.add(test, lines.Text())
 		default:
 			return nil, fmt.Errorf("%s:%d: not understood: %s", path, n, lines.Text())
 		}

@@ -209,7 +209,13 @@ func (r *result) runTests(ctx context.Context, s *suite, server, here, dir, work
 	}
 	defer output.Close()
 	var parseErr error
-	r.tests, parseErr = s.parse(output, filepath.Join(work, "out"))
+	why := messages{}
+	r.tests, parseErr = s.parse(output, filepath.Join(work, "out"), why)
+	if server != noBroker { // an audit expects its tests to fail
+		why.hide(filepath.Dir(dir))
+		why.hide(filepath.Dir(here))
+		r.messages = why
+	}
 	if parseErr != nil || len(r.tests) == 0 {
 		return fmt.Errorf("no test can be read from %s: %w\n%s", log, errors.Join(parseErr, err), end(log))
 	}

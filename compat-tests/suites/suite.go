@@ -34,8 +34,8 @@ type suite struct {
 	// and $TOOL this folder and reference/kafka. $ONLY, if not empty, is a file with the names of the tests that are asked about; a script may run all the
 	// same. Its exit code does not count, what parse reads does.
 	run string
-	// parse reads the outcome of each test from what run printed and left in the folder.
-	parse func(output io.Reader, dir string) (map[string]string, error)
+	// parse reads the outcome of each test from what run printed and left in the folder. It adds their messages to why.
+	parse func(output io.Reader, dir string, why messages) (map[string]string, error)
 	// audit describes how to run the suite with no broker.
 	audit auditPlan
 }
