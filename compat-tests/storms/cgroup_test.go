@@ -36,7 +36,7 @@ func requireCgroup(t *testing.T) {
 	t.Helper()
 	dir, err := newCgroup()
 	if err != nil {
-		t.Skipf("needs a cgroup: %v", err)
+		sluicetest.SkipMissing(t, "needs a cgroup: %v", err)
 	}
 	must(t, os.Remove(dir))
 }
