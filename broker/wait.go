@@ -12,6 +12,7 @@ import (
 	"sluice/internal/addon/records/recordfilter"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/client"
+	"sluice/internal/contract/waitwire"
 )
 
 // WaitForGroup returns once a group has committed every record of its topics. If ctx ends first, the
@@ -77,7 +78,7 @@ func (b *Broker) wait(ctx context.Context, until func(*kgo.Client, *schemas.Clie
 	if err != nil {
 		return err
 	}
-	kafka, registry, err := n.OperatorClients(connections, client.WaitClientID)
+	kafka, registry, err := n.OperatorClients(connections, waitwire.ClientID)
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/auth/acl"
-	"sluice/internal/client"
 	"sluice/internal/contract/kafkaversion"
+	"sluice/internal/contract/waitwire"
 	"sluice/replication/metadata"
 )
 
@@ -22,7 +22,7 @@ func (c *Context) kafka() *kafkaversion.Broker {
 	if h.Kafka == nil || c.origin != originNetwork || h.Kind != BrokerListener || peerClientID.MatchString(c.ClientID) {
 		return nil
 	}
-	if c.ClientID == client.WaitClientID { // or a test with SQS clients could not wait for its queue
+	if c.ClientID == waitwire.ClientID { // or a test with SQS clients could not wait for its queue
 		return nil
 	}
 	return h.Kafka

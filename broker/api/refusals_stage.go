@@ -4,11 +4,11 @@ package api
 // producer's or a consumer's API is visible without any code of its own.
 
 import (
+	"cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/broker/refusal"
-	"sluice/internal/client"
 	"sluice/internal/contract/report"
 )
 
@@ -26,9 +26,9 @@ func unattendedOf(request kmsg.Request) unattended {
 	case *kmsg.FetchRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest:
 		return unattended{kind: report.RefusedFetch}
 	case *kmsg.ShareFetchRequest:
-		return unattended{report.RefusedFetch, client.Text(r.GroupID)}
+		return unattended{report.RefusedFetch, *cmp.Or(r.GroupID, new(""))}
 	case *kmsg.ShareAcknowledgeRequest:
-		return unattended{report.RefusedAcknowledgements, client.Text(r.GroupID)}
+		return unattended{report.RefusedAcknowledgements, *cmp.Or(r.GroupID, new(""))}
 	case *kmsg.OffsetCommitRequest:
 		return unattended{report.RefusedOffsets, r.Group}
 	case *kmsg.AddOffsetsToTxnRequest:

@@ -10,7 +10,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/broker/testhook/trace"
-	"sluice/internal/client"
+	"sluice/internal/contract/waitwire"
 )
 
 // peerClientID matches the client IDs of brokers' connections to each other.
@@ -19,7 +19,7 @@ var peerClientID = regexp.MustCompile(`^broker-\d+-`)
 // claimsInternal reports whether the request claims to come from a node, or from a command that is
 // looking up the admin port or waiting for a test. It must grant nothing.
 func (c *Context) claimsInternal() bool {
-	return c.handlers.Kind == ControllerListener || c.ClientID == config.AdminLookupClientID || c.ClientID == client.WaitClientID ||
+	return c.handlers.Kind == ControllerListener || c.ClientID == config.AdminLookupClientID || c.ClientID == waitwire.ClientID ||
 		peerClientID.MatchString(c.ClientID)
 }
 

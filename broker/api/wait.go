@@ -7,8 +7,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/fetchsession"
-	"sluice/internal/client"
 	"sluice/internal/contract/topicpartition"
+	"sluice/internal/contract/waitwire"
 	"sluice/replication/partition"
 )
 
@@ -16,7 +16,7 @@ import (
 // In Kafka's terms the group is stable until its next heartbeat, and the wait would overlook that topic.
 func (c *Context) describeConsumerGroup(m *group.Machine, id string) kmsg.ConsumerGroupDescribeResponseGroup {
 	d := m.DescribeConsumerGroup(id)
-	if c.ClientID == client.WaitClientID && m.HasStaleRegexes(id) {
+	if c.ClientID == waitwire.ClientID && m.HasStaleRegexes(id) {
 		d.State = "Assigning"
 	}
 	return d
@@ -78,12 +78,12 @@ func changesAssignment(response kmsg.Response) bool {
 // describeClassicGroup tells a wait more than Kafka tells any client. A consumer that a test polls by
 // hand can hold up a rebalance for minutes, and a killed one stays a member for its session.
 func describeClassicGroup(c *Context, m *group.Machine, id string) kmsg.DescribeGroupsResponseGroup {
-	if c.ClientID != client.WaitClientID {
+	if c.ClientID != waitwire.ClientID {
 		return m.DescribeGroup(id, c.Version)
 	}
 	d, abandoned := m.DescribeGroupForWait(id, c.Version)
 	if abandoned {
-		d.State = client.AbandonedState
+		d.State = waitwire.AbandonedState
 	}
 	return d
 }

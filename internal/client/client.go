@@ -15,13 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// WaitClientID is the client ID of a wait. A broker keeps such requests from the faults and traces that
-// a test means for its own clients.
-const WaitClientID = "sluice-wait"
-
-// AbandonedState is the state that only a wait sees, of a classic group whose members have all been killed.
-const AbandonedState = "Abandoned"
-
 // Error is a failed request, in parts so that a front end can reword it.
 type Error struct {
 	Attempt string // completes "cannot ...", such as "list ACLs"

@@ -75,6 +75,10 @@ var bans = []ban{
 		why: "handlers use the interfaces of internal/broker/backend",
 	},
 	{
+		from: []string{"broker/api"}, to: []string{"internal/client"},
+		why: "what handlers and clients agree on belongs in internal/contract",
+	},
+	{
 		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"internal/broker/node/...", "broker/api"},
 		why: "the node and the handlers are built from these packages",
 	},

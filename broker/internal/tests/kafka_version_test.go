@@ -16,6 +16,7 @@ import (
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
 	"sluice/internal/contract/kafkaversion"
+	"sluice/internal/contract/waitwire"
 	"sluice/protocol/frame"
 )
 
@@ -147,7 +148,7 @@ func TestKafkaVersion_AWaitGetsEveryAPI(t *testing.T) {
 	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{KafkaVersion: "3.9"}, func(c *brokertest.Cluster) {
 		request := &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"jobs"}}
-		c.Must(request.RequestWith(c.Context(), c.Client(kgo.ClientID(client.WaitClientID)).Broker(1)))
+		c.Must(request.RequestWith(c.Context(), c.Client(kgo.ClientID(waitwire.ClientID)).Broker(1)))
 		_, err := request.RequestWith(c.Context(), c.Kafka.Broker(1))
 		c.Equal(client.IsUnsupportedRequest(err), "true")
 	})
@@ -156,7 +157,7 @@ func TestKafkaVersion_AWaitGetsEveryAPI(t *testing.T) {
 func TestKafkaVersion_AnIncompleteDescriptionKeepsTheDeadLetterTopic(t *testing.T) {
 	t.Parallel()
 	brokertest.RunWith(t, 1, broker.Config{KafkaVersion: "3.9"}, func(c *brokertest.Cluster) {
-		c.Must(queue.NewClient(c.Client(kgo.ClientID(client.WaitClientID))).Create(c.Context(), queue.Spec{Name: "jobs", DeadLetterTopic: "dlq.failed"}))
+		c.Must(queue.NewClient(c.Client(kgo.ClientID(waitwire.ClientID))).Create(c.Context(), queue.Spec{Name: "jobs", DeadLetterTopic: "dlq.failed"}))
 		described, err := queue.NewClient(c.Kafka).Describe(c.Context(), "jobs")
 		c.Equal(err != nil, "true")
 		c.Equal(described.DeadLetterTopic, "dlq.failed")

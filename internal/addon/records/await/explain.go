@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/client"
 	"sluice/internal/client/transactions"
 	"sluice/internal/contract/report"
+	"sluice/internal/contract/waitwire"
 )
 
 const (
@@ -81,7 +81,7 @@ func Refusals(ctx context.Context, cl *kgo.Client) (all []error) {
 		// The wait's own error matters more than a broker that does not respond.
 		recent, _ := readReport(ctx, cl, b.NodeID, report.OfRefusals)
 		for _, r := range recent.Latest {
-			if r.ClientID != client.WaitClientID {
+			if r.ClientID != waitwire.ClientID {
 				all = append(all, errRefused(b.NodeID, r))
 			}
 		}

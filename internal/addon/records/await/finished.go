@@ -15,6 +15,7 @@ import (
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/waitwire"
 )
 
 // The states of a group that the waits distinguish.
@@ -22,7 +23,7 @@ const (
 	empty       = "Empty"
 	stable      = "Stable"
 	reconciling = "Reconciling"
-	abandoned   = client.AbandonedState
+	abandoned   = waitwire.AbandonedState
 )
 
 var errMembersChanged = errors.New("the members of a group are changing")

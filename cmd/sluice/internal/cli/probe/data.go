@@ -19,7 +19,7 @@ import (
 	"sluice/internal/addon/records/await"
 	"sluice/internal/addon/records/recordfilter"
 	"sluice/internal/base/units"
-	"sluice/internal/client"
+	"sluice/internal/contract/waitwire"
 )
 
 type dataFlags struct {
@@ -92,7 +92,7 @@ func (d *dataFlags) check(cmd *cobra.Command) error {
 func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Flags) (string, error) {
 	var c *connect.Client
 	err := untilReady(ctx, func() (err error) {
-		c, err = f.Open(ctx, kgo.ClientID(client.WaitClientID))
+		c, err = f.Open(ctx, kgo.ClientID(waitwire.ClientID))
 		return err
 	})
 	if err != nil {
