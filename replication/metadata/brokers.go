@@ -182,12 +182,13 @@ func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) b
 	}
 }
 
-// usableBrokers returns the brokers that replicas can be placed on, by id.
+// usableBrokers returns the brokers that replicas can be placed on, by id. A stopping broker counts
+// as fenced. Kafka leaves it out, so three brokers refuse three replicas during each stop.
 func (m *Machine) usableBrokers() []usableBroker {
 	var usable []usableBroker
 	for id, b := range btree.All(m.next.brokers) {
-		if !m.shuttingDown(id) && b.hasUncordonedDirectory() {
-			usable = append(usable, usableBroker{id, b.Rack, b.Fenced})
+		if b.hasUncordonedDirectory() {
+			usable = append(usable, usableBroker{id, b.Rack, !m.next.active(id)})
 		}
 	}
 	return usable

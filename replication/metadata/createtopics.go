@@ -262,7 +262,7 @@ func (m *Machine) placedReplicas(in *kmsg.CreateTopicsRequestTopic) ([][]BrokerI
 	return all, rejected
 }
 
-// place returns the assignments of new partitions, each with at least one active replica.
+// place returns the assignments of new partitions, each with an active first replica.
 func (m *Machine) place(partitions, factor int) ([][]BrokerID, *Error) {
 	p := newPlacer(m.random, m.usableBrokers())
 	if rejected := p.check(factor); rejected != nil {
@@ -271,9 +271,6 @@ func (m *Machine) place(partitions, factor int) ([][]BrokerID, *Error) {
 	all := make([][]BrokerID, partitions)
 	for i := range all {
 		all[i] = p.place(factor)
-		if len(m.next.activeOf(all[i])) == 0 {
-			return nil, reject(kerr.InvalidReplicationFactor, "All brokers are currently fenced or in controlled shutdown.")
-		}
 	}
 	return all, nil
 }

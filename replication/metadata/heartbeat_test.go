@@ -69,8 +69,19 @@ func TestHeartbeat_ControlledShutdownWaits(t *testing.T) {
 		}
 		m.sessions[2].shutdownOffset = 10
 		expect(t, test, beat(t, m, 2, kmsg.BrokerHeartbeatRequest{WantShutdown: true}), test.want)
-		expect(t, "brokers for new replicas", len(m.usableBrokers()), 5)
 	}
+}
+
+func TestPlace_StoppingBrokerCountsAsFenced(t *testing.T) {
+	m := withBroker(t, levelCordoned)
+	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 2, InControlledShutdown: true})
+	for factor, want := range map[int]string{1: "[[1] [1]]", 2: "[[1 2] [1 2]]"} {
+		replicas, _ := m.place(2, factor)
+		expect(t, factor, replicas, want)
+	}
+	replay(t, m, &logrecord.BrokerRegistrationChangeRecord{BrokerID: 1, InControlledShutdown: inControlledShutdown})
+	_, rejected := m.place(1, 1)
+	expect(t, "every broker stops", code(rejected.Code), "INVALID_REPLICATION_FACTOR")
 }
 
 // withBroker returns a machine at a metadata version, whose unfenced broker 1 has two directories.
