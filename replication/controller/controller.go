@@ -267,34 +267,6 @@ func (c *Controller) receive(first func()) error {
 	return c.advance()
 }
 
-// resignAndWait steps down before shutdown, so that the other voters need not wait for a timeout.
-func (c *Controller) resignAndWait(timer *time.Timer) error {
-	if !c.Resign() {
-		return nil
-	}
-	until := c.options.MonotonicMs() + c.options.Timing.FetchTimeoutMs/2
-	for {
-		if err := c.advance(); err != nil {
-			c.fail(err)
-			return err
-		}
-		left := until - c.options.MonotonicMs()
-		if c.core.ResignationKnown() || left <= 0 {
-			return nil
-		}
-		// Only the core ticks here. Other work that is due would make this loop spin.
-		timer.Reset(time.Duration(min(c.core.NextTickMs(), until)-c.options.MonotonicMs()) * time.Millisecond)
-		select {
-		case call := <-c.calls:
-			call()
-		case t := <-c.queue:
-			refuse([]*task{t}, ErrNotController)
-		case <-timer.C:
-			c.core.Tick(c.options.MonotonicMs())
-		}
-	}
-}
-
 // untilTick returns how long an idle loop may sleep.
 func (c *Controller) untilTick() time.Duration {
 	nowMs := c.options.MonotonicMs()
@@ -379,8 +351,8 @@ func (c *Controller) fail(err error) {
 	c.log.Error("controller failed; rejecting operations until the node restarts", zap.Error(err))
 }
 
-// Close stops the controller, resigns leadership and closes the log. Pending operations fail. It
-// waits for Run if that has started.
+// Close stops the controller, resigns leadership and closes the log. Operations that are not
+// committed shortly fail. It waits for Run if that has started.
 func (c *Controller) Close() error { return c.close() }
 
 func (c *Controller) closeOnce() error {
