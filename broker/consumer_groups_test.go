@@ -69,7 +69,7 @@ func TestV23_ConsumerProtocolBasics(t *testing.T) {
 	}
 	static := func(r *heartbeat) { r.InstanceID = new("i") }
 
-	beat(t, cl, "a", 5, kerr.GroupIDNotFound)
+	beat(t, cl, "a", 5, kerr.UnknownMemberID)
 	beat(t, cl, "a", 0, kerr.InvalidRequest, func(r *heartbeat) { r.SubscribedTopicNames = nil })
 	beat(t, cl, "a", 0, kerr.UnsupportedAssignor, func(r *heartbeat) { r.ServerAssignor = new("unknown") })
 	beat(t, cl, "a", 0, kerr.InvalidRegularExpression, func(r *heartbeat) { r.SubscribedTopicRegex = new("([") })

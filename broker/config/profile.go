@@ -91,7 +91,8 @@ dev profile with controllers in other processes logs a warning at start.
 	}
 	fmt.Fprint(out, `
 Consumers in classic groups choose their own session timeout, 45 s in most clients. In the dev profile, the successor of
-a killed consumer [waits only 5 s](../guides/groups.md#restarting-a-classic-consumer).
+a killed consumer [waits only 5 s](../guides/groups.md#restarting-a-classic-consumer). After a restart without data,
+the members of every type of group [join again](../guides/groups.md#restarting-the-broker-without-its-data).
 
 ## Internal topics in the dev profile
 

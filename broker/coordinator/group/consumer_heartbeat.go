@@ -20,7 +20,7 @@ func (m *Machine) ConsumerHeartbeat(nowMs int64, req *ConsumerHeartbeatRequest) 
 	resp, err := handle(req)
 	if err != nil {
 		o.rollback()
-		resp = heartbeatError(err)
+		resp = heartbeatError(m.rejoinIfLost(req.MemberEpoch, err))
 	}
 	return resp, o.effects
 }

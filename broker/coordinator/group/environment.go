@@ -18,6 +18,9 @@ type Environment struct {
 	Share func(groupID string) ShareConfig
 	// DeadLetterTopic returns a share group's dead-letter topic, or "". Nil means that no group has one.
 	DeadLetterTopic func(groupID string) string
+	// RejoinLostGroups tells a member whose group does not exist to join again, where Kafka returns
+	// GROUP_ID_NOT_FOUND. It suits a broker that often restarts without its data.
+	RejoinLostGroups bool
 }
 
 // Topics is an immutable snapshot of the cluster's topics, safe for concurrent use.

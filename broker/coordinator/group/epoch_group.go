@@ -81,6 +81,16 @@ func (m *Machine) errNoGroup(id string, kind groupType) error {
 	return errorf(kerr.GroupIDNotFound, "Group %s is not a %s group.", id, kind)
 }
 
+// rejoinIfLost applies RejoinLostGroups to the error for a member at that epoch. Clients stop at
+// GROUP_ID_NOT_FOUND, but join again after UNKNOWN_MEMBER_ID. A refused join keeps its error, or the
+// client would repeat it for ever.
+func (m *Machine) rejoinIfLost(epoch int32, err error) error {
+	if m.env.RejoinLostGroups && epoch > joinEpoch && codeOf(err) == kerr.GroupIDNotFound.Code {
+		return errorf(kerr.UnknownMemberID, "%v The member must join again.", err)
+	}
+	return err
+}
+
 func (o *op) deleteMember(g managedGroup, id string) {
 	for _, recordType := range recordTypesOf[g.common().kind].ofMember() {
 		o.write(g, recordType, id, nil)

@@ -90,7 +90,7 @@ func (o *op) validateCommit(c committer) (fence partitionFence, err error) {
 		fence, err = g.validateCommit(o, c)
 	case c.generation < 0: // replaying the offsets creates the group
 	case c.knowsEpochs:
-		err = kerr.GroupIDNotFound
+		err = o.rejoinIfLost(c.generation, kerr.GroupIDNotFound)
 	default:
 		err = kerr.IllegalGeneration
 	}

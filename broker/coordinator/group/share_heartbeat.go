@@ -49,6 +49,7 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 	g, err := o.admitToShare(cfg, req)
 	if err != nil {
 		o.rollback()
+		err = m.rejoinIfLost(req.MemberEpoch, err)
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: codeOf(err), ErrorMessage: new(err.Error())}, nil, o.effects
 	}
 	if req.MemberEpoch == leaveEpoch {

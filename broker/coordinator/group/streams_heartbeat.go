@@ -59,7 +59,7 @@ func (m *Machine) StreamsHeartbeat(nowMs int64, req *StreamsHeartbeatRequest) (S
 	}
 	if err != nil {
 		o.rollback()
-		result = StreamsHeartbeatResult{Response: streamsRefusal(err)}
+		result = StreamsHeartbeatResult{Response: streamsRefusal(m.rejoinIfLost(req.MemberEpoch, err))}
 	}
 	return result, o.effects
 }

@@ -170,7 +170,7 @@ func (n *Node) newScrubber() *replica.Scrubber {
 // openCoordinators creates the coordinators in dependency order: the marker writer needs the
 // group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
 func (n *Node) openCoordinators() {
-	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log}
+	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Dev: n.options.Dev}
 	forGroups := node
 	forGroups.Clock = sessionClock{n.clock, node.Clock}
 	n.groups = coordhost.NewGroups(forGroups, n.rebalanced)

@@ -25,4 +25,5 @@ type Node struct {
 	Image    func() *metadata.Image
 	Clock    clock.Clock
 	Log      *zap.Logger
+	Dev      bool // the node runs the dev profile
 }

@@ -50,7 +50,8 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 	}
 	g := &Groups{log: n.Log, rebalanced: rebalanced, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
 	env := group.Environment{
-		Topics: g.topics.Load,
+		Topics:           g.topics.Load,
+		RejoinLostGroups: n.Dev,
 		Streams: func(id string) group.StreamsConfig {
 			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
 			return group.StreamsConfig(n.Settings.Broker().StreamsGroup(overrides))
