@@ -17,7 +17,7 @@ import (
 // libraries are the programs of TestEvents. Each has an idempotent producer and a read_committed
 // group consumer of one topic, and never replaces them. Timeouts and retries are the library's defaults.
 //
-// A program gets BOOTSTRAP, TOPIC, PARTITIONS and optionally TRANSACTIONAL_ID in its environment.
+// A program's environment has BOOTSTRAP, TOPIC, PARTITIONS and optionally TRANSACTIONAL_ID and GROUP_PROTOCOL.
 // It prints "read KEY" for each record that it consumes. It reads these commands from its standard
 // input, and prints "ok" or "failed REASON" when one has completed:
 //
@@ -30,6 +30,9 @@ var libraries = []client{
 	goProgram("sarama"),
 	installedAs("kafkajs", "kafkajs", "events.js"),
 	installedAs("aiokafka", "aiokafka", "aiokafka_events.py"),
+	kip848(javaProgram("java", "Events", "4.4.0", "1.7.36")),
+	kip848(installedAs("confluent-kafka", "librdkafka", "confluent_events.py")),
+	kip848(goProgram("franz-go")),
 }
 
 // installedAs returns a client that runs a script with the installation of a row of the matrix.
@@ -81,6 +84,7 @@ func startApplication(t *testing.T, c client, bootstrap []string, e event) *appl
 	t.Cleanup(func() { input.Close() })
 
 	env := []string{"BOOTSTRAP=" + strings.Join(bootstrap, ","), "TOPIC=" + c.name, fmt.Sprint("PARTITIONS=", e.partitions)}
+	env = append(env, c.env...)
 	if e.transactional {
 		env = append(env, "TRANSACTIONAL_ID="+c.name)
 	}

@@ -58,13 +58,17 @@ func newBrokers(t *testing.T, e event) (brokers []sluicetest.Broker) {
 			brokers = append(brokers, node)
 		}
 	case *record:
-		brokers = append(brokers, sluicetest.NewKafka(t, reference(), setting))
+		node := sluicetest.NewKafka(t, reference(), setting)
+		if e.newClusterID {
+			node.SetNextClusterID("YW5vdGhlci1jbHVzdGVyIQ")
+		}
+		brokers = append(brokers, node)
 	default:
 		node := sluicetest.New(t, "--set", setting)
 		node.Under = e.under
-		// Like Kafka here, the broker keeps its cluster ID without its data. A new ID makes Java 4.4
-		// bootstrap again, and a race in that client then sometimes stops its consumer.
-		node.Args = append(node.Args, "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qg")
+		if !e.newClusterID {
+			node.Args = append(node.Args, "--cluster-id", "MkU3OEVBNTcwNTJENDM2Qg")
+		}
 		brokers = append(brokers, node)
 	}
 	return brokers
@@ -76,13 +80,13 @@ func deploy(t *testing.T, e event) *deployment {
 	for _, b := range d.brokers {
 		d.bootstrap = append(d.bootstrap, b.Bootstrap())
 	}
-	for _, c := range libraries {
+	for _, c := range d.libraries() {
 		d.topics = append(d.topics, c.name)
 	}
 	d.startBrokers()
 	d.createTopics()
 	d.awaitCoordinators()
-	for _, c := range libraries {
+	for _, c := range d.libraries() {
 		d.applications = append(d.applications, startApplication(t, c, d.bootstrap, e))
 	}
 	d.each(func(a *application) {
@@ -166,7 +170,7 @@ func (d *deployment) awaitCoordinators() {
 			return kerr.ErrorForCode(response.ErrorCode)
 		})
 	}
-	for _, c := range libraries {
+	for _, c := range d.libraries() {
 		d.withClient(func(ctx context.Context, cl *kgo.Client) error {
 			_, err := kadm.NewClient(cl).FetchOffsets(ctx, c.name)
 			if errors.Is(err, kerr.GroupIDNotFound) {

@@ -27,22 +27,31 @@ type event struct {
 	cluster       bool               // three nodes, in place of one development broker
 	under         []string           // the command that runs the development broker, if any
 	transactional bool               // the producers write in transactions
+	groups        bool               // it affects the members of groups, so the libraries also run with KIP-848
+	newClusterID  bool               // a broker that has lost its data gets another cluster ID
+	spared        []string           // libraries that must have no symptom, although they have some on Kafka
 	partitions    int                // of each topic; 3 by default
 	configs       map[string]*string // of each topic
 }
 
 var events = []event{
-	{name: "restart", happen: restart},
-	{name: "restart-without-data", happen: restartWithoutData},
+	{name: "restart", happen: restart, groups: true},
+	{name: "restart-without-data", happen: restartWithoutData, groups: true, spared: []string{"java-848"}},
 	{name: "recreated-topic", happen: recreateTopics},
 	{name: "emptied-topic", happen: emptyTopics},
 	{name: "rejected-record", happen: sendLargeRecord, configs: map[string]*string{"max.message.bytes": new("100000")}},
 	{name: "abort", happen: abort, transactional: true},
+	{name: "new-cluster", happen: restartWithoutData, long: true, groups: true, newClusterID: true, spared: []string{"java-848"}},
 	{name: "crash", happen: crash, long: true},
 	{name: "all-nodes-stop", happen: restart, long: true, cluster: true},
 	{name: "broker-pause", happen: pauseBroker, long: true},
-	{name: "client-pause", happen: pauseClients, long: true},
+	{name: "client-pause", happen: pauseClients, long: true, groups: true},
 	{name: "backlog", happen: backlog, long: true, partitions: 100, under: smallContainer},
+}
+
+// libraries returns those that go through the event.
+func (e event) libraries() []client {
+	return slices.DeleteFunc(slices.Clone(libraries), func(c client) bool { return c.consumerProtocol && !e.groups })
 }
 
 const smallValue = 100 // bytes
@@ -62,8 +71,8 @@ func TestEvents(t *testing.T) {
 		t.Run(e.name, func(t *testing.T) {
 			t.Parallel()
 			d := deploy(t, e)
-			if !*record {
-				for _, a := range d.applications {
+			for _, a := range d.applications {
+				if !*record && !slices.Contains(e.spared, a.Name) {
 					a.allowed = kafka.get(t, e.name, a.Name)
 				}
 			}
@@ -73,7 +82,7 @@ func TestEvents(t *testing.T) {
 				if *record {
 					kafka.add(t, e.name, a.Name, a.outcome)
 				} else if slices.ContainsFunc(a.outcome, func(s symptom) bool { return !slices.Contains(a.allowed, s) }) {
-					t.Errorf("%s has %v, but on Kafka only %v", a.Name, a.outcome, a.allowed)
+					t.Errorf("%s has %v, but may have only %v", a.Name, a.outcome, a.allowed)
 				}
 			}
 		})

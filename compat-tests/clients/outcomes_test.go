@@ -38,7 +38,7 @@ type outcomes struct {
 	cells map[string]outcome // by cell
 }
 
-func cell(event, library string) string { return fmt.Sprintf("%-21s %-11s", event, library) }
+func cell(event, library string) string { return fmt.Sprintf("%-21s %-14s", event, library) }
 
 func loadOutcomes(t *testing.T) *outcomes {
 	text, err := os.ReadFile(outcomesFile)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 )
@@ -89,7 +90,12 @@ func (k *Kafka) format() {
 	}
 }
 
-// Erase implements Broker. It formats the directory again, with the same cluster ID.
+// SetNextClusterID sets the cluster ID that the broker has after Erase.
+func (k *Kafka) SetNextClusterID(id string) {
+	k.formatCommand[slices.Index(k.formatCommand, "--cluster-id")+1] = id
+}
+
+// Erase implements Broker. It formats the directory again, by default with the same cluster ID.
 func (k *Kafka) Erase() {
 	k.t.Helper()
 	if err := os.RemoveAll(k.dataDir); err != nil {

@@ -4,14 +4,20 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func startFranzGo() commands {
 	ctx := context.Background()
-	consumer := must(kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+	consuming := []kgo.Opt{
+		kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+	}
+	if os.Getenv("GROUP_PROTOCOL") == "consumer" {
+		consuming = append(consuming, kgo.ServerSideBalancer())
+	}
+	consumer := must(kgo.NewClient(consuming...))
 	go func() {
 		for {
 			fetches := consumer.PollFetches(ctx)

@@ -24,6 +24,7 @@ public class Events {
 
     static void consume() {
         Map<String, Object> config = Map.of("bootstrap.servers", BOOTSTRAP, "group.id", TOPIC,
+            "group.protocol", System.getenv().getOrDefault("GROUP_PROTOCOL", "classic"),
             "auto.offset.reset", "earliest", "isolation.level", "read_committed");
         var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new ByteArrayDeserializer());
         consumer.subscribe(List.of(TOPIC));

@@ -15,7 +15,12 @@ def report(line):
 
 
 def consume():
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": TOPIC, "auto.offset.reset": "earliest"})
+    consumer = Consumer({
+        "bootstrap.servers": BOOTSTRAP,
+        "group.id": TOPIC,
+        "group.protocol": os.environ.get("GROUP_PROTOCOL", "classic"),
+        "auto.offset.reset": "earliest",
+    })
     consumer.subscribe([TOPIC])
     while True:
         message = consumer.poll(1)
