@@ -147,7 +147,7 @@ var systemTime = []string{
 	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/base/memory", "internal/broker/web",
-	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/topiclog",
+	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/peer/outage", "internal/broker/topiclog",
 	"internal/broker/service", "internal/addon/balancer", "internal/addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.

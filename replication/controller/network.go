@@ -32,7 +32,7 @@ type Network interface {
 type tcpNetwork struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
-	dial     func(ctx context.Context, network, address string) (net.Conn, error)
+	dial     func(ctx context.Context, network, address string) (net.Conn, error) // for probes
 	fetching *transport.Client
 	asking   *transport.Client
 	timeout  time.Duration
@@ -44,13 +44,17 @@ type tcpNetwork struct {
 const maxResponseBytes = maxBatchBytes + 64<<20
 
 func newTCPNetwork(o Options) *tcpNetwork {
-	n := &tcpNetwork{dial: o.Dial, timeout: time.Duration(o.Timing.RequestTimeoutMs) * time.Millisecond}
+	n := &tcpNetwork{dial: o.DialProbe, timeout: time.Duration(o.Timing.RequestTimeoutMs) * time.Millisecond}
+	if n.dial == nil {
+		n.dial = o.Dial
+	}
 	if n.dial == nil {
 		n.dial = new(net.Dialer).DialContext
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	to := transport.Options{
 		ClientID: fmt.Sprintf("raft-client-%d", o.Machine.NodeID), Dial: o.Dial, MaxResponseBytes: maxResponseBytes, ConnectTimeout: n.timeout, Log: o.Log,
+		Connecting: o.Connecting,
 	}
 	n.fetching, n.asking = transport.New(to), transport.New(to)
 	return n

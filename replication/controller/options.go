@@ -56,6 +56,10 @@ type Options struct {
 	Snapshots    SnapshotPolicy
 
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) // to other nodes; nil for TCP
+	// DialProbe is Dial without TLS or a login, which a broker's listeners may refuse. Nil means Dial.
+	DialProbe func(ctx context.Context, network, address string) (net.Conn, error)
+	// Connecting is the transport.Options.Connecting of the connections made with Dial.
+	Connecting func(to transport.Node) (done func(error))
 	// Network sends requests to other nodes. Nil means connections made with Dial.
 	Network Network
 	// Background runs work that must not block the quorum. Nil starts a goroutine.

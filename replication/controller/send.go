@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -34,7 +35,8 @@ func (c *Controller) send(e quorum.Envelope) {
 	default:
 	}
 	req, minVersion := c.encodeRequest(e.Message)
-	c.network.Ask(transport.Node{ID: int32(e.To), Host: e.Address.Host, Port: int(e.Address.Port)}, req, minVersion, func(resp kmsg.Response, err error) {
+	to := transport.Node{ID: int32(e.To), Host: e.Address.Host, Port: int(e.Address.Port)}
+	c.network.Ask(to, req, minVersion, func(resp kmsg.Response, err error) {
 		m, err := c.answered(req, resp, err)
 		c.call(func() {
 			if err == nil && c.lostLeader != nil && *c.lostLeader == e.To {
@@ -42,10 +44,14 @@ func (c *Controller) send(e quorum.Envelope) {
 			}
 			c.warnIfBehind(m)
 			if err != nil {
-				c.log.Debug("quorum request failed", zap.Int32("to", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
+				log := c.log.Debug // Options.Connecting learns of failed connections
+				if resp != nil || errors.Is(err, errPeerIsBroker) || errors.Is(err, errNoAddress) {
+					log = c.refused.Warn
+				}
+				log("quorum request failed", zap.Stringer("peer", to), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
 				c.requestFailed(e, err)
 			} else if err := c.core.Response(e.To, e.ID, m); err != nil {
-				c.refused.Warn("unexpected quorum response", zap.Int32("from", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
+				c.refused.Warn("unexpected quorum response", zap.Stringer("peer", to), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
 			}
 		})
 	})
@@ -63,6 +69,9 @@ func (c *Controller) requestFailed(e quorum.Envelope, err error) {
 
 // answered converts a response or error to a core message.
 func (c *Controller) answered(req kmsg.Request, resp kmsg.Response, err error) (quorum.Message, error) {
+	if isFromBroker(resp, err) {
+		return nil, errPeerIsBroker
+	}
 	if unsupported := new(transport.Unsupported); errors.As(err, &unsupported) && req.Key() == int16(kmsg.Vote) {
 		return quorum.VoteResponse{Known: refusedKnown(quorum.UnsupportedVersion)}, nil
 	}
@@ -70,6 +79,24 @@ func (c *Controller) answered(req kmsg.Request, resp kmsg.Response, err error) (
 		return nil, err
 	}
 	return c.decodeResponse(resp)
+}
+
+var errPeerIsBroker = errors.New("the peer is not a controller: this address is a broker's listener; " +
+	"check the port in controller.quorum.voters or controller.quorum.bootstrap.servers")
+
+// isFromBroker recognizes a broker's listener, which has neither the metadata topic nor elections.
+func isFromBroker(resp kmsg.Response, err error) bool {
+	if unsupported, ok := errors.AsType[*transport.Unsupported](err); ok {
+		key := kmsg.Key(unsupported.Key)
+		return unsupported.Max < 0 && (key == kmsg.Vote || key == kmsg.BeginQuorumEpoch)
+	}
+	fetched, ok := resp.(*kmsg.FetchResponse)
+	if !ok {
+		return false
+	}
+	topic, _ := only(fetched.Topics)
+	p, _ := only(topic.Partitions)
+	return p.ErrorCode == kerr.UnknownTopicID.Code
 }
 
 // call queues f for Run's goroutine, which then advances the core.

@@ -24,6 +24,8 @@ type Loop struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when its goroutine has ended
 
+	failing bool // the last request got no response; only the goroutine uses it
+
 	mu struct {
 		sync.Mutex
 		plan    *pull.Plan
@@ -117,7 +119,7 @@ func (l *Loop) pause(ctx context.Context, waitMs int64) bool {
 	return true
 }
 
-var errNoAddress = errors.New("the leader has no registered inter-broker endpoint")
+var errNoAddress = errors.New("the leader has no registered inter-broker endpoint: check inter.broker.listener.name")
 
 // round sends one request and handles its response. It returns the delay before the next, as Next
 // does.
@@ -126,21 +128,24 @@ func (l *Loop) round(ctx context.Context) (waitMs int64) {
 	if request == nil {
 		return waitMs
 	}
-	node, ok := l.set.options.Address(l.at.leader)
-	if !ok {
-		l.Answered(request, nil, errNoAddress)
-		return 0
-	}
-	timeout := time.Duration(l.set.options.Settings().SocketTimeoutMs) * time.Millisecond
-	bounded, cancel := context.WithTimeout(ctx, timeout)
-	response, err := l.client.Request(bounded, node, request)
-	cancel()
+	response, err := l.send(ctx, request)
 	if ctx.Err() != nil {
 		return 0
 	}
-	if err != nil {
-		l.set.options.Log.Info("fetch from leader failed; retrying", zap.Stringer("peer", node), zap.Error(err))
+	if err != nil && !l.failing { // a line for each retry would fill the log
+		l.set.options.Log.Info("fetch from leader failed; retrying", zap.Int32("leader", int32(l.at.leader)), zap.Error(err))
 	}
+	l.failing = err != nil
 	l.Answered(request, response, err)
 	return 0
+}
+
+func (l *Loop) send(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	node, ok := l.set.options.Address(l.at.leader)
+	if !ok {
+		return nil, errNoAddress
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(l.set.options.Settings().SocketTimeoutMs)*time.Millisecond)
+	defer cancel()
+	return l.client.Request(ctx, node, request)
 }

@@ -32,6 +32,8 @@ type connection struct {
 	reader   *bufio.Reader   // used only by run, or with CallerReads by the caller once ready is closed
 	callers  atomic.Int32    // requests that are using this connection
 	state    connectionState // guarded by itself
+	done     func(error)     // from Options.Connecting; only report calls it
+	reported sync.Once
 }
 
 type connectionState struct {
@@ -54,7 +56,7 @@ type call struct {
 
 func newConnection(c *Client, to Node) *connection {
 	return &connection{
-		client: c, node: to,
+		client: c, node: to, done: c.options.Connecting(to),
 		ready: make(chan struct{}), broken: make(chan struct{}),
 		writing: make(chan struct{}, 1), inFlight: make(chan *call, maxInFlight),
 	}
@@ -82,6 +84,8 @@ func (c *connection) run() {
 
 // abandon closes the connection and keeps the first reason given.
 func (c *connection) abandon(reason error) {
+	// The end of an idle connection is no failure. Callers leave once broken is closed, so this comes first.
+	needed := !c.isReady() || c.callers.Load() > 0
 	c.state.Lock()
 	first := c.state.err == nil
 	if first {
@@ -93,8 +97,24 @@ func (c *connection) abandon(reason error) {
 	if opened != nil {
 		_ = opened.Close()
 	}
-	if first && !errors.Is(reason, ErrClosed) {
-		c.client.options.Log.Debug("connection ended", zap.Stringer("peer", c.node), zap.Error(reason))
+	if !first || errors.Is(reason, ErrClosed) {
+		return
+	}
+	c.client.options.Log.Debug("connection ended", zap.Stringer("peer", c.node), zap.Error(reason))
+	if needed && !errors.Is(reason, context.Canceled) {
+		c.report(reason)
+	}
+}
+
+// report passes the connection's first outcome to Options.Connecting.
+func (c *connection) report(err error) { c.reported.Do(func() { c.done(err) }) }
+
+func (c *connection) isReady() bool {
+	select {
+	case <-c.ready:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -172,14 +192,17 @@ func isSelfConnect(conn net.Conn) bool {
 	return ok && alsoTCP && near.Port == far.Port && near.IP.Equal(far.IP)
 }
 
-// apiVersionsVersion is supported by every KRaft node.
-const apiVersionsVersion = 3
+// The ApiVersions request that opens a connection.
+const (
+	apiVersionsVersion = 3 // every KRaft node supports it
+	setupCorrelationID = 0 // later requests count from 1
+)
 
 func (c *connection) learnVersions() error {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "sluice", "1"
 	req.SetVersion(apiVersionsVersion)
-	pending := newCall(req, 0)
+	pending := newCall(req, setupCorrelationID)
 	bytes, err := c.encode(req, pending)
 	if err != nil {
 		return err
@@ -366,6 +389,10 @@ func (c *connection) readResponse() error {
 	}
 	if err := pending.response.ReadFrom(body); err != nil {
 		return fmt.Errorf("decode %s v%d response: %w", kmsg.NameForKey(pending.key), pending.version, err)
+	}
+	// The setup proves too little: a node that demands a login tells anyone its versions.
+	if correlationID != setupCorrelationID {
+		c.report(nil)
 	}
 	pending.pooled = pooled
 	close(pending.done)

@@ -48,6 +48,10 @@ type Options struct {
 	// at a time. A cancellation then closes the connection, and only a request notices that the node
 	// has closed it.
 	CallerReads bool
+	// Connecting, unless nil, is called for each new connection. done is called at most once: with nil
+	// at the first response to a request, or with the reason why the connection has failed before that.
+	// Neither function may block or use the Client.
+	Connecting func(to Node) (done func(error))
 }
 
 // Defaults of Options, and the limit on in-flight requests per connection.
@@ -103,6 +107,9 @@ func New(o Options) *Client {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
+	if o.Connecting == nil {
+		o.Connecting = func(Node) func(error) { return func(error) {} }
+	}
 	o.MaxResponseBytes = cmp.Or(o.MaxResponseBytes, defaultMaxResponseBytes)
 	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, defaultConnectTimeout)
 	c := &Client{options: o}
@@ -147,15 +154,10 @@ func (c *Client) MaxVersion(node int32, key int16) (version int16, known bool) {
 	c.open.Lock()
 	existing := c.open.connections[node]
 	c.open.Unlock()
-	if existing == nil {
+	if existing == nil || !existing.isReady() {
 		return 0, false
 	}
-	select {
-	case <-existing.ready:
-		return existing.supported(key).max, true
-	default:
-		return 0, false
-	}
+	return existing.supported(key).max, true
 }
 
 // Disconnect closes the connection to a node, if there is one. Its in-flight requests fail with an

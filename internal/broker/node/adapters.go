@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net"
 	"slices"
 	"time"
 
@@ -76,7 +77,7 @@ func (c followerClient) Request(ctx context.Context, to transport.Node, request 
 // transportOptions returns the options for connecting to the named listener of other nodes.
 func (n *Node) transportOptions(clientID, listener string) transport.Options {
 	return transport.Options{
-		ClientID: clientID, Dial: n.dialer(listener), Log: n.log,
+		ClientID: clientID, Dial: n.dialer(listener), Log: n.log, Connecting: n.outages.Connecting,
 		ConnectTimeout:    time.Duration(n.static.SocketConnectionSetupTimeoutMs) * time.Millisecond,
 		ConnectTimeoutMax: time.Duration(n.static.SocketConnectionSetupTimeoutMaxMs) * time.Millisecond,
 	}
@@ -85,6 +86,14 @@ func (n *Node) transportOptions(clientID, listener string) transport.Options {
 // dialer returns the dialer for other nodes' listeners of the given name; nil means plain TCP.
 func (n *Node) dialer(listener string) ssl.Dialer {
 	return n.sasl.Dialer(listener, n.tls.Dialer(listener, n.options.Dial))
+}
+
+// dialPlain connects to another node without TLS or a login.
+func (n *Node) dialPlain(ctx context.Context, network, address string) (net.Conn, error) {
+	if n.options.Dial != nil {
+		return n.options.Dial(ctx, network, address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
 // fetchOptions returns the transport options of replica fetchers. Only the protocol limits the

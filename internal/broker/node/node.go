@@ -28,6 +28,7 @@ import (
 	"sluice/internal/broker/node/listener"
 	"sluice/internal/broker/node/liveconfig"
 	"sluice/internal/broker/peer/localclient"
+	"sluice/internal/broker/peer/outage"
 	"sluice/internal/broker/security/audit"
 	"sluice/internal/broker/security/authn"
 	"sluice/internal/broker/security/authz"
@@ -69,6 +70,7 @@ type Node struct {
 	activity     activity.Monitor // records only while a console shows its live view
 	localClients *localclient.Brokers
 	peerClients  peerClients
+	outages      *outage.Log
 	endpoints    []*endpoint   // those of the add-ons that are on
 	peers        listenerGroup // controller listeners; server is nil if there are none
 	*role                      // nil on a controller-only node
@@ -106,6 +108,7 @@ func New(o Options) *Node {
 	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
 	n.memory = memory.NewSoftAccountant(n.static.MemoryBytes(), memory.ItemsPerNode*n.static.MaxItemBytes())
 	n.settings = liveconfig.New(n.static, o.Log)
+	n.outages = outage.NewLog(o.Log)
 	n.resizeShares()
 	return n
 }

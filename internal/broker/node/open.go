@@ -108,6 +108,8 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 	o.Machine.InternalTopics = owntopic.Names()
 	o.Machine.FoldsCase = slices.ContainsFunc(n.dirs, (*logdir.Dir).FoldsCase)
 	o.Dial, o.Random, o.Log = n.dialer(o.Listener), cryptorand.Reader, n.log
+	o.DialProbe = n.dialPlain
+	o.Connecting = n.outages.Connecting
 	o.NowMs, o.MonotonicMs = n.clock.NowMs, monotonicMs()
 	if !n.options.Ephemeral {
 		reserved := vfs.WithReserve(n.disk, vfs.FilesOfMetadata())

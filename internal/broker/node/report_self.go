@@ -91,6 +91,7 @@ func (n *Node) reportContacts() []report.Contact {
 			Transport: func(listener string) transport.Options {
 				o := n.transportOptions(n.peerClientID("contact"), listener)
 				o.Log = zap.NewNop() // the findings have the errors
+				o.Connecting = nil
 				return o
 			},
 		}

@@ -166,7 +166,8 @@ func (b *Broker) tryRegister(ctx context.Context, req *kmsg.BrokerRegistrationRe
 	trying, cancel := context.WithTimeout(ctx, b.registrationTimeout)
 	defer cancel()
 	refused := fmt.Errorf("no controller responded: are the controllers in controller.quorum.voters or "+
-		"controller.quorum.bootstrap.servers running, and do they have the cluster.id in %s/%s?", b.dirs[0].Path(), checkpoint.MetaPropertiesFile)
+		"controller.quorum.bootstrap.servers running, and do they have the cluster.id in %s/%s? "+
+		"The log's warnings say why connections have failed", b.dirs[0].Path(), checkpoint.MetaPropertiesFile)
 	longest := min(b.interval, b.session/4)
 	backoff := retry.Policy{First: min(registrationBackoff, longest), Max: longest}
 	logged := false
