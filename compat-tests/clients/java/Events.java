@@ -31,7 +31,7 @@ public class Events {
         while (true) {
             try {
                 consumer.poll(Duration.ofSeconds(1)).forEach(r -> System.out.println("read " + r.key()));
-            } catch (KafkaException e) {
+            } catch (KafkaException | IllegalStateException e) { // 4.4 can throw the latter at a new cluster ID
                 System.err.println(e);
             }
         }
