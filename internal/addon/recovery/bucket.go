@@ -88,8 +88,8 @@ func (c *Cluster) restore(ctx context.Context, request backup.Request, step plan
 		return !slices.ContainsFunc(step.Losses, func(loss plan.Loss) bool { return loss.Text == damage })
 	}
 	if report.Refused && slices.ContainsFunc(report.Damage, unnamed) {
-		return errors.New("nothing was restored, because the bucket has more damage than the plan names: " +
-			strings.Join(report.Damage, "; ") + ". Add --verify, which reads every object before it plans")
+		return errors.New("nothing was restored, because that would lose more than the plan names: " +
+			strings.Join(report.Damage, "; ") + ". Look again; for damaged objects, add --verify, which reads every object before it plans")
 	}
 	if report.Refused {
 		request.AcceptLoss = true

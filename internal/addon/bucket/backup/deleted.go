@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/protocol/uuid"
 )
@@ -24,6 +25,12 @@ type Deletion struct {
 	// Quarters counts those of the period that have begun. Each makes a new state, or a quiet cluster would lose
 	// its running time at every restart.
 	Quarters int64 `json:"quarters,omitempty" doc:"How many quarters of the grace period have begun."`
+}
+
+// DeletionAdvice says how to remove a topic that is in the way of a restore. Its records may have no
+// backup, and a running client would create it again.
+func DeletionAdvice(topic string) string {
+	return fmt.Sprintf("stop its clients, save its records with `sluice copy %s %s`, delete it", shell.Operand(topic), shell.Quote(topic+"-saved"))
 }
 
 // backedUp reports whether the store has records of the topic.

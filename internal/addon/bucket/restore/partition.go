@@ -137,7 +137,7 @@ func (r *run) finish(ctx context.Context, v *view, step logplan.Step) error {
 	h := v.head
 	// The leader may have appeared during the restore, which would succeed with its later records in place.
 	if r.HasLaterRecords(h, step.Best.Log.EndOffset) {
-		return refusal{fmt.Errorf("it %w", plan.ErrLaterRecords)}
+		return refusal{fmt.Errorf("it %w", plan.LaterRecordsError(h.Topic.Name))}
 	}
 	if step.Abort {
 		request := kmsg.NewPtrWriteTxnMarkersRequest()

@@ -87,7 +87,7 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 	}
 	// An upload can take minutes, and a verification hours. Neither must wait for the other.
 	if !request.DryRun && !request.Verify {
-		if err := s.token.Acquire(ctx, 1); err != nil {
+		if err := s.acquireToken(ctx, progress); err != nil {
 			return nil, err
 		}
 		defer s.token.Release(1)
@@ -105,6 +105,16 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 	return s.restore(ctx, request, progress)
 }
 
+// acquireToken reports a wait, because the command takes a broker that sends nothing for unreachable.
+func (s *Service) acquireToken(ctx context.Context, progress func(string)) error {
+	acquired := s.token.TryAcquire(1)
+	if acquired {
+		return nil
+	}
+	progress("waiting for a running backup or restore")
+	return s.token.Acquire(ctx, 1)
+}
+
 // A run is one restore.
 type run struct {
 	*Service
@@ -120,11 +130,11 @@ type run struct {
 
 // restore surveys the store and the cluster, has package plan decide, and carries that out.
 func (s *Service) restore(ctx context.Context, request backup.Request, progress func(string)) (_ *backup.Report, err error) {
+	store := s.Tiered.Store()
+	progress("reading " + store.URL(""))
 	if err := s.recordDeletions(ctx, request); err != nil {
 		return nil, err
 	}
-	store := s.Tiered.Store()
-	progress("reading " + store.URL(""))
 	r := &run{Service: s, Plan: &plan.Plan{View: plan.View{Request: request}, Report: backup.NewReport()}, progress: progress}
 	if request.Repair {
 		r.fence, err = s.inspectOwnership(ctx, request, r.Report)
@@ -152,6 +162,7 @@ func (s *Service) restore(ctx context.Context, request backup.Request, progress 
 	if err := cmp.Or(r.verifyCopies(ctx), r.foreseeRewind(ctx)); err != nil {
 		return nil, err
 	}
+	r.reportBusyGroups(ctx)
 	begins := r.Begin()
 	if begins {
 		err = r.carryOut(ctx)

@@ -146,6 +146,30 @@ func (r *run) groups(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// reportBusyGroups asks for consent if run.groups is going to fail. By then the topics would be open,
+// and the members would repeat or skip their records. It ignores a coordinator that does not
+// respond, which may need this very restore.
+func (r *run) reportBusyGroups(ctx context.Context) {
+	readers := r.ReadersOfReturning()
+	if len(readers) == 0 {
+		return
+	}
+	admin := kadm.NewClient(r.kafka)
+	listing, endListing := context.WithTimeout(ctx, lookInterval)
+	defer endListing()
+	listed, _ := admin.ListGroups(listing) // has the groups of the brokers that have responded
+	ctx, cancel := context.WithTimeout(ctx, lookInterval)
+	defer cancel()
+	for _, g := range readers {
+		if l, exists := listed[g.Name]; !exists || l.State == "Empty" || l.State == "Dead" {
+			continue
+		}
+		if live, err := readGroup(ctx, admin, g); err == nil && len(plan.Lacking(g.Offsets, live.Offsets)) > 0 {
+			r.Report.Harm("the offsets of group " + g.Name + ", because it has members: stop them first, or they repeat or skip records")
+		}
+	}
+}
+
 var errHasMembers = errors.New("it has members: stop them, and restore again")
 
 func refuseIfActive(err error) error {

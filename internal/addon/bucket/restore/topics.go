@@ -14,17 +14,12 @@ import (
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/logcopy"
-	"sluice/internal/contract/queuewire"
-	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )
 
 // epochMargin is added to a topic's last known leader epoch. The old cluster may have had further
 // elections, and a client that saw them would ignore the metadata of a lower epoch.
 const epochMargin = 1000
-
-// deferredKeys are the topic configs that wait for the groups.
-var deferredKeys = []string{queuewire.DeleteOnAck, queuewire.KeepFinishedMs}
 
 // parallelPartitions exceeds backup.Parallel, because a partition mostly waits for the controller and the
 // catalog, which commit concurrent changes together.
@@ -68,7 +63,7 @@ func (r *run) topics(ctx context.Context) error {
 	var complete []*backup.Recoverable
 	for i, t := range r.Store.Topics {
 		if failures[i] != nil {
-			r.Report.Fail("topic %s: %v", t.Name, failures[i])
+			r.Report.Fail("topic %s: %v", t.Name, r.withRemedy(ctx, t.Name, failures[i]))
 		} else {
 			complete = append(complete, t)
 		}
@@ -79,6 +74,11 @@ func (r *run) topics(ctx context.Context) error {
 
 func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.Offset, slots topicSlots) error {
 	_, existed := r.Image().TopicByID(t.ID)
+	if existed {
+		if err := r.checkNotOverwritten(ctx, t); err != nil {
+			return err
+		}
+	}
 	if err := r.createTopic(ctx, t); err != nil {
 		return err
 	}
@@ -139,16 +139,4 @@ func (r *run) createTopic(ctx context.Context, t *backup.Recoverable) error {
 		}
 	}
 	return nil
-}
-
-func (r *run) deferredConfigs(ctx context.Context) error {
-	var records []logrecord.ClusterRecord
-	for _, t := range r.Store.Topics {
-		for _, key := range deferredKeys {
-			if value, set := t.Configs[key]; set && len(r.Report.Failures) == 0 {
-				records = append(records, &logrecord.ConfigRecord{ResourceType: int8(metadata.TopicResource), ResourceName: t.Name, Name: key, Value: &value})
-			}
-		}
-	}
-	return r.addRecords(ctx, records)
 }

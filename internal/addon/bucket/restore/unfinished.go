@@ -5,12 +5,15 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"go.uber.org/zap"
 
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/tier"
 	"sluice/protocol/uuid"
 )
@@ -74,6 +77,43 @@ func (s *Service) unfinished(ctx context.Context) (names []string, _ error) {
 	}
 	slices.Sort(names)
 	return names, err
+}
+
+// checkNotOverwritten returns errWritten if clients have written to the empty log of an interrupted
+// restore, and those records are uploaded. The store's latest history then equals the log, so the
+// restore would succeed without the deleted topic's records.
+func (r *run) checkNotOverwritten(ctx context.Context, t *backup.Recoverable) error {
+	i := slices.IndexFunc(r.Store.State.Topics, func(stored backup.Topic) bool { return stored.ID == t.ID })
+	if i < 0 {
+		return nil
+	}
+	stored := r.Store.State.Topics[i]
+	for _, index := range slices.Sorted(maps.Keys(t.Heads)) {
+		overwrites := func(e catalog.Epoch) bool {
+			return int32(e.Epoch) >= stored.LeaderEpoch+epochMargin && e.StartOffset < stored.UploadedEnds[index]
+		}
+		if !slices.ContainsFunc(t.Heads[index].Epochs, overwrites) {
+			continue
+		}
+		// After a complete restore to an earlier time, clients reuse those offsets on purpose.
+		if names, err := r.unfinished(ctx); !slices.Contains(names, t.Name) {
+			return err
+		}
+		return fmt.Errorf("partition %d: %w", index, errWritten)
+	}
+	return nil
+}
+
+// withRemedy adds the next step to the failure of a topic that clients have written to since its
+// restore was interrupted. Repeating the restore cannot complete such a topic.
+func (s *Service) withRemedy(ctx context.Context, topic string, failure error) error {
+	if !errors.Is(failure, errWritten) {
+		return failure
+	}
+	if names, _ := s.unfinished(ctx); !slices.Contains(names, topic) { // the failure matters more than an error here
+		return failure
+	}
+	return fmt.Errorf("%w; to get the topic back, %s, and restore it with --at and a time just before its first deletion", failure, backup.DeletionAdvice(topic))
 }
 
 // unfinishedError tells the operator which topics a state leaves out. It is nil if there are none.

@@ -47,7 +47,7 @@ func TestRound_KeepsTheOffsetsThatABusyGroupHasRefused(t *testing.T) {
 		w.deleteTopic("t")
 		w.settle()
 		w.Equal(w.findings(), "")
-		w.Contains(w.restore("t").Failures, "it has members")
+		w.Contains(w.restoreBesideMembers("t").Failures, "it has members")
 		w.settle()
 		w.Contains(w.findings(), "backup-failing")
 		member.Close()

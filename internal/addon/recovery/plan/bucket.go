@@ -154,6 +154,9 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 		text = "restore from the bucket what the cluster has lost"
 		p.happened("the cluster lacks what the bucket has")
 	}
+	if r.Groups > 0 || slices.ContainsFunc(r.Missing, func(m backup.Missing) bool { return m.Kind == backup.MissingGroups }) {
+		p.note("stop the groups' consumers first, including SQS clients: they repeat or skip records until their offsets are back")
+	}
 	losses := lossesOf(r, p.cluster.Bucket.Damage)
 	if slices.ContainsFunc(r.Missing, func(m backup.Missing) bool { return m.Kind == backup.MissingTopic }) {
 		losses = append(losses, Loss{ofBucket, "the records that had not been uploaded, and the changes since the bucket's state"})

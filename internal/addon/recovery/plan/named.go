@@ -80,7 +80,7 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 		p.note("the records of topic %s that had not been uploaded stay deleted; new records reuse their offsets, "+
 			"and an application that has produced them does not go back", n.Topic)
 		if r.Groups > 0 {
-			p.note("stop the consumers of topic %s first: a group that has members cannot get its offsets back", n.Topic)
+			p.note("stop the consumers of topic %s first, including SQS clients: they could start before their offsets are back", n.Topic)
 		}
 		p.undelete(n)
 	case r.ExpiredAgain > 0 && r.Undeleted == 0:
@@ -92,11 +92,11 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 	case slices.ContainsFunc(r.Deleted, func(d backup.Deletion) bool { return d.Name == n.Topic }):
 		p.happened("topic %s has been deleted, and created again", n.Topic)
 		p.offerUndeletions(r)
-		p.add(Step{Action: Fix, Text: fmt.Sprintf("delete the present topic %s, and look again", n.Topic)})
+		p.add(Step{Action: Fix, Text: fmt.Sprintf("the present topic %s is in the way: %s, and look again", n.Topic, backup.DeletionAdvice(n.Topic))})
 	case n.Trimmed:
 		p.happened("the bucket has none of the deleted records of topic %s in a form that can return to it", n.Topic)
-		p.add(Step{Action: Fix, Text: "if tiering was turned off, turn it on again; for a topic that is not tiered, delete it and add --at with an earlier time; " +
-			"records that were never uploaded, or whose grace period has ended, are gone"})
+		p.add(Step{Action: Fix, Text: "if tiering was turned off, turn it on again; for a topic that is not tiered, " + backup.DeletionAdvice(n.Topic) +
+			", and add --at with an earlier time; records that were never uploaded, or whose grace period has ended, are gone"})
 	}
 }
 

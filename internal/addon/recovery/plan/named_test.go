@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"sluice/internal/addon/bucket/backup"
@@ -73,5 +74,18 @@ func TestUndelete_WaitsForNoGroup(t *testing.T) {
 	c.Bucket.Repair.Missing[0].Kind = backup.MissingRecords
 	if c.ReadyForNamed() {
 		t.Error("lost records would look deleted")
+	}
+}
+
+func TestRepair_SaysToStopConsumersIfOffsetsComeBack(t *testing.T) {
+	for _, test := range []struct {
+		kind         backup.MissingKind
+		groups, want int
+	}{{backup.MissingGroups, 0, 1}, {backup.MissingTopic, 1, 1}, {backup.MissingTopic, 0, 0}} {
+		report := &backup.Report{Groups: test.groups, Missing: []backup.Missing{{Kind: test.kind}}}
+		notes := ForCluster(&Cluster{Bucket: Bucket{Repair: report}}).Notes
+		if strings.Count(fmt.Sprint(notes), "including SQS clients") != test.want {
+			t.Errorf("%+v: %q", test, notes)
+		}
 	}
 }

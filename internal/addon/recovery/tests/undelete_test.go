@@ -109,9 +109,34 @@ func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 			d.run(1, 2, 3)
 			d.finishUndeletion("[kept]")
 		},
+		"written to": func(d *disaster) { // the same command fails, and its advice works
+			beforeDeletion := time.Now()
+			d.Pass(30 * time.Second)
+			d.interruptUndeletion()
+			d.Crash(1, 2, 3)
+			d.run(1, 2, 3)
+			d.Settle(30 * time.Second)
+			d.send("new", "t")
+			d.Settle(30 * time.Second)
+			report, err := d.restore(d.Context(), undeletion)
+			d.Must(err)
+			d.Contains(report.Failures, "`sluice copy t t-saved`, delete it, and restore it with --at")
+			d.admin(func(ctx context.Context, admin *kadm.Client) { d.Must(admin.DeleteTopic(ctx, "t")) })
+			synctest.Wait()
+			report, err = d.restore(d.Context(), backup.Request{Selection: backup.Selection{Topics: []string{"t"}, At: beforeDeletion}})
+			d.Must(err)
+			d.Equal(report.Failures, "[]")
+			d.Settle(30 * time.Second)
+			d.Equal(d.command(anywhere, "--apply").Status, string(recovery.Healthy))
+			d.Equal(d.read("t"), "[kept]")
+			d.expectBackup("last")
+		},
 		"busy group": func(d *disaster) {
 			member := d.join("g")
-			report, err := d.restore(d.Context(), undeletion)
+			d.topics = []string{"t"}
+			d.Equal(d.command(anywhere, "--apply").Status, string(recovery.NeedsConsent))
+			d.topics = nil
+			report, err := d.restore(d.Context(), backup.Request{Selection: undeletion.Selection, AcceptLoss: true})
 			d.Must(err)
 			d.Contains(report.Failures, "it has members")
 			d.expectBackup("later") // the records do not wait for the group

@@ -40,8 +40,10 @@ func (p Partition) keepsMarkers() bool {
 	return p.Mirrored || p.Relation == logplan.Holds && p.Best.Log.EndOffset > p.Head.EndOffset
 }
 
-// ErrLaterRecords completes a sentence about a topic that cannot return to an earlier time.
-var ErrLaterRecords = errors.New("has later records: delete it and restore again, or read it as it was with `sluice serve --drill URL --at TIME`")
+// LaterRecordsError completes a sentence about a topic that cannot return to an earlier time.
+func LaterRecordsError(topic string) error {
+	return fmt.Errorf("has later records: read it as it was with `sluice serve --drill URL --at TIME`; or %s, and restore again", backup.DeletionAdvice(topic))
+}
 
 // HasLaterRecords reports whether a log that ends at an offset has records from after the selected time.
 func (p *Plan) HasLaterRecords(h *backup.Head, end int64) bool {
@@ -130,7 +132,7 @@ func (p *Plan) reportDeletedRecords(t *backup.Recoverable, promised *backup.Topi
 		p.Report.Lose("%s", text)
 		return
 	}
-	p.Report.Fail("%s: restore it on another cluster with `sluice.tiered.read.only=true`, or delete the topic with its newer records and restore again", text)
+	p.Report.Fail("%s: restore it on another cluster with `sluice.tiered.read.only=true`; or %s, and restore again", text, backup.DeletionAdvice(t.Name))
 }
 
 // checkEnds keeps a restore to a time from succeeding with later records in place. An interrupted restore
@@ -139,7 +141,7 @@ func (p *Plan) checkEnds(t *backup.Recoverable) error {
 	for _, part := range p.Partitions[t.ID] {
 		switch {
 		case part.Led() && p.HasLaterRecords(part.Head, part.Best.Log.EndOffset):
-			return ErrLaterRecords
+			return LaterRecordsError(t.Name)
 		case part.Led():
 		case !part.Offline:
 			return fmt.Errorf("may have later records: the leader of %s does not respond", part.Head.Name())

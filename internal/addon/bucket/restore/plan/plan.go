@@ -8,7 +8,7 @@
 package plan
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -170,6 +170,22 @@ func (p *Plan) exists(t *backup.Recoverable) bool {
 	return exists
 }
 
+// ReadersOfReturning returns the stored groups with their offsets in the topics that the cluster
+// lacks, or that lack records.
+func (p *Plan) ReadersOfReturning() (readers []backup.Group) {
+	returning := map[string]bool{}
+	for _, t := range p.Store.Topics {
+		returning[t.Name] = !p.exists(t) || slices.ContainsFunc(p.Partitions[t.ID], Partition.lacksRecords)
+	}
+	for _, g := range p.Store.Groups() {
+		g.Offsets = slices.DeleteFunc(g.Offsets, func(o backup.Offset) bool { return !returning[o.Topic] })
+		if len(g.Offsets) > 0 {
+			readers = append(readers, g.Group)
+		}
+	}
+	return readers
+}
+
 // fitTopics drops the topics that the cluster cannot take, and fits the others to it.
 func (p *Plan) fitTopics() {
 	taken := map[string]bool{}
@@ -184,7 +200,7 @@ func (p *Plan) fitTopics() {
 		case p.exists(t):
 			err = p.fitExisting(t, &p.Report.Topics[i])
 		case taken[t.Name]:
-			err = errors.New("exists with another ID: delete it, and restore again")
+			err = fmt.Errorf("exists with another ID: %s, and restore again", backup.DeletionAdvice(t.Name))
 		case t.Replicas > p.Running: // the controller would refuse the topic
 			t.Replicas = p.Running
 			reduced = append(reduced, t.Name)

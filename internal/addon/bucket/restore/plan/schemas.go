@@ -192,6 +192,6 @@ func ContinueSchemas(stored, live []backup.SchemaRecord, ownState bool) ([]backu
 	case ownState:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("the cluster has other schemas, whose IDs could collide: set %s=false on the topic %s, delete it, and restore again",
+	return nil, fmt.Errorf("the cluster has other schemas, whose IDs could collide: save them with `sluice export`, set %s=false on the topic %s, delete it, and restore again",
 		owntopic.ProtectionKey, owntopic.Schemas)
 }
