@@ -63,8 +63,12 @@ func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []
 }
 
 func (p *pass) auditQueueSettings(ctx context.Context, topics []string) (found []status.Finding) {
-	there, _ := readGroups(ctx, p.source) // auditData reports a failure
+	there, _ := readGroups(ctx, p.source)                 // auditData reports a failure
+	unstarted, _ := p.unstartedQueues(ctx, there, topics) // copyGroups reports a failure
 	var names []string
+	for _, g := range unstarted {
+		names = append(names, g.Name)
+	}
 	for _, g := range there.sorted() {
 		if g.Share && !p.excludes(g.Name) && len(within(there.positions[g], sortedSet(topics))) > 0 {
 			names = append(names, g.Name)

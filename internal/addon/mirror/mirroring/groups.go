@@ -19,6 +19,7 @@ import (
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/base/units"
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/queuewire"
 	"sluice/internal/contract/topicpartition"
 )
 
@@ -35,7 +36,11 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	if unread == nil {
 		p.memory.seenTopics = namesOf(topics)
 	}
-	if len(groups)+len(p.stored.Behind) == 0 {
+	var unstarted []plan.Group
+	if unread == nil { // a group that has failed would pass for one without offsets
+		unstarted, unread = p.unstartedQueues(ctx, there, namesOf(topics))
+	}
+	if len(groups)+len(unstarted)+len(p.stored.Behind) == 0 {
 		return atSource(unread)
 	}
 	p.addFinished(ctx, theirs)
@@ -53,7 +58,7 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 		return err
 	}
 	moved := stored.movedGroups()
-	if err := p.copyQueueSettings(ctx, slices.DeleteFunc(slices.Clone(groups), func(g plan.Group) bool { return moved[g.Name] })); err != nil {
+	if err := p.copyQueueSettings(ctx, slices.DeleteFunc(slices.Concat(groups, unstarted), func(g plan.Group) bool { return moved[g.Name] })); err != nil {
 		return err
 	}
 	began := p.o.Clock.Elapsed()
@@ -98,6 +103,19 @@ func (p *pass) wantedPositions(there clusterGroups, topics []markedTopic) map[pl
 		}
 	}
 	return wanted
+}
+
+// unstartedQueues returns the source's queues that have no offsets, and so stand for those of the
+// sorted topics that have their names. Only their settings define them.
+func (p *pass) unstartedQueues(ctx context.Context, there clusterGroups, topics []string) (queues []plan.Group, _ error) {
+	listed, err := kadm.NewClient(p.source).ListGroupsByType(ctx, []string{"share", queuewire.GroupType})
+	for _, name := range topics {
+		g := plan.Group{Name: name, Share: listed[name].ProtocolType == "share"} // an old source ignores the filter
+		if g.Share && len(there.positions[g]) == 0 && !p.excludes(name) {
+			queues = append(queues, g)
+		}
+	}
+	return queues, err
 }
 
 // sortedSet returns the test for the members of a sorted list.

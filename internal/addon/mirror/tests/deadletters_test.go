@@ -8,6 +8,8 @@ import (
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/queue"
+	"sluice/internal/contract/mirror"
+	"sluice/internal/contract/mirror/definition"
 	"sluice/internal/contract/queuewire"
 )
 
@@ -58,5 +60,25 @@ func TestMirror_NoWorkerStartsAQueueOnACopy(t *testing.T) {
 		l.switchOver(mirrors.Stop{})
 		l.Must(l.Queues.TryStart(l.Context(), "jobs"))
 		l.Equal(l.Counts("jobs", "").NotStarted, "false")
+	})
+}
+
+func TestMirror_CopiesAQueueThatIsNotStarted(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		for _, name := range []string{"jobs", "excluded", "unselected"} {
+			l.source.CreateQueue(queue.Spec{Name: name, Partitions: 1})
+			l.Must(l.source.Admin.DeleteGroup(l.Context(), name))
+		}
+		l.source.Send("jobs", "a")
+		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*jobs", "excluded"}, ExcludeGroups: []string{"excluded"}})
+		l.awaitCopy("jobs")
+		l.switchOver(mirrors.Stop{})
+		queues, err := l.Queues.List(l.Context())
+		l.Must(err)
+		l.Equal(len(queues), "1")
+		l.Must(l.Queues.TryStart(l.Context(), "jobs"))
+		l.Must(l.Queues.CheckStarted(l.Context(), "jobs"))
+		l.Take(l.Worker("jobs", "jobs"), "a", kgo.AckAccept)
 	})
 }
