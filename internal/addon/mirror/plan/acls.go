@@ -42,7 +42,8 @@ type ACLPlan struct {
 	// Such a DENY may block an intruder, so it is copied, and a planned stop lifts it only on request.
 	Fences map[string]int64
 
-	reached string // a foreign topic that the last narrowed right would reach, or empty
+	reached string                   // a foreign topic that the last narrowed right would reach, or empty
+	opened  map[acl.Binding][]string // the foreign topics of each ACL with the verdict reachesForeign
 }
 
 func (p ACLPlan) add(v Verdict, b acl.Binding) { p.ACLs[v] = append(p.ACLs[v], b) }
@@ -60,7 +61,7 @@ func (v ACLView) Plan() (p ACLPlan, _ error) {
 	if v.AllowIfNoACL { // the others are open without the mirror's ACLs, and an ALLOW is what closes a topic
 		v.Foreign = v.protectedForeign(wasOwned)
 	}
-	p = ACLPlan{ACLs: map[Verdict][]acl.Binding{}, Fences: map[string]int64{}}
+	p = ACLPlan{ACLs: map[Verdict][]acl.Binding{}, Fences: map[string]int64{}, opened: map[acl.Binding][]string{}}
 	mayFence, stopping := shutsOut(v.Source), v.stopping()
 	withholds := v.withholds(present)
 	for _, b := range v.choose(&p, present, wasOwned) {
@@ -166,6 +167,10 @@ func (v ACLView) choose(p *ACLPlan, present, owned map[string]bool) (chosen []ac
 				named.Pattern, named.Name = acl.Literal, topic
 				chosen = append(chosen, named)
 			}
+		case !settled && len(v.foreignUnder(b)) > 0:
+			p.add(reachesForeign, b)
+			p.opened[b] = v.foreignUnder(b)
+			chosen = append(chosen, b)
 		default:
 			chosen = append(chosen, b)
 		}
@@ -174,20 +179,26 @@ func (v ACLView) choose(p *ACLPlan, present, owned map[string]bool) (chosen []ac
 	return slices.Compact(chosen)
 }
 
-// foreignIn returns one of this cluster's own topics on which an ACL would give a right, or "". A selected
-// topic does not count against a right that the mirror has granted: an application may have created it
-// with that right in a drill, and needs the right again after a failover.
-func (v ACLView) foreignIn(b acl.Binding) string {
+// foreignUnder returns this cluster's own topics on which an ACL gives a right.
+func (v ACLView) foreignUnder(b acl.Binding) []string {
 	if b.Type != acl.Topic || b.Permission != acl.Allow {
+		return nil
+	}
+	return covered(b, v.Foreign)
+}
+
+// foreignIn returns one of this cluster's own topics that the grant of an ACL would open, or "". No
+// topic counts against a right that the mirror has granted, because its user may depend on it there.
+func (v ACLView) foreignIn(b acl.Binding) string {
+	topics := v.foreignUnder(b)
+	if len(topics) == 0 {
 		return ""
 	}
-	_, granted := slices.BinarySearch(v.Owned, digestOf(b))
-	for _, topic := range covered(b, v.Foreign) {
-		if !granted || !v.Selects(topic) {
-			return topic
-		}
+	// Owned also has the ACLs whose creation has failed.
+	if _, owned := slices.BinarySearch(v.Owned, digestOf(b)); owned && slices.Contains(v.Local, b) {
+		return ""
 	}
-	return ""
+	return topics[0]
 }
 
 // protectedForeign returns the foreign topics with an ACL that the mirror has not created, sorted.

@@ -6,6 +6,7 @@ import (
 
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/auth/acl"
+	"sluice/internal/base/units"
 )
 
 // Verdict is what a plan does or reports about an ACL.
@@ -21,6 +22,7 @@ const (
 	ofLogin
 	keptRevoked
 	narrowed
+	reachesForeign
 	withheldAllow
 	copiedDeny
 	copiedLogin
@@ -45,13 +47,14 @@ var verdicts = [...]struct {
 	withheldDeny: {status.LeftOut, true, "does not hold here, since it concerns what has switched over: add it here unless it only fences the source"},
 	keptFence: {status.Different, true, "looks like a fence of the source, and its applications will be refused here: " +
 		"unless it blocks an intruder, stop with --lift-fences, or run `sluice acl remove` here after the stop"},
-	ofLogin:       {status.LeftOut, false, "is a right of the mirror's login"},
-	keptRevoked:   {status.Different, false, "is revoked on the source, and stays here for what has switched over"},
-	narrowed:      {status.Different, true, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics"},
-	withheldAllow: {status.LeftOut, false, "concerns what has switched over"},
-	copiedDeny:    {status.Different, false, "denies here too: if it only fences the source, remove it here after the stop"},
-	copiedLogin:   {status.Different, false, "gives the mirror's login a right here too: remove it after the stop, unless you need it"},
-	unknownThere:  {status.Different, false, "exists only here; if it is left over, or was revoked on the source, remove it with `sluice acl remove`"},
+	ofLogin:        {status.LeftOut, false, "is a right of the mirror's login"},
+	keptRevoked:    {status.Different, false, "is revoked on the source, and stays here for what has switched over"},
+	narrowed:       {status.Different, true, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics"},
+	reachesForeign: {status.Different, true, "also reaches this cluster's own topics, so add a DENY where its user must stay out"},
+	withheldAllow:  {status.LeftOut, false, "concerns what has switched over"},
+	copiedDeny:     {status.Different, false, "denies here too: if it only fences the source, remove it here after the stop"},
+	copiedLogin:    {status.Different, false, "gives the mirror's login a right here too: remove it after the stop, unless you need it"},
+	unknownThere:   {status.Different, false, "exists only here; if it is left over, or was revoked on the source, remove it with `sluice acl remove`"},
 }
 
 // Findings describes the plan for an audit.
@@ -72,7 +75,11 @@ func (p ACLPlan) Findings() (found []status.Finding) {
 
 func (p ACLPlan) findingsOf(v Verdict) (found []status.Finding) {
 	for i, b := range p.ACLs[v] {
-		f := verdicts[v].kind.Found("ACL "+b.String(), "%s", verdicts[v].detail)
+		detail := verdicts[v].detail
+		if v == reachesForeign {
+			detail += ": " + units.Some(p.opened[b], 10)
+		}
+		f := verdicts[v].kind.Found("ACL "+b.String(), "%s", detail)
 		f.Pinned = verdicts[v].pinned && i < pinnedDenials
 		f.OnlyHere = v == unknownThere
 		found = append(found, f)

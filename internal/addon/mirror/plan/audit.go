@@ -54,6 +54,11 @@ func (c Copy) Deleted() status.Range {
 	return status.Range{From: max(c.Original.Start, c.Begin), To: min(c.Start, c.Original.End)}
 }
 
+// Kept returns the offsets that the source has deleted, and that this cluster has. It may be empty.
+func (c Copy) Kept() status.Range {
+	return status.Range{From: max(c.Start, c.Begin), To: min(c.Original.Start, c.Report.End)}
+}
+
 // RetainedSince returns the timestamp from which a topic with these configs keeps every record. known is false
 // if anything but their age deletes records, or the configs are hidden.
 func RetainedSince(configs map[string]string, nowMs int64) (sinceMs int64, known bool) {
@@ -149,7 +154,9 @@ func (c Copy) findings(subject string) (found []status.Finding) {
 	case state != status.Running: // its leader has not compared the last records
 		found = append(found, status.Pending.Found(subject, "is %s", state))
 	case c.Report.End > c.Original.End: // the source has grown since, or has lost records
-		found = append(found, status.Pending.Found(subject, "has reached offset %d, and the source ended at %d", c.Report.End, c.Original.End))
+		f := status.Pending.Found(subject, "has reached offset %d, and the source ended at %d", c.Report.End, c.Original.End)
+		f.Busy = true
+		found = append(found, f)
 	}
 	for _, gap := range c.Report.Skipped {
 		found = append(found, status.LeftOut.Found(subject, "lacks offsets %s, whose loss was accepted", gap))

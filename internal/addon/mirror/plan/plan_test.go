@@ -563,3 +563,23 @@ func TestTopic_UnderLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestCopy_Kept(t *testing.T) {
+	for want, c := range map[status.Range]Copy{
+		{From: 2, To: 5}: {Start: 2, Original: Original{Start: 5}, Report: status.Partition{End: 9}},
+		{From: 3, To: 4}: {Begin: 3, Original: Original{Start: 5}, Report: status.Partition{End: 4}},
+	} {
+		if c.Kept() != want {
+			t.Errorf("%+v keeps %v, want %v", c, c.Kept(), want)
+		}
+	}
+}
+
+func TestCopy_IsBusyOnlyBeyondTheSourcesEnd(t *testing.T) {
+	for end, want := range map[int64]bool{9: false, 11: true} {
+		c := Copy{Original: Original{Stable: 10, End: 10}, Report: status.Partition{Condition: status.Condition{State: status.Running}, End: end}}
+		if found := c.findings("t-0"); len(found) != 1 || found[0].Busy != want {
+			t.Errorf("at offset %d: %#v", end, found)
+		}
+	}
+}

@@ -33,6 +33,8 @@ type Finding struct {
 	OnlyHere bool `json:"onlyHere,omitempty"`
 	// Pinned makes Limited keep the finding. The caller bounds the number of such findings.
 	Pinned bool `json:"-"`
+	// Busy marks a partition whose copy has passed the end that the audit read on the source.
+	Busy bool `json:"-"`
 }
 
 // Found returns a finding with a formatted detail.
@@ -80,6 +82,20 @@ func (a Audit) With(findings ...Finding) Audit {
 	slices.SortStableFunc(a.Findings, func(x, y Finding) int { return slices.Index(kinds, x.Kind) - slices.Index(kinds, y.Kind) })
 	a.Loses = len(a.Findings) > 0 && a.Findings[0].Kind == Missing
 	return a
+}
+
+// CountingBusy returns the audit with one finding in place of several Busy ones. A healthy standby
+// has one for each partition that receives records.
+func (a Audit) CountingBusy() Audit {
+	isBusy := func(f Finding) bool { return f.Busy }
+	others := slices.DeleteFunc(slices.Clone(a.Findings), isBusy)
+	count := len(a.Findings) - len(others)
+	if count < 2 {
+		return a
+	}
+	first := a.Findings[slices.IndexFunc(a.Findings, isBusy)]
+	a.Findings = others
+	return a.With(Pending.Found("partitions", "that have passed the source's end as it was read, which is usual under load: %d, such as %s", count, first.Subject))
 }
 
 // Limited returns the audit with its first limit findings, and the pinned ones.

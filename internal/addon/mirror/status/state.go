@@ -35,7 +35,8 @@ const (
 )
 
 const (
-	copyAgain = "delete the topic here to copy it again, or keep this copy with `sluice mirror stop NAME --force --topics TOPIC`"
+	saveFirst = "save the records that you need with `sluice copy`, and delete the topic here"
+	copyAgain = saveFirst + " to copy it again; or keep this copy with `sluice mirror stop NAME --force --topics TOPIC`"
 	accept    = "`sluice mirror resume NAME --accept-loss`"
 )
 
@@ -52,9 +53,9 @@ var failures = map[State]struct {
 	Recreated:    {false, copyAgain},
 	Diverged:     {false, "if the mirror lists offsets that the source no longer has, discard them with " + accept + "; if it says that it cannot, " + copyAgain},
 	Gap:          {false, "go on without those records with " + accept},
-	Stale:        {false, "delete the topic here to copy it again, or go on with " + accept},
-	Unreadable:   {false, "delete the topic here after `sluice mirror alter NAME --start TIME`, with a time after those records"},
-	Occupied:     {false, "leave the topic out with `sluice mirror alter NAME --exclude`, or delete it here if you do not need its records"},
+	Stale:        {false, saveFirst + " to copy it again; or go on with " + accept},
+	Unreadable:   {false, saveFirst + " after `sluice mirror alter NAME --start TIME`, with a time after those records"},
+	Occupied:     {false, "leave the topic out with `sluice mirror alter NAME --exclude`; or " + saveFirst},
 	Claimed:      {false, "leave the topic out with `sluice mirror alter NAME --exclude`, or delete the mirror that is wrong"},
 	Discards:     {false, "save the records that you need with `sluice consume`, also the earlier ones of a transaction that commits at those offsets, and then run " + accept},
 	Conflict:     {false, "stop the group's members here, or remove the schema with `sluice schema delete SUBJECT --version N --permanent`; the mirror retries"},

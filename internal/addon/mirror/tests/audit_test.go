@@ -25,6 +25,7 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/auth/acl"
 	"sluice/internal/auth/credentials"
+	"sluice/internal/base/retry"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
 	"sluice/internal/contract/mirror"
@@ -490,7 +491,7 @@ func TestMirrorAudit_SourceWithoutDescribeConfigs(t *testing.T) {
 	})
 }
 
-func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
+func TestMirrorAudit_NoNewRightReachesATopicThatIsNoCopy(t *testing.T) {
 	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateTopic("orders", 1)
@@ -501,8 +502,12 @@ func TestMirrorAudit_NoRightReachesATopicThatIsNoCopy(t *testing.T) {
 		l.awaitCopy("orders")
 		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
 		l.CreateTopic("payroll.salaries", 1)
-		l.Contains(l.switchOver(mirrors.Stop{}).Audit.Findings, "holds only for the copies")
-		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:orders]")
+		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{mirrorACL("eve", acl.Topic, "*", acl.Allow)}))
+		found := l.switchOver(mirrors.Stop{}).Audit.Findings
+		l.Contains(found, "holds only for the copies")
+		l.Equal(aclsOf(l.Cluster, "eve"), "[ALLOW User:eve from * to ALL on TOPIC:LITERAL:orders]")
+		l.Contains(found, "must stay out: payroll.salaries")
+		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
 	}, withAuthorizers)
 }
 
@@ -585,4 +590,24 @@ func TestMirrorAudit_NamesTheTopicThatNarrowsARight(t *testing.T) {
 		l.switchOver(mirrors.Stop{})
 		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
 	}, withAuthorizers)
+}
+
+func TestMirrorAudit_CountsBusyPartitions(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("a", 1)
+		l.source.CreateTopic("b", 1)
+		l.create(".*")
+		l.awaitCopy("a", "b")
+		// The copies advance between two of the audit's requests.
+		l.Must(l.source.Controls.AddFault(broker.Fault{API: "ListOffsets", DelayMs: 2000}))
+		ctx, stop := context.WithCancel(l.Context())
+		defer stop()
+		go func() {
+			for range retry.Every(500 * time.Millisecond).Loop(ctx) {
+				l.source.Kafka.ProduceSync(ctx, &kgo.Record{Topic: "a"}, &kgo.Record{Topic: "b"})
+			}
+		}()
+		l.Equal(l.verify(false).Findings, "[partitions that have passed the source's end as it was read, which is usual under load: 2, such as a-0]")
+	})
 }
