@@ -126,7 +126,7 @@ func (p *pass) verify(ctx context.Context, problems []status.Problem, records bo
 	}
 	result := p.auditData(bounded, problems)
 	audit = result.audit.With(plan.Accept(p.auditSettings(bounded), p.definition.Accepted)...)
-	audit = audit.With(p.auditPurges(bounded, result.topics)...).CountingBusy()
+	audit = audit.With(p.auditPurges(bounded, result.topics)...)
 	if records {
 		audit = p.auditRecords(ctx, audit, result.topics)
 	}

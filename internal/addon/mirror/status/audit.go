@@ -34,7 +34,7 @@ type Finding struct {
 	// Pinned makes Limited keep the finding. The caller bounds the number of such findings.
 	Pinned bool `json:"-"`
 	// Busy marks a partition whose copy has passed the end that the audit read on the source.
-	Busy bool `json:"-"`
+	Busy bool `json:"busy,omitempty"`
 }
 
 // Found returns a finding with a formatted detail.

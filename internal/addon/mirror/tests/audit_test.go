@@ -608,6 +608,6 @@ func TestMirrorAudit_CountsBusyPartitions(t *testing.T) {
 				l.source.Kafka.ProduceSync(ctx, &kgo.Record{Topic: "a"}, &kgo.Record{Topic: "b"})
 			}
 		}()
-		l.Equal(l.verify(false).Findings, "[partitions that have passed the source's end as it was read, which is usual under load: 2, such as a-0]")
+		l.Equal(l.verify(false).CountingBusy().Findings, "[partitions that have passed the source's end as it was read, which is usual under load: 2, such as a-0]")
 	})
 }

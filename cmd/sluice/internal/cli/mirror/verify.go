@@ -71,7 +71,7 @@ func (s session) verify(ctx context.Context, records bool, limit time.Duration) 
 }
 
 func writeAudit(w io.Writer, audit status.Audit, records bool) error {
-	writeFindings(w, audit)
+	writeFindings(w, audit.CountingBusy())
 	compared := fmt.Sprintf("%s, %s and %s", units.Count(audit.Topics, "topic"), units.Count(audit.Partitions, "partition"), units.Count(audit.Groups, "group"))
 	if records {
 		compared += fmt.Sprintf(", with %s equal", units.Count(int(audit.Records), "record"))
