@@ -201,7 +201,7 @@ func (p *Plan) fitTopics() {
 			err = p.fitExisting(t, &p.Report.Topics[i])
 		case taken[t.Name]:
 			err = fmt.Errorf("exists with another ID: %s, and restore again", backup.DeletionAdvice(t.Name))
-		case t.Replicas > p.Running: // the controller would refuse the topic
+		case t.Replicas > p.Running: // a broker that is down may return with an old log of this topic ID
 			t.Replicas = p.Running
 			reduced = append(reduced, t.Name)
 		}
