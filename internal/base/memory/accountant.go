@@ -58,8 +58,9 @@ func (a *Accountant) Track(s Share, t Tracker) {
 // Deprecated: Use the Limit of their pool.
 func (a *Accountant) ConnectionRoom() int64 { return a.Pool(Connections).Limit() }
 
-// TransientBytes returns what requests, jobs and caches hold, which the node gets back by itself.
-func (a *Accountant) TransientBytes() int64 { return a.held[working].Load() + a.held[cached].Load() }
+// TransientBytes returns what requests, jobs and caches hold, which the node gets back by itself. A
+// method would be part of the exported API.
+func TransientBytes(a *Accountant) int64 { return a.held[working].Load() + a.held[cached].Load() }
 
 // limit applies the rule to a share that holds ownBytes.
 func (a *Accountant) limit(s Share, ownBytes int64) int64 {

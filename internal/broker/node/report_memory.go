@@ -30,7 +30,7 @@ func (n *Node) heapNearLimit() *report.Heap {
 func (n *Node) transientBytesOfProcess() int64 {
 	bytes := memory.DecompressionPool().Used()
 	for _, neighbour := range n.options.Neighbours() {
-		bytes += neighbour.memory.TransientBytes()
+		bytes += memory.TransientBytes(neighbour.memory)
 	}
 	return bytes
 }
