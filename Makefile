@@ -146,7 +146,6 @@ docs: ## regenerate the reference pages in docs/
 	go run ./cmd/sluice docs metrics > docs/reference/metrics.md
 	go run ./cmd/sluice docs cli > docs/reference/commands.md
 	go run ./cmd/sluice docs setup > docs/reference/setup.schema.json
-	go test -vet=off ./internal/lint -count=1 -run TestPackageIndex -update
 
 .PHONY: compat-report
 compat-report: ## regenerate docs/reference/compatibility.md from the recorded outcomes
