@@ -120,7 +120,7 @@ test-full: $(if $(PART),,build) ## run the tests that CI leaves out, or those in
 	@tools/parts/run $(PART)
 
 .PHONY: evidence
-evidence: ## write the parts that have passed into docs/develop/evidence.md, which `make release` checks
+evidence: ## write the parts that have passed into tools/parts/evidence.md, which `make release` checks
 	@tools/parts/evidence write
 
 .PHONY: parts
