@@ -148,7 +148,7 @@ docs: ## regenerate the reference pages in docs/
 	go run ./cmd/sluice docs setup > docs/reference/setup.schema.json
 
 .PHONY: compat-report
-compat-report: ## regenerate docs/reference/compatibility.md from the recorded outcomes
+compat-report: ## regenerate docs/reference/compatibility.md and compat-tests/audit.md from the recorded outcomes
 	cd compat-tests && go run ./suites report
 
 .PHONY: charts

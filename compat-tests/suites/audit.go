@@ -28,7 +28,7 @@ const (
 // auditPlan describes how to run a suite with no broker. A test that still passes is no evidence
 // of compatibility. The outcomes are kept in audits/NAME.txt.
 type auditPlan struct {
-	// method describes the audit for docs/reference/compatibility.md.
+	// method describes the audit for compat-tests/audit.md.
 	method string
 	// timeout is the limit for one test. Scripts receive it in seconds as $AUDIT_TIMEOUT.
 	timeout time.Duration

@@ -107,7 +107,10 @@ func TestModified(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"docs/reference/compatibility.md", "compat-tests/suites/results/kgo.txt", "compat-tests/suites/baselines/kgo.txt"} {
+	for _, name := range []string{
+		"docs/reference/compatibility.md", "compat-tests/audit.md",
+		"compat-tests/suites/results/kgo.txt", "compat-tests/suites/baselines/kgo.txt",
+	} {
 		write(name)
 	}
 	if _, err := git(root, "init", "-q"); err != nil {
@@ -159,14 +162,20 @@ func reading(parse func(io.Reader, string, messages) (map[string]string, error))
 	return func(text string) (map[string]string, error) { return parse(strings.NewReader(text), "", messages{}) }
 }
 
-// TestReportIsFresh: docs/reference/compatibility.md is what the outcomes say.
+// TestReportIsFresh: the generated pages are what the outcomes say.
 func TestReportIsFresh(t *testing.T) {
-	page, err := reportPage(".")
+	d, err := readReportData(".")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if is, err := os.ReadFile("../../docs/reference/compatibility.md"); err != nil || string(is) != page {
-		t.Errorf("docs/reference/compatibility.md is stale (%v): `make compat-report` writes it", err)
+	for path, text := range reportPages {
+		page, err := d.render(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if is, err := os.ReadFile(path); err != nil || string(is) != page {
+			t.Errorf("%s is stale (%v): `make compat-report` writes it", path, err)
+		}
 	}
 }
 

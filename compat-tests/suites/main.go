@@ -4,7 +4,7 @@
 //	suites install NAME...          fetch and compile suites without running them
 //	suites run [flags] NAME...      run suites; all and core stand for lists of them
 //	suites audit NAME...            run suites with no broker and record the outcomes in audits/
-//	suites report                   write docs/reference/compatibility.md from baselines/, results/ and audits/
+//	suites report                   write docs/reference/compatibility.md and compat-tests/audit.md from baselines/, results/ and audits/
 //
 // A suite passes when each test that passes against Apache Kafka (baselines/NAME.txt) passes against Sluice, or stands in waiting/waiting.txt under
 // what it waits for. When one does not, the suite runs once more: a test that passes then is shown as one that does not always pass.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"maps"
@@ -17,6 +18,15 @@ import (
 //go:embed report.md.tmpl
 var reportTemplate string
 
+//go:embed audit.md.tmpl
+var auditTemplate string
+
+// reportPages has the template of each generated page, by the page's path from this directory.
+var reportPages = map[string]string{
+	"../../docs/reference/compatibility.md": reportTemplate,
+	"../audit.md":                           auditTemplate,
+}
+
 // tally classifies the tests that pass against Kafka. Each test is in exactly one field.
 type tally struct {
 	// The tests that need a broker, by their outcome against Sluice.
@@ -31,39 +41,48 @@ func (t tally) Counted() int { return t.Pass + t.Expected + t.Deliberate + t.Fla
 // Total is the number of tests that pass against Kafka.
 func (t tally) Total() int { return t.Counted() + t.Brokerless + t.Unaudited }
 
-// add counts one test. reason is its category in the list of expected failures, if it is there.
-// The audit only removes passes: a test that does not pass against Sluice is always counted.
-func (t *tally) add(outcome, reason string, f finding) {
-	switch {
-	case outcome == passed && f == needsBroker:
+// addPass counts a test that passes against Sluice.
+func (t *tally) addPass(f finding) {
+	switch f {
+	case needsBroker:
 		t.Pass++
-	case outcome == passed && f == brokerless:
+	case brokerless:
 		t.Brokerless++
-	case outcome == passed:
+	case unaudited:
 		t.Unaudited++
-	case reason == waiting.Decided:
-		t.Deliberate++
-	case reason != "":
-		t.Expected++
-	case outcome == flaky:
-		t.Flaky++
-	case outcome == skipped:
-		t.NotRun++
-	default:
-		t.Fail++
 	}
 }
 
-// reportData is the input of report.md.tmpl.
+// addUnpassed counts any other test, whatever the audit has found, and returns the report's name for
+// its outcome. category is from the list of expected failures, or empty if the test is not there.
+func (t *tally) addUnpassed(outcome, category string) string {
+	switch {
+	case category == waiting.Decided:
+		t.Deliberate++
+		return "deliberate"
+	case category != "":
+		t.Expected++
+		return "expected failure"
+	case outcome == flaky:
+		t.Flaky++
+		return "flaky"
+	case outcome == skipped:
+		t.NotRun++
+		return "not run"
+	default:
+		t.Fail++
+		return "fail"
+	}
+}
+
+// reportData is the input of the templates.
 type reportData struct {
 	Upstream, Own suiteGroup
 	Suites        []*suiteRow
-	Features      []featureRow
-	// Expected counts the expected failures by the API that they need.
-	Expected   map[string]int
-	Deliberate []waiting.Entry
-	Audits     []auditRow
-	NotRun     []string
+	// Unpassed has one row for each counted test that is not a pass.
+	Unpassed []unpassedRow
+	Audits   []auditRow
+	NotRun   []string
 }
 
 type suiteGroup struct {
@@ -75,13 +94,11 @@ type suiteRow struct {
 	tally
 	Name, Client, Version, Source, Revision string
 	// NoBaseline counts the tests that have never passed against Kafka.
-	NoBaseline              int
-	FailedTests, FlakyTests []string
+	NoBaseline int
 }
 
-type featureRow struct {
-	Name          string
-	Upstream, Own tally
+type unpassedRow struct {
+	Suite, Test, Outcome, Reason string
 }
 
 type auditRow struct {
@@ -90,38 +107,46 @@ type auditRow struct {
 	Timeout time.Duration
 }
 
-// writeReport writes docs/reference/compatibility.md.
+// writeReport writes the reportPages.
 func writeReport(here string) error {
-	page, err := reportPage(here)
+	d, err := readReportData(here)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(here, "..", "..", "docs", "reference", "compatibility.md"), []byte(page), 0o644)
+	for path, text := range reportPages {
+		page, err := d.render(text)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(here, path), []byte(page), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func reportPage(here string) (string, error) {
+func readReportData(here string) (*reportData, error) {
 	entries, err := waiting.List()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	d := newReportData()
+	d := &reportData{}
 	for i := range table {
 		switch k, err := readKept(here, &table[i]); {
 		case errors.Is(err, os.ErrNotExist):
 			d.NotRun = append(d.NotRun, table[i].name)
 		case err != nil:
-			return "", err
+			return nil, err
 		default:
 			d.addSuite(&table[i], k, entries)
 			d.addAudit(&table[i], k)
 		}
 	}
-	d.Deliberate = slices.DeleteFunc(entries, func(e waiting.Entry) bool { return e.For != waiting.Decided })
-	return d.render()
+	return d, nil
 }
 
-func (d *reportData) render() (string, error) {
-	t, err := template.New("page").Funcs(template.FuncMap{"join": strings.Join}).Parse(reportTemplate)
+func (d *reportData) render(text string) (string, error) {
+	t, err := template.New("page").Funcs(template.FuncMap{"join": strings.Join}).Parse(text)
 	if err != nil {
 		return "", err
 	}
@@ -130,20 +155,11 @@ func (d *reportData) render() (string, error) {
 	return page.String(), err
 }
 
-func newReportData() *reportData {
-	d := &reportData{Expected: map[string]int{}}
-	for _, f := range features {
-		d.Features = append(d.Features, featureRow{Name: f.name})
-	}
-	return d
-}
-
 func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 	v := judge(k.ours, k.kafka, entries)
 	row := &suiteRow{
 		Name: s.name, Client: s.client, Version: s.version, Source: s.source, Revision: k.ours.commit,
-		NoBaseline: len(v.better) + len(v.open), FlakyTests: v.unsteady,
-		FailedTests: slices.DeleteFunc(v.broken, func(test string) bool { return k.ours.outcome(test) == skipped }),
+		NoBaseline: len(v.better) + len(v.open),
 	}
 	group := &d.Upstream
 	if s.own {
@@ -151,28 +167,31 @@ func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 	}
 	d.Suites, group.Suites = append(d.Suites, row), append(group.Suites, row)
 
-	reasons := map[string]string{}
-	for reason, tests := range v.waits {
-		for _, test := range tests {
-			reasons[test] = reason
-		}
-		if reason != waiting.Decided {
-			d.Expected[reason] += len(tests)
-		}
-	}
 	for _, test := range slices.Sorted(maps.Keys(k.kafka.tests)) {
 		if !k.kafka.hasPassed(test) {
 			continue
 		}
-		feature := &d.Features[featureOf(test)]
-		ofFeature := &feature.Upstream
-		if s.own {
-			ofFeature = &feature.Own
+		outcome := k.ours.outcome(test)
+		if outcome == passed {
+			group.addPass(k.finding(test))
+			row.addPass(k.finding(test))
+			continue
 		}
-		for _, t := range []*tally{&row.tally, &group.tally, ofFeature} {
-			t.add(k.ours.outcome(test), reasons[test], k.finding(test))
+		category, reason := expectation(entries, k.ours.suite, test)
+		group.addUnpassed(outcome, category)
+		shown := row.addUnpassed(outcome, category)
+		d.Unpassed = append(d.Unpassed, unpassedRow{Suite: s.client, Test: test, Outcome: shown, Reason: reason})
+	}
+}
+
+// expectation returns why the test is expected to fail, or empty strings if it is not.
+func expectation(entries []waiting.Entry, suite, test string) (category, reason string) {
+	for _, e := range entries {
+		if e.Covers(suite, test) {
+			return e.For, cmp.Or(e.Comment, waiting.Beyond[e.For], "The test needs "+e.For+".")
 		}
 	}
+	return "", ""
 }
 
 // addAudit lists the suite under its audit method.

@@ -34,7 +34,7 @@ func TestOnlyAuditedPassesCount(t *testing.T) {
 	entries := []waiting.Entry{
 		{For: "CreateACLs", Suite: "s", Tests: "unsupported"}, {For: waiting.Decided, Suite: "s", Tests: "by design"},
 	}
-	d := newReportData()
+	d := &reportData{}
 	d.addSuite(&suite{}, k, entries)
 	k.audit = nil
 	d.addSuite(&suite{own: true}, k, entries)
@@ -49,39 +49,39 @@ func TestOnlyAuditedPassesCount(t *testing.T) {
 	}
 }
 
-// The recorded runs may have no failure, so TestReportIsFresh need not reach this table.
-func TestReportNamesFailingTests(t *testing.T) {
-	for _, outcome := range []struct{ recorded, shown string }{{failed, "fail"}, {flaky, "flaky"}} {
-		for _, own := range []bool{false, true} {
-			d := newReportData()
-			d.addSuite(&suite{name: "s", own: own}, kept{
-				kafka: &result{tests: map[string]string{"rebalance": passed}},
-				ours:  &result{suite: "s", tests: map[string]string{"rebalance": outcome.recorded}},
-			}, nil)
-			page, err := d.render()
-			if err != nil {
-				t.Fatal(err)
-			}
-			want := "| Suite | Test | Outcome |\n|---|---|---|\n| s | `rebalance` | " + outcome.shown + " |\n\n"
-			if !strings.Contains(page, want) {
-				t.Errorf("own suite %t: the page lacks\n%s", own, want)
-			}
-		}
+// The recorded runs need not have every outcome, so TestReportIsFresh may not reach these rows.
+func TestReportNamesEveryTestThatDoesNotPass(t *testing.T) {
+	k := kept{
+		kafka: &result{tests: map[string]string{"missing": passed, "no baseline": failed}},
+		ours: &result{suite: "s", tests: map[string]string{
+			"by design 1": failed, "by design 2": failed, "by design 3": passed, "newer feature": skipped,
+			"regression": failed, "sometimes": flaky, "unsupported": skipped,
+		}},
 	}
-}
-
-func TestFeatureOf(t *testing.T) {
-	for test, want := range map[string]string{
-		"TestConsumer test_two_members_share_and_one_takes_over[range]": "groups and offsets",
-		"0171_share_consumer_consume":                                   "share groups",
-		"TestConsumeRegexShareSkipsInternal":                            "share groups",
-		"PlaintextAdminIntegrationTest testAuthorizedOperations":        "admin",
-		"AuthorizerIntegrationTest testCommitWithNoAccess":              "ACLs",
-		"ReassignPartitionsCommandTest testThrottledReassignment":       "partition moves and elections",
-		"PlaintextConsumerTest testAsyncConsumerSeek":                   "KIP-848 groups",
-	} {
-		if got := features[featureOf(test)].name; got != want {
-			t.Errorf("%s: got %q, want %q", test, got, want)
+	for name := range k.ours.tests {
+		k.kafka.tests[name] = passed
+	}
+	entries := []waiting.Entry{
+		{For: "CreateACLs", Suite: "s", Tests: "unsupported"},
+		{For: waiting.Decided, Suite: "s", Tests: "by design*", Comment: "Why."},
+	}
+	const want = "|---|\n" +
+		"| c | `by design 1` | deliberate | Why. |\n" +
+		"| c | `by design 2` | deliberate | Why. |\n" +
+		"| c | `missing` | fail |  |\n" +
+		"| c | `newer feature` | not run |  |\n" +
+		"| c | `regression` | fail |  |\n" +
+		"| c | `sometimes` | flaky |  |\n" +
+		"| c | `unsupported` | expected failure | The test needs CreateACLs. |\n\n"
+	for _, own := range []bool{false, true} {
+		d := &reportData{}
+		d.addSuite(&suite{client: "c", own: own}, k, entries)
+		page, err := d.render(reportTemplate)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(page, want) {
+			t.Errorf("own suite %t: the page has the rows %v, want\n%s", own, d.Unpassed, want)
 		}
 	}
 }

@@ -265,7 +265,8 @@ func commit(here string) string {
 
 // modified lists the files that differ from the commit, but for those that a run writes.
 func modified(here string) (string, error) {
-	return git(here, "status", "--porcelain", "--", ":/", ":!results", ":!baselines", ":!audits", ":!/docs/reference/compatibility.md")
+	return git(here, "status", "--porcelain", "--", ":/", ":!results", ":!baselines", ":!audits",
+		":!/docs/reference/compatibility.md", ":!/compat-tests/audit.md")
 }
 
 func git(dir string, args ...string) (string, error) {
