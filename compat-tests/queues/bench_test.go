@@ -19,7 +19,7 @@ import (
 	"sluice/internal/addon/queue"
 )
 
-// Run the benchmarks with -benchtime 1x. docs/develop/testing.md has the method.
+// Run the benchmarks with -benchtime 1x. README.md has the method.
 var scale = flag.Float64("scale", 1, "multiplies the number of jobs in each benchmark")
 
 const workers = 4

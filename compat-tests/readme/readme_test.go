@@ -249,6 +249,7 @@ func TestReadme(t *testing.T) {
 				t.Errorf("the block of Python is no excerpt of test_billing.py: %v", err)
 			}
 		case "java": // compat-tests/image has what Testcontainers does
+		case "properties": // broker/config tests the config providers
 		default:
 			t.Errorf("a block of %s that nothing here looks into", block[1])
 		}

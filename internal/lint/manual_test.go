@@ -16,7 +16,7 @@ func TestEvidence_NamesTestsThatExist(t *testing.T) {
 	for _, match := range regexp.MustCompile(`(?m)^func (Test\w+)\(`).FindAllStringSubmatch(tests, -1) {
 		declared[match[1]] = true
 	}
-	for _, page := range []string{"develop/testing.md", "reference/differences.md"} {
+	for _, page := range []string{"develop/testing.md", "develop/kafka-bugs.md"} {
 		names := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(manualPage(t, page), -1)
 		if len(names) == 0 {
 			t.Errorf("%s names no test", page)
