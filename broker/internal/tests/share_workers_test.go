@@ -90,29 +90,69 @@ func TestWorkers_LateAcceptance(t *testing.T) {
 
 func TestWorkers_DivideABurst(t *testing.T) {
 	t.Parallel()
-	for _, partitions := range []int32{1, 12} {
-		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-			w.CreateQueue(queue.Spec{Name: "q", Partitions: partitions})
-			a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
-			burst := func() {
-				for p := range partitions {
-					w.SendTo("q", p, slices.Repeat([]string{"x"}, int(12/partitions))...)
-				}
-				w.Counts("q", "ready=12")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+		burst := func() {
+			w.SendTo("q", 1, slices.Repeat([]string{"x"}, 45)...)
+			w.Counts("q", "ready=45")
+		}
+		burst()
+		w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "15 15 15")
+		a.fetch(0)
+		w.Pass(time.Second)
+		b.fetch(0)
+		c.fetch(0)
+		burst()
+		w.Equal(fmt.Sprint(b.fetch(500), a.fetch(500)), "15 30") // a has proved to be fast
+		w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500)), "0 0")
+		burst()
+		w.Equal(a.fetch(500), "15") // after a pause, the jobs may be of another kind
+	})
+}
+
+// prefetch fetches as franz-go does, while the jobs of the last fetch are still running.
+func (s *workerSession) prefetch() (jobs int64) {
+	s.next.Topics[0].Partitions = nil
+	return s.fetch(500)
+}
+
+// Each job may take most of a lock's time, so a second one would expire behind it.
+func TestWorkers_TakeOneJobEachIfThereIsOneInEachPartition(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+		for range 2 { // the second time, the others are busy and all seem to be fast
+			for p := range int32(3) {
+				w.SendTo("q", p, "x")
 			}
-			burst()
-			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "4 4 4")
-			a.fetch(0)
-			w.Pass(time.Second)
-			b.fetch(0)
-			c.fetch(0)
-			burst()
-			w.Equal(fmt.Sprint(b.fetch(500), a.fetch(500)), "4 8") // a has proved to be fast
-			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500)), "0 0")
-			burst()
-			w.Equal(fmt.Sprint(a.fetch(500)), "4") // these jobs may be of another kind
-		})
-	}
+			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "1 1 1")
+		}
+	})
+}
+
+func TestWorkers_ThatPrefetchLeaveOtherPartitionsToIdleOnes(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 2})
+		a, b := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0)
+		w.SendTo("q", 0, "x")
+		w.Equal(a.fetch(500), "1")
+		w.SendTo("q", 1, "x")
+		w.Equal(fmt.Sprint(a.prefetch(), b.fetch(500), b.fetch(0)), "0 1 0")
+
+		w.SendTo("q", 1, "x")
+		a.next.ShareAcquireMode = 1 // with the record limit, it has a thread for the job
+		w.Equal(fmt.Sprint(a.prefetch(), a.fetch(0)), "1 0")
+		a.next.ShareAcquireMode = 0
+
+		// No partition waits for workers that are all in another.
+		w.SendTo("q", 0, "x")
+		w.Equal(b.fetch(500), "1")
+		w.SendTo("q", 1, "x")
+		w.Equal(a.prefetch(), "1")
+	})
 }
 
 // In a cluster, a library's worker would lock jobs at one leader while it runs those of another.

@@ -38,6 +38,7 @@ type Fetched struct {
 	Excerpts []byte        // or else batches cut down to Grants
 
 	source *sharePartition // nil only if Err is set
+	held   fraction        // the member's part of the locked jobs when the fetch began; see measureRoom
 	unread bool            // Grants come from a queue, and readQueued adds their records
 	buffer *[]byte         // holds Excerpts, until Close returns it to the pool
 }
@@ -59,7 +60,7 @@ type fetch struct {
 	FetchRequest // MaxRecords and MaxBytes fall by what has been acquired
 	session      *Session
 	results      []Fetched
-	portion      portion // Ready starts it again for each attempt
+	portion      portion // at the start; each attempt works on a copy
 	acquired     bool    // some result has grants, so the fetch waits no longer
 	done         chan delayed.Outcome
 }
@@ -71,7 +72,6 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 	ids, turn, briefJobs := s.partitions, s.turn, s.pace.briefJobs
 	l.mu.Unlock()
 	f := &fetch{FetchRequest: r, session: s, results: make([]Fetched, len(ids)), done: make(chan delayed.Outcome, 1)}
-	f.portion.atLeast = briefJobs
 	keys := make([]delayed.Key, 0, 2*len(ids))
 	for i := range ids {
 		result := &f.results[i]
@@ -81,6 +81,7 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 			keys = append(keys, result.source.wakeKey, delayed.Key(result.source.replica.Serial()))
 		}
 	}
+	f.portion = portion{atLeast: briefJobs, room: f.measureRoom()}
 	ready := f.Ready(delayed.AnyKey)
 	if !ready {
 		l.Waiting.Park(s.ctx, f, keys, r.MaxWait)
@@ -133,13 +134,13 @@ func (f *fetch) Ready(key delayed.Key) bool {
 		enough = f.availableBytes() >= f.MinBytes
 		key = delayed.AnyKey // the bytes that one partition has gained can release the others
 	}
-	f.portion = portion{atLeast: f.portion.atLeast}
+	portion := f.portion
 	healthy, moved := false, false
 	for i := range f.results {
 		r := &f.results[i]
 		if r.Err == nil && (key == delayed.AnyKey || key == r.source.wakeKey || key == delayed.Key(r.source.replica.Serial())) {
 			var isQueue bool // a queue does not know its records' sizes, and ignores MinBytes
-			isQueue, r.Err = f.acquireQueued(r)
+			isQueue, r.Err = f.acquireQueued(r, &portion)
 			if r.Err == nil && !isQueue && enough {
 				r.Err = f.acquire(r)
 			}

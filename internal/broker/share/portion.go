@@ -2,30 +2,86 @@ package share
 
 import "sluice/internal/broker/share/delivery"
 
-// Clients ask for 500 records by default, so the first fetch would lock a whole burst while the
-// other workers of a queue stay idle. A fetch therefore takes only its portion: the ready and locked
-// jobs, divided by the number of workers. Small fetches cost CPU time, so a worker may always take
-// as many jobs as it has shown that it finishes within briefMs.
+// A queue's workers share its partitions, and clients ask for 500 records by default. Two limits keep
+// one worker from locking what the others could run:
+//
+//  1. A fetch takes only its portion: the ready and locked jobs, divided by the number of workers.
+//     Small fetches cost CPU time, so a worker may take more if it finishes them within briefMs.
+//  2. A worker serves no more partitions at a time than Kafka would assign to it. The jobs of further
+//     ones would wait behind its others, and their locks could expire before they start.
+//
+// Neither limit has an effect on a worker that shares no partition.
 
 // briefMs is how long jobs may wait in one worker while another is idle.
 const briefMs = 100
 
-// partsPerJob is the precision of a portion. In floating point, nine ninths would round up to two.
-const partsPerJob = 1 << 20
+// A fraction counts jobs or partitions. In floating point, nine ninths would be more than one.
+type fraction int64
 
-// portion is what one attempt of a fetch may acquire from a queue. It adds up the partitions'
-// fractions, because rounding each up would give one worker the single jobs of all partitions.
+const whole fraction = 1 << 20
+
+func divideDown(n, by int64) fraction { return fraction(n) * whole / fraction(max(by, 1)) }
+
+// divideUp returns a little more than the quotient, so that three thirds make a whole.
+func divideUp(n, by int64) fraction { return divideDown(n, by) + 1 }
+
+// portion is what one attempt of a fetch may acquire from a queue.
 type portion struct {
-	atLeast int64 // pace.briefJobs when the fetch began
-	due     int64 // in partsPerJob, from the partitions visited so far
-	taken   int64 // from those partitions
+	// Limit 1. It adds up the partitions' fractions, because rounding each would give one worker the
+	// single jobs of all partitions.
+	atLeast int64    // pace.briefJobs when the fetch began
+	due     fraction // from the partitions visited so far
+	taken   int64    // from those partitions
+
+	// room is the number of partitions that limit 2 leaves. A partition with locked jobs counts once,
+	// divided among their holders. So while a partition has none, some worker has room for it.
+	room fraction
 }
 
-// include adds a partition that has so many ready and locked jobs, and so many workers.
-func (p *portion) include(jobs, workers int64) { p.due += jobs * partsPerJob / max(workers, 1) }
+// offer adds a partition with so many ready and locked jobs and so many workers, and returns how many
+// jobs the fetch may acquire from it. held is the member's part of the locked ones.
+func (p *portion) offer(jobs, workers int64, held fraction) int64 {
+	p.due += divideUp(jobs, workers)
+	if held == 0 && p.room <= 0 && workers > 1 {
+		return 0
+	}
+	return max(1, p.atLeast, int64(p.due/whole)) - p.taken
+}
 
-// left returns the number of jobs that the fetch may still acquire.
-func (p *portion) left() int64 { return max(p.atLeast, (p.due+partsPerJob-1)/partsPerJob) - p.taken }
+// take records the jobs that the fetch has acquired from a partition.
+func (p *portion) take(jobs int64, held fraction) {
+	p.taken += jobs
+	p.room -= whole - held
+}
+
+// measureRoom returns portion.room at the start of the fetch, and sets each result's held.
+func (f *fetch) measureRoom() (room fraction) {
+	// A client in the record-limit mode fetches only what it can start, whatever else it is running.
+	mayPrefetch := !f.Exact
+	for i := range f.results {
+		r := &f.results[i]
+		if r.Err != nil {
+			continue
+		}
+		workers := r.source.users.Load()
+		if mayPrefetch && workers > 1 && len(f.results) > 1 {
+			r.held = r.source.heldBy(f.Member)
+		}
+		room += divideDown(1, workers) - r.held
+	}
+	return room
+}
+
+// heldBy returns a member's part of a queue's locked jobs.
+func (p *sharePartition) heldBy(member string) fraction {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.queue == nil {
+		return 0
+	}
+	locked, _ := p.window.Counts()
+	return divideDown(p.window.LockedBy(member), locked)
+}
 
 // pace measures how fast a member works, from a delivery to its next verdicts.
 type pace struct {

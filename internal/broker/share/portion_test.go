@@ -1,19 +1,42 @@
 package share
 
 import (
+	"slices"
 	"testing"
 
 	"sluice/internal/broker/share/delivery"
 )
 
-func TestPortion_IsOneJobIfThereIsOneForEachWorker(t *testing.T) {
-	for workers := int64(1); workers <= 200; workers++ {
-		var p portion
-		for partition := range workers {
-			p.include(1, workers)
-			if got := p.left(); got != 1 {
-				t.Fatalf("one of %d workers may take %d jobs from %d partitions", workers, got, partition+1)
+func TestPortion(t *testing.T) {
+	type partition struct {
+		ready, locked, workers int64
+		held                   fraction
+	}
+	three := func(p partition) []partition { return []partition{p, p, p} }
+	for _, test := range []struct {
+		name       string
+		portion    portion
+		partitions []partition
+		want       []int64
+	}{
+		{"a burst", portion{room: whole}, []partition{{ready: 30, locked: 15, workers: 3}}, []int64{15}},
+		{"a fast worker", portion{room: whole, atLeast: 40}, []partition{{ready: 45, workers: 3}}, []int64{40}},
+		{"a job for each worker", portion{room: 3 * whole}, three(partition{ready: 1, workers: 3}), []int64{1, 0, 0}},
+		{"thirds add up", portion{room: 3 * whole}, three(partition{ready: 2, workers: 3}), []int64{1, 0, 1}},
+		{"speed adds no partition", portion{room: whole, atLeast: 40}, three(partition{ready: 3, workers: 3}), []int64{3, 0, 0}},
+		{"a busy worker stays with its partition", portion{}, []partition{{ready: 1, workers: 3}, {ready: 1, locked: 1, workers: 3, held: whole}}, []int64{0, 1}},
+		{"no other worker has these partitions", portion{}, three(partition{ready: 9, workers: 1}), []int64{9, 9, 9}},
+	} {
+		var got []int64
+		for _, p := range test.partitions {
+			jobs := min(p.ready, test.portion.offer(p.ready+p.locked, p.workers, p.held))
+			if jobs > 0 {
+				test.portion.take(jobs, p.held)
 			}
+			got = append(got, jobs)
+		}
+		if !slices.Equal(got, test.want) {
+			t.Errorf("%s: got %v jobs, want %v", test.name, got, test.want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 const maxSurplus = 3
 
 // acquireQueued acquires from a queue. It returns false for a plain share group.
-func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
+func (f *fetch) acquireQueued(r *Fetched, portion *portion) (isQueue bool, err error) {
 	p := r.source
 	var scanErr error
 	isQueue, err = p.withQueue(func(q *delivery.Queue) {
@@ -23,9 +23,9 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 		}
 		p.advanceLocked(true)
 		locked, _ := p.window.Counts()
-		f.portion.include(q.Ready()+locked, p.users.Load())
+		allowed := portion.offer(q.Ready()+locked, p.users.Load(), r.held)
 		demand := f.Demand
-		demand.MaxRecords = min(demand.MaxRecords, f.portion.left())
+		demand.MaxRecords = min(demand.MaxRecords, allowed)
 		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), demand)
 		if len(r.Grants) == 0 && !transient(p.scanErr) {
 			scanErr = p.scanErr
@@ -39,7 +39,7 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 		r.unread = true
 		f.acquired = true
 		f.MaxRecords -= countOf(r.Grants)
-		f.portion.taken += countOf(r.Grants)
+		portion.take(countOf(r.Grants), r.held)
 	}
 	return isQueue, scanErr
 }

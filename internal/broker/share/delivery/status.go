@@ -73,3 +73,13 @@ func (q *Queue) lacksRoom(p phase, limit int64) bool {
 	first, room := q.first(p, 0), q.room(limit)
 	return first != never && room.allowed(Range{first, first}).Len() == 0
 }
+
+// LockedBy returns the number of records that a member holds.
+func (w *Window) LockedBy(member string) (records int64) {
+	for _, s := range w.where(func(t *summary) bool { return t.locked > 0 }) {
+		if s.holder == member {
+			records += s.Len()
+		}
+	}
+	return records
+}
