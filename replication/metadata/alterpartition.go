@@ -15,6 +15,8 @@ import (
 func AlterPartition(req *kmsg.AlterPartitionRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
+		// A request that was sent before the broker restarted describes a log that it may have
+		// lost.
 		if b, known := m.next.broker(BrokerID(req.BrokerID)); !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
 			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 			return Result{Response: resp}, nil
@@ -39,9 +41,9 @@ func AlterPartition(req *kmsg.AlterPartitionRequest) Op {
 	}
 }
 
-func (m *Machine) alterPartition(leader BrokerID, t *Topic, in *kmsg.AlterPartitionRequestTopicPartition, answer *kmsg.AlterPartitionResponseTopicPartition) logrecord.ClusterRecord {
+func (m *Machine) alterPartition(sender BrokerID, t *Topic, in *kmsg.AlterPartitionRequestTopicPartition, answer *kmsg.AlterPartitionResponseTopicPartition) logrecord.ClusterRecord {
 	isr, epochs := proposedISR(in)
-	if code := m.checkAlterPartition(leader, t, in, isr, epochs); code != nil {
+	if code := m.checkAlterPartition(sender, t, in, isr, epochs); code != nil {
 		answer.ErrorCode = code.Code
 		return nil
 	}
@@ -59,7 +61,7 @@ func (m *Machine) alterPartition(leader BrokerID, t *Topic, in *kmsg.AlterPartit
 			return nil
 		}
 		p = next
-		if r.Leader != logrecord.NoLeaderChange && BrokerID(r.Leader) != leader {
+		if r.Leader != logrecord.NoLeaderChange && BrokerID(r.Leader) != sender {
 			answer.ErrorCode = kerr.NewLeaderElected.Code // the completed reassignment removed the leader
 			return r
 		}
@@ -83,22 +85,28 @@ func proposedISR(in *kmsg.AlterPartitionRequestTopicPartition) (isr []BrokerID, 
 	return isr, epochs
 }
 
-func (m *Machine) checkAlterPartition(leader BrokerID, t *Topic, in *kmsg.AlterPartitionRequestTopicPartition, isr []BrokerID, epochs []BrokerEpoch) *kerr.Error {
+func (m *Machine) checkAlterPartition(sender BrokerID, t *Topic, in *kmsg.AlterPartitionRequestTopicPartition, isr []BrokerID, epochs []BrokerEpoch) *kerr.Error {
 	if in.Partition < 0 || int(in.Partition) >= len(t.Partitions) {
 		return kerr.UnknownTopicOrPartition
 	}
 	p := &t.Partitions[in.Partition]
-	sorted := sortedIDs(isr)
+	// The leader's high watermark waits only for the ISR that it knows and the one that it
+	// proposes. A proposal is therefore safe only from the current leader, for the current state.
 	switch {
 	case in.LeaderEpoch > int32(p.LeaderEpoch), in.PartitionEpoch > int32(p.PartitionEpoch):
 		return kerr.NotController // the leader has newer metadata than this controller
 	case in.LeaderEpoch < int32(p.LeaderEpoch):
+		// A former leader could remove its successor, and commit records that the successor lacks.
 		return kerr.FencedLeaderEpoch
-	case leader != p.Leader:
+	case sender != p.Leader:
 		return kerr.InvalidRequest
 	case in.PartitionEpoch < int32(p.PartitionEpoch):
+		// A delayed request could bring back a replica that the leader no longer waits for.
 		return kerr.InvalidUpdateVersion
-	case len(isr) == 0 || len(slices.Compact(sorted)) != len(isr) || !containsAll(p.Replicas, isr) || !slices.Contains(isr, leader):
+	}
+	hasDuplicates := len(slices.Compact(sortedIDs(isr))) != len(isr)
+	switch {
+	case len(isr) == 0 || hasDuplicates || !containsAll(p.Replicas, isr) || !slices.Contains(isr, sender):
 		return kerr.InvalidRequest
 	case in.LeaderRecoveryState == recovering && (len(isr) > 1 || !p.Recovering):
 		return kerr.InvalidRequest
@@ -107,7 +115,12 @@ func (m *Machine) checkAlterPartition(leader BrokerID, t *Topic, in *kmsg.AlterP
 	}
 	for i, id := range isr {
 		b, known := m.next.broker(id)
-		if !known || b.Fenced || b.InControlledShutdown || epochs[i] != NoBrokerEpoch && epochs[i] != b.Epoch {
+		if !known || b.Fenced || b.InControlledShutdown {
+			return kerr.IneligibleReplica
+		}
+		// The broker has restarted since the leader saw it catch up, perhaps with an empty disk,
+		// and could be elected without the committed records (KIP-903).
+		if epochs[i] != NoBrokerEpoch && epochs[i] != b.Epoch {
 			return kerr.IneligibleReplica
 		}
 	}

@@ -90,7 +90,11 @@ func (m *Machine) electLeader(topic string, index int32, how election, only Brok
 	if len(p.Replicas) == 0 {
 		return nil, withDefaultMessage(kerr.EligibleLeadersNotAvailable)
 	}
-	if how == electPreferred && p.Leader == p.Replicas[0] || how == electUnclean && p.Leader != NoBroker {
+	if how == electPreferred && p.Leader == p.Replicas[0] {
+		return nil, withDefaultMessage(kerr.ElectionNotNeeded)
+	}
+	// A designated replica, which may lack committed records, would replace a leader that has them.
+	if how == electUnclean && p.Leader != NoBroker {
 		return nil, withDefaultMessage(kerr.ElectionNotNeeded)
 	}
 	mayLead := m.mayLead(m.next.active)

@@ -3,6 +3,9 @@
 // durable state. Records, their order and wire messages match Apache Kafka 4.4, within the
 // finalized metadata.version.
 //
+// Only this package changes a partition's leader and ISR. partitionchange.go has the states of a
+// replica and the rules of an election, and alterpartition.go checks what a leader proposes.
+//
 // One goroutine owns a Machine. The Images that it publishes are immutable and shared.
 package metadata
 

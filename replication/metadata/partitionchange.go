@@ -8,6 +8,18 @@ import (
 	"sluice/protocol/uuid"
 )
 
+// Followers truncate to their leader's log, so an election loses whatever the new leader lacks. The
+// controller sees no logs. It knows only which of these states a replica is in:
+//
+//   - In the ISR. It has every committed record; package partition explains why.
+//   - Among the eligible leader replicas (ELR, KIP-966). It has left the ISR, which has been below
+//     min.insync.replicas ever since. A leader commits nothing then, so the replica still has every
+//     committed record. The ISR and the ELR are disjoint.
+//   - In neither. It may lack committed records, and its election is unclean.
+//
+// Without a live replica in the first two states, a partition waits without a leader. choose has
+// the two exceptions.
+
 // election selects the candidates for leadership.
 type election uint8
 
@@ -20,17 +32,19 @@ const (
 // A partitionChange builds the PartitionChangeRecord for a target state. It elects a leader and
 // maintains the ELR (KIP-966).
 type partitionChange struct {
-	partition Partition
+	partition Partition // the state before the change; never modified
 	topicID   uuid.UUID
 	index     int32
 	// mayLead reports whether a broker is alive and has the directory of its replica online.
-	mayLead    func(BrokerID) bool
-	defaultDir func(BrokerID) uuid.UUID
-	minISR     int // min.insync.replicas, which may exceed the replica count
-	elrEnabled bool
-	dirs       bool // the metadata.version has directory ids
-	election   election
+	mayLead         func(BrokerID) bool
+	defaultDir      func(BrokerID) uuid.UUID
+	minISR          int // min.insync.replicas, which may exceed the replica count
+	elrEnabled      bool
+	hasDirectoryIDs bool // older levels of metadata.version lack them
+	election        election
 
+	// The target state. It starts as the partition's, the caller edits it, and build completes it.
+	// The slices are shared with published images, so they are replaced and never modified.
 	isr, replicas, adding, removing []BrokerID
 	elr                             []BrokerID
 	uncleanlyShutDown               BrokerID // excluded from the ELR; NoBroker for none
@@ -43,12 +57,12 @@ func (m *Machine) newPartitionChange(t *Topic, index int32, mayLead func(Partiti
 	p := t.Partitions[index]
 	b := &partitionChange{
 		partition: p, topicID: t.ID, index: index,
-		mayLead:    func(id BrokerID) bool { return mayLead(p, id) },
-		defaultDir: m.next.defaultDirectory,
-		minISR:     int(m.minInSyncReplicas(t.Name)),
-		elrEnabled: m.next.elrEnabled(),
-		dirs:       m.next.metadataVersion() >= levelDirectories,
-		isr:        p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing,
+		mayLead:         func(id BrokerID) bool { return mayLead(p, id) },
+		defaultDir:      m.next.defaultDirectory,
+		minISR:          int(m.minInSyncReplicas(t.Name)),
+		elrEnabled:      m.next.elrEnabled(),
+		hasDirectoryIDs: m.next.metadataVersion() >= levelDirectories,
+		isr:             p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing,
 		elr: p.ELR, recovering: p.Recovering, uncleanlyShutDown: NoBroker,
 		directories: make(map[BrokerID]uuid.UUID, len(p.Replicas)),
 	}
@@ -68,12 +82,15 @@ func (b *partitionChange) build() *logrecord.PartitionChangeRecord {
 	r.TopicID, r.PartitionID = b.topicID, b.index
 	b.completeReassignment()
 	b.chooseELR()
-	b.elect(r)
+	unclean := b.elect(r)
 	if r.Leader == logrecord.NoLeaderChange && !containsAll(b.replicas, b.partition.Replicas) {
 		r.Leader = int32(b.partition.Leader) // the epoch bump fences the removed replica's fetches
 	}
-	b.setELR(r)
-	if r.ISR == nil && (len(b.isr) > 0 || b.elrEnabled) && !slices.Equal(b.isr, b.partition.ISR) {
+	b.setELR(r, unclean)
+	// Without an ELR, the last ISR member stays on record even when it is down. Otherwise no
+	// replica would be known to have every committed record, and none could be elected cleanly.
+	mayStoreISR := len(b.isr) > 0 || b.elrEnabled
+	if !unclean && mayStoreISR && !slices.Equal(b.isr, b.partition.ISR) {
 		r.ISR = list(b.isr)
 	}
 	b.setLastKnownLeader(r)
@@ -122,7 +139,9 @@ func (b *partitionChange) completeReassignment() {
 		return
 	}
 	isr, replicas := without(b.isr, b.removing...), without(b.replicas, b.removing...)
-	if len(b.removing) > 0 && (len(isr) == 0 || len(replicas) == 0) || !containsAll(isr, b.adding) {
+	// A removed replica deletes its log, so its replacement must have the committed records first.
+	removesLastCopy := len(b.removing) > 0 && (len(isr) == 0 || len(replicas) == 0)
+	if removesLastCopy || !containsAll(isr, b.adding) {
 		return
 	}
 	if len(b.adding) < len(b.removing) && !containsAll(isr, replicas) {
@@ -141,34 +160,41 @@ func (b *partitionChange) chooseELR() {
 	// The leader caps the minimum in the same way. With a lower one here, the partition would forget
 	// replicas that have every committed record.
 	if len(b.isr) >= min(b.minISR, len(b.replicas)) {
-		b.elr = nil
+		b.elr = nil // the leader commits again, without these replicas
 		return
 	}
 	candidates := slices.Concat(b.elr, b.partition.ISR)
 	slices.Sort(candidates)
+	// After an unclean shutdown, a broker may lack committed records that it had not flushed.
 	b.elr = without(slices.Compact(candidates), append([]BrokerID{b.uncleanlyShutDown}, b.isr...)...)
 	b.elr = slices.DeleteFunc(b.elr, func(id BrokerID) bool { return !slices.Contains(b.replicas, id) })
 }
 
-func (b *partitionChange) validLeader(id BrokerID) bool {
-	return (slices.Contains(b.isr, id) || len(b.isr) == 0 && slices.Contains(b.elr, id)) && b.mayLead(id)
+// cleanlyElectable reports whether a replica can lead without the loss of a committed record.
+func (b *partitionChange) cleanlyElectable(id BrokerID) bool {
+	// The ISR comes first, because it may also have acks=1 records that are not yet committed.
+	fromELR := len(b.isr) == 0 && slices.Contains(b.elr, id)
+	return (slices.Contains(b.isr, id) || fromELR) && b.mayLead(id)
 }
 
 // choose returns the leader, or NoBroker, and whether the election is unclean.
 func (b *partitionChange) choose() (leader BrokerID, unclean bool) {
-	if b.election == electPreferred && len(b.replicas) > 0 && b.validLeader(b.replicas[0]) {
+	if b.election == electPreferred && len(b.replicas) > 0 && b.cleanlyElectable(b.replicas[0]) {
 		return b.replicas[0], false
 	}
-	if b.validLeader(b.partition.Leader) {
+	if b.cleanlyElectable(b.partition.Leader) {
 		return b.partition.Leader, false
 	}
-	if i := slices.IndexFunc(b.replicas, b.validLeader); i >= 0 {
+	if i := slices.IndexFunc(b.replicas, b.cleanlyElectable); i >= 0 {
 		return b.replicas[i], false
 	}
-	if last := b.partition.LastKnownELR; b.elrEnabled && len(b.elr) == 0 && len(b.isr) == 0 && len(last) == 1 && b.mayLead(last[0]) {
-		return last[0], true // the last known leader is the only candidate left
+	// An ISR or ELR member is worth waiting for. With none left, waiting would never end, and the
+	// last leader is the most likely to have every record.
+	noneToAwait := b.elrEnabled && len(b.elr) == 0 && len(b.isr) == 0
+	if last := b.partition.LastKnownELR; noneToAwait && len(last) == 1 && b.mayLead(last[0]) {
+		return last[0], true
 	}
-	if b.election == electUnclean {
+	if b.election == electUnclean { // the operator prefers a leader to the records
 		if i := slices.IndexFunc(b.replicas, b.mayLead); i >= 0 {
 			return b.replicas[i], true
 		}
@@ -176,26 +202,30 @@ func (b *partitionChange) choose() (leader BrokerID, unclean bool) {
 	return NoBroker, false
 }
 
-func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) {
+// elect writes a change of leader to r, and reports whether it is unclean.
+func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) (unclean bool) {
 	leader, unclean := b.choose()
 	if leader == b.partition.Leader {
-		return
+		return false
 	}
 	if slices.Contains(b.elr, leader) {
 		b.isr, b.elr = []BrokerID{leader}, without(b.elr, leader)
 	}
 	r.Leader = int32(leader)
 	if unclean {
+		// This leader's log now defines what is committed, and no other is known to match it.
 		r.ISR = []int32{int32(leader)}
 		if !b.partition.Recovering {
 			r.LeaderRecoveryState = recovering
 		}
 	}
+	return unclean
 }
 
-// setELR writes the ELR to r. An unclean election clears it.
-func (b *partitionChange) setELR(r *logrecord.PartitionChangeRecord) {
-	if r.ISR != nil || !b.elrEnabled {
+// setELR writes the ELR to r. An unclean election clears it, because its members hold a history
+// that the new leader's has replaced.
+func (b *partitionChange) setELR(r *logrecord.PartitionChangeRecord, unclean bool) {
+	if unclean || !b.elrEnabled {
 		b.elr = nil
 	}
 	if !slices.Equal(b.elr, b.partition.ELR) {
@@ -217,7 +247,7 @@ func (b *partitionChange) setLastKnownLeader(r *logrecord.PartitionChangeRecord)
 
 func (b *partitionChange) setAssignment(r *logrecord.PartitionChangeRecord) {
 	if len(b.replicas) > 0 {
-		if b.dirs {
+		if b.hasDirectoryIDs {
 			directories := make([]uuid.UUID, len(b.replicas))
 			for i, id := range b.replicas {
 				directory, known := b.directories[id]

@@ -66,17 +66,18 @@ func (f *follower) caughtUp(leaderEndOffset, nowMs, lagTimeMaxMs int64) bool {
 	return f.logEndOffset == leaderEndOffset || nowMs-f.lastCaughtUpMs() <= lagTimeMaxMs
 }
 
-// eligible reports whether the follower's broker may join the ISR: it is active, and the last fetch
-// came from its current broker epoch.
+// eligible reports whether the follower's broker may join the ISR.
 func (f *follower) eligible(members Members) bool {
 	m, ok := members(f.id)
-	return ok && m.Serves && f.brokerEpoch != noBrokerEpoch && (f.brokerEpoch == AnyBrokerEpoch || f.brokerEpoch == m.Epoch)
+	// A broker that has restarted since its last fetch may have lost the records that it had then.
+	sameIncarnation := f.brokerEpoch == AnyBrokerEpoch || f.brokerEpoch == m.Epoch
+	return ok && m.Serves && f.brokerEpoch != noBrokerEpoch && sameIncarnation
 }
 
 // assignFollowers updates the followers from the registration. A new leader epoch resets their
-// fetch times, and their offsets unless ledBefore. ISR members count as caught up now, which gives
-// them lagTimeMaxMs to fetch.
-func (s *State) assignFollowers(newEpoch, ledBefore bool, logEndOffset, nowMs int64) {
+// fetch times, and their offsets unless keepOffsets. ISR members count as caught up now, which
+// gives them lagTimeMaxMs to fetch.
+func (s *State) assignFollowers(newEpoch, keepOffsets bool, logEndOffset, nowMs int64) {
 	previous := s.followers
 	s.followers = make([]follower, 0, max(0, len(s.registration.Replicas)-1))
 	for _, id := range s.registration.Replicas {
@@ -88,7 +89,7 @@ func (s *State) assignFollowers(newEpoch, ledBefore bool, logEndOffset, nowMs in
 			f = previous[i]
 		}
 		if newEpoch {
-			if !ledBefore {
+			if !keepOffsets {
 				f.logEndOffset, f.logStartOffset, f.brokerEpoch = -1, -1, noBrokerEpoch
 			}
 			f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch, f.session = neverMs, neverMs, -1, nil
@@ -131,7 +132,10 @@ func (s *State) FollowerFetched(q FollowerFetch, asked record.LeaderEpoch, membe
 		}
 		return false, s.notLeader()
 	}
-	if m, ok := members(q.Broker); ok && q.BrokerEpoch != AnyBrokerEpoch && m.Serves && m.Epoch > q.BrokerEpoch {
+	// A fetch that was sent before the broker restarted would commit records that it may have lost.
+	m, registered := members(q.Broker)
+	sentBeforeRestart := q.BrokerEpoch != AnyBrokerEpoch && m.Epoch > q.BrokerEpoch
+	if registered && m.Serves && sentBeforeRestart {
 		return false, s.notLeader()
 	}
 	f.caughtUpMs, f.session = f.lastCaughtUpMs(), nil

@@ -3,20 +3,36 @@ package partition
 // HighWatermark returns the exclusive end of the committed records.
 func (s *State) HighWatermark() int64 { return s.highWatermark }
 
-// AdvanceHighWatermark raises the high watermark to the smallest log end offset in the maximal ISR,
-// and reports whether it moved. Eligible caught-up followers count too, or they could trail the
-// high watermark forever. Nothing is committed below min.insync.replicas.
+// AdvanceHighWatermark raises the high watermark to the smallest log end offset among the leader
+// and the followers that it must wait for, and reports whether it moved. minimum is the topic's
+// min.insync.replicas.
 func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lagTimeMaxMs int64, members Members) bool {
-	if !s.Leads() || len(s.registration.ISR) < s.effectiveMinimum(minimum) {
+	if !s.Leads() {
+		return false
+	}
+	// The controller may still elect the replicas whose removal left the ISR this small (KIP-966).
+	// They would lack any record that was committed now, even one written with acks=1.
+	if len(s.registration.ISR) < s.effectiveMinimum(minimum) {
 		return false
 	}
 	committed := logEndOffset
 	for i := range s.followers {
 		f := &s.followers[i]
-		if f.logEndOffset < committed && (s.counts(f.id) || f.caughtUp(logEndOffset, nowMs, lagTimeMaxMs) && f.eligible(members)) {
+		if f.logEndOffset >= committed {
+			continue
+		}
+		switch {
+		case s.inMaximalISR(f.id):
+			// It may be elected, and the other replicas would then truncate what it lacks.
+			committed = f.logEndOffset
+		case f.caughtUp(logEndOffset, nowMs, lagTimeMaxMs) && f.eligible(members):
+			// It must reach the high watermark to join the ISR, and under steady writes it could
+			// trail a moving one forever.
 			committed = f.logEndOffset
 		}
 	}
+	// An awaited follower may be behind the high watermark, or at an unknown offset. Consumers have
+	// already read up to it, so it must not fall.
 	if committed <= s.highWatermark {
 		return false
 	}
@@ -26,8 +42,8 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 
 // FollowHighWatermark adopts the leader's high watermark, capped at the log end offset, and reports
 // whether it moved. A new leader's value may lag, but only truncation lowers the follower's.
-func (s *State) FollowHighWatermark(leaders, logStartOffset, logEndOffset int64) bool {
-	next := max(s.highWatermark, min(max(leaders, logStartOffset), logEndOffset))
+func (s *State) FollowHighWatermark(leaderHighWatermark, logStartOffset, logEndOffset int64) bool {
+	next := max(s.highWatermark, min(max(leaderHighWatermark, logStartOffset), logEndOffset))
 	if next == s.highWatermark {
 		return false
 	}

@@ -6,10 +6,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// The leader proposes ISR changes to the controller (KIP-497). Until the response arrives it uses
-// the maximal ISR, the larger of the two sets: commits wait for both joining and leaving replicas.
-
-// Proposal is an ISR change sent to the controller. At most one is pending.
+// Proposal is an ISR change sent to the controller (KIP-497). At most one is pending: a second
+// would make the leader forget a replica that the first may have added.
 type Proposal struct {
 	// ISR is the complete new ISR in assignment order, with broker epochs.
 	ISR []ISRMember
@@ -33,7 +31,15 @@ type ISRMember struct {
 // is this broker's epoch.
 func (s *State) ProposeGrowth(id BrokerID, members Members, localEpoch BrokerEpoch) *Proposal {
 	f := s.follower(id)
-	if s.proposal != nil || f == nil || s.inSync(id) || f.logEndOffset < s.highWatermark || f.logEndOffset < s.epochStartOffset || !f.eligible(members) {
+	if s.proposal != nil || f == nil || s.inSync(id) {
+		return nil
+	}
+	// An ISR member may be elected, so it needs every committed record. A new leader's high
+	// watermark can trail its predecessor's, so any record before this epoch may be committed.
+	if f.logEndOffset < max(s.highWatermark, s.epochStartOffset) {
+		return nil
+	}
+	if !f.eligible(members) {
 		return nil
 	}
 	return s.propose(func(one BrokerID) bool { return s.inSync(one) || one == id }, localEpoch, id)
@@ -97,9 +103,14 @@ func (s *State) Decided(p *Proposal, v Verdict, isr []BrokerID, leaderEpoch reco
 		s.proposal = nil
 		return true // commits no longer wait for the joining replica
 	case Overtaken:
+		// The newer registration may be this very proposal, applied by an attempt whose response
+		// was lost. So p stays pending, and commits keep waiting for the joining replica.
 		return false
 	}
-	if leaderEpoch != s.registration.LeaderEpoch || epoch < s.registration.Epoch || !slices.Contains(isr, s.local) {
+	// Only Register changes the role or the leader epoch, and an older ISR may lack a member that
+	// commits must wait for.
+	outOfStep := leaderEpoch != s.registration.LeaderEpoch || epoch < s.registration.Epoch
+	if outOfStep || !slices.Contains(isr, s.local) {
 		return false
 	}
 	s.registration.ISR, s.registration.Epoch, s.proposal = isr, epoch, nil
@@ -118,18 +129,19 @@ func (s *State) OutOfSync(logEndOffset, nowMs, lagTimeMaxMs int64) []BrokerID {
 	return lagging
 }
 
-// InSync reports whether a replica is in the committed ISR.
+// InSync reports whether a replica is in the ISR that the controller has confirmed.
 func (s *State) InSync(id BrokerID) bool { return s.inSync(id) }
 
 func (s *State) inSync(id BrokerID) bool { return slices.Contains(s.registration.ISR, id) }
 
-// counts reports whether a replica is in the maximal ISR.
-func (s *State) counts(id BrokerID) bool {
-	return s.inSync(id) || s.proposal != nil && s.proposal.joins == id
+// inMaximalISR reports whether the controller may have the replica in the ISR. It can elect a
+// joining replica before the leader gets the response, and a leaving one until it applies the
+// proposal.
+func (s *State) inMaximalISR(id BrokerID) bool {
+	return s.inSync(id) || (s.proposal != nil && s.proposal.joins == id)
 }
 
-// maximalInSync returns the size of the maximal ISR.
-func (s *State) maximalInSync() int {
+func (s *State) maximalISRSize() int {
 	if s.proposal != nil && s.proposal.Grows {
 		return len(s.proposal.ISR)
 	}

@@ -15,17 +15,20 @@ type Registration struct {
 
 // State is one broker's view of a partition of which it holds a replica. It is not safe for concurrent use.
 type State struct {
-	local        BrokerID
+	local BrokerID
+	// registration is the newest from the metadata or from an AlterPartition response. Its epochs
+	// never fall.
 	registration Registration
 	// epochStartOffset is the log end offset at the start of the current leader epoch, or -1 on a
 	// follower. Until the high watermark reaches it, the leader does not know which records are
 	// committed.
 	epochStartOffset int64
-	// ledSince is the first epoch of this broker's uninterrupted leadership.
+	// ledSince is the leader epoch in which this broker last became the leader. It has not followed
+	// since, so no other leader's records have replaced its own.
 	ledSince record.LeaderEpoch
 	// highWatermark falls only on truncation.
 	highWatermark int64
-	proposal      *Proposal  // pending at the controller
+	proposal      *Proposal  // pending until Decided or a newer registration clears it
 	followers     []follower // the other replicas, in the order of the assignment; kept by the leader only
 }
 
@@ -56,6 +59,8 @@ func NewState(local BrokerID, savedHighWatermark, logStartOffset, logEndOffset i
 
 // Register applies a registration, after which AdvanceHighWatermark may make progress.
 func (s *State) Register(r Registration, logEndOffset, nowMs int64) Change {
+	// The metadata can trail an AlterPartition response. Going back to its ISR would commit records
+	// without a replica that has joined since.
 	if r.Epoch < s.registration.Epoch {
 		return Stale
 	}
@@ -81,7 +86,7 @@ func (s *State) Register(r Registration, logEndOffset, nowMs int64) Change {
 			s.ledSince = r.LeaderEpoch
 		}
 		return Leads
-	case newEpoch || ledBefore && !leads:
+	case newEpoch || (ledBefore && !leads):
 		return Follows
 	default:
 		return Unchanged
@@ -103,22 +108,28 @@ func (s *State) CheckAppend(q AppendQuery, minimum int) error {
 	if err := CheckLeader(s.local, s.registration.Leader, s.registration.LeaderEpoch, q.LeaderEpoch); err != nil {
 		return err
 	}
-	if v := q.Verification; v.Required && v.AsOf >= 0 && v.LeaderEpoch < s.ledSince {
-		return s.notLeader() // leadership was interrupted; the client's retry is verified again
+	// Another leader may have ended the transaction since it was verified, and this batch would
+	// open one that no coordinator ends. The client's retry is verified again.
+	verified := q.Verification.Required && q.Verification.AsOf >= 0
+	if verified && q.Verification.LeaderEpoch < s.ledSince {
+		return s.notLeader()
 	}
+	// The high watermark stands still, so the write would time out and yet stay in the log.
 	if needed := s.effectiveMinimum(minimum); q.RequiredAcks == AcksAll && len(s.registration.ISR) < needed {
 		return &NotEnoughReplicas{InSync: len(s.registration.ISR), Minimum: needed}
 	}
 	return nil
 }
 
-// CheckCommitted checks an acks=all write that is now below the high watermark. It fails if another
-// leader may have overwritten it, or the ISR shrank below minimum after the append.
+// CheckCommitted checks an acks=all write whose offsets are now below the high watermark. It fails
+// if this broker has lost leadership, or the ISR has shrunk below minimum, since the append.
 func (s *State) CheckCommitted(appendedIn record.LeaderEpoch, minimum int) error {
+	// As a follower, this broker may have truncated the write. The committed records at its offsets
+	// would then be another leader's.
 	if !s.Leads() || appendedIn < s.ledSince {
 		return s.notLeader()
 	}
-	if needed, inSync := s.effectiveMinimum(minimum), s.maximalInSync(); inSync < needed {
+	if needed, inSync := s.effectiveMinimum(minimum), s.maximalISRSize(); inSync < needed {
 		return &NotEnoughReplicas{InSync: inSync, Minimum: needed, Appended: true}
 	}
 	return nil

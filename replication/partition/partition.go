@@ -1,8 +1,3 @@
-// Package partition is the deterministic core of partition leadership: the ISR, the high watermark
-// and leader epoch checks. It stores no records and does no I/O.
-//
-// The high watermark falls only on truncation, and at most one ISR proposal is pending. State is
-// not safe for concurrent use; package replica drives it under the partition's write lock.
 package partition
 
 import "sluice/protocol/record"

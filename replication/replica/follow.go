@@ -87,6 +87,8 @@ func (r *Replica) appendFetched(f partition.Fetched, nowMs int64) (moved bool, e
 			return false, err
 		}
 	}
+	// The leader has compared the logs only for that fetch offset. After a truncation the batches
+	// would leave a hole, which the log accepts because compaction makes holes too.
 	if end := r.log().LogEndOffset(); end != f.FetchOffset {
 		return false, &partition.Diverged{FetchOffset: f.FetchOffset, LogEndOffset: end}
 	}
@@ -138,8 +140,13 @@ func (r *Replica) appendReplicatedLocked(f partition.Fetched, nowMs int64) error
 	// the leader's remaining records restarts its log at that batch. (Kafka requires an empty log,
 	// and is stuck otherwise.)
 	first, _, splitErr := record.Split(f.Batches)
-	log := r.log()
-	if end := log.LogEndOffset(); splitErr != nil || end > max(log.LogStartOffset(), f.LogStartOffset) || first.BaseOffset() >= end || first.LastOffset() < end {
+	if splitErr != nil {
+		return err
+	}
+	end := r.log().LogEndOffset()
+	holdsRemaining := end > max(r.log().LogStartOffset(), f.LogStartOffset)
+	endsInsideBatch := first.BaseOffset() < end && end <= first.LastOffset()
+	if holdsRemaining || !endsInsideBatch {
 		return err
 	}
 	r.logger().Info("leader's log starts inside a batch; restarting the log at that batch", zap.Int64("fetch_offset", f.FetchOffset), zap.Int64("base_offset", first.BaseOffset()))

@@ -142,6 +142,8 @@ func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, 
 	// A diverging epoch comes before the verdict: the follower keeps aside what only it has.
 	result, slice, err := r.read(q, now)
 	if err != nil || result.Diverging != nil {
+		// The fetch offset must not count: a diverged follower has other records below it, and the
+		// leader would commit its own without a copy.
 		return result, slice, err
 	}
 	if r.removals.begun.Load() != removalsBefore && q.Offset < r.removals.admitsFrom.Load() {

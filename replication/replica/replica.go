@@ -243,6 +243,8 @@ func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int6
 	return result, nil
 }
 
+// append holds the write lock from the check of the role to the write. Otherwise a former leader
+// could add a batch to a log that already follows its successor.
 func (r *Replica) append(q partition.AppendQuery, appendTo appendFunc, config *TopicConfig, nowMs int64) (partition.AppendResult, error) {
 	r.writer.Lock()
 	defer r.writer.Unlock()
@@ -283,12 +285,16 @@ func (r *Replica) Committed(appended partition.AppendResult) (bool, error) {
 	if now.gone != nil {
 		return false, now.gone
 	}
+	// A former leader's high watermark may never reach the batch, and the producer would wait for
+	// its timeout instead of retrying at the new leader.
 	if err := partition.CheckLeader(r.set.nodeID(), now.leader, now.leaderEpoch, record.NoLeaderEpoch); err != nil {
 		return false, err
 	}
 	if r.highWatermark.Load() <= appended.LastOffset {
 		return false, nil
 	}
+	// The offsets are committed, but leadership may have left and returned since the append, and
+	// they may now hold another leader's records.
 	r.writer.Lock()
 	defer r.writer.Unlock()
 	return true, r.writer.state.CheckCommitted(appended.LeaderEpoch, r.config.Load().MinInSyncReplicas)
@@ -344,7 +350,7 @@ func (r *Replica) advance(config *TopicConfig, nowMs int64) {
 func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 	end := r.log().LogEndOffset()
 	if flushesFirst(config) {
-		end = r.log().RecoveryPoint()
+		end = r.log().RecoveryPoint() // or a power failure could lose a committed record
 	}
 	moved := r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, r.set.lagClockMs(nowMs), r.set.lagTimeMaxMs.Load(), r.awaitedMember)
 	if moved {

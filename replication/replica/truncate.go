@@ -14,6 +14,8 @@ import (
 // compacted in favor of those records is emptied.
 func (r *Replica) Truncate(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error) {
 	return r.truncate(leaderEpoch, func() error {
+		// Compaction has dropped values that the truncated records replaced. They are current
+		// again, and only a new copy of the log brings them back.
 		if offset < r.LogEndOffset() && !r.removals.bounds.SurvivesTruncation(offset) {
 			return r.truncateLocked(min(offset, r.LogStartOffset()))
 		}
@@ -26,7 +28,10 @@ func (r *Replica) truncateLocked(offset int64) error {
 	if hasGap {
 		offset = min(offset, gap)
 	}
-	if hasGap || max(offset, r.LogStartOffset()) < r.HighWatermark() {
+	// A leader lacks committed records only after an unclean election or a loss of data, so this
+	// may be their last copy.
+	removesCommitted := max(offset, r.LogStartOffset()) < r.HighWatermark()
+	if hasGap || removesCommitted {
 		return r.keepAsideLocked(offset)
 	}
 	end, logger := r.LogEndOffset(), r.truncationLogger(offset)
@@ -87,6 +92,8 @@ func (r *Replica) startAtLocked(offset int64) error {
 	return r.truncatedLocked(r.log().TruncateFullyAndStartAt(offset))
 }
 
+// truncate calls do only while this broker follows in leaderEpoch. A former leader's late response
+// would otherwise remove records that have been committed since.
 func (r *Replica) truncate(leaderEpoch record.LeaderEpoch, do func() error) (partition.Position, error) {
 	r.writer.Lock()
 	err := r.followingLocked(leaderEpoch)
