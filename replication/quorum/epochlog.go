@@ -99,7 +99,8 @@ func (l *epochLog) restartAt(id SnapshotID) {
 }
 
 // upToDate reports whether a log with that last epoch and end offset is at least as recent as this
-// one.
+// one. The epoch decides first: a former leader's log can be long with records that were never
+// committed, and lack those that its successor committed.
 func (l *epochLog) upToDate(lastEpoch record.LeaderEpoch, end int64) bool {
 	if lastEpoch != l.lastEpoch() {
 		return lastEpoch > l.lastEpoch()

@@ -143,7 +143,8 @@ func (f *follower) tick(c *Core) {
 	f.fetch(c)
 }
 
-// grants allows a pre-vote only while the follower has not reached its leader.
+// grants allows a pre-vote only while the follower has not reached its leader. Otherwise one voter
+// with a bad connection could depose a leader that serves all the others.
 func (f *follower) grants(_ *Core, _ ReplicaKey, logUpToDate, preVote bool) bool {
 	return preVote && !f.fetched && logUpToDate
 }
@@ -190,12 +191,14 @@ func (c *Core) truncate(d EpochEnd) error {
 	} else {
 		offset = end
 	}
+	// Every elected leader has the committed records, unless voters have lost their data. This
+	// replica may then have the last copy, so it stops instead of truncating.
 	if min(offset, d.EndOffset) < max(c.committedEnd(), c.log.start) {
 		return c.divergedBelowCommitted(min(offset, d.EndOffset))
 	}
 	c.log.truncate(offset)
 	c.states.truncate(offset)
-	c.persistedEnd = min(c.persistedEnd, offset)
+	c.persistedEnd = min(c.persistedEnd, offset) // or the next records would count as durable
 	c.ready.TruncateTo = offset
 	return nil
 }

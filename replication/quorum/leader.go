@@ -12,16 +12,16 @@ import (
 // leader appends records, serves fetches and advances the high watermark to the offset that a
 // majority of voters has persisted.
 type leader struct {
-	epochStart int64                    // offset of the epoch's leader change record
-	committed  bool                     // a record of this epoch is committed
-	voters     map[NodeID]*progress     // the other voters
-	observers  map[ReplicaKey]*progress // non-voters that fetch
-	waiting    []waitingFetch           // in the order of arrival
-	fetched    map[NodeID]bool          // voters that fetched since the last resetCheckQuorum
-	quorumMs   int64                    // the leader resigns unless a majority fetches by then
-	beginMs    int64                    // when to resend BeginQuorumEpoch
-	change     *voterChange             // the voter change in progress
-	described  VoterSet                 // kraft.version 0: UpdateVoter data, for the upgrade to 1
+	epochStart       int64                    // offset of the epoch's leader change record
+	committedInEpoch bool                     // the high watermark has passed epochStart
+	voters           map[NodeID]*progress     // the other voters
+	observers        map[ReplicaKey]*progress // non-voters that fetch
+	waiting          []waitingFetch           // in the order of arrival
+	fetched          map[NodeID]bool          // voters that fetched since the last resetCheckQuorum
+	quorumMs         int64                    // the leader resigns unless a majority fetches by then
+	beginMs          int64                    // when to resend BeginQuorumEpoch
+	change           *voterChange             // the voter change in progress
+	described        VoterSet                 // kraft.version 0: UpdateVoter data, for the upgrade to 1
 	// moving has the last request for a new address of each voter, by addressTester. A response from
 	// that address removes it.
 	moving map[NodeID]UpdateVoterRequest
@@ -109,22 +109,27 @@ func (l *leader) appendControls(c *Core, controls ...record.Control) (lastOffset
 	return l.append(c, Batch{Count: count, Controls: controls}) + count - 1
 }
 
-// advance moves the high watermark to the highest offset that a majority has persisted, but only
-// once that includes a record of this epoch. Until then a later leader could still overwrite older
-// records, even those on a majority.
+// advance moves the high watermark to the highest offset that a majority has persisted.
 func (l *leader) advance(c *Core) {
 	ends := make([]int64, 0, len(c.Voters()))
 	for _, id := range c.Voters().IDs() {
 		if p := l.voters[id]; p != nil {
 			ends = append(ends, p.end)
 		} else {
-			ends = append(ends, c.persistedEnd) // its own
+			ends = append(ends, c.persistedEnd) // its own; a crash could lose the rest of its log
 		}
 	}
 	slices.SortFunc(ends, func(a, b int64) int { return cmp.Compare(b, a) })
-	if end := ends[len(ends)/2]; end > l.epochStart && (end > c.highWatermark || !l.committed) {
-		l.committed = true
-		c.highWatermark = max(c.highWatermark, end)
+	majorityEnd := ends[len(ends)/2]
+	// A majority does not make the records of earlier epochs safe. A voter that lacks them, but
+	// whose log ends in a later epoch, could still be elected and overwrite them. Once the majority
+	// also has a record of this epoch, it refuses that voter.
+	if majorityEnd <= l.epochStart {
+		return
+	}
+	if majorityEnd > c.highWatermark || !l.committedInEpoch {
+		l.committedInEpoch = true
+		c.highWatermark = max(c.highWatermark, majorityEnd)
 		l.completeWaiting(c)
 		l.votersCommitted(c)
 	}
@@ -132,7 +137,7 @@ func (l *leader) advance(c *Core) {
 
 // knownHighWatermark returns the high watermark, or -1 until a record of this epoch is committed.
 func (l *leader) knownHighWatermark(c *Core) int64 {
-	if !l.committed {
+	if !l.committedInEpoch {
 		return -1
 	}
 	return c.highWatermark
@@ -158,6 +163,8 @@ func (l *leader) deadlineMs(c *Core) int64 {
 
 func (l *leader) tick(c *Core) {
 	if len(l.voters) > 0 { // a single voter is always a majority
+		// The majority may have elected another leader, and this one would keep its observers on
+		// stale metadata.
 		if c.nowMs >= l.quorumMs {
 			l.resign(c)
 			return

@@ -30,7 +30,9 @@ func (l *leader) changeable(c *Core, token Token, verb string) (VoterSet, bool) 
 	switch {
 	case l.change != nil:
 		c.refuseChange(token, RequestTimedOut, "Request timed out waiting for leader to handle previous voter change request")
-	case !l.committed:
+	case !l.committedInEpoch:
+		// Another log may hold a former leader's uncommitted change. That set and this leader's
+		// could differ by two voters, and have majorities that do not overlap.
 		c.refuseChange(token, RequestTimedOut, "Request timed out waiting for leader to establish HWM and fence previous voter changes")
 	case c.KRaftVersion() == 0:
 		c.refuseChange(token, UnsupportedVersion, "Cluster doesn't support %s voter because the kraft.version feature is %d", verb, c.KRaftVersion())
@@ -187,8 +189,9 @@ func (c *Core) updateVoter(m UpdateVoterRequest, reached bool) ErrorCode {
 	l.expireChange(c)
 	offset, inLog := c.states.lastVotersOffset()
 	version := c.KRaftVersion()
+	votersUncommitted := version > 0 && (!inLog || offset >= c.highWatermark)
 	switch {
-	case l.change != nil || !l.committed || version > 0 && (!inLog || offset >= c.highWatermark):
+	case l.change != nil || !l.committedInEpoch || votersUncommitted:
 		return RequestTimedOut
 	case v.MinKRaftVersion > version || v.MaxKRaftVersion < version:
 		return InvalidRequest

@@ -32,7 +32,9 @@ func (p *prospective) won(c *Core) bool {
 	if !c.config.DeferWhenEmpty || c.log.end > 0 {
 		return p.tally.won()
 	}
-	return p.tally.won() && p.tally.count(false) == 0 && (len(p.tally.unanswered()) == 0 || c.nowMs >= p.deadline)
+	unopposed := p.tally.count(false) == 0
+	waitedForAll := len(p.tally.unanswered()) == 0 || c.nowMs >= p.deadline
+	return p.tally.won() && unopposed && waitedForAll
 }
 
 // askForVotes sends a vote request to each voter that has not answered.
@@ -79,7 +81,7 @@ func (p *prospective) fail(c *Core) {
 }
 
 func (p *prospective) grants(c *Core, candidate ReplicaKey, logUpToDate, preVote bool) bool {
-	return c.uncommittedGrants(candidate, logUpToDate, preVote)
+	return c.grantsWithoutLeader(candidate, logUpToDate, preVote)
 }
 
 func (c *Core) voteResponse(from NodeID, m VoteResponse) {

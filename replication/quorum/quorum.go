@@ -10,6 +10,28 @@
 //   - A record below the high watermark is durable on a majority and is never truncated.
 //
 // End offsets and high watermarks are exclusive.
+//
+// # Roles
+//
+//	Unattached   has no leader to fetch from  Prospective after the election timeout
+//	Follower     fetches from the leader      Prospective after the fetch timeout
+//	Prospective  asks for pre-votes           Candidate with a majority, else one of the above
+//	Candidate    asks for votes, epoch + 1    Leader with a majority, else Prospective
+//	Leader       appends and commits          Resigned when no majority fetches, or on request
+//	Resigned     tells the voters             Unattached in the next epoch
+//
+// A later epoch makes any role Follower, or Unattached if its leader is unknown. An observer has
+// only those two roles.
+//
+// # Why a committed record survives an election
+//
+// Commits and elections both need a majority of the voters, and any two majorities share a voter:
+//
+//  1. That voter votes once in an epoch, so the epoch has at most one leader (role.grants).
+//  2. It refuses a candidate whose log is behind its own (epochLog.upToDate).
+//  3. A leader commits only up to a record of its own epoch, so every log that lacks a committed
+//     record is behind in that sense (leader.advance).
+//  4. The voters change one at a time, so the old and new majorities overlap too (voterChange).
 package quorum
 
 import (
@@ -89,12 +111,12 @@ type Core struct {
 	states history
 	nowMs  int64
 
-	epoch           record.LeaderEpoch
-	leaderID        NodeID
+	epoch           record.LeaderEpoch     // never falls
+	leaderID        NodeID                 // of epoch, or NoNode while unknown
 	leaderEndpoints []record.VoterEndpoint // empty when LeaderID is unknown
-	voted           ReplicaKey
+	voted           ReplicaKey             // the vote in epoch; cleared by a later epoch or by winning
 	role            role
-	highWatermark   int64 // -1 while unknown
+	highWatermark   int64 // never falls; -1 while unknown
 	persistedEnd    int64 // the log is durable up to here
 	// committedAtStart is LogState.CommittedEnd and never changes. It is not the high watermark,
 	// which would publish old metadata before the replica has heard from a leader.

@@ -16,6 +16,8 @@ func (c *Core) serveFetch(token Token, m FetchRequest) {
 		refuse(e)
 		return
 	}
+	// This comes before noteFetch. A diverged replica has other records below its fetch offset, and
+	// counting it would commit records that no majority has.
 	at := c.log.locate(m.Offset, m.LastFetchedEpoch)
 	if at != (position{}) {
 		r := l.emptyFetchResponse(c)
@@ -140,5 +142,5 @@ func (c *Core) Followed() bool {
 // earlier records.
 func (c *Core) CommittedInEpoch() bool {
 	l, ok := c.role.(*leader)
-	return ok && l.committed
+	return ok && l.committedInEpoch
 }

@@ -165,6 +165,7 @@ func (c *Core) Failed(to NodeID, id uint64) {
 }
 
 func (c *Core) vote(m VoteRequest) VoteResponse {
+	// A candidate has just started its epoch, so it has no record of it. A pre-vote starts none.
 	illegalEpoch := m.LastEpoch >= m.Epoch
 	if m.PreVote {
 		illegalEpoch = m.LastEpoch > m.Epoch
@@ -178,6 +179,8 @@ func (c *Core) vote(m VoteRequest) VoteResponse {
 	if m.Epoch > c.epoch {
 		c.becomeUnattached(m.Epoch, NoNode)
 	}
+	// A node with a new disk has lost the votes and the records of the voter that it was. In that
+	// voter's name it could vote twice, or for a log that lacks committed records (KIP-853).
 	if !c.isMe(m.Voter) {
 		return VoteResponse{Known: c.known(InvalidVoterKey)}
 	}

@@ -32,7 +32,8 @@ func (c *Core) becomeUnattached(epoch record.LeaderEpoch, leaderID NodeID) {
 	c.role = next
 }
 
-// leave ends the current role and forgets its in-flight requests.
+// leave ends the current role and forgets its in-flight requests. A peer gets one request at a
+// time, so they would hold up those of the next role.
 func (c *Core) leave() {
 	if l, ok := c.role.(*leader); ok {
 		l.stepDown(c)
@@ -60,17 +61,18 @@ func (u *unattached) tick(c *Core) {
 }
 
 func (u *unattached) grants(c *Core, candidate ReplicaKey, logUpToDate, preVote bool) bool {
-	return c.uncommittedGrants(candidate, logUpToDate, preVote)
+	return c.grantsWithoutLeader(candidate, logUpToDate, preVote)
 }
 
-// uncommittedGrants is the rule of unattached and prospective replicas.
-func (c *Core) uncommittedGrants(candidate ReplicaKey, logUpToDate, preVote bool) bool {
+// grantsWithoutLeader is the rule of unattached and prospective replicas.
+func (c *Core) grantsWithoutLeader(candidate ReplicaKey, logUpToDate, preVote bool) bool {
 	switch {
-	case preVote:
+	case preVote: // it binds nobody, so an earlier vote is no obstacle
 		return logUpToDate
 	case c.voted != NoReplica:
+		// A vote for a second candidate could give both a majority. The first may ask again.
 		return c.voted.matches(candidate)
-	case c.leaderID != NoNode:
+	case c.leaderID != NoNode: // this epoch's election is over
 		return false
 	}
 	return logUpToDate
