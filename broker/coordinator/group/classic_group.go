@@ -28,10 +28,10 @@ type classicGroup struct {
 	state         groupState
 	previousState groupState // before state; stateEmpty in statePreparingRebalance marks the initial rebalance
 	stateSinceMs  int64      // -1 if the record is too old to have it
-	generation    int32
-	protocolType  string  // empty: none, the group has never had members
-	protocol      *string // selected for this generation, or nil
-	leader        string  // member id; empty: none
+	generation    int32      // rises each time the join barrier closes
+	protocolType  string     // empty: none, the group has never had members
+	protocol      *string    // selected for this generation, or nil
+	leader        string     // member id; empty: none
 
 	members      []*member // in join order
 	byID         map[string]*member
@@ -46,8 +46,8 @@ type classicGroup struct {
 	// unparsable metadata.
 	subscribed map[string]struct{}
 
-	newMemberAdded bool  // since the initial rebalance was last extended
-	stored         int32 // the last generation whose assignment was logged, committed or not
+	newMemberAdded   bool  // since the initial rebalance was last extended
+	storedGeneration int32 // the last generation whose assignment was logged, committed or not
 
 	join, sync timer
 }
@@ -321,6 +321,8 @@ func (g *classicGroup) validateMember(memberID string, instanceID *string) error
 		if !ok {
 			return kerr.UnknownMemberID
 		}
+		// Its successor has its partitions. After UNKNOWN_MEMBER_ID it would join again, and the
+		// two would keep replacing each other.
 		if owner != memberID {
 			return kerr.FencedInstanceID
 		}

@@ -22,6 +22,7 @@ func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Ef
 	if err := g.validateMember(req.MemberID, req.InstanceID); err != nil {
 		return o.effects, err
 	}
+	// A member that has missed a rebalance would otherwise go on consuming its old partitions.
 	if req.Generation != g.generation {
 		return o.effects, kerr.IllegalGeneration
 	}

@@ -32,7 +32,9 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 	}
 	g := m.classic(req.Group)
 	if g == nil {
-		if other := m.groups[req.Group]; other != nil && !isEmpty(other) || m.IsShareGroup(req.Group) {
+		other := m.groups[req.Group]
+		inUse := other != nil && !isEmpty(other)
+		if inUse || m.IsShareGroup(req.Group) {
 			o.answer(t, joinError("", kerr.InconsistentGroupProtocol))
 			return o.effects, nil
 		}
@@ -74,7 +76,8 @@ func (g *classicGroup) acceptsJoin(o *op, memberID string) bool {
 	case stateEmpty:
 		return true
 	case statePreparingRebalance:
-		return member != nil && member.join != 0 || g.awaitingJoin < o.cfg.MaxSize
+		hasRejoined := member != nil && member.join != 0
+		return hasRejoined || g.awaitingJoin < o.cfg.MaxSize
 	default:
 		return member != nil || len(g.members) < o.cfg.MaxSize
 	}
@@ -243,6 +246,7 @@ func (g *classicGroup) replaceStatic(o *op, old *member, req *JoinRequest, id st
 		o.writeLive(record)
 		o.effects.Settled = g.settleStatic(o, member, req.Version, previousLeader)
 	case stateCompletingRebalance:
+		// The leader is assigning to the old member ID, so nobody would get those partitions.
 		g.prepareRebalance(o, cause{memberReplaced, member.id, req.Reason})
 	default:
 		g.completeJoinIfAllJoined(o)

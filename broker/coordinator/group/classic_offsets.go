@@ -8,7 +8,10 @@ func (g *classicGroup) validateCommit(o *op, c committer) (partitionFence, error
 	if c.generation < 0 && g.state == stateEmpty {
 		return nil, nil
 	}
-	if c.generation < 0 && c.memberID == "" && c.instanceID == nil {
+	anonymous := c.generation < 0 && c.memberID == "" && c.instanceID == nil
+	if anonymous {
+		// A tool, or a consumer that assigns itself partitions, would overwrite the owners'
+		// offsets.
 		if !c.transactional && g.state != stateEmpty {
 			return nil, kerr.UnknownMemberID
 		}
@@ -16,6 +19,7 @@ func (g *classicGroup) validateCommit(o *op, c committer) (partitionFence, error
 		if err := g.validateMember(c.memberID, c.instanceID); err != nil {
 			return nil, err
 		}
+		// The partition may have a new owner, whose offset this commit would overwrite.
 		if c.generation != g.generation {
 			return nil, kerr.IllegalGeneration
 		}
@@ -23,6 +27,8 @@ func (g *classicGroup) validateCommit(o *op, c committer) (partitionFence, error
 	if c.transactional {
 		return nil, nil
 	}
+	// The member knows the new generation, but not yet which partitions it owns in it. During
+	// PreparingRebalance it still owns the old ones, and commits before it gives them up.
 	if g.state == stateCompletingRebalance {
 		return nil, kerr.RebalanceInProgress
 	}

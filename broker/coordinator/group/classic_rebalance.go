@@ -67,16 +67,18 @@ func (g *classicGroup) extendOrCompleteInitialJoin(o *op, delayMs, remainingMs i
 	g.extendInitialJoin(o, min(int64(o.cfg.InitialRebalanceDelayMs), remainingMs), max(remainingMs-delayMs, 0))
 }
 
-// completeJoinIfAllJoined closes the barrier once all members have rejoined, except in the initial
-// rebalance.
+// completeJoinIfAllJoined closes the barrier once all members have rejoined. Until then, one of
+// them may be consuming partitions that the leader would give to another. The initial rebalance
+// waits for its timer instead.
 func (g *classicGroup) completeJoinIfAllJoined(o *op) {
 	if g.state == statePreparingRebalance && g.previousState != stateEmpty && g.hasAllMembersJoined() {
 		g.completeJoin(o)
 	}
 }
 
-// completeJoin closes the join barrier. It removes dynamic members that have not rejoined and
-// starts the next generation.
+// completeJoin closes the join barrier and starts the next generation. It removes the dynamic
+// members that have not rejoined, or they would get partitions that nobody reads. A static member
+// may be restarting, and keeps its place until its session times out.
 func (g *classicGroup) completeJoin(o *op) {
 	o.timers.Cancel(&g.join)
 	for i := 0; i < len(g.members); {

@@ -33,7 +33,9 @@ func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.T
 		o.answerSync(member, syncError(kerr.RebalanceInProgress))
 		member.sync = t
 		g.arrivedAtSync(o, member)
-		if g.isLeader(member) && g.stored != g.generation {
+		// The leader's retry may bring another assignment. The members would get the first, and a
+		// new coordinator would load the second.
+		if g.isLeader(member) && g.storedGeneration != g.generation {
 			g.storeAssignment(o, req.GroupAssignment)
 		}
 	case stateStable:
@@ -47,6 +49,7 @@ func (g *classicGroup) validateSync(req *kmsg.SyncGroupRequest) error {
 	if err := g.validateMember(req.MemberID, req.InstanceID); err != nil {
 		return err
 	}
+	// A leader's delayed request would give this generation the assignment of an earlier one.
 	if req.Generation != g.generation {
 		return kerr.IllegalGeneration
 	}
@@ -82,11 +85,14 @@ func (g *classicGroup) storeAssignment(o *op, decided []kmsg.SyncGroupRequestGro
 		return
 	}
 	o.writeLive(record)
-	g.stored = g.generation // a retry gets this assignment, so the log and the members agree
+	g.storedGeneration = g.generation
 	m, generation := o.Machine, g.generation
 	o.effects.Settled = func(nowMs int64, err error) machine.Effects {
 		o := m.begin(nowMs)
-		if m.groups[g.id] != g || g.state != stateCompletingRebalance || g.generation != generation {
+		// If a rebalance began during the write, the waiting members belong to a later generation,
+		// which must get only its own assignment.
+		superseded := g.state != stateCompletingRebalance || g.generation != generation
+		if m.groups[g.id] != g || superseded {
 			return o.effects
 		}
 		if err != nil {
@@ -141,7 +147,7 @@ func syncError(err error) *kmsg.SyncGroupResponse {
 
 // expirePendingSync removes the members of this generation that have not sent SyncGroup in time.
 func (g *classicGroup) expirePendingSync(o *op) {
-	if g.state != stateCompletingRebalance && g.state != stateStable || g.pendingSync == 0 {
+	if (g.state != stateCompletingRebalance && g.state != stateStable) || g.pendingSync == 0 {
 		return
 	}
 	for i := 0; i < len(g.members); {

@@ -50,8 +50,8 @@ type consumerGroup struct {
 	assignors      counter[string]
 	protocols      counter[string] // offered by classic members
 	classicMembers int
-	// owners counts the members that hold each partition. A count exceeds one only while a
-	// compacted log is being replayed.
+	// owners counts the members that hold each partition, as assigned or as revoking. A count
+	// exceeds one only while a compacted log is being replayed.
 	owners counter[assignor.Partition]
 
 	// The state that a new coordinator starts without.

@@ -30,7 +30,7 @@ func (g *consumerGroup) putMember(o *op, cfg *ConsumerConfig, id string, next lo
 		newTopics, newRegex := !slices.Equal(before.Topics, next.Topics), regex != before.regex()
 		resubscribed = newTopics || newRegex
 		switch {
-		case newTopics || newRegex && !g.isUnresolved(regex): // otherwise its resolution bumps the epoch
+		case newTopics || (newRegex && !g.isUnresolved(regex)): // otherwise its resolution bumps the epoch
 			why.event = subscriptionChanged
 			if isNew {
 				why.event = memberJoined
@@ -53,7 +53,8 @@ func (g *consumerGroup) succeedStatic(o *op, old *consumerMember, id string) {
 	o.replaceMember(g, old.id, id, &member, targetRecord(target), inherited.record())
 }
 
-// suspendStatic reserves a departing static member's partitions until its session times out.
+// suspendStatic reserves a departing static member's partitions until its session times out. It
+// frees those that the member was revoking: the member has stopped, and will never confirm that.
 func (g *consumerGroup) suspendStatic(o *op, m *consumerMember) {
 	away := m.progress
 	away.epoch, away.assigned, away.revoking = staticLeaveEpoch, atEpoch(m.assigned.sorted(), joinEpoch), nil

@@ -20,6 +20,8 @@ func (g *consumerGroup) validateCommit(_ *op, c committer) (partitionFence, erro
 		if !held {
 			since, held = m.revoking[p]
 		}
+		// Another member may have owned the partition after the commit was sent, even if this one
+		// has it back. The commit would overwrite that member's later offset.
 		if !held || c.generation < since {
 			return m.standing().errStale(c.knowsEpochs)
 		}

@@ -21,10 +21,11 @@ const (
 
 // progress is how far a member has converged to its target. Its maps are never modified.
 type progress struct {
-	epoch, previousEpoch int32
-	state                memberState
-	assigned             partitionEpochs // the partitions that the member was last sent
-	revoking             partitionEpochs // withdrawn, but still the member's until it confirms
+	epoch         int32 // the last target epoch for which it had nothing left to revoke
+	previousEpoch int32 // epoch before the last step, whose response may have been lost
+	state         memberState
+	assigned      partitionEpochs // the partitions that the member was last sent
+	revoking      partitionEpochs // withdrawn, but still the member's until it confirms
 }
 
 func (p progress) equal(q progress) bool {
@@ -52,7 +53,8 @@ func (owned ownership) all(yield func(assignor.Partition) bool) {
 	}
 }
 
-// mayInclude reports whether the member may own a partition that satisfies f.
+// mayInclude reports whether the member may own a partition that satisfies f. A client omits a
+// report that has not changed, so a missing one confirms no revocation.
 func (owned ownership) mayInclude(f func(assignor.Partition) bool) bool {
 	for p := range owned.all {
 		if f(p) {
@@ -80,6 +82,8 @@ func (g *consumerGroup) reconcile(o *op, m *consumerMember, owned ownership, res
 		return false
 	}
 	o.write(g, logrecord.KeyConsumerCurrentAssignment, m.id, next.record())
+	// A member that sends heartbeats but never revokes would keep the partitions from their next
+	// owner forever. A classic member has its join and sync timers instead.
 	if revoke := &o.timeoutsOf(g, m.id).revoke; next.state == memberUnrevoked && m.Classic == nil {
 		o.startTimer(revoke, m.RebalanceTimeoutMs)
 	} else {
@@ -102,11 +106,13 @@ func (g *consumerGroup) nextProgress(m *consumerMember, owned ownership, topics 
 
 	for p, epoch := range m.assigned {
 		if wanted.has(p) {
-			next.assigned[p] = epoch
+			next.assigned[p] = epoch // the original one, or a commit in flight would be refused
 		} else {
 			next.revoking[p] = epoch
 		}
 	}
+	// Clearing revoking frees those partitions for other members, so it must wait until this one
+	// has stopped consuming them.
 	if owned.mayOverlap(next.revoking) {
 		next.state = memberUnrevoked
 		return next
@@ -115,7 +121,7 @@ func (g *consumerGroup) nextProgress(m *consumerMember, owned ownership, topics 
 	next.epoch, next.revoking = g.target.Epoch, nil
 	for p, epoch := range wanted {
 		if g.isHeldByAnother(m, p) {
-			next.state = memberUnreleased
+			next.state = memberUnreleased // or both would consume p; a later heartbeat tries again
 		} else if !next.assigned.has(p) {
 			next.assigned[p] = epoch
 		}

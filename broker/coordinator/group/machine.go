@@ -1,15 +1,3 @@
-// Package group is the group coordinator as a pure state machine, with the states, error codes and
-// records of Apache Kafka 4.4. One Machine holds the groups and committed offsets of one partition
-// of __consumer_offsets. Each group type implements the interface in group.go.
-//
-// State reaches the log in three ways:
-//   - Offsets (offsets_*.go) change only when their records are replayed.
-//   - A classic group (classic_*.go) is richer than its record: barriers, pending members and
-//     unselected protocols live only in memory. Operations change it directly and log snapshots
-//     (machine.Effects.Live). Replay restores it exactly in the states Stable and Empty.
-//   - A consumer group (consumer_*.go) is exactly its records. Operations apply them step by step
-//     and are rolled back if the log refuses them (tentative.go). A streams group (streams_*.go)
-//     works the same way.
 package group
 
 import (

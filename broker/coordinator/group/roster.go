@@ -89,6 +89,8 @@ func (r *roster[M]) predecessor(id string, instanceID *string) (M, error) {
 	switch s := holder.standing(); {
 	case s.id == id:
 	case !s.classic && s.epoch != staticLeaveEpoch:
+		// The holder may still be consuming the partitions that its successor would inherit. A
+		// classic member is exempt, because it stops without telling the coordinator.
 		return nil, errorf(kerr.UnreleasedInstanceID,
 			"Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
 			id, *instanceID, s.id)
@@ -98,8 +100,9 @@ func (r *roster[M]) predecessor(id string, instanceID *string) (M, error) {
 	return holder, nil
 }
 
-// checkEpoch checks that a heartbeat comes from a member at its epoch. The last response may have
-// been lost, so the previous epoch is also valid if the member owns nothing outside its assignment.
+// checkEpoch checks that a heartbeat comes from a member at its epoch. At another epoch, the sender
+// may be consuming partitions that have moved on. The last response may have been lost, so the
+// previous epoch is also valid if the member owns nothing outside its assignment.
 func (r *roster[M]) checkEpoch(id string, instanceID *string, epoch int32, withinAssignment func(M) bool) error {
 	m, err := r.findMember(id, instanceID)
 	if err != nil {
@@ -119,9 +122,12 @@ func (r *roster[M]) checkEpoch(id string, instanceID *string, epoch int32, withi
 // laggingCommitter fences a commit by member epoch. It returns the member if the commit has an
 // older epoch, whose validity depends on the partition, and nil if the whole commit is valid.
 func (r *roster[M]) laggingCommitter(c committer) (M, error) {
+	if c.generation < 0 && len(r.members) == 0 {
+		return nil, nil // from outside the group, which has no owner whose offsets it could overwrite
+	}
 	anonymous := c.generation == -1 && c.memberID == "" && c.instanceID == nil
-	if c.generation < 0 && len(r.members) == 0 || c.transactional && anonymous {
-		return nil, nil
+	if c.transactional && anonymous {
+		return nil, nil // TxnOffsetCommit names no member before version 3
 	}
 	m := r.members[c.memberID]
 	if m == nil {
