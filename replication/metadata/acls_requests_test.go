@@ -16,18 +16,18 @@ func TestCreateACLs_ChecksEachField(t *testing.T) {
 		change func(*acl.Binding)
 		valid  bool
 	}{
-		{func(b *acl.Binding) { b.Type, b.Name = acl.Cluster, acl.ClusterName }, true},
-		{func(b *acl.Binding) { b.Pattern, b.Permission = acl.Prefixed, acl.Deny }, true},
-		{func(b *acl.Binding) { b.Type = acl.Cluster }, false},
-		{func(b *acl.Binding) { b.Name = "" }, false},
-		{func(b *acl.Binding) { b.Type = 99 }, false},
-		{func(b *acl.Binding) { b.Type = acl.AnyResource }, false},
-		{func(b *acl.Binding) { b.Pattern = acl.Match }, false},
-		{func(b *acl.Binding) { b.Operation = 99 }, false},
-		{func(b *acl.Binding) { b.Operation = acl.AnyOperation }, false},
-		{func(b *acl.Binding) { b.Permission = acl.AnyPermission }, false},
-		{func(b *acl.Binding) { b.Principal = "alice" }, false},
-		{func(b *acl.Binding) { b.Host = "" }, false},
+		{change: func(b *acl.Binding) { b.Type, b.Name = acl.Cluster, acl.ClusterName }, valid: true},
+		{change: func(b *acl.Binding) { b.Pattern, b.Permission = acl.Prefixed, acl.Deny }, valid: true},
+		{change: func(b *acl.Binding) { b.Type = acl.Cluster }, valid: false},
+		{change: func(b *acl.Binding) { b.Name = "" }, valid: false},
+		{change: func(b *acl.Binding) { b.Type = 99 }, valid: false},
+		{change: func(b *acl.Binding) { b.Type = acl.AnyResource }, valid: false},
+		{change: func(b *acl.Binding) { b.Pattern = acl.Match }, valid: false},
+		{change: func(b *acl.Binding) { b.Operation = 99 }, valid: false},
+		{change: func(b *acl.Binding) { b.Operation = acl.AnyOperation }, valid: false},
+		{change: func(b *acl.Binding) { b.Permission = acl.AnyPermission }, valid: false},
+		{change: func(b *acl.Binding) { b.Principal = "alice" }, valid: false},
+		{change: func(b *acl.Binding) { b.Host = "" }, valid: false},
 	} {
 		b := numberedACL(i)
 		test.change(&b)
@@ -45,14 +45,14 @@ func TestDeleteACLs_RemovesOnlyMatches(t *testing.T) {
 		removed int
 		code    int16
 	}{
-		{func(f *acl.Filter) { f.Operation = acl.Write }, 0, 0},
-		{func(f *acl.Filter) { f.Name = nil }, 1, 0},
-		{func(f *acl.Filter) { f.Principal = nil }, 1, 0},
-		{func(f *acl.Filter) { f.Pattern, f.Name = acl.Match, new("topic") }, 1, 0},
-		{func(f *acl.Filter) { f.Type = 99 }, 0, kerr.InvalidRequest.Code},
-		{func(f *acl.Filter) { f.Pattern = 99 }, 0, kerr.InvalidRequest.Code},
-		{func(f *acl.Filter) { f.Operation = 99 }, 0, kerr.InvalidRequest.Code},
-		{func(f *acl.Filter) { f.Permission = 99 }, 0, kerr.InvalidRequest.Code},
+		{change: func(f *acl.Filter) { f.Operation = acl.Write }, removed: 0, code: 0},
+		{change: func(f *acl.Filter) { f.Name = nil }, removed: 1, code: 0},
+		{change: func(f *acl.Filter) { f.Principal = nil }, removed: 1, code: 0},
+		{change: func(f *acl.Filter) { f.Pattern, f.Name = acl.Match, new("topic") }, removed: 1, code: 0},
+		{change: func(f *acl.Filter) { f.Type = 99 }, removed: 0, code: kerr.InvalidRequest.Code},
+		{change: func(f *acl.Filter) { f.Pattern = 99 }, removed: 0, code: kerr.InvalidRequest.Code},
+		{change: func(f *acl.Filter) { f.Operation = 99 }, removed: 0, code: kerr.InvalidRequest.Code},
+		{change: func(f *acl.Filter) { f.Permission = 99 }, removed: 0, code: kerr.InvalidRequest.Code},
 	} {
 		m, b := newACLMachine(t, LatestMetadataVersion), numberedACL(1)
 		b.Pattern = acl.Prefixed

@@ -61,7 +61,8 @@ func TestConfigOfAnotherRelease_IsRestoredAndKeptButNotSet(t *testing.T) {
 		t.Errorf("the restored config is %q", got)
 	}
 	for name, wantRefused := range map[string]bool{"retention.ms": false, "unknown": true} {
-		if _, refused := m.alterConfigs(resource, []configEdit{{name, new("2")}}, false); (refused != nil) != wantRefused {
+		const created = false
+		if _, refused := m.alterConfigs(resource, []configEdit{{name, new("2")}}, created); (refused != nil) != wantRefused {
 			t.Errorf("setting %s: got %v", name, refused)
 		}
 	}

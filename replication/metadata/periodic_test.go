@@ -10,9 +10,11 @@ import (
 func TestPeriodicTasks_NeedTwoBrokersAndAnInterval(t *testing.T) {
 	m := withBroker(t, LatestMetadataVersion)
 	m.periodicTask = []periodicTask{{}, {intervalMs: 5, nextMs: 5}}
-	expect(t, "one broker", []any{m.nextTaskMs(), m.dueTask(5)}, []any{int64(math.MaxInt64), -1})
+	expect(t, "the next run with one broker", m.nextTaskMs(), int64(math.MaxInt64))
+	expect(t, "the due task with one broker", m.dueTask(5), -1)
 	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 2})
-	expect(t, "two brokers", []any{m.nextTaskMs(), m.dueTask(5)}, "[5 1]")
+	expect(t, "the next run with two brokers", m.nextTaskMs(), 5)
+	expect(t, "the due task with two brokers", m.dueTask(5), 1)
 }
 
 func TestPeriodicTasks_ConcernOnlySomePartitions(t *testing.T) {
@@ -26,7 +28,8 @@ func TestPeriodicTasks_ConcernOnlySomePartitions(t *testing.T) {
 	} {
 		m := withPartition(t, test.p)
 		m.settings.UncleanLeaderElection = test.unclean
-		expect(t, name, []int{len(m.balanceLeaders()), len(m.electUncleanLeaders())}, "[0 0]")
+		expect(t, name+": preferred elections", len(m.balanceLeaders()), 0)
+		expect(t, name+": unclean elections", len(m.electUncleanLeaders()), 0)
 	}
 }
 
@@ -37,5 +40,6 @@ func TestPeriodicTasks_GoOnAfterAFullBatch(t *testing.T) {
 	}
 	m.periodicTask[0].intervalMs = 5
 	result := m.runTask(0, 100)
-	expect(t, "elections, and the next run", []any{len(result.Records), result.schedule.nextMs}, []any{maxElectionsPerOp, 100})
+	expect(t, "elections", len(result.Records), maxElectionsPerOp)
+	expect(t, "the next run", result.schedule.nextMs, 100)
 }

@@ -48,17 +48,18 @@ func TestReassign_CancelElectsUncleanlyOnlyIfEnabled(t *testing.T) {
 	for _, test := range []struct {
 		replicas, isr []BrokerID
 		unclean       bool
-		want          string
+		leaders, code string
 	}{
-		{brokers(4, 2, 1), brokers(1), false, "[[] [INVALID_REPLICA_ASSIGNMENT]]"},
-		{brokers(4, 2, 1), brokers(1), true, "[[2] [ok]]"},
-		{brokers(4, 2, 1), brokers(4, 1), false, "[[-1] [ok]]"},
-		{brokers(1), brokers(1), true, "[[] [INVALID_REPLICA_ASSIGNMENT]]"},
+		{replicas: brokers(4, 2, 1), isr: brokers(1), unclean: false, leaders: "[]", code: "INVALID_REPLICA_ASSIGNMENT"},
+		{replicas: brokers(4, 2, 1), isr: brokers(1), unclean: true, leaders: "[2]", code: "ok"},
+		{replicas: brokers(4, 2, 1), isr: brokers(4, 1), unclean: false, leaders: "[-1]", code: "ok"},
+		{replicas: brokers(1), isr: brokers(1), unclean: true, leaders: "[]", code: "INVALID_REPLICA_ASSIGNMENT"},
 	} {
 		m := reassigning(t, Partition{Replicas: test.replicas, ISR: test.isr, Leader: 1, Adding: brokers(1)})
 		m.settings.UncleanLeaderElection = test.unclean
 		records, codes := reassigned(t, m, move{})
-		expect(t, test, []any{newLeaders(records), codes}, test.want)
+		expect(t, test, newLeaders(records), test.leaders)
+		expect(t, test, codes, []string{test.code})
 	}
 }
 

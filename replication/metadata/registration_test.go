@@ -45,7 +45,8 @@ func TestRegisterBroker_Refuses(t *testing.T) {
 		req := registration(m, 7)
 		test.change(req)
 		got, rivalled := refusal(t, m, req)
-		expect(t, name, []any{got, rivalled}, []any{test.want, false})
+		expect(t, name, got, test.want)
+		expect(t, name+": rivalled", rivalled, false)
 	}
 }
 
@@ -91,5 +92,6 @@ func TestReplay_ANewIncarnationEndsTheSession(t *testing.T) {
 	m := ledBy(t, 1)
 	before, _ := m.next.broker(2)
 	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 2, IncarnationID: before.IncarnationID}, &logrecord.RegisterBrokerRecord{BrokerID: 3})
-	expect(t, "sessions", []bool{m.sessions[2] != nil, m.sessions[3] != nil}, "[true false]")
+	expect(t, "broker 2 has a session", m.sessions[2] != nil, true)
+	expect(t, "broker 3 has a session", m.sessions[3] != nil, false)
 }

@@ -51,10 +51,10 @@ func TestCheckAppend_VerifiedUnderThisLeader(t *testing.T) {
 		verification record.Verification
 		refused      bool
 	}{
-		{record.Verification{Required: true, LeaderEpoch: 4}, true},
-		{record.Verification{Required: true, LeaderEpoch: 5}, false},
-		{record.Verification{Required: true, LeaderEpoch: 4, AsOf: record.NoOffset}, false}, // the log refuses it
-		{record.Verification{LeaderEpoch: 4}, false},
+		{verification: record.Verification{Required: true, LeaderEpoch: 4}, refused: true},
+		{verification: record.Verification{Required: true, LeaderEpoch: 5}, refused: false},
+		{verification: record.Verification{Required: true, LeaderEpoch: 4, AsOf: record.NoOffset}, refused: false}, // the log refuses it
+		{verification: record.Verification{LeaderEpoch: 4}, refused: false},
 	} {
 		err := leading().CheckAppend(AppendQuery{LeaderEpoch: 5, Verification: test.verification}, 1)
 		if _, refused := err.(*NotLeader); refused != test.refused {
@@ -84,7 +84,12 @@ func TestJoinsTooEarly(t *testing.T) {
 		minimum int
 		nowMs   int64
 		want    bool
-	}{{2, 2, 101 + lagTimeMaxMs, true}, {2, 2, 100 + lagTimeMaxMs, false}, {2, 1, 101 + lagTimeMaxMs, false}, {3, 2, 101 + lagTimeMaxMs, false}} {
+	}{
+		{id: 2, minimum: 2, nowMs: 101 + lagTimeMaxMs, want: true},
+		{id: 2, minimum: 2, nowMs: 100 + lagTimeMaxMs, want: false},
+		{id: 2, minimum: 1, nowMs: 101 + lagTimeMaxMs, want: false},
+		{id: 3, minimum: 2, nowMs: 101 + lagTimeMaxMs, want: false},
+	} {
 		if got := s.JoinsTooEarly(test.id, 10, test.minimum, test.nowMs, lagTimeMaxMs); got != test.want {
 			t.Errorf("%+v: %v", test, got)
 		}

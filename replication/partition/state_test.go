@@ -198,10 +198,13 @@ func TestCheckLeader(t *testing.T) {
 		lead  BrokerID
 		want  error
 	}{
-		{5, 1, nil}, {record.NoLeaderEpoch, 1, nil},
-		{4, 1, &FencedLeaderEpoch{Requested: 4, Current: 5}}, {6, 1, &UnknownLeaderEpoch{Requested: 6, Current: 5}},
-		{5, 2, &NotLeader{LeaderID: 2, LeaderEpoch: 5}}, {4, 2, &FencedLeaderEpoch{Requested: 4, Current: 5}}, // the epoch is looked at first
-		{record.NoLeaderEpoch, NoBroker, &NotLeader{LeaderID: NoBroker, LeaderEpoch: 5}},
+		{asked: 5, lead: 1, want: nil},
+		{asked: record.NoLeaderEpoch, lead: 1, want: nil},
+		{asked: 4, lead: 1, want: &FencedLeaderEpoch{Requested: 4, Current: 5}},
+		{asked: 6, lead: 1, want: &UnknownLeaderEpoch{Requested: 6, Current: 5}},
+		{asked: 5, lead: 2, want: &NotLeader{LeaderID: 2, LeaderEpoch: 5}},
+		{asked: 4, lead: 2, want: &FencedLeaderEpoch{Requested: 4, Current: 5}}, // the epoch is looked at first
+		{asked: record.NoLeaderEpoch, lead: NoBroker, want: &NotLeader{LeaderID: NoBroker, LeaderEpoch: 5}},
 	} {
 		got := CheckLeader(1, test.lead, 5, test.asked)
 		if fmt.Sprintf("%T %+v", got, got) != fmt.Sprintf("%T %+v", test.want, test.want) {

@@ -111,18 +111,25 @@ func (c *cluster) take() string {
 	return s
 }
 
-// voterOf is a node as a voter; without its directory for a static one.
-func voterOf(id NodeID, dynamic bool) record.Voter {
-	v := record.Voter{ID: int32(id), Endpoints: []record.VoterEndpoint{{Name: "CONTROLLER", Host: "n", Port: uint16(id)}}}
-	if dynamic {
-		v.DirectoryID, v.MaxKRaftVersion = uuid.UUID{0: 1, 15: byte(id)}, MaxKRaftVersion
-	}
+// staticVoterOf is a node as controller.quorum.voters lists it, without its directory.
+func staticVoterOf(id NodeID) record.Voter {
+	return record.Voter{ID: int32(id), Endpoints: []record.VoterEndpoint{{Name: "CONTROLLER", Host: "n", Port: uint16(id)}}}
+}
+
+// voterOf is a node as a voter set in the log lists it.
+func voterOf(id NodeID) record.Voter {
+	v := staticVoterOf(id)
+	v.DirectoryID, v.MaxKRaftVersion = uuid.UUID{0: 1, 15: byte(id)}, MaxKRaftVersion
 	return v
 }
 
 func (c *cluster) voterSet() (set VoterSet) {
 	for _, id := range c.voters {
-		set = set.with(voterOf(id, c.dynamic))
+		if c.dynamic {
+			set = set.with(voterOf(id))
+		} else {
+			set = set.with(staticVoterOf(id))
+		}
 	}
 	return set
 }
@@ -161,7 +168,7 @@ func (c *cluster) start(n *testNode) {
 	h := history{voters: state.Voters, versions: state.Versions}
 	for _, b := range n.written.log {
 		if len(state.Epochs) == 0 || state.Epochs[len(state.Epochs)-1].Epoch < b.Epoch {
-			state.Epochs = append(state.Epochs, EpochStart{b.Epoch, b.BaseOffset})
+			state.Epochs = append(state.Epochs, EpochStart{Epoch: b.Epoch, StartOffset: b.BaseOffset})
 		}
 		state.EndOffset = b.BaseOffset + b.Count
 		if len(h.voters) == 0 || b.BaseOffset > h.voters[len(h.voters)-1].Offset {

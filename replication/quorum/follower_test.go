@@ -76,7 +76,8 @@ func TestConnectionRefused(t *testing.T) {
 	refused := func(p probe, to NodeID) bool { return p.ConnectionRefused(to, p.requestID) }
 	p := fetching(t)
 	expect(t, "an earlier request", p.ConnectionRefused(2, 99), false)
-	expect(t, "the leader", []bool{refused(p, 2), p.grantsPreVotes()}, "[true true]")
+	expect(t, "the leader", refused(p, 2), true)
+	expect(t, "pre-votes after that", p.grantsPreVotes(), true)
 	p.wait(100)
 	expect(t, "after its turn", p.Role(), Prospective)
 
@@ -97,14 +98,15 @@ func TestFastFailover_VotersTakeTurns(t *testing.T) {
 		role   Role
 		grants bool
 	}{
-		"before the fetch timeout": {fetching(t, fastFailover), 1999, Follower, false},
-		"at the fetch timeout":     {fetching(t, fastFailover), 2000, Follower, true},
-		"without the option":       {fetching(t), 2000, Prospective, true},
-		"without any response":     {following(t, fastFailover), 2000, Prospective, true},
-		"an observer":              {fetching(t, fastFailover, node(8)), 2000, Follower, false},
+		"before the fetch timeout": {probe: fetching(t, fastFailover), ms: 1999, role: Follower, grants: false},
+		"at the fetch timeout":     {probe: fetching(t, fastFailover), ms: 2000, role: Follower, grants: true},
+		"without the option":       {probe: fetching(t), ms: 2000, role: Prospective, grants: true},
+		"without any response":     {probe: following(t, fastFailover), ms: 2000, role: Prospective, grants: true},
+		"an observer":              {probe: fetching(t, fastFailover, node(8)), ms: 2000, role: Follower, grants: false},
 	} {
 		test.wait(test.ms)
-		expect(t, name, []any{test.Role(), test.grantsPreVotes()}, []any{test.role, test.grants})
+		expect(t, name, test.Role(), test.role)
+		expect(t, name+": grants pre-votes", test.grantsPreVotes(), test.grants)
 	}
 }
 
@@ -115,18 +117,19 @@ func TestFastFailover_ObserversAvoidASilentLeader(t *testing.T) {
 		ms   int64
 		want bool
 	}{
-		"an observer":        {following(t, fastFailover, node(8)), 700, true},
-		"without the option": {following(t, node(8)), 700, false},
-		"a voter":            {following(t, fastFailover), 700, false},
-		"with nobody else":   {following(t, fastFailover, node(8), voters(2)), 700, false},
-		"after the election": {following(t, fastFailover, node(8)), 1700, false},
+		"an observer":        {probe: following(t, fastFailover, node(8)), ms: 700, want: true},
+		"without the option": {probe: following(t, node(8)), ms: 700, want: false},
+		"a voter":            {probe: following(t, fastFailover), ms: 700, want: false},
+		"with nobody else":   {probe: following(t, fastFailover, node(8), voters(2)), ms: 700, want: false},
+		"after the election": {probe: following(t, fastFailover, node(8)), ms: 1700, want: false},
 	} {
 		test.wait(test.ms)
 		expect(t, name, test.avoided.address == leader, test.want)
 	}
 	p := following(t, fastFailover, node(8))
 	p.wait(700)
-	expect(t, "the leader and another node", []bool{p.avoids(leader), p.avoids(Address{"n", 3})}, "[true false]")
+	expect(t, "avoids the leader", p.avoids(leader), true)
+	expect(t, "avoids another node", p.avoids(Address{"n", 3}), false)
 	p.nowMs += 1000
 	expect(t, "an election timeout later", p.avoids(leader), false)
 }

@@ -43,9 +43,10 @@ func TestFetch_Waits(t *testing.T) {
 func TestFetch_CaughtUp(t *testing.T) {
 	p := elected(t)
 	for _, step := range []struct{ offset, caughtUpMs int64 }{
-		{12, -1}, {12, -1}, // behind, and not where the log ended at the last fetch
-		{14, 1001},
-		{16, 1003}, // at the end
+		{offset: 12, caughtUpMs: -1},
+		{offset: 12, caughtUpMs: -1}, // behind, and not where the log ended at the last fetch
+		{offset: 14, caughtUpMs: 1001},
+		{offset: 16, caughtUpMs: 1003}, // at the end
 	} {
 		p.fetchBy(keyOf(8), step.offset)
 		expect(t, step, p.description().Observers[0].LastCaughtUpMs, step.caughtUpMs)
@@ -122,13 +123,17 @@ func TestDescribe_RemovedLeaderIsAnObserver(t *testing.T) {
 	p := established(t, node(0), voters(0, 2, 3))
 	p.ask(RemoveVoterRequest{keyOf(0)})
 	d := p.description()
-	expect(t, "voters and observers", []int{len(d.Voters), len(d.Observers)}, "[2 1]")
+	expect(t, "voters", len(d.Voters), 2)
+	expect(t, "observers", len(d.Observers), 1)
 }
 
 func TestLeader_OnlyItselfAndItsEpoch(t *testing.T) {
 	p := following(t)
 	_, describes := p.Describe()
-	expect(t, "a follower", []bool{describes, p.Followed(), p.CommittedInEpoch(), p.FetchedSince(2, 0)}, "[false false false false]")
+	expect(t, "a follower describes the quorum", describes, false)
+	expect(t, "a follower is followed", p.Followed(), false)
+	expect(t, "a follower has committed in its epoch", p.CommittedInEpoch(), false)
+	expect(t, "a follower was fetched from", p.FetchedSince(2, 0), false)
 	if _, err := elected(t).Propose(4, 1, nil); err == nil {
 		t.Error("a proposal for an earlier epoch is appended")
 	}
@@ -142,7 +147,14 @@ func TestFetchedSince(t *testing.T) {
 		id      NodeID
 		sinceMs int64
 		want    bool
-	}{{2, -1, true}, {2, 0, false}, {3, -5, false}, {8, -1, true}, {8, 0, false}, {9, -1, false}} {
+	}{
+		{id: 2, sinceMs: -1, want: true},
+		{id: 2, sinceMs: 0, want: false},
+		{id: 3, sinceMs: -5, want: false},
+		{id: 8, sinceMs: -1, want: true},
+		{id: 8, sinceMs: 0, want: false},
+		{id: 9, sinceMs: -1, want: false},
+	} {
 		expect(t, test, p.FetchedSince(test.id, test.sinceMs), test.want)
 	}
 }

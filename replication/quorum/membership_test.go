@@ -2,13 +2,14 @@ package quorum
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"sluice/protocol/record"
 )
 
 func changed(id NodeID, change func(*record.Voter)) record.Voter {
-	v := voterOf(id, true)
+	v := voterOf(id)
 	change(&v)
 	return v
 }
@@ -27,14 +28,14 @@ func update(v record.Voter) Message { return UpdateVoterRequest{Epoch: 5, Voter:
 // The leader has committed nothing, so a well-formed request times out.
 func TestVoterChange_Malformed(t *testing.T) {
 	for _, m := range []Message{
-		add(voterOf(-1, true)), add(changed(4, withoutDirectory)), add(changed(4, withoutListener)),
+		add(voterOf(-1)), add(changed(4, withoutDirectory)), add(changed(4, withoutListener)),
 		RemoveVoterRequest{keyOf(-1)}, RemoveVoterRequest{ReplicaKey{ID: 2}},
-		update(voterOf(-1, true)), update(changed(2, withoutDirectory)), update(changed(2, withoutListener)),
+		update(voterOf(-1)), update(changed(2, withoutDirectory)), update(changed(2, withoutListener)),
 		update(changed(2, versions(-1, 1))), update(changed(2, versions(1, 0))),
 	} {
 		expect(t, m, refusal(elected(t).ask(m)), InvalidRequest)
 	}
-	for _, m := range []Message{add(voterOf(0, true)), RemoveVoterRequest{keyOf(0)}, update(changed(0, versions(1, 1)))} {
+	for _, m := range []Message{add(voterOf(0)), RemoveVoterRequest{keyOf(0)}, update(changed(0, versions(1, 1)))} {
 		expect(t, m, refusal(elected(t).ask(m)), RequestTimedOut)
 	}
 	expect(t, "endpoints", describeEndpoints(twoListeners(2)),
@@ -45,22 +46,25 @@ func TestVoterChange_Malformed(t *testing.T) {
 func TestVoterChange_OneAtATime(t *testing.T) {
 	for name, leader := range map[string]func() probe{
 		"an earlier leader's change may be pending": func() probe {
-			return elected(t, snapshot(SnapshotID{5, 1}), func(s *setup) { s.log.Voters[0].Offset = 4 })
+			return elected(t, snapshot(SnapshotID{EndOffset: 5, Epoch: 1}), func(s *setup) { s.log.Voters[0].Offset = 4 })
 		},
 		"the voters are not in the log": func() probe {
 			return established(t, static, func(s *setup) { s.log.Versions = []VersionAt{{-1, 1}} }, func(s *setup) { s.Voters = setOf(1, 2, 3) })
 		},
 		"an update is not committed": func() probe {
 			p := established(t)
-			p.ask(update(voterOf(3, true)))
+			p.ask(update(voterOf(3)))
 			return p
 		},
 		"an addition has begun": func() probe { return adding(t, true) },
 	} {
-		for _, m := range []Message{add(voterOf(5, true)), RemoveVoterRequest{keyOf(3)}, update(voterOf(3, true))} {
+		for _, m := range []Message{add(voterOf(5)), RemoveVoterRequest{keyOf(3)}, update(voterOf(3))} {
 			p := leader()
 			end := p.EndOffset()
-			expect(t, []any{name, m}, []any{refusal(p.ask(m)), p.EndOffset(), p.inFlight(5)}, []any{RequestTimedOut, end, false})
+			what := fmt.Sprintf("%s, %T", name, m)
+			expect(t, what, refusal(p.ask(m)), RequestTimedOut)
+			expect(t, what+": the log's end", p.EndOffset(), end)
+			expect(t, what+": a request to node 5", p.inFlight(5), false)
 		}
 	}
 }
@@ -73,22 +77,24 @@ func TestVoterChange_Refused(t *testing.T) {
 	}{
 		{following(t), RemoveVoterRequest{keyOf(3)}, NotLeaderOrFollower},
 		{established(t), RemoveVoterRequest{otherDisk(3)}, VoterNotFound},
-		{established(t), UpdateVoterRequest{Foreign: true, Epoch: 5, Voter: voterOf(3, true)}, InconsistentClusterID},
-		{established(t), UpdateVoterRequest{Epoch: 4, Voter: voterOf(3, true)}, FencedLeaderEpoch},
+		{established(t), UpdateVoterRequest{Foreign: true, Epoch: 5, Voter: voterOf(3)}, InconsistentClusterID},
+		{established(t), UpdateVoterRequest{Epoch: 4, Voter: voterOf(3)}, FencedLeaderEpoch},
 		{established(t), update(changed(3, versions(2, 2))), InvalidRequest},
 		{established(t), update(changed(3, versions(0, 0))), InvalidRequest},
 		{established(t), update(changed(3, onOtherDisk)), VoterNotFound},
-		{established(t, static), update(voterOf(4, true)), VoterNotFound},
+		{established(t, static), update(voterOf(4)), VoterNotFound},
 	} {
 		expect(t, test.request, refusal(test.ask(test.request)), test.want)
 	}
 }
 
+const ackWhenAppended = false
+
 // adding returns a leader that has asked observer 4, which is caught up, for its versions.
 func adding(t *testing.T, ackWhenCommitted bool, options ...option) probe {
 	p := established(t, options...)
 	p.fetchBy(keyOf(4), 13)
-	expect(t, "the response to AddVoter", p.ask(AddVoterRequest{Voter: voterOf(4, true), AckWhenCommitted: ackWhenCommitted}), nil)
+	expect(t, "the response to AddVoter", p.ask(AddVoterRequest{Voter: voterOf(4), AckWhenCommitted: ackWhenCommitted}), nil)
 	return p
 }
 
@@ -110,18 +116,21 @@ func TestAddVoter_ChecksTheReplica(t *testing.T) {
 			func(p probe) { observer(p).fetchedMs = p.nowMs - 3_600_000; p.supportedVersions(4, supported) }, RequestTimedOut,
 		},
 	} {
-		p := adding(t, false)
+		p := adding(t, ackWhenAppended)
 		test.event(p)
-		expect(t, name, []any{p.replies(), p.Voters().has(keyOf(4))}, []any{[]ErrorCode{test.want}, test.want == NoError})
+		expect(t, name, p.replies(), []ErrorCode{test.want})
+		expect(t, name+": added", p.Voters().has(keyOf(4)), test.want == NoError)
 	}
-	p := adding(t, false)
+	p := adding(t, ackWhenAppended)
 	expect(t, "the next tick", p.dueInMs(), 700)
 	p.fail(4)
-	expect(t, "again, during the backoff", refusal(p.ask(add(voterOf(4, true)))), RequestTimedOut)
+	expect(t, "again, during the backoff", refusal(p.ask(add(voterOf(4)))), RequestTimedOut)
 }
 
 func TestAddVoter_RespondsOnce(t *testing.T) {
-	for ackWhenCommitted, want := range map[bool]string{false: "[[] [NONE] [] []]", true: "[[] [] [] [NONE]]"} {
+	type replies struct{ beforeVersions, atAppend, beforeCommit, atCommit []ErrorCode }
+	success := []ErrorCode{NoError}
+	for ackWhenCommitted, want := range map[bool]replies{false: {atAppend: success}, true: {atCommit: success}} {
 		p := adding(t, ackWhenCommitted)
 		commit := func(end int64) []ErrorCode {
 			p.Persisted(p.EndOffset())
@@ -136,9 +145,11 @@ func TestAddVoter_RespondsOnce(t *testing.T) {
 		p.supportedVersions(4, supported) // appends the voters at offset 15
 		p.supportedVersions(4, supported)
 		expect(t, "the log's end", p.EndOffset(), 16)
-		expect(t, ackWhenCommitted, [][]ErrorCode{beforeVersions, p.replies(), commit(15), commit(16)}, want)
+		expect(t, ackWhenCommitted, replies{beforeVersions: beforeVersions, atAppend: p.replies(), beforeCommit: commit(15), atCommit: commit(16)}, want)
 	}
 }
+
+const validateOnly, applyUpgrade = true, false
 
 func TestUpgradeKRaftVersion(t *testing.T) {
 	described := func(change func(*record.Voter)) probe {
@@ -157,10 +168,11 @@ func TestUpgradeKRaftVersion(t *testing.T) {
 		"a voter too old":  {described(versions(0, 0)), 1, ErrKRaftNotSupported},
 	} {
 		end := test.EndOffset()
-		if err := test.UpgradeKRaftVersion(test.version, false); !errors.Is(err, test.want) || test.EndOffset() != end {
+		if err := test.UpgradeKRaftVersion(test.version, applyUpgrade); !errors.Is(err, test.want) || test.EndOffset() != end {
 			t.Errorf("%s: %v, with %d new records", name, err, test.EndOffset()-end)
 		}
 	}
 	p := described(versions(1, 1))
-	expect(t, "only validated", []any{p.UpgradeKRaftVersion(1, true), p.KRaftVersion()}, "[<nil> 0]")
+	expect(t, "only validated", p.UpgradeKRaftVersion(1, validateOnly), nil)
+	expect(t, "the version after that", p.KRaftVersion(), 0)
 }

@@ -20,7 +20,7 @@ type setup struct {
 // An option changes a setup.
 type option = func(*setup)
 
-func keyOf(id NodeID) ReplicaKey { return KeyOf(voterOf(id, true)) }
+func keyOf(id NodeID) ReplicaKey { return KeyOf(voterOf(id)) }
 
 // otherDisk is the key of a node after it has lost its metadata directory.
 func otherDisk(id NodeID) ReplicaKey {
@@ -31,14 +31,14 @@ func otherDisk(id NodeID) ReplicaKey {
 
 func setOf(ids ...NodeID) (set VoterSet) {
 	for _, id := range ids {
-		set = set.with(voterOf(id, true))
+		set = set.with(voterOf(id))
 	}
 	return set
 }
 
 func node(id NodeID) option {
 	return func(s *setup) {
-		s.ID, s.DirectoryID, s.Endpoints = id, keyOf(id).DirectoryID, voterOf(id, true).Endpoints
+		s.ID, s.DirectoryID, s.Endpoints = id, keyOf(id).DirectoryID, voterOf(id).Endpoints
 	}
 }
 
@@ -48,7 +48,7 @@ func voters(ids ...NodeID) option {
 
 func static(s *setup) {
 	s.log.Voters, s.log.Versions = nil, nil
-	s.Voters = VoterSet{voterOf(1, false), voterOf(2, false), voterOf(3, false)}
+	s.Voters = VoterSet{staticVoterOf(1), staticVoterOf(2), staticVoterOf(3)}
 }
 
 // unreachable gives a voter another listener than the others use.
@@ -71,7 +71,7 @@ func newCore(options ...option) (*Core, error) {
 			Random: func(int64) int64 { return 0 },
 		},
 		state: HardState{Epoch: 4, LeaderID: NoNode, Voted: NoReplica},
-		log:   LogState{EndOffset: 10, Epochs: []EpochStart{{1, 0}, {3, 5}}, Versions: []VersionAt{{-1, 1}}},
+		log:   LogState{EndOffset: 10, Epochs: []EpochStart{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 5}}, Versions: []VersionAt{{-1, 1}}},
 		nowMs: 1000,
 	}
 	for _, change := range append([]option{node(1), voters(1, 2, 3)}, options...) {
@@ -203,5 +203,5 @@ func expect(t *testing.T, what, got, want any) {
 }
 
 func twoListeners(id NodeID) []record.VoterEndpoint {
-	return append(voterOf(id, true).Endpoints, record.VoterEndpoint{Name: "OTHER", Host: "o", Port: 1})
+	return append(voterOf(id).Endpoints, record.VoterEndpoint{Name: "OTHER", Host: "o", Port: 1})
 }

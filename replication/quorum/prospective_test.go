@@ -13,10 +13,10 @@ func TestProspective_EmptyLogDefers(t *testing.T) {
 		third            []bool // voter 3's answer, if any
 		atOnce, inTheEnd bool   // voter 1 stands
 	}{
-		"the third grants":    {0, []bool{true}, true, true},
-		"the third refuses":   {0, []bool{false}, false, false},
-		"the third is silent": {0, nil, false, true},
-		"the log has records": {1, []bool{false}, true, true},
+		"the third grants":    {logEnd: 0, third: []bool{true}, atOnce: true, inTheEnd: true},
+		"the third refuses":   {logEnd: 0, third: []bool{false}, atOnce: false, inTheEnd: false},
+		"the third is silent": {logEnd: 0, third: nil, atOnce: false, inTheEnd: true},
+		"the log has records": {logEnd: 1, third: []bool{false}, atOnce: true, inTheEnd: true},
 	} {
 		config := Config{
 			ID: 1, Voters: VoterSet{record.Voter{ID: 1}, record.Voter{ID: 2}, record.Voter{ID: 3}}, DeferWhenEmpty: true,

@@ -17,8 +17,8 @@ func TestNew(t *testing.T) {
 	}{
 		"nobody to ask":                {[]option{noVoters}, "error"},
 		"only a bootstrap server":      {[]option{noVoters, func(s *setup) { s.Bootstrap = []Address{{"n", 2}} }}, Leadership{Unattached, 4, NoNode}},
-		"a snapshot beyond the log":    {[]option{snapshot(SnapshotID{11, 3})}, "error"},
-		"a gap after the snapshot":     {[]option{snapshot(SnapshotID{4, 1}), func(s *setup) { s.log.StartOffset = 5 }}, "error"},
+		"a snapshot beyond the log":    {[]option{snapshot(SnapshotID{EndOffset: 11, Epoch: 3})}, "error"},
+		"a gap after the snapshot":     {[]option{snapshot(SnapshotID{EndOffset: 4, Epoch: 1}), func(s *setup) { s.log.StartOffset = 5 }}, "error"},
 		"its own vote":                 {[]option{votedFor(keyOf(1))}, Leadership{Candidate, 4, NoNode}},
 		"its own vote, as an observer": {[]option{votedFor(keyOf(1)), voters(2, 3)}, Leadership{Unattached, 4, NoNode}},
 		"a vote for its lost disk":     {[]option{votedFor(otherDisk(1))}, Leadership{Unattached, 4, NoNode}},
@@ -40,38 +40,42 @@ func TestReady_Empty(t *testing.T) {
 
 func TestEpochLog(t *testing.T) {
 	fresh := func(snapshots ...SnapshotID) *epochLog {
-		l := newEpochLog(LogState{EndOffset: 10, Epochs: []EpochStart{{1, 0}, {3, 5}}, Snapshots: snapshots})
+		l := newEpochLog(LogState{EndOffset: 10, Epochs: []EpochStart{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 5}}, Snapshots: snapshots})
 		return &l
 	}
 	l := fresh()
 	l.truncate(5)
 	expect(t, "the last epoch after a truncation to the start of epoch 3", l.lastEpoch(), 1)
 
-	l = fresh(SnapshotID{5, 1}, SnapshotID{8, 3})
+	l = fresh(SnapshotID{EndOffset: 5, Epoch: 1}, SnapshotID{EndOffset: 8, Epoch: 3})
 	expect(t, "the epoch before offset 0", l.before, 0)
-	l.deleteBefore(SnapshotID{5, 1})
-	l.deleteBefore(SnapshotID{2, 1})
-	expect(t, "after deletions", []any{l.start, l.starts}, "[5 [{3 5}]]")
+	l.deleteBefore(SnapshotID{EndOffset: 5, Epoch: 1})
+	l.deleteBefore(SnapshotID{EndOffset: 2, Epoch: 1})
+	expect(t, "the start after deletions", l.start, 5)
+	expect(t, "the epochs after deletions", l.starts, []EpochStart{{Epoch: 3, StartOffset: 5}})
 
 	var empty epochLog
 	empty.append(0, 1)
-	expect(t, "a first record in epoch 0", empty.starts, "[{0 0}]")
+	expect(t, "a first record in epoch 0", empty.starts, []EpochStart{{Epoch: 0, StartOffset: 0}})
 
 	for _, test := range []struct {
-		log    *epochLog
-		offset int64
-		epoch  record.LeaderEpoch
-		want   string
+		log       *epochLog
+		offset    int64
+		epoch     record.LeaderEpoch
+		snapshot  *SnapshotID
+		diverging *EpochEnd
 	}{
-		{fresh(), 0, 2, "[<nil> <nil>]"},
-		{fresh(), 4, 2, "[<nil> &{1 5}]"},
-		{fresh(SnapshotID{}, SnapshotID{5, 1}), 0, 0, "[&{5 1} <nil>]"},
-		{l, 5, 1, "[<nil> <nil>]"},
-		{l, 5, 3, "[&{8 3} <nil>]"},
-		{l, 6, 0, "[&{8 3} <nil>]"},
+		{log: fresh(), offset: 0, epoch: 2},
+		{log: fresh(), offset: 4, epoch: 2, diverging: &EpochEnd{Epoch: 1, EndOffset: 5}},
+		{log: fresh(SnapshotID{}, SnapshotID{EndOffset: 5, Epoch: 1}), offset: 0, epoch: 0, snapshot: &SnapshotID{EndOffset: 5, Epoch: 1}},
+		{log: l, offset: 5, epoch: 1},
+		{log: l, offset: 5, epoch: 3, snapshot: &SnapshotID{EndOffset: 8, Epoch: 3}},
+		{log: l, offset: 6, epoch: 0, snapshot: &SnapshotID{EndOffset: 8, Epoch: 3}},
 	} {
 		at := test.log.locate(test.offset, test.epoch)
-		expect(t, test, []string{fmt.Sprint(at.snapshot), fmt.Sprint(at.diverging)}, test.want)
+		what := fmt.Sprintf("offset %d in epoch %d", test.offset, test.epoch)
+		expect(t, what+": snapshot", at.snapshot, test.snapshot)
+		expect(t, what+": diverging", at.diverging, test.diverging)
 	}
 }
 

@@ -62,9 +62,9 @@ func (c *cluster) trouble(steps int) {
 		case k < 83 && n.core != nil && n.core.Role() == Leader && c.dynamic:
 			other := ids[c.random.IntN(len(ids))]
 			if c.random.IntN(2) == 0 {
-				c.change(n, "add:", AddVoterRequest{Voter: voterOf(other, true), AckWhenCommitted: c.random.IntN(2) == 0})
+				c.change(n, "add:", AddVoterRequest{Voter: voterOf(other), AckWhenCommitted: c.random.IntN(2) == 0})
 			} else {
-				c.change(n, "remove:", RemoveVoterRequest{Voter: KeyOf(voterOf(other, true))})
+				c.change(n, "remove:", RemoveVoterRequest{Voter: KeyOf(voterOf(other))})
 			}
 		case k < 85 && len(c.network) > 0:
 			c.fail(c.random.IntN(len(c.network)))

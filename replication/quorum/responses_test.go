@@ -46,14 +46,16 @@ func TestResponse_BacksOffOnlyIfNothingHasChanged(t *testing.T) {
 
 	p = following(t)
 	expect(t, "more endpoints", p.respond(2, FetchResponse{Known: Known{4, 2, twoListeners(2), NotLeaderOrFollower}}), nil)
-	expect(t, "the endpoints, and a fetch in flight", []any{len(p.LeaderEndpoints()), p.inFlight(2)}, "[2 true]")
+	expect(t, "the endpoints", len(p.LeaderEndpoints()), 2)
+	expect(t, "a fetch in flight", p.inFlight(2), true)
 }
 
 func TestResponse_ToAnEarlierRequest(t *testing.T) {
 	p := following(t)
 	expect(t, "a response", p.Response(2, 99, FetchResponse{Known: Known{Epoch: 5, LeaderID: 3}}), nil)
 	p.Failed(2, 99)
-	expect(t, "the epoch, and the fetch in flight", []any{p.Epoch(), p.inFlight(2)}, "[4 true]")
+	expect(t, "the epoch", p.Epoch(), 4)
+	expect(t, "the fetch in flight", p.inFlight(2), true)
 }
 
 func TestResponse_ForAnotherRole(t *testing.T) {
@@ -66,7 +68,7 @@ func TestResponse_ForAnotherRole(t *testing.T) {
 			expect(t, m, p.response(2, m), nil)
 		}
 		p.SnapshotFailed()
-		p.SnapshotInstalled(SnapshotID{20, 4}, p.states.voters, p.states.versions)
+		p.SnapshotInstalled(SnapshotID{EndOffset: 20, Epoch: 4}, p.states.voters, p.states.versions)
 		expect(t, "leadership", p.leadership(), before)
 	}
 }
@@ -88,17 +90,19 @@ func TestFetchResponse_InvalidBatches(t *testing.T) {
 		controls(record.Voters{}), controls(record.Voters{Voters: []record.Voter{{ID: 1}, {ID: 1}}}),
 	} {
 		p := following(t)
-		expect(t, b, []any{p.outcome(p.fetched(b)), len(p.Ready().Append)}, "[error 0]")
+		expect(t, b, p.outcome(p.fetched(b)), "error")
+		expect(t, b, len(p.Ready().Append), 0)
 	}
 	expect(t, "kraft.version 0", following(t).fetched(controls(record.KRaftVersion{})), nil)
 }
 
 func TestFetchResponse_Diverging(t *testing.T) {
 	// The follower lacks epoch 2, so it drops epoch 3 and asks again.
-	diverging := FetchResponse{Known: Known{Epoch: 4, LeaderID: 2}, Diverging: &EpochEnd{2, 3}}
+	diverging := FetchResponse{Known: Known{Epoch: 4, LeaderID: 2}, Diverging: &EpochEnd{Epoch: 2, EndOffset: 3}}
 	p := following(t, committed(3))
 	expect(t, "above the committed records", p.respond(2, diverging), nil)
-	expect(t, "the truncation, and the durable end", []int64{p.Ready().TruncateTo, p.persistedEnd}, "[5 5]")
+	expect(t, "the truncation", p.Ready().TruncateTo, 5)
+	expect(t, "the durable end", p.persistedEnd, 5)
 
 	comparing := func(s *setup) { s.CompareCommitted = true }
 	for _, p := range []probe{following(t, committed(4)), following(t, committed(8), comparing)} {
@@ -112,7 +116,7 @@ func TestFetchResponse_Diverging(t *testing.T) {
 func TestComparison(t *testing.T) {
 	comparing := func(s *setup) { s.CompareCommitted = true }
 	fromFive := func(s *setup) {
-		s.log.StartOffset, s.log.Epochs, s.log.Snapshots = 5, s.log.Epochs[1:], []SnapshotID{{5, 1}}
+		s.log.StartOffset, s.log.Epochs, s.log.Snapshots = 5, s.log.Epochs[1:], []SnapshotID{{EndOffset: 5, Epoch: 1}}
 	}
 	for end, want := range map[int64]int{5: 10, 6: 5} {
 		expect(t, end, following(t, comparing, fromFive, committed(end)).fetchRequest().Offset, want)
@@ -121,7 +125,9 @@ func TestComparison(t *testing.T) {
 		p := following(t, comparing, committed(8))
 		expect(t, "the response", p.fetched(batches...), nil)
 		r := p.Ready()
-		expect(t, batches, []any{r.Compare != nil, len(r.Append), p.fetchRequest().Offset}, []any{batches != nil, 0, 10})
+		expect(t, batches, r.Compare != nil, batches != nil)
+		expect(t, batches, len(r.Append), 0)
+		expect(t, batches, p.fetchRequest().Offset, 10)
 	}
 }
 

@@ -109,12 +109,12 @@ func TestQuorum(t *testing.T) {
 				n.disk = disk{state: HardState{LeaderID: NoNode, Voted: NoReplica}}
 				c.start(n)
 			case "add-voter":
-				voter := voterOf(NodeID(argument(t, d, "voter", 0)), true)
+				voter := voterOf(NodeID(argument(t, d, "voter", 0)))
 				c.change(node(), "add:", AddVoterRequest{Voter: voter, AckWhenCommitted: true})
 			case "remove-voter":
-				c.change(node(), "remove:", RemoveVoterRequest{Voter: KeyOf(voterOf(NodeID(argument(t, d, "voter", 0)), true))})
+				c.change(node(), "remove:", RemoveVoterRequest{Voter: KeyOf(voterOf(NodeID(argument(t, d, "voter", 0))))})
 			case "upgrade":
-				if err := node().core.UpgradeKRaftVersion(1, false); err != nil {
+				if err := node().core.UpgradeKRaftVersion(1, applyUpgrade); err != nil {
 					c.printf("%v", err)
 				}
 				c.dynamic = true

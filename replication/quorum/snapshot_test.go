@@ -12,15 +12,15 @@ func TestSnapshot_ThatTheLeaderNames(t *testing.T) {
 		option
 		want string
 	}{
-		{SnapshotID{0, 0}, committed(0), "error"},
-		{SnapshotID{20, -1}, committed(0), "error"},
-		{SnapshotID{20, 5}, committed(0), "error"},
-		{SnapshotID{20, 0}, committed(0), "ok"},
-		{SnapshotID{7, 4}, committed(8), "conflict"},
-		{SnapshotID{20, 1}, committed(8), "conflict"},
-		{SnapshotID{8, 4}, committed(8), "ok"},
-		{SnapshotID{10, 3}, committed(0), "error"},
-		{SnapshotID{5, 1}, snapshot(SnapshotID{5, 1}), "error"},
+		{SnapshotID{EndOffset: 0, Epoch: 0}, committed(0), "error"},
+		{SnapshotID{EndOffset: 20, Epoch: -1}, committed(0), "error"},
+		{SnapshotID{EndOffset: 20, Epoch: 5}, committed(0), "error"},
+		{SnapshotID{EndOffset: 20, Epoch: 0}, committed(0), "ok"},
+		{SnapshotID{EndOffset: 7, Epoch: 4}, committed(8), "conflict"},
+		{SnapshotID{EndOffset: 20, Epoch: 1}, committed(8), "conflict"},
+		{SnapshotID{EndOffset: 8, Epoch: 4}, committed(8), "ok"},
+		{SnapshotID{EndOffset: 10, Epoch: 3}, committed(0), "error"},
+		{SnapshotID{EndOffset: 5, Epoch: 1}, snapshot(SnapshotID{EndOffset: 5, Epoch: 1}), "error"},
 	} {
 		p := following(t, test.option)
 		expect(t, test.id, p.outcome(p.named(test.id)), test.want)
@@ -29,7 +29,7 @@ func TestSnapshot_ThatTheLeaderNames(t *testing.T) {
 
 // downloading returns a follower whose first request for a snapshot is in flight, and the whole response.
 func downloading(t *testing.T) (probe, FetchSnapshotResponse) {
-	p, id := following(t), SnapshotID{20, 4}
+	p, id := following(t), SnapshotID{EndOffset: 20, Epoch: 4}
 	expect(t, "the fetch", p.named(id), nil)
 	expect(t, "the next request", p.sent(), "FetchSnapshot>2")
 	return p, FetchSnapshotResponse{Known: p.known(NoError), Snapshot: id, Size: 2, Bytes: []byte("ab")}
@@ -44,7 +44,8 @@ func TestSnapshot_InvalidPieces(t *testing.T) {
 	} {
 		p, piece := downloading(t)
 		change(&piece)
-		expect(t, i, []any{p.outcome(p.respond(2, piece)), p.Ready().Snapshot}, "[error <nil>]")
+		expect(t, i, p.outcome(p.respond(2, piece)), "error")
+		expect(t, i, p.Ready().Snapshot, nil)
 	}
 }
 
@@ -65,14 +66,14 @@ func TestSnapshot_GoneOrUnusable(t *testing.T) {
 }
 
 func TestSnapshot_Serving(t *testing.T) {
-	held := SnapshotID{5, 1}
+	held := SnapshotID{EndOffset: 5, Epoch: 1}
 	for _, test := range []struct {
 		FetchSnapshotRequest
 		want ErrorCode
 	}{
 		{FetchSnapshotRequest{Epoch: 5, Snapshot: held}, NoError},
 		{FetchSnapshotRequest{Epoch: 5}, SnapshotNotFound}, // the bootstrap snapshot
-		{FetchSnapshotRequest{Epoch: 5, Snapshot: SnapshotID{6, 3}, Position: -1}, SnapshotNotFound},
+		{FetchSnapshotRequest{Epoch: 5, Snapshot: SnapshotID{EndOffset: 6, Epoch: 3}, Position: -1}, SnapshotNotFound},
 		{FetchSnapshotRequest{Epoch: 5, Snapshot: held, Position: -1}, PositionOutOfRange},
 		{FetchSnapshotRequest{Epoch: 4}, FencedLeaderEpoch},
 	} {

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"fmt"
 	"testing"
 
 	"sluice/protocol/record"
@@ -11,14 +12,14 @@ func TestVoterSet_NeedsUpdate(t *testing.T) {
 		old, now record.Voter
 		want     bool
 	}{
-		"the same":           {voterOf(1, true), voterOf(1, true), false},
-		"no entry":           {voterOf(1, true), voterOf(0, true), false},
-		"another disk":       {voterOf(1, true), changed(1, onOtherDisk), false},
-		"a first directory":  {changed(1, withoutDirectory), voterOf(1, true), true},
-		"the lowest version": {voterOf(1, true), changed(1, versions(1, 1)), true},
-		"the highest":        {voterOf(1, true), changed(1, versions(0, 2)), true},
-		"one more listener":  {voterOf(1, true), changed(1, func(v *record.Voter) { v.Endpoints = twoListeners(1) }), true},
-		"a renamed listener": {changed(1, func(v *record.Voter) { v.Endpoints[0] = record.VoterEndpoint{Name: "OLD"} }), voterOf(1, true), true},
+		"the same":           {old: voterOf(1), now: voterOf(1), want: false},
+		"no entry":           {old: voterOf(1), now: voterOf(0), want: false},
+		"another disk":       {old: voterOf(1), now: changed(1, onOtherDisk), want: false},
+		"a first directory":  {old: changed(1, withoutDirectory), now: voterOf(1), want: true},
+		"the lowest version": {old: voterOf(1), now: changed(1, versions(1, 1)), want: true},
+		"the highest":        {old: voterOf(1), now: changed(1, versions(0, 2)), want: true},
+		"one more listener":  {old: voterOf(1), now: changed(1, func(v *record.Voter) { v.Endpoints = twoListeners(1) }), want: true},
+		"a renamed listener": {old: changed(1, func(v *record.Voter) { v.Endpoints[0] = record.VoterEndpoint{Name: "OLD"} }), now: voterOf(1), want: true},
 	} {
 		expect(t, name, VoterSet{test.old}.needsUpdate(test.now), test.want)
 	}
@@ -34,24 +35,27 @@ func TestHistory(t *testing.T) {
 	fresh := func() *history {
 		return &history{voters: []VotersAt{{0, setOf(1, 2)}, {5, setOf(1, 3)}}, versions: []VersionAt{{0, 0}, {5, 1}}}
 	}
-	for offset, want := range map[int64]string{4: "[0 []]", 5: "[1 [1 3]]"} {
+	for offset, want := range map[int64]string{4: "version 0, voters []", 5: "version 1, voters [1 3]"} {
 		version, set := fresh().at(offset)
-		expect(t, offset, []any{version, set.IDs()}, want)
+		expect(t, offset, fmt.Sprintf("version %d, voters %v", version, set.IDs()), want)
 	}
 	h := fresh()
 	h.voters = append(h.voters, VotersAt{6, setOf(4)})
 	_, set := h.at(5)
 	expect(t, "before a later set", set.IDs(), "[1 3]")
 
-	expect(t, "voter 2 decides until that is committed", []bool{fresh().mayDecide(keyOf(2), 5), fresh().mayDecide(keyOf(2), 6)}, "[true false]")
+	expect(t, "voter 2 decides before that is committed", fresh().mayDecide(keyOf(2), 5), true)
+	expect(t, "voter 2 decides afterwards", fresh().mayDecide(keyOf(2), 6), false)
 	expect(t, "an empty set counts", fresh().append(Batch{Controls: []record.Control{record.Voters{}}}), false)
 
 	h = fresh()
 	h.truncate(5)
-	expect(t, "after a truncation", []any{h.lastVersion(), h.lastVoters().IDs()}, "[0 [1 2]]")
-	for start, want := range map[int64]string{5: "[2 2]", 6: "[1 1]"} {
+	expect(t, "the version after a truncation", h.lastVersion(), 0)
+	expect(t, "the voters after a truncation", h.lastVoters().IDs(), "[1 2]")
+	for start, want := range map[int64]int{5: 2, 6: 1} {
 		h = fresh()
 		h.forget(start)
-		expect(t, start, []int{len(h.voters), len(h.versions)}, want)
+		expect(t, start, len(h.voters), want)
+		expect(t, start, len(h.versions), want)
 	}
 }

@@ -17,22 +17,24 @@ func TestVote_Requests(t *testing.T) {
 		want    ErrorCode
 		granted bool
 	}{
-		"an equal log":                 {func(*VoteRequest) {}, NoError, true},
-		"from node 0":                  {func(m *VoteRequest) { m.Candidate = keyOf(0) }, NoError, true},
-		"a longer log of an old epoch": {func(m *VoteRequest) { m.LastEpoch, m.EndOffset = 2, 99 }, NoError, false},
-		"a shorter log of a new epoch": {func(m *VoteRequest) { m.Epoch, m.LastEpoch, m.EndOffset = 5, 4, 6 }, NoError, true},
-		"a record of the asked epoch":  {func(m *VoteRequest) { m.LastEpoch = 4 }, InvalidRequest, false},
-		"a negative offset":            {func(m *VoteRequest) { m.EndOffset = -1 }, InvalidRequest, false},
-		"a negative epoch":             {func(m *VoteRequest) { m.LastEpoch = -1 }, InvalidRequest, false},
-		"from itself":                  {func(m *VoteRequest) { m.Candidate = keyOf(1) }, InvalidRequest, false},
-		"from nobody":                  {func(m *VoteRequest) { m.Candidate = NoReplica }, InvalidRequest, false},
-		"in an old epoch":              {func(m *VoteRequest) { m.Epoch, m.LastEpoch = 3, 2 }, FencedLeaderEpoch, false},
-		"for its lost disk":            {func(m *VoteRequest) { m.Voter = otherDisk(1) }, InvalidVoterKey, false},
-		"for node 0":                   {func(m *VoteRequest) { m.Voter = keyOf(0) }, InvalidVoterKey, false},
+		"an equal log":                 {change: func(*VoteRequest) {}, want: NoError, granted: true},
+		"from node 0":                  {change: func(m *VoteRequest) { m.Candidate = keyOf(0) }, want: NoError, granted: true},
+		"a longer log of an old epoch": {change: func(m *VoteRequest) { m.LastEpoch, m.EndOffset = 2, 99 }, want: NoError, granted: false},
+		"a shorter log of a new epoch": {change: func(m *VoteRequest) { m.Epoch, m.LastEpoch, m.EndOffset = 5, 4, 6 }, want: NoError, granted: true},
+		"a record of the asked epoch":  {change: func(m *VoteRequest) { m.LastEpoch = 4 }, want: InvalidRequest, granted: false},
+		"a negative offset":            {change: func(m *VoteRequest) { m.EndOffset = -1 }, want: InvalidRequest, granted: false},
+		"a negative epoch":             {change: func(m *VoteRequest) { m.LastEpoch = -1 }, want: InvalidRequest, granted: false},
+		"from itself":                  {change: func(m *VoteRequest) { m.Candidate = keyOf(1) }, want: InvalidRequest, granted: false},
+		"from nobody":                  {change: func(m *VoteRequest) { m.Candidate = NoReplica }, want: InvalidRequest, granted: false},
+		"in an old epoch":              {change: func(m *VoteRequest) { m.Epoch, m.LastEpoch = 3, 2 }, want: FencedLeaderEpoch, granted: false},
+		"for its lost disk":            {change: func(m *VoteRequest) { m.Voter = otherDisk(1) }, want: InvalidVoterKey, granted: false},
+		"for node 0":                   {change: func(m *VoteRequest) { m.Voter = keyOf(0) }, want: InvalidVoterKey, granted: false},
 	} {
 		p := started(t)
 		r := p.ask(ballot(test.change)).(VoteResponse)
-		expect(t, name, []any{r.Error, r.Granted, p.voted != NoReplica}, []any{test.want, test.granted, test.granted})
+		expect(t, name, r.Error, test.want)
+		expect(t, name+": granted", r.Granted, test.granted)
+		expect(t, name+": recorded", p.voted != NoReplica, test.granted)
 	}
 }
 
@@ -42,11 +44,10 @@ func TestVote_OnlyPreVotesForACurrentLog(t *testing.T) {
 	for _, role := range []option{standing, ledBy(1), ledBy(2), ledBy(9)} {
 		p := started(t, role)
 		granted := func(change func(*VoteRequest)) bool { return p.ask(ballot(change)).(VoteResponse).Granted }
-		expect(t, p.Role(), []bool{
-			granted(func(*VoteRequest) {}),
-			granted(func(m *VoteRequest) { m.PreVote, m.EndOffset = true, 9 }),
-			granted(func(m *VoteRequest) { m.PreVote = true }),
-		}, "[false false true]")
+		name := p.Role().String()
+		expect(t, name+": a vote", granted(func(*VoteRequest) {}), false)
+		expect(t, name+": a pre-vote for a shorter log", granted(func(m *VoteRequest) { m.PreVote, m.EndOffset = true, 9 }), false)
+		expect(t, name+": a pre-vote", granted(func(m *VoteRequest) { m.PreVote = true }), true)
 	}
 }
 
@@ -95,7 +96,8 @@ func TestCandidate_AsksWhileItCanWin(t *testing.T) {
 
 func TestTally_IgnoresOthers(t *testing.T) {
 	votes := newTally(setOf(1, 2, 3), keyOf(1))
-	votes.record(8, true)
+	const granted = true
+	votes.record(8, granted)
 	expect(t, "won with an observer's vote", votes.won(), false)
 }
 
@@ -112,7 +114,7 @@ func TestVote_VoterWithoutPreVotes(t *testing.T) {
 func TestVote_ResponseThatNamesTheAsker(t *testing.T) {
 	p := started(t)
 	p.becomeProspective()
-	expect(t, "the response", p.respond(2, VoteResponse{Known{Epoch: 4, LeaderID: 1}, true}), nil)
+	expect(t, "the response", p.respond(2, VoteResponse{Known: Known{Epoch: 4, LeaderID: 1}, Granted: true}), nil)
 	expect(t, "role", p.Role(), Candidate)
 }
 
@@ -134,13 +136,14 @@ func TestBeginAndEnd(t *testing.T) {
 		"itself, as the leader":      {elected(t), BeginQuorumEpochRequest{5, 1, nil, NoReplica}, NoError, Leadership{Leader, 5, 1}},
 		"itself, later":              {elected(t), BeginQuorumEpochRequest{6, 1, nil, NoReplica}, InvalidRequest, Leadership{Leader, 5, 1}},
 	} {
-		expect(t, name, []any{refusal(test.ask(test.request)), test.leadership()}, []any{test.want, test.then})
+		expect(t, name, refusal(test.ask(test.request)), test.want)
+		expect(t, name+": leadership", test.leadership(), test.then)
 	}
 }
 
 func TestVote_ResponseThatNamesALeader(t *testing.T) {
 	p := started(t)
 	p.becomeProspective()
-	expect(t, "the response", p.respond(2, VoteResponse{Known{Epoch: 4, LeaderID: 3}, true}), nil)
+	expect(t, "the response", p.respond(2, VoteResponse{Known: Known{Epoch: 4, LeaderID: 3}, Granted: true}), nil)
 	expect(t, "leadership", p.leadership(), Leadership{Follower, 4, 3})
 }

@@ -350,7 +350,10 @@ func TestCleaner_DiskErrors(t *testing.T) {
 		about   string
 		err     error
 		offline bool
-	}{{"full", syscall.ENOSPC, false}, {"broken", syscall.EIO, true}} {
+	}{
+		{about: "full", err: syscall.ENOSPC, offline: false},
+		{about: "broken", err: syscall.EIO, offline: true},
+	} {
 		t.Run(c.about, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var trouble atomic.Bool

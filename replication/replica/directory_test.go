@@ -11,7 +11,7 @@ import (
 
 // A cordoned directory serves its replicas, and gets new ones only if there is no other directory.
 func TestCordonedDirectories(t *testing.T) {
-	m := newMoveWorld(t, vfs.NewMem(), true)
+	m := newMoveWorld(t, vfs.NewMem(), withAssignments)
 	m.write(3)
 	here, other := m.r().directory().Path(), m.other()
 	if got := m.set.CordonedDirectories(); got == nil || len(got) != 0 {

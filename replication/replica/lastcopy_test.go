@@ -53,7 +53,7 @@ func TestFutureLog_IsKeptWithoutItsSource(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMoveWorld(t, vfs.NewMem(), false)
+			m := newMoveWorld(t, vfs.NewMem(), withoutAssignments)
 			m.write(12)
 			from, to := m.r().directory().Path(), m.other()
 			m.move(to)

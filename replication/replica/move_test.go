@@ -26,6 +26,9 @@ type moveWorld struct {
 	buffer []byte
 }
 
+// Whether a moveWorld reports the directories of its replicas to the controller.
+const withAssignments, withoutAssignments = true, false
+
 func newMoveWorld(t *testing.T, fs vfs.FS, assign bool) *moveWorld {
 	t.Helper()
 	w := newWorld(t, fs, "/d1", "/d2")
@@ -154,7 +157,7 @@ func (m *moveWorld) reopen(fs vfs.FS, image *metadata.Image, values []string) *m
 }
 
 func TestMove_ServesMeanwhileAndIsTheSame(t *testing.T) {
-	m := newMoveWorld(t, vfs.NewMem(), true)
+	m := newMoveWorld(t, vfs.NewMem(), withAssignments)
 	m.write(40)
 	from, to := m.r().directory().Path(), m.other()
 	if _, _, err := m.r().DeleteRecords(7); err != nil {
@@ -282,13 +285,13 @@ func TestFailedDirectory_IsKnownToTheController(t *testing.T) {
 		isr   []int32 // this broker is 1
 		told  bool
 	}{
-		{"nobody was told where it is", false, []int32{1, 2}, true},
-		{"nobody was told where it is, and it is the only one", false, []int32{1}, true},
-		{"it was about to move", true, []int32{1, 2}, true},
-		{"it was about to move, and its copy is all that is left", true, []int32{1}, false},
+		{what: "nobody was told where it is", moves: false, isr: []int32{1, 2}, told: true},
+		{what: "nobody was told where it is, and it is the only one", moves: false, isr: []int32{1}, told: true},
+		{what: "it was about to move", moves: true, isr: []int32{1, 2}, told: true},
+		{what: "it was about to move, and its copy is all that is left", moves: true, isr: []int32{1}, told: false},
 	} {
 		faults := errorfs.Wrap(vfs.NewMem(), nil)
-		m := newMoveWorld(t, faults, true)
+		m := newMoveWorld(t, faults, withAssignments)
 		m.write(3)
 		from, named := m.r().directory(), metadata.DirectoryUnassigned
 		if test.moves {
@@ -328,7 +331,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 	for _, fault := range []error{syscall.EIO, syscall.ENOSPC} {
 		for n := 0; ; n++ {
 			faults := errorfs.Wrap(vfs.NewMem(), nil)
-			m := newMoveWorld(t, faults, false)
+			m := newMoveWorld(t, faults, withoutAssignments)
 			m.write(12)
 			from, to := m.r().directory().Path(), m.other()
 			count := 0
@@ -360,7 +363,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 		}
 	}
 	faults := errorfs.Wrap(vfs.NewMem(), nil)
-	m := newMoveWorld(t, faults, false)
+	m := newMoveWorld(t, faults, withoutAssignments)
 	m.write(12)
 	from := m.r().directory().Path()
 	m.move(m.other())
@@ -383,7 +386,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 }
 
 func TestMove_Refusals(t *testing.T) {
-	m := newMoveWorld(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), withoutAssignments)
 	m.write(3)
 	from, to := m.r().directory().Path(), m.other()
 	wantErr[*partition.LogDirNotFound](t, m.set.MoveReplica("t", 0, "/d3"))
@@ -429,7 +432,7 @@ func TestMove_Refusals(t *testing.T) {
 
 // A follower that truncates during a move ends up with the leader's records.
 func TestMove_FollowsTruncation(t *testing.T) {
-	m := newMoveWorld(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), withoutAssignments)
 	m.apply(&logrecord.TopicRecord{Name: "f", TopicID: topicID(2)}, partitionRecord(topicID(2), 0, 2, int32(self)))
 	r := m.get("f", 0)
 	send := func(from int64, values ...string) {
@@ -464,7 +467,8 @@ func TestMove_FollowsTruncation(t *testing.T) {
 	if r.directory().Path() != to || r.LogEndOffset() != 8 {
 		t.Fatalf("in %s, ends at %d", r.directory().Path(), r.LogEndOffset())
 	}
-	slice, err := r.log().Read(0, 1<<20, true, 8)
+	const atLeastOne = true
+	slice, err := r.log().Read(0, 1<<20, atLeastOne, 8)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -479,7 +483,7 @@ func TestMove_FollowsTruncation(t *testing.T) {
 }
 
 func TestMove_Throttled(t *testing.T) {
-	m := newMoveWorld(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), withoutAssignments)
 	m.write(40)
 	m.set.mover.throttle.Set(100, 11, 1000)
 	began := m.nowMs

@@ -20,7 +20,7 @@ func TestStart_WithoutADirectory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := errorfs.Wrap(vfs.NewMem(), nil)
-			m := newMoveWorld(t, fs, true)
+			m := newMoveWorld(t, fs, withAssignments)
 			m.write(5)
 			dir := m.r().directory().Path()
 			if err := m.set.Close(); err != nil {
@@ -79,7 +79,7 @@ func TestStart_WithAnotherDirectory(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMoveWorld(t, vfs.NewMem(), true)
+			m := newMoveWorld(t, vfs.NewMem(), withAssignments)
 			m.write(5)
 			lead(m, metadata.NoBroker)
 			before, dirs := m.r().directory().Path(), m.dirs

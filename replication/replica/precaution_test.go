@@ -33,6 +33,7 @@ func TestBeforeLoss_HoldsBackALoneReplicaAcrossARestart(t *testing.T) {
 	for _, name := range []string{".kafka_cleanshutdown", checkpoint.RecoveryPointFile, "guarded-0/00000000000000000000.log", "plain-0/00000000000000000000.log"} {
 		must(t, w.fs.RemoveAll("/d1/"+name))
 	}
+	const leading, withheld = true, false
 	want := func(topic string, leads bool) {
 		t.Helper()
 		w.set.suspects.review()
@@ -41,10 +42,10 @@ func TestBeforeLoss_HoldsBackALoneReplicaAcrossARestart(t *testing.T) {
 		}
 	}
 	w.start()
-	want("plain", true)
-	want("guarded", false)
+	want("plain", leading)
+	want("guarded", withheld)
 	w.restart()
-	want("guarded", false)
+	want("guarded", withheld)
 	ready = true
-	want("guarded", true)
+	want("guarded", leading)
 }

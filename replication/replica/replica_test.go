@@ -151,7 +151,11 @@ func TestDeleteRecords(t *testing.T) {
 	w.apply(topicRecords("t", topicID(1), 1)...)
 	r := w.get("t", 0)
 	w.append(r, "a", "b", "c", "d")
-	for _, test := range []struct{ offset, low, wanted int64 }{{2, 2, 2}, {1, 2, 1}, {-1, 4, 4}} {
+	for _, test := range []struct{ offset, low, wanted int64 }{
+		{offset: 2, low: 2, wanted: 2},
+		{offset: 1, low: 2, wanted: 1},
+		{offset: -1, low: 4, wanted: 4},
+	} {
 		low, wanted, err := r.DeleteRecords(test.offset)
 		if err != nil || low != test.low || wanted != test.wanted {
 			t.Errorf("delete to %d: low watermark %d of %d, %v; want %d of %d", test.offset, low, wanted, err, test.low, test.wanted)

@@ -20,7 +20,7 @@ import (
 // A leader epoch without records is in no batch that a move copies. A follower may still name it in
 // its fetches (KAFKA-20961).
 func TestMove_KeepsALeaderEpochWithoutRecords(t *testing.T) {
-	m := newMoveWorld(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), withoutAssignments)
 	m.write(3)
 	for range 2 {
 		change := logrecord.NewPartitionChangeRecord()

@@ -16,34 +16,34 @@ func TestDisconnect_DropsOnlyAMemberThatHoldsUpAnother(t *testing.T) {
 		then     func(h *harness, killed, other who)
 		dropped  bool
 	}{
-		"no rebalance":     {"", func(*harness, who, who) {}, false},
-		"a waiting member": {"", func(h *harness, _, other who) { h.join(other) }, true},
-		"a later rebalance": {"", func(h *harness, _, other who) {
+		"no rebalance":     {then: func(*harness, who, who) {}, dropped: false},
+		"a waiting member": {then: func(h *harness, _, other who) { h.join(other) }, dropped: true},
+		"a later rebalance": {then: func(h *harness, _, other who) {
 			h.sleep(2 * graceMs)
 			h.join(other)
-		}, true},
-		"a static member": {"static", func(h *harness, _, other who) { h.join(other) }, false},
-		"it has returned": {"", func(h *harness, killed, other who) {
+		}, dropped: true},
+		"a static member": {instance: "static", then: func(h *harness, _, other who) { h.join(other) }, dropped: false},
+		"it has returned": {then: func(h *harness, killed, other who) {
 			h.m.MemberConnected("g", killed.id, "another")
 			h.join(other)
-		}, false},
-		"the other was killed too": {"", func(h *harness, _, other who) {
+		}, dropped: false},
+		"the other was killed too": {then: func(h *harness, _, other who) {
 			h.kill(other)
 			h.join(other) // a request that was queued behind the close
 			h.m.MemberConnected("g", other.id, other.id)
-		}, false},
-		"killed at the join barrier": {"", func(h *harness, killed, other who) {
+		}, dropped: false},
+		"killed at the join barrier": {then: func(h *harness, killed, other who) {
 			h.join(other)
 			h.join(killed)
 			h.sync(other, 2, nil)
-		}, true},
-		"killed while the assignment is written": {"", func(h *harness, killed, other who) {
+		}, dropped: true},
+		"killed while the assignment is written": {then: func(h *harness, killed, other who) {
 			h.join(other)
 			h.join(killed)
 			h.holdCommits = true
 			h.sync(killed, 2, nil)
 			h.sync(other, 2, nil)
-		}, true},
+		}, dropped: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t)
@@ -91,22 +91,23 @@ func TestDisconnect_LapsesWhenTheGroupIsUpgraded(t *testing.T) {
 
 func TestDisconnect_GroupIsAbandonedWhileAllMembersAreGone(t *testing.T) {
 	h := newHarness(t)
+	const abandoned, notAbandoned = true, false
 	expect := func(want bool) {
 		t.Helper()
 		if _, got := h.m.DescribeGroupForWait("g", 5); got != want {
 			t.Errorf("abandoned: %v", got)
 		}
 	}
-	expect(false)
+	expect(notAbandoned)
 	members, _ := h.stable(who{}, who{})
 	for _, member := range members {
 		h.kill(member)
-		expect(false)
+		expect(notAbandoned)
 		h.sleep(2 * graceMs)
 	}
-	expect(true)
+	expect(abandoned)
 	h.m.MemberConnected("g", members[0].id, "another")
-	expect(false)
+	expect(notAbandoned)
 }
 
 func TestDescribeGroupForWait_HasSubscriptionsDuringARebalance(t *testing.T) {

@@ -112,10 +112,10 @@ func TestClassicMember_DowngradesTheGroupIfItReplacesTheLastOtherMember(t *testi
 		maxBatchBytes int
 		topic, want   string
 	}{
-		"with the same topics": {true, 1 << 20, topicA, "classic Stable 1"},
-		"with other topics":    {true, 1 << 20, topicB, "classic PreparingRebalance 1"},
-		"too large":            {true, 100, topicB, "consumer Assigning 1"},
-		"disabled":             {false, 1 << 20, topicB, "consumer Stable 1"},
+		"with the same topics": {downgrade: true, maxBatchBytes: 1 << 20, topic: topicA, want: "classic Stable 1"},
+		"with other topics":    {downgrade: true, maxBatchBytes: 1 << 20, topic: topicB, want: "classic PreparingRebalance 1"},
+		"too large":            {downgrade: true, maxBatchBytes: 100, topic: topicB, want: "consumer Assigning 1"},
+		"disabled":             {downgrade: false, maxBatchBytes: 1 << 20, topic: topicB, want: "consumer Stable 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newConsumerHarness(t)

@@ -12,10 +12,10 @@ func TestParseSubscription_RejectsMalformedAndOversizedOnes(t *testing.T) {
 		metadata []byte
 		want     bool
 	}{
-		"truncated":        {valid[:5], false},
-		"negative version": {append([]byte{0xff, 0xff}, valid[2:]...), false},
-		"at the limit":     {subscription(make([]string, maxSubscribedTopics)...), true},
-		"over the limit":   {subscription(make([]string, maxSubscribedTopics+1)...), false},
+		"truncated":        {metadata: valid[:5], want: false},
+		"negative version": {metadata: append([]byte{0xff, 0xff}, valid[2:]...), want: false},
+		"at the limit":     {metadata: subscription(make([]string, maxSubscribedTopics)...), want: true},
+		"over the limit":   {metadata: subscription(make([]string, maxSubscribedTopics+1)...), want: false},
 	} {
 		if _, ok := parseSubscription(c.metadata); ok != c.want {
 			t.Errorf("%s: accepted %t", name, ok)

@@ -25,11 +25,11 @@ func TestConsumer_RepeatsTheAssignmentOnlyForAFullRequest(t *testing.T) {
 		omit func(request)
 		want bool
 	}{
-		"the regex":        {func(r request) { r.SubscribedTopicRegex = nil }, true},
-		"the topic names":  {func(r request) { r.SubscribedTopicNames = nil }, true},
-		"the subscription": {func(r request) { r.SubscribedTopicNames, r.SubscribedTopicRegex = nil, nil }, false},
-		"the partitions":   {func(r request) { r.Topics = nil }, false},
-		"the timeout":      {func(r request) { r.RebalanceTimeoutMillis = unchangedTimeout }, false},
+		"the regex":        {omit: func(r request) { r.SubscribedTopicRegex = nil }, want: true},
+		"the topic names":  {omit: func(r request) { r.SubscribedTopicNames = nil }, want: true},
+		"the subscription": {omit: func(r request) { r.SubscribedTopicNames, r.SubscribedTopicRegex = nil, nil }, want: false},
+		"the partitions":   {omit: func(r request) { r.Topics = nil }, want: false},
+		"the timeout":      {omit: func(r request) { r.RebalanceTimeoutMillis = unchangedTimeout }, want: false},
 	} {
 		req := x.request()
 		c.omit(req)

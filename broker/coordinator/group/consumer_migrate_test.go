@@ -72,9 +72,9 @@ func TestUpgrade_ByAStaticMemberRebalancesOnlyAnUnfinishedAssignment(t *testing.
 		rebalancing bool
 		want        []string
 	}{
-		"complete":    {assignmentOfA(0, 1, 2, 3), false, nil},
-		"partial":     {assignmentOfA(0, 1), false, []string{topicsChanged}},
-		"rebalancing": {assignmentOfA(0, 1, 2, 3), true, []string{memberJoined, topicsChanged}},
+		"complete":    {assignment: assignmentOfA(0, 1, 2, 3), rebalancing: false, want: nil},
+		"partial":     {assignment: assignmentOfA(0, 1), rebalancing: false, want: []string{topicsChanged}},
+		"rebalancing": {assignment: assignmentOfA(0, 1, 2, 3), rebalancing: true, want: []string{memberJoined, topicsChanged}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newConsumerHarness(t)
@@ -111,9 +111,9 @@ func TestDowngrade_NeedsRoomForTheClassicGroup(t *testing.T) {
 		maxSize, maxBatchBytes int
 		want                   string
 	}{
-		{2, 1 << 20, "classic PreparingRebalance 2"},
-		{1, 1 << 20, "consumer Assigning 2"},
-		{2, 100, "consumer Assigning 2"},
+		{maxSize: 2, maxBatchBytes: 1 << 20, want: "classic PreparingRebalance 2"},
+		{maxSize: 1, maxBatchBytes: 1 << 20, want: "consumer Assigning 2"},
+		{maxSize: 2, maxBatchBytes: 100, want: "consumer Assigning 2"},
 	} {
 		h := newConsumerHarness(t)
 		h.stableWith(assignee{}, assignee{})

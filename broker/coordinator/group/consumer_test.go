@@ -162,12 +162,12 @@ func TestConsumer_FencesCommits(t *testing.T) {
 		epoch, partition    int32
 		plain, txnV5, txnV6 *kerr.Error
 	}{
-		{"x", 3, 2, nil, nil, nil},
-		{"x", 2, 0, nil, nil, nil}, // held since epoch 2
-		{"x", 2, 2, stale, illegal, stale},
-		{"y", 2, 2, stale, illegal, stale},
-		{"x", 4, 0, stale, illegal, stale},
-		{"", -1, 0, kerr.UnknownMemberID, nil, nil},
+		{id: "x", epoch: 3, partition: 2, plain: nil, txnV5: nil, txnV6: nil},
+		{id: "x", epoch: 2, partition: 0, plain: nil, txnV5: nil, txnV6: nil}, // held since epoch 2
+		{id: "x", epoch: 2, partition: 2, plain: stale, txnV5: illegal, txnV6: stale},
+		{id: "y", epoch: 2, partition: 2, plain: stale, txnV5: illegal, txnV6: stale},
+		{id: "x", epoch: 4, partition: 0, plain: stale, txnV5: illegal, txnV6: stale},
+		{id: "", epoch: -1, partition: 0, plain: kerr.UnknownMemberID, txnV5: nil, txnV6: nil},
 	} {
 		_, err := h.commitOffset(commit{w: who{id: c.id}, generation: c.epoch, partition: c.partition})
 		h.wantErr(err, c.plain)
@@ -183,7 +183,7 @@ func TestConsumer_FencesCommits(t *testing.T) {
 	}
 	_, err := h.commitOffset(commit{w: who{id: "x"}, generation: 3, version: 8})
 	h.wantErr(err, kerr.UnsupportedVersion)
-	h.wantCode(h.m.FetchOffsets(&kmsg.OffsetFetchRequestGroup{Group: "g", MemberID: new("x"), MemberEpoch: 2}, false).ErrorCode, stale)
+	h.wantCode(h.m.FetchOffsets(&kmsg.OffsetFetchRequestGroup{Group: "g", MemberID: new("x"), MemberEpoch: 2}, allowUnstable).ErrorCode, stale)
 }
 
 func TestConsumer_OffsetsExpireUnlessSubscribed(t *testing.T) {

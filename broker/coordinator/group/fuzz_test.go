@@ -30,7 +30,7 @@ func FuzzParse(f *testing.F) {
 		m.Replay(1, machine.NoProducer, r)
 		m.Replay(2, machine.Producer{ID: 1}, r)
 		m.Loaded(1)
-		m.ReplayEndTxn(machine.Producer{ID: 1}, true)
+		m.ReplayEndTxn(machine.Producer{ID: 1}, commitMarker)
 		key = r.AppendKey(nil)
 		again, _ := r.AppendValue(nil)
 		if value == nil {

@@ -461,10 +461,13 @@ func (h *harness) mustCommit(c commit) {
 	}
 }
 
+// Whether an OffsetFetch fails for an offset that an open transaction may replace.
+const requireStable, allowUnstable = true, false
+
 // fetch returns what group g, or another, has committed for one partition.
 func (h *harness) fetch(group, topic string, partition int32) kmsg.OffsetFetchResponseGroupTopicPartition {
 	h.t.Helper()
-	return h.fetchOf(group, topic, partition, [16]byte{}, false)
+	return h.fetchOf(group, topic, partition, [16]byte{}, allowUnstable)
 }
 
 func (h *harness) fetchOf(group, topic string, partition int32, id [16]byte, stable bool) kmsg.OffsetFetchResponseGroupTopicPartition {

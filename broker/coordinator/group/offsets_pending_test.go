@@ -22,7 +22,7 @@ func (h *harness) leavePending(producer machine.Producer, partition int32, offse
 func (h *harness) wantStability(want ...*kerr.Error) {
 	h.t.Helper()
 	for partition, err := range want {
-		h.wantCode(h.fetchOf("g", topicA, int32(partition), idA, true).ErrorCode, err)
+		h.wantCode(h.fetchOf("g", topicA, int32(partition), idA, requireStable).ErrorCode, err)
 	}
 }
 
@@ -34,9 +34,9 @@ func TestPendingOffsets_AreUnstableUntilTheirLastTransactionEnds(t *testing.T) {
 	h.leavePending(other, 1, 21)
 	h.leavePending(other, 2, 22)
 	h.wantStability(unstable, unstable, unstable)
-	h.endTxnOf(other, false)
+	h.endTxnOf(other, abortMarker)
 	h.wantStability(unstable, unstable, nil)
-	h.endTxn(true)
+	h.endTxn(commitMarker)
 	h.wantStability(nil, nil, nil)
 	for partition, want := range []int64{10, 11, -1} {
 		h.wantOffset("g", topicA, int32(partition), want)
@@ -59,7 +59,7 @@ func TestPendingOffsets_AreDeletedOnRequest(t *testing.T) {
 	code, err := h.deleteOffset("g", topicA, 0)
 	h.wantErr(err, nil)
 	h.wantCode(code, nil)
-	h.endTxn(true)
+	h.endTxn(commitMarker)
 	h.wantOffset("g", topicA, 0, -1)
 	h.wantOffset("g", topicA, 1, 11)
 }
@@ -74,7 +74,7 @@ func TestPendingOffsets_AreDeletedWithTheirGroup(t *testing.T) {
 	if got := len(h.log) - logged; got != 3 {
 		t.Errorf("%d tombstones, want one for each partition and one for the group", got)
 	}
-	h.endTxn(true)
+	h.endTxn(commitMarker)
 	if left := offsetsOf(h.m); len(left) > 0 {
 		t.Errorf("the transaction brought back %v", left)
 	}
@@ -89,7 +89,7 @@ func TestPendingOffsets_AreDeletedWithTheirTopic(t *testing.T) {
 		h := newHarness(t)
 		h.leavePending(txnProducer, 0, 10)
 		h.apply(h.m.TopicsDeleted(h.nowMs, []DeletedTopic{deleted}))
-		h.endTxn(true)
+		h.endTxn(commitMarker)
 		h.wantOffset("g", topicA, 0, want)
 	}
 }

@@ -109,12 +109,12 @@ func TestFetch_All(t *testing.T) {
 	h.mustCommit(commit{generation: -1, topic: topicB, partition: 1, offset: 4})
 	h.mustCommit(commit{generation: -1, topic: topicA, partition: 2, offset: 3})
 	h.mustCommit(commit{generation: -1, topic: topicA, partition: 0, offset: 2})
-	resp := h.m.FetchOffsets(&kmsg.OffsetFetchRequestGroup{Group: "g"}, false)
+	resp := h.m.FetchOffsets(&kmsg.OffsetFetchRequestGroup{Group: "g"}, allowUnstable)
 	if len(resp.Topics) != 2 || resp.Topics[0].Topic != topicA || len(resp.Topics[0].Partitions) != 2 || resp.Topics[0].Partitions[0].Offset != 2 ||
 		resp.Topics[1].Partitions[0].Offset != 4 {
 		t.Errorf("%+v", resp)
 	}
-	if resp := h.m.FetchOffsets(&kmsg.OffsetFetchRequestGroup{Group: "none"}, false); resp.ErrorCode != 0 || len(resp.Topics) != 0 {
+	if resp := h.m.FetchOffsets(&kmsg.OffsetFetchRequestGroup{Group: "none"}, allowUnstable); resp.ErrorCode != 0 || len(resp.Topics) != 0 {
 		t.Errorf("%+v", resp)
 	}
 }
@@ -122,10 +122,10 @@ func TestFetch_All(t *testing.T) {
 func TestFetch_ByTopicID(t *testing.T) {
 	h := newHarness(t)
 	h.mustCommit(commit{generation: -1, offset: 3})
-	if p := h.fetchOf("g", topicA, 0, idA, false); p.Offset != 3 {
+	if p := h.fetchOf("g", topicA, 0, idA, allowUnstable); p.Offset != 3 {
 		t.Errorf("%+v", p)
 	}
-	if p := h.fetchOf("g", topicA, 0, idB, false); p.Offset != -1 || p.ErrorCode != 0 {
+	if p := h.fetchOf("g", topicA, 0, idB, allowUnstable); p.Offset != -1 || p.ErrorCode != 0 {
 		t.Errorf("a topic made anew inherits the offset: %+v", p)
 	}
 }
@@ -138,35 +138,35 @@ func TestFetch_RequireStable(t *testing.T) {
 		h.m.Replay(100+offset, producer, &offsetRecord{group: "g", topic: topicA, offset: &committedOffset{offset: offset, expiresAtMs: neverExpires}})
 	}
 	pending(10)
-	if p := h.fetchOf("g", topicA, 0, idA, true); p.ErrorCode != kerr.UnstableOffsetCommit.Code || p.Offset != -1 {
+	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.ErrorCode != kerr.UnstableOffsetCommit.Code || p.Offset != -1 {
 		t.Errorf("%+v", p)
 	}
-	if p := h.fetchOf("g", topicA, 0, idA, false); p.Offset != 3 {
+	if p := h.fetchOf("g", topicA, 0, idA, allowUnstable); p.Offset != 3 {
 		t.Errorf("%+v", p)
 	}
-	h.m.ReplayEndTxn(producer, false)
-	if p := h.fetchOf("g", topicA, 0, idA, true); p.Offset != 3 {
+	h.m.ReplayEndTxn(producer, abortMarker)
+	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.Offset != 3 {
 		t.Errorf("%+v", p)
 	}
 	pending(11)
-	h.m.ReplayEndTxn(producer, true)
-	if p := h.fetchOf("g", topicA, 0, idA, true); p.Offset != 11 {
+	h.m.ReplayEndTxn(producer, commitMarker)
+	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.Offset != 11 {
 		t.Errorf("%+v", p)
 	}
 
 	// A commit that came after that of the transaction wins, whenever the transaction ends.
 	pending(12)
 	h.m.Replay(1000, machine.NoProducer, &offsetRecord{group: "g", topic: topicA, offset: &committedOffset{offset: 13, expiresAtMs: neverExpires}})
-	h.m.ReplayEndTxn(producer, true)
-	if p := h.fetchOf("g", topicA, 0, idA, true); p.Offset != 13 {
+	h.m.ReplayEndTxn(producer, commitMarker)
+	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.Offset != 13 {
 		t.Errorf("%+v", p)
 	}
 
 	// A tombstone takes pending offsets with it.
 	pending(14)
 	h.m.Replay(1001, machine.NoProducer, &offsetRecord{group: "g", topic: topicA})
-	h.m.ReplayEndTxn(producer, true)
-	if p := h.fetchOf("g", topicA, 0, idA, true); p.Offset != -1 {
+	h.m.ReplayEndTxn(producer, commitMarker)
+	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.Offset != -1 {
 		t.Errorf("%+v", p)
 	}
 	if len(h.m.offsets.open) != 0 || len(h.m.offsets.pending) != 0 || h.m.offsets.count != 0 {

@@ -40,6 +40,8 @@ func (h *harness) commitInTxnOf(producer machine.Producer, c commit) (code int16
 	return resp.Topics[0].Partitions[0].ErrorCode, nil
 }
 
+const commitMarker, abortMarker = true, false
+
 // endTxn ends txnProducer's transaction.
 func (h *harness) endTxn(commit bool) {
 	h.t.Helper()
@@ -61,7 +63,10 @@ func TestV13_PendingOffsets(t *testing.T) {
 		for _, test := range []struct {
 			commit bool
 			want   int64
-		}{{false, 10}, {true, 20}} {
+		}{
+			{commit: false, want: 10},
+			{commit: true, want: 20},
+		} {
 			code, err := h.commitInTxn(commit{generation: -1, offset: 20, epoch: 4, metadata: "m"})
 			h.wantErr(err, nil)
 			h.wantCode(code, nil)
@@ -69,13 +74,13 @@ func TestV13_PendingOffsets(t *testing.T) {
 				h.reload()
 			}
 			h.wantOffset("g", topicA, 0, 10)
-			h.wantCode(h.fetchOf("g", topicA, 0, idA, true).ErrorCode, kerr.UnstableOffsetCommit)
-			h.wantCode(h.fetchOf("g", topicA, 1, idA, true).ErrorCode, nil)
+			h.wantCode(h.fetchOf("g", topicA, 0, idA, requireStable).ErrorCode, kerr.UnstableOffsetCommit)
+			h.wantCode(h.fetchOf("g", topicA, 1, idA, requireStable).ErrorCode, nil)
 			h.endTxn(test.commit)
 			if restart {
 				h.reload()
 			}
-			p := h.fetchOf("g", topicA, 0, idA, true)
+			p := h.fetchOf("g", topicA, 0, idA, requireStable)
 			h.wantCode(p.ErrorCode, nil)
 			if p.Offset != test.want {
 				t.Errorf("offset %d, want %d", p.Offset, test.want)
@@ -121,7 +126,7 @@ func TestTransactionalCommit_Fencing(t *testing.T) {
 	_, err = h.commitInTxn(commit{w: ms[0], generation: generation + 1, offset: 2})
 	h.wantErr(err, nil)
 	h.wantCode(h.joined(join).ErrorCode, nil)
-	h.endTxn(true)
+	h.endTxn(commitMarker)
 	h.wantOffset("g", topicA, 0, 2)
 }
 
@@ -155,6 +160,6 @@ func TestExpire_KeepsAnOffsetUnderAPendingCommit(t *testing.T) {
 	h.sleep(h.cfg.OffsetsRetentionMs + h.cfg.OffsetsRetentionCheckMs)
 	h.wantOffset("g", topicA, 0, 10)
 	h.wantOffset("g", topicA, 1, -1)
-	h.endTxn(true)
+	h.endTxn(commitMarker)
 	h.wantOffset("g", topicA, 0, 20)
 }

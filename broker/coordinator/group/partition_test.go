@@ -12,15 +12,15 @@ func TestJavaHash(t *testing.T) {
 		group           string
 		hash, partition int32
 	}{
-		{"", 0, 0},
-		{"a", 97, 47},
-		{"group", 98629247, 47},
-		{"my-consumer-group", 1513705513, 13},
-		{"console-consumer-12345", 158455506, 6},
-		{"polygenelubricants", -2147483648, 0}, // has no absolute value
-		{"ä", 228, 28},
-		{"😀", 1772899, 49},
-		{"zürich-ß-€", 30582927, 27},
+		{group: "", hash: 0, partition: 0},
+		{group: "a", hash: 97, partition: 47},
+		{group: "group", hash: 98629247, partition: 47},
+		{group: "my-consumer-group", hash: 1513705513, partition: 13},
+		{group: "console-consumer-12345", hash: 158455506, partition: 6},
+		{group: "polygenelubricants", hash: -2147483648, partition: 0}, // has no absolute value
+		{group: "ä", hash: 228, partition: 28},
+		{group: "😀", hash: 1772899, partition: 49},
+		{group: "zürich-ß-€", hash: 30582927, partition: 27},
 	} {
 		if got := machine.JavaHash(test.group); got != test.hash {
 			t.Errorf("hash of %q is %d, want %d", test.group, got, test.hash)

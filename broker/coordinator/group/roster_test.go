@@ -98,6 +98,6 @@ func TestRoster_FencesOffsetFetches(t *testing.T) {
 		{new("x"), -1, kerr.StaleMemberEpoch},
 	} {
 		req := &kmsg.OffsetFetchRequestGroup{Group: "g", MemberID: c.memberID, MemberEpoch: c.epoch}
-		h.wantCode(h.m.FetchOffsets(req, false).ErrorCode, c.want)
+		h.wantCode(h.m.FetchOffsets(req, allowUnstable).ErrorCode, c.want)
 	}
 }

@@ -190,9 +190,10 @@ func TestStreams_MaxSize(t *testing.T) {
 
 func TestStreams_TopologyDescription(t *testing.T) {
 	h, a := newStreamsHarness(t), &streamThread{id: "a"}
+	const asked, notAsked, withDescription = true, false, true
 	check := func(requested bool, status int8) {
 		t.Helper()
-		resp, d := h.beat(a, "2:"+allTasks), h.m.DescribeStreamsGroup("g", true)
+		resp, d := h.beat(a, "2:"+allTasks), h.m.DescribeStreamsGroup("g", withDescription)
 		if resp.TopologyDescriptionRequired != requested || d.TopologyDescriptionStatus != status {
 			t.Fatalf("requested: %v, status %d", resp.TopologyDescriptionRequired, d.TopologyDescriptionStatus)
 		}
@@ -202,20 +203,20 @@ func TestStreams_TopologyDescription(t *testing.T) {
 		req.TopologyDescription.Subtopologies = []kmsg.TopologyDescriptionSubtopology{{Nodes: []kmsg.TopologyDescriptionNode{{Name: name, NodeType: nodeType}}}}
 		return h.m.UpdateTopologyDescription(req).ErrorCode
 	}
-	check(false, descriptionNotStored)
+	check(notAsked, descriptionNotStored)
 	h.config.KeepDescriptions = true
-	check(true, descriptionNotStored)
+	check(asked, descriptionNotStored)
 	h.wantCode(push("b", 0, "n", sourceNode), kerr.UnknownMemberID)
 	h.wantCode(push("a", 1, "n", sourceNode), kerr.InvalidRequest)
 	h.wantCode(push("a", 0, "n", 9), kerr.InvalidRequest)
-	check(false, descriptionNotStored)
+	check(notAsked, descriptionNotStored)
 	h.sleep(descriptionRetryMs)
-	check(true, descriptionNotStored)
+	check(asked, descriptionNotStored)
 	h.wantCode(push("a", 0, "n", sourceNode), nil)
 	h.sleep(descriptionRetryMs)
-	check(false, descriptionAvailable)
+	check(notAsked, descriptionAvailable)
 	h.reload()
-	check(true, descriptionNotStored)
+	check(asked, descriptionNotStored)
 	h.wantCode(push("a", 0, strings.Repeat("n", maxDescriptionBytes), sourceNode), kerr.StreamsTopologyDescriptionUpdateFailed)
 	many := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "g", MemberID: "a"}
 	node := kmsg.TopologyDescriptionNode{Name: strings.Repeat("n", 1024), NodeType: sourceNode}
@@ -224,5 +225,5 @@ func TestStreams_TopologyDescription(t *testing.T) {
 	}}
 	h.wantCode(h.m.UpdateTopologyDescription(many).ErrorCode, kerr.StreamsTopologyDescriptionUpdateFailed)
 	h.sleep(descriptionRetryMs)
-	check(false, descriptionNotStored)
+	check(notAsked, descriptionNotStored)
 }

@@ -48,12 +48,12 @@ func TestOffsetVersions_FollowOnlyMoves(t *testing.T) {
 		changed   bool
 		movedAtMs int64 // of partition 0
 	}{
-		{0, &committedOffset{offset: 1, committedAtMs: 10}, true, 10},
-		{0, &committedOffset{offset: 1, committedAtMs: 20}, false, 10},
-		{0, &committedOffset{offset: 2, committedAtMs: 30}, true, 30},
-		{1, &committedOffset{offset: 2, committedAtMs: 40}, true, 30},
-		{1, nil, true, 30},
-		{1, nil, false, 30},
+		{partition: 0, offset: &committedOffset{offset: 1, committedAtMs: 10}, changed: true, movedAtMs: 10},
+		{partition: 0, offset: &committedOffset{offset: 1, committedAtMs: 20}, changed: false, movedAtMs: 10},
+		{partition: 0, offset: &committedOffset{offset: 2, committedAtMs: 30}, changed: true, movedAtMs: 30},
+		{partition: 1, offset: &committedOffset{offset: 2, committedAtMs: 40}, changed: true, movedAtMs: 30},
+		{partition: 1, offset: nil, changed: true, movedAtMs: 30},
+		{partition: 1, offset: nil, changed: false, movedAtMs: 30},
 	} {
 		if changed := replay("g", step.partition, step.offset); changed != step.changed {
 			t.Errorf("step %d: changed is %v", i, changed)
