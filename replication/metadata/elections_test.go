@@ -134,6 +134,12 @@ func TestUncleanElection_OnlyIfEnabled(t *testing.T) {
 	}
 }
 
+func TestElectDesignated_DoesNotReplaceALeader(t *testing.T) {
+	m := withPartition(t, Partition{ISR: brokers(1), Leader: 1})
+	request := &kmsg.ElectLeadersRequest{Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
+	expect(t, "elected", newLeaders(planned(t, m, ElectDesignated(request, [][]int32{{2}})).Records), "[]")
+}
+
 // A reassignment may have removed the last known leader.
 func TestElectDesignated_OnlyAReplica(t *testing.T) {
 	m := withPartition(t, Partition{ISR: brokers(1), Leader: NoBroker})

@@ -105,6 +105,14 @@ func TestLeader_AnnouncesItselfToSilentVoters(t *testing.T) {
 	expect(t, "half a fetch timeout after the last fetch", p.wait(1), "BeginQuorumEpoch>2 BeginQuorumEpoch>3")
 }
 
+func TestLeader_CommitsEarlierEpochsOnlyWithARecordOfItsOwn(t *testing.T) {
+	p := elected(t)
+	p.fetchBy(keyOf(2), 10)
+	expect(t, "a majority has the earlier epochs", p.HighWatermark(), -1)
+	p.fetchBy(keyOf(2), 11)
+	expect(t, "a majority has the leader change", p.HighWatermark(), 11)
+}
+
 func TestLeader_ProgressAcrossVoterChanges(t *testing.T) {
 	p := established(t)
 	p.fetchBy(keyOf(3), 12)

@@ -38,6 +38,16 @@ func TestVote_Requests(t *testing.T) {
 	}
 }
 
+func TestVote_OneCandidateInAnEpoch(t *testing.T) {
+	p := started(t)
+	grantedTo := func(id NodeID) bool {
+		return p.ask(ballot(func(m *VoteRequest) { m.Candidate = keyOf(id) })).(VoteResponse).Granted
+	}
+	expect(t, "the first candidate", grantedTo(3), true)
+	expect(t, "a second candidate", grantedTo(2), false)
+	expect(t, "the first again", grantedTo(3), true)
+}
+
 // These replicas have voted, or know a leader of the epoch.
 func TestVote_OnlyPreVotesForACurrentLog(t *testing.T) {
 	standing := func(s *setup) { s.state.Voted = keyOf(1) }

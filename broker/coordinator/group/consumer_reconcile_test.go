@@ -22,6 +22,19 @@ func TestReconcile_RemovesAMemberThatDoesNotRevoke(t *testing.T) {
 	h.wantCauses(revocationTimedOut)
 }
 
+func TestReconcile_AHeartbeatWithoutPartitionsConfirmsNoRevocation(t *testing.T) {
+	h := newConsumerHarness(t)
+	x, y := h.revoking()
+	unchanged := x.request()
+	unchanged.Topics = nil
+	h.wantCode(h.send(unchanged).ErrorCode, nil)
+	h.beat(y, "3:")
+
+	x.owned = x.owned[:2]
+	h.beat(x, "3: a0 a1")
+	h.beat(y, "3: a2 a3")
+}
+
 func TestReconcile_WritesNothingWhileAMemberWaits(t *testing.T) {
 	h := newConsumerHarness(t)
 	_, y := h.revoking()

@@ -1,0 +1,164 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+
+	"sluice/protocol/logrecord"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+	"sluice/storage/vfs"
+)
+
+// otherBroker has the second replica of a pair.
+const otherBroker = 2
+
+// A pair is partition t-0 with an ISR of this broker and otherBroker, which the test plays.
+type pair struct {
+	*world
+	r *Replica
+}
+
+// newPair creates the partition, with a leader in epoch 0.
+func newPair(w *world, leader int32) pair {
+	p := partitionRecord(topicID(1), 0, int32(self), otherBroker)
+	p.Leader = leader
+	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, p)
+	return pair{world: w, r: w.get("t", 0)}
+}
+
+// elect starts the next leader epoch, and returns it.
+func (p pair) elect(leader int32) record.LeaderEpoch {
+	change := logrecord.NewPartitionChangeRecord()
+	change.TopicID, change.PartitionID, change.Leader = topicID(1), 0, leader
+	p.apply(change)
+	_, epoch := p.r.Leader()
+	return epoch
+}
+
+// receive appends one committed record from the leader, in the epoch and at the offset of f.
+func (p pair) receive(f partition.Fetched, value string) error {
+	b := batch(p.t, value)
+	b.SetBaseOffset(f.FetchOffset)
+	b.SetLeaderEpoch(f.LeaderEpoch)
+	f.Batches, f.HighWatermark = b, f.FetchOffset+1
+	_, err := p.r.AppendFetched(f, p.nowMs)
+	return err
+}
+
+// serve responds to a fetch of otherBroker, whose log is at that position.
+func (p pair) serve(at partition.Position) partition.ReadResult {
+	p.t.Helper()
+	_, epoch := p.r.Leader()
+	result, slice, err := p.r.Read(partition.ReadQuery{
+		Offset: at.LogEndOffset, LastFetchedEpoch: at.LastEpoch, LeaderEpoch: epoch, Isolation: partition.ReadLogEnd,
+		Follower: &partition.FollowerFetch{Broker: otherBroker, BrokerEpoch: partition.AnyBrokerEpoch, FetchOffset: at.LogEndOffset, NowMs: p.nowMs},
+	})
+	must(p.t, err)
+	slice.Close()
+	return result
+}
+
+func TestCommitted_FailsAsSoonAsLeadershipMoves(t *testing.T) {
+	p := newPair(newWorld(t, vfs.NewMem()), int32(self))
+	appended := p.append(p.r, "a")
+	p.elect(otherBroker)
+	_, err := p.r.Committed(appended)
+	wantErr[*partition.NotLeader](t, err)
+}
+
+func TestCommitted_FailsForARecordThatAnotherLeaderReplaced(t *testing.T) {
+	p := newPair(newWorld(t, vfs.NewMem()), int32(self))
+	appended := p.append(p.r, "lost")
+	epoch := p.elect(otherBroker)
+	_, err := p.r.Truncate(epoch, 0)
+	must(t, err)
+	must(t, p.receive(partition.Fetched{LeaderEpoch: epoch, FetchOffset: 0}, "replacement"))
+	p.elect(int32(self))
+	_, err = p.r.Committed(appended)
+	wantErr[*partition.NotLeader](t, err)
+}
+
+// The former leader has a record of epoch 0 at offset 1, where this broker has one of epoch 1.
+func TestLeader_DivergedFollowerCommitsNothing(t *testing.T) {
+	p := newPair(newWorld(t, vfs.NewMem()), otherBroker)
+	must(t, p.receive(partition.Fetched{FetchOffset: 0}, "a"))
+	p.elect(int32(self))
+	p.append(p.r, "b")
+	if result := p.serve(partition.Position{LogEndOffset: 2, LastEpoch: 0}); result.Diverging == nil {
+		t.Error("the follower is not told to truncate")
+	}
+	if got := p.r.HighWatermark(); got != 1 {
+		t.Errorf("high watermark %d while only the leader has offset 1", got)
+	}
+	p.serve(partition.Position{LogEndOffset: 2, LastEpoch: 1})
+	if got := p.r.HighWatermark(); got != 2 {
+		t.Errorf("high watermark %d after the follower has caught up, want 2", got)
+	}
+}
+
+func TestFollower_ObeysOnlyItsCurrentLeader(t *testing.T) {
+	for name, test := range map[string]struct {
+		leader        int32 // of epoch 1
+		responseEpoch record.LeaderEpoch
+	}{
+		"a late response to a follower":   {leader: otherBroker, responseEpoch: 0},
+		"a late response to a leader":     {leader: int32(self), responseEpoch: 0},
+		"a response in an epoch it leads": {leader: int32(self), responseEpoch: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(newWorld(t, vfs.NewMem()), otherBroker)
+			must(t, p.receive(partition.Fetched{FetchOffset: 0}, "a"))
+			p.elect(test.leader)
+			if p.receive(partition.Fetched{LeaderEpoch: test.responseEpoch, FetchOffset: 1}, "b") == nil {
+				t.Error("the append succeeded")
+			}
+			if _, err := p.r.Truncate(test.responseEpoch, 0); err == nil {
+				t.Error("the truncation succeeded")
+			}
+			if end := p.r.LogEndOffset(); end != 1 {
+				t.Errorf("the log ends at %d, want 1", end)
+			}
+		})
+	}
+}
+
+func TestFollower_RefusesAResponseFromBeforeATruncation(t *testing.T) {
+	p := newPair(newWorld(t, vfs.NewMem()), otherBroker)
+	must(t, p.receive(partition.Fetched{FetchOffset: 0}, "a"))
+	must(t, p.receive(partition.Fetched{FetchOffset: 1}, "b"))
+	_, err := p.r.Truncate(0, 1)
+	must(t, err)
+	wantErr[*partition.Diverged](t, p.receive(partition.Fetched{FetchOffset: 2}, "c"))
+}
+
+// flushingWorld sets flush.messages=1 for topic t.
+func flushingWorld(t *testing.T, fs vfs.FS) *world {
+	w := newWorld(t, fs)
+	w.configs["t"] = w.config("t")
+	w.configs["t"].Log.FlushMessages = 1
+	return w
+}
+
+func TestLeader_CommitsOnlyWhatItHasFlushed(t *testing.T) {
+	p := newPair(flushingWorld(t, vfs.NewMem()), int32(self))
+	appended, err := p.r.AppendUnflushed(batch(t, "a"), anyone, record.Client, p.nowMs)
+	must(t, err)
+	p.serve(partition.Position{LogEndOffset: 1})
+	if got := p.r.HighWatermark(); got != 0 {
+		t.Errorf("high watermark %d before the flush", got)
+	}
+	must(t, p.r.FlushAppended(appended, p.nowMs))
+	if got := p.r.HighWatermark(); got != 1 {
+		t.Errorf("high watermark %d after the flush, want 1", got)
+	}
+}
+
+func TestFollower_FlushesBeforeItsNextFetch(t *testing.T) {
+	mem := vfs.NewMem()
+	p := newPair(flushingWorld(t, mem), otherBroker)
+	must(t, p.receive(partition.Fetched{FetchOffset: 0}, "a"))
+	if got := storedOffsets(t, mem.CrashClone(vfs.CrashConfig{}), "t-0"); !slices.Equal(got, []int64{0}) {
+		t.Errorf("offsets %v survive a power failure, want [0]", got)
+	}
+}
