@@ -92,11 +92,11 @@ func (m *Machine) checkAlterPartition(sender BrokerID, t *Topic, in *kmsg.AlterP
 	p := &t.Partitions[in.Partition]
 	// The leader's high watermark waits only for the ISR that it knows and the one that it
 	// proposes. A proposal is therefore safe only from the current leader, for the current state.
+	// A former leader could remove its successor, and commit records that the successor lacks.
 	switch {
 	case in.LeaderEpoch > int32(p.LeaderEpoch), in.PartitionEpoch > int32(p.PartitionEpoch):
 		return kerr.NotController // the leader has newer metadata than this controller
 	case in.LeaderEpoch < int32(p.LeaderEpoch):
-		// A former leader could remove its successor, and commit records that the successor lacks.
 		return kerr.FencedLeaderEpoch
 	case sender != p.Leader:
 		return kerr.InvalidRequest

@@ -111,14 +111,18 @@ func TestBroker_WithoutDirectories(t *testing.T) {
 	m := newACLMachine(t, levelDirectories-1).Machine
 	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 1, CordonedLogDirs: []uuid.UUID{}})
 	b, _ := m.next.broker(1)
-	expect(t, "the default, online and usable", []bool{m.next.defaultDirectory(1) == DirectoryMigrating, b.Online(testID('d', 1)), b.hasUncordonedDirectory()}, "[true true true]")
+	expect(t, "the default directory", m.next.defaultDirectory(1), DirectoryMigrating)
+	expect(t, "any directory is online", b.Online(testID('d', 1)), true)
+	expect(t, "it takes new replicas", b.hasUncordonedDirectory(), true)
 }
 
 func TestMayLead(t *testing.T) {
 	m := ledBy(t, 1)
-	expect(t, "active: stopping, and unregistered", []bool{m.next.active(5), m.next.active(9)}, "[false false]")
+	expect(t, "a stopping broker is active", m.next.active(5), false)
+	expect(t, "an unregistered broker is active", m.next.active(9), false)
 	p, mayLead := Partition{Replicas: brokers(9), Directories: []uuid.UUID{DirectoryUnassigned}}, m.mayLead(func(BrokerID) bool { return true })
-	expect(t, "unregistered, and no replica", []bool{mayLead(p, 9), mayLead(p, 1)}, "[false false]")
+	expect(t, "an unregistered broker may lead", mayLead(p, 9), false)
+	expect(t, "a broker without a replica may lead", mayLead(p, 1), false)
 }
 
 func TestDue_FencesOnlyAnUnfencedRemoteBroker(t *testing.T) {

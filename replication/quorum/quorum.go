@@ -13,6 +13,7 @@
 //
 // # Roles
 //
+//	role         what it does                 next role
 //	Unattached   has no leader to fetch from  Prospective after the election timeout
 //	Follower     fetches from the leader      Prospective after the fetch timeout
 //	Prospective  asks for pre-votes           Candidate with a majority, else one of the above

@@ -92,9 +92,11 @@ func (g *consumerGroup) admit(o *op, cfg *ConsumerConfig, id string, req *Consum
 		return err
 	}
 	if req.MemberEpoch != joinEpoch {
-		return g.checkEpoch(id, req.InstanceID, req.MemberEpoch, func(m *consumerMember) bool {
-			return !ownership(req.Topics).mayInclude(func(p assignor.Partition) bool { return !m.assigned.has(p) })
-		})
+		withinAssignment := func(m *consumerMember) bool {
+			unassigned := func(p assignor.Partition) bool { return !m.assigned.has(p) }
+			return !ownership(req.Topics).mayInclude(unassigned)
+		}
+		return g.checkEpoch(id, req.InstanceID, req.MemberEpoch, withinAssignment)
 	}
 	old, err := g.predecessor(id, req.InstanceID)
 	if old != nil {

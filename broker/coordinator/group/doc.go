@@ -37,5 +37,6 @@
 //
 // In both protocols, a member that has missed a timeout may still be running, and Fetch does not
 // check membership. It can read a partition that it has lost, but validateCommit refuses its
-// offsets, so it cannot overwrite the new owner's position.
+// offsets, so it cannot overwrite the new owner's position. The exception is a transactional commit
+// that names no member, which only its producer epoch fences.
 package group
