@@ -233,8 +233,14 @@ func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int6
 		if err := r.flushTo(result.LastOffset + 1); err != nil {
 			return result, r.check(err)
 		}
-		r.advance(config, nowMs)
-		result.HighWatermark = r.highWatermark.Load()
+		r.writer.Lock()
+		r.advanceLocked(config, nowMs)
+		// Leadership may have moved during the flush, and the high watermark may then cover another
+		// leader's records. With the earlier value, the caller goes on to ask Committed.
+		if r.writer.state.CheckCommitted(result.LeaderEpoch, config.MinInSyncReplicas) == nil {
+			result.HighWatermark = r.highWatermark.Load()
+		}
+		r.writer.Unlock()
 	} else if flushesPeriodically(config) {
 		if err := r.syncPartitionDir(); err != nil { // the log's own flushes need a durable directory entry
 			return result, r.check(err)
