@@ -2,23 +2,16 @@ package api
 
 import (
 	"cmp"
-	"errors"
-	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/config"
-	"sluice/broker/coordinator/machine"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/txnflow"
-	"sluice/internal/contract/owntopic"
-	"sluice/protocol/compress"
 	"sluice/protocol/record"
-	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )
 
@@ -115,141 +108,6 @@ type produceWrite struct {
 	err          error                // any other error
 }
 
-func newProduceResponse(request *kmsg.ProduceRequest) *kmsg.ProduceResponse {
-	response := &kmsg.ProduceResponse{Topics: make([]kmsg.ProduceResponseTopic, len(request.Topics))}
-	count := 0
-	for i := range request.Topics {
-		count += len(request.Topics[i].Partitions)
-	}
-	partitions := make([]kmsg.ProduceResponseTopicPartition, count)
-	for i := range request.Topics {
-		asked, answered := &request.Topics[i], &response.Topics[i]
-		answered.Topic, answered.TopicID = asked.Topic, asked.TopicID
-		answered.Partitions, partitions = partitions[:len(asked.Partitions)], partitions[len(asked.Partitions):]
-		for j := range asked.Partitions {
-			a := &answered.Partitions[j]
-			a.Default()
-			a.Partition = asked.Partitions[j].Partition
-			a.BaseOffset, a.LogAppendTime, a.LogStartOffset = record.NoOffset, record.NoTimestamp, record.NoOffset
-		}
-	}
-	return response
-}
-
-// refusal returns the error that applies to the whole request, if any.
-func (p *produceCall) refusal() error {
-	var producer machine.Producer
-	known := false
-	for i := range p.request.Topics {
-		for j := range p.request.Topics[i].Partitions {
-			transactional, err := record.IsTransactional(p.request.Topics[i].Partitions[j].Records)
-			if err != nil {
-				return err
-			}
-			if !transactional {
-				continue
-			}
-			if id := p.request.TransactionID; id == nil || !p.context.authorize(acl.Write, acl.TransactionalID, *id) {
-				return kerr.TransactionalIDAuthorizationFailed
-			}
-			if b := record.Batch(p.request.Topics[i].Partitions[j].Records); b.HasProducerID() {
-				if known && batchProducer(b) != producer {
-					return errManyProducers
-				}
-				producer, known = batchProducer(b), true
-			}
-		}
-	}
-	return nil
-}
-
-// refuseAll fails every partition with err, including the reason for invalid records.
-func (p *produceCall) refuseAll(err error) {
-	var invalid *record.Invalid
-	saysWhy := errors.As(err, &invalid) && invalid.Kind == record.KindCorrupt
-	for i := range p.response.Topics {
-		topic := p.handlers.topicLabel(p.response.Topics[i].Topic, p.response.Topics[i].TopicID)
-		for j := range p.response.Topics[i].Partitions {
-			a := &p.response.Topics[i].Partitions[j]
-			p.fail(topic, a, nil, err)
-			if saysWhy {
-				a.ErrorMessage = &invalid.Message
-			}
-		}
-	}
-}
-
-// dedupePartitions keeps the last entry of each repeated partition, at the position of its first, and drops
-// empty topics.
-func dedupePartitions(request *kmsg.ProduceRequest) {
-	if !mayHaveDuplicates(request) {
-		return
-	}
-	type topicKey struct {
-		name string
-		id   uuid.UUID
-	}
-	type partitionKey struct {
-		topic int
-		index int32
-	}
-	var topics []kmsg.ProduceRequestTopic
-	topicAt, partitionAt := map[topicKey]int{}, map[partitionKey]int{}
-	for i := range request.Topics {
-		t := &request.Topics[i]
-		for _, q := range t.Partitions {
-			key := topicKey{t.Topic, t.TopicID}
-			n, ok := topicAt[key]
-			if !ok {
-				n = len(topics)
-				topicAt[key] = n
-				topics = append(topics, kmsg.ProduceRequestTopic{Topic: t.Topic, TopicID: t.TopicID})
-			}
-			at, ok := partitionAt[partitionKey{n, q.Partition}]
-			if ok {
-				topics[n].Partitions[at] = q
-				continue
-			}
-			partitionAt[partitionKey{n, q.Partition}] = len(topics[n].Partitions)
-			topics[n].Partitions = append(topics[n].Partitions, q)
-		}
-	}
-	request.Topics = topics
-}
-
-// mayHaveDuplicates reports whether dedupePartitions may be needed. It does not allocate, and is
-// exact for typical requests: few topics, with partitions ascending or below 1,024.
-func mayHaveDuplicates(request *kmsg.ProduceRequest) bool {
-	const fewTopics, lowPartitions = 32, 1024
-	if len(request.Topics) > fewTopics {
-		return true
-	}
-	for i := range request.Topics {
-		t := &request.Topics[i]
-		if len(t.Partitions) == 0 {
-			return true
-		}
-		for j := range request.Topics[:i] {
-			if earlier := &request.Topics[j]; earlier.Topic == t.Topic && earlier.TopicID == t.TopicID {
-				return true
-			}
-		}
-		var seen [lowPartitions / 64]uint64
-		highest := int32(-1)
-		for j := range t.Partitions {
-			p := t.Partitions[j].Partition
-			if p <= highest && (uint32(p) >= lowPartitions || seen[p/64]&(1<<(p%64)) != 0) {
-				return true
-			}
-			highest = max(highest, p)
-			if p < lowPartitions {
-				seen[p/64] |= 1 << (p % 64)
-			}
-		}
-	}
-	return false
-}
-
 // topic validates, and then appends, gathers or holds, the batches of the request's topic i.
 func (p *produceCall) topic(i int) {
 	asked, answered := &p.request.Topics[i], &p.response.Topics[i]
@@ -300,39 +158,6 @@ func (p *produceCall) topic(i int) {
 			p.gatherOrWrite(w)
 		}
 	}
-}
-
-// inTransaction reports whether records is a single transactional batch with a producer id.
-func inTransaction(records []byte) bool {
-	b := record.Batch(records)
-	return len(b) >= record.HeaderBytes && b.IsTransactional() && b.HasProducerID() && isOneBatch(records)
-}
-
-// validate checks one partition's batch against the topic config.
-func (p *produceCall) validate(w *produceWrite, settings *config.Topic, records []byte) (record.Batch, error) {
-	records, err := p.upconvert(records, settings)
-	if err != nil {
-		return nil, err
-	}
-	acks := p.request.Acks
-	if isOneBatch(records) { // a format error takes precedence
-		switch {
-		case acks != partition.AcksAll && acks != 0 && acks != 1:
-			return nil, kerr.InvalidRequiredAcks
-		case owntopic.Is(w.topic):
-			if err := p.checkOwnTopic(w.topic); err != nil {
-				return nil, err
-			}
-		}
-	}
-	batch, err := p.validateOversize(w, records, rulesOf(settings, p.context))
-	if err == nil {
-		err = p.handlers.checkSchemas(p.context, w.topic, settings.SchemaValidation, batch, p.beforeBlocking)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return batch, nil
 }
 
 // write appends a batch and fills in its partition's result.
@@ -389,105 +214,4 @@ func (p *produceCall) beforeBlocking() {
 	p.wake()
 	p.due = nil
 	p.context.endBurst()
-}
-
-// isOneBatch reports whether records is exactly one batch of format v2, as Produce requires.
-func isOneBatch(records []byte) bool {
-	_, rest, err := record.Split(records)
-	if err != nil || len(rest) == 0 {
-		return err == nil
-	}
-	_, _, err = record.Split(rest)
-	return err != nil
-}
-
-// rulesOf derives the batch validation rules from a topic config.
-func rulesOf(t *config.Topic, c *Context) record.Rules {
-	rules := record.Rules{
-		BeforeMaxMs: t.MessageTimestampBeforeMaxMs, AfterMaxMs: t.MessageTimestampAfterMaxMs,
-		Compacted: t.CleanupPolicyCompact, MaxMessageBytes: t.MaxMessageBytes,
-		MaxRecordBytes: t.MaxDecompressedMessageBytes, MaxWholeBytes: int(min(c.handlers.Config().MaxItemBytes(), math.MaxInt32)),
-		NowMs: c.NowMs, NoZstd: c.Version < 7, Origin: record.Client,
-	}
-	if t.MessageTimestampLogAppendTime {
-		rules.TimestampType = record.LogAppendTime
-	}
-	switch t.CompressionType {
-	case "uncompressed":
-		rules.Compression = record.TargetCompression{Recompress: true, Codec: compress.None}
-	case "gzip":
-		rules.Compression = record.TargetCompression{Recompress: true, Codec: compress.Gzip, Level: t.CompressionGzipLevel}
-	case "snappy":
-		rules.Compression = record.TargetCompression{Recompress: true, Codec: compress.Snappy}
-	case "lz4":
-		rules.Compression = record.TargetCompression{Recompress: true, Codec: compress.Lz4, Level: t.CompressionLz4Level}
-	case "zstd":
-		rules.Compression = record.TargetCompression{Recompress: true, Codec: compress.Zstd, Level: t.CompressionZstdLevel}
-	}
-	return rules
-}
-
-// fail sets a partition's error, and reports it. replica may be nil.
-func (p *produceCall) fail(topic string, a *kmsg.ProduceResponseTopicPartition, replica backend.Replica, err error) {
-	p.failed = true
-	p.reportRefusedRecords(topic, err)
-	a.ErrorCode = p.context.code(err)
-	if replica != nil && includesLogStart(a.ErrorCode) {
-		a.LogStartOffset = replica.LogStartOffset()
-	}
-	// Kafka returns details only for per-record and transaction errors.
-	if invalid, ok := errors.AsType[*record.Invalid](err); ok && len(invalid.RecordErrors) > 0 {
-		a.ErrorMessage = &invalid.Message
-		a.ErrorRecords = make([]kmsg.ProduceResponseTopicPartitionErrorRecord, len(invalid.RecordErrors))
-		for i := range invalid.RecordErrors {
-			e := &invalid.RecordErrors[i]
-			a.ErrorRecords[i].RelativeOffset, a.ErrorRecords[i].ErrorMessage = e.BatchIndex, &e.Message
-		}
-	}
-	if worded, ok := errors.AsType[*messageError](err); ok {
-		a.ErrorMessage = &worded.message
-	}
-	if readOnly, ok := errors.AsType[*partition.ReadOnly](err); ok {
-		a.ErrorMessage = new(readOnly.Error())
-	}
-	if notLeader, ok := errors.AsType[*partition.NotLeader](err); ok && p.context.Version >= 10 {
-		a.CurrentLeader.LeaderID, a.CurrentLeader.LeaderEpoch = int32(notLeader.LeaderID), int32(notLeader.LeaderEpoch)
-		p.response.Brokers = p.appendLeaderEndpoint(p.response.Brokers, notLeader.LeaderID)
-	}
-}
-
-// includesLogStart reports whether Kafka returns the log start offset with this error. It does unless
-// the error concerns the partition, its size limit or its storage.
-func includesLogStart(code int16) bool {
-	switch code {
-	case kerr.UnknownTopicOrPartition.Code, kerr.NotLeaderForPartition.Code, kerr.MessageTooLarge.Code, kerr.RecordListTooLarge.Code,
-		kerr.CorruptMessage.Code, kerr.UnsupportedCompressionType.Code, kerr.KafkaStorageError.Code, kerr.InvalidRequiredAcks.Code, kerr.InvalidTopicException.Code,
-		kerr.InvalidProducerIDMapping.Code:
-		return false
-	}
-	return true
-}
-
-// appendLeaderEndpoint adds a leader's address to the list if it is known and not there yet.
-func (p *produceCall) appendLeaderEndpoint(brokers []kmsg.ProduceResponseBroker, id partition.BrokerID) []kmsg.ProduceResponseBroker {
-	for i := range brokers {
-		if brokers[i].NodeID == int32(id) {
-			return brokers
-		}
-	}
-	endpoint, rack, ok := p.context.leaderAddress(p.handlers.Controller.Image(), id)
-	if !ok {
-		return brokers
-	}
-	return append(brokers, kmsg.ProduceResponseBroker{NodeID: int32(id), Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
-}
-
-func (p *produceCall) reply() Reply {
-	if p.request.Acks != 0 {
-		return Respond(p.response)
-	}
-	if p.failed {
-		return Hangup("Produce with acks=0 failed")
-	}
-	return NoReply()
 }

@@ -7,7 +7,6 @@ package producer
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -71,13 +70,6 @@ type Table struct {
 	trimmed   int       // see TakeTrimmed
 }
 
-// expected is the lowest first sequence that a producer has attempted.
-type expected struct {
-	epoch    record.ProducerEpoch
-	sequence int32
-	atMs     int64
-}
-
 // EndOffset returns the exclusive end of the applied batches.
 func (t *Table) EndOffset() int64 { return t.end }
 
@@ -102,131 +94,6 @@ func (t *Table) TakeOver(from *Table) {
 	t.txns.open, t.txns.ended = from.txns.open, from.txns.ended
 	t.seen.Store(0)
 	t.txns.publish()
-}
-
-// Duplicate is a batch that was appended before.
-type Duplicate struct {
-	FirstOffset int64
-	LastOffset  int64 // inclusive
-	TimestampMs int64 // its maximum
-}
-
-// Update is a batch's effect on the table. The zero value is a no-op.
-type Update struct {
-	id          record.ProducerID
-	has         bool // the batch has a producer id
-	epoch       record.ProducerEpoch
-	batch       appended
-	txn         bool // the batch belongs to a transaction
-	marker      bool // the batch is a transaction marker, described by the following fields
-	commit      bool
-	coordinator int32
-}
-
-// errNotMarker means that a producer's control batch is not a transaction marker.
-var errNotMarker = errors.New("control batch of a producer is not an end-transaction marker")
-
-// Prepare validates a batch whose offsets are assigned, without changing the table. It detects
-// duplicates from a Client. transactionVersion applies to markers: from 2, each transaction has its
-// own producer epoch. A Replication batch is rejected only if malformed.
-func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion int16) (u Update, d Duplicate, duplicate bool, err error) {
-	if !b.HasProducerID() {
-		return Update{}, Duplicate{}, false, nil
-	}
-	u = Update{id: b.ProducerID(), has: true, epoch: b.ProducerEpoch(), txn: b.IsTransactional()}
-	u.batch = appended{lastOffset: b.LastOffset(), timestampMs: b.MaxTimestamp(), lastSeq: b.LastSequence(), offsetDelta: b.LastOffsetDelta()}
-	e := t.producers[u.id]
-	if b.IsControl() {
-		if b.Count() == 0 {
-			return Update{}, Duplicate{}, false, nil // compaction removed the marker and its transaction
-		}
-		u, err = readMarker(u, b)
-		if err != nil {
-			return Update{}, Duplicate{}, false, err
-		}
-		if origin != record.Replication && e != nil {
-			err = checkMarker(e, u, transactionVersion)
-		}
-		return u, Duplicate{}, false, err
-	}
-	if origin == record.Replication || e == nil {
-		return u, Duplicate{}, false, nil
-	}
-	if origin == record.Client && e.epoch == u.epoch {
-		if a, ok := e.window.find(b.BaseSequence(), u.batch.lastSeq); ok {
-			return Update{}, Duplicate{a.firstOffset(), a.lastOffset, a.timestampMs}, true, nil
-		}
-	}
-	return u, Duplicate{}, false, checkBatch(e, u, b.BaseSequence(), origin)
-}
-
-// Continues reports whether next has the producer, the epoch and the sequence that follow previous,
-// or neither has a producer. Without an epoch, sequences have no order, so next may be a duplicate.
-func Continues(previous, next record.Batch) bool {
-	if !previous.HasProducerID() {
-		return !next.HasProducerID()
-	}
-	return next.ProducerID() == previous.ProducerID() && next.ProducerEpoch() == previous.ProducerEpoch() &&
-		next.ProducerEpoch() != record.NoProducerEpoch && follows(previous.LastSequence(), next.BaseSequence())
-}
-
-// checkBatch validates a data batch against its producer's state.
-func checkBatch(e *entry, u Update, baseSequence int32, origin record.Origin) error {
-	offset := u.batch.firstOffset()
-	if u.epoch < e.epoch {
-		return &InvalidProducerEpoch{ProducerID: u.id, Epoch: u.epoch, CurrentEpoch: e.epoch, Offset: offset}
-	}
-	if origin == record.Client && e.epoch != record.NoProducerEpoch {
-		expected := baseSequence == 0 // in a new epoch
-		if u.epoch == e.epoch {
-			expected = follows(e.window.lastSeq(), baseSequence)
-		}
-		if !expected {
-			return &OutOfOrderSequence{ProducerID: u.id, Epoch: u.epoch, Offset: offset, BaseSequence: baseSequence, LastSequence: e.window.lastSeq(), CurrentEpoch: e.epoch}
-		}
-	}
-	if e.txnFirstOffset != noTxn && !u.txn {
-		return &InvalidTxnState{ProducerID: u.id, Offset: offset}
-	}
-	return nil
-}
-
-// checkMarker validates a transaction marker against its producer's state.
-func checkMarker(e *entry, u Update, transactionVersion int16) error {
-	fenced := u.epoch < e.epoch
-	if transactionVersion >= record.TransactionsV2 && u.epoch == e.epoch {
-		// The marker's epoch is one above its batches', unless it is a retry or the epochs are exhausted.
-		fenced = e.txnFirstOffset != noTxn && u.epoch != lastProducerEpoch
-	}
-	if fenced {
-		return &InvalidProducerEpoch{ProducerID: u.id, Epoch: u.epoch, CurrentEpoch: e.epoch, Offset: u.batch.firstOffset()}
-	}
-	if e.coordinatorEpoch > u.coordinator {
-		return &CoordinatorFenced{ProducerID: u.id, Offset: u.batch.firstOffset(), Epoch: u.coordinator, CurrentEpoch: e.coordinatorEpoch}
-	}
-	return nil
-}
-
-const lastProducerEpoch record.ProducerEpoch = 1<<15 - 1
-
-// readMarker decodes the batch's transaction marker into u.
-func readMarker(u Update, b record.Batch) (Update, error) {
-	for r, err := range b.Records(0) {
-		if err != nil {
-			return Update{}, err
-		}
-		c, err := record.ParseControl(r)
-		if err != nil {
-			return Update{}, err
-		}
-		m, ok := c.(record.EndTxnMarker)
-		if !ok {
-			return Update{}, errNotMarker
-		}
-		u.marker, u.commit, u.coordinator, u.batch.timestampMs = true, m.Commit, m.CoordinatorEpoch, r.TimestampMs
-		return u, nil
-	}
-	return Update{}, errNotMarker
 }
 
 // Completed is a transaction that a marker has ended.
@@ -323,66 +190,4 @@ func (t *Table) Expire(nowMs, expirationMs int64) {
 			delete(t.expected, id)
 		}
 	}
-}
-
-// Expect records the sequence of a batch awaiting transaction verification. If verification fails,
-// later batches must not overtake its retry, which could then never be appended.
-func (t *Table) Expect(id record.ProducerID, epoch record.ProducerEpoch, sequence int32, nowMs int64) {
-	if t.producers[id] != nil {
-		return
-	}
-	x, ok := t.expected[id]
-	if ok && (epoch < x.epoch || epoch == x.epoch && sequence >= x.sequence) {
-		return
-	}
-	if t.expected == nil {
-		t.expected = make(map[record.ProducerID]expected)
-	}
-	t.expected[id] = expected{epoch, sequence, nowMs}
-}
-
-// maxFirstSequence is the highest sequence that a producer without an entry may begin with.
-func (t *Table) maxFirstSequence(id record.ProducerID, epoch record.ProducerEpoch, transactionVersion int16) int32 {
-	if transactionVersion >= record.TransactionsV2 {
-		return 0
-	}
-	if x, ok := t.expected[id]; ok && x.epoch == epoch {
-		return x.sequence
-	}
-	return math.MaxInt32
-}
-
-// HasOpenTransaction reports whether the producer, in that epoch, has a transaction open here.
-func (t *Table) HasOpenTransaction(id record.ProducerID, epoch record.ProducerEpoch) bool {
-	e := t.producers[id]
-	return e != nil && e.txnFirstOffset != noTxn && e.epoch == epoch
-}
-
-// CheckVerified validates a transactional batch, with offsets assigned, against the coordinator's
-// verification. A transaction already open here needs none.
-func (t *Table) CheckVerified(b record.Batch, origin record.Origin, v record.Verification) error {
-	id, epoch := b.ProducerID(), b.ProducerEpoch()
-	e := t.entryFor(b)
-	if e != nil && e.txnFirstOffset != noTxn && e.epoch == epoch {
-		return nil
-	}
-	switch {
-	case e != nil && epoch < e.epoch:
-		return &InvalidProducerEpoch{ProducerID: id, Epoch: epoch, CurrentEpoch: e.epoch, Offset: b.BaseOffset()}
-	case v.Required && (v.AsOf < 0 || v.TransactionVersion < record.TransactionsV2 && e != nil && e.lastMarkerOffset >= v.AsOf):
-		return &InvalidTxnState{ProducerID: id, Offset: b.BaseOffset(), Unverified: true}
-	case origin == record.Client && e == nil && b.BaseSequence() > t.maxFirstSequence(id, epoch, v.TransactionVersion):
-		return &OutOfOrderSequence{
-			ProducerID: id, Epoch: epoch, Offset: b.BaseOffset(), BaseSequence: b.BaseSequence(), LastSequence: record.NoSequence, CurrentEpoch: epoch,
-		}
-	}
-	return nil
-}
-
-// Fenced returns an error if the epoch is below the producer's last known one.
-func (t *Table) Fenced(id record.ProducerID, epoch record.ProducerEpoch) error {
-	if e := t.producers[id]; e != nil && epoch < e.epoch {
-		return &InvalidProducerEpoch{ProducerID: id, Epoch: epoch, CurrentEpoch: e.epoch, Offset: t.end}
-	}
-	return nil
 }

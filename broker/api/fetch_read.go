@@ -1,0 +1,226 @@
+package api
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/fetchsession"
+	"sluice/internal/broker/backend"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+	"sluice/storage/partlog"
+)
+
+// fetchPart is the result of reading one partition.
+type fetchPart struct {
+	partition *fetchsession.Partition
+	replica   backend.Replica // nil if there is none
+	code      int16
+	result    partition.ReadResult
+	slice     partlog.Slice
+	bridge    record.Batch         // sent instead of an empty slice; see bridgeCleared
+	preferred partition.BrokerID   // preferred read replica, or partition.NoBroker
+	leader    *partition.NotLeader // leader hint for a leadership error
+	aborted   []partlog.AbortedTransaction
+	committed bool // encode aborted even if empty; Kafka does so for unknown partitions too
+}
+
+// read reads the pending partitions. It is called between Enter and Leave or Finish.
+func (f *fetchCall) read() {
+	f.image = f.handlers.Controller.Image()
+	partitions := f.pending()
+	f.parts = newFetchParts(len(partitions))
+	f.bytes, f.failed, f.readers = 0, false, f.session.Len()-len(partitions)
+	f.loading = false
+	left := int64(f.maxBytes)
+	for i, p := range partitions {
+		part := &f.parts.all[i]
+		part.preferred = partition.NoBroker
+		part.partition = p
+		if f.find(part) {
+			f.readPart(part, min(left, int64(p.MaxBytes)))
+		}
+		left = max(0, left-part.slice.Bytes)
+	}
+}
+
+// fetchParts holds the results of one read. It is pooled because it dominates the allocations of a
+// fetch with many partitions.
+type fetchParts struct {
+	all      []fetchPart
+	included []*fetchPart // the parts in the response
+}
+
+var fetchPartsPool = sync.Pool{New: func() any { return new(fetchParts) }}
+
+func newFetchParts(count int) *fetchParts {
+	p := fetchPartsPool.Get().(*fetchParts)
+	p.all = slices.Grow(p.all, count)[:count]
+	return p
+}
+
+// free closes the slices and returns p to the pool.
+func (p *fetchParts) free() {
+	for i := range p.all {
+		p.all[i].slice.Close()
+	}
+	clear(p.all)
+	clear(p.included)
+	p.all, p.included = p.all[:0], p.included[:0]
+	fetchPartsPool.Put(p)
+}
+
+// found is a partition lookup that the session caches between fetches.
+type found struct {
+	offset  int64 // of the image in which it was looked up; an idle partition must not pin the image
+	replica backend.Replica
+}
+
+// find looks up a partition's replica. As in Kafka, an unknown topic or partition does not end the
+// wait, but an error on an existing one does.
+func (f *fetchCall) find(part *fetchPart) bool {
+	if !f.authorized(part) {
+		return false
+	}
+	p := part.partition
+	known, ok := p.Handle.(*found)
+	if ok && known.offset == f.image.Offset() {
+		f.readers++
+		part.replica = known.replica
+		return true
+	}
+	if p.Topic == "" && f.context.Version >= 13 {
+		t, ok := f.image.TopicByID(p.Key.TopicID)
+		if !ok {
+			part.code, part.committed = kerr.UnknownTopicID.Code, true
+			return false
+		}
+		p.Topic = t.Name
+	}
+	t, ok := f.image.Topic(p.Topic)
+	if !ok || p.Key.Index < 0 || int(p.Key.Index) >= len(t.Partitions) {
+		part.code, part.committed = kerr.UnknownTopicOrPartition.Code, true
+		return false
+	}
+	f.readers++
+	replica, err := f.handlers.Replicas.Get(p.Topic, p.Key.Index)
+	if err == nil && !p.Key.TopicID.IsZero() && replica.TopicID() != p.Key.TopicID {
+		err = kerr.InconsistentTopicID
+	}
+	if err != nil {
+		f.fail(part, err)
+		return false
+	}
+	if known == nil {
+		known = new(found)
+		p.Handle = known
+	}
+	known.offset, known.replica = f.image.Offset(), replica
+	part.replica = replica
+	return true
+}
+
+// readPart reads one partition. The response's first batch may exceed limit. A negative limit is an
+// error only if records are available.
+func (f *fetchCall) readPart(part *fetchPart, limit int64) {
+	p := part.partition
+	q := partition.ReadQuery{
+		Offset:   p.FetchOffset,
+		MaxBytes: int(max(0, limit)), AtLeastOne: f.bytes == 0 || limit < 0,
+		LeaderEpoch: record.LeaderEpoch(p.LeaderEpoch), LastFetchedEpoch: record.LeaderEpoch(p.LastFetchedEpoch),
+		Isolation: f.isolation, AnyReplica: f.anyReplica,
+	}
+	q.Follower = f.followerAt(p.FetchOffset, p.LogStartOffset)
+	part.preferred = f.preferredReplica(part)
+	if part.preferred != partition.NoBroker {
+		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // redirect without records
+	}
+	f.watch(part, &q)
+	var err error
+	p.ResumedAt = 0
+	part.result, part.slice, err = part.replica.Read(q)
+	if err != nil {
+		err = f.readPastCleared(part, q, err)
+	}
+	if err != nil && errors.As(err, new(*partition.Loading)) {
+		f.loading = true
+		err = nil
+	}
+	if err == nil && limit < 0 && part.slice.FirstBatchBytes > 0 {
+		err = kerr.UnknownServerError
+	}
+	if part.slice.Bytes < part.slice.FirstBatchBytes { // return nothing rather than a partial batch
+		part.slice.Close()
+		part.slice = partlog.Slice{}
+	}
+	if err == nil && f.isolation == partition.ReadCommitted && part.result.Diverging == nil {
+		part.committed = true
+		if part.slice.Bytes > 0 {
+			part.aborted, err = abortedIn(part)
+		}
+	}
+	if err != nil {
+		f.fail(part, err)
+		return
+	}
+	f.failed = f.failed || part.result.Diverging != nil
+	f.bytes += part.slice.Bytes
+	part.slice.Keep()
+}
+
+// followerAt returns the follower's part of a query, or nil for a consumer. It is valid until the next call.
+func (f *fetchCall) followerAt(fetchOffset, logStartOffset int64) *partition.FollowerFetch {
+	if f.follower == partition.NoBroker {
+		return nil
+	}
+	f.position = partition.FollowerFetch{
+		Broker: f.follower, BrokerEpoch: f.brokerEpoch, FetchOffset: fetchOffset, LogStartOffset: logStartOffset, NowMs: f.context.NowMs,
+	}
+	return &f.position
+}
+
+// abortedIn lists the aborted transactions that overlap a part. It looks up the slice's end offset
+// only if the log has any, which is rare.
+func abortedIn(part *fetchPart) ([]partlog.AbortedTransaction, error) {
+	if remote := part.slice.Remote(); remote != nil {
+		return remote.Aborted, nil
+	}
+	fetchOffset := part.slice.FetchOffset
+	if !part.replica.HasAborted(fetchOffset) {
+		return nil, nil
+	}
+	end, err := part.slice.UpperBound()
+	if err != nil {
+		return nil, err
+	}
+	return part.replica.AbortedTransactions(fetchOffset, min(end, part.result.LastStableOffset))
+}
+
+// fail replaces a partition's result with an error.
+func (f *fetchCall) fail(part *fetchPart, err error) {
+	part.slice.Close()
+	part.slice, part.replica, part.committed, part.preferred = partlog.Slice{}, nil, false, partition.NoBroker
+	part.partition.Handle = nil // invalidate the cached lookup
+	f.failed = true
+	part.code = f.context.code(err)
+	if part.code == kerr.KafkaStorageError.Code && f.context.Version <= 5 {
+		part.code = kerr.NotLeaderForPartition.Code
+	}
+	switch e := err.(type) {
+	case *partition.NotLeader:
+		part.leader = e
+	case *partition.FencedLeaderEpoch:
+		part.leader = &partition.NotLeader{LeaderID: f.leaderOf(part.partition), LeaderEpoch: e.Current}
+	}
+}
+
+// leaderOf returns a partition's leader according to the metadata image.
+func (f *fetchCall) leaderOf(p *fetchsession.Partition) partition.BrokerID {
+	if t, ok := f.image.Topic(p.Topic); ok && int(p.Key.Index) < len(t.Partitions) {
+		return partition.BrokerID(t.Partitions[p.Key.Index].Leader)
+	}
+	return partition.NoBroker
+}

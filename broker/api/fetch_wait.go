@@ -1,0 +1,149 @@
+package api
+
+import (
+	"sluice/broker/delayed"
+	"sluice/broker/fetchsession"
+	"sluice/internal/broker/backend"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+)
+
+func (f *fetchCall) respondsNow() bool {
+	return f.request.MaxWaitMillis <= 0 || f.readers == 0 || f.failed || f.bytes >= int64(f.minBytes) ||
+		f.session.SessionID() == fetchsession.NoSession && len(f.parts.all)-f.readers > maxParkedUnknown
+}
+
+// maxParkedUnknown limits the unknown partitions of a parked sessionless fetch. They would take the
+// memory of fetches that can get records.
+const maxParkedUnknown = 1000
+
+// watchedPart is one partition of a parked fetch.
+type watchedPart struct {
+	serial      delayed.Key
+	replica     backend.Replica
+	fetchOffset int64
+	maxBytes    int64
+	leaderEpoch record.LeaderEpoch
+	available   int64
+}
+
+func newWatchedPart(p *fetchsession.Partition, replica backend.Replica) watchedPart {
+	return watchedPart{
+		serial: delayed.Key(replica.Serial()), replica: replica, fetchOffset: p.ReadOffset(),
+		maxBytes: int64(p.MaxBytes), leaderEpoch: record.LeaderEpoch(p.LeaderEpoch),
+	}
+}
+
+// wait returns the operation to park and its keys.
+func (f *fetchCall) wait() (delayed.Operation, []delayed.Key) {
+	if f.session.Incremental() {
+		return f.waitIncremental()
+	}
+	f.watching = make([]watchedPart, 0, f.readers)
+	keys := make([]delayed.Key, 0, f.readers)
+	for i := range f.parts.all {
+		part := &f.parts.all[i]
+		if part.replica == nil {
+			continue
+		}
+		w := newWatchedPart(part.partition, part.replica)
+		f.watching = append(f.watching, w)
+		keys = append(keys, w.serial)
+	}
+	return f, keys
+}
+
+func (f *fetchCall) park() Reply {
+	if reserved := f.reserveWait(); !reserved {
+		if f.isLegacy() {
+			return f.finishLegacy(false)
+		}
+		return f.finish()
+	}
+	operation, keys := f.wait()
+	f.parts.free()
+	f.parts = nil
+	f.session.Leave()
+	f.request.Topics, f.request.ForgottenTopics = nil, nil // not covered by the memory budget while parked
+	f.context.release()
+	f.handlers.Waiting.Park(f.context, operation, keys, milliseconds(f.request.MaxWaitMillis))
+	return pendingReply
+}
+
+// Ready implements delayed.Operation.
+func (f *fetchCall) Ready(key delayed.Key) bool {
+	if key == delayed.AnyKey && f.handlers.stopping.Load() {
+		return true
+	}
+	total := int64(0)
+	for i := range f.watching {
+		w := &f.watching[i]
+		if key == delayed.AnyKey || key == w.serial {
+			if f.refresh(w) {
+				return true
+			}
+		}
+		total += w.available
+	}
+	return total >= int64(f.minBytes)
+}
+
+// refresh updates the bytes available in a partition and reports whether the fetch must complete
+// regardless of min_bytes.
+func (f *fetchCall) refresh(w *watchedPart) (now bool) {
+	waiting := partition.ReadQuery{Offset: w.fetchOffset, LeaderEpoch: w.leaderEpoch, Isolation: f.isolation, AnyReplica: f.anyReplica}
+	waiting.Delayed, waiting.MaxBytes, waiting.AtLeastOne = true, int(w.maxBytes), true
+	waiting.Follower = f.followerAt(w.fetchOffset, record.NoOffset)
+	end, err := w.replica.Readable(waiting)
+	switch {
+	case err != nil || w.fetchOffset > end:
+		return true
+	case w.fetchOffset == end:
+		w.available = 0
+		return false
+	case f.minBytes <= 1:
+		return true
+	}
+	// Only a read gives the byte count. If it stops short of the end, the offset is in an older
+	// segment and the fetch completes immediately.
+	query := partition.ReadQuery{
+		Offset: w.fetchOffset, MaxBytes: int(max(0, w.maxBytes)), LeaderEpoch: w.leaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch,
+		Isolation: f.isolation, AnyReplica: f.anyReplica,
+	}
+	_, slice, err := w.replica.Read(query)
+	if err != nil || slice.Remote() != nil {
+		return true
+	}
+	defer slice.Close()
+	query.Offset = end - 1
+	_, last, err := w.replica.Read(query)
+	if err != nil {
+		return true
+	}
+	defer last.Close()
+	w.available = min(max(slice.Bytes, 0), w.maxBytes)
+	return slice.File != nil && last.File != nil && slice.File.Name() != last.File.Name()
+}
+
+// Finish implements delayed.Operation.
+func (f *fetchCall) Finish(o delayed.Outcome) {
+	f.watching = nil
+	if f.releaseWait != nil {
+		defer f.releaseWait()
+	}
+	if o == delayed.Cancelled && f.context.Err() != nil {
+		f.context.complete(Hangup("client disconnected")) // skip the read
+		return
+	}
+	if !f.session.Enter() {
+		f.context.complete(f.sessionError(fetchsession.ErrInvalidEpoch, f.session.SessionID()))
+		return
+	}
+	f.context.NowMs = f.handlers.NowMs()
+	f.read()
+	if f.isLegacy() {
+		f.finishLegacyLater()
+		return
+	}
+	f.context.complete(f.finish())
+}

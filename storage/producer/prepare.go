@@ -1,0 +1,132 @@
+package producer
+
+import (
+	"errors"
+
+	"sluice/protocol/record"
+)
+
+// Duplicate is a batch that was appended before.
+type Duplicate struct {
+	FirstOffset int64
+	LastOffset  int64 // inclusive
+	TimestampMs int64 // its maximum
+}
+
+// Update is a batch's effect on the table. The zero value is a no-op.
+type Update struct {
+	id          record.ProducerID
+	has         bool // the batch has a producer id
+	epoch       record.ProducerEpoch
+	batch       appended
+	txn         bool // the batch belongs to a transaction
+	marker      bool // the batch is a transaction marker, described by the following fields
+	commit      bool
+	coordinator int32
+}
+
+// errNotMarker means that a producer's control batch is not a transaction marker.
+var errNotMarker = errors.New("control batch of a producer is not an end-transaction marker")
+
+// Prepare validates a batch whose offsets are assigned, without changing the table. It detects
+// duplicates from a Client. transactionVersion applies to markers: from 2, each transaction has its
+// own producer epoch. A Replication batch is rejected only if malformed.
+func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion int16) (u Update, d Duplicate, duplicate bool, err error) {
+	if !b.HasProducerID() {
+		return Update{}, Duplicate{}, false, nil
+	}
+	u = Update{id: b.ProducerID(), has: true, epoch: b.ProducerEpoch(), txn: b.IsTransactional()}
+	u.batch = appended{lastOffset: b.LastOffset(), timestampMs: b.MaxTimestamp(), lastSeq: b.LastSequence(), offsetDelta: b.LastOffsetDelta()}
+	e := t.producers[u.id]
+	if b.IsControl() {
+		if b.Count() == 0 {
+			return Update{}, Duplicate{}, false, nil // compaction removed the marker and its transaction
+		}
+		u, err = readMarker(u, b)
+		if err != nil {
+			return Update{}, Duplicate{}, false, err
+		}
+		if origin != record.Replication && e != nil {
+			err = checkMarker(e, u, transactionVersion)
+		}
+		return u, Duplicate{}, false, err
+	}
+	if origin == record.Replication || e == nil {
+		return u, Duplicate{}, false, nil
+	}
+	if origin == record.Client && e.epoch == u.epoch {
+		if a, ok := e.window.find(b.BaseSequence(), u.batch.lastSeq); ok {
+			return Update{}, Duplicate{a.firstOffset(), a.lastOffset, a.timestampMs}, true, nil
+		}
+	}
+	return u, Duplicate{}, false, checkBatch(e, u, b.BaseSequence(), origin)
+}
+
+// Continues reports whether next has the producer, the epoch and the sequence that follow previous,
+// or neither has a producer. Without an epoch, sequences have no order, so next may be a duplicate.
+func Continues(previous, next record.Batch) bool {
+	if !previous.HasProducerID() {
+		return !next.HasProducerID()
+	}
+	return next.ProducerID() == previous.ProducerID() && next.ProducerEpoch() == previous.ProducerEpoch() &&
+		next.ProducerEpoch() != record.NoProducerEpoch && follows(previous.LastSequence(), next.BaseSequence())
+}
+
+// checkBatch validates a data batch against its producer's state.
+func checkBatch(e *entry, u Update, baseSequence int32, origin record.Origin) error {
+	offset := u.batch.firstOffset()
+	if u.epoch < e.epoch {
+		return &InvalidProducerEpoch{ProducerID: u.id, Epoch: u.epoch, CurrentEpoch: e.epoch, Offset: offset}
+	}
+	if origin == record.Client && e.epoch != record.NoProducerEpoch {
+		expected := baseSequence == 0 // in a new epoch
+		if u.epoch == e.epoch {
+			expected = follows(e.window.lastSeq(), baseSequence)
+		}
+		if !expected {
+			return &OutOfOrderSequence{ProducerID: u.id, Epoch: u.epoch, Offset: offset, BaseSequence: baseSequence, LastSequence: e.window.lastSeq(), CurrentEpoch: e.epoch}
+		}
+	}
+	if e.txnFirstOffset != noTxn && !u.txn {
+		return &InvalidTxnState{ProducerID: u.id, Offset: offset}
+	}
+	return nil
+}
+
+// checkMarker validates a transaction marker against its producer's state.
+func checkMarker(e *entry, u Update, transactionVersion int16) error {
+	fenced := u.epoch < e.epoch
+	if transactionVersion >= record.TransactionsV2 && u.epoch == e.epoch {
+		// The marker's epoch is one above its batches', unless it is a retry or the epochs are exhausted.
+		fenced = e.txnFirstOffset != noTxn && u.epoch != lastProducerEpoch
+	}
+	if fenced {
+		return &InvalidProducerEpoch{ProducerID: u.id, Epoch: u.epoch, CurrentEpoch: e.epoch, Offset: u.batch.firstOffset()}
+	}
+	if e.coordinatorEpoch > u.coordinator {
+		return &CoordinatorFenced{ProducerID: u.id, Offset: u.batch.firstOffset(), Epoch: u.coordinator, CurrentEpoch: e.coordinatorEpoch}
+	}
+	return nil
+}
+
+const lastProducerEpoch record.ProducerEpoch = 1<<15 - 1
+
+// readMarker decodes the batch's transaction marker into u.
+func readMarker(u Update, b record.Batch) (Update, error) {
+	for r, err := range b.Records(0) {
+		if err != nil {
+			return Update{}, err
+		}
+		c, err := record.ParseControl(r)
+		if err != nil {
+			return Update{}, err
+		}
+		m, ok := c.(record.EndTxnMarker)
+		if !ok {
+			return Update{}, errNotMarker
+		}
+		u.marker, u.commit, u.coordinator, u.batch.timestampMs = true, m.Commit, m.CoordinatorEpoch, r.TimestampMs
+		return u, nil
+	}
+	return Update{}, errNotMarker
+}
