@@ -21,6 +21,7 @@ func abortedInTheMiddle(t *testing.T) (*vfs.Mem, *Config, []AbortedTransaction) 
 		mustAppend(t, l, build(t, record.BuilderOptions{ProducerID: id, BaseSequence: sequences[id], Transactional: true}, 100, 1), 1)
 		sequences[id]++
 	}
+	const withCommit, withAbort = true, false
 	end := func(id record.ProducerID, commit bool) {
 		marker, err := record.NewBuilder(record.BuilderOptions{ProducerID: id, BaseSequence: record.NoSequence, Transactional: true, Control: true}).
 			Add(record.ControlRecord(record.EndTxnMarker{Commit: commit}, 1)).Build()
@@ -41,10 +42,10 @@ func abortedInTheMiddle(t *testing.T) (*vfs.Mem, *Config, []AbortedTransaction) 
 	send(7) // 0
 	send(8) // 1
 	roll()  // 2
-	end(7, false)
-	end(8, true)
+	end(7, withAbort)
+	end(8, withCommit)
 	send(9) // 5
-	end(9, false)
+	end(9, withAbort)
 	roll()
 	if l.Segments() != 3 {
 		t.Fatalf("%d segments", l.Segments())

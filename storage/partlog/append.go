@@ -52,15 +52,15 @@ func (l *Log) AppendMarker(b record.Batch, epoch record.LeaderEpoch, transaction
 // appendOptions holds a batch's origin and transaction state.
 type appendOptions struct {
 	origin             Origin
-	transactionVersion int16 // of a marker
-	transactional      bool
-	oversize           bool
+	transactionVersion int16               // of a marker
+	transactional      bool                // the batch may open a transaction; false for a marker
+	oversize           bool                // MaxMessageBytes does not apply
 	verification       record.Verification // of a transactional batch
 }
 
-func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
+func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, o appendOptions, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
-	info, err := l.appendBatchLocked(b, epoch, t, nowMs)
+	info, err := l.appendBatchLocked(b, epoch, o, nowMs)
 	prepare := err == nil && l.wantsPreparingLocked(info.MaxTimestampMs)
 	l.mu.Unlock()
 	if err != nil {
@@ -70,13 +70,13 @@ func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t appendO
 }
 
 // appendBatchLocked is AppendAsLeader without flushing.
-func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
+func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appendOptions, nowMs int64) (AppendInfo, error) {
 	if err := l.writable(); err != nil {
 		return AppendInfo{}, err
 	}
 	l.atLocked(nowMs)
 	c := l.config.Load()
-	if len(b) > c.MaxMessageBytes && !t.oversize {
+	if len(b) > c.MaxMessageBytes && !o.oversize {
 		return AppendInfo{}, &TooLarge{Bytes: len(b), Max: c.MaxMessageBytes}
 	}
 	if len(b) > c.SegmentBytes {
@@ -92,19 +92,28 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 	if b.TimestampType() == record.LogAppendTime {
 		info.LogAppendTimeMs = info.MaxTimestampMs
 	}
-	verified := t.origin != Client || l.recallProducerLocked(b)
-	update, duplicate, isDuplicate, err := l.prepareLocked(b, t.origin, t.transactionVersion)
-	if t.transactional && !isDuplicate {
-		if unverified := l.producers.CheckVerified(b, t.origin, t.verification); unverified != nil {
-			err = unverified
+	// The producer's state must be back before the checks, or they would take its retry for a new batch.
+	historyKnown := true
+	if o.origin == Client {
+		historyKnown = l.recallProducerLocked(b)
+	}
+	update, duplicate, isDuplicate, err := l.prepareLocked(b, o.origin, o.transactionVersion)
+	// A duplicate opens no transaction, so it is acknowledged even after its marker.
+	if o.transactional && !isDuplicate {
+		if txnErr := l.producers.CheckVerified(b, o.origin, o.verification); txnErr != nil {
+			err = txnErr
 		}
 	}
 	if err != nil {
 		return AppendInfo{}, err
 	}
 	if isDuplicate {
-		info.BaseOffset, info.LastOffset, info.Duplicate = duplicate.FirstOffset, duplicate.LastOffset, true
-		info.LogAppendTimeMs, info.MaxTimestampMs = duplicate.TimestampMs, duplicate.TimestampMs
+		// The original may not be replicated yet. With its offsets, acks=all waits for it again.
+		info.Duplicate = true
+		info.BaseOffset = duplicate.FirstOffset
+		info.LastOffset = duplicate.LastOffset
+		info.LogAppendTimeMs = duplicate.TimestampMs
+		info.MaxTimestampMs = duplicate.TimestampMs
 		return info, nil
 	}
 	info.Rolled, err = l.maybeRollLocked(c, run{bytes: len(b), first: base, last: info.LastOffset, maxTimestampMs: info.MaxTimestampMs})
@@ -118,16 +127,13 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 	if err := active.Append(b, c.IndexIntervalBytes); err != nil {
 		return info, l.failed("append", err)
 	}
-	if ended, ok := l.producers.Apply(update); ok && ended.Aborted {
-		if err := active.AppendAborted(segment.AbortedTxn{
-			ProducerID: ended.ProducerID, FirstOffset: ended.FirstOffset, LastOffset: ended.LastOffset, LastStableOffset: ended.LastStableOffset,
-		}); err != nil {
-			return info, l.failed("append to the transaction index", err)
-		}
+	if err := l.applyLocked(update, active); err != nil {
+		return info, l.failed("append to the transaction index", err)
 	}
 	l.appendedLocked(info.LastOffset + 1)
-	if !verified {
-		l.reportUnverifiedLocked(b)
+	if !historyKnown {
+		// Refusing the batch would stop a producer that has only been idle, so the operator is told.
+		l.reportPossibleDuplicateLocked(b)
 	}
 	return info, nil
 }
@@ -146,7 +152,20 @@ func (l *Log) prepareLocked(b record.Batch, origin record.Origin, transactionVer
 	return producer.Update{}, duplicate, isDuplicate, err
 }
 
-// appendedLocked publishes the active segment's batches below end.
+// applyLocked records in the producer state a batch that has been written to s.
+func (l *Log) applyLocked(u producer.Update, s *segment.Segment) error {
+	txn, ended := l.producers.Apply(u)
+	if ended && txn.Aborted {
+		// Aborted records stay in the log. Only this index tells read_committed consumers to skip them.
+		return s.AppendAborted(segment.AbortedTxn{
+			ProducerID: txn.ProducerID, FirstOffset: txn.FirstOffset, LastOffset: txn.LastOffset, LastStableOffset: txn.LastStableOffset,
+		})
+	}
+	return nil
+}
+
+// appendedLocked publishes the active segment's batches below end. Readers take no lock, so the
+// batches must have been written and applied.
 func (l *Log) appendedLocked(end int64) {
 	l.producers.SetEndOffset(end)
 	l.countProducersLocked()

@@ -53,7 +53,9 @@ func (l *Log) appendBatchesLocked(batches []byte, leaderEpoch record.LeaderEpoch
 		if first {
 			info.BaseOffset = r.first
 		}
-		info.LastOffset, info.MaxTimestampMs, info.Rolled = r.last, max(info.MaxTimestampMs, r.maxTimestampMs), info.Rolled || rolled
+		info.LastOffset = r.last
+		info.MaxTimestampMs = max(info.MaxTimestampMs, r.maxTimestampMs)
+		info.Rolled = info.Rolled || rolled
 		batches = batches[r.bytes:]
 	}
 	return info, nil
@@ -79,12 +81,14 @@ func (l *Log) checkBatchesLocked(b []byte, leaderEpoch record.LeaderEpoch) ([]by
 		case batch.LastOffsetDelta() < 0:
 			return nil, &record.Corrupt{Reason: "last offset is below the base offset", Position: whole}
 		case batch.BaseOffset() < next:
+			// An overlap would give one offset two records. A gap is legal: compaction leaves those.
 			return nil, &UnexpectedOffset{Offset: batch.BaseOffset(), LogEndOffset: next}
 		case batch.BaseOffset() > math.MaxInt64-1-math.MaxInt32:
 			return nil, &record.Corrupt{Reason: "offset is too large", Position: whole}
 		case !batch.ValidCRC():
 			return nil, &record.Corrupt{Reason: "checksum does not match", Position: whole}
 		}
+		// Found after the write, a malformed marker would fail the whole log.
 		if _, _, _, err := l.producers.Prepare(batch, Replication, 0); err != nil {
 			return nil, err
 		}
@@ -144,10 +148,6 @@ func (l *Log) replayBatchLocked(b record.Batch, s *segment.Segment) error {
 	if err != nil {
 		return err
 	}
-	if ended, ok := l.producers.Apply(update); ok && ended.Aborted {
-		return s.AppendAborted(segment.AbortedTxn{
-			ProducerID: ended.ProducerID, FirstOffset: ended.FirstOffset, LastOffset: ended.LastOffset, LastStableOffset: ended.LastStableOffset,
-		})
-	}
-	return nil
+	// A follower that becomes leader gets the retries of these batches, and their markers.
+	return l.applyLocked(update, s)
 }

@@ -217,3 +217,21 @@ func TestAge_AddsUp(t *testing.T) {
 	r.must(r.Age(4, 1000))
 	expect(t, "ages", []int64{r.AgedMs(0), r.AgedMs(1)}, "[7 4]")
 }
+
+// With a later offset, acks=all would wait for a record that may never come.
+func TestAppend_ADuplicateHasTheOffsetsOfItsOriginal(t *testing.T) {
+	r := newRig(t, 1)
+	original := mustAppend(t, r.Log, idempotent(t, 7, 0, 1000), 1000)
+	retry := mustAppend(t, r.Log, idempotent(t, 7, 0, 1000), 1000)
+	expect(t, "base offset", retry.BaseOffset, original.BaseOffset)
+	expect(t, "last offset", retry.LastOffset, original.LastOffset)
+}
+
+func TestAppendAsFollower_AMalformedMarkerLeavesTheLogWritable(t *testing.T) {
+	r := newRig(t)
+	if _, err := r.AppendAsFollower(controlBatch(t, 7, record.LeaderChange{}), 1000); err == nil {
+		t.Fatal("the marker was appended")
+	}
+	_, err := r.AppendAsFollower(batchAt(t, 0, 0, 1), 1000)
+	r.must(err)
+}

@@ -39,7 +39,7 @@ func TestRead_AtTheEnd_DoesNotAllocate(t *testing.T) {
 		mustAppend(t, l, plain(t, 1000, 1), 1)
 	}
 	if n := testing.AllocsPerRun(1000, func() {
-		s, err := l.Read(98, 1<<20, true, 100)
+		s, err := l.Read(98, 1<<20, wholeFirstBatch, 100)
 		if err != nil || s.Bytes == 0 {
 			t.Fatal(s, err)
 		}
@@ -86,7 +86,7 @@ func BenchmarkRead(b *testing.B) {
 		return func(b *testing.B) {
 			b.ReportAllocs()
 			for i := int64(0); b.Loop(); i++ {
-				s, err := l.Read(offset(i), 1<<20, true, count)
+				s, err := l.Read(offset(i), 1<<20, wholeFirstBatch, count)
 				if err != nil {
 					b.Fatal(err)
 				}

@@ -136,10 +136,10 @@ func TestRetain_IdleIndexes(t *testing.T) {
 		calls func(*rig)
 		want  bool
 	}{
-		"one call":  {func(r *rig) { r.retain(1000) }, false},
-		"two calls": {func(r *rig) { r.retain(1000); r.retain(1000) }, true},
-		"stopped":   {func(r *rig) { r.retain(1000); r.full().retain(1000) }, false},
-		"reclaimed": {func(r *rig) { r.retain(1000); _, _ = r.Reclaim(1000, 0) }, false},
+		"one call":  {calls: func(r *rig) { r.retain(1000) }, want: false},
+		"two calls": {calls: func(r *rig) { r.retain(1000); r.retain(1000) }, want: true},
+		"stopped":   {calls: func(r *rig) { r.retain(1000); r.full().retain(1000) }, want: false},
+		"reclaimed": {calls: func(r *rig) { r.retain(1000); _, _ = r.Reclaim(1000, 0) }, want: false},
 	} {
 		r := configured(t, func(c *Config) { c.IndexIntervalBytes = 0 }, 3)
 		expect(t, name, r.count(errorfs.OpWrite, "index", func() { test.calls(r) }) > 0, test.want)
@@ -174,7 +174,11 @@ func TestRetain_RenameFails(t *testing.T) {
 		suffix string
 		cause  error
 		fails  bool
-	}{{".log.deleted", vfs.ErrInUse, false}, {".log.deleted", syscall.EIO, true}, {".snapshot.deleted", syscall.EIO, true}} {
+	}{
+		{suffix: ".log.deleted", cause: vfs.ErrInUse, fails: false},
+		{suffix: ".log.deleted", cause: syscall.EIO, fails: true},
+		{suffix: ".snapshot.deleted", cause: syscall.EIO, fails: true},
+	} {
 		local, remote := newRig(t, 1, 1, 1), configured(t, tiered, 1, 1, 1)
 		local.must(errors.Join(local.AdvanceLogStartOffset(2), remote.Flush()))
 		remote.SetCopied(2, 0)

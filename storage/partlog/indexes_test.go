@@ -66,7 +66,7 @@ func observe(t *testing.T, o Options) string {
 	for offset := range end {
 		say(l.AbortedTransactions(offset, offset+1))
 		say(l.OffsetForTimestamp(100+offset, end))
-		s, err := l.Read(offset, 200, true, offset+2)
+		s, err := l.Read(offset, 200, wholeFirstBatch, offset+2)
 		say(s.Position, s.Bytes, err, l.EpochForOffset(offset))
 		bound, err := s.UpperBound()
 		say(bound >= min(offset+2, s.bound), err)

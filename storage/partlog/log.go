@@ -5,6 +5,10 @@
 // failed write it rejects writes until it is reopened. If the cause was transient, such as a full
 // disk, it still deletes old records.
 //
+// The producer state describes the batches below the log end offset, and no others: an append checks,
+// writes and applies its batch under one lock, and recovery and truncation rebuild the state. A retry
+// therefore counts as a duplicate only if its original has reached this log; see package producer.
+//
 // A Log is safe for concurrent use. A mutex serializes changes, including background work (Flush,
 // Retain, ExpireProducers). Reads do not take it: they use an immutable segment list and atomically
 // published sizes.

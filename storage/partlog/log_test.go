@@ -344,7 +344,7 @@ func TestV28_RetentionNeverMovesOffsets(t *testing.T) {
 		mustAppend(t, l, plain(t, 100, 1000*i), 1000*i)
 	}
 	all := readAll(t, l)
-	reader, err := l.Read(0, 1<<20, true, 10)
+	reader, err := l.Read(0, 1<<20, wholeFirstBatch, 10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -355,7 +355,7 @@ func TestV28_RetentionNeverMovesOffsets(t *testing.T) {
 		t.Error("survivors differ")
 	}
 	var outOfRange *OffsetOutOfRange
-	if _, err := l.Read(3, 100, true, 10); !errors.As(err, &outOfRange) || outOfRange.LogStartOffset != 4 {
+	if _, err := l.Read(3, 100, wholeFirstBatch, 10); !errors.As(err, &outOfRange) || outOfRange.LogStartOffset != 4 {
 		t.Errorf("read below the start: %v", err)
 	}
 	if n, err := l.Retain(20_000, 10); err != nil || n != 6 || l.LogStartOffset() != 10 || l.LogEndOffset() != 10 {
@@ -466,7 +466,7 @@ func TestLog_ConcurrentReaders(t *testing.T) {
 			offset := int64(0)
 			for offset < batches {
 				upTo := l.LogEndOffset()
-				s, err := l.Read(offset, 700*(1+reader), true, upTo)
+				s, err := l.Read(offset, 700*(1+reader), wholeFirstBatch, upTo)
 				var outOfRange *OffsetOutOfRange
 				if errors.As(err, &outOfRange) {
 					offset = l.LogStartOffset()

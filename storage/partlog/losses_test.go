@@ -17,17 +17,17 @@ func TestOpen_DamageBeforeValidBatches_IsALossAndIsKept(t *testing.T) {
 		end        int64
 		lost, kept bool
 	}{
-		"flipped value":      {func(b []byte) []byte { b[1100]++; return b }, 1, true, true},
-		"flipped length":     {func(b []byte) []byte { b[1000+9]++; return b }, 1, true, true},
-		"flipped offset":     {func(b []byte) []byte { b[1000+6]++; return b }, 1, true, true},
-		"unwritten sector":   {func(b []byte) []byte { clear(b[1024:1536]); return b }, 1, false, true},
-		"flipped last batch": {func(b []byte) []byte { b[3100]++; return b }, 3, false, true},
-		"header-like data in a partial batch": {func(b []byte) []byte {
+		"flipped value":      {damage: func(b []byte) []byte { b[1100]++; return b }, end: 1, lost: true, kept: true},
+		"flipped length":     {damage: func(b []byte) []byte { b[1000+9]++; return b }, end: 1, lost: true, kept: true},
+		"flipped offset":     {damage: func(b []byte) []byte { b[1000+6]++; return b }, end: 1, lost: true, kept: true},
+		"unwritten sector":   {damage: func(b []byte) []byte { clear(b[1024:1536]); return b }, end: 1, lost: false, kept: true},
+		"flipped last batch": {damage: func(b []byte) []byte { b[3100]++; return b }, end: 3, lost: false, kept: true},
+		"header-like data in a partial batch": {damage: func(b []byte) []byte {
 			copy(b[3100:], b[3000:3061])
 			b[3100+10] = 0 // a length that fits
 			return b[:3500]
-		}, 3, false, false},
-		"partial last batch": {func(b []byte) []byte { return b[:3500] }, 3, false, false},
+		}, end: 3, lost: false, kept: false},
+		"partial last batch": {damage: func(b []byte) []byte { return b[:3500] }, end: 3, lost: false, kept: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := Options{FS: vfs.NewMem(), Dir: "/t-0", KeepDir: func() string { return "/kept" }}
@@ -106,10 +106,10 @@ func TestOpen_ClosedSegmentFromBeforeATruncation_IsALoss(t *testing.T) {
 		diverged []record.LeaderEpoch // of the older copy's batches from offset 1 on
 		lost     bool
 	}{
-		"earlier epoch":        {[]record.LeaderEpoch{0, 0}, true},
-		"later epoch":          {[]record.LeaderEpoch{2, 2}, true},
-		"reaches next segment": {[]record.LeaderEpoch{0, 0, 0}, true},
-		"only short":           {[]record.LeaderEpoch{1, 1}, false},
+		"earlier epoch":        {diverged: []record.LeaderEpoch{0, 0}, lost: true},
+		"later epoch":          {diverged: []record.LeaderEpoch{2, 2}, lost: true},
+		"reaches next segment": {diverged: []record.LeaderEpoch{0, 0, 0}, lost: true},
+		"only short":           {diverged: []record.LeaderEpoch{1, 1}, lost: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := Options{FS: vfs.NewMem(), Dir: "/t-0", CleanShutdown: true}

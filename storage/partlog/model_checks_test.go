@@ -30,7 +30,7 @@ func readAll(t failer, l *Log) []record.Batch {
 
 func readBytes(t failer, l *Log, offset int64, maxBytes int, upTo int64) []byte {
 	t.Helper()
-	s, err := l.Read(offset, maxBytes, true, upTo)
+	s, err := l.Read(offset, maxBytes, wholeFirstBatch, upTo)
 	if err != nil {
 		t.Fatalf("read at %d: %v", offset, err)
 	}

@@ -85,6 +85,9 @@ type checked struct {
 	tasks    []func() // the queued work
 }
 
+// The values of Options.CleanShutdown.
+const afterCleanStop, afterCrash = true, false
+
 func (k *checked) options(fs vfs.FS, clean bool) Options {
 	return Options{FS: fs, Dir: "/data/topic-0", Config: k.c, LogStartOffset: k.savedStart, RecoveryPoint: k.savedRecovery, CleanShutdown: clean,
 		NowMs: k.now, Handles: segment.NewHandles(4)}
@@ -128,7 +131,7 @@ func (k *checked) do(after model, op func() error) {
 // checkCrash opens a crashed log. It must match the model before or after the operation, except
 // that unflushed batches may be missing and deleted ones may reappear.
 func (k *checked) checkCrash(mem *vfs.Mem, before, after model, flushed int64) {
-	l, err := Open(k.options(mem, false))
+	l, err := Open(k.options(mem, afterCrash))
 	if err != nil {
 		k.t.Fatalf("open after a crash: %v", err)
 	}
@@ -246,7 +249,7 @@ func TestLog_Model(t *testing.T) {
 			}
 		}
 		k.deferred = rapid.Bool().Draw(t, "deferred")
-		k.open(false)
+		k.open(afterCrash)
 		t.Repeat(map[string]func(*rapid.T){
 			"": func(t *rapid.T) {
 				checkReads(t, k.log, k.m, k.rand)
@@ -370,7 +373,7 @@ func TestLog_Model(t *testing.T) {
 				start, end := k.m.start, k.log.LogEndOffset()
 				k.do(k.m, k.log.Close)
 				k.save()
-				k.open(true)
+				k.open(afterCleanStop)
 				if k.log.LogStartOffset() != start || k.log.LogEndOffset() > end || len(readAll(t, k.log)) != len(k.m.from(start)) {
 					t.Fatalf("log from %d to %d after a restart, was %d to %d", k.log.LogStartOffset(), k.log.LogEndOffset(), start, end)
 				}
@@ -382,7 +385,7 @@ func TestLog_Model(t *testing.T) {
 				k.save()
 				k.log.Discard()
 				k.do(k.m, func() error {
-					k.open(false)
+					k.open(afterCrash)
 					return nil
 				})
 				k.m.start, k.m.end = k.log.LogStartOffset(), k.log.LogEndOffset()
@@ -391,7 +394,7 @@ func TestLog_Model(t *testing.T) {
 			},
 			"crash": func(t *rapid.T) {
 				k.mem = k.mem.CrashClone(vfs.CrashConfig{Rand: k.rand, ProcessOnly: rapid.Bool().Draw(t, "process only")})
-				k.open(false)
+				k.open(afterCrash)
 				k.crashes = nil
 				k.m.start, k.m.end = k.log.LogStartOffset(), k.log.LogEndOffset()
 				got := readAll(t, k.log)

@@ -114,7 +114,11 @@ func TestTiered_WritesItsFileWhenNeeded(t *testing.T) {
 		op    errorfs.Op
 		cause error
 		fails bool
-	}{{errorfs.OpRename, syscall.ENOSPC, false}, {errorfs.OpRename, syscall.EIO, true}, {errorfs.OpSync, syscall.ENOSPC, true}} {
+	}{
+		{op: errorfs.OpRename, cause: syscall.ENOSPC, fails: false},
+		{op: errorfs.OpRename, cause: syscall.EIO, fails: true},
+		{op: errorfs.OpSync, cause: syscall.ENOSPC, fails: true},
+	} {
 		broken := func() *rig { return configured(t, tiered, 1).failing(test.op, "", test.cause) }
 		_, err := broken().Retain(1000, 1)
 		expect(t, test, []bool{err != nil, broken().Roll(1<<62, 1000) != nil}, []bool{test.fails, test.fails})
@@ -148,7 +152,11 @@ func TestTiered_WhatMayBeOffloaded(t *testing.T) {
 		highWatermark, copiedTo int64
 		full                    bool
 		want                    int
-	}{{3, 3, false, 0}, {3, 3, true, 2}, {3, 1, true, 1}} {
+	}{
+		{highWatermark: 3, copiedTo: 3, full: false, want: 0},
+		{highWatermark: 3, copiedTo: 3, full: true, want: 2},
+		{highWatermark: 3, copiedTo: 1, full: true, want: 1},
+	} {
 		due, err := r.OffloadDue(1000, test.highWatermark, test.copiedTo, test.full)
 		expect(t, test, []any{due, err}, []any{test.want, nil})
 	}

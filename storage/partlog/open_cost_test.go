@@ -15,7 +15,7 @@ func TestOpen_IntactLogIsRecoveredCheaply(t *testing.T) {
 	}{
 		"new": {},
 		// The producer snapshot goes, and both indexes are opened; only the time index has an entry.
-		"with index files": {true, []errorfs.Op{errorfs.OpRemove, errorfs.OpCreate, errorfs.OpCreate, errorfs.OpWrite}},
+		"with index files": {closedBefore: true, want: []errorfs.Op{errorfs.OpRemove, errorfs.OpCreate, errorfs.OpCreate, errorfs.OpWrite}},
 	} {
 		l, mem := newLog(t, nil)
 		mustAppend(t, l, plain(t, 10, 1000), 1000)

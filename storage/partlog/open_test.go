@@ -343,7 +343,7 @@ func FuzzOpen(f *testing.F) {
 				return // an invalid batch with a valid checksum
 			}
 			for offset := l.LogStartOffset(); offset < l.LogEndOffset(); offset++ {
-				s, err := l.Read(offset, 100, true, l.LogEndOffset())
+				s, err := l.Read(offset, 100, wholeFirstBatch, l.LogEndOffset())
 				if err != nil && !clean {
 					t.Fatalf("read at %d: %v", offset, err)
 				}

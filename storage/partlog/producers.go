@@ -224,13 +224,13 @@ func (l *Log) recallProducerLocked(b record.Batch) (sure bool) {
 		return true
 	}
 	l.budget.record(func(s *ProducerStats) { s.Searches++ })
-	// Damaged old records must not stop new ones, so a failed read only leaves the batch unverified.
+	// Damaged old records must not stop new ones, so a failed read only makes the result unsure.
 	sure, err := l.producers.Search(b, l.visitFrom)
 	l.countProducersLocked()
 	return sure && err == nil
 }
 
-func (l *Log) reportUnverifiedLocked(b record.Batch) {
+func (l *Log) reportPossibleDuplicateLocked(b record.Batch) {
 	if l.budget == nil {
 		return
 	}

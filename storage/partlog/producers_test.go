@@ -363,26 +363,32 @@ func TestOpen_ReportsADamagedProducerSnapshot(t *testing.T) {
 	r := newRig(t)
 	flood(t, r.Log, 1, 2)
 	r.restart(func() { r.edit(2, segment.SnapshotSuffix, withGarbage) })
-	expect(t, "repairs and producers", []int{r.repairs(), r.producers.Len()}, "[1 2]")
+	expect(t, "repairs", r.repairs(), 1)
+	expect(t, "producers", r.producers.Len(), 2)
 }
 
 func TestRetry_OutlastsTheWindowAfterALeaderChange(t *testing.T) {
 	r := newRig(t)
-	send := func(sequence int32, epoch record.LeaderEpoch) []any {
+	type outcome struct {
+		offset    int64
+		duplicate bool
+		err       string
+	}
+	send := func(sequence int32, epoch record.LeaderEpoch) outcome {
 		info, err := r.AppendAsLeader(idempotent(t, 7, sequence, 1000), epoch, Client, 1000)
 		if err != nil {
-			return []any{typeOf(err)}
+			return outcome{err: typeOf(err)}
 		}
-		return []any{info.BaseOffset, info.Duplicate}
+		return outcome{offset: info.BaseOffset, duplicate: info.Duplicate}
 	}
 	for sequence := range int32(30) {
-		expect(t, "new", send(sequence, record.LeaderEpoch(sequence/15)), []any{int64(sequence), false})
+		expect(t, "new", send(sequence, record.LeaderEpoch(sequence/15)), outcome{offset: int64(sequence)})
 	}
 	for sequence := int32(10); sequence < 15; sequence++ {
-		expect(t, "in flight to the last leader", send(sequence, 1), []any{int64(sequence), true})
+		expect(t, "in flight to the last leader", send(sequence, 1), outcome{offset: int64(sequence), duplicate: true})
 	}
 	for _, sequence := range []int32{9, 15, 31} {
-		expect(t, "never in flight to the last leader", send(sequence, 1), []any{"*producer.OutOfOrderSequence"})
+		expect(t, "never in flight to the last leader", send(sequence, 1), outcome{err: "*producer.OutOfOrderSequence"})
 	}
 	expect(t, "end", r.LogEndOffset(), int64(30))
 }

@@ -11,6 +11,9 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
+// The values of Read's atLeastOne.
+const wholeFirstBatch, strictLimit = true, false
+
 // sizes returns the bytes of a read and of its first batch, or the type of its error.
 func (r *rig) sizes(offset int64, maxBytes int, atLeastOne bool, upTo int64) any {
 	s, err := r.Read(offset, maxBytes, atLeastOne, upTo)
@@ -27,24 +30,24 @@ func (r *rig) sizes(offset int64, maxBytes int, atLeastOne bool, upTo int64) any
 func TestRead_Bounds(t *testing.T) {
 	const nothing, outOfRange = "[0 0]", "*partlog.OffsetOutOfRange"
 	size, r := len(batchAt(t, 0, 0, 1)), newRig(t, 2, 2)
-	expect(t, "after the end", r.sizes(5, 1000, true, 9), outOfRange)
-	expect(t, "no bytes", r.sizes(0, 0, false, 9), nothing)
-	expect(t, "a part of a batch", r.sizes(0, 10, false, 9), []int{10, size})
-	expect(t, "at least one", r.sizes(0, 0, true, 9), []int{size, size})
+	expect(t, "after the end", r.sizes(5, 1000, wholeFirstBatch, 9), outOfRange)
+	expect(t, "no bytes", r.sizes(0, 0, strictLimit, 9), nothing)
+	expect(t, "a part of a batch", r.sizes(0, 10, strictLimit, 9), []int{10, size})
+	expect(t, "at least one", r.sizes(0, 0, wholeFirstBatch, 9), []int{size, size})
 	r.must(r.last().Append(batchAt(t, 4, 0, 1), 0))
-	expect(t, "during an append", r.sizes(3, 1000, true, 9), []int{size, size})
+	expect(t, "during an append", r.sizes(3, 1000, wholeFirstBatch, 9), []int{size, size})
 	r.deleteBelow(2)
-	expect(t, "before the start", r.sizes(1, 1000, true, 0), outOfRange)
+	expect(t, "before the start", r.sizes(1, 1000, wholeFirstBatch, 0), outOfRange)
 
 	r = newRig(t).follow(batchAt(t, 0, 0, 3))
-	expect(t, "a batch across the bound", r.sizes(0, 1000, true, 1), nothing)
+	expect(t, "a batch across the bound", r.sizes(0, 1000, wholeFirstBatch, 1), nothing)
 	r.must(r.TruncateTo(1))
-	expect(t, "after a truncation inside the batch", r.sizes(0, 1000, true, 9), nothing)
+	expect(t, "after a truncation inside the batch", r.sizes(0, 1000, wholeFirstBatch, 9), nothing)
 	r.must(r.Close())
-	expect(t, "closed, at the bound", r.sizes(0, 1000, true, 0), nothing)
-	expect(t, "closed", r.sizes(0, 1000, true, 1), typeOf(ErrClosed))
+	expect(t, "closed, at the bound", r.sizes(0, 1000, wholeFirstBatch, 0), nothing)
+	expect(t, "closed", r.sizes(0, 1000, wholeFirstBatch, 1), typeOf(ErrClosed))
 
-	expect(t, "a gap, with damage at the bound", newRig(t, 2, 2).compact(0, 0).quarantine(2, 3).sizes(1, 1000, true, 2), nothing)
+	expect(t, "a gap, with damage at the bound", newRig(t, 2, 2).compact(0, 0).quarantine(2, 3).sizes(1, 1000, wholeFirstBatch, 2), nothing)
 }
 
 func TestRead_QuarantinedMeanwhile(t *testing.T) {
@@ -56,7 +59,7 @@ func TestRead_QuarantinedMeanwhile(t *testing.T) {
 		}
 		return nil
 	})
-	expect(t, "sizes", r.sizes(0, 1000, true, 9), []int64{0, size})
+	expect(t, "sizes", r.sizes(0, 1000, wholeFirstBatch, 9), []int64{0, size})
 }
 
 func TestRead_Failures(t *testing.T) {
@@ -124,7 +127,11 @@ func (v *verifier) Unreadable(_, bytes int64) { *v = verifier(bytes) }
 
 // Only a deletion and a truncation together can give a segment's name to another file.
 func TestReopeningReader(t *testing.T) {
-	for _, test := range []struct{ deleted, truncated bool }{{true, false}, {false, true}, {true, true}} {
+	for _, test := range []struct{ deleted, truncated bool }{
+		{deleted: true, truncated: false},
+		{deleted: false, truncated: true},
+		{deleted: true, truncated: true},
+	} {
 		r := newRig(t, 2, 2)
 		reader := reopeningReader{log: r.Log, segment: r.list()[0]}
 		if test.deleted {
@@ -166,10 +173,10 @@ func TestAbortedTransactions_Ranges(t *testing.T) {
 
 func TestRead_Ends(t *testing.T) {
 	size, r := len(batchAt(t, 0, 0, 1)), newRig(t, 2, 2)
-	expect(t, "at the log's end", r.sizes(4, 1000, true, 9), "[0 0]")
-	expect(t, "up to a bound in a closed segment", r.sizes(0, 1000, true, 1), []int{size, size})
+	expect(t, "at the log's end", r.sizes(4, 1000, wholeFirstBatch, 9), "[0 0]")
+	expect(t, "up to a bound in a closed segment", r.sizes(0, 1000, wholeFirstBatch, 1), []int{size, size})
 	r.restart(func() { r.edit(0, segment.LogSuffix, func(b []byte) []byte { return append(b, make([]byte, 100)...) }) })
-	expect(t, "up to the end of a preallocated segment", r.sizes(0, size, true, 2), []int{size, size})
+	expect(t, "up to the end of a preallocated segment", r.sizes(0, size, wholeFirstBatch, 2), []int{size, size})
 	_, found, err := newRig(t).OffsetOfMaxTimestamp(9)
 	expect(t, "the largest timestamp of an empty log", []any{found, err}, "[false <nil>]")
 }
@@ -181,7 +188,7 @@ func TestRead_SkipsEarlierSegments(t *testing.T) {
 	r.must(err)
 	r.disk.SetInject(errorfs.FailWhen(func(_ errorfs.Op, name string) bool { return strings.HasPrefix(name, segmentPath(0, "")) }, syscall.EIO))
 	r.CloseIdleFiles()
-	expect(t, "a read", r.sizes(2, 1, false, 9), []int{1, len(batchAt(t, 0, 0, 1))})
+	expect(t, "a read", r.sizes(2, 1, strictLimit, 9), []int{1, len(batchAt(t, 0, 0, 1))})
 	_, _, err = r.OffsetForTimestamp(2000, 9)
 	expect(t, "a search for a later time", err, nil)
 	r.must(r.AdvanceLogStartOffset(2))

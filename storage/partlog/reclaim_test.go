@@ -141,7 +141,7 @@ func TestRetain_FileInUse(t *testing.T) {
 		"snapshot": {hold: holdFile(segmentPath(1, segment.SnapshotSuffix)), start: 3},
 		"deleted":  {hold: holdFile(segmentPath(1, segment.LogSuffix+segment.DeletedSuffix)), afterward: true, start: 3},
 		"consumer": {start: 1, hold: func(t *testing.T, l *Log, _ *vfs.Mem) func() {
-			s, err := l.Read(1, 1000, true, 3)
+			s, err := l.Read(1, 1000, wholeFirstBatch, 3)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -199,7 +199,7 @@ func TestTruncateTo_FileInUse(t *testing.T) {
 	for range 4 {
 		mustAppend(t, l, plain(t, 100, 0), 0)
 	}
-	s, err := l.Read(2, 1000, true, 4)
+	s, err := l.Read(2, 1000, wholeFirstBatch, 4)
 	if err != nil {
 		t.Fatal(err)
 	}

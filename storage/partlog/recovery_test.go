@@ -113,7 +113,11 @@ func TestOpen_Listing(t *testing.T) {
 		name  string
 		cause error
 		fails bool
-	}{{"a.deleted", vfs.ErrInUse, false}, {"a.deleted", syscall.EIO, true}, {"a.cleaned", vfs.ErrInUse, true}} {
+	}{
+		{name: "a.deleted", cause: vfs.ErrInUse, fails: false},
+		{name: "a.deleted", cause: syscall.EIO, fails: true},
+		{name: "a.cleaned", cause: vfs.ErrInUse, fails: true},
+	} {
 		expect(t, test, r.failing(errorfs.OpRemove, "", test.cause).removeLeftovers(nil, []string{test.name}) != nil, test.fails)
 	}
 }
@@ -181,10 +185,10 @@ func TestManifest_IsWrittenWhenItHelps(t *testing.T) {
 		clean, exists bool
 		want          int
 	}{
-		"a clean stop":           {[]int{1}, true, false, 1},
-		"a closed segment":       {[]int{1, 1}, false, false, 1},
-		"an outdated manifest":   {[]int{2}, false, true, 1},
-		"only an active segment": {[]int{1}, false, false, 0},
+		"a clean stop":           {counts: []int{1}, clean: true, exists: false, want: 1},
+		"a closed segment":       {counts: []int{1, 1}, clean: false, exists: false, want: 1},
+		"an outdated manifest":   {counts: []int{2}, clean: false, exists: true, want: 1},
+		"only an active segment": {counts: []int{1}, clean: false, exists: false, want: 0},
 	} {
 		r := newRig(t, test.counts...)
 		r.must(r.Close())
@@ -225,7 +229,12 @@ func TestOpen_RebuildsEpochs(t *testing.T) {
 	for _, test := range []struct {
 		stored []epoch.Entry
 		want   bool
-	}{{all, true}, {[]epoch.Entry{{}, all[0]}, false}, {[]epoch.Entry{{Epoch: 2, StartOffset: 5}}, false}, {[]epoch.Entry{{Epoch: 1, StartOffset: 4}}, false}} {
+	}{
+		{stored: all, want: true},
+		{stored: []epoch.Entry{{}, all[0]}, want: false},
+		{stored: []epoch.Entry{{Epoch: 2, StartOffset: 5}}, want: false},
+		{stored: []epoch.Entry{{Epoch: 1, StartOffset: 4}}, want: false},
+	} {
 		expect(t, test, trimmedFrom(test.stored, all), test.want)
 	}
 }

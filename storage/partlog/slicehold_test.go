@@ -12,7 +12,7 @@ import (
 
 func keptSlice(t *testing.T, l *Log) Slice {
 	t.Helper()
-	s, err := l.Read(0, math.MaxInt32, true, math.MaxInt64)
+	s, err := l.Read(0, math.MaxInt32, wholeFirstBatch, math.MaxInt64)
 	if err != nil {
 		t.Fatal(err)
 	}

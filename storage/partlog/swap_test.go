@@ -121,8 +121,14 @@ func TestOpen_SegmentEndsEarly(t *testing.T) {
 		recoveryPoint, cleanedTo int64
 		want                     string
 	}{
-		{false, 0, 0, "[0]"}, {false, 0, 1, "[0]"}, {false, 0, 2, "[0 2 3 4 5]"}, {false, 0, 6, "[0 2 3 4 5]"},
-		{true, 0, 0, "[0]"}, {false, -1, 0, "[0]"}, {true, -1, 0, "[0 2 3 4 5]"}, {false, -1, 1, "[0 2 3 4 5]"},
+		{compact: false, recoveryPoint: 0, cleanedTo: 0, want: "[0]"},
+		{compact: false, recoveryPoint: 0, cleanedTo: 1, want: "[0]"},
+		{compact: false, recoveryPoint: 0, cleanedTo: 2, want: "[0 2 3 4 5]"},
+		{compact: false, recoveryPoint: 0, cleanedTo: 6, want: "[0 2 3 4 5]"},
+		{compact: true, recoveryPoint: 0, cleanedTo: 0, want: "[0]"},
+		{compact: false, recoveryPoint: -1, cleanedTo: 0, want: "[0]"},
+		{compact: true, recoveryPoint: -1, cleanedTo: 0, want: "[0 2 3 4 5]"},
+		{compact: false, recoveryPoint: -1, cleanedTo: 1, want: "[0 2 3 4 5]"},
 	} {
 		mem, config, all := threeSegments(t)
 		config.Compact = c.compact

@@ -60,7 +60,7 @@ func TestTiered_DeletesOnlyWhatHasACopy(t *testing.T) {
 	offload(t, l, 6, 1, 0) // of another history
 	offload(t, l, 5, 2, 4)
 	checkHead(t, l)
-	if _, err := l.Read(3, 100, true, 10); !errors.As(err, new(*OffsetOutOfRange)) || !l.Offloaded(3) || l.Offloaded(4) {
+	if _, err := l.Read(3, 100, wholeFirstBatch, 10); !errors.As(err, new(*OffsetOutOfRange)) || !l.Offloaded(3) || l.Offloaded(4) {
 		t.Fatalf("a read of an offloaded offset: %v", err)
 	}
 	untiered := *tieredConfig()

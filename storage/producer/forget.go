@@ -40,11 +40,11 @@ func (f *forgotten) add(id record.ProducerID, e *entry) {
 // lastOffset is at least the offset of the producer's last batch or marker.
 func (e *entry) lastOffset() int64 {
 	last, ok := e.window.last()
-	// A snapshot gives every entry its end as the last marker, which would make all equally recent.
+	// A snapshot gives every entry its end as markerBound, which would make all equally recent.
 	if ok && e.coordinatorEpoch == noCoordinatorEpoch {
 		return last.lastOffset
 	}
-	return max(last.lastOffset, e.lastMarkerOffset)
+	return max(last.lastOffset, e.markerBound)
 }
 
 // Len returns the number of producers in the table.
@@ -87,7 +87,7 @@ func (t *Table) Trim(keep int) {
 	idle := make([]candidate, 0, len(t.producers))
 	kept := make(map[record.ProducerID]*entry, keep) // a map does not return the memory of deleted keys
 	for id, e := range t.producers {
-		if e.txnFirstOffset == noTxn {
+		if !e.inTransaction() {
 			idle = append(idle, candidate{e.lastOffset(), id})
 		} else {
 			kept[id] = e

@@ -82,7 +82,7 @@ func (n *note) entry() *entry {
 	if n != nil {
 		e.epoch = n.epoch
 		e.coordinatorEpoch = n.coordinatorEpoch
-		e.lastMarkerOffset = n.lastOffset
+		e.markerBound = n.lastOffset
 	}
 	return e
 }

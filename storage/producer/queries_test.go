@@ -31,7 +31,13 @@ func TestTable_OpenAndFenced(t *testing.T) {
 		id           record.ProducerID
 		epoch        record.ProducerEpoch
 		open, fenced bool
-	}{{1, 1, false, true}, {1, 2, true, false}, {1, 3, false, false}, {2, 2, false, false}, {3, 0, false, false}} {
+	}{
+		{id: 1, epoch: 1, open: false, fenced: true},
+		{id: 1, epoch: 2, open: true, fenced: false},
+		{id: 1, epoch: 3, open: false, fenced: false},
+		{id: 2, epoch: 2, open: false, fenced: false},
+		{id: 3, epoch: 0, open: false, fenced: false},
+	} {
 		open, fenced := table.HasOpenTransaction(test.id, test.epoch), table.Fenced(test.id, test.epoch) != nil
 		if open != test.open || fenced != test.fenced {
 			t.Errorf("%+v: open %v, fenced %v", test, open, fenced)
@@ -51,13 +57,13 @@ func TestContinues(t *testing.T) {
 		previous, next record.Batch
 		want           bool
 	}{
-		"the next sequence": {batch(1, 0, 4), batch(1, 0, 5), true},
-		"no producers":      {batch(-1, -1, -1), batch(-1, -1, -1), true},
-		"a first producer":  {batch(-1, -1, -1), batch(1, 0, 0), false},
-		"another producer":  {batch(1, 0, 4), batch(2, 0, 5), false},
-		"another epoch":     {batch(1, 0, 4), batch(1, 1, 5), false},
-		"no epoch":          {batch(1, -1, 4), batch(1, -1, 5), false},
-		"the same sequence": {batch(1, 0, 4), batch(1, 0, 4), false},
+		"the next sequence": {previous: batch(1, 0, 4), next: batch(1, 0, 5), want: true},
+		"no producers":      {previous: batch(-1, -1, -1), next: batch(-1, -1, -1), want: true},
+		"a first producer":  {previous: batch(-1, -1, -1), next: batch(1, 0, 0), want: false},
+		"another producer":  {previous: batch(1, 0, 4), next: batch(2, 0, 5), want: false},
+		"another epoch":     {previous: batch(1, 0, 4), next: batch(1, 1, 5), want: false},
+		"no epoch":          {previous: batch(1, -1, 4), next: batch(1, -1, 5), want: false},
+		"the same sequence": {previous: batch(1, 0, 4), next: batch(1, 0, 4), want: false},
 	} {
 		if got := Continues(test.previous, test.next); got != test.want {
 			t.Errorf("%s: %v", name, got)
@@ -83,8 +89,18 @@ func TestTable_Prepare_EmptiedMarker(t *testing.T) {
 func TestTable_LastStableOffset_RemembersTheLargestHighWatermark(t *testing.T) {
 	var table Table
 	for _, highWatermark := range []int64{5, 3} {
-		if got := table.LastStableOffset(highWatermark); got != highWatermark || table.seen.Load() != 5 {
-			t.Errorf("at %d: last stable offset %d, largest high watermark %d", highWatermark, got, table.seen.Load())
+		if got := table.LastStableOffset(highWatermark); got != highWatermark || table.highWatermark.Load() != 5 {
+			t.Errorf("at %d: last stable offset %d, largest high watermark %d", highWatermark, got, table.highWatermark.Load())
 		}
+	}
+}
+
+func TestCheckVerified_ASnapshotHidesNoMarker(t *testing.T) {
+	table := tableAfter(t, "batch producer=1 txn", "marker producer=1", "snapshot")
+	if got := step(t, table, strings.Fields("batch producer=1 sequence=1 txn verified=1")); !strings.Contains(got, "InvalidTxnState") {
+		t.Errorf("verified before the marker: %s", got)
+	}
+	if got := step(t, table, strings.Fields("batch producer=1 sequence=1 txn verified=2")); got != "at 2" {
+		t.Errorf("verified after the marker: %s", got)
 	}
 }

@@ -6,6 +6,14 @@ import (
 	"sluice/protocol/record"
 )
 
+// Three searches read the log backwards for batches that the table lacks. Each replays what it finds
+// into an empty table, so the rules of Prepare and Apply decide as they do for any other batch.
+//
+//	search            the table lacks the batches because        it reads back from
+//	Search            Trim has removed the entry                 the end of the log
+//	recallBeforeNote  the entry was made from a note             the note's last offset
+//	DuplicateBefore   newer ones have filled the window          the last change of leader
+
 const (
 	// One Search reads the headers of at most so many batches, and of batches with at most so many bytes,
 	// because the partition's appends wait for it.
@@ -31,6 +39,7 @@ func (t *Table) MayHaveForgotten(b record.Batch) bool {
 			return false
 		}
 	case e.epoch != b.ProducerEpoch():
+		// The batch is fenced or begins an epoch, whatever came before.
 		return false
 	case e.window.count > 0:
 		// A follower does not search, so it knows a producer that has returned only by its newer batches.
@@ -62,21 +71,26 @@ func (t *Table) Search(b record.Batch, read Reader) (sure bool, err error) {
 		return false, err
 	}
 	found, known := replayed.producers[s.producer], t.producers[s.producer]
+	onlyMarkerKnown := known != nil && known.window.count == 0
 	switch {
-	case known != nil && known.window.count == 0 && b.BaseSequence() > 0 && s.missedBatches(found, t.forgotten.from):
-		// A marker has made the entry. With its empty window, the table would refuse the next sequence.
+	case onlyMarkerKnown && b.BaseSequence() > 0 && s.missedBatches(found, t.forgotten.from):
+		// With the entry's empty window, the table would refuse the next sequence. Its markerBound
+		// goes too, so CheckVerified cannot tell if that marker has overtaken b.
 		delete(t.producers, s.producer)
 		return false, nil
 	case found == nil:
+		// The producer is new only if the search has seen every offset at which it could have been.
 		return s.to <= t.forgotten.from, nil
 	case known != nil:
+		// Compaction may have removed batches or markers that the entry knows, so the log may only
+		// extend its window.
 		if found.epoch == known.epoch && found.window.count > known.window.count {
 			known.window = found.window
 		}
 	case found.window.count == 0 && s.blocked:
 		// Only a marker was in reach. With an empty window, the table would refuse the next sequence.
 		return false, nil
-	case found.txnFirstOffset != noTxn:
+	case found.inTransaction():
 		// The table has no record of this transaction, so its marker would corrupt the last stable offset.
 		return false, nil
 	default:
@@ -92,13 +106,17 @@ func (t *Table) recallBeforeNote(b record.Batch, read Reader) bool {
 	if e == nil || e.window.count == 0 {
 		return false
 	}
-	s := search{producer: b.ProducerID(), to: e.lastMarkerOffset + 1}
-	replayed, err := s.run(read, e.lastMarkerOffset)
+	s := search{producer: b.ProducerID(), to: e.markerBound + 1}
+	replayed, err := s.run(read, e.markerBound)
 	if err != nil {
 		return false // the search from the end reports it, if it gets that far
 	}
 	older := replayed.producers[s.producer]
-	if older == nil || older.epoch != e.epoch || !follows(older.window.lastSeq(), e.window.batches[e.window.start].firstSeq()) {
+	if older == nil {
+		return false
+	}
+	// Batches of another epoch, or from before a gap, would pass for the originals of other records.
+	if older.epoch != e.epoch || !follows(older.window.lastSeq(), e.window.batches[e.window.start].firstSeq()) {
 		return false
 	}
 	for a := range e.window.all {
@@ -115,8 +133,10 @@ func (t *Table) recallBeforeNote(b record.Batch, read Reader) bool {
 // owes it a response, it can therefore fill the window on the new one. It would then retry in vain until its
 // delivery timeout, and send nothing else to the partition.
 func (t *Table) DuplicateBefore(offset int64, b record.Batch, read Reader) (d Duplicate, found bool) {
-	// Otherwise the window is still that of the offset, or the batch follows a gap. A search would find nothing.
-	if e := t.producers[b.ProducerID()]; e == nil || e.lastOffset() < offset || b.BaseSequence() > e.window.lastSeq() {
+	e := t.producers[b.ProducerID()]
+	windowMoved := e != nil && e.lastOffset() >= offset
+	// The partition's appends wait for a search, so none starts unless b can have left the window.
+	if !windowMoved || b.BaseSequence() > e.window.lastSeq() {
 		return Duplicate{}, false
 	}
 	s := search{producer: b.ProducerID(), to: offset}
@@ -169,7 +189,8 @@ func (s *search) goesOn(from int64) bool {
 	epoch := s.found[len(s.found)-1].epoch
 	batches := 0
 	for _, u := range s.found {
-		if u.epoch != epoch || !u.marker && u.batch.firstSeq() == 0 {
+		beginsEpoch := !u.marker && u.batch.firstSeq() == 0
+		if u.epoch != epoch || beginsEpoch {
 			return false
 		}
 		if !u.marker {
@@ -208,7 +229,7 @@ func (s *search) readBack(read Reader, from int64) error {
 			return true, nil
 		}
 		u, _, _, err := none.Prepare(h, record.Replication, 0)
-		if u.has {
+		if u.hasProducer {
 			found = append(found, u)
 		}
 		return true, err

@@ -379,12 +379,12 @@ func TestDuplicateBefore_SearchesOnlyIfTheWindowHasMoved(t *testing.T) {
 		offset          int64
 		found, searches bool
 	}{
-		"pushed out by one batch": {5, 1, 6, true, true},
-		"pushed out earlier":      {5, 0, 6, false, true},
-		"overlaps the last batch": {5, 6, 6, false, true},
-		"no batch since":          {5, 1, 7, false, false},
-		"after a gap":             {5, 8, 6, false, false},
-		"an unknown producer":     {6, 1, 6, false, false},
+		"pushed out by one batch": {id: 5, sequence: 1, offset: 6, found: true, searches: true},
+		"pushed out earlier":      {id: 5, sequence: 0, offset: 6, found: false, searches: true},
+		"overlaps the last batch": {id: 5, sequence: 6, offset: 6, found: false, searches: true},
+		"no batch since":          {id: 5, sequence: 1, offset: 7, found: false, searches: false},
+		"after a gap":             {id: 5, sequence: 8, offset: 6, found: false, searches: false},
+		"an unknown producer":     {id: 6, sequence: 1, offset: 6, found: false, searches: false},
 	} {
 		h := &history{t: t}
 		h.write(5, 0, 1, 2, 3, 4, 5, 6)
@@ -415,7 +415,11 @@ func TestNotes_KeepWhatVerifiesATransaction(t *testing.T) {
 }
 
 func TestNotes_KeepTheNewestWithinTheirLimits(t *testing.T) {
-	for _, c := range []struct{ lists, each, limit, want int }{{1, 10, 4, 4}, {5, 2, 4, 4}, {100, 1, 1000, maxNoteLists}} {
+	for _, c := range []struct{ lists, each, limit, want int }{
+		{lists: 1, each: 10, limit: 4, want: 4},
+		{lists: 5, each: 2, limit: 4, want: 4},
+		{lists: 100, each: 1, limit: 1000, want: maxNoteLists},
+	} {
 		var ns notes
 		id := record.ProducerID(1000)
 		for range c.lists {

@@ -105,7 +105,7 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 		}
 		e.lastTimestampMs = last.timestampMs
 		e.coordinatorEpoch = int32(binary.BigEndian.Uint32(b[34:]))
-		e.lastMarkerOffset = endOffset - 1 // as far as is known
+		e.markerBound = endOffset - 1 // the snapshot does not say where the last marker is
 		if first := int64(binary.BigEndian.Uint64(b[38:])); first >= 0 {
 			e.txnFirstOffset = first
 		}
@@ -117,7 +117,7 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 			continue
 		}
 		t.insert(id, e)
-		if e.txnFirstOffset != noTxn {
+		if e.inTransaction() {
 			t.txns.begin(e.txnFirstOffset)
 		}
 	}

@@ -30,13 +30,13 @@ func TestTable_Load_ChecksTheHeader(t *testing.T) {
 		snapshot []byte
 		corrupt  bool
 	}{
-		"empty":              {snapshotOf(1, 0, 0), false},
-		"one byte":           {[]byte{0}, true},
-		"another version":    {snapshotOf(2, 0, 0), true},
-		"a negative count":   {snapshotOf(1, -1, 0), true},
-		"a missing entry":    {snapshotOf(1, 2, 1), true},
-		"the most entries":   {snapshotOf(1, maxSnapshotEntries, maxSnapshotEntries), false},
-		"one entry too many": {snapshotOf(1, maxSnapshotEntries+1, maxSnapshotEntries+1), true},
+		"empty":              {snapshot: snapshotOf(1, 0, 0), corrupt: false},
+		"one byte":           {snapshot: []byte{0}, corrupt: true},
+		"another version":    {snapshot: snapshotOf(2, 0, 0), corrupt: true},
+		"a negative count":   {snapshot: snapshotOf(1, -1, 0), corrupt: true},
+		"a missing entry":    {snapshot: snapshotOf(1, 2, 1), corrupt: true},
+		"the most entries":   {snapshot: snapshotOf(1, maxSnapshotEntries, maxSnapshotEntries), corrupt: false},
+		"one entry too many": {snapshot: snapshotOf(1, maxSnapshotEntries+1, maxSnapshotEntries+1), corrupt: true},
 	} {
 		var table Table
 		err := table.Load(test.snapshot, 10, 1, 1)

@@ -1,8 +1,3 @@
-// Package producer holds a partition's producer state: recent sequence numbers for duplicate
-// detection, epochs for fencing, and open transactions.
-//
-// Prepare validates a batch without side effects, and Apply records it after the append. Callers
-// serialize access to a Table; only LastStableOffset may run concurrently.
 package producer
 
 import (
@@ -27,12 +22,15 @@ type State struct {
 
 // entry is one producer's state.
 type entry struct {
-	window           window
-	lastTimestampMs  int64
-	txnFirstOffset   int64 // noTxn if no transaction is open
-	lastMarkerOffset int64 // of the last marker since the log was opened, or a note's lastOffset, or noTxn
-	coordinatorEpoch int32
-	epoch            record.ProducerEpoch
+	window          window // empty if only markers are known in this epoch
+	lastTimestampMs int64  // of the last batch or marker; expiry counts from it
+	txnFirstOffset  int64  // listed in transactions.open, or noTxn if no transaction is open
+	// markerBound is at or above the offset of the producer's last known marker, or record.NoOffset.
+	// A marker sets it exactly. A note and a snapshot lack that offset, and give the last one that
+	// they cover: a bound that is too high can refuse a batch, but cannot let a late one in.
+	markerBound      int64
+	coordinatorEpoch int32                // of the last marker, or noCoordinatorEpoch
+	epoch            record.ProducerEpoch // of the last batch or marker
 }
 
 const (
@@ -41,10 +39,16 @@ const (
 )
 
 func newEntry() *entry {
-	return &entry{epoch: record.NoProducerEpoch, coordinatorEpoch: noCoordinatorEpoch, txnFirstOffset: noTxn, lastMarkerOffset: noTxn, lastTimestampMs: record.NoTimestamp}
+	return &entry{
+		epoch: record.NoProducerEpoch, coordinatorEpoch: noCoordinatorEpoch,
+		txnFirstOffset: noTxn, markerBound: record.NoOffset, lastTimestampMs: record.NoTimestamp,
+	}
 }
 
-// enter switches to epoch, and clears the sequence window if it differs.
+func (e *entry) inTransaction() bool { return e.txnFirstOffset != noTxn }
+
+// enter switches to epoch. Sequences restart in each epoch, so the old window would take new batches
+// for duplicates.
 func (e *entry) enter(epoch record.ProducerEpoch) {
 	if e.epoch != epoch {
 		e.window.clear()
@@ -52,18 +56,19 @@ func (e *entry) enter(epoch record.ProducerEpoch) {
 	}
 }
 
+// expired is false during a transaction, however old: its marker needs the entry to end it.
 func (e *entry) expired(nowMs, expirationMs int64) bool {
-	return e.txnFirstOffset == noTxn && nowMs-e.lastTimestampMs >= expirationMs
+	return !e.inTransaction() && nowMs-e.lastTimestampMs >= expirationMs
 }
 
 // Table is a log's producer state up to EndOffset. Only LastStableOffset is safe for concurrent
 // use.
 type Table struct {
-	producers map[record.ProducerID]*entry   // nil while empty
-	expected  map[record.ProducerID]expected // for producers without an entry; nil while empty
-	txns      transactions
-	end       int64
-	seen      atomic.Int64 // the largest high watermark passed to LastStableOffset
+	producers     map[record.ProducerID]*entry   // nil while empty
+	expected      map[record.ProducerID]expected // for producers without an entry; nil while empty
+	txns          transactions
+	end           int64        // see EndOffset
+	highWatermark atomic.Int64 // the largest one passed to LastStableOffset
 
 	forgotten forgotten // covers every producer that Trim has removed and that has not expired since
 	limit     int       // see SetLimit
@@ -82,7 +87,7 @@ func (t *Table) Reset(offset int64) {
 	t.forgotten = forgotten{}
 	t.txns.open, t.txns.ended = nil, nil
 	t.txns.publish()
-	t.seen.Store(0)
+	t.highWatermark.Store(0)
 }
 
 // TakeOver moves from's state into t, atomically for LastStableOffset. from must not be used
@@ -92,7 +97,7 @@ func (t *Table) TakeOver(from *Table) {
 	t.forgotten = from.forgotten
 	t.trimmed += from.trimmed
 	t.txns.open, t.txns.ended = from.txns.open, from.txns.ended
-	t.seen.Store(0)
+	t.highWatermark.Store(0)
 	t.txns.publish()
 }
 
@@ -111,12 +116,12 @@ const ResetID record.ProducerID = math.MaxInt64
 
 // Apply records an appended batch. ended is true if it completed a transaction.
 func (t *Table) Apply(u Update) (c Completed, ended bool) {
-	if !u.has {
+	if !u.hasProducer {
 		return Completed{}, false
 	}
 	if u.marker && u.id == ResetID {
 		// An open transaction still needs its entry, to end.
-		maps.DeleteFunc(t.producers, func(_ record.ProducerID, e *entry) bool { return e.txnFirstOffset == noTxn })
+		maps.DeleteFunc(t.producers, func(_ record.ProducerID, e *entry) bool { return !e.inTransaction() })
 		t.forgotten = forgotten{}
 		return Completed{}, false
 	}
@@ -129,34 +134,41 @@ func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	// every later one after forgetting the producer again.
 	delete(t.expected, u.id)
 	if len(t.txns.ended) > 0 {
-		t.txns.forget(t.seen.Load())
+		t.txns.dropReplicated(t.highWatermark.Load())
 	}
 	e.enter(u.epoch)
 	e.lastTimestampMs = u.batch.timestampMs
 	if u.marker {
-		e.coordinatorEpoch, e.lastMarkerOffset = u.coordinator, u.batch.lastOffset
-		if e.txnFirstOffset == noTxn {
-			return Completed{}, false
-		}
-		c = Completed{ProducerID: u.id, FirstOffset: e.txnFirstOffset, LastOffset: u.batch.lastOffset, Aborted: !u.commit}
-		e.txnFirstOffset = noTxn
-		c.LastStableOffset = t.txns.end(c.FirstOffset, c.LastOffset, t.seen.Load())
-		return c, true
+		return t.applyMarker(e, u)
 	}
 	e.window.add(u.batch)
-	if u.txn && e.txnFirstOffset == noTxn {
+	// Only the first batch opens the transaction: its marker releases only one offset.
+	if u.txn && !e.inTransaction() {
 		e.txnFirstOffset = u.batch.firstOffset()
 		t.txns.begin(e.txnFirstOffset)
 	}
 	return Completed{}, false
 }
 
+func (t *Table) applyMarker(e *entry, u Update) (c Completed, ended bool) {
+	e.coordinatorEpoch = u.coordinatorEpoch
+	e.markerBound = u.batch.lastOffset
+	if !e.inTransaction() {
+		// The coordinator has repeated the marker, or the transaction wrote nothing here.
+		return Completed{}, false
+	}
+	c = Completed{ProducerID: u.id, FirstOffset: e.txnFirstOffset, LastOffset: u.batch.lastOffset, Aborted: !u.commit}
+	e.txnFirstOffset = noTxn
+	c.LastStableOffset = t.txns.end(c.FirstOffset, c.LastOffset, t.highWatermark.Load())
+	return c, true
+}
+
 // LastStableOffset is the smaller of the high watermark and the first offset of the oldest
 // transaction that is open, or whose marker is at or above the high watermark.
 func (t *Table) LastStableOffset(highWatermark int64) int64 {
 	for {
-		seen := t.seen.Load()
-		if seen >= highWatermark || t.seen.CompareAndSwap(seen, highWatermark) {
+		seen := t.highWatermark.Load()
+		if seen >= highWatermark || t.highWatermark.CompareAndSwap(seen, highWatermark) {
 			return min(highWatermark, t.txns.firstUnstable(highWatermark))
 		}
 	}

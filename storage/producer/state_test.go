@@ -112,8 +112,8 @@ func apply(t *testing.T, table *Table, builder *record.Builder, origin record.Or
 	}
 	u, d, duplicate, err := table.Prepare(b, origin, version)
 	if b.IsTransactional() && !b.IsControl() && !duplicate {
-		if unverified := table.CheckVerified(b, origin, v); unverified != nil {
-			err = unverified
+		if txnErr := table.CheckVerified(b, origin, v); txnErr != nil {
+			err = txnErr
 		}
 	}
 	if err != nil {
@@ -134,7 +134,13 @@ func apply(t *testing.T, table *Table, builder *record.Builder, origin record.Or
 func TestWindow_FirstSequence(t *testing.T) {
 	for _, test := range []struct {
 		last, delta, want int32
-	}{{0, 0, 0}, {5, 2, 3}, {0, 1, math.MaxInt32}, {1, 3, math.MaxInt32 - 1}, {math.MaxInt32, 0, math.MaxInt32}} {
+	}{
+		{last: 0, delta: 0, want: 0},
+		{last: 5, delta: 2, want: 3},
+		{last: 0, delta: 1, want: math.MaxInt32},
+		{last: 1, delta: 3, want: math.MaxInt32 - 1},
+		{last: math.MaxInt32, delta: 0, want: math.MaxInt32},
+	} {
 		if got := (appended{lastSeq: test.last, offsetDelta: test.delta}).firstSeq(); got != test.want {
 			t.Errorf("last %d, delta %d: first %d, want %d", test.last, test.delta, got, test.want)
 		}
@@ -203,7 +209,11 @@ func TestSnapshots_Files(t *testing.T) {
 		offset, want int64
 		sequence     int32
 		ok           bool
-	}{{9, 2, 1, true}, {1, 1, 0, true}, {0, 0, 0, false}} {
+	}{
+		{offset: 9, want: 2, sequence: 1, ok: true},
+		{offset: 1, want: 1, sequence: 0, ok: true},
+		{offset: 0, want: 0, sequence: 0, ok: false},
+	} {
 		ok, err := s.LoadLatest(&table, test.offset, 1, 100)
 		if err != nil || ok != test.ok || table.EndOffset() != test.want || ok && table.Active()[0].LastSequence != test.sequence {
 			t.Errorf("up to %d: %v %v, at %d, %+v", test.offset, ok, err, table.EndOffset(), table.Active())
@@ -260,7 +270,7 @@ func TestTransactions_Many(t *testing.T) {
 	var table Table
 	const transactions = 200_000
 	for i := range int64(transactions) {
-		u := Update{id: 1, has: true, batch: appended{lastOffset: 2 * i}, txn: true}
+		u := Update{id: 1, hasProducer: true, batch: appended{lastOffset: 2 * i}, txn: true}
 		table.Apply(u)
 		u.batch.lastOffset, u.marker, u.commit = 2*i+1, true, true
 		if _, ended := table.Apply(u); !ended {
@@ -274,7 +284,7 @@ func TestTransactions_Many(t *testing.T) {
 		}
 	}
 	table.LastStableOffset(2*transactions - 1)
-	table.Apply(Update{id: 2, has: true, batch: appended{lastOffset: 2 * transactions}})
+	table.Apply(Update{id: 2, hasProducer: true, batch: appended{lastOffset: 2 * transactions}})
 	if n := len(table.txns.ended); n != 1 {
 		t.Errorf("%d markers are remembered, 1 is above the high watermark", n)
 	}

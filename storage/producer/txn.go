@@ -10,12 +10,12 @@ import (
 // transactions tracks the transactions that hold back the last stable offset: open ones, and those
 // with a possibly unreplicated marker. Readers use the published snapshot.
 type transactions struct {
-	open      []int64 // first offsets, ascending
-	ended     []endedTxn
-	published atomic.Pointer[unstable]
+	open      []int64                  // first offsets, ascending
+	ended     []endedTxn               // in the order of their markers
+	published atomic.Pointer[unstable] // replaced after each change of open or ended
 }
 
-// endedTxn is in the order of markers.
+// endedTxn is a transaction whose marker is in the log.
 type endedTxn struct {
 	firstOffset int64
 	lastOffset  int64 // of the marker
@@ -56,9 +56,9 @@ func countBelow(ended []endedTxn, offset int64) int {
 	return i
 }
 
-// forget drops the markers below the high watermark once many have accumulated, as after opening a
-// log.
-func (x *transactions) forget(highWatermark int64) {
+// dropReplicated drops the markers below the high watermark once many have accumulated, as after
+// opening a log.
+func (x *transactions) dropReplicated(highWatermark int64) {
 	const many = 64
 	if n := x.replicated(highWatermark); n > many {
 		x.ended = slices.Clone(x.ended[n:])
@@ -82,6 +82,7 @@ func (x *transactions) firstUnstable(highWatermark int64) int64 {
 		return math.MaxInt64
 	}
 	first := u.firstOpen
+	// A marker at or above the high watermark may still be truncated, so consumers cannot rely on it.
 	for _, e := range u.ended[countBelow(u.ended, highWatermark):] {
 		first = min(first, e.firstOffset)
 	}

@@ -89,5 +89,5 @@ func (w *window) lacksOlder(sequence int32) bool {
 
 // follows reports whether a sequence is the successor of last. 0 follows MaxInt32.
 func follows(last, next int32) bool {
-	return int64(next) == int64(last)+1 || next == 0 && last == math.MaxInt32
+	return int64(next) == int64(last)+1 || (next == 0 && last == math.MaxInt32)
 }
