@@ -47,6 +47,9 @@ type Markers struct {
 //  1. Append the PrepareCommit or PrepareAbort record and wait for it to commit.
 //  2. Write the markers, retrying with backoff.
 //  3. Append the CompleteCommit or CompleteAbort record.
+//
+// A marker cannot be taken back. If it preceded the commit of step 1, the next coordinator could find
+// the transaction Ongoing, and abort on some partitions what is committed on others.
 func (m *Machine) decide(id string, next *state, c *completion) machine.Effects {
 	return machine.Effects{
 		Records: []machine.Record{m.record(id, next)},
@@ -54,24 +57,26 @@ func (m *Machine) decide(id string, next *state, c *completion) machine.Effects 
 	}
 }
 
+// settled continues decide once its record is committed, or the wait for that has failed.
 func (m *Machine) settled(nowMs int64, id string, decided *state, c *completion, err error) machine.Effects {
 	t := m.transactions[id]
 	if t == nil || t.state != decided {
 		return machine.Effects{} // a reload has replaced this state
 	}
 	if err != nil {
-		// The record may still commit, so keep waiting for it.
+		// The record may still commit, and a prepared transaction has no timeout. Without another
+		// wait, nothing would write its markers.
 		answers := c.answer(Outcome{Err: machine.OperationError(err)})
 		return machine.Effects{
 			Answers: answers,
 			Settled: func(nowMs int64, err error) machine.Effects { return m.settled(nowMs, id, decided, c, err) },
 		}
 	}
-	return m.complete(nowMs, t, c)
+	return m.beginMarkers(nowMs, t, c)
 }
 
-// complete writes the markers of a decided transaction.
-func (m *Machine) complete(nowMs int64, t *transaction, c *completion) machine.Effects {
+// beginMarkers writes the markers of a decided transaction.
+func (m *Machine) beginMarkers(nowMs int64, t *transaction, c *completion) machine.Effects {
 	t.completion = c
 	c.unmarked = t.partitions
 	c.answerAtMs, c.backoffMs = nowMs+markerWaitMs, minRetryBackoffMs
@@ -96,7 +101,11 @@ func (m *Machine) nextMarkers(t *transaction) Markers {
 // others succeeded or failed permanently.
 func (m *Machine) MarkersWritten(nowMs int64, transactionalID string, attempt uint64, left Partitions) machine.Effects {
 	t := m.transactions[transactionalID]
-	if t == nil || t.completion == nil || t.completion.attempt != attempt {
+	if t == nil || t.completion == nil {
+		return machine.Effects{}
+	}
+	if t.completion.attempt != attempt {
+		// The result may be that of an earlier transaction, and would complete this one without markers.
 		return machine.Effects{}
 	}
 	c := t.completion
@@ -104,6 +113,7 @@ func (m *Machine) MarkersWritten(nowMs int64, transactionalID string, attempt ui
 	if len(left) == 0 {
 		return m.finish(nowMs, t)
 	}
+	// Retries have no limit: a partition without its marker blocks its read_committed consumers.
 	m.retryLater(nowMs, t)
 	return machine.Effects{}
 }
@@ -151,7 +161,7 @@ func (m *Machine) advanceCompletion(nowMs int64, t *transaction) machine.Effects
 // response need not wait for it: later records commit after it, and a new coordinator that lacks it
 // rewrites the markers.
 func (m *Machine) finish(nowMs int64, t *transaction) machine.Effects {
-	m.retryLater(nowMs, t)
+	m.retryLater(nowMs, t) // in case the log refuses the record; replaying it cancels the timer
 	return machine.Effects{
 		Answers: t.completion.answer(t.completion.outcome), AtOnce: true,
 		Records: []machine.Record{m.record(t.id, t.completed(nowMs))},

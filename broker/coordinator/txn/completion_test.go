@@ -12,7 +12,7 @@ func committing(t *testing.T) (*harness, machine.Token) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 	h.manual = true
-	token, err := h.end(id, p, true, true)
+	token, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	return h, token
 }
@@ -50,7 +50,7 @@ func TestCompletion_IgnoresLateEvents(t *testing.T) {
 		p := h.mustInit(id)
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 		h.holdCommits = true
-		_, err := h.end(id, p, true, true)
+		_, err := h.end(id, p, withCommit, clientV2)
 		h.wantErr(err, nil)
 		loaded := h.m.Loaded(h.nowMs)
 		for range 2 { // the second tombstone finds nothing

@@ -49,14 +49,17 @@ func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
 	case t.producerID != req.Producer.ID:
 		return nil, kerr.InvalidProducerIDMapping
 	case t.epoch != req.Producer.Epoch:
+		// A replaced producer would otherwise end its successor's transaction.
 		return nil, kerr.ProducerFenced
-	case t.status.deciding():
+	case t.status.prepared():
 		return nil, kerr.ConcurrentTransactions
 	case t.status == Ongoing:
 		next := t.decided(nowMs, req.Commit)
-		next.clientTransactionVersion, next.nextProducerID = 0, record.NoProducerID
+		next.clientTransactionVersion = 0
+		next.nextProducerID = record.NoProducerID
 		return next, nil
-	case t.status == CompleteCommit && req.Commit, t.status == CompleteAbort && !req.Commit:
+	case t.status.completedAs(req.Commit):
+		// The response was lost. An error would tell the client that its transaction has failed.
 		return nil, nil
 	}
 	return nil, kerr.InvalidTxnState
@@ -64,39 +67,52 @@ func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
 
 // endV2 returns the prepared state for a version 2 client, or nil for a retry. Each EndTxn bumps
 // the epoch, which distinguishes a retry from the next request.
+//
+//	                in the current epoch          in the epoch before
+//	status          commit             abort      commit           abort
+//	Empty           INVALID_TXN_STATE  prepared   PRODUCER_FENCED  PRODUCER_FENCED
+//	Ongoing         prepared           prepared   PRODUCER_FENCED  PRODUCER_FENCED
+//	CompleteCommit  INVALID_TXN_STATE  prepared   nil              INVALID_TXN_STATE
+//	CompleteAbort   INVALID_TXN_STATE  prepared   PRODUCER_FENCED  nil
 func (t *transaction) endV2(nowMs int64, req EndRequest) (*state, error) {
+	// After the last usable epoch comes epoch 0 of a new producer id.
 	rotated := t.prevProducerID == req.Producer.ID && req.Producer.Epoch == lastUsableEpoch && t.epoch == 0
-	again := rotated || int32(t.epoch) == int32(req.Producer.Epoch)+1
+	inEpochBefore := rotated || int32(t.epoch) == int32(req.Producer.Epoch)+1
+	// Once the next transaction is Ongoing, a delayed copy of the request would end that one.
+	isRetry := inEpochBefore && (t.status == CompleteCommit || t.status == CompleteAbort)
 	switch {
-	case t.status.deciding():
+	case t.status.prepared():
+		// Some partitions may have their marker, so the decision must stand.
 		return nil, kerr.ConcurrentTransactions
 	case t.producerID != req.Producer.ID && !rotated:
 		return nil, kerr.InvalidProducerIDMapping
-	case t.epoch != req.Producer.Epoch && (!again || t.status == Ongoing || t.status == Empty):
+	case t.epoch != req.Producer.Epoch && !isRetry:
 		return nil, kerr.ProducerFenced
 	case t.status == Ongoing:
 		return t.endAndBump(nowMs, req.Commit, req.NewProducerID)
-	case again && (t.status == CompleteCommit && req.Commit || t.status == CompleteAbort && !req.Commit):
+	case isRetry && t.status.completedAs(req.Commit):
 		return nil, nil
-	case again && t.status == CompleteAbort:
+	case isRetry && t.status == CompleteAbort:
 		// The coordinator has aborted the transaction, as after a timeout. Clients recover from this
 		// error, but INVALID_TXN_STATE is fatal to them.
 		return nil, kerr.ProducerFenced
-	case again || req.Commit:
+	case isRetry || req.Commit:
 		return nil, kerr.InvalidTxnState
 	}
 	// The client aborts a transaction that never reached the coordinator. The bump fences requests
 	// in flight.
 	next, err := t.endAndBump(nowMs, false, req.NewProducerID)
 	if err == nil {
-		next.startMs, next.partitions = nowMs, nil
+		next.startMs = nowMs
+		next.partitions = nil
 	}
 	return next, err
 }
 
 func (t *transaction) decided(nowMs int64, commit bool) *state {
 	next := t.change()
-	next.status, next.updatedMs = PrepareAbort, nowMs
+	next.updatedMs = nowMs
+	next.status = PrepareAbort
 	if commit {
 		next.status = PrepareCommit
 	}
@@ -104,7 +120,7 @@ func (t *transaction) decided(nowMs int64, commit bool) *state {
 }
 
 // endAndBump returns the prepared state with the next epoch, and a new producer id if epochs are
-// exhausted.
+// exhausted. The markers carry that epoch, so each log then refuses the transaction's late batches.
 func (t *transaction) endAndBump(nowMs int64, commit bool, newProducerID record.ProducerID) (*state, error) {
 	next := t.decided(nowMs, commit)
 	next.nextProducerID = record.NoProducerID
@@ -122,7 +138,8 @@ func (t *transaction) endAndBump(nowMs int64, commit bool, newProducerID record.
 	return next, nil
 }
 
-// fence returns the state that aborts an open transaction and fences its producer.
+// fence returns the state that aborts an open transaction and fences its producer. The producer
+// does not know of the abort. In the same epoch it would go on, and commit only its later records.
 func (m *Machine) fence(nowMs int64, t *transaction, newProducerID record.ProducerID) (*state, error) {
 	if m.config().TransactionVersion >= record.TransactionsV2 {
 		return t.endAndBump(nowMs, false, newProducerID)
@@ -131,7 +148,9 @@ func (m *Machine) fence(nowMs int64, t *transaction, newProducerID record.Produc
 	if t.epoch < math.MaxInt16 {
 		next.epoch++
 	}
-	next.lastEpoch, next.clientTransactionVersion, next.nextProducerID = record.NoProducerEpoch, 0, record.NoProducerID
+	next.lastEpoch = record.NoProducerEpoch
+	next.clientTransactionVersion = 0
+	next.nextProducerID = record.NoProducerID
 	return next, nil
 }
 
@@ -141,6 +160,7 @@ const retryAbortMs = 1_000
 // timeOut aborts a transaction that exceeded its timeout.
 func (m *Machine) timeOut(nowMs int64, t *transaction) machine.Effects {
 	t.timedOut = true
+	// No client retries this abort if it fails. Replaying its record cancels the timer.
 	m.timers.Schedule(&t.timer, nowMs+retryAbortMs)
 	next, err := m.fence(nowMs, t, record.NoProducerID)
 	if err != nil {
@@ -153,7 +173,7 @@ func (m *Machine) timeOut(nowMs int64, t *transaction) machine.Effects {
 func (m *Machine) AbortTimedOut(nowMs int64, transactionalID string, newProducerID record.ProducerID) (machine.Effects, error) {
 	t := m.transactions[transactionalID]
 	if t == nil || !t.timedOut {
-		return machine.Effects{}, nil // decided meanwhile
+		return machine.Effects{}, nil // decided meanwhile; an open transaction is a later one
 	}
 	next, err := m.fence(nowMs, t, newProducerID)
 	if err != nil {

@@ -44,7 +44,7 @@ func TestV2_OnlyACompletedEndIsRetried(t *testing.T) {
 		{Empty, 1, machine.Producer{ID: 5}, kerr.ProducerFenced},
 	} {
 		h := seeded(t, 2, test.status, test.epoch)
-		_, err := h.end(id, test.sender, true, true)
+		_, err := h.end(id, test.sender, withCommit, clientV2)
 		h.wantErr(err, test.want)
 	}
 }
@@ -141,9 +141,45 @@ func TestList_ByDuration(t *testing.T) {
 	for _, test := range []struct {
 		longerMs, elapsedMs int64
 		want                int
-	}{{0, 0, 0}, {0, 1, 1}, {-1, -5, 1}} { // the clock has been set back in the last
+	}{
+		{longerMs: 0, elapsedMs: 0, want: 0},
+		{longerMs: 0, elapsedMs: 1, want: 1},
+		{longerMs: -1, elapsedMs: -5, want: 1},
+	} { // the clock has been set back in the last
 		if got := h.m.List(h.nowMs+test.elapsedMs, &Filter{longerMs: test.longerMs}); len(got) != test.want {
 			t.Errorf("%+v: %v", test, got)
 		}
+	}
+}
+
+// The rows are those of the table at endV2, and the two prepared states.
+func TestV2_EndInEachStatus(t *testing.T) {
+	const current, before = 7, 6 // epochs
+	invalid, fenced, concurrent := kerr.InvalidTxnState, kerr.ProducerFenced, kerr.ConcurrentTransactions
+	for status, want := range map[Status]struct{ commit, abort, commitBefore, abortBefore *kerr.Error }{
+		Empty:          {commit: invalid, commitBefore: fenced, abortBefore: fenced},
+		Ongoing:        {commitBefore: fenced, abortBefore: fenced},
+		CompleteCommit: {commit: invalid, abortBefore: invalid},
+		CompleteAbort:  {commit: invalid, commitBefore: fenced},
+		PrepareCommit:  {commit: concurrent, abort: concurrent, commitBefore: concurrent, abortBefore: concurrent},
+		PrepareAbort:   {commit: concurrent, abort: concurrent, commitBefore: concurrent, abortBefore: concurrent},
+	} {
+		t.Run(status.String(), func(t *testing.T) {
+			check := func(epoch record.ProducerEpoch, commit bool, want *kerr.Error) {
+				t.Helper()
+				h := seeded(t, 2, status, current)
+				_, err := h.end(id, machine.Producer{ID: 5, Epoch: epoch}, commit, clientV2)
+				h.wantErr(err, want)
+				next := machine.Producer{ID: 5, Epoch: current}
+				if err == nil {
+					next.Epoch = epoch + 1 // so a retry changes nothing
+				}
+				h.wantIdentity(id, next)
+			}
+			check(current, withCommit, want.commit)
+			check(current, withAbort, want.abort)
+			check(before, withCommit, want.commitBefore)
+			check(before, withAbort, want.abortBefore)
+		})
 	}
 }

@@ -24,7 +24,7 @@ func TestEnd_CommitAfterATimeoutIsFenced(t *testing.T) {
 			h.apply(e)
 		}
 		h.wantStatus(id, CompleteAbort)
-		_, err := h.end(id, p, true, true)
+		_, err := h.end(id, p, withCommit, clientV2)
 		h.wantErr(err, kerr.ProducerFenced)
 	}
 }
@@ -90,7 +90,7 @@ func TestLoaded_MarkersWaitUntilTheDecisionIsCommitted(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0, 1)), nil)
 	h.manual, h.holdCommits = true, true
-	_, err := h.end(id, p, true, true)
+	_, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	h.held = nil
 	h.reload()
@@ -115,9 +115,9 @@ func TestEnd_DelayedRequestDoesNotEndTheNextTransaction(t *testing.T) {
 		h := newHarness(t, 2)
 		first := h.mustInit(id)
 		h.wantErr(h.add(id, first, 2, parts("a", 0)), nil)
-		second := h.mustEnd(id, first, commit, true)
+		second := h.mustEnd(id, first, commit, clientV2)
 		h.wantErr(h.add(id, second, 2, parts("a", 0)), nil)
-		_, err := h.end(id, first, commit, true)
+		_, err := h.end(id, first, commit, clientV2)
 		h.wantErr(err, kerr.ProducerFenced)
 		h.wantStatus(id, Ongoing)
 	}

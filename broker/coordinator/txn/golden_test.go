@@ -41,7 +41,7 @@ func TestKafkaRecords_SameFromRequests(t *testing.T) {
 	p := h.mustInit("h1-id")
 	for _, commit := range []bool{true, false} {
 		h.wantErr(h.add("h1-id", p, 2, parts("h1-transactional", 0)), nil)
-		p = h.mustEnd("h1-id", p, commit, true)
+		p = h.mustEnd("h1-id", p, commit, clientV2)
 	}
 	for i, r := range kafkaRecords(t)[:len(h.log)] {
 		kafka, err := h.m.Parse(r.Key, r.Value)

@@ -245,6 +245,12 @@ func (h *harness) add(id string, p machine.Producer, version int16, partitions .
 	return err
 }
 
+// The arguments commit and v2 of end and mustEnd.
+const (
+	withCommit, withAbort = true, false
+	clientV2, clientV1    = true, false
+)
+
 // end sends EndTxn and returns its token; the answer may come later.
 func (h *harness) end(id string, p machine.Producer, commit, v2 bool) (machine.Token, error) {
 	h.t.Helper()

@@ -39,7 +39,8 @@ func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Tok
 		return m.initNew(nowMs, req, token)
 	}
 	switch {
-	case t.status.deciding():
+	case t.status.prepared():
+		// The state Empty would drop the partitions that still need their markers.
 		return machine.Effects{}, kerr.ConcurrentTransactions
 	case req.Current != nil && !t.belongsTo(*req.Current):
 		return m.ConfirmRejection(t.id, *req.Current, kerr.ProducerFenced), kerr.ProducerFenced
@@ -47,6 +48,7 @@ func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Tok
 		// The sender would be fenced after the abort too, and the current producer with it.
 		return m.ConfirmRejection(t.id, *req.Current, kerr.ProducerFenced), kerr.ProducerFenced
 	case t.status == Ongoing:
+		// Without an abort, the new producer's first commit would include these records.
 		next, err := m.fence(nowMs, t, req.NewProducerID)
 		if err != nil {
 			return machine.Effects{}, err
@@ -66,7 +68,8 @@ func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Tok
 // belongsTo reports whether p has the current producer id, or the previous one because it missed
 // the rotation at epoch exhaustion.
 func (s *state) belongsTo(p machine.Producer) bool {
-	return p.ID == s.producerID || p.ID == s.prevProducerID && p.Epoch >= lastUsableEpoch
+	missedRotation := p.ID == s.prevProducerID && p.Epoch >= lastUsableEpoch
+	return p.ID == s.producerID || missedRotation
 }
 
 // initNew is InitProducerID for a transactional id that is new, or was forgotten.

@@ -24,6 +24,8 @@ func (m *Machine) AddPartitions(nowMs int64, req AddRequest) (machine.Effects, e
 		return machine.Effects{}, nil
 	}
 	next := t.change()
+	// Only the first partitions set startMs. A coordinator that loads a compacted log has only the
+	// last record, and would otherwise extend the timeout.
 	if t.status != Ongoing {
 		next.partitions, next.startMs = nil, nowMs
 	}
@@ -39,7 +41,8 @@ func (t *transaction) check(p machine.Producer) error {
 	switch {
 	case t == nil:
 		return kerr.InvalidProducerIDMapping
-	case t.status.deciding():
+	case t.status.prepared():
+		// Going back to Ongoing would drop the decision, and the markers that are still due.
 		return kerr.ConcurrentTransactions
 	case t.producerID != p.ID:
 		return kerr.InvalidProducerIDMapping
@@ -59,9 +62,10 @@ func (m *Machine) VerifyPartition(transactionalID string, p machine.Producer, to
 		return kerr.InvalidProducerIDMapping
 	case t.epoch != p.Epoch:
 		return kerr.ProducerFenced
-	case t.status.deciding():
+	case t.status.prepared():
 		return kerr.ConcurrentTransactions
 	case t.status != Ongoing || !t.partitions.Contains(topic, partition):
+		// No marker would follow the batch.
 		return kerr.TransactionAbortable
 	}
 	return nil

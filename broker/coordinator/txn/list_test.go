@@ -15,7 +15,7 @@ func TestDescribeAndList(t *testing.T) {
 	h.wantErr(h.add("app-2", p, 2, parts("b", 1, 0), parts("a", 3)), nil)
 	q := h.mustInit("other")
 	h.wantErr(h.add("other", q, 2, parts("a", 3)), nil)
-	h.mustEnd("other", q, true, true)
+	h.mustEnd("other", q, withCommit, clientV2)
 	h.sleep(5_000)
 
 	d := h.m.Describe("app-2")

@@ -1,14 +1,3 @@
-// Package txn is the transaction coordinator's deterministic state machine. It manages producer ids
-// and epochs, transaction partitions, commit and abort decisions, and markers. States, error codes
-// and records follow Kafka 4.4 in both transaction protocols (version 2 is KIP-890). A Machine
-// serves one partition of __transaction_state and is not safe for concurrent use.
-//
-// Durable state changes only by replaying records, so an operation sees earlier uncommitted
-// decisions. Where Kafka returns CONCURRENT_TRANSACTIONS for those, the response here waits for its
-// own records to commit.
-//
-// Waiting requests, timers, the producer's previous epoch and marker progress are in memory only.
-// After a restart all of a prepared transaction's markers are written again, which is harmless.
 package txn
 
 import (
@@ -45,8 +34,8 @@ type Machine struct {
 
 	transactions map[string]*transaction
 	timers       timerheap.Heap[*transaction]
-	expiry       timer // the next check for expired transactional ids
-	attempt      uint64
+	expiry       timer  // the next check for expired transactional ids
+	attempt      uint64 // of the latest Markers; it only increases
 }
 
 // New returns an empty machine. Each operation calls config.
@@ -61,7 +50,7 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	m.attempt = uint64(nowMs) << 20 // distinguishes results meant for an earlier machine of this partition
 	var decided []string
 	for _, id := range m.ids() {
-		if m.transactions[id].status.deciding() {
+		if m.transactions[id].status.prepared() {
 			decided = append(decided, id)
 		}
 	}
@@ -73,11 +62,12 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 
 // resume schedules the markers of loaded decisions once they are known to be committed.
 func (m *Machine) resume(nowMs int64, decided []string, err error) machine.Effects {
-	if err != nil { // not yet
+	if err != nil {
+		// The next coordinator may lack an uncommitted decision, and decide otherwise.
 		return machine.Effects{Settled: func(nowMs int64, err error) machine.Effects { return m.resume(nowMs, decided, err) }}
 	}
 	for _, id := range decided {
-		if t := m.transactions[id]; t != nil && t.status.deciding() && t.completion == nil {
+		if t := m.transactions[id]; t != nil && t.status.prepared() && t.completion == nil {
 			t.completion = &completion{unmarked: t.partitions, retryAtMs: nowMs, backoffMs: minRetryBackoffMs}
 			m.scheduleCompletion(t)
 		}
@@ -120,6 +110,7 @@ func (m *Machine) expireIDs(nowMs int64) machine.Effects {
 	m.timers.Schedule(&m.expiry, nowMs+cfg.IDExpirationCheckMs)
 	var expired []string
 	for id, t := range m.transactions {
+		// A transaction in progress stays: nothing else knows which partitions need its markers.
 		if t.status.idle() && t.updatedMs <= nowMs-cfg.IDExpirationMs {
 			expired = append(expired, id)
 		}

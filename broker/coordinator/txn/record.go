@@ -140,7 +140,9 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 	case t.status != Ongoing:
 		m.timers.Cancel(&t.timer)
 		t.timedOut = false
-	case !wasOngoing: // else the timer is set, and may have moved with the clock since
+	case !wasOngoing:
+		// Only this timer ends the transaction of a producer that never returns. It is set once,
+		// because it may have moved with the clock since.
 		m.timers.Schedule(&t.timer, m.deadlineMs(t.state)+1)
 	}
 }

@@ -17,7 +17,7 @@ func TestRejection_ConfirmedUnlessFinal(t *testing.T) {
 	current := h.mustInit(id)
 	newer := machine.Producer{ID: current.ID, Epoch: current.Epoch + 1}
 	rotated := machine.Producer{ID: current.ID + 1}
-	commit := func(id string, p machine.Producer) error { _, err := h.end(id, p, true, true); return err }
+	commit := func(id string, p machine.Producer) error { _, err := h.end(id, p, withCommit, clientV2); return err }
 	add := func(id string, p machine.Producer) error { return h.add(id, p, 2, parts("a", 0)) }
 	recoverEpoch := func(id string, p machine.Producer) error { _, err := h.init(id, &p); return err }
 
@@ -58,12 +58,12 @@ func TestRejection_WhileMarkersAreWritten(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 0, parts("a", 0)), nil)
 	h.manual = true
-	token, err := h.end(id, p, true, false)
+	token, err := h.end(id, p, withCommit, clientV1)
 	h.wantErr(err, nil)
 
 	newer, records := machine.Producer{ID: p.ID, Epoch: p.Epoch + 1}, len(h.log)
 	h.wantErr(h.add(id, newer, 0, parts("a", 0)), kerr.ConcurrentTransactions)
-	_, err = h.end(id, newer, true, false)
+	_, err = h.end(id, newer, withCommit, clientV1)
 	h.wantErr(err, kerr.ProducerFenced)
 	if got := len(h.log) - records; got != 1 {
 		t.Errorf("wrote %d records, want 1 for PRODUCER_FENCED", got)

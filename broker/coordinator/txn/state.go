@@ -27,11 +27,19 @@ var transientStatusNames = [...]string{"Dead", "PrepareEpochFence"}
 
 func (s Status) String() string { return statusNames[s] }
 
-// deciding says that the outcome is fixed and markers are being written.
-func (s Status) deciding() bool { return s == PrepareCommit || s == PrepareAbort }
+// prepared says that the outcome is fixed and markers are being written.
+func (s Status) prepared() bool { return s == PrepareCommit || s == PrepareAbort }
 
 // idle reports whether no transaction is in progress.
 func (s Status) idle() bool { return s == Empty || s == CompleteCommit || s == CompleteAbort }
+
+// completedAs reports whether the last transaction is complete, and had that outcome.
+func (s Status) completedAs(commit bool) bool {
+	if commit {
+		return s == CompleteCommit
+	}
+	return s == CompleteAbort
+}
 
 // lastUsableEpoch is the last one that a producer may be given; the one above it is left to fence it.
 const lastUsableEpoch = math.MaxInt16 - 1
@@ -45,8 +53,8 @@ type state struct {
 	clientTransactionVersion   int16                // the client's, or the coordinator's if it aborted
 	timeoutMs                  int32
 	status                     Status
-	partitions                 Partitions
-	startMs, updatedMs         int64
+	partitions                 Partitions // those that need a marker; they only grow until the transaction is complete
+	startMs, updatedMs         int64      // the timeout counts from startMs, and the id's expiry from updatedMs
 }
 
 // exhausted says that the producer cannot be given another epoch.
@@ -65,7 +73,7 @@ type transaction struct {
 	*state
 	timer      timer       // the timeout while Ongoing, otherwise the completion's next step
 	timedOut   bool        // the timeout fired; startMs is unreliable after a clock change
-	completion *completion // nil while there is none
+	completion *completion // set once the decision is committed; the next record clears it
 }
 
 // identity is the producer as it is now.

@@ -40,7 +40,7 @@ func TestV12_TimeOut(t *testing.T) {
 		h.manual = false
 		h.wantStatus(id, CompleteAbort)
 		for _, v2 := range []bool{false, version >= 2} {
-			_, err := h.end(id, p, true, v2)
+			_, err := h.end(id, p, withCommit, v2)
 			h.wantErr(err, kerr.ProducerFenced)
 		}
 		h.wantErr(h.m.VerifyPartition(id, p, "a", 0), kerr.ProducerFenced)
@@ -123,7 +123,7 @@ func TestIDExpiry(t *testing.T) {
 	week := h.cfg.IDExpirationMs
 	h.sleep(week / 2)
 	h.wantErr(h.add("used", p, 2, parts("a", 0)), nil)
-	h.mustEnd("used", p, true, true)
+	h.mustEnd("used", p, withCommit, clientV2)
 	h.sleep(week/2 - 1)
 	h.manual = true
 	h.wantErr(h.add("open", open, 2, parts("a", 0)), nil)
@@ -177,7 +177,7 @@ func TestClockMoved_WhileMarkersAreTriedAgain(t *testing.T) {
 		p := h.mustInit(id)
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 		h.manual = true
-		token, err := h.end(id, p, true, true)
+		token, err := h.end(id, p, withCommit, clientV2)
 		h.wantErr(err, nil)
 		h.report(Partitions{parts("a", 0)})
 		h.nowMs += byMs
@@ -195,4 +195,16 @@ func TestClockMoved_WhileMarkersAreTriedAgain(t *testing.T) {
 			t.Errorf("by %d ms: not answered", byMs)
 		}
 	}
+}
+
+func TestTimeOut_CountsFromTheFirstPartitionAfterAReload(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit(id) // with a timeout of a minute
+	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
+	h.sleep(40_000)
+	h.wantErr(h.add(id, p, 2, parts("a", 1)), nil)
+	h.log = h.log[len(h.log)-1:] // compaction keeps only the last record
+	h.reload()
+	h.sleep(20_001)
+	h.wantStatus(id, CompleteAbort)
 }

@@ -21,7 +21,7 @@ func TestV1_CommitAndAbort(t *testing.T) {
 			if p.Epoch != 0 {
 				t.Fatalf("%+v", p)
 			}
-			_, err := h.end(id, p, commit, false)
+			_, err := h.end(id, p, commit, clientV1)
 			h.wantErr(err, kerr.InvalidTxnState)
 			h.wantErr(h.add(id, p, 0, parts("b", 2, 0), parts("a", 1)), nil)
 			h.wantErr(h.add(id, p, 0, parts("b", 1)), nil)
@@ -31,7 +31,7 @@ func TestV1_CommitAndAbort(t *testing.T) {
 				t.Error("partitions that are there were logged once more")
 			}
 			h.manual = true
-			token, err := h.end(id, p, commit, false)
+			token, err := h.end(id, p, commit, clientV1)
 			h.wantErr(err, nil)
 			want := []Markers{{
 				TransactionalID: id, Attempt: h.m.attempt, Producer: p, Commit: commit, TransactionVersion: 0,
@@ -43,7 +43,7 @@ func TestV1_CommitAndAbort(t *testing.T) {
 			if _, answered := h.answers[token]; answered {
 				t.Error("EndTxn is answered before its markers are written")
 			}
-			_, err = h.end(id, p, commit, false)
+			_, err = h.end(id, p, commit, clientV1)
 			h.wantErr(err, kerr.ConcurrentTransactions)
 			h.wantErr(h.add(id, p, 0, parts("a", 1)), kerr.ConcurrentTransactions)
 			h.report(nil)
@@ -51,19 +51,19 @@ func TestV1_CommitAndAbort(t *testing.T) {
 				t.Errorf("%+v", o)
 			}
 			h.manual = false
-			h.mustEnd(id, p, commit, false)
-			_, err = h.end(id, p, !commit, false)
+			h.mustEnd(id, p, commit, clientV1)
+			_, err = h.end(id, p, !commit, clientV1)
 			h.wantErr(err, kerr.InvalidTxnState)
-			_, err = h.end(id, machine.Producer{ID: p.ID, Epoch: p.Epoch + 1}, commit, false)
+			_, err = h.end(id, machine.Producer{ID: p.ID, Epoch: p.Epoch + 1}, commit, clientV1)
 			h.wantErr(err, kerr.ProducerFenced)
-			_, err = h.end(id, machine.Producer{ID: p.ID + 1, Epoch: p.Epoch}, commit, false)
+			_, err = h.end(id, machine.Producer{ID: p.ID + 1, Epoch: p.Epoch}, commit, clientV1)
 			h.wantErr(err, kerr.InvalidProducerIDMapping)
-			_, err = h.end("none", p, commit, false)
+			_, err = h.end("none", p, commit, clientV1)
 			h.wantErr(err, kerr.InvalidProducerIDMapping)
 
 			// The next transaction has the same epoch.
 			h.wantErr(h.add(id, p, 0, parts("a", 0)), nil)
-			h.mustEnd(id, p, !commit, false)
+			h.mustEnd(id, p, !commit, clientV1)
 			h.wantIdentity(id, p)
 		}
 	}
@@ -75,27 +75,27 @@ func TestV2_EndBumpsTheEpoch(t *testing.T) {
 	p := h.mustInit(id)
 	for i, commit := range []bool{true, false, true} {
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
-		next := h.mustEnd(id, p, commit, true)
+		next := h.mustEnd(id, p, commit, clientV2)
 		if next != (machine.Producer{ID: p.ID, Epoch: record.ProducerEpoch(i + 1)}) {
 			t.Fatalf("%+v after %+v", next, p)
 		}
-		if again := h.mustEnd(id, p, commit, true); again != next {
+		if again := h.mustEnd(id, p, commit, clientV2); again != next {
 			t.Fatalf("sent again: %+v, want %+v", again, next)
 		}
-		_, err := h.end(id, p, !commit, true)
+		_, err := h.end(id, p, !commit, clientV2)
 		if commit {
 			h.wantErr(err, kerr.InvalidTxnState)
 		} else {
 			h.wantErr(err, kerr.ProducerFenced) // it looks like a commit after a timeout
 		}
-		_, err = h.end(id, p, commit, false) // by a version that knows nothing of epochs that an end takes: Flink does that
+		_, err = h.end(id, p, commit, clientV1) // by a version that knows nothing of epochs that an end takes: Flink does that
 		h.wantErr(err, kerr.ProducerFenced)
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), kerr.ProducerFenced)
 		p = next
 	}
-	_, err := h.end(id, machine.Producer{ID: p.ID, Epoch: p.Epoch - 2}, true, true)
+	_, err := h.end(id, machine.Producer{ID: p.ID, Epoch: p.Epoch - 2}, withCommit, clientV2)
 	h.wantErr(err, kerr.ProducerFenced)
-	_, err = h.end(id, p, true, true) // nothing to be committed
+	_, err = h.end(id, p, withCommit, clientV2) // nothing to be committed
 	h.wantErr(err, kerr.InvalidTxnState)
 }
 
@@ -105,12 +105,12 @@ func TestV2_Markers(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 	h.manual = true
-	_, err := h.end(id, p, true, true)
+	_, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	if m := h.markers[0]; m.TransactionVersion != 2 || m.Producer.Epoch != p.Epoch+1 {
 		t.Errorf("%+v", m)
 	}
-	_, err = h.end(id, p, true, true)
+	_, err = h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, kerr.ConcurrentTransactions)
 }
 
@@ -118,16 +118,16 @@ func TestV2_Markers(t *testing.T) {
 func TestV2_AbortOfNothing(t *testing.T) {
 	h := newHarness(t, 2)
 	p := h.mustInit(id)
-	next := h.mustEnd(id, p, false, true)
+	next := h.mustEnd(id, p, withAbort, clientV2)
 	if next.Epoch != p.Epoch+1 || next.ID != p.ID {
 		t.Fatalf("%+v", next)
 	}
 	h.wantStatus(id, CompleteAbort)
-	next = h.mustEnd(id, next, false, true)
+	next = h.mustEnd(id, next, withAbort, clientV2)
 	h.wantErr(h.add(id, next, 2, parts("a", 0)), nil)
-	next = h.mustEnd(id, next, true, true)
+	next = h.mustEnd(id, next, withCommit, clientV2)
 	h.wantStatus(id, CompleteCommit)
-	next = h.mustEnd(id, next, false, true)
+	next = h.mustEnd(id, next, withAbort, clientV2)
 	if next.Epoch != 4 {
 		t.Fatalf("%+v", next)
 	}
@@ -143,7 +143,7 @@ func TestV2_EpochsAreUsedUp(t *testing.T) {
 		}
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 		h.manual = true
-		token, err := h.end(id, p, true, true)
+		token, err := h.end(id, p, withCommit, clientV2)
 		h.wantErr(err, nil)
 		if m := h.markers[0]; m.Producer.ID != p.ID || m.Producer.Epoch != lastUsableEpoch+1 {
 			t.Errorf("markers of the old producer: %+v", m)
@@ -158,7 +158,7 @@ func TestV2_EpochsAreUsedUp(t *testing.T) {
 			t.Errorf("%+v, want %+v", o, want)
 		}
 		h.wantIdentity(id, want)
-		if again := h.mustEnd(id, p, true, true); again != want {
+		if again := h.mustEnd(id, p, withCommit, clientV2); again != want {
 			t.Errorf("sent again: %+v, want %+v", again, want)
 		}
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), kerr.InvalidProducerIDMapping)
@@ -187,7 +187,7 @@ func TestV12_SecondProducer(t *testing.T) {
 		if second.ID != first.ID || second.Epoch != first.Epoch+2 {
 			t.Errorf("%+v after %+v", second, first)
 		}
-		_, err = h.end(id, first, true, version >= 2)
+		_, err = h.end(id, first, withCommit, version >= 2)
 		h.wantErr(err, kerr.ProducerFenced)
 		h.wantErr(h.add(id, first, version, parts("a", 0)), kerr.ProducerFenced)
 		_, err = h.init(id, &first)
@@ -202,7 +202,7 @@ func TestInit_WhileDeciding(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 	h.manual = true
-	_, err := h.end(id, p, true, true)
+	_, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	_, err = h.init(id, nil)
 	h.wantErr(err, kerr.ConcurrentTransactions)
@@ -283,7 +283,7 @@ func TestRestart_AtEachStep(t *testing.T) {
 					if stop != 0 {
 						t.Fatalf("nothing is left of %d records", stop)
 					}
-				case s.status.deciding():
+				case s.status.prepared():
 					if len(h.markers) != 1 || h.markers[0].Commit != commit || len(h.markers[0].Partitions) != 2 {
 						t.Fatalf("markers %+v", h.markers)
 					}
@@ -306,7 +306,7 @@ func TestDecision_WaitsForCommit(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 	h.manual, h.holdCommits = true, true
-	token, err := h.end(id, p, true, true)
+	token, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	if len(h.markers) != 0 {
 		t.Fatal("markers of a decision that may be lost")
@@ -333,7 +333,7 @@ func TestEnd_IsToldWithTheLastMarker(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 	h.manual = true
-	token, err := h.end(id, p, true, true)
+	token, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	h.holdCommits = true
 	h.report(nil)
@@ -351,7 +351,7 @@ func TestMarkers_AreTriedAgain(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0, 1), parts("b", 0)), nil)
 	h.manual = true
-	token, err := h.end(id, p, true, true)
+	token, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	stale := h.markers[0].Attempt
 	left := Partitions{parts("a", 1)}
@@ -394,7 +394,7 @@ func TestLogRefuses(t *testing.T) {
 	late := h.mustInit("late")
 	h.wantErr(h.add("late", late, 2, parts("b", 0)), nil)
 	h.manual = true
-	_, err := h.end(id, p, true, true)
+	_, err := h.end(id, p, withCommit, clientV2)
 	h.wantErr(err, nil)
 	h.refuse = kerr.NotEnoughReplicas
 	h.report(nil)
@@ -421,7 +421,7 @@ func TestMarkers_SlowOnes(t *testing.T) {
 	p := h.mustInit(id)
 	h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
 	h.manual = true
-	token, err := h.end(id, p, false, true)
+	token, err := h.end(id, p, withAbort, clientV2)
 	h.wantErr(err, nil)
 	h.sleep(999)
 	if _, answered := h.answers[token]; answered {
@@ -448,6 +448,6 @@ func TestVerify(t *testing.T) {
 	h.wantErr(h.m.VerifyPartition(id, p, "b", 0), kerr.TransactionAbortable)
 	h.wantErr(h.m.VerifyPartition(id, machine.Producer{ID: p.ID, Epoch: 1}, "a", 0), kerr.ProducerFenced)
 	h.wantErr(h.m.VerifyPartition(id, machine.Producer{ID: p.ID + 1}, "a", 0), kerr.InvalidProducerIDMapping)
-	h.mustEnd(id, p, true, false)
+	h.mustEnd(id, p, withCommit, clientV1)
 	h.wantErr(h.m.VerifyPartition(id, p, "a", 0), kerr.TransactionAbortable)
 }

@@ -121,7 +121,7 @@ func checkDecisions(t *testing.T, h *harness, ids map[string]*seen, seed uint64,
 		}
 	}
 	for _, m := range h.markers {
-		if s := h.m.transactions[m.TransactionalID]; s != nil && s.status.deciding() && s.completion != nil && s.completion.attempt == m.Attempt &&
+		if s := h.m.transactions[m.TransactionalID]; s != nil && s.status.prepared() && s.completion != nil && s.completion.attempt == m.Attempt &&
 			m.Commit != (s.status == PrepareCommit) {
 			t.Fatalf("seed %d, step %d: markers %+v for %v", seed, step, m, s.status)
 		}

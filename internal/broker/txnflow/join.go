@@ -48,6 +48,7 @@ func (r *Router) Join(transactionalID string, p machine.Producer, partitions Par
 				a.Err = m.VerifyPartition(transactionalID, p, a.Topic, a.Partition)
 				rejection = cmp.Or(rejection, a.Err)
 			}
+			// A rejection makes the client abort, so it must not come from a deposed coordinator.
 			return m.ConfirmRejection(transactionalID, p, rejection), nil
 		}
 		return m.AddPartitions(nowMs, txn.AddRequest{TransactionalID: transactionalID, Producer: p, Partitions: partitions.byTopic(), TransactionVersion: transactionVersion})
@@ -66,7 +67,12 @@ func (r *Router) remoteCoordinator(transactionalID string) (metadata.BrokerID, b
 func (r *Router) joinRemote(coordinator metadata.BrokerID, transactionalID string, p machine.Producer, partitions Participants, transactionVersion int16) error {
 	request := kmsg.NewPtrAddPartitionsToTxnRequest()
 	one := kmsg.NewAddPartitionsToTxnRequestTransaction()
-	one.TransactionalID, one.ProducerID, one.ProducerEpoch, one.VerifyOnly = transactionalID, int64(p.ID), int16(p.Epoch), transactionVersion < record.TransactionsV2
+	one.TransactionalID = transactionalID
+	one.ProducerID = int64(p.ID)
+	one.ProducerEpoch = int16(p.Epoch)
+	// Before version 2, a late batch has the current epoch. Adding its partition would make it part of
+	// the next transaction.
+	one.VerifyOnly = transactionVersion < record.TransactionsV2
 	for _, t := range partitions.byTopic() {
 		one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
@@ -78,6 +84,7 @@ func (r *Router) joinRemote(coordinator metadata.BrokerID, transactionalID strin
 	case response.ErrorCode != 0:
 		return kerr.ErrorForCode(response.ErrorCode)
 	}
+	// A partition that the response omits must not pass as verified: it may never get a marker.
 	setResult := partitions.expectResults(kerr.CoordinatorNotAvailable)
 	for _, t := range response.Transactions {
 		for _, topic := range t.Topics {

@@ -69,7 +69,9 @@ func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 	}
 	var finished atomic.Int64
 	finish := func(n int) {
-		if finished.Add(int64(n)) == int64(len(all)) {
+		total := finished.Add(int64(n))
+		// A write in progress has no error yet, so an earlier report would count it as a success.
+		if total == int64(len(all)) {
 			done(w.toRetry(m, all))
 		}
 	}
@@ -116,7 +118,10 @@ func (w *MarkerWriter) byLeader(all Participants) (local Participants, remote ma
 // NOT_LEADER_OR_FOLLOWER, so the coordinator retries with the current leader.
 func (w *MarkerWriter) writeRemote(leader metadata.BrokerID, m *Marker, partitions Participants) {
 	one := kmsg.NewWriteTxnMarkersRequestMarker()
-	one.ProducerID, one.ProducerEpoch, one.Committed, one.CoordinatorEpoch = int64(m.Producer.ID), int16(m.Producer.Epoch), m.Commit, m.CoordinatorEpoch
+	one.ProducerID = int64(m.Producer.ID)
+	one.ProducerEpoch = int16(m.Producer.Epoch)
+	one.Committed = m.Commit
+	one.CoordinatorEpoch = m.CoordinatorEpoch
 	one.TransactionVersion = int8(m.TransactionVersion)
 	for _, t := range partitions.byTopic() {
 		one.Topics = append(one.Topics, kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: t.Topic, Partitions: t.Partitions})
@@ -159,7 +164,8 @@ func (w *MarkerWriter) toRetry(m txn.Markers, all Participants) txn.Partitions {
 	return retry.byTopic()
 }
 
-// obsolete reports whether a partition whose write failed no longer needs the marker.
+// obsolete reports whether a partition whose write failed no longer needs the marker. Such a write
+// can never succeed, so retrying it would keep the transaction prepared, and its producer waiting.
 func (w *MarkerWriter) obsolete(m txn.Markers, p *Participant) bool {
 	fields := []zap.Field{
 		zap.String("transactional_id", m.TransactionalID), zap.String("topic", p.Topic), zap.Int32("partition", p.Partition),
@@ -223,6 +229,7 @@ func (w *MarkerWriter) Write(m *Marker, topic string, index int32, done func(err
 		done(backend.KafkaError(err))
 		return
 	}
+	// The next leader may lack an uncommitted marker, and the coordinator would not send it again.
 	if result.HighWatermark > result.LastOffset {
 		done(nil)
 		return

@@ -49,7 +49,8 @@ func TestProducerQueues_NoOvertaking(t *testing.T) {
 	var qs ProducerQueues
 	var order []string
 	write := func(name string) func() { return func() { order = append(order, name) } }
-	first, second, third := qs.Reserve(1, false), qs.Reserve(1, false), qs.Reserve(1, false)
+	const blocks = false
+	first, second, third := qs.Reserve(1, blocks), qs.Reserve(1, blocks), qs.Reserve(1, blocks)
 	qs.Run(second, write("second"))
 	if len(order) != 0 {
 		t.Fatalf("%v has overtaken", order)

@@ -2,9 +2,17 @@
 // issues producer IDs, routes operations to the coordinator, adds partitions to transactions and
 // writes markers. The state machine in package txn makes the decisions.
 //
-// Invariants: no producer ID is issued twice. A producer's writes reach the log in arrival order.
-// A marker counts as written only once it is committed. ProducerIDs and the coordinator's
-// MarkerWriter need neither the coordinator nor the handlers, so a node builds them first.
+// Invariants:
+//   - No producer ID is issued twice.
+//   - A producer's writes reach the log in arrival order.
+//   - A partition has joined a transaction only if the coordinator says so. No response is a failure.
+//   - A marker counts as written only once it is committed. It is given up only if its partition is
+//     deleted or a later epoch has fenced it.
+//
+// Package txn relies on the last two to end every transaction.
+//
+// ProducerIDs and the coordinator's MarkerWriter need neither the coordinator nor the handlers, so a
+// node builds them first.
 //
 // Concurrency: Router, MarkerWriter, ProducerIDs and ProducerQueues are safe for concurrent use.
 // A callback runs once, inline or on any goroutine, with no lock of this package held. It must
