@@ -34,8 +34,11 @@ import (
 // acks=0 there is no response, and an error closes the connection so that the client refreshes its
 // metadata.
 //
-// A transaction's first batch for a partition is verified with the coordinator; see
-// produce_transactional.go.
+// An error or a lost response does not mean that the batch is not in the log. The client retries, and
+// the log recognizes an idempotent producer's retry by its sequence; see package storage/producer.
+//
+// A transaction's first batch for a partition is verified with the coordinator, so that a marker will
+// end it; see produce_transactional.go.
 //
 // Differences from Apache Kafka:
 //   - Null records get INVALID_RECORD, like empty ones; Kafka never responds.
@@ -50,7 +53,7 @@ import (
 // KIPs: 98, 110, 360, 467, 516, 890, 951.
 
 func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
-	dedupePartitions(request)
+	dropRepeatedPartitions(request)
 	p := &produceCall{handlers: h, context: c, request: request, response: newProduceResponse(request)}
 	if refused := p.refusal(); refused != nil {
 		p.refuseAll(refused)
@@ -82,7 +85,7 @@ type produceCall struct {
 	context       *Context
 	request       *kmsg.ProduceRequest
 	response      *kmsg.ProduceResponse
-	failed        bool
+	failed        bool           // some partition has an error
 	gathers       bool           // the batches are appended when the burst ends; held and due stay empty
 	held          []produceWrite // transactional batches, appended after all others
 	heldCopyBytes int            // the memory of the copied batches in held
@@ -104,7 +107,7 @@ type produceWrite struct {
 	quiet        bool                 // see partition.AppendQuery.Quiet
 	verification record.Verification  // this and the following fields are for transactional batches
 	joining      *txnflow.Participant // nil if no coordinator check is needed
-	refused      error                // from the coordinator; takes precedence over err
+	txnErr       error                // from OpenTransaction or the coordinator; takes precedence over err
 	err          error                // any other error
 }
 
@@ -188,8 +191,13 @@ func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result p
 		return
 	}
 	p.noteAppend(w)
-	w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = result.BaseOffset, result.LogAppendTimeMs, result.LogStartOffset
-	if flusher != nil || p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset {
+	w.answer.BaseOffset = result.BaseOffset
+	w.answer.LogAppendTime = result.LogAppendTimeMs
+	w.answer.LogStartOffset = result.LogStartOffset
+	// The next leader is sure to have only the records below the high watermark. A duplicate waits
+	// too: its original may have timed out, and still not be replicated.
+	awaitsCommit := p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset
+	if flusher != nil || awaitsCommit {
 		p.waiting = append(p.waiting, committing{topic: w.topic, replica: w.replica, flusher: flusher, appended: result, answer: w.answer, traffic: w.traffic})
 	}
 	w.traffic.Produced(int(w.batch.Count()), len(w.batch))

@@ -32,6 +32,10 @@ import (
 // failed, or max_wait_ms is 0. Otherwise the request is parked, and completes on the goroutine that
 // advances a partition's high watermark.
 //
+// A follower reads to the log's end, because the high watermark waits for it. A consumer reads below
+// the high watermark, so it sees no record that the next leader may lack. With read_committed it reads
+// below the last stable offset, where every transaction has its outcome.
+//
 // Each partition is limited by its own max bytes and by the remainder of the request's, which
 // fetch.max.bytes caps. The first batch is always returned whole. In a session, partitions that
 // returned records move to the back.
@@ -71,7 +75,7 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 	f.read()
 	f.noteFetched()
 	f.extendForRemote()
-	if f.respondsNow() {
+	if !f.shouldWait() {
 		if f.isLegacy() {
 			return f.finishLegacy(true)
 		}
@@ -101,12 +105,12 @@ type fetchCall struct {
 	isolation          partition.Isolation
 	minBytes, maxBytes int
 
-	image   *metadata.Image
-	parts   *fetchParts // as the session's partitions, in order; nil while parked
-	bytes   int64       // total size of the slices
-	failed  bool        // respond now: an error, a diverging epoch or a preferred replica
-	loading bool        // some partition's records are being downloaded from tiered storage
-	readers int         // number of readable partitions
+	image      *metadata.Image
+	parts      *fetchParts // as the session's partitions, in order; nil while parked
+	bytes      int64       // total size of the slices
+	respondNow bool        // the client must act on an error, a diverging epoch or a preferred replica
+	loading    bool        // some partition's records are being downloaded from tiered storage
+	readable   int         // the partitions that exist and that the client may read
 
 	position partition.FollowerFetch // backs the one query that is in progress
 
@@ -119,7 +123,9 @@ func newFetchCall(h *Handlers, c *Context, request *kmsg.FetchRequest) *fetchCal
 	f.maxBytes = min(int(request.MaxBytes), h.Config().FetchMaxBytes)
 	f.minBytes = min(int(request.MinBytes), f.maxBytes)
 	if id := replicaID(request); id >= 0 {
-		f.follower, f.isolation, f.brokerEpoch = partition.BrokerID(id), partition.ReadLogEnd, partition.AnyBrokerEpoch
+		f.follower = partition.BrokerID(id)
+		f.isolation = partition.ReadLogEnd
+		f.brokerEpoch = partition.AnyBrokerEpoch
 		if request.Version >= 15 {
 			f.brokerEpoch = partition.BrokerEpoch(request.ReplicaState.Epoch)
 		}

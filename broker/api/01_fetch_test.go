@@ -271,7 +271,12 @@ func TestV19_LeaderEpochs(t *testing.T) {
 		for _, test := range []struct {
 			epoch, found int32
 			end          int64
-		}{{0, 0, 2}, {1, 1, 3}, {2, 2, 3}, {7, -1, -1}} {
+		}{
+			{epoch: 0, found: 0, end: 2},
+			{epoch: 1, found: 1, end: 3},
+			{epoch: 2, found: 2, end: 3},
+			{epoch: 7, found: -1, end: -1},
+		} {
 			for version := int16(2); version <= 4; version++ {
 				if p := c.endOfEpoch(version, -1, test.epoch); p.ErrorCode != 0 || p.LeaderEpoch != test.found || p.EndOffset != test.end {
 					w.t.Errorf("version %d, end of epoch %d: %+v, want %d of epoch %d", version, test.epoch, p, test.end, test.found)
@@ -402,6 +407,9 @@ func TestFetch_Sessions(t *testing.T) {
 	}
 }
 
+// The outcomes of a marker.
+const withCommit, withAbort = true, false
+
 // TestFetch_Transactions reads a log with an open, an aborted and a committed transaction.
 func TestFetch_Transactions(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
@@ -426,8 +434,8 @@ func TestFetch_Transactions(t *testing.T) {
 		}
 		write(1, "aborted")
 		write(2, "committed")
-		end(1, false)
-		end(2, true)
+		end(1, withAbort)
+		end(2, withCommit)
 		write(3, "open")
 		c := w.dial()
 		for _, version := range []int16{4, 11, 12, 18} {
@@ -454,7 +462,7 @@ func TestFetch_Transactions(t *testing.T) {
 		start := time.Now()
 		c.send(waiting)
 		synctest.Wait()
-		end(3, true)
+		end(3, withCommit)
 		if p := await[*kmsg.FetchResponse](c, waiting).Topics[0].Partitions[0]; p.LastStableOffset != 6 || time.Since(start) != 0 {
 			w.t.Errorf("after %v: %+v", time.Since(start), p)
 		}
@@ -478,7 +486,7 @@ func TestFetch_ManyAbortedTransactions(t *testing.T) {
 			if _, err := replica.Append(buildBatch(w.t, o, "v"), query, record.Client, nowMs()); err != nil {
 				w.t.Fatal(err)
 			}
-			if _, err := replica.Append(endMarker(w.t, 1, false), query, record.Coordinator, nowMs()); err != nil {
+			if _, err := replica.Append(endMarker(w.t, 1, withAbort), query, record.Coordinator, nowMs()); err != nil {
 				w.t.Fatal(err)
 			}
 		}

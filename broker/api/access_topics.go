@@ -162,7 +162,7 @@ func (f *fetchCall) authorized(part *fetchPart) bool {
 		f.access = fetchAccess{f.image, action.Name, f.context.authorize(action.Operation, action.Type, action.Name)}
 	}
 	if !f.access.allowed {
-		part.code, part.committed = kerr.TopicAuthorizationFailed.Code, true
+		part.code, part.listsAborted = kerr.TopicAuthorizationFailed.Code, true
 	}
 	return f.access.allowed
 }

@@ -251,7 +251,7 @@ func (b *fetchBody) appendPart(dst []byte, i int) []byte {
 	if b.version >= 5 {
 		dst = kbin.AppendInt64(dst, part.result.LogStartOffset)
 	}
-	dst = b.appendAborted(dst, part.aborted, part.committed)
+	dst = b.appendAborted(dst, part.aborted, part.listsAborted)
 	if b.version >= 11 {
 		dst = kbin.AppendInt32(dst, int32(part.preferred))
 	}

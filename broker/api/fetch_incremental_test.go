@@ -33,6 +33,9 @@ type spiedReplicas struct {
 	calls    atomic.Int64
 }
 
+// The values of fullScan.
+const scanAll, skipIdle = true, false
+
 func (w *partitionsWorld) spy(fullScan bool) *spiedReplicas {
 	s := &spiedReplicas{worldReplicas: worldReplicas{w.set}, fullScan: fullScan}
 	w.handlers.Replicas = s
@@ -150,7 +153,7 @@ func TestIncrementalFetch_IdlePartitionsCostNothing(t *testing.T) {
 	work := func(partitions int) (calls int64) {
 		world(t, nil, func(w *partitionsWorld) {
 			w.createFollowed(partitions)
-			spy, producer := w.spy(false), w.dial()
+			spy, producer := w.spy(skipIdle), w.dial()
 			follower, consumer := w.openSession(2, partitions), w.openSession(-1, partitions)
 			for i := range rounds {
 				if i == 2 { // the first rounds find out which partitions are idle
@@ -257,8 +260,8 @@ func TestIncrementalFetch_DeletedTopic(t *testing.T) {
 // The responses, their times and the leader's view of its follower must not depend on skipping.
 func TestIncrementalFetch_MatchesFullScan(t *testing.T) {
 	for seed := range *fetchSeeds {
-		want, scanned := playFetches(t, seed, true)
-		got, skipping := playFetches(t, seed, false)
+		want, scanned := playFetches(t, seed, scanAll)
+		got, skipping := playFetches(t, seed, skipIdle)
 		for i := range want {
 			if got[i] != want[i] {
 				t.Fatalf("seed %d, step %d:\n%s\nwith a full scan:\n%s", seed, i, got[i], want[i])

@@ -49,9 +49,15 @@ func TestFetch_PreferredReplica(t *testing.T) {
 				c.follow(3, 1, 0)
 				q := fetchRequest(test.version, "t", uuid.UUID{}, test.offset)
 				q.Rack = test.rack
+				q.MaxWaitMillis = 500
+				q.MinBytes = 1000 // more than the log has
+				sentMs := nowMs() // in virtual time
 				got := ask[*kmsg.FetchResponse](c, q).Topics[0].Partitions[0]
 				if got.PreferredReadReplica != test.want || got.ErrorCode != 0 {
 					t.Errorf("preferred replica %d, error %d; want %d", got.PreferredReadReplica, got.ErrorCode, test.want)
+				}
+				if test.want >= 0 && nowMs() != sentMs {
+					t.Error("the redirect has waited for records")
 				}
 				if test.want >= 0 && len(got.RecordBatches) > 0 {
 					t.Error("records come although another broker is to be asked")

@@ -16,16 +16,16 @@ import (
 
 // fetchPart is the result of reading one partition.
 type fetchPart struct {
-	partition *fetchsession.Partition
-	replica   backend.Replica // nil if there is none
-	code      int16
-	result    partition.ReadResult
-	slice     partlog.Slice
-	bridge    record.Batch         // sent instead of an empty slice; see bridgeCleared
-	preferred partition.BrokerID   // preferred read replica, or partition.NoBroker
-	leader    *partition.NotLeader // leader hint for a leadership error
-	aborted   []partlog.AbortedTransaction
-	committed bool // encode aborted even if empty; Kafka does so for unknown partitions too
+	partition    *fetchsession.Partition
+	replica      backend.Replica // nil if there is none
+	code         int16
+	result       partition.ReadResult
+	slice        partlog.Slice
+	bridge       record.Batch         // sent instead of an empty slice; see bridgeCleared
+	preferred    partition.BrokerID   // preferred read replica, or partition.NoBroker
+	leader       *partition.NotLeader // leader hint for a leadership error
+	aborted      []partlog.AbortedTransaction
+	listsAborted bool // encode aborted even if empty; Kafka does so for unknown partitions too
 }
 
 // read reads the pending partitions. It is called between Enter and Leave or Finish.
@@ -33,7 +33,9 @@ func (f *fetchCall) read() {
 	f.image = f.handlers.Controller.Image()
 	partitions := f.pending()
 	f.parts = newFetchParts(len(partitions))
-	f.bytes, f.failed, f.readers = 0, false, f.session.Len()-len(partitions)
+	f.bytes = 0
+	f.respondNow = false
+	f.readable = f.session.Len() - len(partitions) // the idle ones; find counts the others
 	f.loading = false
 	left := int64(f.maxBytes)
 	for i, p := range partitions {
@@ -75,8 +77,8 @@ func (p *fetchParts) free() {
 
 // found is a partition lookup that the session caches between fetches.
 type found struct {
-	offset  int64 // of the image in which it was looked up; an idle partition must not pin the image
-	replica backend.Replica
+	imageOffset int64 // of the image in which it was looked up; an idle partition must not pin the image
+	replica     backend.Replica
 }
 
 // find looks up a partition's replica. As in Kafka, an unknown topic or partition does not end the
@@ -87,27 +89,28 @@ func (f *fetchCall) find(part *fetchPart) bool {
 	}
 	p := part.partition
 	known, ok := p.Handle.(*found)
-	if ok && known.offset == f.image.Offset() {
-		f.readers++
+	if ok && known.imageOffset == f.image.Offset() {
+		f.readable++
 		part.replica = known.replica
 		return true
 	}
 	if p.Topic == "" && f.context.Version >= 13 {
 		t, ok := f.image.TopicByID(p.Key.TopicID)
 		if !ok {
-			part.code, part.committed = kerr.UnknownTopicID.Code, true
+			part.code, part.listsAborted = kerr.UnknownTopicID.Code, true
 			return false
 		}
 		p.Topic = t.Name
 	}
 	t, ok := f.image.Topic(p.Topic)
 	if !ok || p.Key.Index < 0 || int(p.Key.Index) >= len(t.Partitions) {
-		part.code, part.committed = kerr.UnknownTopicOrPartition.Code, true
+		part.code, part.listsAborted = kerr.UnknownTopicOrPartition.Code, true
 		return false
 	}
-	f.readers++
+	f.readable++
 	replica, err := f.handlers.Replicas.Get(p.Topic, p.Key.Index)
 	if err == nil && !p.Key.TopicID.IsZero() && replica.TopicID() != p.Key.TopicID {
+		// The topic has been recreated, and the client's offset belongs to another log.
 		err = kerr.InconsistentTopicID
 	}
 	if err != nil {
@@ -118,13 +121,13 @@ func (f *fetchCall) find(part *fetchPart) bool {
 		known = new(found)
 		p.Handle = known
 	}
-	known.offset, known.replica = f.image.Offset(), replica
+	known.imageOffset, known.replica = f.image.Offset(), replica
 	part.replica = replica
 	return true
 }
 
-// readPart reads one partition. The response's first batch may exceed limit. A negative limit is an
-// error only if records are available.
+// readPart reads one partition. The response's first batch may exceed limit, or a consumer could
+// never get past a large batch. A negative limit is an error only if records are available.
 func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	p := part.partition
 	q := partition.ReadQuery{
@@ -136,7 +139,10 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	q.Follower = f.followerAt(p.FetchOffset, p.LogStartOffset)
 	part.preferred = f.preferredReplica(part)
 	if part.preferred != partition.NoBroker {
-		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // redirect without records
+		// A redirect has no records, so waiting for min_bytes would only delay the consumer.
+		f.respondNow = true
+		q.MaxBytes = 0
+		q.AtLeastOne = false
 	}
 	f.watch(part, &q)
 	var err error
@@ -157,8 +163,9 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 		part.slice = partlog.Slice{}
 	}
 	if err == nil && f.isolation == partition.ReadCommitted && part.result.Diverging == nil {
-		part.committed = true
+		part.listsAborted = true
 		if part.slice.Bytes > 0 {
+			// The slice includes aborted records. The consumer drops them by this list.
 			part.aborted, err = abortedIn(part)
 		}
 	}
@@ -166,7 +173,9 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 		f.fail(part, err)
 		return
 	}
-	f.failed = f.failed || part.result.Diverging != nil
+	if part.result.Diverging != nil {
+		f.respondNow = true // no records come until the fetcher has truncated its log
+	}
 	f.bytes += part.slice.Bytes
 	part.slice.Keep()
 }
@@ -202,9 +211,12 @@ func abortedIn(part *fetchPart) ([]partlog.AbortedTransaction, error) {
 // fail replaces a partition's result with an error.
 func (f *fetchCall) fail(part *fetchPart, err error) {
 	part.slice.Close()
-	part.slice, part.replica, part.committed, part.preferred = partlog.Slice{}, nil, false, partition.NoBroker
+	part.slice = partlog.Slice{}
+	part.replica = nil
+	part.listsAborted = false
+	part.preferred = partition.NoBroker
 	part.partition.Handle = nil // invalidate the cached lookup
-	f.failed = true
+	f.respondNow = true
 	part.code = f.context.code(err)
 	if part.code == kerr.KafkaStorageError.Code && f.context.Version <= 5 {
 		part.code = kerr.NotLeaderForPartition.Code

@@ -8,9 +8,17 @@ import (
 	"sluice/replication/partition"
 )
 
-func (f *fetchCall) respondsNow() bool {
-	return f.request.MaxWaitMillis <= 0 || f.readers == 0 || f.failed || f.bytes >= int64(f.minBytes) ||
-		f.session.SessionID() == fetchsession.NoSession && len(f.parts.all)-f.readers > maxParkedUnknown
+// shouldWait reports whether to park the fetch after its first read.
+func (f *fetchCall) shouldWait() bool {
+	satisfied := f.request.MaxWaitMillis <= 0 || f.bytes >= int64(f.minBytes)
+	if satisfied || f.respondNow {
+		return false
+	}
+	if f.readable == 0 {
+		return false // no append could end the wait
+	}
+	unknown := len(f.parts.all) - f.readable
+	return f.session.SessionID() != fetchsession.NoSession || unknown <= maxParkedUnknown
 }
 
 // maxParkedUnknown limits the unknown partitions of a parked sessionless fetch. They would take the
@@ -39,8 +47,8 @@ func (f *fetchCall) wait() (delayed.Operation, []delayed.Key) {
 	if f.session.Incremental() {
 		return f.waitIncremental()
 	}
-	f.watching = make([]watchedPart, 0, f.readers)
-	keys := make([]delayed.Key, 0, f.readers)
+	f.watching = make([]watchedPart, 0, f.readable)
+	keys := make([]delayed.Key, 0, f.readable)
 	for i := range f.parts.all {
 		part := &f.parts.all[i]
 		if part.replica == nil {
@@ -97,6 +105,7 @@ func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 	end, err := w.replica.Readable(waiting)
 	switch {
 	case err != nil || w.fetchOffset > end:
+		// The leader has changed or the log has shrunk, for example. The final read tells the client.
 		return true
 	case w.fetchOffset == end:
 		w.available = 0

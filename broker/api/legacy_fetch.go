@@ -41,7 +41,7 @@ func (f *fetchCall) finishLegacyLater() {
 // batches: an old consumer cannot advance past them, and would poll in a busy loop.
 func (f *fetchCall) finishLegacy(mayWait bool) Reply {
 	sets, ok := f.downconvert()
-	if ok && mayWait && f.bytes == 0 && f.follower == partition.NoBroker && !f.respondsNow() {
+	if ok && mayWait && f.bytes == 0 && f.follower == partition.NoBroker && f.shouldWait() {
 		return f.park()
 	}
 	if f.overQuota() {

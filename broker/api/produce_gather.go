@@ -76,7 +76,7 @@ func (p *produceCall) stopGathering() {
 // budget does not cover, or a batch whose flush would block the whole burst.
 func (p *produceCall) gatherOrWrite(w produceWrite) {
 	w.quiet = true
-	if p.gathers && (w.copied || w.replica.FlushesFirst() && p.flusher(w.replica) == nil) {
+	if p.gathers && (w.copied || p.flushBlocks(w.replica)) {
 		p.stopGathering()
 	}
 	if p.gathers {
@@ -85,6 +85,11 @@ func (p *produceCall) gatherOrWrite(w produceWrite) {
 	}
 	p.write(&w)
 	p.due = p.handlers.Waiting.Mark(delayed.Key(w.replica.Serial()), p.due)
+}
+
+// flushBlocks reports whether an append to the replica flushes on the connection's goroutine.
+func (p *produceCall) flushBlocks(replica backend.Replica) bool {
+	return replica.FlushesFirst() && p.flusher(replica) == nil
 }
 
 // gathering returns the burst's gathering, and begins one if needed. The caller must not keep it,

@@ -6,10 +6,10 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// dedupePartitions keeps the last entry of each repeated partition, at the position of its first, and drops
-// empty topics.
-func dedupePartitions(request *kmsg.ProduceRequest) {
-	if !mayHaveDuplicates(request) {
+// dropRepeatedPartitions keeps the last entry of each repeated partition, at the position of its
+// first, and drops empty topics.
+func dropRepeatedPartitions(request *kmsg.ProduceRequest) {
+	if !mayRepeatPartitions(request) {
 		return
 	}
 	type topicKey struct {
@@ -44,9 +44,9 @@ func dedupePartitions(request *kmsg.ProduceRequest) {
 	request.Topics = topics
 }
 
-// mayHaveDuplicates reports whether dedupePartitions may be needed. It does not allocate, and is
-// exact for typical requests: few topics, with partitions ascending or below 1,024.
-func mayHaveDuplicates(request *kmsg.ProduceRequest) bool {
+// mayRepeatPartitions reports whether dropRepeatedPartitions may be needed. It does not allocate,
+// and is exact for typical requests: few topics, with partitions ascending or below 1,024.
+func mayRepeatPartitions(request *kmsg.ProduceRequest) bool {
 	const fewTopics, lowPartitions = 32, 1024
 	if len(request.Topics) > fewTopics {
 		return true

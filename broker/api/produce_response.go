@@ -108,6 +108,7 @@ func (p *produceCall) reply() Reply {
 		return Respond(p.response)
 	}
 	if p.failed {
+		// The client reads no response, so it would go on sending to a broker that drops its records.
 		return Hangup("Produce with acks=0 failed")
 	}
 	return NoReply()

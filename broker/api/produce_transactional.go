@@ -88,17 +88,22 @@ func (p *produceCall) transactional() Reply {
 				continue
 			}
 		}
-		open, asOf, in, err := w.replica.OpenTransaction(w.batch.ProducerID(), w.batch.ProducerEpoch(), w.batch.BaseSequence())
+		// asOf is read before the coordinator is asked, so the log can tell whether a marker has
+		// arrived since; see producer.Table.CheckVerified.
+		open, asOf, leaderEpoch, err := w.replica.OpenTransaction(w.batch.ProducerID(), w.batch.ProducerEpoch(), w.batch.BaseSequence())
 		switch {
 		case err != nil:
-			w.refused = err
+			w.txnErr = err
 		case !open && w.verification.Required:
-			w.verification.AsOf, w.verification.LeaderEpoch = asOf, in
+			w.verification.AsOf = asOf
+			w.verification.LeaderEpoch = leaderEpoch
 			w.joining = &txnflow.Participant{Topic: w.topic, Partition: w.answer.Partition}
 			joining = append(joining, w.joining)
 		}
 		blocks = blocks || w.replica.FlushesFirst()
 	}
+	// A batch that needs no verification still waits behind those that do, or it would overtake them
+	// and be out of sequence.
 	if len(joining) == 0 && !h.queues.Busy(producer.ID) {
 		p.writeHeld()
 		if p.waits() {
@@ -124,11 +129,12 @@ func (p *produceCall) transactional() Reply {
 }
 
 // applyVerification applies the coordinator's results to the held batches. err applies to all that
-// were checked.
+// were checked. The log cannot tell a failed verification from a successful one, so only txnErr
+// keeps such a batch from opening a transaction.
 func (p *produceCall) applyVerification(err error) {
 	for i := range p.held {
 		if w := &p.held[i]; w.joining != nil {
-			w.refused = p.joinError(cmp.Or(err, w.joining.Err))
+			w.txnErr = p.joinError(cmp.Or(err, w.joining.Err))
 		}
 	}
 }
@@ -140,10 +146,10 @@ func batchProducer(b record.Batch) machine.Producer {
 func (p *produceCall) writeHeld() {
 	for i := range p.held {
 		switch w := &p.held[i]; {
-		case w.refused != nil:
-			p.fail(w.topic, w.answer, nil, w.refused)
+		case w.txnErr != nil:
+			p.fail(w.topic, w.answer, nil, w.txnErr)
 			if w.joining == nil { // otherwise OpenTransaction has told the log
-				p.noteRefusal(w.asked, w.answer.Partition, w.batch, w.refused)
+				p.noteRefusal(w.asked, w.answer.Partition, w.batch, w.txnErr)
 			}
 			w.traffic.ProduceFailed()
 		case w.err != nil:

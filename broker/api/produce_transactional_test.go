@@ -13,6 +13,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 // loadingOnce is a transaction coordinator that is still loading at the first request.
@@ -66,13 +67,7 @@ func (s slowCoordinator) Submit(_ int32, op func(*txn.Machine, int64) (machine.E
 }
 
 func TestTransactions_AwaitReplicationWithoutTheirFrames(t *testing.T) {
-	produce := func() kmsg.Request {
-		options := sequenced(5, 0, 0)
-		options.Transactional = true
-		q := produceRequest(11, -1, "t", buildBatch(t, options, "v"))
-		q.TransactionID = new("id")
-		return q
-	}
+	produce := func() kmsg.Request { return transactionalProduce(t, sequenced(5, 0, 0)) }
 	verify := func() kmsg.Request {
 		return &kmsg.AddPartitionsToTxnRequest{Version: 4, Transactions: []kmsg.AddPartitionsToTxnRequestTransaction{{
 			TransactionalID: "id", ProducerID: 5, Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "t", Partitions: []int32{0}}},
@@ -193,6 +188,75 @@ func TestProduce_HoldsLimitedRecompressedBatches(t *testing.T) {
 			}
 			if appended != want {
 				t.Fatalf("%d batches were appended, want %d", appended, want)
+			}
+		}
+	})
+}
+
+// transactionalProduce returns a request of transaction version 1, with a batch for each partition of t.
+func transactionalProduce(t *testing.T, partitions ...batchOptions) *kmsg.ProduceRequest {
+	var batches [][]byte
+	for _, options := range partitions {
+		options.Transactional = true
+		batches = append(batches, buildBatch(t, options, "v"))
+	}
+	q := produceRequest(11, -1, "t", batches...)
+	q.TransactionID = new("id")
+	return q
+}
+
+func TestProduce_OneVerificationCoversNoSecondProducer(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 2)
+		w.handlers.Transactions = slowCoordinator{machine: withOpenTransaction(t, "id")}
+		q := transactionalProduce(t, sequenced(5, 0, 0), sequenced(6, 0, 0))
+		q.Version = 12 // adds both partitions to the transaction of producer 5
+		for _, p := range ask[*kmsg.ProduceResponse](w.dial(), q).Topics[0].Partitions {
+			if p.ErrorCode != kerr.InvalidProducerIDMapping.Code {
+				t.Errorf("partition %d: error %d", p.Partition, p.ErrorCode)
+			}
+		}
+	})
+}
+
+func TestProduce_AMarkerOvertakesTheVerification(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 1)
+		w.handlers.Transactions = slowCoordinator{machine: withOpenTransaction(t, "id"), delay: 10 * time.Millisecond}
+		replica, err := w.set.Get("t", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, q := w.dial(), transactionalProduce(t, sequenced(5, 0, 0))
+		c.send(q)
+		w.pass(5 * time.Millisecond)
+		if _, err := replica.AppendMarker(endMarker(t, 5, withAbort), partition.AppendQuery{}, 0, nowMs()); err != nil {
+			t.Fatal(err)
+		}
+		if code := await[*kmsg.ProduceResponse](c, q).Topics[0].Partitions[0].ErrorCode; code != kerr.InvalidTxnState.Code {
+			t.Errorf("error %d; the last stable offset is %d", code, replica.LastStableOffset())
+		}
+	})
+}
+
+// The third batch arrives when the first has opened the transaction, and the second is still held.
+func TestProduce_NoBatchOvertakesAHeldOne(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 1)
+		w.handlers.Transactions = slowCoordinator{machine: withOpenTransaction(t, "id"), delay: 10 * time.Millisecond}
+		var connections []*client
+		var sent []*kmsg.ProduceRequest
+		for sequence := range int32(3) {
+			c, q := w.dial(), transactionalProduce(t, sequenced(5, 0, sequence))
+			c.send(q)
+			connections = append(connections, c)
+			sent = append(sent, q)
+			w.pass(6 * time.Millisecond)
+		}
+		for sequence, q := range sent {
+			c := connections[sequence]
+			if code := await[*kmsg.ProduceResponse](c, q).Topics[0].Partitions[0].ErrorCode; code != 0 {
+				t.Errorf("sequence %d: %v", sequence, kerr.ErrorForCode(code))
 			}
 		}
 	})

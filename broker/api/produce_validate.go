@@ -31,6 +31,8 @@ func (p *produceCall) refusal() error {
 				return kerr.TransactionalIDAuthorizationFailed
 			}
 			if b := record.Batch(p.request.Topics[i].Partitions[j].Records); b.HasProducerID() {
+				// The coordinator is asked about one producer. The batch of another would pass as
+				// verified, and open a transaction that no marker ends.
 				if known && batchProducer(b) != producer {
 					return errManyProducers
 				}

@@ -134,6 +134,7 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 			open++
 			continue
 		}
+		// The high watermark alone is no proof: another leader may have put other records at these offsets.
 		done, err := w.replica.Committed(w.appended)
 		switch {
 		case err != nil:
@@ -148,7 +149,8 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 	return open == 0
 }
 
-// Finish implements delayed.Operation. Records that time out may still be committed later.
+// Finish implements delayed.Operation. An unsettled answer still reads as a success, so it must be
+// failed here. Its records may yet be committed.
 func (p *produceCall) Finish(delayed.Outcome) {
 	for i := range p.waiting {
 		if w := &p.waiting[i]; !w.settled {

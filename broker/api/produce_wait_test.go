@@ -164,7 +164,7 @@ func TestProduce_AbandonedFlushesAreLimited(t *testing.T) {
 func TestProduce_AnAppendChecksNoWaitingRequest(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.createFollowed(1)
-		spy, q := w.spy(false), produceRequest(9, -1, "t", newBatch(t, "a"))
+		spy, q := w.spy(skipIdle), produceRequest(9, -1, "t", newBatch(t, "a"))
 		callsOfOneMore := func() int64 {
 			before := spy.calls.Load()
 			w.dial().sendAll(q)
@@ -176,6 +176,22 @@ func TestProduce_AnAppendChecksNoWaitingRequest(t *testing.T) {
 			if calls := callsOfOneMore(); calls != first || w.waiting.Len() != waiting+1 {
 				t.Fatalf("request %d made %d calls of the replica, and the first %d", w.waiting.Len(), calls, first)
 			}
+		}
+	})
+}
+
+func TestProduce_ARetryAwaitsTheCommitOfItsOriginal(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createFollowed(1)
+		c, batch := w.dial(), buildBatch(t, sequenced(5, 0, 0), "v")
+		for attempt := range 2 {
+			if got := c.produce("t", batch); got.ErrorCode != kerr.RequestTimedOut.Code {
+				t.Errorf("attempt %d, before the follower has the batch: error %d", attempt, got.ErrorCode)
+			}
+		}
+		c.follow(2, 1, 0)
+		if got := c.produce("t", batch); got.ErrorCode != 0 || got.BaseOffset != 0 {
+			t.Errorf("once the follower has it: error %d, offset %d", got.ErrorCode, got.BaseOffset)
 		}
 	})
 }
