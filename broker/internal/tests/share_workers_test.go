@@ -111,6 +111,24 @@ func TestWorkers_DivideABurst(t *testing.T) {
 	})
 }
 
+// A worker may run the jobs of one fetch in parallel, and then needs as many as Kafka would give it.
+func TestWorkers_GetFullBatches(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+		eight := slices.Repeat([]string{"x"}, 8)
+		for p := range int32(3) {
+			w.SendTo("q", p, eight...)
+		}
+		w.Counts("q", "ready=24")
+		w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "8 8 8")
+		w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "0 0 0")
+		w.SendTo("q", 0, eight...)
+		w.Equal(a.fetch(8), "8")
+	})
+}
+
 // prefetch fetches as franz-go does, while the jobs of the last fetch are still running.
 func (s *workerSession) prefetch() (jobs int64) {
 	s.next.Topics[0].Partitions = nil

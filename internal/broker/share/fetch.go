@@ -38,7 +38,7 @@ type Fetched struct {
 	Excerpts []byte        // or else batches cut down to Grants
 
 	source *sharePartition // nil only if Err is set
-	held   fraction        // the member's part of the locked jobs when the fetch began; see measureRoom
+	stake  stake           // only in a queue
 	unread bool            // Grants come from a queue, and readQueued adds their records
 	buffer *[]byte         // holds Excerpts, until Close returns it to the pool
 }
@@ -60,7 +60,7 @@ type fetch struct {
 	FetchRequest // MaxRecords and MaxBytes fall by what has been acquired
 	session      *Session
 	results      []Fetched
-	portion      portion // at the start; each attempt works on a copy
+	portion      portion // only in a queue
 	acquired     bool    // some result has grants, so the fetch waits no longer
 	done         chan delayed.Outcome
 }
@@ -81,7 +81,7 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 			keys = append(keys, result.source.wakeKey, delayed.Key(result.source.replica.Serial()))
 		}
 	}
-	f.portion = portion{atLeast: briefJobs, room: f.measureRoom()}
+	f.measurePortion(briefJobs)
 	ready := f.Ready(delayed.AnyKey)
 	if !ready {
 		l.Waiting.Park(s.ctx, f, keys, r.MaxWait)
@@ -134,13 +134,12 @@ func (f *fetch) Ready(key delayed.Key) bool {
 		enough = f.availableBytes() >= f.MinBytes
 		key = delayed.AnyKey // the bytes that one partition has gained can release the others
 	}
-	portion := f.portion
 	healthy, moved := false, false
 	for i := range f.results {
 		r := &f.results[i]
 		if r.Err == nil && (key == delayed.AnyKey || key == r.source.wakeKey || key == delayed.Key(r.source.replica.Serial())) {
 			var isQueue bool // a queue does not know its records' sizes, and ignores MinBytes
-			isQueue, r.Err = f.acquireQueued(r, &portion)
+			isQueue, r.Err = f.acquireQueued(r)
 			if r.Err == nil && !isQueue && enough {
 				r.Err = f.acquire(r)
 			}

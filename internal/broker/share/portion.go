@@ -5,15 +5,19 @@ import "sluice/internal/broker/share/delivery"
 // A queue's workers share its partitions, and clients ask for 500 records by default. Two limits keep
 // one worker from locking what the others could run:
 //
-//  1. A fetch takes only its portion: the ready and locked jobs, divided by the number of workers.
+//  1. A large fetch takes only its portion: the waiting and locked jobs, divided by the number of workers.
 //     Small fetches cost CPU time, so a worker may take more if it finishes them within briefMs.
 //  2. A worker serves no more partitions at a time than Kafka would assign to it. The jobs of further
 //     ones would wait behind its others, and their locks could expire before they start.
 //
 // Neither limit has an effect on a worker that shares no partition.
 
-// briefMs is how long jobs may wait in one worker while another is idle.
-const briefMs = 100
+const (
+	// briefMs is how long jobs may wait in one worker while another is idle.
+	briefMs = 100
+	// A worker that asks for fewer than largeFetch jobs has chosen that number, and may have a thread for each.
+	largeFetch = 100
+)
 
 // A fraction counts jobs or partitions. In floating point, nine ninths would be more than one.
 type fraction int64
@@ -25,62 +29,79 @@ func divideDown(n, by int64) fraction { return fraction(n) * whole / fraction(ma
 // divideUp returns a little more than the quotient, so that three thirds make a whole.
 func divideUp(n, by int64) fraction { return divideDown(n, by) + 1 }
 
-// portion is what one attempt of a fetch may acquire from a queue.
+// portion is what a fetch may acquire from a queue.
 type portion struct {
 	// Limit 1. It adds up the partitions' fractions, because rounding each would give one worker the
 	// single jobs of all partitions.
-	atLeast int64    // pace.briefJobs when the fetch began
-	due     fraction // from the partitions visited so far
-	taken   int64    // from those partitions
+	atLeast int64    // allowed whatever is due
+	due     fraction // the sum over the stakes
+	taken   int64    // jobs
 
 	// room is the number of partitions that limit 2 leaves. A partition with locked jobs counts once,
 	// divided among their holders. So while a partition has none, some worker has room for it.
 	room fraction
 }
 
-// offer adds a partition with so many ready and locked jobs and so many workers, and returns how many
-// jobs the fetch may acquire from it. held is the member's part of the locked ones.
-func (p *portion) offer(jobs, workers int64, held fraction) int64 {
-	p.due += divideUp(jobs, workers)
-	if held == 0 && p.room <= 0 && workers > 1 {
+// A stake is a member's part of one partition, as its fetch has last seen it.
+type stake struct {
+	shared bool     // the partition has other workers
+	due    fraction // of the waiting and locked jobs
+	held   fraction // of the locked jobs, when the fetch began
+}
+
+// count updates the stake in a partition that has so many jobs and workers.
+func (p *portion) count(s *stake, jobs, workers int64) {
+	p.due -= s.due
+	s.due = divideUp(jobs, workers)
+	p.due += s.due
+	s.shared = workers > 1
+}
+
+// allows returns how many jobs the fetch may acquire from a partition.
+func (p *portion) allows(s stake) int64 {
+	if s.shared && s.held == 0 && p.room <= 0 {
 		return 0
 	}
 	return max(1, p.atLeast, int64(p.due/whole)) - p.taken
 }
 
 // take records the jobs that the fetch has acquired from a partition.
-func (p *portion) take(jobs int64, held fraction) {
+func (p *portion) take(s stake, jobs int64) {
 	p.taken += jobs
-	p.room -= whole - held
+	p.room -= whole - s.held
 }
 
-// measureRoom returns portion.room at the start of the fetch, and sets each result's held.
-func (f *fetch) measureRoom() (room fraction) {
-	// A client in the record-limit mode fetches only what it can start, whatever else it is running.
-	mayPrefetch := !f.Exact
+// measurePortion counts the shared partitions before the first attempt. If the fetch counted only the
+// partition that it takes from, both limits would divide its jobs by the number of workers.
+func (f *fetch) measurePortion(briefJobs int64) {
+	f.portion.atLeast = briefJobs
+	if f.MaxRecords < largeFetch {
+		f.portion.atLeast = f.MaxRecords
+	}
 	for i := range f.results {
 		r := &f.results[i]
 		if r.Err != nil {
 			continue
 		}
 		workers := r.source.users.Load()
-		if mayPrefetch && workers > 1 && len(f.results) > 1 {
-			r.held = r.source.heldBy(f.Member)
+		if workers > 1 && len(f.results) > 1 {
+			f.measureStake(r)
 		}
-		room += divideDown(1, workers) - r.held
+		f.portion.room += divideDown(1, workers) - r.stake.held
 	}
-	return room
 }
 
-// heldBy returns a member's part of a queue's locked jobs.
-func (p *sharePartition) heldBy(member string) fraction {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.queue == nil {
-		return 0
-	}
-	locked, _ := p.window.Counts()
-	return divideDown(p.window.LockedBy(member), locked)
+func (f *fetch) measureStake(r *Fetched) {
+	p := r.source
+	_, _ = p.withQueue(func(q *delivery.Queue) { // the attempt reports an error
+		p.advanceLocked(false)
+		f.portion.count(&r.stake, q.Workload(p.readable), p.users.Load())
+		// A client in the record-limit mode fetches only what it can start, whatever else it is running.
+		if !f.Exact {
+			locked, _ := p.window.Counts()
+			r.stake.held = divideDown(p.window.LockedBy(f.Member), locked)
+		}
+	})
 }
 
 // pace measures how fast a member works, from a delivery to its next verdicts.

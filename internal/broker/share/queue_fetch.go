@@ -14,7 +14,10 @@ import (
 const maxSurplus = 3
 
 // acquireQueued acquires from a queue. It returns false for a plain share group.
-func (f *fetch) acquireQueued(r *Fetched, portion *portion) (isQueue bool, err error) {
+func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
+	if f.acquired && r.stake.shared && f.portion.allows(r.stake) <= 0 {
+		return true, nil // the fetch has its portion, and a visit would only cost CPU time
+	}
 	p := r.source
 	var scanErr error
 	isQueue, err = p.withQueue(func(q *delivery.Queue) {
@@ -22,10 +25,9 @@ func (f *fetch) acquireQueued(r *Fetched, portion *portion) (isQueue bool, err e
 			return
 		}
 		p.advanceLocked(true)
-		locked, _ := p.window.Counts()
-		allowed := portion.offer(q.Ready()+locked, p.users.Load(), r.held)
+		f.portion.count(&r.stake, q.Workload(p.readable), p.users.Load())
 		demand := f.Demand
-		demand.MaxRecords = min(demand.MaxRecords, allowed)
+		demand.MaxRecords = min(demand.MaxRecords, f.portion.allows(r.stake))
 		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), demand)
 		if len(r.Grants) == 0 && !transient(p.scanErr) {
 			scanErr = p.scanErr
@@ -39,7 +41,7 @@ func (f *fetch) acquireQueued(r *Fetched, portion *portion) (isQueue bool, err e
 		r.unread = true
 		f.acquired = true
 		f.MaxRecords -= countOf(r.Grants)
-		portion.take(countOf(r.Grants), r.held)
+		f.portion.take(r.stake, countOf(r.Grants))
 	}
 	return isQueue, scanErr
 }

@@ -83,3 +83,8 @@ func (w *Window) LockedBy(member string) (records int64) {
 	}
 	return records
 }
+
+// Workload returns the number of records below endOffset that are ready, locked or not yet scanned.
+func (q *Queue) Workload(endOffset int64) int64 {
+	return q.Ready() + q.window.total.locked + max(0, endOffset-q.next)
+}
