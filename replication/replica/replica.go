@@ -380,8 +380,8 @@ func (r *Replica) awaitedMember(id partition.BrokerID) (partition.Member, bool) 
 // changed notifies listeners and delayed operations. The caller must not hold the write lock.
 func (r *Replica) changed() {
 	r.notifyCommitted()
-	r.wakeWrites()
 	r.set.options.Changed(r.serial)
+	r.wakeWrites() // last, so that the fetch sessions know of a record before it is acknowledged
 }
 
 // appended is changed after the append for q.
