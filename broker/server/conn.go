@@ -443,14 +443,7 @@ func (c *Conn) close(reason error) {
 		return
 	}
 	c.reportClose(reason)
-	level := zap.InfoLevel
-	if errors.Is(reason, errIdle) {
-		level = zap.DebugLevel
-	}
-	if entry := c.server.closeLog.Check(level, "closing a connection"); entry != nil {
-		entry.Write(zap.String("reason", reason.Error()), zap.String("listener", c.listener), zap.Stringer("remote", c.RemoteAddr()),
-			zap.String("software", c.ClientSoftware().Name))
-	}
+	c.logClose(reason)
 }
 
 // drain makes the reader stop between two requests.

@@ -522,11 +522,16 @@ func TestClose_LogsFewReasonsASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.InfoLevel)
 		ends := newPipeListener()
-		s := New(Options{Dispatcher: echo, Log: zap.New(core), Listeners: []ListenerConfig{{Name: "PIPE", Listeners: []net.Listener{ends}}}})
+		identifying := dispatcherFunc(func(r *Request) Reply {
+			r.Conn.Identify("User", "alice", "app")
+			return acknowledging(r)
+		})
+		s := New(Options{Dispatcher: identifying, Log: zap.New(core), Listeners: []ListenerConfig{{Name: "PIPE", Listeners: []net.Listener{ends}}}})
 		s.Serve()
 		attack := func() {
 			for range 3 * closeLogsPerSecond {
-				c := ends.dial()
+				c := client{t, ends.dial()}
+				c.roundTrip(1)
 				c.Write([]byte("GET / HTTP/1.1\r\n\r\n"))
 				c.Close()
 			}

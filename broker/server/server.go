@@ -134,6 +134,7 @@ type Server struct {
 	orderer          Orderer // the dispatcher, or nil if it is not one
 	log              *zap.Logger
 	closeLog         *zap.Logger // sampled to closeLogsPerSecond
+	failures         loggedFailures
 	observer         Observer
 	limits           atomic.Pointer[Limits]
 	budget           budget // ordinary requests and all responses
