@@ -10,14 +10,14 @@ import (
 )
 
 // A lane is a share of a budget with its own admission rule. Normally only laneShared is used. The
-// others keep requests flowing when stalled uploads have filled it. They admit only whole frames,
-// which never wait again, so partly received frames cannot deadlock.
+// others keep requests flowing when slow or stalled uploads have filled it. They admit only whole
+// frames, which never wait again, so partly received frames cannot deadlock.
 type lane uint8
 
 const (
 	laneShared      lane = iota // frames, which grow as they arrive, and responses
-	laneEstablished             // connections that recently completed a frame of similar size
-	laneNewest                  // frames that just began to wait, ahead of a backlog of stalled ones
+	laneEstablished             // quick frames of connections that recently completed one of similar size
+	laneNewest                  // quick frames that just began to wait, ahead of a backlog of stalled ones
 	laneFallback                // the oldest and the newest waiter in turn, of any size
 	lanes
 )
@@ -55,10 +55,20 @@ type reservation struct {
 	user        string
 	bytes       int
 	established bool
-	since       time.Time
+	quick       bool          // see promote
+	since       time.Time     // when quick was set
 	granted     chan struct{} // closed once lane is set
 	lane        lane
 	waiter      *list.Element // nil once granted
+}
+
+func (r *reservation) isGranted() bool {
+	select {
+	case <-r.granted:
+		return true
+	default:
+		return false
+	}
 }
 
 func (b *budget) setCeiling(ceiling int64) {
@@ -114,13 +124,26 @@ func (b *budget) wake() {
 
 // reserve queues a reservation, which may be granted at once. The caller must cancel it eventually.
 func (b *budget) reserve(user string, bytes int, established bool) *reservation {
-	r := &reservation{user: user, bytes: bytes, established: established, since: time.Now(), granted: make(chan struct{})}
+	r := &reservation{user: user, bytes: bytes, established: established, granted: make(chan struct{})}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r.waiter = b.waiters.PushBack(r)
 	b.waiting.Add(1)
 	b.grantLocked()
 	return r
+}
+
+// promote opens laneEstablished and laneNewest to a reservation whose frame arrives quickly.
+func (b *budget) promote(r *reservation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r.waiter == nil {
+		return
+	}
+	r.quick = true
+	r.since = time.Now()
+	b.waiters.MoveToBack(r.waiter) // among the newestTried
+	b.grantLocked()
 }
 
 // cancel withdraws a waiting reservation or releases a granted one.
@@ -156,7 +179,10 @@ func (b *budget) grantLocked() {
 	for e, tried := b.waiters.Back(), 0; e != nil && tried < newestTried; tried++ {
 		r := e.Value.(*reservation)
 		e = e.Prev()
-		if b.tryGrantLocked(r, laneShared) || r.established && b.tryGrantLocked(r, laneEstablished) {
+		if b.tryGrantLocked(r, laneShared) || !r.quick { // a slow frame would keep quick ones out of their lanes
+			continue
+		}
+		if r.established && b.tryGrantLocked(r, laneEstablished) {
 			continue
 		}
 		if now.Sub(r.since) < newestFor {

@@ -43,7 +43,9 @@ type reader struct {
 	socket       directReader
 	activeAt     time.Time    // when a byte was last read
 	armedAt      time.Time    // the activeAt for which the deadline was last set
-	memory       *memory.Pool // holds burstBytes while buffer has that size
+	memory       *memory.Pool // holds burstBytes while buffer has that size, and as many for sample
+	sample       *Buffer      // what samplePace has read ahead; nil outside growFrame
+	slow         bool         // the last sample took longer than sampleTime
 	clientID     *string      // of the previous request, reused to avoid an allocation
 }
 
@@ -55,11 +57,9 @@ func (r *reader) init(socket net.Conn) {
 // room returns the free space after the unread bytes, which are fewer than readBufferBytes. For
 // small pipelined frames it enlarges the buffer, so that they are read and served as a batch.
 func (r *reader) room() []byte {
-	// A connection keeps the large buffer while it waits for memory, so thousands could hold one.
 	enlarge := r.more && r.recentLength <= burstBytes/2 && len(r.buffer) < burstBytes
-	enlarge = enlarge && r.memory.Used() <= r.memory.Limit()/2 // or buffers would evict connections
 	if enlarge {
-		enlarge = r.memory.TryReserve(burstBytes)
+		enlarge = r.reserveBurst()
 	}
 	switch {
 	case enlarge:
@@ -71,6 +71,15 @@ func (r *reader) room() []byte {
 		r.from = 0
 	}
 	return r.buffer[r.to:]
+}
+
+// reserveBurst reserves burstBytes of the connections' memory, if it has them to spare. A connection
+// keeps such a buffer while it waits for memory, so thousands could hold one.
+func (r *reader) reserveBurst() bool {
+	if r.memory.Used() > r.memory.Limit()/2 { // or buffers would evict connections
+		return false
+	}
+	return r.memory.TryReserve(burstBytes)
 }
 
 // shrink shrinks or frees the buffer before the reader blocks.
@@ -213,20 +222,20 @@ func (c *Conn) readFrame(r *Request, length int) error {
 	if err := c.growFrame(r, length, have); err != nil {
 		return err
 	}
-	r.frame.B = append(r.frame.B, in.buffer[in.from:in.from+have]...)
-	in.from += have
+	have = len(r.frame.B)
 	for have < length {
-		if room := min(cap(r.frame.B), length); have == room {
+		if have == cap(r.frame.B) {
 			if err := c.growFrame(r, length, have); err != nil {
 				return err
 			}
+			have = len(r.frame.B)
+			continue
 		}
 		// Reading past the end saves a system call if another frame follows.
-		n, err := c.read(r.frame.B[have:min(cap(r.frame.B), length+readBufferBytes)])
+		n, err := c.readUpload(r.frame.B[have:min(cap(r.frame.B), length+readBufferBytes)])
 		if err != nil {
 			return err
 		}
-		c.upload.activeAt.Store(int64(in.activeAt.Sub(c.stats.openedAt)))
 		have += n
 		r.frame.B = r.frame.B[:min(have, length)]
 	}
@@ -238,8 +247,8 @@ func (c *Conn) readFrame(r *Request, length int) error {
 	return nil
 }
 
-// growFrame enlarges the buffer of a frame of which have bytes have arrived. Above largeFrame it
-// allocates the whole frame, to avoid further copies.
+// growFrame enlarges the buffer of a frame of which have bytes have arrived, and moves all that has
+// been read of it there. Above largeFrame it allocates the whole frame, to avoid further copies.
 func (c *Conn) growFrame(r *Request, length, have int) error {
 	step, whole := max(growth*have, readBufferBytes, min(c.reader.recentLength, trustedBytes)), capacity(length)
 	if step = capacity(step); step > min(whole, largeFrame) {
@@ -254,7 +263,8 @@ func (c *Conn) growFrame(r *Request, length, have int) error {
 		r.charged = step
 		c.beginUpload(r.budget)
 	default:
-		if err := c.awaitMemory(r, length); err != nil {
+		defer c.reader.dropSample()
+		if err := c.awaitMemory(r, length, have); err != nil {
 			return err
 		}
 		r.charged, step = 0, whole
@@ -266,7 +276,18 @@ func (c *Conn) growFrame(r *Request, length, have int) error {
 		old.Free()
 		r.budget.release(held)
 	}
+	c.reader.moveTo(r.frame, length)
 	return nil
+}
+
+// moveTo appends what the reader holds of a frame of the given length.
+func (r *reader) moveTo(b *Buffer, length int) {
+	if r.sample != nil {
+		b.B = append(b.B, r.sample.B...)
+	}
+	n := min(r.to-r.from, length-len(b.B))
+	b.B = append(b.B, r.unread()[:n]...)
+	r.from += n
 }
 
 // fill reads at least one byte into the buffer, which has fewer than readBufferBytes unread.

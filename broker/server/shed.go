@@ -48,15 +48,11 @@ func (c *Conn) beginUpload(b *budget) {
 
 func (u *upload) end() { u.budget.Store(nil) }
 
-// awaitMemory blocks until r has a reservation for its whole frame.
-func (c *Conn) awaitMemory(r *Request, length int) error {
-	c.flush()
-	c.upload.end()
-	r.reserved = r.budget.reserve(c.user(), capacity(length), length <= growth*c.reader.recentLength)
-	if r.budget.waiting.Load() > 0 {
-		c.server.startShedding(r.budget)
-	}
-	return c.awaitGrant(r.reserved.granted, nil)
+// readUpload reads more of a frame into p, and records the progress.
+func (c *Conn) readUpload(p []byte) (int, error) {
+	n, err := c.read(p)
+	c.upload.activeAt.Store(int64(c.reader.activeAt.Sub(c.stats.openedAt)))
+	return n, err
 }
 
 // startShedding marks b as contended and ensures that shed runs.
