@@ -22,10 +22,7 @@ type Certificate struct {
 func (c *Context) Certificates() (all []Certificate) {
 	var own []*x509.Certificate
 	for _, one := range c.certificates {
-		for _, der := range one.Certificate {
-			parsed, _ := x509.ParseCertificate(der) // validated by Load
-			own = append(own, parsed)
-		}
+		own = append(own, chainOf(one)...)
 	}
 	renewedIn := func(store []*x509.Certificate, old *x509.Certificate) bool {
 		return slices.ContainsFunc(store, func(other *x509.Certificate) bool {

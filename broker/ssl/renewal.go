@@ -33,6 +33,11 @@ func (s *Source) checkReplaces(next *Context) error {
 			repairs = true
 		}
 	}
+	if s.use.Served {
+		if err := next.checkKeepsChain(current); err != nil {
+			return err
+		}
+	}
 	if repairs { // Peers that reject the current certificate gain nothing from its names.
 		return nil
 	}
@@ -102,11 +107,7 @@ func (c *Context) checkTrusts(other *Context, usage x509.ExtKeyUsage) error {
 		presented = other.certificates
 	}
 	for _, one := range presented {
-		chain := make([]*x509.Certificate, len(one.Certificate))
-		for i, der := range one.Certificate {
-			chain[i], _ = x509.ParseCertificate(der) // validated by Load
-		}
-		if err := c.verifyChain(chain, usage); err != nil {
+		if err := c.verifyChain(chainOf(one), usage); err != nil {
 			return fmt.Errorf("brokers would refuse each other: ssl.truststore.* does not trust the certificate of %s: %w", one.Leaf.Subject, withoutTime(err))
 		}
 	}
