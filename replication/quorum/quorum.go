@@ -197,7 +197,8 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 		// A restarted leader cannot resume its epoch, because it may have lost its last appends.
 		c.leaderEndpoints = config.Endpoints
 		c.role = newResigned(c, c.otherVoters())
-	case state.Voted.ID == config.ID && state.Voted.matches(c.own) && c.electable():
+	case state.LeaderID == NoNode && state.Voted.ID == config.ID && state.Voted.matches(c.own) && c.electable():
+		// Only an undecided election resumes. Voters reject a candidate that has records of its epoch.
 		c.role = newCandidate(c)
 	case len(endpoints) > 0:
 		c.leaderEndpoints = endpoints

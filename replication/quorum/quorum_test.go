@@ -15,14 +15,15 @@ func TestNew(t *testing.T) {
 		options []option
 		want    any
 	}{
-		"nobody to ask":                {[]option{noVoters}, "error"},
-		"only a bootstrap server":      {[]option{noVoters, func(s *setup) { s.Bootstrap = []Address{{"n", 2}} }}, Leadership{Unattached, 4, NoNode}},
-		"a snapshot beyond the log":    {[]option{snapshot(SnapshotID{EndOffset: 11, Epoch: 3})}, "error"},
-		"a gap after the snapshot":     {[]option{snapshot(SnapshotID{EndOffset: 4, Epoch: 1}), func(s *setup) { s.log.StartOffset = 5 }}, "error"},
-		"its own vote":                 {[]option{votedFor(keyOf(1))}, Leadership{Candidate, 4, NoNode}},
-		"its own vote, as an observer": {[]option{votedFor(keyOf(1)), voters(2, 3)}, Leadership{Unattached, 4, NoNode}},
-		"a vote for its lost disk":     {[]option{votedFor(otherDisk(1))}, Leadership{Unattached, 4, NoNode}},
-		"the only voter's vote":        {[]option{votedFor(keyOf(1)), voters(1)}, Leadership{Leader, 4, 1}},
+		"nobody to ask":                 {[]option{noVoters}, "error"},
+		"only a bootstrap server":       {[]option{noVoters, func(s *setup) { s.Bootstrap = []Address{{"n", 2}} }}, Leadership{Unattached, 4, NoNode}},
+		"a snapshot beyond the log":     {[]option{snapshot(SnapshotID{EndOffset: 11, Epoch: 3})}, "error"},
+		"a gap after the snapshot":      {[]option{snapshot(SnapshotID{EndOffset: 4, Epoch: 1}), func(s *setup) { s.log.StartOffset = 5 }}, "error"},
+		"its own vote":                  {[]option{votedFor(keyOf(1))}, Leadership{Candidate, 4, NoNode}},
+		"its own vote, as an observer":  {[]option{votedFor(keyOf(1)), voters(2, 3)}, Leadership{Unattached, 4, NoNode}},
+		"its own vote, but another won": {[]option{votedFor(keyOf(1)), ledBy(2)}, Leadership{Follower, 4, 2}},
+		"a vote for its lost disk":      {[]option{votedFor(otherDisk(1))}, Leadership{Unattached, 4, NoNode}},
+		"the only voter's vote":         {[]option{votedFor(keyOf(1)), voters(1)}, Leadership{Leader, 4, 1}},
 	} {
 		var got any = "error"
 		if c, err := newCore(test.options...); err == nil {
