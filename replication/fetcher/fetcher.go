@@ -98,11 +98,11 @@ func (s *Set) MaxLag() int64 {
 	return largest
 }
 
-func (s *Set) planSettings() pull.Settings {
+func (s *Set) planSettings(leader metadata.BrokerID) pull.Settings {
 	return pull.Settings{
 		Replica: partition.BrokerID(s.options.NodeID), BrokerEpoch: s.options.BrokerEpoch,
 		Limits:   func() pull.Limits { return s.options.Settings().Limits },
-		Throttle: s.options.Throttle, Tell: s.logEvent, Parallel: s.parallel,
+		Throttle: s.options.Throttle, Tell: func(e pull.Event) { s.logEvent(leader, e) }, Parallel: s.parallel,
 	}
 }
 
@@ -129,13 +129,14 @@ func (s *Set) parallel(n int, f func(i int)) {
 }
 
 // logEvent logs a plan's event and counts failed partitions.
-func (s *Set) logEvent(e pull.Event) {
+func (s *Set) logEvent(leader metadata.BrokerID, e pull.Event) {
 	fields := []zap.Field{zap.String("topic", e.Topic), zap.Int32("partition", e.Index), zap.String("event", e.What), zap.Error(e.Err)}
 	switch {
 	case e.Passing:
 		s.options.Log.Debug("replica fetch failed for partition; backing off", fields...)
 		return
 	case !e.Failed:
+		fields = append(fields, zap.Int32("leader", int32(leader)))
 		s.options.Log.Warn("replica fetch failed for partition; backing off", fields...)
 		return
 	}

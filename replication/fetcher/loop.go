@@ -35,7 +35,7 @@ type Loop struct {
 
 func (s *Set) startLoop(at loopKey) *Loop {
 	l := &Loop{set: s, at: at, wake: wake.NewSignal()}
-	l.mu.plan = pull.New(s.planSettings())
+	l.mu.plan = pull.New(s.planSettings(at.leader))
 	if s.options.Dial == nil {
 		return l
 	}

@@ -144,6 +144,7 @@ type part struct {
 	lag                         int64 // behind the leader's high watermark; -1: not known
 	failures                    int   // consecutive
 	heldUntilMs                 int64 // end of the backoff; 0 for none
+	graceEndMs                  int64 // from when refusals are reported; 0 if the last fetch was served
 	queued                      bool  // in Plan.changed
 	// tiered is filled in the states from wantsLocalStart on.
 	tiered partition.TieredOffsets
@@ -177,6 +178,8 @@ type Plan struct {
 	failures int   // consecutive failed requests
 	// pausedUntilMs is the end of the backoff after a failed request.
 	pausedUntilMs int64
+	// quietUntilMs is the earliest time for the next report of a refusal.
+	quietUntilMs int64
 	// latestMs is the time of the last call to Next or Answered.
 	latestMs int64
 

@@ -49,6 +49,11 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 		}
 		return
 	default:
+		if answer != nil && answer.ErrorCode != 0 {
+			for _, one := range p.sorted() {
+				p.noteRefusal(one, answer.ErrorCode, nowMs)
+			}
+		}
 		p.beginSession(true)
 		p.pause(nowMs)
 		return
@@ -75,6 +80,7 @@ func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition,
 	}
 	switch answer.ErrorCode {
 	case 0:
+		one.graceEndMs = 0
 		if answer.DivergingEpoch.EndOffset >= 0 {
 			p.diverged(one, partition.EpochEnd{LeaderEpoch: record.LeaderEpoch(answer.DivergingEpoch.Epoch), EndOffset: answer.DivergingEpoch.EndOffset}, nowMs)
 			return
@@ -89,6 +95,7 @@ func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition,
 	default:
 		// One side's metadata is stale, or the leader has a transient error.
 		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "Fetch failed", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
+		p.noteRefusal(one, answer.ErrorCode, nowMs)
 		p.hold(one, nowMs)
 	}
 }

@@ -23,11 +23,15 @@ const (
 	VoterNotFound         ErrorCode = 127
 )
 
+// clusterAuthorizationFailed comes from a peer's authorizer, never from its core.
+const clusterAuthorizationFailed ErrorCode = 31
+
 var errorNames = map[ErrorCode]string{
 	NoError: "NONE", NotLeaderOrFollower: "NOT_LEADER_OR_FOLLOWER", RequestTimedOut: "REQUEST_TIMED_OUT", BrokerNotAvailable: "BROKER_NOT_AVAILABLE",
 	UnsupportedVersion: "UNSUPPORTED_VERSION", InvalidRequest: "INVALID_REQUEST", FencedLeaderEpoch: "FENCED_LEADER_EPOCH",
 	UnknownLeaderEpoch: "UNKNOWN_LEADER_EPOCH", SnapshotNotFound: "SNAPSHOT_NOT_FOUND", PositionOutOfRange: "POSITION_OUT_OF_RANGE",
 	InconsistentClusterID: "INCONSISTENT_CLUSTER_ID", InvalidVoterKey: "INVALID_VOTER_KEY", DuplicateVoter: "DUPLICATE_VOTER", VoterNotFound: "VOTER_NOT_FOUND",
+	clusterAuthorizationFailed: "CLUSTER_AUTHORIZATION_FAILED",
 }
 
 func (e ErrorCode) String() string {

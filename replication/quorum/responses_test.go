@@ -19,6 +19,7 @@ func TestResponse_EpochAndError(t *testing.T) {
 		{Known{Epoch: 4, LeaderID: 2, Error: BrokerNotAvailable}, "<nil>", same},
 		{Known{Epoch: -1, Error: InconsistentClusterID}, "another cluster", same},
 		{Known{Epoch: -1, Error: InvalidRequest}, "rejected: INVALID_REQUEST.", same},
+		{Known{Epoch: -1, Error: 31}, "CLUSTER_AUTHORIZATION_FAILED: this node's principal needs ClusterAction", same},
 		{Known{Epoch: -1}, "<nil>", same},
 		{Known{Epoch: 0, Error: InconsistentClusterID}, "<nil>", same},
 		{Known{Epoch: 3, LeaderID: 2}, "<nil>", same},

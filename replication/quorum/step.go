@@ -270,6 +270,8 @@ func (c *Core) checked(k Known, handle func() error) error {
 		return nil
 	case k.Epoch < 0 && k.Error == InconsistentClusterID:
 		return fmt.Errorf("request rejected: %s: the peer belongs to another cluster; compare cluster.id in each node's meta.properties", k.Error)
+	case k.Error == clusterAuthorizationFailed:
+		return fmt.Errorf("request rejected: %s: this node's principal needs ClusterAction on the cluster; add it to the peer's super.users", k.Error)
 	case k.Epoch < 0 && k.Error != NoError: // a top-level error
 		return fmt.Errorf("request rejected: %s", k.Error)
 	case k.Epoch < c.epoch || k.Error == UnknownLeaderEpoch:
