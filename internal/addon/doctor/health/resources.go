@@ -15,7 +15,7 @@ func checkStrays(c Cluster, f *findings) {
 		if s := report.OfStrays.In(b.Configs); s.Count > 0 {
 			f.add(Warning, "stray-data",
 				fmt.Sprintf("broker %d keeps %s in %s, which it neither serves nor deletes: %s", b.ID, size(s.Bytes), units.Count(s.Count, "stray partition"), some(s.First)),
-				"if the topic was deleted or moved on purpose, delete the directory; after a loss of metadata it may be the last copy, which `sluice dump` reads")
+				"if the topic was deleted or moved on purpose, delete the directory; after a loss of metadata it may be the last copy, which `sluice dump --records DIRECTORY/*.log` reads")
 		}
 	}
 }
