@@ -79,3 +79,34 @@ func TestPace_SampledFramesArriveIntact(t *testing.T) {
 		c.expect(1, body)
 	}
 }
+
+func TestPace_AClientThatStallsInItsSampleGivesWay(t *testing.T) {
+	onPipe(t, acknowledging, Limits{QueuedBytes: 8 << 20}, func(t *testing.T, s *Server, dial func() client) {
+		s.large.take(int(s.large.laneBytes(laneShared)))
+		holder := s.large.reserve("", 4<<20, false)
+		stall(dial, 1, 4<<20, 5000)
+		s.large.cancel(holder) // laneFallback passes to the stalled client
+		if waited := dial().roundTrip(4_000_000); waited > uploadStall+shedInterval {
+			t.Errorf("a request waited %v of fake time", waited)
+		}
+	})
+}
+
+func TestPace_SamplesTakeOnlySpareMemory(t *testing.T) {
+	const clients, limit = 20, 2 << 20
+	for most, listener := range map[int64]ListenerConfig{
+		limit/2 + burstBytes + clients/2*plainConnectionBytes: {},
+		clients * plainConnectionBytes:                        {PreLoginFrameBytes: 1 << 20, LoginTimeout: time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			pool := memory.NewPool(limit)
+			dial := startWithHosts(t, Options{Dispatcher: acknowledging, ConnectionMemory: pool, Limits: Limits{QueuedBytes: 64 << 10}}, listener)
+			for range clients {
+				stall(func() client { return dial(1) }, 1, 500_000, 5000)
+			}
+			if used := pool.Used(); used > most {
+				t.Errorf("connections hold %d bytes, want at most %d", used, most)
+			}
+		})
+	}
+}
