@@ -30,7 +30,12 @@ type Deletion struct {
 // DeletionAdvice says how to remove a topic that is in the way of a restore. Its records may have no
 // backup, and a running client would create it again.
 func DeletionAdvice(topic string) string {
-	return fmt.Sprintf("stop its clients, save its records with `sluice copy %s %s`, delete it", shell.Operand(topic), shell.Quote(topic+"-saved"))
+	return "stop its clients, save its records with " + SaveCommand(topic) + ", delete it"
+}
+
+// SaveCommand returns the command that saves a topic's records before its deletion, in backquotes.
+func SaveCommand(topic string) string {
+	return fmt.Sprintf("`sluice copy %s %s`", shell.Operand(topic), shell.Quote(topic+"-saved"))
 }
 
 // backedUp reports whether the store has records of the topic.

@@ -165,6 +165,9 @@ func (s *Service) restore(ctx context.Context, request backup.Request, progress 
 	r.reportBusyGroups(ctx)
 	begins := r.Begin()
 	if begins {
+		for _, warning := range r.Warnings() {
+			progress(warning)
+		}
 		err = r.carryOut(ctx)
 	}
 	r.Report.Unconfirmed = (begins || request.Repair) && s.Tiered.Claim().Held

@@ -60,3 +60,38 @@ func restoreBesidePoller(t *testing.T, before func(*restoreWorld)) {
 		w.Equal(jobs.Total(), "1")
 	})
 }
+
+func TestRecreatedQueue_IsNamedBeforeTheFirstStep(t *testing.T) {
+	runRestore(t, 1, func(w *restoreWorld) {
+		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a]}]")
+		w.settle()
+		queues := queue.NewClient(w.Kafka)
+		dryRun := backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}, DryRun: true}
+		deleteTopic := func() {
+			w.Must(w.Admin.DeleteTopic(w.Context(), "jobs"))
+			w.settle()
+		}
+		deleteTopic()
+		w.Equal(w.command(dryRun).Notes, "[]") // the queue still has its own settings
+
+		w.Must(queues.Delete(w.Context(), "jobs"))
+		w.apply("queues: [{name: jobs, ttl: 1m}]")
+		refused := w.restore("jobs")
+		w.Contains(refused.Failures, "`sluice copy dlq.jobs dlq.jobs-saved`")
+		w.Contains(refused.Failures, "`sluice queue delete jobs`")
+		w.Contains(refused.Failures, "--state "+refused.State.Key)
+
+		deleteTopic()
+		w.Contains(w.command(dryRun).Notes, "sluice.share.ttl.ms")
+		if report, _ := w.ask(w.Context(), "admin", backup.Request{Selection: dryRun.Selection}, "queue jobs keeps settings"); report != nil {
+			w.Error("only the final report names the settings")
+		}
+		w.Equal(w.restore("jobs").Failures, "[]")
+
+		w.Must(queues.Delete(w.Context(), "jobs"))
+		w.settle()
+		report := w.command(backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}, State: refused.State.Key}})
+		w.Equal(append(report.Notes, report.Failures...), "[]")
+		w.Equal(w.committed("jobs", 0), "[0=a]")
+	})
+}

@@ -106,7 +106,7 @@ func (p *clusterPlanner) fromBucket() {
 		}
 	}
 	if len(p.cluster.Only)+len(b.Repair.Missing)+len(p.cluster.Offline) == 0 { // losses come first
-		p.offerUndeletions(b.Repair)
+		p.offerUndeletions(b.Repair, false)
 	}
 	if b.Confirmation != nil {
 		p.confirm(b.Confirmation)

@@ -47,13 +47,14 @@ func (p *clusterPlanner) unnamedIn(r *backup.Report) (topics []string) {
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
 
-// offerUndeletions notes what the bucket could bring back by name.
-func (p *clusterPlanner) offerUndeletions(r *backup.Report) {
+// offerUndeletions notes what the bucket could bring back by name. replaced means that a later
+// topic with a backup has the name.
+func (p *clusterPlanner) offerUndeletions(r *backup.Report, replaced bool) {
 	const text = "%s can be brought back until about %s: sluice recover %s"
 	for i, d := range r.Deleted {
 		arguments := d.Name
 		// The name alone selects the latest topic that has had it.
-		if slices.ContainsFunc(r.Deleted[i+1:], func(later backup.Deletion) bool { return later.Name == d.Name }) {
+		if replaced || slices.ContainsFunc(r.Deleted[i+1:], func(later backup.Deletion) bool { return later.Name == d.Name }) {
 			arguments += " --state " + d.State
 		}
 		p.note(text, fmt.Sprintf("the deleted topic %s (%s)", d.Name, units.Count(d.Offsets, "offset")), d.Until.UTC().Format(time.RFC3339), arguments)
@@ -91,8 +92,10 @@ func (p *clusterPlanner) restoreNamed(n Named) {
 		p.undelete(n)
 	case slices.ContainsFunc(r.Deleted, func(d backup.Deletion) bool { return d.Name == n.Topic }):
 		p.happened("topic %s has been deleted, and created again", n.Topic)
-		p.offerUndeletions(r)
-		p.add(Step{Action: Fix, Text: fmt.Sprintf("the present topic %s is in the way: %s, and look again", n.Topic, backup.DeletionAdvice(n.Topic))})
+		p.offerUndeletions(r, true)
+		// Only a plan for the deleted topic's state can tell whether a queue is in the way too.
+		p.add(Step{Action: Fix, Text: "the present topic " + n.Topic + " is in the way, unless it is the one that you want: " +
+			"run the deleted topic's command from the notes, with its --state, which says what to save and delete first"})
 	case n.Trimmed:
 		p.happened("the bucket has none of the deleted records of topic %s in a form that can return to it", n.Topic)
 		p.add(Step{Action: Fix, Text: "if tiering was turned off, turn it on again; for a topic that is not tiered, " + backup.DeletionAdvice(n.Topic) +

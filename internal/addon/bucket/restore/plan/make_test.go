@@ -76,6 +76,8 @@ func viewOf(t *testing.T, d *datadriven.TestData) View {
 			v.Store.State.Ends = map[uuid.UUID][]backup.LogEnd{idOf(words[1]): {{Offset: 10}, {Offset: 3}}}
 		case "namesake":
 			v.Live.Topics = append(v.Live.Topics, backup.Topic{Name: words[1]})
+		case "reads":
+			v.Store.State.Groups = append(v.Store.State.Groups, backup.Group{Name: words[1], Share: true, Offsets: []backup.Offset{{Topic: words[2]}}})
 		case "forked":
 			topics[words[1]].Heads[0].Segments = []*catalog.Segment{{}}
 		}
@@ -172,6 +174,9 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 	say("loss", slices.DeleteFunc(r.Losses, func(loss string) bool { return slices.Contains(r.Damage, loss) })...)
 	say("damage", r.Damage...)
 	say("failure", r.Failures...)
+	if d.HasArg("warnings") {
+		say("warning", p.Warnings()...)
+	}
 	return append(lines, fmt.Sprintf("begins=%t complete=%t", begins, begins && p.Complete()))
 }
 

@@ -9,6 +9,7 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"sluice/internal/addon/bucket/logcopy"
 	"sluice/internal/base/units"
 	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -92,7 +94,8 @@ type Plan struct {
 	Revoke       []logrecord.ClusterRecord
 	TopicChanges []TopicChange
 
-	live map[uuid.UUID]backup.Topic // the topics of Live
+	live       map[uuid.UUID]backup.Topic // the topics of Live
+	queueNotes []string                   // those of Report.Notes that noteChanged has added
 }
 
 // Make plans a restore, and adds its findings to a report, which has those about the store's writer.
@@ -154,6 +157,16 @@ func (p *Plan) Begin() bool {
 	return true
 }
 
+// Warnings returns what the operator hears before the first step. A part that is known to fail does
+// not hold back the others, which are complete without it.
+func (p *Plan) Warnings() []string {
+	warnings := slices.Clone(p.queueNotes)
+	for _, failure := range p.Report.Failures {
+		warnings = append(warnings, "leaving out: "+failure)
+	}
+	return warnings
+}
+
 // RestoresSchemas reports whether _schemas gets records. A repair adds only those that are known to be lost.
 func (p *Plan) RestoresSchemas() bool {
 	return p.Lost.HasSchemas() || !p.Request.Repair && len(p.Store.Schemas) > 0
@@ -193,17 +206,23 @@ func (p *Plan) fitTopics() {
 		taken[t.Name] = true
 	}
 	var kept []*backup.Recoverable
-	var reduced []string
+	reduced := map[int16][]string{} // by their stored replication factor
+	queues := p.changedQueues()
 	for i, t := range p.Store.Topics {
 		var err error
 		switch {
 		case p.exists(t):
 			err = p.fitExisting(t, &p.Report.Topics[i])
 		case taken[t.Name]:
-			err = fmt.Errorf("exists with another ID: %s, and restore again", backup.DeletionAdvice(t.Name))
-		case t.Replicas > p.Running: // a broker that is down may return with an old log of this topic ID
-			t.Replicas = p.Running
-			reduced = append(reduced, t.Name)
+			err = p.takenError(t.Name, queues[t.Name])
+		default:
+			for _, q := range queues[t.Name] {
+				p.noteChanged(q, t.Name)
+			}
+			if t.Replicas > p.Running { // a broker that is down may return with an old log of this topic ID
+				reduced[t.Replicas] = append(reduced[t.Replicas], t.Name)
+				t.Replicas = p.Running
+			}
 		}
 		if err != nil {
 			p.Report.Fail("topic %s %v", t.Name, err)
@@ -212,12 +231,32 @@ func (p *Plan) fitTopics() {
 		kept = append(kept, t)
 	}
 	p.Store.Topics = kept
-	if len(reduced) > 0 {
-		p.Report.Lose(backup.FewerReplicas+" to %d, because no more brokers are running, in: %s", p.Running, strings.Join(reduced, ", "))
+	for _, factor := range slices.Sorted(maps.Keys(reduced)) {
+		p.Report.Lose(backup.FewerReplicas+" to %d, because no more brokers are running, in: %s. "+
+			"One more failure can then leave fewer than min.insync.replicas, which stops writes with acks=all. "+
+			"Once the brokers run, raise it with `sluice cluster reassign start TOPIC... --replicas %d`",
+			p.Running, strings.Join(reduced[factor], ", "), factor)
 	}
 }
 
-const deadLetterTopicKey = "errors.deadletterqueue.topic.name"
+// takenError completes a sentence about a topic whose name another one has taken.
+func (p *Plan) takenError(topic string, queues []changedQueue) error {
+	problem, steps := "exists with another ID", []string{backup.DeletionAdvice(topic)}
+	for _, q := range queues {
+		problem += ", and queue " + q.name + " with other settings"
+		steps = append(steps, q.deletionAdvice())
+	}
+	return fmt.Errorf("%s: %s, and %s", problem, strings.Join(steps, ", "), p.retryAdvice())
+}
+
+// retryAdvice names the state, because a name alone selects the topic that was deleted last. That is
+// the one that the operator is about to delete, if it has a backup by then.
+func (p *Plan) retryAdvice() string {
+	if p.Request.Whole() || !p.Request.At.IsZero() || p.Store.Source == nil {
+		return "restore again"
+	}
+	return "restore again with --state " + p.Store.Source.Key
+}
 
 // reportMissingDeadLetters names the dead-letter topics that a restore of some topics leaves out.
 func (p *Plan) reportMissingDeadLetters() {
@@ -226,7 +265,7 @@ func (p *Plan) reportMissingDeadLetters() {
 	}
 	for _, record := range p.Store.Records() {
 		c, isConfig := record.(*logrecord.ConfigRecord)
-		if !isConfig || c.Name != deadLetterTopicKey || c.Value == nil || *c.Value == "" {
+		if !isConfig || c.Name != queuewire.DeadLetterTopic || c.Value == nil || *c.Value == "" {
 			continue
 		}
 		exists := slices.ContainsFunc(p.Live.Topics, func(t backup.Topic) bool { return t.Name == *c.Value })

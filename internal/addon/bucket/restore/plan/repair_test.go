@@ -156,6 +156,8 @@ func add(state *backup.State, words []string) {
 	case "deleted":
 		state.Deleted = append(state.Deleted, backup.Deletion{ID: idOf(words[1])})
 		return
+	case "group":
+		record = &logrecord.ConfigRecord{ResourceType: 32, ResourceName: words[1], Name: words[2], Value: &words[3]}
 	case "user":
 		record = &logrecord.UserScramCredentialRecord{Name: words[1], Mechanism: 1, StoredKey: []byte(words[2])}
 	case "acl":
