@@ -32,10 +32,8 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	there, unread := p.sourceGroups(ctx)
 	theirs := p.wantedPositions(there, topics)
 	groups := slices.SortedFunc(maps.Keys(theirs), plan.Group.Compare)
+	p.rememberTopics(namesOf(topics), unread == nil) // needs the offsets that rememberGroups replaces
 	p.rememberGroups(ctx, there, theirs)
-	if unread == nil {
-		p.memory.seenTopics = namesOf(topics)
-	}
 	var unstarted []plan.Group
 	if unread == nil { // a group that has failed would pass for one without offsets
 		unstarted, unread = p.unstartedQueues(ctx, there, namesOf(topics))

@@ -58,7 +58,7 @@ func (p *pass) groupsBehind(here clusterGroups, topics []string) (found []status
 	seen := p.memory.seen
 	wasRead := sortedSet(p.memory.seenTopics)
 	if i := slices.IndexFunc(topics, func(name string) bool { return !wasRead(name) }); i >= 0 {
-		found = append(found, status.Different.Found("groups", "may lack the source's offsets: the supervising broker has not read all those of topic %s since it took over", topics[i]))
+		found = append(found, status.Different.Found("groups", "may lack the source's offsets: the supervising broker has not copied all those of topic %s since it took over", topics[i]))
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(seen), plan.Group.Compare) {
 		if !p.excludes(g.Name) {
@@ -66,4 +66,38 @@ func (p *pass) groupsBehind(here clusterGroups, topics []string) (found []status
 		}
 	}
 	return found
+}
+
+// rememberTopics follows a read of the offsets in the sorted topics, which is complete if no group has failed.
+func (p *pass) rememberTopics(topics []string, complete bool) {
+	wasRead, isRead := sortedSet(p.memory.seenTopics), sortedSet(topics)
+	var seen []string
+	for _, t := range p.topics {
+		known := wasRead(t.Name)
+		switch {
+		case p.goneAtSource(t): // so are its offsets, and groupsBehind can no longer compare them
+			known = known && p.wroteAllSeen(t.Name)
+		case complete:
+			known = isRead(t.Name)
+		}
+		if known {
+			seen = append(seen, t.Name)
+		}
+	}
+	p.memory.seenTopics = seen
+}
+
+func (p *pass) goneAtSource(t markedTopic) bool {
+	_, err := p.view.original(t.Name, t.mark)
+	return err != nil && (conditionOf(err).State == status.Deleted || conditionOf(err).State == status.Recreated)
+}
+
+// wroteAllSeen reports whether the mirror has given every group the offsets that it last read in a topic.
+func (p *pass) wroteAllSeen(topic string) bool {
+	for g, seen := range p.memory.seen {
+		if len(plan.Behind(g, p.memory.written[g].Positions, within(seen, sortedSet([]string{topic})))) > 0 {
+			return false
+		}
+	}
+	return true
 }

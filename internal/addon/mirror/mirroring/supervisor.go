@@ -65,7 +65,8 @@ type lasting struct {
 	// seen has the source's offsets as last read, until the source deletes their group. Audits read its
 	// keys beside the passes, so a pass replaces the map to change them.
 	seen map[plan.Group]plan.Positions
-	// seenTopics are those of the last read in which no group has failed, sorted.
+	// seenTopics are those of the last read in which no group has failed, sorted. A topic that the
+	// source deletes stays if its offsets had been copied.
 	seenTopics []string
 	// written has the positions that the mirror has last given each group.
 	written map[plan.Group]plan.LastCopy

@@ -50,7 +50,7 @@ var verdicts = [...]struct {
 	ofLogin:        {status.LeftOut, false, "is a right of the mirror's login"},
 	keptRevoked:    {status.Different, false, "is revoked on the source, and stays here for what has switched over"},
 	narrowed:       {status.Different, true, "would reach this cluster's own topics, so it holds only for the copies: add it here if its user creates topics"},
-	reachesForeign: {status.Different, true, "also reaches this cluster's own topics, so add a DENY where its user must stay out"},
+	reachesForeign: {status.Different, true, "also reaches this cluster's own topics, except where a DENY here keeps its user out"},
 	withheldAllow:  {status.LeftOut, false, "concerns what has switched over"},
 	copiedDeny:     {status.Different, false, "denies here too: if it only fences the source, remove it here after the stop"},
 	copiedLogin:    {status.Different, false, "gives the mirror's login a right here too: remove it after the stop, unless you need it"},

@@ -506,7 +506,7 @@ func TestMirrorAudit_NoNewRightReachesATopicThatIsNoCopy(t *testing.T) {
 		found := l.switchOver(mirrors.Stop{}).Audit.Findings
 		l.Contains(found, "holds only for the copies")
 		l.Equal(aclsOf(l.Cluster, "eve"), "[ALLOW User:eve from * to ALL on TOPIC:LITERAL:orders]")
-		l.Contains(found, "must stay out: payroll.salaries")
+		l.Contains(found, "keeps its user out: payroll.salaries")
 		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
 	}, withAuthorizers)
 }

@@ -5,6 +5,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -185,4 +186,40 @@ func TestMirror_ReportsAFrozenSourceWithinAMinute(t *testing.T) {
 		defer cancel()
 		l.Must(mirrors.Await(ctx, l.Kafka, l.name, func(m mirrors.Mirror) bool { return m.State == status.Unreachable }))
 	})
+}
+
+func TestMirrorForced_KnowsTheOffsetsOfADeletedTopic(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct{ recreated, unread, unwritten bool }{
+		"deleted": {}, "recreated": {recreated: true}, "unread": {unread: true}, "unwritten": {unwritten: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				l.source.CreateTopic("in", 1)
+				l.source.CreateTopic("other", 1)
+				sendEach(l.source, "in", "a", "b")
+				commitOffset(l.source, "g", "in", 1)
+				if test.unread {
+					l.Must(l.source.Controls.AddFault(broker.Fault{API: "ListGroups", Error: "UNKNOWN_SERVER_ERROR"}))
+				}
+				if test.unwritten { // the offsets wait for their records
+					l.Must(l.source.Controls.AddFault(broker.Fault{API: "Fetch", Error: "UNKNOWN_SERVER_ERROR"}))
+				}
+				l.create(".*")
+				l.Pass(20 * time.Second)
+				l.Must(l.source.Admin.DeleteTopic(l.Context(), "in"))
+				l.source.Controls.ClearFaults()
+				if test.recreated {
+					l.source.CreateTopic("in", 1)
+				}
+				l.Pass(20 * time.Second)
+				audit := fmt.Sprint(l.switchOver(mirrors.Stop{Force: true}).Audit)
+				lacks := committedOffset(l.Cluster, "g", "in") != 1
+				l.Equal(lacks, fmt.Sprint(test.unread || test.unwritten))
+				if strings.Contains(audit, "may lack the source's offsets") != lacks {
+					l.Errorf("the audit is %s", audit)
+				}
+			})
+		})
+	}
 }
