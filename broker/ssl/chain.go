@@ -36,8 +36,9 @@ func validNow(c *x509.Certificate) bool {
 	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
 }
 
-// checkKeepsChain returns an error if clients that accept old would reject c for an intermediate
-// certificate that is not valid now.
+// checkKeepsChain returns an error if clients that accept old would reject c because its leaf's
+// issuer is not valid now. It ignores the other issuers: a chain that works can carry an expired one,
+// such as a cross-signed root or a leftover.
 func (c *Context) checkKeepsChain(old *Context) error {
 	const usage = x509.ExtKeyUsageServerAuth
 	current, next := old.usable(usage), c.usable(usage)
@@ -51,25 +52,25 @@ func (c *Context) checkKeepsChain(old *Context) error {
 	if c.verifyChain(is, usage) == nil { // a path avoids every lapsed issuer
 		return nil
 	}
-	for _, issuer := range is[1:] {
-		if is.lapsed(issuer.RawSubject) && is.needs(issuer, was) {
+	signer := is[0].RawIssuer
+	for _, issuer := range is.issuers(signer) {
+		if is.lapsed(signer) && isNeeded(issuer, was) {
 			return fmt.Errorf("the intermediate certificate of %s is not valid now: its validity is from %s to %s", issuer.Subject, issuer.NotBefore, issuer.NotAfter)
 		}
 	}
 	return nil
 }
 
-// needs reports whether clients depend on one of the chain's issuers. Their trust stores are unknown, so
-// it goes by a chain that they accept.
-func (c chain) needs(issuer *x509.Certificate, accepted chain) bool {
+// isNeeded reports whether clients depend on the node for a leaf's issuer. Their trust stores are
+// unknown, so it goes by a chain that they accept.
+func isNeeded(issuer *x509.Certificate, accepted chain) bool {
 	if bytes.Equal(issuer.RawSubject, issuer.RawIssuer) { // clients have their own copy of a root
 		return false
 	}
-	signsLeaf := bytes.Equal(issuer.RawSubject, c[0].RawIssuer)
-	if signsLeaf && !bytes.Equal(issuer.RawSubject, accepted[0].RawIssuer) {
+	if !bytes.Equal(issuer.RawSubject, accepted[0].RawIssuer) {
 		return true
 	}
-	// Any other may be a cross-signed root, unless it takes the place of a valid copy.
+	// It may be a cross-signed root, unless it takes the place of a valid copy.
 	return slices.ContainsFunc(accepted.issuers(issuer.RawSubject), func(old *x509.Certificate) bool {
 		return validNow(old) && bytes.Equal(old.RawIssuer, issuer.RawIssuer)
 	})

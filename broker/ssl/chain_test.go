@@ -26,7 +26,7 @@ func TestRenewal_WithAnExpiredIssuerInTheChain(t *testing.T) {
 	root, legacy := issue(t, nil, "root", day), issue(t, nil, "legacy", day)
 	upper, lower := issue(t, nil, "upper", day), issue(t, nil, "lower", day)
 	valid, stale := upper.signedBy(t, root, day), upper.signedBy(t, root, -day)
-	below, cross := lower.signedBy(t, upper, day), root.signedBy(t, legacy, -day)
+	cross := root.signedBy(t, legacy, -day)
 	store := func(by *issued, issuers string) []string {
 		leaf := issue(t, by, "node", day)
 		return keysOf("keystore.type=PEM", "keystore.key="+leaf.keyPEM, "keystore.certificate.chain="+leaf.pem+issuers)
@@ -38,7 +38,8 @@ func TestRenewal_WithAnExpiredIssuerInTheChain(t *testing.T) {
 		want          string
 	}{
 		"a stale intermediate":          {store(upper, valid), store(upper, stale), refused},
-		"a stale second intermediate":   {store(lower, below+valid), store(lower, below+stale), refused},
+		"a leftover intermediate":       {store(upper, valid), store(lower, lower.signedBy(t, root, day)+stale), taken},
+		"a cross-signature that ended":  {store(upper, valid+root.signedBy(t, legacy, day)), store(upper, valid+cross), taken},
 		"a first intermediate":          {store(root, ""), store(upper, stale), refused},
 		"a stale and a valid copy":      {store(upper, valid), store(upper, stale+valid), taken},
 		"a cross-signed root":           {store(upper, valid+root.pem), store(upper, valid+cross), taken},
