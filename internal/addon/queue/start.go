@@ -98,8 +98,8 @@ func notStarted(name string, topics []string) error {
 // StartAdvice says what starts a queue that is not started, given its topics.
 func StartAdvice(topics []string) string {
 	if len(topics) == 0 {
-		return "if a mirror copies its topic, a worker can start it once the mirror has stopped; " +
-			"otherwise its topic is missing or unknown, so create the queue again"
+		return "its topic is missing or unknown, so create the queue again; " +
+			"but if a mirror copies the topic, a worker can start the queue once the mirror has stopped"
 	}
 	return "its next worker starts it at the first record of its topic"
 }

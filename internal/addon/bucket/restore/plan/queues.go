@@ -5,6 +5,7 @@ package plan
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ func (p *Plan) changedQueues() map[string][]changedQueue {
 		isQueue := false
 		for key, value := range live[g.Name] {
 			isQueue = isQueue || strings.HasPrefix(key, queuewire.GroupPrefix)
-			if value != stored[g.Name][key] {
+			if !sameSetting(key, value, stored[g.Name][key]) {
 				q.keys = append(q.keys, key)
 			}
 		}
@@ -48,6 +49,16 @@ func (p *Plan) changedQueues() map[string][]changedQueue {
 		}
 	}
 	return byTopic
+}
+
+// sqsTimes matches the attributes in which any two SQS queues differ.
+var sqsTimes = regexp.MustCompile(`"(created|modified)":\d+`)
+
+func sameSetting(key, a, b string) bool {
+	if key == queuewire.SQSAttributes {
+		return sqsTimes.ReplaceAllString(a, "") == sqsTimes.ReplaceAllString(b, "")
+	}
+	return a == b
 }
 
 func groupConfigs(state *backup.State) map[string]map[string]string {
@@ -71,7 +82,7 @@ func (q changedQueue) deletionAdvice() string {
 	if q.deadLetters == "" {
 		return "delete the queue with " + command
 	}
-	return fmt.Sprintf("save the dead letters with %s, delete them and the queue with %s", backup.SaveCommand(q.deadLetters), command)
+	return fmt.Sprintf("save the dead letters with %s, delete the queue with %s", backup.SaveCommand(q.deadLetters), command)
 }
 
 // noteChanged does not ask for consent, because the operator may have changed the settings on purpose.
