@@ -98,6 +98,7 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 
 // endFetch has the next fetch start after the first partition that delivered, so that none starves.
 // The session epoch cannot serve as the turn, because acknowledgements advance it too.
+// It also updates the member's pace.
 func (s *Session) endFetch(turn int, results []Fetched) {
 	first := slices.IndexFunc(results, func(r Fetched) bool { return len(r.Grants) > 0 })
 	s.leader.mu.Lock()
