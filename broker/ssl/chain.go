@@ -31,6 +31,9 @@ func (c chain) lapsed(subject []byte) bool {
 	return len(copies) > 0 && !slices.ContainsFunc(copies, validNow)
 }
 
+// validNow reports whether the leaf is valid now, and its issuer too if the chain has that.
+func (c chain) validNow() bool { return validNow(c[0]) && !c.lapsed(c[0].RawIssuer) }
+
 func validNow(c *x509.Certificate) bool {
 	now := time.Now()
 	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)

@@ -4,6 +4,7 @@ package ssl
 // even if that one has expired or is for another usage.
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"slices"
@@ -37,7 +38,23 @@ func (c *Context) byPreference(usage x509.ExtKeyUsage) []tls.Certificate {
 
 // usable returns the certificates that are valid now for a usage, in the order of the store.
 func (c *Context) usable(usage x509.ExtKeyUsage) []tls.Certificate {
-	return slices.DeleteFunc(slices.Clone(c.certificates), func(one tls.Certificate) bool { return checkValid(one.Leaf, usage) != nil })
+	return slices.DeleteFunc(c.withoutSuperseded(), func(one tls.Certificate) bool { return checkValid(one.Leaf, usage) != nil })
+}
+
+// withoutSuperseded returns a copy of the store without what a renewal has left behind in it.
+func (c *Context) withoutSuperseded() []tls.Certificate {
+	return slices.DeleteFunc(slices.Clone(c.certificates), func(old tls.Certificate) bool {
+		return slices.ContainsFunc(c.certificates, func(next tls.Certificate) bool { return supersedes(next, old) })
+	})
+}
+
+// supersedes reports whether next does the job of old, which is not valid now. A certificate with
+// another subject, usage or kind of key may be for other peers: old's own could refuse it.
+func supersedes(next, old tls.Certificate) bool {
+	was, is := old.Leaf, next.Leaf
+	sameJob := bytes.Equal(is.RawSubject, was.RawSubject) && slices.Equal(is.ExtKeyUsage, was.ExtKeyUsage) &&
+		is.PublicKeyAlgorithm == was.PublicKeyAlgorithm
+	return is != was && sameJob && !chainOf(old).validNow() && chainOf(next).validNow()
 }
 
 // checkValid returns why a certificate is not valid now for a usage, whoever has issued it, or nil.

@@ -19,8 +19,10 @@ func storeOf(t *testing.T, ca *issued, certificates ...*issued) []string {
 	store := keystore.New()
 	for i, one := range certificates {
 		key, _ := pem.Decode([]byte(one.keyPEM))
-		leaf, _ := pem.Decode([]byte(one.pem))
-		entry := keystore.PrivateKeyEntry{PrivateKey: key.Bytes, CertificateChain: []keystore.Certificate{{Type: "X509", Content: leaf.Bytes}}}
+		entry := keystore.PrivateKeyEntry{PrivateKey: key.Bytes}
+		for block, rest := pem.Decode([]byte(one.pem)); block != nil; block, rest = pem.Decode(rest) {
+			entry.CertificateChain = append(entry.CertificateChain, keystore.Certificate{Type: "X509", Content: block.Bytes})
+		}
 		if err := store.SetPrivateKeyEntry(strconv.Itoa(i), entry, []byte(password)); err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +40,11 @@ func TestChoice_PrefersAUsableCertificate(t *testing.T) {
 	ca := issue(t, nil, "first", day)
 	valid, expired := issue(t, ca, "node", day), issue(t, ca, "retired", -day)
 	server, client := issue(t, ca, "node", day, x509.ExtKeyUsageServerAuth), issue(t, ca, "node", day, x509.ExtKeyUsageClientAuth)
+	intermediate := issue(t, nil, "intermediate", day)
+	stale := issue(t, intermediate, "node", day)
+	stale.pem += intermediate.signedBy(t, ca, -day)
 	for name, certificates := range map[string][]*issued{
+		"a stale chain first":  {stale, valid},
 		"an expired one first": {expired, valid},
 		"a server's first":     {server, client},
 		"a client's first":     {client, server},
@@ -54,5 +60,18 @@ func TestChoice_PrefersAUsableCertificate(t *testing.T) {
 		if err := byAddress.checkReplaces(node.context()); err != nil {
 			t.Errorf("%s, as a renewal: %v", name, err)
 		}
+	}
+}
+
+func TestSupersedes_NeedsTheSameKindOfKey(t *testing.T) {
+	ca := issue(t, nil, "first", day)
+	store := newSource(t, false, storeOf(t, ca, issue(t, ca, "node", -day), issue(t, ca, "node", day))).context()
+	old, next := store.certificates[0], store.certificates[1]
+	if !supersedes(next, old) {
+		t.Error("a renewal does not supersede an expired certificate")
+	}
+	next.Leaf.PublicKeyAlgorithm = x509.DSA
+	if supersedes(next, old) {
+		t.Error("a certificate supersedes one with another kind of key")
 	}
 }

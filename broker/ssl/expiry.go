@@ -18,10 +18,11 @@ type Certificate struct {
 }
 
 // Certificates lists both stores. It leaves out a certificate that has been renewed: its store has
-// one with the same subject that lasts longer. The system's authorities are not listed.
+// one with the same subject that lasts longer. The node's own certificate stays listed while it is valid,
+// because the node may present it. The system's authorities are not listed.
 func (c *Context) Certificates() (all []Certificate) {
 	var own []*x509.Certificate
-	for _, one := range c.certificates {
+	for _, one := range c.withoutSuperseded() {
 		own = append(own, chainOf(one)...)
 	}
 	renewedIn := func(store []*x509.Certificate, old *x509.Certificate) bool {
