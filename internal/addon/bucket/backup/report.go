@@ -289,3 +289,6 @@ func (s *Survey) Groups() (positions []Position) {
 
 // FewerReplicas begins the entry of Report.Losses that the operator can avoid by starting more brokers.
 const FewerReplicas = "the replication factor falls"
+
+// UntilRestored ends an entry of Report.Losses that the restore of another topic makes good.
+func UntilRestored(topic string) string { return "until you restore the topic " + topic + " too" }

@@ -131,6 +131,11 @@ func (p *clusterPlanner) undelete(n Named) {
 	var losses []Loss
 	// What the report only states has happened already, so only damage and fewer replicas need consent.
 	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {
+		// Each named topic has a dry run of its own, which does not know that the others come back too.
+		makesGood := func(topic string) bool { return strings.HasSuffix(loss.Text, backup.UntilRestored(topic)) }
+		if slices.ContainsFunc(p.cluster.Only, makesGood) {
+			continue
+		}
 		if loss.Of == ofBucket && !strings.HasPrefix(loss.Text, backup.FewerReplicas) {
 			p.note("the bucket cannot bring back: %s", loss.Text)
 			continue

@@ -20,6 +20,17 @@ func TestUndelete_FewerReplicasNeedConsent(t *testing.T) {
 	}
 }
 
+func TestUndelete_DeadLettersAreLostOnlyIfTheirTopicIsNotNamed(t *testing.T) {
+	report := &backup.Report{Losses: []string{"the dead letters of q, " + backup.UntilRestored("dlq.q")}}
+	for other, wantNotes := range map[string]int{"dlq.q": 0, "dlq": 1} {
+		p := clusterPlanner{Plan: &Plan{}, cluster: &Cluster{Only: []string{"q", other}}}
+		p.undelete(Named{Topic: "q", Report: report})
+		if len(p.Notes) != wantNotes {
+			t.Errorf("recover q %s: the notes are %q", other, p.Notes)
+		}
+	}
+}
+
 func TestTakeOver_SetsAsideOnlyTheNamedTopics(t *testing.T) {
 	stored := backup.Inventory{}
 	for index := range int32(50) {

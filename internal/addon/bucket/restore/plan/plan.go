@@ -270,7 +270,7 @@ func (p *Plan) reportMissingDeadLetters() {
 		}
 		exists := slices.ContainsFunc(p.Live.Topics, func(t backup.Topic) bool { return t.Name == *c.Value })
 		if !exists && !slices.Contains(p.Request.Topics, *c.Value) {
-			p.Report.Lose("the dead letters of %s, and the place for new ones, until you restore the topic %s too", c.ResourceName, *c.Value)
+			p.Report.Lose("the dead letters of %s, and the place for new ones, %s", c.ResourceName, backup.UntilRestored(*c.Value))
 		}
 	}
 }
