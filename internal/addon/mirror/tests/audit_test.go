@@ -5,119 +5,26 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/broker/config"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/mirror/mirroring"
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/plan"
 	"sluice/internal/addon/mirror/status"
-	"sluice/internal/addon/queue"
 	"sluice/internal/auth/acl"
-	"sluice/internal/auth/credentials"
 	"sluice/internal/base/retry"
-	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
-	"sluice/internal/contract/queuewire"
 )
-
-func (l mirrorLink) verify(records bool) status.Audit {
-	l.Helper()
-	ctx, cancel := context.WithTimeout(l.Context(), 5*time.Minute)
-	defer cancel()
-	audit, err := mirrors.Verify(ctx, l.Kafka, l.name, records)
-	l.Must(err)
-	return audit
-}
-
-func (l mirrorLink) supervised() mirrors.Mirror {
-	l.Helper()
-	return l.await("the supervisor", func(m mirrors.Mirror) bool { return m.Supervised })
-}
-
-// tryStop does what the command does, for at most three minutes.
-func (l mirrorLink) tryStop(stop mirrors.Stop) (mirrors.Mirror, error) {
-	l.Helper()
-	before := l.supervised()
-	l.Must(stop.Begin(l.Context(), l.Kafka, before))
-	ctx, cancel := context.WithTimeout(l.Context(), 3*time.Minute)
-	defer cancel()
-	m, err := stop.Conduct(ctx, l.Kafka, l.name, func(mirrors.Mirror) {})
-	if err != nil || stop.Topics != nil {
-		l.Must(stop.Withdraw(l.Context(), l.Kafka, before))
-	}
-	return m, err
-}
-
-func (l mirrorLink) switchOver(stop mirrors.Stop) mirrors.Mirror {
-	l.Helper()
-	m, err := l.tryStop(stop)
-	if err != nil {
-		l.Fatalf("the stop %+v: %v\nwaiting: %q\nfailures: %v", stop, err, m.Waiting, m.Failures())
-	}
-	return m
-}
-
-func (l mirrorLink) stopWaitsFor(reason string) {
-	l.Helper()
-	m, err := l.tryStop(mirrors.Stop{})
-	l.refused(err, context.DeadlineExceeded)
-	l.Contains(m.Waiting, reason)
-}
-
-func (l mirrorLink) acceptAndStop() mirrors.Mirror {
-	l.Helper()
-	var stop mirrors.Stop
-	for _, f := range mirrors.Acceptable(l.verify(false)) {
-		stop.Accepted = append(stop.Accepted, f.Loss)
-	}
-	return l.switchOver(stop)
-}
-
-func (l mirrorLink) rejoin(topics ...string) mirrors.Mirror {
-	l.Helper()
-	change, err := mirrors.Rejoin(l.Context(), l.Kafka, l.supervised(), topics)
-	l.Must(err)
-	return l.await("the rejoin", func(m mirrors.Mirror) bool { return change.Shows(m) && m.Rejoined(topics) && m.Settled() })
-}
-
-func mirrorACL(user string, kind acl.ResourceType, name string, permission acl.Permission) acl.Binding {
-	return acl.Binding{Type: kind, Pattern: acl.Literal, Name: name, Principal: "User:" + user, Host: "*", Operation: acl.All, Permission: permission}
-}
-
-func withAuthorizers(source, destination *broker.Config) {
-	for _, c := range []*broker.Config{source, destination} {
-		c.Overrides["authorizer.class.name"], c.Overrides["super.users"] = config.StandardAuthorizer, "User:ANONYMOUS"
-	}
-}
-
-func aclsOf(c *brokertest.Cluster, user string) []acl.Binding {
-	c.Helper()
-	filter := acl.Everything()
-	filter.Principal = new("User:" + user)
-	all, err := access.DescribeACLs(c.Context(), c.Kafka, filter)
-	c.Must(err)
-	return all
-}
-
-func revokeAll(c *brokertest.Cluster, user string) {
-	c.Helper()
-	filter := acl.Everything()
-	filter.Principal = new("User:" + user)
-	c.Must(access.DeleteACLs(c.Context(), c.Kafka, []acl.Filter{filter}))
-}
 
 func TestMirrorAudit_Verify(t *testing.T) {
 	t.Parallel()
@@ -150,35 +57,6 @@ func TestMirrorAudit_Verify(t *testing.T) {
 
 		l.Must(l.source.Controls.AddFault(broker.Fault{ClientID: mirroring.ClientID, Drop: "before"}))
 		l.Equal(l.verify(false).Loses, "true") // an audit that has compared nothing does not pass
-	})
-}
-
-func TestMirrorAudit_HiddenIsNotDeleted(t *testing.T) {
-	t.Parallel()
-	runMirror(t, 1, func(l mirrorLink) {
-		grant := func(bindings ...acl.Binding) { l.Must(access.CreateACLs(l.Context(), l.source.Kafka, bindings)) }
-		grant(mirrorACL("*", acl.Topic, "*", acl.Allow), mirrorACL("*", acl.Group, "*", acl.Allow))
-		for _, topic := range []string{"t", "fenced"} {
-			l.source.CreateTopic(topic, 1)
-			sendEach(l.source, topic, "a", "b")
-		}
-		commitOffset(l.source, "g", "t", 1)
-		commitOffset(l.source, "fenced", "t", 1)
-		l.createWith(definition.Source{Login: credentials.Login{Mechanism: credentials.Scram512, User: "mirror", Password: "x"}}, mirror.Spec{Topics: []string{".*"}})
-		l.Pass(time.Minute)
-		l.pause()
-		l.source.Send("fenced", "c")
-		commitOffset(l.source, "g", "t", 2)
-		grant(mirrorACL("*", acl.Topic, "fenced", acl.Deny), mirrorACL("*", acl.Group, "fenced", acl.Deny))
-		l.resume()
-		l.stopWaitsFor("topic fenced is in state denied")
-		l.stopWaitsFor("group fenced is now hidden")
-		l.Eventually("the offset beside the hidden topic", func() bool { return committedOffset(l.Cluster, "g", "t") == 2 })
-		l.Equal(l.acceptAndStop().Switch.Accepted, "2")
-		l.Equal(committedOffset(l.Cluster, "g", "t"), "2")
-	}, func(source, _ *broker.Config) {
-		source.Users = []broker.User{{Name: "admin", Password: "x"}, {Name: "mirror", Password: "x"}}
-		source.Overrides["authorizer.class.name"], source.Overrides["super.users"] = config.StandardAuthorizer, "User:admin"
 	})
 }
 
@@ -393,57 +271,6 @@ func TestMirrorAudit_OffsetsWaitForOutput(t *testing.T) {
 	})
 }
 
-// A rehearsal finishes jobs on the copy. That must neither delete them nor count after the stop.
-func TestMirrorAudit_Queues(t *testing.T) {
-	t.Parallel()
-	for _, force := range []bool{false, true} {
-		runMirror(t, 1, func(l mirrorLink) {
-			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1, DeleteOnAck: true, MaxDeliveries: 7})
-			sendEach(l.source, "jobs", "a", "b")
-			l.create(".*")
-			l.Pass(time.Minute)
-			l.Equal(l.verify(false).Findings, "[group jobs has unfinished records, whose delivery counts begin again here]")
-			l.Equal(topicConfig(l.Cluster, "jobs", queuewire.DeleteOnAck), "true")
-			l.Equal(queue.SpecOf(l.Counts("jobs", "ready=2")).MaxDeliveries, "7")
-			rehearsal := l.Worker("jobs", "jobs")
-			l.Take(rehearsal, "a b", kgo.AckAccept)
-			l.Pass(time.Minute)
-			rehearsal.Close()
-			l.Pass(time.Minute)
-			l.switchOver(mirrors.Stop{Force: force})
-			l.Take(l.Worker("jobs", "jobs"), "a b", kgo.AckAccept)
-		})
-	}
-}
-
-// A delayed job holds the start offset, so the later ones are finished only in the share coordinator's state.
-func TestMirrorAudit_FinishedJobsStayFinished(t *testing.T) {
-	t.Parallel()
-	for _, force := range []bool{false, true} {
-		runMirror(t, 3, func(l mirrorLink) {
-			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
-			sendEach(l.source, "jobs", "later delay-ms=3600000", "a", "b")
-			l.create(".*")
-			l.Pass(20 * time.Second)
-			l.Counts("jobs", "ready=2 delayed=1") // the leader has now loaded the state
-			worker := l.source.Worker("jobs", "jobs")
-			l.source.Take(worker, "a b", kgo.AckAccept)
-			worker.Close()
-			l.source.Send("jobs", "c")
-			l.Pass(time.Minute)
-			rehearsal := l.Worker("jobs", "jobs")
-			l.Take(rehearsal, "c", kgo.AckAccept)
-			rehearsal.Close()
-			l.Pass(20 * time.Second)
-			l.Equal(l.verify(false).Findings, "[group jobs has unfinished records, whose delivery counts begin again here]")
-			l.source.Counts("jobs", "ready=1 delayed=1")
-			l.switchOver(mirrors.Stop{Force: force})
-			l.Take(l.Worker("jobs", "jobs"), "c", kgo.AckAccept)
-			l.Counts("jobs", "delayed=1")
-		})
-	}
-}
-
 func TestMirrorAudit_FewerReplicas(t *testing.T) {
 	t.Parallel()
 	runMirror(t, 3, func(l mirrorLink) {
@@ -472,64 +299,6 @@ func TestMirrorAudit_ConfigsPrecedeRecords(t *testing.T) {
 	})
 }
 
-func TestMirrorAudit_SourceWithoutDescribeConfigs(t *testing.T) {
-	t.Parallel()
-	runMirror(t, 1, func(l mirrorLink) {
-		l.source.CreateTopic("t", 1, "retention.ms=1000000")
-		l.source.Send("t", "a")
-		var start kadm.Offsets
-		start.Add(kadm.Offset{Topic: "t"})
-		l.Must(l.source.Admin.AlterShareGroupOffsets(l.Context(), "workers", start))
-		l.Must(l.source.Controls.AddFault(broker.Fault{API: "DescribeConfigs", Error: "UNSUPPORTED_VERSION"}))
-		l.create("t")
-		l.awaitCopy("t")
-		l.Equal(topicConfig(l.Cluster, "t", "retention.ms"), "-1")
-		hidden := slices.DeleteFunc(l.switchOver(mirrors.Stop{}).Audit.Findings, func(f status.Finding) bool { return f.Kind != status.Hidden })
-		if len(hidden) != 2 || !strings.Contains(hidden[1].Detail, "queue settings") {
-			l.Errorf("the audit calls these hidden: %v", hidden)
-		}
-	})
-}
-
-func TestMirrorAudit_NoNewRightReachesATopicThatIsNoCopy(t *testing.T) {
-	t.Parallel()
-	runMirror(t, 1, func(l mirrorLink) {
-		l.source.CreateTopic("orders", 1)
-		prefixed := mirrorACL("bob", acl.Topic, "payroll.", acl.Allow)
-		prefixed.Pattern = acl.Prefixed
-		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{prefixed, mirrorACL("bob", acl.Topic, "*", acl.Allow)}))
-		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{"orders"}, ACLs: true})
-		l.awaitCopy("orders")
-		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
-		l.CreateTopic("payroll.salaries", 1)
-		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{mirrorACL("eve", acl.Topic, "*", acl.Allow)}))
-		found := l.switchOver(mirrors.Stop{}).Audit.Findings
-		l.Contains(found, "holds only for the copies")
-		l.Equal(aclsOf(l.Cluster, "eve"), "[ALLOW User:eve from * to ALL on TOPIC:LITERAL:orders]")
-		l.Contains(found, "keeps its user out: payroll.salaries")
-		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
-	}, withAuthorizers)
-}
-
-func TestMirrorAudit_APatternMakesNoTopicACopy(t *testing.T) {
-	t.Parallel()
-	runMirror(t, 1, func(l mirrorLink) {
-		for _, topic := range []string{"empty", "occupied"} {
-			l.source.CreateTopic(topic, 1)
-			l.CreateTopic(topic, 1)
-		}
-		l.Send("occupied", "secret")
-		l.CreateTopic("own", 1)
-		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{
-			mirrorACL("bob", acl.Topic, "*", acl.Allow), mirrorACL("bob", acl.Topic, "occupied", acl.Allow),
-		}))
-		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*"}, ACLs: true})
-		l.Pass(15 * time.Second)
-		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:empty]")
-		l.Contains(l.verify(false).Findings, "of topics that are not copied: 1")
-	}, withAuthorizers)
-}
-
 func TestMirrorAudit_ListsOverridesThatAreNotCopied(t *testing.T) {
 	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
@@ -539,28 +308,6 @@ func TestMirrorAudit_ListsOverridesThatAreNotCopied(t *testing.T) {
 		found := l.verify(false).Findings
 		l.Equal(len(found), "1")
 		l.Contains(found, "has flush.messages=1 on the source")
-	})
-}
-
-func TestMirrorAudit_UsersAndQuotas(t *testing.T) {
-	t.Parallel()
-	runMirror(t, 1, func(l mirrorLink) {
-		addShop := func(c *brokertest.Cluster) {
-			l.Must(access.SetCredential(l.Context(), c.Kafka, access.Credential{User: "shop", Mechanism: kadm.ScramSha256, Iterations: 4096}, "secret"))
-			l.Must(access.AlterQuotas(l.Context(), c.Kafka, access.Entity{"user": new("shop")}, map[string]float64{"producer_byte_rate": 1e6}, nil))
-		}
-		addShop(l.source)
-		l.source.CreateTopic("t", 1)
-		l.create("t")
-		l.Pass(10 * time.Second)
-		audit := l.verify(false)
-		l.Contains(audit.Findings, "shop (SCRAM-SHA-256)")
-		l.Contains(audit.Findings, `producer_byte_rate=1000000 for user "shop"`)
-		l.Equal(audit.Loses, "false")
-		addShop(l.Cluster)
-		l.Equal(l.verify(false).Findings, "[]")
-		l.Must(l.source.Controls.AddFault(broker.Fault{API: "DescribeClientQuotas", Error: "CLUSTER_AUTHORIZATION_FAILED"}))
-		l.Contains(l.switchOver(mirrors.Stop{}).Audit.Findings, "quotas are not copied, and the source does not show them")
 	})
 }
 
@@ -576,20 +323,6 @@ func TestMirrorAudit_AShortTransactionIsNoLoss(t *testing.T) {
 		l.Equal(l.verify(false).Loses, "false")
 		l.Must(<-committed)
 	})
-}
-
-func TestMirrorAudit_NamesTheTopicThatNarrowsARight(t *testing.T) {
-	t.Parallel()
-	runMirror(t, 1, func(l mirrorLink) {
-		l.source.CreateTopic("orders", 1)
-		l.CreateTopic("smoke", 1)
-		l.Must(access.CreateACLs(l.Context(), l.source.Kafka, []acl.Binding{mirrorACL("bob", acl.Topic, "*", acl.Allow)}))
-		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*"}, ACLs: true})
-		l.Contains(l.awaitState(status.Running).Notes, "would reach topic smoke")
-		l.Must(l.Admin.DeleteTopic(l.Context(), "smoke"))
-		l.switchOver(mirrors.Stop{})
-		l.Equal(aclsOf(l.Cluster, "bob"), "[ALLOW User:bob from * to ALL on TOPIC:LITERAL:*]")
-	}, withAuthorizers)
 }
 
 func TestMirrorAudit_CountsBusyPartitions(t *testing.T) {
