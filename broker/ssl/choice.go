@@ -48,13 +48,19 @@ func (c *Context) withoutSuperseded() []tls.Certificate {
 	})
 }
 
-// supersedes reports whether next does the job of old, which is not valid now. A certificate with
-// another subject, usage or kind of key may be for other peers: old's own could refuse it.
+// supersedes reports whether next is a valid renewal of old, which is not valid now.
 func supersedes(next, old tls.Certificate) bool {
-	was, is := old.Leaf, next.Leaf
-	sameJob := bytes.Equal(is.RawSubject, was.RawSubject) && slices.Equal(is.ExtKeyUsage, was.ExtKeyUsage) &&
-		is.PublicKeyAlgorithm == was.PublicKeyAlgorithm
-	return is != was && sameJob && !chainOf(old).validNow() && chainOf(next).validNow()
+	return next.Leaf != old.Leaf && forSamePeers(next.Leaf, old.Leaf) && !chainOf(old).validNow() && chainOf(next).validNow()
+}
+
+// forSamePeers reports whether two certificates agree in all that peers choose one by. Otherwise some
+// peers may depend on either one, and the operator must hear of its expiry.
+func forSamePeers(a, b *x509.Certificate) bool {
+	return bytes.Equal(a.RawSubject, b.RawSubject) &&
+		bytes.Equal(a.RawIssuer, b.RawIssuer) &&
+		slices.Equal(alternativeNames(a), alternativeNames(b)) &&
+		slices.Equal(a.ExtKeyUsage, b.ExtKeyUsage) &&
+		a.PublicKeyAlgorithm == b.PublicKeyAlgorithm
 }
 
 // checkValid returns why a certificate is not valid now for a usage, whoever has issued it, or nil.

@@ -41,10 +41,11 @@ func TestChoice_PrefersAUsableCertificate(t *testing.T) {
 	valid, expired := issue(t, ca, "node", day), issue(t, ca, "retired", -day)
 	server, client := issue(t, ca, "node", day, x509.ExtKeyUsageServerAuth), issue(t, ca, "node", day, x509.ExtKeyUsageClientAuth)
 	intermediate := issue(t, nil, "intermediate", day)
-	stale := issue(t, intermediate, "node", day)
+	stale, renewed := issue(t, intermediate, "node", day), issue(t, intermediate, "node", day)
+	renewed.pem += intermediate.signedBy(t, ca, day)
 	stale.pem += intermediate.signedBy(t, ca, -day)
 	for name, certificates := range map[string][]*issued{
-		"a stale chain first":  {stale, valid},
+		"a stale chain first":  {stale, renewed},
 		"an expired one first": {expired, valid},
 		"a server's first":     {server, client},
 		"a client's first":     {client, server},
@@ -63,15 +64,16 @@ func TestChoice_PrefersAUsableCertificate(t *testing.T) {
 	}
 }
 
-func TestSupersedes_NeedsTheSameKindOfKey(t *testing.T) {
-	ca := issue(t, nil, "first", day)
-	store := newSource(t, false, storeOf(t, ca, issue(t, ca, "node", -day), issue(t, ca, "node", day))).context()
-	old, next := store.certificates[0], store.certificates[1]
-	if !supersedes(next, old) {
-		t.Error("a renewal does not supersede an expired certificate")
-	}
-	next.Leaf.PublicKeyAlgorithm = x509.DSA
-	if supersedes(next, old) {
-		t.Error("a certificate supersedes one with another kind of key")
+func TestForSamePeers_NoticesEachDifference(t *testing.T) {
+	for name, other := range map[string]*x509.Certificate{
+		"subject":     {RawSubject: []byte("other")},
+		"issuer":      {RawIssuer: []byte("other")},
+		"host name":   {DNSNames: []string{"other"}},
+		"usage":       {ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}},
+		"kind of key": {PublicKeyAlgorithm: x509.RSA},
+	} {
+		if forSamePeers(other, new(x509.Certificate)) || !forSamePeers(other, other) {
+			t.Errorf("the %s is not compared", name)
+		}
 	}
 }
