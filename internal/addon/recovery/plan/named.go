@@ -123,6 +123,15 @@ func (p *clusterPlanner) referToRestores() {
 	}
 }
 
+// makesGood reports whether a loss ends with the restore of another named topic. Each has a dry run of
+// its own, which does not know that the others come back too.
+func (p *clusterPlanner) makesGood(loss Loss) bool {
+	return slices.ContainsFunc(p.cluster.Bucket.Named, func(n Named) bool {
+		restorable := n.Report != nil && len(n.Report.Failures) == 0
+		return restorable && strings.HasSuffix(loss.Text, backup.UntilRestored(n.Topic))
+	})
+}
+
 func (p *clusterPlanner) undelete(n Named) {
 	for _, t := range n.Report.Topics {
 		p.best("topic "+t.Name, "the bucket: "+units.Count(t.Offsets, "offset"))
@@ -131,9 +140,7 @@ func (p *clusterPlanner) undelete(n Named) {
 	var losses []Loss
 	// What the report only states has happened already, so only damage and fewer replicas need consent.
 	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {
-		// Each named topic has a dry run of its own, which does not know that the others come back too.
-		makesGood := func(topic string) bool { return strings.HasSuffix(loss.Text, backup.UntilRestored(topic)) }
-		if slices.ContainsFunc(p.cluster.Only, makesGood) {
+		if p.makesGood(loss) {
 			continue
 		}
 		if loss.Of == ofBucket && !strings.HasPrefix(loss.Text, backup.FewerReplicas) {

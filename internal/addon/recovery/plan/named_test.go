@@ -20,13 +20,18 @@ func TestUndelete_FewerReplicasNeedConsent(t *testing.T) {
 	}
 }
 
-func TestUndelete_DeadLettersAreLostOnlyIfTheirTopicIsNotNamed(t *testing.T) {
+func TestUndelete_DeadLettersAreLostOnlyIfTheirTopicStaysDeleted(t *testing.T) {
 	report := &backup.Report{Losses: []string{"the dead letters of q, " + backup.UntilRestored("dlq.q")}}
-	for other, wantNotes := range map[string]int{"dlq.q": 0, "dlq": 1} {
-		p := clusterPlanner{Plan: &Plan{}, cluster: &Cluster{Only: []string{"q", other}}}
+	for other, wantNotes := range map[Named]int{
+		{Topic: "dlq.q", Report: &backup.Report{}}:                             0,
+		{Topic: "dlq", Report: &backup.Report{}}:                               1,
+		{Topic: "dlq.q", Refusal: "unknown"}:                                   1,
+		{Topic: "dlq.q", Report: &backup.Report{Failures: []string{"failed"}}}: 1,
+	} {
+		p := clusterPlanner{Plan: &Plan{}, cluster: &Cluster{Bucket: Bucket{Named: []Named{other}}}}
 		p.undelete(Named{Topic: "q", Report: report})
 		if len(p.Notes) != wantNotes {
-			t.Errorf("recover q %s: the notes are %q", other, p.Notes)
+			t.Errorf("beside %+v: the notes are %q", other, p.Notes)
 		}
 	}
 }
