@@ -29,7 +29,7 @@ func (h *Handlers) shareGroupHeartbeat(c *Context, request *kmsg.ShareGroupHeart
 	if err := cmp.Or(h.checkShareMember(c, &request.GroupID, &request.MemberID), heartbeat.Validate()); err != nil {
 		return Respond(&kmsg.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: kafkaerr.Message(err)})
 	}
-	if len(slices.Collect(h.Controller.Image().Brokers())) == 1 { // no worker can have partitions on several leaders
+	if h.allWorkersSharePartitions() {
 		queuewire.Put(&request.UnknownTags, queuewire.AnyPartition{})
 	}
 	reply, complete := c.Pending()

@@ -52,6 +52,8 @@ var forUsers = []string{
 	"replication/controller.Options.Connecting: added",
 	"replication/controller.Options.DialProbe: added",
 	"broker/coordinator/group.Environment.RejoinLostGroups: added",
+	// A program that serves ShareFetch from a Machine needs it, or one worker locks the jobs of all.
+	"sluice/broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMembersPerPartition: added",
 	// A field of the JSON in sluice.queue.failures, which tells monitoring that due jobs wait for memory.
 	"internal/contract/queuewire.Failures.Memory: added",
 }

@@ -173,6 +173,38 @@ func TestWorkers_ThatPrefetchLeaveOtherPartitionsToIdleOnes(t *testing.T) {
 	})
 }
 
+// heartbeatAs sends the heartbeat with which a member joins queue q, or leaves it at epoch -1.
+func heartbeatAs(w *brokertest.Cluster, member string, epoch int32) *kmsg.ShareGroupHeartbeatResponse {
+	request := kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: []string{"q"}}
+	response, err := request.RequestWith(w.Context(), w.Client())
+	w.Must(err)
+	w.Must(kerr.ErrorForCode(response.ErrorCode))
+	return response
+}
+
+// After a restart or a new assignment, one worker fetches before the others have a session.
+func TestWorkers_LeaveJobsToMembersThatDoNotFetchYet(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
+		for _, member := range []string{"a", "b", "c"} {
+			heartbeatAs(w, member, 0)
+		}
+		w.Restart(1)
+		a := openWorkerSession(w, "a", 0)
+		for p := range int32(3) {
+			w.SendTo("q", p, "x", "x", "x", "x")
+		}
+		w.Counts("q", "ready=12")
+		w.Equal(a.fetch(500), "4")
+
+		heartbeatAs(w, "b", -1)
+		heartbeatAs(w, "c", -1)
+		w.Pass(time.Second)
+		w.Equal(a.fetch(500), "8") // a worker that is alone gets all
+	})
+}
+
 // In a cluster, a library's worker would lock jobs at one leader while it runs those of another.
 func TestWorkers_OfAnyClientSharePartitionsOnlyOnASingleBroker(t *testing.T) {
 	t.Parallel()
@@ -182,10 +214,7 @@ func TestWorkers_OfAnyClientSharePartitionsOnlyOnASingleBroker(t *testing.T) {
 			var assignment *kmsg.ShareGroupHeartbeatResponseAssignment
 			for _, member := range []string{"a", "b", "c"} {
 				w.Pass(2 * time.Second)
-				request := kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: member, SubscribedTopicNames: []string{"q"}}
-				response, err := request.RequestWith(w.Context(), w.Client())
-				w.Must(err)
-				assignment = response.Assignment
+				assignment = heartbeatAs(w, member, 0).Assignment
 			}
 			w.Equal(fmt.Sprint(len(assignment.TopicPartitions[0].Partitions)), want)
 		})

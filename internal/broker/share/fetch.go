@@ -27,6 +27,8 @@ type FetchRequest struct {
 	MaxWait            time.Duration
 
 	Check func(ID) error // denies access to a partition; nil allows all
+
+	assignedWorkers int64 // see ExpectWorkers; 0 if only the sessions count
 }
 
 // Fetched is the result for one partition.

@@ -71,6 +71,13 @@ func (p *portion) take(s stake, jobs int64) {
 	p.room -= whole - s.held
 }
 
+// ExpectWorkers tells a fetch how many workers the group has assigned to each of its partitions. After a
+// restart or a new assignment, the first worker to fetch would otherwise seem to be alone, and lock the
+// jobs of all. This is no method, because api.Deps makes those public.
+func ExpectWorkers(r *FetchRequest, workers int) { r.assignedWorkers = int64(workers) }
+
+func (f *fetch) workersOf(p *sharePartition) int64 { return max(p.users.Load(), f.assignedWorkers) }
+
 // measurePortion counts the shared partitions before the first attempt. If the fetch counted only the
 // partition that it takes from, both limits would divide its jobs by the number of workers.
 func (f *fetch) measurePortion(briefJobs int64) {
@@ -83,7 +90,7 @@ func (f *fetch) measurePortion(briefJobs int64) {
 		if r.Err != nil {
 			continue
 		}
-		workers := r.source.users.Load()
+		workers := f.workersOf(r.source)
 		if workers > 1 && len(f.results) > 1 {
 			f.measureStake(r)
 		}
@@ -95,7 +102,7 @@ func (f *fetch) measureStake(r *Fetched) {
 	p := r.source
 	_, _ = p.withQueue(func(q *delivery.Queue) { // the attempt reports an error
 		p.advanceLocked(false)
-		f.portion.count(&r.stake, q.Workload(p.readable), p.users.Load())
+		f.portion.count(&r.stake, q.Workload(p.readable), f.workersOf(p))
 		// A client in the record-limit mode fetches only what it can start, whatever else it is running.
 		if !f.Exact {
 			locked, _ := p.window.Counts()

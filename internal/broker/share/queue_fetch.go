@@ -25,7 +25,7 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 			return
 		}
 		p.advanceLocked(true)
-		f.portion.count(&r.stake, q.Workload(p.readable), p.users.Load())
+		f.portion.count(&r.stake, q.Workload(p.readable), f.workersOf(p))
 		demand := f.Demand
 		demand.MaxRecords = min(demand.MaxRecords, f.portion.allows(r.stake))
 		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), demand)
