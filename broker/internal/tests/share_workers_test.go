@@ -173,6 +173,21 @@ func TestWorkers_ThatPrefetchLeaveOtherPartitionsToIdleOnes(t *testing.T) {
 	})
 }
 
+func TestWorkers_ThatPrefetchGetNoSecondPortion(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 2})
+		a, b := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0)
+		twenty := slices.Repeat([]string{"x"}, 20)
+		w.SendTo("q", 0, twenty...)
+		w.Counts("q", "ready=20")
+		w.Equal(fmt.Sprint(a.fetch(500), a.prefetch(), b.fetch(500)), "10 1 9")
+		w.SendTo("q", 0, twenty...)
+		w.Counts("q", "ready=20 in-flight=20")
+		w.Equal(fmt.Sprint(a.prefetch(), b.prefetch()), "9 11") // they do get their parts of new jobs
+	})
+}
+
 // heartbeatAs sends the heartbeat with which a member joins queue q, or leaves it at epoch -1.
 func heartbeatAs(w *brokertest.Cluster, member string, epoch int32) *kmsg.ShareGroupHeartbeatResponse {
 	request := kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: []string{"q"}}

@@ -35,7 +35,8 @@ type portion struct {
 	// single jobs of all partitions.
 	atLeast int64    // allowed whatever is due
 	due     fraction // the sum over the stakes
-	taken   int64    // jobs
+	holding int64    // the jobs of earlier fetches, which are a part of due; see measureStake
+	taken   int64    // the jobs of this fetch
 
 	// room is the number of partitions that limit 2 leaves. A partition with locked jobs counts once,
 	// divided among their holders. So while a partition has none, some worker has room for it.
@@ -62,7 +63,8 @@ func (p *portion) allows(s stake) int64 {
 	if s.shared && s.held == 0 && p.room <= 0 {
 		return 0
 	}
-	return max(1, p.atLeast, int64(p.due/whole)) - p.taken
+	// A fetch that got nothing would wait, and the client's acknowledgements behind it.
+	return max(1, p.atLeast, int64(p.due/whole)-p.holding) - p.taken
 }
 
 // take records the jobs that the fetch has acquired from a partition.
@@ -106,7 +108,9 @@ func (f *fetch) measureStake(r *Fetched) {
 		// A client in the record-limit mode fetches only what it can start, whatever else it is running.
 		if !f.Exact {
 			locked, _ := p.window.Counts()
-			r.stake.held = divideDown(p.window.LockedBy(f.Member), locked)
+			own := p.window.LockedBy(f.Member)
+			r.stake.held = divideDown(own, locked)
+			f.portion.holding += own // or a client that fetches ahead would take its portion twice
 		}
 	})
 }
