@@ -29,7 +29,7 @@ func (h *Handlers) shareGroupHeartbeat(c *Context, request *kmsg.ShareGroupHeart
 	if err := cmp.Or(h.checkShareMember(c, &request.GroupID, &request.MemberID), heartbeat.Validate()); err != nil {
 		return Respond(&kmsg.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: kafkaerr.Message(err)})
 	}
-	if h.allWorkersSharePartitions() {
+	if h.takesAnyPartition(c) {
 		queuewire.Put(&request.UnknownTags, queuewire.AnyPartition{})
 	}
 	reply, complete := c.Pending()

@@ -1,24 +1,31 @@
 package api
 
-// On a single broker, every worker of a queue gets other workers' partitions (decision 28).
+// On a single broker, a queue's workers get each other's partitions if that suits their client (decision 28).
 
 import (
+	"strings"
 	"slices"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 )
 
-// allWorkersSharePartitions is true if no worker can have partitions on several leaders.
-func (h *Handlers) allWorkersSharePartitions() bool {
-	return len(slices.Collect(h.Controller.Image().Brokers())) == 1
+// fetchOnlyWhenIdle has prefixes of the software names of Java's client, librdkafka and Confluent's
+// wrappers of it. Others, such as franz-go, fetch ahead, and would lock jobs that they cannot start.
+var fetchOnlyWhenIdle = []string{"apache-kafka-java", "librdkafka", "confluent-kafka-"}
+
+// takesAnyPartition reports whether further partitions are harmless to a client. With partitions on
+// several leaders, it would lock jobs at one while it runs those of another.
+func (h *Handlers) takesAnyPartition(c *Context) bool {
+	known := slices.ContainsFunc(fetchOnlyWhenIdle, func(prefix string) bool { return strings.HasPrefix(c.ClientSoftwareName, prefix) })
+	return known && len(slices.Collect(h.Controller.Image().Brokers())) == 1
 }
 
 // assignedWorkers asks the group coordinator, which is then this broker, how many workers have each of
-// a worker's partitions. It returns 0 if the worker cannot have more partitions than on Kafka.
-func (h *Handlers) assignedWorkers(groupID, memberID string) int {
+// a worker's partitions. It returns 0 unless takesAnyPartition can have given the worker more.
+func (h *Handlers) assignedWorkers(c *Context, groupID, memberID string) int {
 	partitions := len(h.Shares.SessionPartitions(groupID, memberID))
-	if partitions < 2 || h.Shares.QueueSettings(groupID) == nil || !h.allWorkersSharePartitions() {
+	if partitions < 2 || !h.takesAnyPartition(c) || h.Shares.QueueSettings(groupID) == nil {
 		return 0
 	}
 	// The first value counts, so a fetch does not wait until other groups' records are committed.

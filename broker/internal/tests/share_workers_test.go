@@ -15,6 +15,8 @@ import (
 	"sluice/internal/brokertest"
 )
 
+const javaClient = "apache-kafka-java"
+
 // workerSession is a member's share session for all partitions of queue q that one broker leads.
 // Like Java and librdkafka, it accepts the jobs of one request with the next.
 type workerSession struct {
@@ -33,7 +35,7 @@ func openWorkerSession(w *brokertest.Cluster, member string, partition int32) *w
 			topic.Partitions = append(topic.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: p.Partition})
 		}
 	}
-	s := &workerSession{Cluster: w, leader: w.Client().Broker(int(leader))}
+	s := &workerSession{Cluster: w, leader: w.Client(kgo.SoftwareNameAndVersion(javaClient, "1")).Broker(int(leader))}
 	s.next = kmsg.ShareFetchRequest{GroupID: new("q"), MemberID: &member, MaxWaitMillis: 500, MaxBytes: 1 << 20, Topics: []kmsg.ShareFetchRequestTopic{topic}}
 	s.fetch(1)
 	return s
@@ -129,12 +131,6 @@ func TestWorkers_GetFullBatches(t *testing.T) {
 	})
 }
 
-// prefetch fetches as franz-go does, while the jobs of the last fetch are still running.
-func (s *workerSession) prefetch() (jobs int64) {
-	s.next.Topics[0].Partitions = nil
-	return s.fetch(500)
-}
-
 // Each job may take most of a lock's time, so a second one would expire behind it.
 func TestWorkers_TakeOneJobEachIfThereIsOneInEachPartition(t *testing.T) {
 	t.Parallel()
@@ -150,48 +146,10 @@ func TestWorkers_TakeOneJobEachIfThereIsOneInEachPartition(t *testing.T) {
 	})
 }
 
-func TestWorkers_ThatPrefetchLeaveOtherPartitionsToIdleOnes(t *testing.T) {
-	t.Parallel()
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "q", Partitions: 2})
-		a, b := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0)
-		w.SendTo("q", 0, "x")
-		w.Equal(a.fetch(500), "1")
-		w.SendTo("q", 1, "x")
-		w.Equal(fmt.Sprint(a.prefetch(), b.fetch(500), b.fetch(0)), "0 1 0")
-
-		w.SendTo("q", 1, "x")
-		a.next.ShareAcquireMode = 1 // with the record limit, it has a thread for the job
-		w.Equal(fmt.Sprint(a.prefetch(), a.fetch(0)), "1 0")
-		a.next.ShareAcquireMode = 0
-
-		// No partition waits for workers that are all in another.
-		w.SendTo("q", 0, "x")
-		w.Equal(b.fetch(500), "1")
-		w.SendTo("q", 1, "x")
-		w.Equal(a.prefetch(), "1")
-	})
-}
-
-func TestWorkers_ThatPrefetchGetNoSecondPortion(t *testing.T) {
-	t.Parallel()
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "q", Partitions: 2})
-		a, b := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0)
-		twenty := slices.Repeat([]string{"x"}, 20)
-		w.SendTo("q", 0, twenty...)
-		w.Counts("q", "ready=20")
-		w.Equal(fmt.Sprint(a.fetch(500), a.prefetch(), b.fetch(500)), "10 1 9")
-		w.SendTo("q", 0, twenty...)
-		w.Counts("q", "ready=20 in-flight=20")
-		w.Equal(fmt.Sprint(a.prefetch(), b.prefetch()), "9 11") // they do get their parts of new jobs
-	})
-}
-
 // heartbeatAs sends the heartbeat with which a member joins queue q, or leaves it at epoch -1.
-func heartbeatAs(w *brokertest.Cluster, member string, epoch int32) *kmsg.ShareGroupHeartbeatResponse {
+func heartbeatAs(w *brokertest.Cluster, software, member string, epoch int32) *kmsg.ShareGroupHeartbeatResponse {
 	request := kmsg.ShareGroupHeartbeatRequest{GroupID: "q", MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: []string{"q"}}
-	response, err := request.RequestWith(w.Context(), w.Client())
+	response, err := request.RequestWith(w.Context(), w.Client(kgo.SoftwareNameAndVersion(software, "1")))
 	w.Must(err)
 	w.Must(kerr.ErrorForCode(response.ErrorCode))
 	return response
@@ -203,7 +161,7 @@ func TestWorkers_LeaveJobsToMembersThatDoNotFetchYet(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
 		for _, member := range []string{"a", "b", "c"} {
-			heartbeatAs(w, member, 0)
+			heartbeatAs(w, javaClient, member, 0)
 		}
 		w.Restart(1)
 		a := openWorkerSession(w, "a", 0)
@@ -213,25 +171,35 @@ func TestWorkers_LeaveJobsToMembersThatDoNotFetchYet(t *testing.T) {
 		w.Counts("q", "ready=12")
 		w.Equal(a.fetch(500), "4")
 
-		heartbeatAs(w, "b", -1)
-		heartbeatAs(w, "c", -1)
+		heartbeatAs(w, javaClient, "b", -1)
+		heartbeatAs(w, javaClient, "c", -1)
 		w.Pass(time.Second)
 		w.Equal(a.fetch(500), "8") // a worker that is alone gets all
 	})
 }
 
-// In a cluster, a library's worker would lock jobs at one leader while it runs those of another.
-func TestWorkers_OfAnyClientSharePartitionsOnlyOnASingleBroker(t *testing.T) {
+// In a cluster, a library's worker would lock jobs at one leader while it runs those of another. A client
+// that fetches ahead would do so on a single broker too.
+func TestWorkers_SharePartitionsOnlyIfTheyCanStartTheJobs(t *testing.T) {
 	t.Parallel()
-	for nodes, want := range map[int]string{1: "3", 3: "1"} {
-		brokertest.Run(t, nodes, func(w *brokertest.Cluster) {
+	for _, test := range []struct {
+		software       string
+		nodes          int
+		wantPartitions string
+	}{
+		{software: javaClient, nodes: 1, wantPartitions: "3"},
+		{software: "confluent-kafka-python", nodes: 1, wantPartitions: "3"},
+		{software: "kgo", nodes: 1, wantPartitions: "1"},
+		{software: javaClient, nodes: 3, wantPartitions: "1"},
+	} {
+		brokertest.Run(t, test.nodes, func(w *brokertest.Cluster) {
 			w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
 			var assignment *kmsg.ShareGroupHeartbeatResponseAssignment
 			for _, member := range []string{"a", "b", "c"} {
 				w.Pass(2 * time.Second)
-				assignment = heartbeatAs(w, member, 0).Assignment
+				assignment = heartbeatAs(w, test.software, member, 0).Assignment
 			}
-			w.Equal(fmt.Sprint(len(assignment.TopicPartitions[0].Partitions)), want)
+			w.Equal(fmt.Sprint(len(assignment.TopicPartitions[0].Partitions)), test.wantPartitions)
 		})
 	}
 }

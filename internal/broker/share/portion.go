@@ -7,7 +7,7 @@ import "sluice/internal/broker/share/delivery"
 //
 //  1. A large fetch takes only its portion: the waiting and locked jobs, divided by the number of workers.
 //     Small fetches cost CPU time, so a worker may take more if it finishes them within briefMs.
-//  2. A worker serves no more partitions at a time than Kafka would assign to it. The jobs of further
+//  2. A fetch takes from no more partitions than Kafka would assign to its worker. The jobs of further
 //     ones would wait behind its others, and their locks could expire before they start.
 //
 // Neither limit has an effect on a worker that shares no partition.
@@ -35,11 +35,9 @@ type portion struct {
 	// single jobs of all partitions.
 	atLeast int64    // allowed whatever is due
 	due     fraction // the sum over the stakes
-	holding int64    // the jobs of earlier fetches, which are a part of due; see measureStake
-	taken   int64    // the jobs of this fetch
+	taken   int64    // jobs
 
-	// room is the number of partitions that limit 2 leaves. A partition with locked jobs counts once,
-	// divided among their holders. So while a partition has none, some worker has room for it.
+	// room is the number of partitions that limit 2 leaves. It is positive until the fetch has a job.
 	room fraction
 }
 
@@ -47,7 +45,6 @@ type portion struct {
 type stake struct {
 	shared bool     // the partition has other workers
 	due    fraction // of the waiting and locked jobs
-	held   fraction // of the locked jobs, when the fetch began
 }
 
 // count updates the stake in a partition that has so many jobs and workers.
@@ -60,17 +57,16 @@ func (p *portion) count(s *stake, jobs, workers int64) {
 
 // allows returns how many jobs the fetch may acquire from a partition.
 func (p *portion) allows(s stake) int64 {
-	if s.shared && s.held == 0 && p.room <= 0 {
+	if s.shared && p.room <= 0 {
 		return 0
 	}
-	// A fetch that got nothing would wait, and the client's acknowledgements behind it.
-	return max(1, p.atLeast, int64(p.due/whole)-p.holding) - p.taken
+	return max(1, p.atLeast, int64(p.due/whole)) - p.taken
 }
 
 // take records the jobs that the fetch has acquired from a partition.
-func (p *portion) take(s stake, jobs int64) {
+func (p *portion) take(jobs int64) {
 	p.taken += jobs
-	p.room -= whole - s.held
+	p.room -= whole
 }
 
 // ExpectWorkers tells a fetch how many workers the group has assigned to each of its partitions. After a
@@ -96,7 +92,7 @@ func (f *fetch) measurePortion(briefJobs int64) {
 		if workers > 1 && len(f.results) > 1 {
 			f.measureStake(r)
 		}
-		f.portion.room += divideDown(1, workers) - r.stake.held
+		f.portion.room += divideDown(1, workers)
 	}
 }
 
@@ -105,13 +101,6 @@ func (f *fetch) measureStake(r *Fetched) {
 	_, _ = p.withQueue(func(q *delivery.Queue) { // the attempt reports an error
 		p.advanceLocked(false)
 		f.portion.count(&r.stake, q.Workload(p.readable), f.workersOf(p))
-		// A client in the record-limit mode fetches only what it can start, whatever else it is running.
-		if !f.Exact {
-			locked, _ := p.window.Counts()
-			own := p.window.LockedBy(f.Member)
-			r.stake.held = divideDown(own, locked)
-			f.portion.holding += own // or a client that fetches ahead would take its portion twice
-		}
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 func TestPortion(t *testing.T) {
 	type partition struct {
 		ready, locked, workers int64
-		held                   fraction
 	}
 	three := func(p partition) []partition { return []partition{p, p, p} }
 	for _, test := range []struct {
@@ -24,20 +23,18 @@ func TestPortion(t *testing.T) {
 		{"a job for each worker", portion{room: 3 * whole}, three(partition{ready: 1, workers: 3}), []int64{1, 0, 0}},
 		{"an even backlog", portion{room: whole}, three(partition{ready: 8, workers: 3}), []int64{8, 0, 0}},
 		{"speed adds no partition", portion{room: whole, atLeast: 40}, three(partition{ready: 3, workers: 3}), []int64{3, 0, 0}},
-		{"a busy worker stays with its partition", portion{}, []partition{{ready: 1, workers: 3}, {ready: 1, locked: 1, workers: 3, held: whole}}, []int64{0, 1}},
 		{"no other worker has these partitions", portion{}, three(partition{ready: 9, workers: 1}), []int64{9, 9, 9}},
 	} {
 		var got []int64
 		stakes := make([]stake, len(test.partitions))
 		for i, p := range test.partitions {
-			stakes[i].held = p.held
 			test.portion.count(&stakes[i], p.ready+p.locked, p.workers)
 		}
 		for i, p := range test.partitions {
 			test.portion.count(&stakes[i], p.ready+p.locked, p.workers)
 			jobs := min(p.ready, test.portion.allows(stakes[i]))
 			if jobs > 0 {
-				test.portion.take(stakes[i], jobs)
+				test.portion.take(jobs)
 			}
 			got = append(got, jobs)
 		}

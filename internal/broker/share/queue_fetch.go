@@ -41,7 +41,7 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 		r.unread = true
 		f.acquired = true
 		f.MaxRecords -= countOf(r.Grants)
-		f.portion.take(r.stake, countOf(r.Grants))
+		f.portion.take(countOf(r.Grants))
 	}
 	return isQueue, scanErr
 }

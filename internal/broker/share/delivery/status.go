@@ -74,16 +74,6 @@ func (q *Queue) lacksRoom(p phase, limit int64) bool {
 	return first != never && room.allowed(Range{first, first}).Len() == 0
 }
 
-// LockedBy returns the number of records that a member holds.
-func (w *Window) LockedBy(member string) (records int64) {
-	for _, s := range w.where(func(t *summary) bool { return t.locked > 0 }) {
-		if s.holder == member {
-			records += s.Len()
-		}
-	}
-	return records
-}
-
 // Workload returns the number of records below endOffset that are ready, locked or not yet scanned.
 func (q *Queue) Workload(endOffset int64) int64 {
 	return q.Ready() + q.window.total.locked + max(0, endOffset-q.next)
