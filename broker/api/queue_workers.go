@@ -1,28 +1,30 @@
 package api
 
-// On a single broker, a queue's workers get each other's partitions if that suits their client (decision 28).
+// A queue divides its jobs among its workers as far as that suits their client (decision 28).
 
 import (
-	"strings"
 	"slices"
+	"strings"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 )
 
-// fetchOnlyWhenIdle has prefixes of the software names of Java's client, librdkafka and Confluent's
-// wrappers of it. Others, such as franz-go, fetch ahead, and would lock jobs that they cannot start.
-var fetchOnlyWhenIdle = []string{"apache-kafka-java", "librdkafka", "confluent-kafka-"}
+// fetchesOnlyWhenIdle recognizes Java's client, librdkafka and Confluent's wrappers of it. Others, such
+// as franz-go, fetch ahead. After a small portion, they would lock further jobs that they cannot start.
+func fetchesOnlyWhenIdle(c *Context) bool {
+	name := c.ClientSoftwareName
+	return name == "apache-kafka-java" || name == "librdkafka" || strings.HasPrefix(name, "confluent-kafka-")
+}
 
 // takesAnyPartition reports whether further partitions are harmless to a client. With partitions on
 // several leaders, it would lock jobs at one while it runs those of another.
 func (h *Handlers) takesAnyPartition(c *Context) bool {
-	known := slices.ContainsFunc(fetchOnlyWhenIdle, func(prefix string) bool { return strings.HasPrefix(c.ClientSoftwareName, prefix) })
-	return known && len(slices.Collect(h.Controller.Image().Brokers())) == 1
+	return fetchesOnlyWhenIdle(c) && len(slices.Collect(h.Controller.Image().Brokers())) == 1
 }
 
-// assignedWorkers asks the group coordinator, which is then this broker, how many workers have each of
-// a worker's partitions. It returns 0 unless takesAnyPartition can have given the worker more.
+// assignedWorkers asks the group coordinator, on a single broker, how many workers have each of a
+// worker's partitions. It returns 0 for a worker that has Kafka's assignment.
 func (h *Handlers) assignedWorkers(c *Context, groupID, memberID string) int {
 	partitions := len(h.Shares.SessionPartitions(groupID, memberID))
 	if partitions < 2 || !h.takesAnyPartition(c) || h.Shares.QueueSettings(groupID) == nil {

@@ -26,16 +26,16 @@ type workerSession struct {
 	ackErr error // of the last request
 }
 
-func openWorkerSession(w *brokertest.Cluster, member string, partition int32) *workerSession {
+func openWorkerSession(w *brokertest.Cluster, software, member string) *workerSession {
 	topics, err := w.Admin.ListTopics(w.Context(), "q")
 	w.Must(err)
-	leader, topic := topics["q"].Partitions[partition].Leader, kmsg.ShareFetchRequestTopic{TopicID: topics["q"].ID}
+	leader, topic := topics["q"].Partitions[0].Leader, kmsg.ShareFetchRequestTopic{TopicID: topics["q"].ID}
 	for _, p := range topics["q"].Partitions.Sorted() {
 		if p.Leader == leader {
 			topic.Partitions = append(topic.Partitions, kmsg.ShareFetchRequestTopicPartition{Partition: p.Partition})
 		}
 	}
-	s := &workerSession{Cluster: w, leader: w.Client(kgo.SoftwareNameAndVersion(javaClient, "1")).Broker(int(leader))}
+	s := &workerSession{Cluster: w, leader: w.Client(kgo.SoftwareNameAndVersion(software, "1")).Broker(int(leader))}
 	s.next = kmsg.ShareFetchRequest{GroupID: new("q"), MemberID: &member, MaxWaitMillis: 500, MaxBytes: 1 << 20, Topics: []kmsg.ShareFetchRequestTopic{topic}}
 	s.fetch(1)
 	return s
@@ -70,7 +70,7 @@ func (s *workerSession) fetch(limit int32) (jobs int64) {
 func TestWorkers_LateAcceptance(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", FIFO: true, Lock: 2 * time.Second})
-		slow := openWorkerSession(w, "slow", 0)
+		slow := openWorkerSession(w, javaClient, "slow")
 		w.Send("q", "k:1", "k:2", "k:3")
 		slow.fetch(500)
 		w.Pass(3 * time.Second)
@@ -80,7 +80,7 @@ func TestWorkers_LateAcceptance(t *testing.T) {
 		w.Counts("q", "in-flight=1 blocked=1")
 
 		w.Pass(3 * time.Second)
-		other := openWorkerSession(w, "other", 0)
+		other := openWorkerSession(w, javaClient, "other")
 		w.Equal(slow.fetch(500), "0") // job 3 must not run beside the other worker's job 2
 		w.Contains(slow.ackErr, "INVALID_RECORD_STATE")
 		w.Contains(w.Warnings(), "sluice.share.lock.duration.ms")
@@ -94,7 +94,7 @@ func TestWorkers_DivideABurst(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
-		a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+		a, b, c := openWorkerSession(w, javaClient, "a"), openWorkerSession(w, javaClient, "b"), openWorkerSession(w, javaClient, "c")
 		burst := func() {
 			w.SendTo("q", 1, slices.Repeat([]string{"x"}, 45)...)
 			w.Counts("q", "ready=45")
@@ -118,7 +118,7 @@ func TestWorkers_GetFullBatches(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
-		a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+		a, b, c := openWorkerSession(w, javaClient, "a"), openWorkerSession(w, javaClient, "b"), openWorkerSession(w, javaClient, "c")
 		eight := slices.Repeat([]string{"x"}, 8)
 		for p := range int32(3) {
 			w.SendTo("q", p, eight...)
@@ -136,13 +136,25 @@ func TestWorkers_TakeOneJobEachIfThereIsOneInEachPartition(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3})
-		a, b, c := openWorkerSession(w, "a", 0), openWorkerSession(w, "b", 0), openWorkerSession(w, "c", 0)
+		a, b, c := openWorkerSession(w, javaClient, "a"), openWorkerSession(w, javaClient, "b"), openWorkerSession(w, javaClient, "c")
 		for range 2 { // the second time, the others are busy and all seem to be fast
 			for p := range int32(3) {
 				w.SendTo("q", p, "x")
 			}
 			w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500), c.fetch(500)), "1 1 1")
 		}
+	})
+}
+
+// After a part of a burst, such a client would fetch more, which waits until that part is finished.
+func TestWorkers_ThatFetchAheadGetWhatTheyAskFor(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		a, b := openWorkerSession(w, "kgo", "a"), openWorkerSession(w, "kgo", "b")
+		w.SendTo("q", 0, "x", "x", "x", "x")
+		w.Counts("q", "ready=4")
+		w.Equal(fmt.Sprint(a.fetch(500), b.fetch(500)), "4 0")
 	})
 }
 
@@ -164,7 +176,7 @@ func TestWorkers_LeaveJobsToMembersThatDoNotFetchYet(t *testing.T) {
 			heartbeatAs(w, javaClient, member, 0)
 		}
 		w.Restart(1)
-		a := openWorkerSession(w, "a", 0)
+		a := openWorkerSession(w, javaClient, "a")
 		for p := range int32(3) {
 			w.SendTo("q", p, "x", "x", "x", "x")
 		}

@@ -28,7 +28,9 @@ type FetchRequest struct {
 
 	Check func(ID) error // denies access to a partition; nil allows all
 
-	assignedWorkers int64 // see ExpectWorkers; 0 if only the sessions count
+	// Only LimitToPortion sets these.
+	limited         bool
+	assignedWorkers int64
 }
 
 // Fetched is the result for one partition.

@@ -69,12 +69,23 @@ func (p *portion) take(jobs int64) {
 	p.room -= whole
 }
 
-// ExpectWorkers tells a fetch how many workers the group has assigned to each of its partitions. After a
-// restart or a new assignment, the first worker to fetch would otherwise seem to be alone, and lock the
-// jobs of all. This is no method, because api.Deps makes those public.
-func ExpectWorkers(r *FetchRequest, workers int) { r.assignedWorkers = int64(workers) }
+// LimitToPortion turns both limits on. assignedWorkers is how many workers the group has assigned to each
+// of the fetch's partitions, or 0. After a restart or a new assignment, the first worker to fetch would
+// otherwise seem to be alone, and lock the jobs of all.
+//
+// This is no method, because api.Deps makes those public.
+func LimitToPortion(r *FetchRequest, assignedWorkers int) {
+	r.limited = true
+	r.assignedWorkers = int64(assignedWorkers)
+}
 
-func (f *fetch) workersOf(p *sharePartition) int64 { return max(p.users.Load(), f.assignedWorkers) }
+// workersOf returns the number of workers among which the fetch divides a partition.
+func (f *fetch) workersOf(p *sharePartition) int64 {
+	if !f.limited {
+		return 1
+	}
+	return max(p.users.Load(), f.assignedWorkers)
+}
 
 // measurePortion counts the shared partitions before the first attempt. If the fetch counted only the
 // partition that it takes from, both limits would divide its jobs by the number of workers.
