@@ -19,9 +19,13 @@ import org.apache.kafka.common.resource.ResourcePattern;
 import org.apache.kafka.common.security.auth.SecurityProtocol;
 import org.apache.kafka.common.security.plain.PlainLoginModule;
 import org.apache.kafka.common.test.JaasUtils;
+import org.apache.kafka.common.utils.Utils;
 
 import org.opentest4j.TestAbortedException;
 
+import java.io.File;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -129,7 +133,20 @@ public final class ExternalBrokers {
     public void stop() {
         stands.close();
         if (started) brokers.stop();
+        deleteLogDirs();
     }
+
+    /** The launcher deletes only its own directories. The test's would fill tens of gigabytes in one suite. */
+    private void deleteLogDirs() {
+        try {
+            for (KafkaConfig config : configs) {
+                for (String dir : config.logDirs()) Utils.delete(new File(dir));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
     public void stopBroker(int i) { brokers.stopBroker(i); }
     public void startBroker(int i) { brokers.startBroker(i); }
     public String bootstrap() { return brokers.bootstrap(); }
