@@ -29,8 +29,9 @@ var nodeSuites = []suite{
 		name: "kafka-javascript", client: "@confluentinc/kafka-javascript", version: "1.10.1", own: true, source: "suites/node/kafka-javascript.test.mjs", budget: 8 * time.Minute, brokers: 1,
 		needs: "librdkafka",
 		// Its own install script fetches a binary from elsewhere; this compiles the binding against the librdkafka that the package carries.
+		// The paths are part of CXX so that they precede those of a librdkafka that the system has.
 		install: `npm init -y; npm install --no-audit --no-fund --ignore-scripts @confluentinc/kafka-javascript@1.10.1 node-gyp@11.5.0
-src=$NEEDS/src; cd node_modules/@confluentinc/kafka-javascript; export BUILD_LIBRDKAFKA=0 CPLUS_INCLUDE_PATH=$src/src:$src/src-cpp LIBRARY_PATH=$src/src:$src/src-cpp
+src=$NEEDS/src; cd node_modules/@confluentinc/kafka-javascript; export BUILD_LIBRDKAFKA=0 CXX="c++ -I'$src/src' -I'$src/src-cpp' -L'$src/src' -L'$src/src-cpp'"
 npm_config_nodedir=$(dirname "$(dirname "$(realpath "$(command -v node)")")") ../../.bin/node-gyp rebuild`,
 		run:   `export LD_LIBRARY_PATH=$NEEDS/src/src:$NEEDS/src/src-cpp; ` + nodeTests("kafka-javascript.test.mjs"),
 		parse: junit,
