@@ -54,5 +54,11 @@ func TestRenewal_WithAnExpiredIssuerInTheChain(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), test.want) {
 			t.Errorf("%s: got %v, want %s", name, err, test.want)
 		}
+
+		// The rule protects a listener's clients, and a node that does not serve the listener has none.
+		const served = false
+		if err := newSource(t, served, test.current).Check(settings(t, keys(test.next...))); err != nil {
+			t.Errorf("%s, on a node that does not serve the listener: %v", name, err)
+		}
 	}
 }

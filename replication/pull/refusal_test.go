@@ -2,6 +2,8 @@ package pull
 
 import (
 	"errors"
+	"io"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,23 +11,27 @@ import (
 )
 
 func TestRefusal_IsReportedOnlyIfItLasts(t *testing.T) {
+	const startMs = 1
+	const firstReportMs = startMs + refusalGraceMs
 	for name, test := range map[string]struct {
 		refuses func(nowMs int64) bool
-		want    int
+		wantMs  []int64
 	}{
-		"a change of leader": {func(nowMs int64) bool { return nowMs < refusalGraceMs }, 0},
-		"many short ones":    {func(nowMs int64) bool { return nowMs%20_000 < 5000 }, 0},
-		"for a minute":       {func(nowMs int64) bool { return nowMs < 60_000 }, 1},
-		"for ever":           {func(int64) bool { return true }, 2},
+		"a change of leader": {func(nowMs int64) bool { return nowMs < refusalGraceMs }, nil},
+		"many short ones":    {func(nowMs int64) bool { return nowMs%20_000 < 5000 }, nil},
+		"for a minute":       {func(nowMs int64) bool { return nowMs < 60_000 }, []int64{firstReportMs}},
+		"for ever":           {func(int64) bool { return true }, []int64{firstReportMs, firstReportMs + refusalRepeatMs}},
 	} {
 		for _, wholeRequest := range []bool{false, true} {
-			h, reports := &harness{t: t}, 0
+			h := &harness{t: t}
+			var nowMs int64
+			var reportsMs []int64
 			p := following(Settings{Tell: func(e Event) {
 				if !e.Passing && !e.Failed && errors.Is(e.Err, kerr.NotLeaderForPartition) {
-					reports++
+					reportsMs = append(reportsMs, nowMs)
 				}
 			}}, &epochLog{h: h}, &epochLog{h: h})
-			for nowMs := int64(1); nowMs < 2*refusalRepeatMs; nowMs += 500 {
+			for nowMs = startMs; nowMs < 2*refusalRepeatMs; nowMs += 1000 {
 				request, _ := p.Next(nowMs)
 				if request == nil {
 					continue
@@ -41,9 +47,23 @@ func TestRefusal_IsReportedOnlyIfItLasts(t *testing.T) {
 				}
 				p.Answered(request, response, nil, nowMs)
 			}
-			if reports != test.want {
-				t.Errorf("%s, whole request %t: %d reports, want %d", name, wholeRequest, reports, test.want)
+			if !slices.Equal(reportsMs, test.wantMs) {
+				t.Errorf("%s, whole request %t: reports at %v ms, want %v", name, wholeRequest, reportsMs, test.wantMs)
 			}
 		}
+	}
+}
+
+// A transport may return an empty response with its error.
+func TestRefusal_IsNotReportedForAFailedConnection(t *testing.T) {
+	p := following(Settings{Tell: func(e Event) {
+		t.Errorf("got the report %q", e.What)
+	}}, &epochLog{h: &harness{t: t}})
+	for _, nowMs := range []int64{1, 2 * refusalGraceMs} {
+		request, _ := p.Next(nowMs)
+		if request == nil {
+			t.Fatalf("no request at %d ms", nowMs)
+		}
+		p.Answered(request, &kmsg.FetchResponse{}, io.ErrUnexpectedEOF, nowMs)
 	}
 }

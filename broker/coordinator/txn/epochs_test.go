@@ -40,6 +40,7 @@ func TestV2_OnlyACompletedEndIsRetried(t *testing.T) {
 		{CompleteCommit, 0, machine.Producer{ID: 4, Epoch: lastUsableEpoch}, nil},
 		{CompleteCommit, 1, machine.Producer{ID: 4, Epoch: lastUsableEpoch}, kerr.InvalidProducerIDMapping},
 		{CompleteCommit, 0, machine.Producer{ID: 3, Epoch: lastUsableEpoch}, kerr.InvalidProducerIDMapping},
+		{CompleteCommit, 0, machine.Producer{ID: 4, Epoch: lastUsableEpoch - 1}, kerr.InvalidProducerIDMapping},
 		{Ongoing, 1, machine.Producer{ID: 5}, kerr.ProducerFenced},
 		{Empty, 1, machine.Producer{ID: 5}, kerr.ProducerFenced},
 	} {
