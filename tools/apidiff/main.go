@@ -53,25 +53,26 @@ var forUsers = []string{
 	"replication/controller.Options.DialProbe: added",
 	"broker/coordinator/group.Environment.RejoinLostGroups: added",
 	// A program that serves ShareFetch from a Machine needs it, or one worker locks the jobs of all.
-	"sluice/broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMembersPerPartition: added",
+	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMembersPerPartition: added",
 	// A field of the JSON in sluice.queue.failures, which tells monitoring that due jobs wait for memory.
 	"internal/contract/queuewire.Failures.Memory: added",
 }
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.
 func unlistedChanges(oldDir, newDir string, listed []string) ([]string, error) {
-	before, err := loadMerged(oldDir)
+	before, _, err := loadMerged(oldDir)
 	if err != nil {
 		return nil, err
 	}
-	after, err := loadMerged(newDir)
+	after, modulePath, err := loadMerged(newDir)
 	if err != nil {
 		return nil, err
 	}
 	unprefix := strings.NewReplacer(publicPrefix, "", hiddenPrefix, "")
 	var changes []string
 	for _, change := range apidiff.Changes(before, after).Changes {
-		message := unprefix.Replace(change.Message)
+		// The message about a method begins with its import path, which `make release` changes.
+		message := strings.TrimPrefix(unprefix.Replace(change.Message), modulePath+"/")
 		switch {
 		case !change.Compatible:
 			changes = append(changes, message+" (incompatible)")
@@ -84,15 +85,15 @@ func unlistedChanges(oldDir, newDir string, listed []string) ([]string, error) {
 
 // loadMerged returns one package with the declarations of every package in a module. Only the
 // names that another module can import are exported.
-func loadMerged(dir string) (*types.Package, error) {
+func loadMerged(dir string) (merged *types.Package, modulePath string, err error) {
 	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedModule | packages.NeedTypes}, "./...")
 	if err != nil {
-		return nil, fmt.Errorf("load %s: %w", dir, err)
+		return nil, "", fmt.Errorf("load %s: %w", dir, err)
 	}
 	if len(loaded) == 0 || packages.PrintErrors(loaded) > 0 {
-		return nil, fmt.Errorf("%s does not contain a module that compiles", dir)
+		return nil, "", fmt.Errorf("%s does not contain a module that compiles", dir)
 	}
-	merged := types.NewPackage("module", "module")
+	merged = types.NewPackage("module", "module")
 	for _, p := range loaded {
 		// `make release` changes the module's path, but not that of the earlier releases.
 		path := strings.TrimPrefix(p.PkgPath, p.Module.Path+"/")
@@ -105,7 +106,7 @@ func loadMerged(dir string) (*types.Package, error) {
 			merged.Scope().Insert(move(object, merged, prefix+path+"."+name))
 		}
 	}
-	return merged, nil
+	return merged, loaded[0].Module.Path, nil
 }
 
 // move returns a package-level object under a new name in another package.

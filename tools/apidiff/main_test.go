@@ -80,6 +80,17 @@ func TestUnlistedChanges(t *testing.T) {
 	}
 }
 
+func TestListedMethodMatchesUnderAnyModulePath(t *testing.T) {
+	listed := []string{"a.(*module.a.Log).Close: added"}
+	before := writeModule(t, released, "Close", "close")
+	for _, path := range []string{"m", "example.test/m"} {
+		changes, err := unlistedChanges(before, writeModule(t, released, `"m`, `"`+path), listed)
+		if err != nil || len(changes) > 0 {
+			t.Errorf("module %s: got %q, %v; want no changes", path, changes, err)
+		}
+	}
+}
+
 func TestBrokenModuleIsAnError(t *testing.T) {
 	broken := writeModule(t, released, "Size int", "Size undefined")
 	if _, err := unlistedChanges(broken, broken, nil); err == nil {
