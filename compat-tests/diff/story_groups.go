@@ -494,8 +494,7 @@ func sessionEnds(r *Run) {
 		return ok && len(resp.Groups[0].Members) == 0
 	})
 	r.both(func(_ int, s *side) {
-		// A broker counts whole milliseconds, and so rounds the time of the heartbeat down.
-		if silent := time.Since(get[time.Time](s, "last beat")); silent <= session-time.Millisecond {
+		if silent := time.Since(get[time.Time](s, "last beat")); silent < session {
 			r.t.Errorf("%s: a was taken out %v after its last heartbeat", s.name, silent)
 		}
 	})
