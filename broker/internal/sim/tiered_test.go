@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"path"
 	"slices"
@@ -180,21 +182,29 @@ func (b *broker) swapClaim(_ context.Context, old, next string) error {
 
 // stored returns a partition's complete segments from a listing of the bucket, as a restore would.
 func (w *world) stored(p int) *catalog.Partition {
-	var c catalog.Catalog
 	t, _ := w.metadata().Topic(topicName)
 	keys := map[string]bool{}
 	for o := range w.bucket.List(context.Background(), fmt.Sprint(layout.TopicPrefix(t.Name, t.ID), p, "/")) {
 		keys[o.Key] = true
 	}
-	for key := range keys {
+	var complete []*catalog.Segment
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		s := w.described[key]
 		if s == nil && strings.HasSuffix(key, layout.ManifestSuffix) {
 			s, _ = layout.Describe(context.Background(), w.bucket, key) // a damaged upload does not count
 			w.described[key] = s
 		}
 		if s != nil && keys[layout.ObjectKey(s, layout.LogSuffix)] && keys[layout.ObjectKey(s, layout.IndexesSuffix)] {
-			_, _ = c.Apply(0, s.Announcement()), c.Apply(0, s.Transition(catalog.Copied, 0, 0))
+			complete = append(complete, s)
 		}
+	}
+	// Of two copies of an offset, a restore reads the one that started last. Without this order the
+	// checks could read an upload that a former leader abandoned and never verified.
+	slices.SortStableFunc(complete, func(a, b *catalog.Segment) int { return cmp.Compare(a.StartedMs, b.StartedMs) })
+	var c catalog.Catalog
+	for i, s := range complete {
+		_ = c.Apply(int64(i), s.Announcement())
+		_ = c.Apply(int64(i), s.Transition(catalog.Copied, 0, 0))
 	}
 	found := &catalog.Partition{}
 	c.Publish(func(_ catalog.Key, p *catalog.Partition) { found = p })
@@ -333,6 +343,14 @@ func (w *world) checkStartMark(key string) {
 // In this seed a replica loses its first segment while an empty one, which it had replaced, awaits its removal.
 func TestTiered_FirstSegmentLostEarly(t *testing.T) {
 	if _, broken := play(1270, harm{tiered: true, files: true}, false); broken != nil {
+		t.Error(broken)
+	}
+}
+
+// In this seed the manifest of a former leader's upload arrives late and damaged, after the new
+// leader has copied the same offsets.
+func TestTiered_LateDamagedManifest(t *testing.T) {
+	if _, broken := play(325, harm{tiered: true, files: true}, false); broken != nil {
 		t.Error(broken)
 	}
 }
