@@ -111,6 +111,27 @@ func (l Lineage) Spans(from, to int64) iter.Seq[Span] {
 	}
 }
 
+// Fills reports whether s has a record of this log, in a range of offsets, that no finished copy holds.
+func (l Lineage) Fills(s *Segment, from, to int64) bool {
+	for span := range l.Spans(max(from, s.StartOffset), min(to, l.ValidTo(s))) {
+		if span.Segment == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// NeededUploads returns those of some segments that the catalog shows as unfinished, and without which
+// a range of offsets is unreadable.
+func (l Lineage) NeededUploads(segments []*Segment, from, to int64) (needed []*Segment) {
+	for _, s := range segments {
+		if listed := l.Remote.Find(s); listed != nil && listed.State == Copying && l.Fills(s, from, to) {
+			needed = append(needed, listed)
+		}
+	}
+	return needed
+}
+
 // nextHeld returns the first offset after a missing one that a copy holds, at most limit.
 func (l Lineage) nextHeld(missing, limit int64) int64 {
 	all := l.Remote.Segments

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/protocol/logrecord"
@@ -52,6 +53,24 @@ func (s *Service) adopt(ctx context.Context, segments []*catalog.Segment, states
 		}
 	}
 	return nil
+}
+
+// FinishUploads marks the unfinished uploads as copied that a range of offsets needs, if they are among
+// a head's segments. The store has all their objects, so the record that finishes them is lost or was
+// never written. Retry it after an error.
+//
+// The range must end at the local log start offset. An upload of later records may still be running,
+// and deletes its objects if it fails.
+func (s *Service) FinishUploads(ctx context.Context, h *backup.Head, from, to int64) error {
+	if len(h.Segments) == 0 {
+		return nil
+	}
+	remote, err := s.currentRemote(ctx, h.Segments[0].Key)
+	if err != nil {
+		return err
+	}
+	lineage := catalog.Lineage{Remote: remote, History: h.Epochs, LogEndOffset: h.EndOffset}
+	return s.mark(ctx, lineage.NeededUploads(h.Segments, from, to), catalog.Copied)
 }
 
 // currentRemote is Remote after reading the partition's part of the catalog to its end.
@@ -105,8 +124,9 @@ func (s *Service) ReadCatalog(ctx context.Context) Catalog {
 	return c
 }
 
-// Lacks reports whether Adopt would make an offset in a range readable, given the segments that the store has
-// of one partition. A part of the catalog that could not be read counts as lost.
+// Lacks reports whether Adopt or FinishUploads would make an offset in a range readable, given the
+// segments that the store has of one partition. A part of the catalog that could not be read counts
+// as lost.
 func (c Catalog) Lacks(segments []*catalog.Segment, from, to int64) bool {
 	if len(segments) == 0 {
 		return false
@@ -119,15 +139,11 @@ func (c Catalog) Lacks(segments []*catalog.Segment, from, to int64) bool {
 	if !current {
 		remote = noSegments
 	}
-	for span := range (catalog.Lineage{Remote: remote, LogEndOffset: to}).Spans(from, to) {
-		fills := func(s *catalog.Segment) bool {
-			return s.StartOffset < span.To && span.From < s.EndOffset && remote.Find(s) == nil
-		}
-		if span.Segment == nil && slices.ContainsFunc(segments, fills) {
-			return true
-		}
-	}
-	return false
+	lineage := catalog.Lineage{Remote: remote, LogEndOffset: to}
+	return slices.ContainsFunc(segments, func(s *catalog.Segment) bool {
+		listed := remote.Find(s)
+		return (listed == nil || listed.State == catalog.Copying) && lineage.Fills(s, from, to)
+	})
 }
 
 // Remote returns a partition's segments, as far as this broker has read the catalog.

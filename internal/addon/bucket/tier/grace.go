@@ -41,7 +41,7 @@ func (s *Service) countGrace(p *tracked, v *situation) graceStatus {
 		p.grace = nil
 		return graceStatus{released: obsolete}
 	}
-	// No replica has relied on an unfinished upload, so only a finished one waits.
+	// No replica relies on an unfinished upload that is obsolete, so only a finished one waits.
 	finished := func(c *catalog.Segment) bool { return c.State == catalog.Copied }
 	// A log that has lost records has also forgotten its deletions. The stored record keeps them for its restore.
 	if v.leads && slices.ContainsFunc(v.Remote.Segments, func(c *catalog.Segment) bool { return finished(c) && v.ContinuedBy(c) }) {

@@ -169,7 +169,7 @@ func toRetire(remote *catalog.Partition, from, to int64, before record.LeaderEpo
 	})
 }
 
-// Disown records segments that the catalog lacks as unfinished uploads, so that they are deleted. It is
+// Disown records segments that the catalog lacks as abandoned uploads, so that they are deleted. It is
 // for a cluster that was put back to a state from before their upload. Retry it after an error.
 func (s *Service) Disown(ctx context.Context, segments []*catalog.Segment) error {
 	if err := s.catchUp(ctx); err != nil {
@@ -185,7 +185,10 @@ func (s *Service) Disown(ctx context.Context, segments []*catalog.Segment) error
 		}
 		unfinished := *c
 		unfinished.MetadataOffset = s.o.Image().Offset()
-		if err := s.journal.append(ctx, c.Key, unfinished.Announcement()); err != nil {
+		unfinished.State = catalog.Copying
+		// Without this record, the leader would keep the segment as a copy of records that it has lost.
+		abandonment := unfinished.Transition(catalog.Deleting, int32(s.o.NodeID), s.o.Clock.NowMs())
+		if err := s.journal.append(ctx, c.Key, unfinished.Announcement(), abandonment); err != nil {
 			return err
 		}
 	}

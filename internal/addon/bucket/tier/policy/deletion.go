@@ -52,14 +52,23 @@ func (v *View) Unnoted(orphaned bool) *catalog.Segment {
 func (v *View) Obsolete() []*catalog.Segment {
 	return v.selected(v.Remote, func(s *catalog.Segment) bool {
 		switch {
-		case s.State == catalog.Copying:
-			return s.ID != v.Uploading
+		case s.State == catalog.Copying && s.ID == v.Uploading:
+			return false
+		case s.State == catalog.Copying && !v.mayBeLastCopy(s):
+			return true
 		case s.EndOffset <= v.LogStartOffset, !v.Log.Tiered && v.DeleteOnDisable:
 			return true
 		}
 		// The log start offset may never reach a copy of records that an unclean election replaced.
 		return v.expired(s.NewestMs(), s.EndOffset) && v.ValidTo(s) <= max(s.StartOffset, v.LogStartOffset)
 	})
+}
+
+// mayBeLastCopy reports whether an unfinished upload has records that the leader cannot upload
+// again, because it has offloaded or lost them. The catalog may only have lost the record that
+// finished the upload, and a deletion would destroy what a repair can still bring back.
+func (v *View) mayBeLastCopy(s *catalog.Segment) bool {
+	return v.Fills(s, v.LogStartOffset, v.LocalLogStartOffset) || v.ContinuedBy(s)
 }
 
 func (m Moment) selected(p *catalog.Partition, obsolete func(*catalog.Segment) bool) (segments []*catalog.Segment) {

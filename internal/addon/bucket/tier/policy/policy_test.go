@@ -139,6 +139,40 @@ func TestObsolete(t *testing.T) {
 	}
 }
 
+func TestObsolete_UnfinishedUpload(t *testing.T) {
+	for name, test := range map[string]struct {
+		start, end int64
+		change     func(*View, *catalog.Segment)
+		kept       bool
+	}{
+		"local records":                    {start: 20, end: 45},
+		"records that a finished copy has": {start: 0, end: 10},
+		"offloaded records":                {start: 10, end: 20, kept: true},
+		"some offloaded records":           {start: 19, end: 30, kept: true},
+		"records that the log has lost":    {start: 40, end: 46, kept: true},
+		"deleted records":                  {start: 10, end: 30, change: func(v *View, _ *catalog.Segment) { v.LogStartOffset = 20 }},
+		"records of another history":       {start: 10, end: 20, change: func(_ *View, s *catalog.Segment) { s.Epochs[0].Epoch = 7 }},
+		"lost and replaced records": {start: 40, end: 46, change: func(v *View, _ *catalog.Segment) {
+			v.History = append(v.History, catalog.Epoch{Epoch: 1, StartOffset: 44})
+		}},
+		"lost and expired records": {start: 45, end: 50, change: func(v *View, _ *catalog.Segment) { v.Log.RetentionMs = 1 }},
+		"tiering turned off": {start: 10, end: 20, change: func(v *View, _ *catalog.Segment) {
+			v.Log.Tiered = false
+			v.DeleteOnDisable = true
+		}},
+	} {
+		upload := copyOf(test.start, test.end, copying)
+		v := viewOf(t, copyOf(0, 10, copied), upload)
+		upload = v.Remote.Find(upload)
+		if test.change != nil {
+			test.change(v, upload)
+		}
+		if kept := !slices.Contains(v.Obsolete(), upload); kept != test.kept {
+			t.Errorf("%s: kept is %v", name, kept)
+		}
+	}
+}
+
 func TestArrivals_NeverUnderestimates(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	var a Arrivals
