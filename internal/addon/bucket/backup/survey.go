@@ -121,6 +121,9 @@ type Query struct {
 	NewestOffsets bool
 	// Cuts says where mirrors have rewound the cluster's logs. The heads leave out what they have discarded.
 	Cuts map[catalog.Key]mirror.Cut
+	// Abandoned has the IDs of the uploads that the cluster has abandoned. The heads leave them out,
+	// because the cluster never reads them: a log that continued after one would have a hole.
+	Abandoned map[uuid.UUID]bool
 }
 
 func (q Query) cutOf(t *Recoverable, index int32) mirror.Cut {
@@ -230,7 +233,7 @@ func (s *Survey) describeSegments(ctx context.Context, store objstore.Store) (ma
 		s.inventory.add(o, current)
 		name, suffix, isSegment := layout.ParseKey(o.Key)
 		switch {
-		case !isSegment || !s.Selection.mayInclude(o.Key):
+		case !isSegment || !s.Selection.mayInclude(o.Key) || s.Abandoned[name.ID]:
 		case s.history.has(name.ID):
 			present[o.Key] = true
 			s.noteArchived(o)

@@ -41,6 +41,7 @@ func (r *run) surveyStore(ctx context.Context) error {
 	}
 	if !r.Request.Verify { // which checks all that a new cluster would get
 		query.Cuts = cutsIn(r.Image())
+		query.Abandoned = r.Tiered.AbandonedUploads()
 	}
 	r.Store, err = backup.Take(ctx, store, query)
 	if errors.Is(err, backup.ErrEmpty) && r.Request.Repair {

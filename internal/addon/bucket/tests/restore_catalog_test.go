@@ -1,6 +1,6 @@
 package tests
 
-// A catalog that has lost its end, as after the unclean election of a replica that had fallen behind.
+// Segments that are complete in the bucket, and that the catalog does not list as finished copies.
 
 import (
 	"fmt"
@@ -54,4 +54,24 @@ func (w *restoreWorld) appendToCatalog(records []*kgo.Record) {
 	producer := w.Client(kgo.ClientID("__remote_log_metadata_client"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer producer.Close()
 	w.Must(producer.ProduceSync(w.Context(), records...).FirstErr())
+}
+
+// The return to a snapshot abandons the later segments, whose objects stay while a snapshot exists.
+func TestRepair_IgnoresAbandonedUploads(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, configs: {" + offloading + "}}]")
+		w.fill("t", "a")
+		w.Must(w.Controls.SaveSnapshot(w.Context(), "early"))
+		w.fill("t", "b")
+		w.Must(w.Controls.RestoreSnapshot(w.Context(), "early"))
+		w.Kafka = w.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		w.settle()
+		w.Equal(len(w.objects("t-*/0/*.log")), "2")
+
+		w.Equal(w.missing(), "")
+		w.Equal(w.repair(false).Damage, "[]")
+		w.fill("t", "c")
+		w.Equal(w.committed("t", 0), "[0=a 1=c]")
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
 	"sluice/replication/replica"
 )
 
@@ -89,12 +90,28 @@ func (s *Service) currentRemote(ctx context.Context, k catalog.Key) (*catalog.Pa
 	return remote, nil
 }
 
-// Deleting reports whether the deletion has begun of a finished copy among the segments of one partition.
+// AbandonedUploads returns the IDs of the abandoned uploads, as far as this broker has read the catalog.
+func (s *Service) AbandonedUploads() map[uuid.UUID]bool {
+	ids := map[uuid.UUID]bool{}
+	for _, c := range s.Segments() {
+		if c.Abandoned {
+			ids[c.ID] = true
+		}
+	}
+	return ids
+}
+
+// Deleting reports whether the deletion has begun of one of a partition's segments. An abandoned upload
+// does not count if finished copies hold its offsets.
 func (s *Service) Deleting(segments []*catalog.Segment) bool {
 	return slices.ContainsFunc(segments, func(c *catalog.Segment) bool {
 		remote, _ := s.journal.lookup(c.Key)
 		now := remote.Find(c)
-		return now != nil && now.State == catalog.Deleting && !now.Abandoned
+		if now == nil || now.State != catalog.Deleting {
+			return false
+		}
+		lineage := catalog.Lineage{Remote: remote, LogEndOffset: c.EndOffset}
+		return !now.Abandoned || lineage.Fills(c, c.StartOffset, c.EndOffset)
 	})
 }
 
