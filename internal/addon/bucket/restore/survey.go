@@ -215,6 +215,6 @@ func (r *run) surveyPartition(ctx context.Context, v *view, listed *tier.Catalog
 	p.Mirrored = v.Mirrored
 	p.Cut = r.wasCut(v.head)
 	p.Unretired = r.unretired(v.head)
-	p.Unlisted = listed != nil && p.Relation == logplan.Holds && listed.Lacks(v.head.Segments, p.Best.Log.StartOffset, p.Best.Log.LocalStartOffset)
+	p.Unlisted = listed != nil && p.Relation == logplan.Holds && listed.Lacks(v.head, p.Best.Log.StartOffset, p.Best.Log.LocalStartOffset)
 	return p, err
 }

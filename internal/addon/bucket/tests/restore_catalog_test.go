@@ -75,3 +75,27 @@ func TestRepair_IgnoresAbandonedUploads(t *testing.T) {
 		w.Equal(w.committed("t", 0), "[0=a 1=c]")
 	})
 }
+
+// The copy of a replaced record is finished and has the same offset, but no consumer can read it.
+func TestRepair_OfAnUploadBesideAReplacedCopy(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		disks := machine{dir: s.TempDir()}
+		w := s.start(disks)
+		w.apply("topics: [{name: t, configs: {" + offloading + "}}]")
+		w.fill("t", "replaced")
+		w = s.withoutLogs(w, disks, "t")
+		w.electUnclean("t")
+		w.fill("t", "a")
+		records := w.CommittedRecords(catalog.Topic)
+		w.Equal(len(records), "4")
+
+		w = s.withoutLogs(w, disks, catalog.Topic)
+		w.electUnclean(catalog.Topic)
+		w.appendToCatalog(records[:3])
+
+		w.Equal(w.missing() != "", "true")
+		w.Equal(w.repair(true).Damage, "[]")
+		w.Equal(w.missing(), "")
+		w.Equal(w.committed("t", 0), "[0=a]")
+	})
+}

@@ -142,13 +142,12 @@ func (s *Service) ReadCatalog(ctx context.Context) Catalog {
 }
 
 // Lacks reports whether Adopt or FinishUploads would make an offset in a range readable, given the
-// segments that the store has of one partition. A part of the catalog that could not be read counts
-// as lost.
-func (c Catalog) Lacks(segments []*catalog.Segment, from, to int64) bool {
-	if len(segments) == 0 {
+// head that the store has of one partition. A part of the catalog that could not be read counts as lost.
+func (c Catalog) Lacks(h *backup.Head, from, to int64) bool {
+	if len(h.Segments) == 0 {
 		return false
 	}
-	key := segments[0].Key
+	key := h.Segments[0].Key
 	c.journal.mu.RLock()
 	current := c.current[c.journal.shardLocked(key)]
 	c.journal.mu.RUnlock()
@@ -156,8 +155,9 @@ func (c Catalog) Lacks(segments []*catalog.Segment, from, to int64) bool {
 	if !current {
 		remote = noSegments
 	}
-	lineage := catalog.Lineage{Remote: remote, LogEndOffset: to}
-	return slices.ContainsFunc(segments, func(s *catalog.Segment) bool {
+	// Without the history, the copy of a record that an unclean election replaced would hide the gap.
+	lineage := catalog.Lineage{Remote: remote, History: h.Epochs, LogEndOffset: to}
+	return slices.ContainsFunc(h.Segments, func(s *catalog.Segment) bool {
 		listed := remote.Find(s)
 		return (listed == nil || listed.State == catalog.Copying) && lineage.Fills(s, from, to)
 	})
