@@ -196,6 +196,14 @@ func inSyncStory(r clusterRun) {
 		}
 		askSettled[*kmsg.DescribeTopicPartitionsResponse](r.Run, step+": the partitions, and who else could lead", 0, same(req))
 	}
+	// Kafka's Metadata shows a larger ISR before the partition's leader uses it, and the leader refuses
+	// writes meanwhile. Its high watermark moves only once it counts min.insync.replicas itself.
+	awaitHighWatermark := func(offset int64) {
+		r.until(fmt.Sprintf("the high watermark of strict is %d", offset), func(s *side) bool {
+			resp, ok := s.once("poll", listOffsets(strict, -1, 0), 8).(*kmsg.ListOffsetsResponse)
+			return ok && resp.Topics[0].Partitions[0].Offset == offset
+		})
+	}
 	write("all there")
 	r.stop(3)
 	r.look("one is gone", strict, lax)
@@ -203,6 +211,7 @@ func inSyncStory(r clusterRun) {
 	write("one is gone")
 	r.start(3)
 	r.whole("it is back", strict, lax)
+	awaitHighWatermark(9) // six writes with all replicas, and three with acks=1 since
 	describe("it is back")
 	write("it is back")
 
@@ -215,6 +224,7 @@ func inSyncStory(r clusterRun) {
 	}
 	r.resume(3)
 	r.whole("it goes on", strict, lax)
+	awaitHighWatermark(16) // six more, and the one that waited
 	write("it goes on")
 }
 
