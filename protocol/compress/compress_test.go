@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"strings"
@@ -231,39 +232,52 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
+// allocatedFromEmptyPools is how many bytes f allocates if it can reuse no decoder or buffer. No other
+// state of the pools is repeatable: they lose items in a collection, and at random under the race detector.
+func allocatedFromEmptyPools(f func()) uint64 {
+	runtime.GC()
+	runtime.GC() // a pool keeps its items through one collection
+	return allocated(f)
+}
+
 // Hostile input cannot exceed the limit or allocate much more than it.
 func TestDecompress_Bombs_StayWithinTheCap(t *testing.T) {
 	const limit = 256 << 10
 	for name, bomb := range bombs() {
-		try := func() {
-			if _, err := Decompress(nil, bomb.codec, bomb.b, limit); err == nil && name != "zstd window of 128 MiB" {
-				t.Errorf("%s: no error", name)
-			}
-			s, err := OpenStream(bomb.codec, bomb.b, limit)
-			if err != nil {
-				return
-			}
-			defer s.Close()
-			for {
-				b, err := s.Peek(WindowBytes)
-				if err != nil || len(b) == 0 {
-					return
+		var decoderBytes uint64
+		switch {
+		case strings.Contains(name, "repeated"):
+			decoderBytes = zstdWholeMax // the window is too large to stream
+		case bomb.codec == Zstd:
+			decoderBytes = zstdStreamWindow + 4*zstdBlockBytes
+		}
+		for _, reader := range []struct {
+			name        string
+			bufferBytes uint64
+			read        func() error
+		}{
+			{name: "Decompress", bufferBytes: 7 * limit, read: func() error { // the output grows in steps
+				_, err := Decompress(nil, bomb.codec, bomb.b, limit)
+				return err
+			}},
+			{name: "Stream", bufferBytes: limit, read: func() error {
+				s, err := OpenStream(bomb.codec, bomb.b, limit)
+				if err != nil {
+					return err
 				}
-				if _, err := s.Discard(len(b)); err != nil {
-					t.Errorf("%s: %v", name, err)
-				}
+				defer s.Close()
+				_, err = s.Discard(math.MaxInt)
+				return err
+			}},
+		} {
+			var err error
+			n := allocatedFromEmptyPools(func() { err = reader.read() })
+			if valid := name == "zstd window of 128 MiB"; valid != (err == nil) {
+				t.Errorf("%s, %s: error %v", name, reader.name, err)
 			}
-		}
-		try() // fills pools, with decoders whose size does not depend on the input
-		max := uint64(8 * limit)
-		if bomb.codec == Zstd {
-			max += 2 * zstdStreamWindow // a decoder, if the pool has lost it
-		}
-		if strings.Contains(name, "repeated") {
-			max = 8 * zstdWholeMax // the window is too large to stream, and the output slice grows twice
-		}
-		if n := allocated(try); n > max {
-			t.Errorf("%s: %d bytes allocated for an input of %d", name, n, len(bomb.b))
+			if n > decoderBytes+reader.bufferBytes {
+				t.Errorf("%s, %s: %d bytes allocated for an input of %d", name, reader.name, n, len(bomb.b))
+			}
 		}
 	}
 }
