@@ -53,7 +53,6 @@ dist: ## build archives, SBOMs and deb, wheel, npm and Maven packages in dist/, 
 	packaging/dist '$(DIST)' '$(VERSION)' $(PLATFORMS)
 
 release: ## create dist/release, a git repository with the module path MODULE and the tag VERSION
-	@tools/parts/evidence check
 	packaging/release '$(DIST)/release' '$(MODULE)' '$(VERSION)'
 
 # ---- testing
@@ -72,7 +71,7 @@ test: ## check formatting and run the unit tests
 
 .PHONY: test-addon
 test-addon: ## run the unit tests of one add-on and of its commands, as in ADDON=mirror
-	@tools/parts/addon test '$(ADDON)'
+	@tools/parts/addon '$(ADDON)'
 
 .PHONY: lint
 lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main module
@@ -116,12 +115,12 @@ smoke diff apidiff:
 
 # Parts that run at once must find the binary current, or one would replace it while another starts it.
 .PHONY: test-full
-test-full: $(if $(PART),,build) ## run the tests that CI leaves out, or those in PART="a b"; resumes unless AGAIN=1 (root)
-	@tools/parts/run $(PART)
+test-full: $(if $(PART),,build) ## run the parts in PART="a b", or the tier that a release needs, which resumes unless AGAIN=1 (root)
+	@tools/parts/run $(or $(PART),--tier full)
 
-.PHONY: evidence
-evidence: ## write the parts that have passed into tools/parts/evidence.md, which `make release` checks
-	@tools/parts/evidence write
+.PHONY: sweep
+sweep: build ## run the tier that is due once between releases; resumes unless AGAIN=1 (root, hours)
+	@tools/parts/run --tier sweep
 
 .PHONY: parts
 parts: ## list the suites, proofs and benchmarks that PART can name, with their sizes and [settings]

@@ -1,4 +1,4 @@
-# Runs each part of `make test-full` on its own machine. The part "vulnerabilities" is govulncheck.
+# Runs each part of the tiers "full" and "sweep" on its own machine. The part "vulnerabilities" is govulncheck.
 name: full
 
 on:
@@ -24,7 +24,7 @@ jobs:
         with:
           persist-credentials: false
       - id: list
-        run: echo "parts=$(make -s parts | awk '$2 == "full" { print $1 }' | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+        run: echo "parts=$(make -s parts | awk '$2 == "full" || $2 == "sweep" { print $1 }' | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
 
   part:
     needs: list
@@ -37,7 +37,7 @@ jobs:
       image: golang:1.27-bookworm
       # A container engine inside needs a volume, because it cannot stack its overlays on another.
       options: --privileged --init --volume /var/lib/containers --volume /tmp
-    timeout-minutes: 180
+    timeout-minutes: 360
     env:
       PART: ${{ matrix.part }}
       SOAK: 2h
