@@ -22,9 +22,7 @@ var releaseSource = flag.String("release", "", "run the command scripts of the r
 // liftedRefusals has, for each script, the commands that the last release refuses and this build
 // carries out. They are left out, because the rest of the script expects them to have had no effect.
 // So are the listed checks, which depend on such a failure. Empty it after a release.
-var liftedRefusals = map[string][]string{
-	"cli/wait.txtar": {"exits 2 wait --assigned"},
-}
+var liftedRefusals = map[string][]string{}
 
 var (
 	runsCommand  = regexp.MustCompile(`^(\[\S+\] )*(! )?(exec|exits|eventually|dump) `)

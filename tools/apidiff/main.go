@@ -45,18 +45,7 @@ const (
 
 // forUsers lists the additions since the last release, each as this command prints it and with the
 // reason why users need it. Every exported name must keep working in all later releases.
-var forUsers = []string{
-	// Without these options, a program that assembles a node from the packages has the faults of 0.6: it
-	// cannot tell why a peer is unreachable, its probes fail to log in, and members of a lost group stop.
-	"replication/transport.Options.Connecting: added",
-	"replication/controller.Options.Connecting: added",
-	"replication/controller.Options.DialProbe: added",
-	"broker/coordinator/group.Environment.RejoinLostGroups: added",
-	// A program that serves ShareFetch from a Machine needs it, or one worker locks the jobs of all.
-	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMembersPerPartition: added",
-	// A field of the JSON in sluice.queue.failures, which tells monitoring that due jobs wait for memory.
-	"internal/contract/queuewire.Failures.Memory: added",
-}
+var forUsers = []string{}
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.
 func unlistedChanges(oldDir, newDir string, listed []string) ([]string, error) {
