@@ -80,6 +80,12 @@ lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main
 .PHONY: check
 check: test lint ## run test and lint; use it before a commit
 
+SINCE ?= main
+.PHONY: mutate
+mutate: ## list the decisions that no test checks, in the functions that differ from SINCE (main); MUTATE names packages
+	@go -C tools/mutate build -o ../../bin/mutate .
+	@bin/mutate -since '$(SINCE)' -outer -skip '$(LONG_MODELS)' $(if $(RESUME),-resume) $(MUTATE)
+
 RACE_PACKAGES := ./...
 # The packages that import sync or context, and those whose tests start whole brokers.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')

@@ -97,6 +97,9 @@ func runScripts(t *testing.T, dir string, nodes int) {
 			e.Setenv("SLUICE_SCHEMA_REGISTRY_URL", b.SchemaRegistryURL()) // if the script has turned it on
 			e.Setenv("ADMIN", b.AdminAddress())
 			e.Setenv("HOME", e.WorkDir)
+			for _, name := range []string{"MUTATE_ID", "MUTATE_LOG"} { // tools/mutate reaches the commands through these
+				e.Setenv(name, os.Getenv(name))
+			}
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){

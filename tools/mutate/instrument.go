@@ -49,21 +49,19 @@ func applyEdits(text []byte, edits []edit) []byte {
 	return append(edited, text[copied:]...)
 }
 
-// build compiles the package's tests with all mutants into binary, and writes other files beside it. A
-// package without tests leaves no binary.
-func (s *source) build(ctx context.Context, binary string) error {
-	files := maps.Clone(s.instrumented)
-	own := bytes.Replace(switches, []byte("package switches"), []byte("package "+s.name), 1)
-	files["mutate_switches.go"] = bytes.Replace(own, []byte("mutateCount = 1"), fmt.Appendf(nil, "mutateCount = %d", len(s.mutants)), 1)
-
+// build compiles the tests of the package in dir into binary, with all mutants of the sources, and writes
+// other files beside it. A package without tests leaves no binary.
+func build(ctx context.Context, dir string, sources []*source, binary string) error {
 	scratch := filepath.Dir(binary)
 	replace := map[string]string{}
-	for name, text := range files {
-		path := filepath.Join(scratch, name)
-		if err := os.WriteFile(path, text, 0o600); err != nil {
-			return err
+	for i, s := range sources {
+		for name, text := range s.overlay() {
+			path := filepath.Join(scratch, fmt.Sprint(i, "-", name))
+			if err := os.WriteFile(path, text, 0o600); err != nil {
+				return err
+			}
+			replace[filepath.Join(s.dir, name)] = path
 		}
-		replace[filepath.Join(s.dir, name)] = path
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
@@ -73,6 +71,15 @@ func (s *source) build(ctx context.Context, binary string) error {
 	if err := os.WriteFile(overlayPath, overlay, 0o600); err != nil {
 		return err
 	}
-	_, err = output(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlayPath, "-o", binary, "./"+s.dir)
+	_, err = output(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlayPath, "-o", binary, "./"+dir)
 	return err
+}
+
+// overlay returns the instrumented files and the package's copy of the switches, by name.
+func (s *source) overlay() map[string][]byte {
+	files := maps.Clone(s.instrumented)
+	own := bytes.Replace(switches, []byte("package switches"), []byte("package "+s.name), 1)
+	count := fmt.Appendf(nil, "mutateCount = %d", s.firstID+len(s.mutants))
+	files["mutate_switches.go"] = bytes.Replace(own, []byte("mutateCount = 1"), count, 1)
+	return files
 }

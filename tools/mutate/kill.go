@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 )
 
 // kill returns the test that kills each of the selected mutants; a survivor has none. It records them
@@ -32,46 +35,64 @@ func kill(ctx context.Context, s *source, selected []*mutant, o options) (map[*m
 	if len(pending) == 0 {
 		return killers, nil
 	}
-	err = testMutants(ctx, s, pending, o, killers)
+	found, err := trial{dir: s.dir, sources: []*source{s}, pending: pending, budget: math.MaxInt64}.run(ctx, o)
+	maps.Copy(killers, found)
 	return killers, errors.Join(err, writeProgress(path, killers))
 }
 
-// testMutants runs the tests under each pending mutant, and fills in killers.
-func testMutants(ctx context.Context, s *source, pending []*mutant, o options, killers map[*mutant]string) error {
+// A trial gives mutants to the tests of one package.
+type trial struct {
+	dir     string        // of the tests
+	sources []*source     // the packages of the pending mutants
+	pending []*mutant     // those to test
+	budget  time.Duration // the CPU time of the tests that one mutant gets
+}
+
+// run returns the test that kills each pending mutant. After an error, it returns those found until then.
+func (t trial) run(ctx context.Context, o options) (map[*mutant]string, error) {
+	if len(t.pending) == 0 {
+		return nil, nil
+	}
 	scratch, err := os.MkdirTemp("", "mutate")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // what stays is in the system's temporary directory
-	tests, err := newSuite(ctx, s, scratch, o)
+	tests, err := newSuite(ctx, t, scratch, o)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	queue := make(chan *mutant, len(pending))
-	for _, m := range pending {
-		queue <- m
+	names, err := inParallel(t.pending, o.jobs, func(m *mutant) (string, error) { return tests.killer(ctx, m, t.budget) })
+	killers := map[*mutant]string{}
+	for i, m := range t.pending {
+		killers[m] = names[i]
+	}
+	return killers, err
+}
+
+// inParallel returns the result of do for each item. A worker ends at its first error, and the items
+// that no worker has reached then have the zero result.
+func inParallel[T, R any](items []T, jobs int, do func(T) (R, error)) ([]R, error) {
+	queue := make(chan int, len(items))
+	for i := range items {
+		queue <- i
 	}
 	close(queue)
 
-	var mu sync.Mutex // guards killers
+	results, errs := make([]R, len(items)), make([]error, jobs)
 	var workers sync.WaitGroup
-	errs := make([]error, o.jobs)
-	for i := range o.jobs {
+	for worker := range jobs {
 		workers.Go(func() {
-			for m := range queue {
-				killer, err := tests.killer(ctx, m)
-				if err != nil {
-					errs[i] = err
+			for i := range queue {
+				results[i], errs[worker] = do(items[i])
+				if errs[worker] != nil {
 					return
 				}
-				mu.Lock()
-				killers[m] = killer
-				mu.Unlock()
 			}
 		})
 	}
 	workers.Wait()
-	return errors.Join(errs...)
+	return results, errors.Join(errs...)
 }
 
 // progressKey includes the digest, so that a change of the function voids what is recorded.

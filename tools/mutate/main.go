@@ -2,11 +2,13 @@
 // package notices.
 //
 //	mutate [flags] PACKAGE-OR-FILE...
+//	mutate [flags] -since REVISION
 //
 // It runs in a module's root, and never edits the source. All mutants of a package are compiled into
 // one test binary through `go test -overlay`, and an environment variable turns one of them on. A
 // first run of each test records the mutants that would have changed a value in it. Each mutant then
-// gets only those tests, cheapest first, until one fails.
+// gets only those tests, cheapest first, until one fails. With -outer, the tests on whole brokers
+// then get the survivors of drivers and add-ons; see outer.go.
 //
 // The exit status is 1 if a survivor has no reason in the -reasons directory, or a reason is stale.
 package main
@@ -24,9 +26,9 @@ import (
 
 // options are the command's flags.
 type options struct {
-	since, run        string
+	since, run, skip  string
 	reasons, progress string // directories
-	resume            bool
+	resume, outer     bool
 	jobs              int
 }
 
@@ -44,6 +46,8 @@ func run(ctx context.Context, args []string, out io.Writer) int {
 	flags.SetOutput(out)
 	flags.StringVar(&o.since, "since", "", "mutate only the functions that differ from this git `revision`")
 	flags.StringVar(&o.run, "run", "", "use only the tests that match this `regexp`")
+	flags.StringVar(&o.skip, "skip", "", "leave out the tests that match this `regexp`")
+	flags.BoolVar(&o.outer, "outer", false, "try the survivors of drivers and add-ons in the tests on whole brokers")
 	flags.StringVar(&o.reasons, "reasons", "tools/mutate/reasons", "`directory` of the survivors' reasons")
 	flags.StringVar(&o.progress, "progress", "bin/mutation", "`directory` that records the killed mutants")
 	flags.BoolVar(&o.resume, "resume", false, "skip the mutants that an earlier run killed, unless their function has changed")
@@ -51,20 +55,23 @@ func run(ctx context.Context, args []string, out io.Writer) int {
 	if err := flags.Parse(args); err != nil {
 		return 2
 	}
-	if flags.NArg() == 0 || o.jobs < 1 {
-		fmt.Fprintln(out, "usage: mutate [flags] PACKAGE-OR-FILE..., with -jobs of at least 1")
+	if flags.NArg() == 0 && o.since == "" || o.jobs < 1 {
+		fmt.Fprintln(out, "usage: mutate [flags] [PACKAGE-OR-FILE...], with a package or -since, and -jobs of at least 1")
 		return 2
 	}
-	targets, err := listTargets(ctx, flags.Args())
+	targets, err := chooseTargets(ctx, flags.Args(), o.since)
 	if err != nil {
 		fmt.Fprintln(out, err)
 		return 2
 	}
+	if len(targets) == 0 {
+		fmt.Fprintln(out, "no source file differs from", o.since)
+	}
 	status := 0
-	for _, t := range targets {
-		clean, err := check(ctx, t, o, out)
+	for _, g := range groupTargets(targets, o.outer) {
+		clean, err := check(ctx, g, o, out)
 		if err != nil {
-			fmt.Fprintf(out, "%s: %v\n", t.dir, err)
+			fmt.Fprintln(out, err)
 			return 2
 		}
 		if !clean {
@@ -74,23 +81,52 @@ func run(ctx context.Context, args []string, out io.Writer) int {
 	return status
 }
 
-// check tests the selected mutants of one package, and reports whether it found nothing.
-func check(ctx context.Context, t target, o options, out io.Writer) (clean bool, err error) {
-	source, err := readSource(t)
-	if err != nil {
-		return false, err
+// A verdict is what the tests say about one package.
+type verdict struct {
+	*source
+	selected []*mutant
+	reasons  map[string]bool    // the keys of the mutants that may survive
+	killers  map[*mutant]string // the test that kills each mutant; a survivor has none
+}
+
+// check tests the selected mutants of a group's packages, and reports whether it found nothing.
+func check(ctx context.Context, g group, o options, out io.Writer) (clean bool, err error) {
+	var verdicts []*verdict
+	firstID := 0
+	for _, t := range g.targets {
+		v, err := testPackage(ctx, t, firstID, o)
+		if err != nil {
+			return false, fmt.Errorf("%s: %w", t.dir, err)
+		}
+		verdicts = append(verdicts, v)
+		firstID += len(v.mutants)
 	}
-	reasons, err := readReasons(o.reasons, t.dir)
-	if err != nil {
-		return false, err
+	for _, dir := range g.outer {
+		if err := testSurvivors(ctx, dir, verdicts, o); err != nil {
+			return false, fmt.Errorf("%s: %w", dir, err)
+		}
 	}
-	selected, err := t.selectMutants(ctx, source.mutants, o.since)
-	if err != nil {
-		return false, err
+	clean = true
+	for _, v := range verdicts {
+		if !v.report(out) {
+			clean = false
+		}
 	}
-	killers, err := kill(ctx, source, selected, o)
-	if err != nil {
-		return false, err
+	return clean, nil
+}
+
+// testPackage gives the selected mutants of a package to its own tests.
+func testPackage(ctx context.Context, t target, firstID int, o options) (v *verdict, err error) {
+	v = &verdict{}
+	if v.source, err = readSource(t, firstID); err != nil {
+		return nil, err
 	}
-	return report(out, source, selected, killers, reasons), nil
+	if v.reasons, err = readReasons(o.reasons, t.dir); err != nil {
+		return nil, err
+	}
+	if v.selected, err = t.selectMutants(ctx, v.mutants, o.since); err != nil {
+		return nil, err
+	}
+	v.killers, err = kill(ctx, v.source, v.selected, o)
+	return v, err
 }

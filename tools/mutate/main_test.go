@@ -92,52 +92,123 @@ func TestSpin(t *testing.T) { Spin(true) }
 `
 )
 
-func TestRun(t *testing.T) {
-	t.Chdir(t.TempDir())
-	write := func(name, text string) {
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+func write(t *testing.T, name, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
 	}
-	expect := func(args string, wantStatus int, want string) {
-		t.Helper()
-		var out strings.Builder
-		status := run(t.Context(), strings.Fields("-reasons reasons "+args), &out)
-		if status != wantStatus || !strings.Contains(out.String(), want) {
-			t.Fatalf("mutate %s: status %d, want %d and %q in\n%s", args, status, wantStatus, want, &out)
-		}
+	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
 	}
-	write("go.mod", "module sample\n\ngo 1.26\n")
-	write("p/p.go", sample)
-	write("p/p_test.go", sampleTest)
-	expect("p", 1, "p/p.go:4: survived: Clamp: n {> => >=} limit\np: 4 mutants, 3 killed, 0 explained, 1 unexplained\n")
+}
 
-	const reason = "Clamp: n {> => >=} limit\n\tBoth branches return the limit.\n"
-	write("reasons/p.txt", reason)
-	expect("-resume -run NoTest p", 0, "p: 4 mutants, 3 killed, 1 explained, 0 unexplained\n")
-	write("reasons/p.txt", reason+"\nSpin: {done => false}\nGone: {a => true}\n\tUntrue.\n")
-	expect("-resume p", 1, "stale reason, since TestSpin kills Spin: {done => false}\np: stale reason, since there is no mutant Gone")
-	write("reasons/p.txt", "Clamp: n {> => >=} limit\n")
-	expect("p", 2, "gives no reason for Clamp")
-	write("reasons/p.txt", reason)
+func expect(t *testing.T, args string, wantStatus int, want string) {
+	t.Helper()
+	var out strings.Builder
+	status := run(t.Context(), strings.Fields("-reasons reasons "+args), &out)
+	if status != wantStatus || !strings.Contains(out.String(), want) {
+		t.Fatalf("mutate %s: status %d, want %d and %q in\n%s", args, status, wantStatus, want, &out)
+	}
+}
 
+func commitAll(t *testing.T) {
+	t.Helper()
 	for _, command := range []string{"init -q", "add .", "-c user.name=a -c user.email=a@example.com commit -q -m first"} {
 		if _, err := output(t.Context(), strings.Fields("git "+command)...); err != nil {
 			t.Fatal(err)
 		}
 	}
-	write("p/unused.go", unused)
-	expect("-since HEAD p", 1, "survived: Unused: {on => false}\np: 1 mutants")
-	expect("p/unused.go", 1, "p: 1 mutants")
-	expect("p/absent.go", 2, "not a source file")
+}
+
+func TestRun(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "go.mod", "module sample\n\ngo 1.26\n")
+	write(t, "p/p.go", sample)
+	write(t, "p/p_test.go", sampleTest)
+	expect(t, "p", 1, "p/p.go:4: survived: Clamp: n {> => >=} limit\np: 4 mutants, 3 killed, 0 explained, 1 unexplained\n")
+
+	const reason = "Clamp: n {> => >=} limit\n\tBoth branches return the limit.\n"
+	write(t, "reasons/p.txt", reason)
+	expect(t, "-resume -run NoTest p", 0, "p: 4 mutants, 3 killed, 1 explained, 0 unexplained\n")
+	write(t, "reasons/p.txt", reason+"\nSpin: {done => false}\nGone: {a => true}\n\tUntrue.\n")
+	expect(t, "-resume p", 1, "stale reason, since TestSpin kills Spin: {done => false}\np: stale reason, since there is no mutant Gone")
+	write(t, "reasons/p.txt", "Clamp: n {> => >=} limit\n")
+	expect(t, "p", 2, "gives no reason for Clamp")
+	write(t, "reasons/p.txt", reason)
+
+	commitAll(t)
+	write(t, "p/unused.go", unused)
+	expect(t, "-since HEAD p", 1, "survived: Unused: {on => false}\np: 1 mutants")
+	expect(t, "p/unused.go", 1, "p: 1 mutants")
+	expect(t, "p/absent.go", 2, "not a source file")
 
 	// A changed function loses what was recorded of it.
-	write("p/p.go", strings.Replace(sample, "for {", "for { // until done", 1))
-	expect("-resume -run TestClamp p/p.go", 1, "survived: Spin")
+	write(t, "p/p.go", strings.Replace(sample, "for {", "for { // until done", 1))
+	expect(t, "-resume -run TestClamp p/p.go", 1, "survived: Spin")
 
-	write("p/p_test.go", strings.Replace(sampleTest, "!= 0", "!= 1", 1))
-	expect("p", 2, "TestClamp fails without a mutant")
+	write(t, "p/p_test.go", strings.Replace(sampleTest, "!= 0", "!= 1", 1))
+	expect(t, "p", 2, "TestClamp fails without a mutant")
+}
+
+// The add-on's two packages have no tests. In the folder "tests", the first subtest is slow enough for a
+// split, and only the second notices a mutant.
+func TestRun_ChangedAddOn(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "go.mod", "module sample\n\ngo 1.26\n")
+	write(t, "p/p.go", sample)
+	commitAll(t)
+	expect(t, "-since HEAD", 0, "no source file differs from HEAD")
+
+	write(t, "internal/addon/a/p/p.go", unused)
+	write(t, "internal/addon/a/q/q.go", strings.Replace(unused, "package p", "package q", 1))
+	write(t, "internal/addon/a/atest/atest.go", strings.Replace(unused, "package p", "package atest", 1))
+	write(t, "internal/addon/a/tests/a_test.go", `package tests
+
+import (
+	"syscall"
+	"testing"
+
+	"sample/internal/addon/a/p"
+	"sample/internal/addon/a/q"
+)
+
+func TestBoth(t *testing.T) {
+	t.Run("slow", func(t *testing.T) {
+		for usage := (syscall.Rusage{}); usage.Utime.Nano()+usage.Stime.Nano() < 2.1e9; {
+			syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+		}
+	})
+	t.Run("a+b", func(t *testing.T) {
+		p.Unused(true)
+		if q.Unused(true) != 1 {
+			t.Fail()
+		}
+	})
+}
+`)
+	const survives, killed = "1 mutants, 0 killed, 0 explained, 1 unexplained\n", "1 mutants, 1 killed, 0 explained, 0 unexplained\n"
+	const first = "internal/addon/a/p/p.go:4: survived: Unused: {on => false}\ninternal/addon/a/p: " + survives
+	var out strings.Builder
+	status := run(t.Context(), strings.Fields("-since HEAD -outer"), &out)
+	if want := first + "internal/addon/a/q: " + killed; status != 1 || out.String() != want {
+		t.Errorf("status %d, want 1; got\n%swant\n%s", status, &out, want)
+	}
+	expect(t, "-since HEAD -resume", 1, "internal/addon/a/q: "+survives)
+	expect(t, "-since HEAD -outer -skip Both", 1, "internal/addon/a/q: "+survives)
+}
+
+func TestOuterTestsOf(t *testing.T) {
+	for dir, want := range map[string]string{
+		"internal/addon/queue":          "internal/addon/queue/tests",
+		"internal/addon/bucket/tier":    "internal/addon/bucket/tests",
+		"internal/client/logread":       "internal/client/tests",
+		"internal/broker/share":         "broker/internal/tests broker",
+		"cmd/sluice/internal/cli/topic": "cmd/sluice",
+		"cmd/sluice":                    "",
+		"broker/coordinator/txn":        "",
+	} {
+		if got := strings.Join(outerTestsOf(dir), " "); got != want {
+			t.Errorf("%s: %q, want %q", dir, got, want)
+		}
+	}
 }

@@ -14,7 +14,7 @@ import (
 
 // A mutant is one change of one expression.
 type mutant struct {
-	id int // its index in source.mutants, by which the test binary turns it on
+	id int // source.firstID plus its index in source.mutants; by this the test binary turns it on
 	// key names the function and shows the change, as in "Log.Read: a || {b => false}". It is unique in
 	// the package, and has no position, so edits elsewhere keep it.
 	key    string
@@ -26,12 +26,13 @@ type mutant struct {
 // source is a package with all its mutants.
 type source struct {
 	target
+	firstID      int // keeps the ids distinct among the packages that share a test binary
 	mutants      []*mutant
 	instrumented map[string][]byte // by file name
 }
 
-func readSource(t target) (*source, error) {
-	s := &source{target: t}
+func readSource(t target, firstID int) (*source, error) {
+	s := &source{target: t, firstID: firstID}
 	for _, name := range t.files {
 		text, err := os.ReadFile(filepath.Join(t.dir, name))
 		if err != nil {
@@ -204,7 +205,7 @@ func (f *finder) extreme(call *ast.CallExpr) {
 func (f *finder) add(whole ast.Expr, start, end token.Pos, replacement string) int {
 	change := fmt.Sprintf("%s{%s => %s}%s", f.between(whole.Pos(), start), f.between(start, end), replacement, f.between(end, whole.End()))
 	base := f.name + ": " + strings.Join(strings.Fields(change), " ")
-	m := &mutant{id: len(f.source.mutants), key: base, digest: f.digest, file: f.file.Name(), line: f.file.Line(start)}
+	m := &mutant{id: f.source.firstID + len(f.source.mutants), key: base, digest: f.digest, file: f.file.Name(), line: f.file.Line(start)}
 	for n := 2; slices.ContainsFunc(f.source.mutants, func(other *mutant) bool { return other.key == m.key }); n++ {
 		m.key = fmt.Sprintf("%s #%d", base, n)
 	}

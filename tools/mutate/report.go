@@ -41,30 +41,30 @@ func readReasons(dir, pkg string) (map[string]bool, error) {
 
 // report prints the unexplained survivors, the stale reasons and the counts. It returns whether there
 // are only counts.
-func report(out io.Writer, s *source, selected []*mutant, killers map[*mutant]string, reasons map[string]bool) bool {
+func (v *verdict) report(out io.Writer) bool {
 	var killed, explained, unexplained, stale int
-	for _, m := range selected {
-		where := fmt.Sprintf("%s:%d", filepath.Join(s.dir, m.file), m.line)
+	for _, m := range v.selected {
+		where := fmt.Sprintf("%s:%d", filepath.Join(v.dir, m.file), m.line)
 		switch {
-		case killers[m] != "" && reasons[m.key]:
+		case v.killers[m] != "" && v.reasons[m.key]:
 			killed++
 			stale++
-			fmt.Fprintf(out, "%s: stale reason, since %s kills %s\n", where, killers[m], m.key)
-		case killers[m] != "":
+			fmt.Fprintf(out, "%s: stale reason, since %s kills %s\n", where, v.killers[m], m.key)
+		case v.killers[m] != "":
 			killed++
-		case reasons[m.key]:
+		case v.reasons[m.key]:
 			explained++
 		default:
 			unexplained++
 			fmt.Fprintf(out, "%s: survived: %s\n", where, m.key)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(reasons)) {
-		if !slices.ContainsFunc(s.mutants, func(m *mutant) bool { return m.key == key }) {
+	for _, key := range slices.Sorted(maps.Keys(v.reasons)) {
+		if !slices.ContainsFunc(v.mutants, func(m *mutant) bool { return m.key == key }) {
 			stale++
-			fmt.Fprintf(out, "%s: stale reason, since there is no mutant %s\n", s.dir, key)
+			fmt.Fprintf(out, "%s: stale reason, since there is no mutant %s\n", v.dir, key)
 		}
 	}
-	fmt.Fprintf(out, "%s: %d mutants, %d killed, %d explained, %d unexplained\n", s.dir, len(selected), killed, explained, unexplained)
+	fmt.Fprintf(out, "%s: %d mutants, %d killed, %d explained, %d unexplained\n", v.dir, len(v.selected), killed, explained, unexplained)
 	return unexplained == 0 && stale == 0
 }

@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,11 +27,21 @@ const (
 	waitMargin     = time.Minute
 )
 
-// A test is a top-level test, as it ran without a mutant.
+// A test that takes more CPU time than this is split into its subtests, so that a mutant gets only those
+// that reach it. One test of cmd/sluice, for example, runs all command scripts.
+const splitAbove = 2 * time.Second
+
+// A test is a top-level test or one of its subtests, as it ran without a mutant.
 type test struct {
 	name         string
 	cpu, elapsed time.Duration
 	reaches      map[int]bool // the mutants that would have changed a value
+	subtests     []string     // the full names of a top-level test's own subtests
+}
+
+// runFlag selects the test with that name.
+func runFlag(name string) string {
+	return "-test.run=^" + strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^") + "$"
 }
 
 // A suite is a package's instrumented test binary.
@@ -38,48 +50,74 @@ type suite struct {
 	tests       []test // cheapest first
 }
 
-// newSuite builds the tests in scratch, and runs each that the options allow.
-func newSuite(ctx context.Context, source *source, scratch string, o options) (*suite, error) {
-	s := &suite{dir: source.dir, binary: filepath.Join(scratch, "tests")}
-	if err := source.build(ctx, s.binary); err != nil {
+// newSuite builds the trial's tests in scratch, and runs each that the options allow.
+func newSuite(ctx context.Context, plan trial, scratch string, o options) (*suite, error) {
+	s := &suite{dir: plan.dir, binary: filepath.Join(scratch, "tests")}
+	if err := build(ctx, plan.dir, plan.sources, s.binary); err != nil {
 		return nil, err
 	}
 	if _, err := os.Stat(s.binary); errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
-	names, err := s.command(ctx, time.Hour, "-test.list="+cmp.Or(o.run, ".")).Output()
+	names, err := s.list(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("list the tests: %w", err)
 	}
-	for _, name := range strings.Fields(string(names)) {
-		if strings.HasPrefix(name, "Benchmark") {
-			continue
+	measure := func(name string) (test, error) { return s.measure(ctx, name) }
+	whole, err := inParallel(names, o.jobs, measure)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range whole {
+		parts := []test{t}
+		reachesPending := slices.ContainsFunc(plan.pending, func(m *mutant) bool { return t.reaches[m.id] })
+		if reachesPending && t.cpu > splitAbove && len(t.subtests) > 1 {
+			// A subtest can depend on the earlier ones, and then fails alone.
+			if subtests, err := inParallel(t.subtests, o.jobs, measure); err == nil {
+				parts = subtests
+			}
 		}
-		t, err := s.measure(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		s.tests = append(s.tests, t)
+		s.tests = append(s.tests, parts...)
 	}
 	slices.SortStableFunc(s.tests, func(a, b test) int { return cmp.Compare(a.cpu, b.cpu) })
 	return s, nil
 }
 
+// list returns the names of the top-level tests that the options allow.
+func (s *suite) list(ctx context.Context, o options) ([]string, error) {
+	skip, err := regexp.Compile(cmp.Or(o.skip, "^$"))
+	if err != nil {
+		return nil, err
+	}
+	names, err := s.command(ctx, time.Hour, "-test.list="+cmp.Or(o.run, ".")).Output()
+	return slices.DeleteFunc(strings.Fields(string(names)), func(name string) bool {
+		return strings.HasPrefix(name, "Benchmark") || skip.MatchString(name)
+	}), err
+}
+
+var subtestStart = regexp.MustCompile(`(?m)^=== RUN +([^/\s]+/[^/\s]+)`)
+
 // measure runs one test without a mutant.
 func (s *suite) measure(ctx context.Context, name string) (test, error) {
-	log := s.binary + ".reached"
+	log := fmt.Sprintf("%s.reached-%x", s.binary, sha256.Sum256([]byte(name)))
 	if err := os.WriteFile(log, nil, 0o600); err != nil {
 		return test{}, err
 	}
-	cmd := s.command(ctx, time.Hour, "-test.run=^"+name+"$")
+	cmd := s.command(ctx, time.Hour, runFlag(name), "-test.v")
 	cmd.Env = append(cmd.Env, "MUTATE_LOG="+log)
 	start := time.Now()
+	text, err := cmd.CombinedOutput()
 	// A test that fails anyway would kill every mutant.
-	if text, err := cmd.CombinedOutput(); err != nil {
+	if err != nil {
 		return test{}, fmt.Errorf("%s fails without a mutant: %w\n%s", name, err, text)
 	}
 	t := test{name: name, elapsed: time.Since(start), reaches: map[int]bool{}}
 	t.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	for _, match := range subtestStart.FindAllSubmatch(text, -1) {
+		if subtest := string(match[1]); !slices.Contains(t.subtests, subtest) {
+			t.subtests = append(t.subtests, subtest)
+		}
+	}
 	ids, err := os.ReadFile(log)
 	if err != nil {
 		return test{}, err
@@ -94,12 +132,14 @@ func (s *suite) measure(ctx context.Context, name string) (test, error) {
 	return t, nil
 }
 
-// killer returns the cheapest test that fails under a mutant, or "" if the mutant survives.
-func (s *suite) killer(ctx context.Context, m *mutant) (string, error) {
+// killer returns the cheapest test that fails under a mutant, or "" if the mutant survives. It starts
+// no further test once they have taken the budget of CPU time.
+func (s *suite) killer(ctx context.Context, m *mutant, budget time.Duration) (string, error) {
 	for _, t := range s.tests {
-		if !t.reaches[m.id] {
+		if !t.reaches[m.id] || budget <= 0 {
 			continue
 		}
+		budget -= t.cpu
 		failed, err := s.fails(ctx, t, m)
 		if err != nil {
 			return "", err
@@ -114,7 +154,7 @@ func (s *suite) killer(ctx context.Context, m *mutant) (string, error) {
 func (s *suite) fails(ctx context.Context, t test, m *mutant) (bool, error) {
 	limited, cancel := context.WithTimeout(ctx, waitFactor*t.elapsed+waitMargin)
 	defer cancel()
-	cmd := s.command(limited, cpuFactor*t.cpu+cpuMargin, "-test.run=^"+t.name+"$", "-test.failfast")
+	cmd := s.command(limited, cpuFactor*t.cpu+cpuMargin, runFlag(t.name), "-test.failfast")
 	cmd.Env = append(cmd.Env, fmt.Sprint("MUTATE_ID=", m.id))
 	err := cmd.Run()
 	// An interrupted test has not noticed the mutant.

@@ -20,6 +20,30 @@ type target struct {
 	chosen []string // those of files to mutate
 }
 
+// chooseTargets returns the named packages and files, or else the packages with a source file that
+// differs from the revision, committed or not. Those that only serve tests are left out.
+func chooseTargets(ctx context.Context, args []string, revision string) ([]target, error) {
+	if len(args) > 0 {
+		return listTargets(ctx, args)
+	}
+	changed, err := output(ctx, "git", "diff", "--name-only", "--relative", revision, "--")
+	if err != nil {
+		return nil, err
+	}
+	untracked, err := output(ctx, "git", "ls-files", "--others", "--exclude-standard")
+	if err != nil {
+		return nil, err
+	}
+	paths := strings.Split(string(changed)+string(untracked), "\n")
+	targets, err := listTargets(ctx, []string{"..."})
+	return slices.DeleteFunc(targets, func(t target) bool {
+		servesTests := strings.HasSuffix(t.name, "test") || t.name == "tests"
+		return servesTests || !slices.ContainsFunc(t.files, func(name string) bool {
+			return slices.Contains(paths, filepath.Join(t.dir, name))
+		})
+	}), err
+}
+
 // listTargets resolves package patterns and files, which are relative to the working directory.
 func listTargets(ctx context.Context, args []string) ([]target, error) {
 	root, err := os.Getwd()

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 )
 
-// mutateCount is replaced with the number of the package's mutants.
+// mutateCount is replaced with a number above the id of each of the package's mutants.
 const mutateCount = 1
 
 var (
