@@ -157,25 +157,32 @@ func TestLeader_CommitsOnlyWhatItHasFlushed(t *testing.T) {
 
 // Callers acknowledge a batch at once if the result's high watermark has passed it.
 func TestAppend_ReplacedBeforeItsFlushIsNotCommitted(t *testing.T) {
-	p := newPair(flushingWorld(t, vfs.NewMem()), int32(self))
-	p.r.flush.Lock() // pauses the append between its write and its flush
-	lost, acknowledged := batch(t, "lost"), make(chan bool)
-	go func() {
-		result, err := p.r.Append(lost, anyone, record.Client, p.nowMs)
-		acknowledged <- err == nil && result.HighWatermark > result.LastOffset
-	}()
-	for p.r.LogEndOffset() == 0 {
-		runtime.Gosched()
-	}
-	delete(p.configs, "t") // so that the same lock does not pause the next steps
-	p.set.Reconfigure()
-	epoch := p.elect(otherBroker)
-	_, err := p.r.Truncate(epoch, 0)
-	must(t, err)
-	must(t, p.receive(partition.Fetched{LeaderEpoch: epoch, FetchOffset: 0}, "replacement"))
-	p.r.flush.Unlock()
-	if <-acknowledged {
-		t.Error("a truncated batch is acknowledged")
+	for name, leadsAgain := range map[string]bool{"the broker follows": false, "the broker leads again": true} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(flushingWorld(t, vfs.NewMem()), int32(self))
+			p.r.flush.Lock() // pauses the append between its write and its flush
+			lost, acknowledged := batch(t, "lost"), make(chan bool)
+			go func() {
+				result, err := p.r.Append(lost, anyone, record.Client, p.nowMs)
+				acknowledged <- err == nil && result.HighWatermark > result.LastOffset
+			}()
+			for p.r.LogEndOffset() == 0 {
+				runtime.Gosched()
+			}
+			delete(p.configs, "t") // so that the same lock does not pause the next steps
+			p.set.Reconfigure()
+			epoch := p.elect(otherBroker)
+			_, err := p.r.Truncate(epoch, 0)
+			must(t, err)
+			must(t, p.receive(partition.Fetched{LeaderEpoch: epoch, FetchOffset: 0}, "replacement"))
+			if leadsAgain {
+				p.elect(int32(self))
+			}
+			p.r.flush.Unlock()
+			if <-acknowledged {
+				t.Error("a truncated batch is acknowledged")
+			}
+		})
 	}
 }
 
