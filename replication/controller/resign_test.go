@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"sluice/replication/metadata"
 )
 
@@ -54,4 +56,38 @@ func TestCluster_StopCompletesWrittenOperations(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An isolated leader commits nothing, so each operation stays in its log and waits.
+func TestCluster_OnlyAClientsOperationDelaysAStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		defer w.stop()
+		voters := []int32{1, 2, 3}
+		for _, id := range voters {
+			w.add(id, voters, nil)
+		}
+		leader := w.active()
+		registerOn(t, leader)
+		w.isolate(leader.id, true)
+		c := leader.Controller
+		delaysAStop := func(op metadata.Op) bool {
+			c.Begin(op, func(kmsg.Response, error) {})
+			synctest.Wait()
+			waits := make(chan bool)
+			c.calls <- func() { waits <- c.clientWaits() }
+			return <-waits
+		}
+		forABroker := func(m *metadata.Machine, nowMs int64) (metadata.Result, error) {
+			result, err := createTopic("a", 1)(m, nowMs)
+			result.Response = kmsg.NewPtrAlterPartitionResponse()
+			return result, err
+		}
+		if delaysAStop(forABroker) {
+			t.Error("a broker's operation delays the stop")
+		}
+		if !delaysAStop(createTopic("b", 1)) {
+			t.Error("a client's operation does not delay the stop")
+		}
+	})
 }
