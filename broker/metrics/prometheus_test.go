@@ -30,9 +30,12 @@ func scrape(h http.Handler) *httptest.ResponseRecorder {
 
 func wantLines(t *testing.T, b *Broker, lines ...string) {
 	t.Helper()
-	body := scrape(b.Handler()).Body.String()
+	counts := map[string]int{}
+	for line := range strings.SplitSeq(scrape(b.Handler()).Body.String(), "\n") {
+		counts[line]++
+	}
 	for _, line := range lines {
-		if n := strings.Count(body, "\n"+line+"\n"); n != 1 {
+		if n := counts[line]; n != 1 {
 			t.Errorf("%s occurs %d times", line, n)
 		}
 	}
@@ -54,7 +57,7 @@ func TestHandler_HistogramIsCumulative(t *testing.T) {
 func TestHandler_SurvivesDuplicateSeries(t *testing.T) {
 	b := New("")
 	b.SetState(State{Groups: func(yield func(Group) bool) {
-		_ = yield(Group{Group: "\xff"}) && yield(Group{Group: label("\xff")}) && yield(Group{Group: "a\nb"})
+		_ = yield(Group{Group: "\xff"}) && yield(Group{Group: "a\nb"}) && yield(Group{Group: label("\xff")})
 	}})
 	wantLines(t, b, `sluice_group_members{group="\"\\xff\"",state=""} 0`, `sluice_group_members{group="a\nb",state=""} 0`)
 }
