@@ -62,6 +62,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		o := c.nodeOptions(static)
 		o.Prepared = prepared
 		hooks.Apply(&o)
+		fixture.WatchClients(ctx, &o)
 		specs[i] = host.Spec{Prebound: c.bound, Options: assembly.Options{Options: o, Setup: file, Drill: c.Drill != "", DrillAt: c.DrillAt}}
 	}
 	h := host.New(specs)

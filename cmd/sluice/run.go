@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -32,16 +33,19 @@ func newRunCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- COMMAND [ARGUMENT...]",
 		Short: "Run a command, such as a test suite, with a broker of its own",
-		Long: `Start a broker in memory on free ports, run the command, and stop the broker. The flags that
-configure the broker of "sluice serve" apply, such as --listen, --nodes, --set and --init.
+		Long: `Start a broker in memory, run the command, and stop the broker. Most test suites have a fixed
+address, so give that to --listen; without it, the broker takes a free port. The other flags that
+configure the broker of "sluice serve" apply too.
 
 The command finds the address in $KAFKA_BOOTSTRAP_SERVERS, $SPRING_KAFKA_BOOTSTRAP_SERVERS and
 $SLUICE_BOOTSTRAP, so the sluice commands that it runs need no flags. --schema-registry also sets
 $SCHEMA_REGISTRY_URL, and --sqs sets $AWS_ENDPOINT_URL_SQS.
 
 Standard input and output, signals and the exit code are the command's. The broker's warnings go to
-standard error, and after a failure so do the requests of producers and consumers that it has refused.`,
-		Example: `  sluice run -- cargo test
+standard error, and after a failure so do the requests of producers and consumers that it has refused.
+If no client has connected when the command ends, one line says so.`,
+		Example: `  sluice run --listen localhost:9092 -- cargo test
+  sluice run -- ./mvnw test
   sluice run --env KAFKA_BROKERS -- npm test
   sluice run --listen localhost:9092 --schema-registry localhost:0 -- dotnet test`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,9 +70,26 @@ standard error, and after a failure so do the requests of producers and consumer
 	flags := cmd.Flags()
 	flags.SetInterspersed(false) // the flags after the command are its own, also without "--"
 	f.addBrokerFlags(flags)
-	flags.VisitAll(omitFromHelp) // their help gives the defaults of serve
+	flags.VisitAll(describeForRun)
 	flags.StringArrayVar(&f.variables, "env", nil, "also put the broker's address in the variable `NAME`; may be given several times")
 	return cmd
+}
+
+// runUsages has the help of the common flags of serve. That of serve gives defaults that a run lacks.
+var runUsages = map[string]string{
+	"listen":          "serve clients on `HOST:PORT`, such as localhost:9092 (default a free port)",
+	"init":            "create the topics, queues, schemas, users and records of this set-up `FILE` first",
+	"set":             "set a Kafka broker config, `KEY=VALUE`; may be given several times",
+	"nodes":           "run a cluster of `N` nodes",
+	"schema-registry": "also serve the schema registry on `HOST:PORT`; port 0 selects a free one",
+}
+
+func describeForRun(f *pflag.Flag) {
+	if usage, listed := runUsages[f.Name]; listed {
+		f.Usage = usage
+	} else {
+		omitFromHelp(f)
+	}
 }
 
 // run returns nil if the broker has served until the child ended, with whatever status.
@@ -95,16 +116,29 @@ func (f runFlags) run(ctx context.Context, child *exec.Cmd) error {
 	}
 	c.LogLevel = &level
 	ctx = f.configureFixture(ctx, &c)
-	b, err := f.start(ctx, c)
+	var clients fixture.Clients
+	b, err := f.start(clients.Watch(ctx), c)
 	if err != nil {
 		return err
 	}
 	child.Env = childEnvironment(b, c.Users, f.variables)
 	err = runChild(child)
-	if err == nil && !child.ProcessState.Success() {
+	switch {
+	case err != nil: // the command has not run
+	case !clients.Connected():
+		showUnused(b, log)
+	case !child.ProcessState.Success():
 		showRefusals(ctx, b, log)
 	}
 	return errors.Join(err, stopBroker(ctx, b))
+}
+
+// showUnused explains a command that has missed its broker. Its tests may have timed out, or have passed
+// on another broker.
+func showUnused(b running, log *zap.Logger) {
+	_ = log.Sync() // so that the queued warnings come first; fails only if the reader is gone
+	fmt.Fprintf(os.Stderr, "sluice: no client has connected to the broker at %s; give the tests' fixed address with --listen HOST:PORT, "+
+		"or the variable that they read with --env NAME\n", strings.Join(b.Addresses(), ","))
 }
 
 // showRefusals repeats at the end of the output what the warnings may have said long before.

@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -41,7 +42,8 @@ type serveFlags struct {
 	data      string
 	ephemeral bool
 	nodes     int
-	listen    string
+	listens   []string // each --listen
+	listen    string   // the last of them, which counts
 	forwarded string
 	published string
 	admin     string
@@ -127,7 +129,7 @@ func (f *serveFlags) addBrokerFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.data, "data", "", "keep everything in `DIR` (default "+defaultDataDir()+"; with --config the file's log.dirs)")
 	flags.BoolVar(&f.ephemeral, "ephemeral", false, "keep everything in memory, nothing on disk")
 	flags.IntVar(&f.nodes, "nodes", 1, "run a development cluster of `N` nodes in this process, on consecutive ports, with data in\nnode1, node2 ...")
-	flags.StringVar(&f.listen, "listen", "", "serve clients on `HOST:PORT` (default localhost:9092; with --config the file's listeners)")
+	flags.StringArrayVar(&f.listens, "listen", nil, "serve clients on `HOST:PORT` (default localhost:9092; with --config the file's listeners)")
 	flags.StringVar(&f.published, "published-port", os.Getenv("SLUICE_PUBLISHED_PORT"), "the host `PORT` that the container's listener is published on, if different\n($SLUICE_PUBLISHED_PORT)")
 	flags.Lookup("published-port").DefValue = "" // the environment is not part of the help text
 	flags.StringVar(&f.forwarded, "forwarded-port", os.Getenv("SLUICE_FORWARDED_PORT"), "the local `PORT` of a tunnel to the listener, such as kubectl port-forward\n($SLUICE_FORWARDED_PORT)")
@@ -154,6 +156,9 @@ func (f *serveFlags) addBrokerFlags(flags *pflag.FlagSet) {
 func (f *serveFlags) complete(cmd *cobra.Command) error {
 	if f.fixture {
 		f.applyFixtureDefaults(cmd.Flags().Changed)
+	}
+	if len(f.listens) > 0 {
+		f.listen = f.listens[len(f.listens)-1]
 	}
 	f.adminSet = cmd.Flag("admin").Changed
 	if flag := cmd.Flag("data"); flag.Changed && f.data == "" {
@@ -370,6 +375,9 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
 			return c, exit.Usagef("%s %s: want HOST:PORT", flag, address)
 		}
+	}
+	if slices.ContainsFunc(f.listens, func(address string) bool { return address != f.listen }) {
+		log.Warn("only the last --listen counts; for several addresses, set the config listeners instead", zap.String("listen", f.listen))
 	}
 	published, publishedErr := parsePort("--published-port", f.published)
 	forwarded, forwardedErr := parsePort("--forwarded-port", f.forwarded)

@@ -41,7 +41,8 @@ var steps = []step{
 	{line: "make test", elsewhere: "the first step of .ci/run"},
 	{line: "make install", elsewhere: "make test-full PART=packaging"},
 	{line: "pip install ./packaging/python", elsewhere: "packaging/test-installs"},
-	{line: "sluice run -- cargo test", elsewhere: "the tests of run in cmd/sluice"},
+	{line: "sluice run --listen localhost:9092 -- cargo test", elsewhere: "the tests of run in cmd/sluice"},
+	{line: "sluice run -- ./mvnw test", elsewhere: "the tests of run in cmd/sluice"},
 
 	{line: `echo "hello" | kcat -P -b localhost:9092 -t greetings`},
 	{line: "kcat -C -b localhost:9092 -t greetings -o beginning -e", want: `(?m)^hello$`},
