@@ -91,7 +91,7 @@ func checkUnderMinISR(c Cluster, f *findings) {
 		all.First = append(all.First, led.First...)
 	}
 	if all.Count > 0 {
-		f.add(Warning, "under-min-isr",
+		f.add(Error, "under-min-isr",
 			counted(all.Count, "has", "have")+" fewer replicas in sync than min.insync.replicas, so writes with acks=all are rejected: "+some(all.First),
 			"start the missing brokers; a topic needs more replicas than its min.insync.replicas to stay writable while one is down")
 	}

@@ -127,6 +127,9 @@ func (s site) wantTrue(r *report, failures map[string]error) {
 			s.Errorf("%s works, but the doctor says: %s", operation, f.Problem)
 		}
 	}
+	if failures["produce"] != nil && slices.Contains(codesOf(r), "under-min-isr") && r.code() == 0 {
+		s.Errorf("a topic rejects writes, but the exit code is 0: %v", r.Findings)
+	}
 	if len(failures) == 0 && r.code() != 0 {
 		s.Errorf("everything works, but the exit code is %d: %v", r.code(), r.Findings)
 	}
