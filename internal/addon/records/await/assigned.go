@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client/groups"
@@ -76,6 +77,11 @@ func positioned(ctx context.Context, c cluster, g *groups.Group, topic string) e
 	}
 	var uncommitted []groups.Partition
 	logs := c.logs(ctx, topics)
+	// A group needs one of its topics. It does not wait for the others, which may never be created.
+	isMissing := func(name string) bool { return errors.Is(logs[name].Err, kerr.UnknownTopicOrPartition) }
+	if existing := slices.DeleteFunc(slices.Clone(topics), isMissing); len(existing) > 0 {
+		topics = existing
+	}
 	for _, name := range topics {
 		partitions, err := positions(g, name, logs[name])
 		if err != nil {

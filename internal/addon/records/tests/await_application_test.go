@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -263,5 +264,34 @@ func TestAwait_GroupNeedsOnlyOneOfItsTopics(t *testing.T) {
 		c.Equal(within(c, named), "the topic retries does not exist")
 		c.Send("orders", "tea")
 		c.Contains(within(c, noLag(c, "g")), "a lag of 1")
+	})
+}
+
+func TestAwait_AssignmentNeedsOnlyOneOfItsTopics(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		join := kmsg.ConsumerGroupHeartbeatRequest{
+			Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"orders", "retries"},
+			Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		}
+		c.CreateTopic("old", 1)
+		commit := func(topic string) {
+			var offsets kadm.Offsets
+			offsets.AddOffset(topic, 0, 0, -1)
+			c.Must(c.Admin.CommitAllOffsets(c.Context(), "g", offsets))
+		}
+		commit("old") // An offset in another topic does not stand for an assignment.
+		heartbeats(c, &join)
+		c.Contains(within(c, assignment(c, "g")), "the topic orders does not exist")
+
+		leave := kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "m", MemberEpoch: -1}
+		c.Must(leave.RequestWith(c.Context(), c.Kafka))
+		c.CreateTopic("orders", 1)
+		commit("orders")
+		join.MemberEpoch = 0
+		heartbeats(c, &join)
+		c.Equal(within(c, assignment(c, "g")), "")
+		named := func(ctx context.Context) error { return await.Assigned(ctx, c.Kafka, "g", "retries") }
+		c.Contains(within(c, named), "the topic retries does not exist")
 	})
 }
