@@ -25,6 +25,7 @@ import (
 type dataFlags struct {
 	group, queue, filter string
 	assigned, idle       bool
+	quiet                bool // a wait that succeeds prints no warning
 	records              await.Records
 	decoding             schema.DecodeFlags
 }
@@ -136,7 +137,11 @@ func (d *dataFlags) awaitEach(ctx context.Context, cmd *cobra.Command, f *connec
 		met = append(met, fmt.Sprintf("queue %s is empty", d.queue))
 	}
 	if d.idle {
-		warn := func(err error) { cmd.PrintErrln("warning:", output.Clean(err.Error())) }
+		warn := func(err error) {
+			if !d.quiet {
+				cmd.PrintErrln("warning:", output.Clean(err.Error()))
+			}
+		}
 		if err := await.Idle(ctx, c.Client, warn); err != nil {
 			return "", err
 		}

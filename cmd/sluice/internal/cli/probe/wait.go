@@ -33,7 +33,7 @@ const attemptTimeout = 5 * time.Second
 func NewWaitCommand() *cobra.Command {
 	var f connect.Flags
 	var admin string
-	var quiet, inSync bool
+	var inSync bool
 	var data dataFlags
 	cmd := &cobra.Command{
 		Use:   "wait",
@@ -93,7 +93,7 @@ health check, and the message says what the command saw instead. A usage error e
 					return explain(err, &f)
 				}
 			}
-			if quiet {
+			if data.quiet {
 				return nil
 			}
 			if inSync {
@@ -104,7 +104,7 @@ health check, and the message says what the command saw instead. A usage error e
 		},
 	}
 	cmd.Flags().StringVar(&admin, "admin", "", "check the admin port on `HOST:PORT`")
-	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing on success")
+	cmd.Flags().BoolVarP(&data.quiet, "quiet", "q", false, "print nothing on success")
 	cmd.Flags().BoolVar(&inSync, "in-sync", false, "also wait until every partition has a leader and a full ISR, and every voter is caught up")
 	data.add(cmd)
 	f.Add(cmd)
