@@ -65,8 +65,9 @@ func newUser(t *testing.T) *user {
 		t.Fatal(err)
 	}
 	u := &user{t: t, network: sluicetest.NewNamespace(t, "tutorial"), path: "PATH=" + bin + ":" + os.Getenv("PATH"), dir: t.TempDir()}
+	// The Python package builds the binary from the sources around it, so it stays in the checkout.
 	const clone = `git -C ../.. ls-files -z --cached --others --exclude-standard examples compat-tests/fixtures |
-		tar -C ../.. --null -cf - -T - | tar -C "$0" -xf -`
+		tar -C ../.. --null -cf - -T - | tar -C "$0" -xf - && ln -s "$(realpath ../../packaging)" "$0"`
 	if out, err := exec.CommandContext(t.Context(), "bash", "-o", "pipefail", "-c", clone, u.dir).CombinedOutput(); err != nil {
 		t.Fatalf("copy the examples: %v\n%s", err, out)
 	}

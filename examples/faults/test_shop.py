@@ -2,7 +2,7 @@
 
 import pytest
 from shop import OrderFailed, Shop
-from sluice_broker import Broker
+from sluice_kafka import Broker
 
 
 def test_order_is_stored(kafka):
