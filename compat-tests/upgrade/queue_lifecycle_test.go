@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 
 	"sluice/compat-tests/sluicetest"
@@ -14,14 +13,10 @@ import (
 
 var queueSeeds = flag.Uint64("queue-seeds", 10, "rounds of TestQueueLifecycle for each release of the controller")
 
-func (r release) before06() bool {
-	return r.lacksHistory() || strings.HasPrefix(r.revision, "71eb59c6")
-}
-
 // Node 1 runs the current build and node 2 the release. Both are coordinators, leaders and SQS endpoints.
 func TestQueueLifecycle(t *testing.T) {
 	t.Parallel()
-	for _, r := range slices.DeleteFunc(releases(t), release.before06) {
+	for _, r := range slices.DeleteFunc(releases(t), release.lacksUnfinishedMarks) {
 		for _, controller := range []release{r, current(t)} {
 			t.Run(r.revision+"/controller "+controller.revision, func(t *testing.T) {
 				t.Parallel()
@@ -39,7 +34,8 @@ func TestQueueLifecycle(t *testing.T) {
 				n.Launch()
 				n.WaitReady()
 				cluster := lifecycletest.Cluster{
-					NewClient: connect(t, n).newClient, Dial: new(net.Dialer).DialContext, HTTP: http.DefaultClient, SQS: n.queues, Mixed: true,
+					NewClient: connect(t, n).newClient, Dial: new(net.Dialer).DialContext, HTTP: http.DefaultClient, SQS: n.queues,
+					Mixed: r.writesQueuesInSteps(),
 				}
 				for seed := range *queueSeeds {
 					cluster.Run(t, seed)

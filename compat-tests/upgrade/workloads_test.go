@@ -43,7 +43,7 @@ func (r release) workloads() []workload {
 		return all
 	}
 	all = append(all, compactionBounds)
-	if r.lacksUnfinishedMarks() {
+	if !r.writesQueuesInSteps() {
 		return all
 	}
 	return append(all, unfinishedQueue)
