@@ -97,6 +97,7 @@ type StoredSegment struct {
 	// Objects counts its objects, of which it needs SegmentObjects. Archived means that one is in an archive class.
 	Objects  int
 	Archived bool
+	Bytes    int64 // of its objects
 }
 
 // SegmentObjects counts a segment's batches, indexes and manifest.
@@ -126,7 +127,7 @@ func (v Inventory) add(o objstore.Object, current history) {
 	known := v[name.ID]
 	v[name.ID] = StoredSegment{
 		Name: name, Complete: known.Complete || suffix == layout.ManifestSuffix, Current: current.has(name.ID),
-		Objects: known.Objects + 1, Archived: known.Archived || o.Archived,
+		Objects: known.Objects + 1, Archived: known.Archived || o.Archived, Bytes: known.Bytes + o.Bytes,
 	}
 }
 

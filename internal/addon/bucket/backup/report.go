@@ -164,6 +164,9 @@ func (s *Survey) Describe(r *Report, nowMs int64) {
 	r.Losses = append(r.Losses, s.Losses...)
 	r.Damage = append(r.Damage, s.Damage...)
 	r.Verified = s.verified
+	if s.verified {
+		s.noteUnfinished(r)
+	}
 	r.Deleted, r.DeletedRecords = s.Undoable(nowMs)
 	var untiered []string
 	for _, t := range s.Topics {

@@ -124,6 +124,8 @@ type Query struct {
 	// Abandoned has the IDs of the uploads that the cluster has abandoned. The heads leave them out,
 	// because the cluster never reads them: a log that continued after one would have a hole.
 	Abandoned map[uuid.UUID]bool
+	// Unfinished has the IDs of the segments that the cluster's catalog shows as unfinished. Verify counts them.
+	Unfinished map[uuid.UUID]bool
 }
 
 func (q Query) cutOf(t *Recoverable, index int32) mirror.Cut {

@@ -9,6 +9,7 @@ import (
 	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/objstore"
+	"sluice/internal/base/units"
 )
 
 // Verify reads and checks every object that a restore would use, and adds what is wrong to Damage. It only
@@ -42,6 +43,21 @@ func (s *Survey) Verify(ctx context.Context, store objstore.Store) error {
 		}
 	}
 	return err
+}
+
+// noteUnfinished says what the unfinished segments of the selected topics cost. Without a cluster's catalog,
+// only those without a manifest show.
+func (s *Survey) noteUnfinished(r *Report) {
+	var segments, bytes int64
+	for id, c := range s.inventory {
+		if (!c.Complete || s.Unfinished[id]) && s.Selection.includes(layout.TopicOf(c.TopicPrefix)) {
+			segments++
+			bytes += c.Bytes
+		}
+	}
+	if segments > 0 {
+		r.Note("unfinished segments hold %s (segments: %d). They are no damage: their uploads are running or were interrupted", units.FormatSize(float64(bytes)), segments)
+	}
 }
 
 func verifySegment(ctx context.Context, store objstore.Store, c *catalog.Segment) error {

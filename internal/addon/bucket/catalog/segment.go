@@ -71,7 +71,9 @@ type Segment struct {
 
 	State State
 	// Abandoned means that the segment went from Copying to Deleting, so its upload may still be running.
-	Abandoned bool
+	// AbandonedMs is when; 0 unless it is Abandoned.
+	Abandoned   bool
+	AbandonedMs int64
 	// Order is the offset of the record that announced the segment. The catalog sets it.
 	Order int64
 }

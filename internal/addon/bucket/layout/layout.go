@@ -2,7 +2,7 @@
 // marks a store as one cluster's. docs/reference/formats/tiered.md describes the objects.
 //
 // A segment's manifest is written last and deleted first, so a segment that has one is complete, unless a
-// request of an abandoned upload arrived late.
+// request has arrived after the segment's deletion.
 // Every error of a stored object is an *ObjectError. The functions are safe for concurrent use.
 package layout
 

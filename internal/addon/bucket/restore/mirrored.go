@@ -40,7 +40,7 @@ func (r *run) wasCut(h *backup.Head) bool {
 
 // unretired returns plan.Partition.Unretired.
 func (r *run) unretired(h *backup.Head) bool {
-	return slices.ContainsFunc(h.Topic.Discarded[h.Index], func(c *catalog.Segment) bool { return r.Tiered.Remote(c.Key).Find(c) == nil })
+	return slices.ContainsFunc(h.Topic.Discarded[h.Index], func(c *catalog.Segment) bool { return !r.Tiered.Remote(c.Key).Settled(c) })
 }
 
 func (r *run) retireDiscarded(ctx context.Context) error {

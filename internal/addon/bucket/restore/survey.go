@@ -39,9 +39,11 @@ func (r *run) surveyStore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !r.Request.Verify { // which checks all that a new cluster would get
+	if r.Request.Verify { // which checks all that a new cluster would get
+		query.Unfinished = r.Tiered.SegmentIDs(func(c *catalog.Segment) bool { return c.State == catalog.Copying })
+	} else {
 		query.Cuts = cutsIn(r.Image())
-		query.Abandoned = r.Tiered.AbandonedUploads()
+		query.Abandoned = r.Tiered.SegmentIDs(func(c *catalog.Segment) bool { return c.Abandoned })
 	}
 	r.Store, err = backup.Take(ctx, store, query)
 	if errors.Is(err, backup.ErrEmpty) && r.Request.Repair {

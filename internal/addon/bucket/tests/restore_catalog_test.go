@@ -13,7 +13,7 @@ import (
 )
 
 // An upload writes two records to the catalog. After an odd number of them, the catalog shows a
-// finished copy as an unfinished upload, which a leader usually deletes.
+// finished copy as an unfinished upload.
 func TestRepair_OfACatalogCutAtAnyRecord(t *testing.T) {
 	const written = 4 // for two uploads
 	for name, test := range map[string]struct{ lost, elected []string }{

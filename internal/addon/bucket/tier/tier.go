@@ -413,7 +413,11 @@ func (s *Service) trackLocked(k catalog.Key) *tracked {
 
 // withTimeout bounds a request to the store or to a broker.
 func (s *Service) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, time.Duration(s.o.Config().TimeoutMs)*time.Millisecond)
+	return context.WithTimeout(ctx, s.timeout())
+}
+
+func (s *Service) timeout() time.Duration {
+	return time.Duration(s.o.Config().TimeoutMs) * time.Millisecond
 }
 
 // Store returns the object store.

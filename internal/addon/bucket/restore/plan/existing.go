@@ -22,7 +22,7 @@ type Partition struct {
 	Mirrored bool
 	Cut      bool // the store's log may end with records that a mirror has discarded
 	Unlisted bool // the catalog lacks segments that the log needs, and the store has
-	// Unretired means that the catalog lacks segments of backup.Recoverable.Discarded.
+	// Unretired means that the catalog lacks segments of backup.Recoverable.Discarded, or shows them as unfinished.
 	Unretired bool
 
 	Copies     []Copy             // of a repair; nil unless the store has lost one of them
