@@ -128,6 +128,8 @@ func (w *Window) fail(rules Rules, s *span, cause Cause) {
 		w.move(s, acknowledged)
 	case cause == Exhausted && s.deliveries < rules.DeliveryLimit:
 		w.move(s, available)
+	case cause != Rejected && s.awaitMs > 0:
+		w.move(s, acknowledged) // the work is done, and a dead letter would release the key just the same
 	case cause == Exhausted && s.leased && rules.DeadLetters:
 		w.move(s, available) // and spent: a dead letter now could overtake an earlier record of its key
 	case rules.DeadLetters:

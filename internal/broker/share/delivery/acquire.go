@@ -6,6 +6,9 @@ import "cmp"
 // bounds the number of spans, since one batch can hold millions of records.
 const maxOvershoot = 20_000
 
+// kafkaDeliveryLimit is the default of share.delivery.count.limit.
+const kafkaDeliveryLimit = 5
+
 // Extent is a run of offsets that the caller has read and that are delivered or skipped together.
 // It is a record batch, or the end of one.
 type Extent struct {
@@ -160,10 +163,16 @@ func (c *selection) offer(w *Window, extent Range) bool {
 // admit isolates poison records. From half the delivery limit on, records are delivered apart from
 // others, in acquisitions that halve with each attempt, and alone on the last one.
 func (c *selection) admit(s *status) bool {
-	if c.rules.DeliveryLimit == Unlimited {
-		return true // no record can use up its neighbours' deliveries
+	limit := c.rules.DeliveryLimit
+	if limit == Unlimited {
+		if s.awaitMs == 0 {
+			return true // no record can use up its neighbours' deliveries
+		}
+		// Beside a worker that hangs, only a timely acceptance finishes this record, and in a large
+		// acquisition it would be late for ever.
+		limit = kafkaDeliveryLimit
 	}
-	halvings := s.deliveries - max(2, (c.rules.DeliveryLimit+1)/2) + 1
+	halvings := s.deliveries - max(2, (limit+1)/2) + 1
 	switch {
 	case c.suspects:
 		return s.nextCount() == c.grants[0].Deliveries
@@ -175,7 +184,7 @@ func (c *selection) admit(s *status) bool {
 	c.suspects = true
 	c.Exact = true
 	c.MaxRecords = min(c.MaxRecords, max(1, s.cohort>>halvings))
-	if s.deliveries >= c.rules.DeliveryLimit-1 {
+	if s.deliveries >= limit-1 {
 		c.MaxRecords = 1
 	}
 	return true

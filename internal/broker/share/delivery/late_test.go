@@ -12,15 +12,95 @@ import (
 
 // newOverdue returns a queue whose jobs have all timed out with member a.
 func newOverdue(t *testing.T, jobs int64) *queueModel {
-	m := newQueueModel(t, 0, config.Queue{}, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: jobs, DeadLetters: true})
+	return newOverdueWithKeys(t, make([][]byte, jobs)...)
+}
+
+// newOverdueWithKeys is newOverdue for a job with each key. Only the first job of a key is delivered.
+func newOverdueWithKeys(t *testing.T, keys ...[]byte) *queueModel {
+	jobs := int64(len(keys))
+	m := newQueueModel(t, 0, config.Queue{KeyOrder: true}, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: jobs, DeadLetters: true})
 	for offset := range jobs {
-		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset}, present: true})
+		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: keys[offset]}, present: true})
 	}
 	m.scan(jobs, delivery.Relaxed)
 	m.take("a", jobs)
-	m.nowMs += m.rules.LockMs
-	m.w.Expire(m.nowMs, m.rules)
+	m.pass(m.rules.LockMs)
 	return m
+}
+
+func (m *queueModel) pass(ms int64) {
+	m.nowMs += ms
+	m.w.Expire(m.nowMs, m.rules)
+	m.take("nobody", 0)
+}
+
+// wantTake checks the offsets and delivery counts that a member acquires.
+func (m *queueModel) wantTake(member, want string) {
+	m.t.Helper()
+	if got := fmt.Sprint(m.take(member, 10)); got != want {
+		m.t.Fatalf("at %d, %s acquires %s, want %s", m.nowMs, member, got, want)
+	}
+}
+
+func (m *queueModel) acceptInVain(member string, offset int64) {
+	m.t.Helper()
+	if err := m.answer(member, offset, delivery.Accept); !errors.Is(err, delivery.ErrLate) {
+		m.t.Fatalf("%s accepts job %d: %v", member, offset, err)
+	}
+}
+
+var key = []byte("k")
+
+func TestLate_TheLastAnswerReleasesTheKey(t *testing.T) {
+	for _, second := range []string{"b", "a"} { // a worker that fetches ahead gets its own job again
+		m := newOverdueWithKeys(t, key, key)
+		m.wantTake(second, "[{{0 0} 2}]")
+		m.pass(150)
+		m.acceptInVain("a", 0)
+		m.wantTake("c", "[]")
+		m.pass(249)
+		m.wantTake("c", "[]")
+		m.ack(second, 0, delivery.Accept)
+		m.wantTake("c", "[{{1 1} 1}]")
+	}
+}
+
+func TestLate_AHungWorkerDelaysAKeyByOnePoll(t *testing.T) {
+	m := newOverdueWithKeys(t, key, key)
+	m.take("hung", 1)
+	m.pass(150)
+	m.acceptInVain("a", 0)
+	m.take("nobody", 0)
+	m.pass(250)
+	m.wantTake("a", "[{{0 0} 3}]")
+	m.ack("a", 0, delivery.Accept)
+	m.wantTake("a", "[{{1 1} 1}]")
+}
+
+func TestLate_NothingWaitsForAWorkerThatHasGone(t *testing.T) {
+	m := newOverdueWithKeys(t, key)
+	m.take("b", 1)
+	m.acceptInVain("a", 0)
+	m.w.ReleaseAll(m.rules, "b")
+	m.wantTake("a", "[{{0 0} 3}]")
+}
+
+func TestLate_AJobWithoutAKeyAwaitsNoAnswer(t *testing.T) {
+	m := newOverdueWithKeys(t, nil)
+	m.take("b", 1)
+	m.pass(100)
+	m.ack("a", 0, delivery.Accept)
+}
+
+func TestLate_AnAcceptedJobGetsNoDeadLetter(t *testing.T) {
+	m := newOverdueWithKeys(t, key, key)
+	m.rules.DeliveryLimit = 2
+	unsent := m.take("b", 1)
+	m.acceptInVain("a", 0)
+	m.q.Revoke(m.nowMs, "b", unsent, false)
+	m.wantTake("b", "[{{0 0} 2}]")
+	m.pass(100)
+	m.wantTake("a", "[{{1 1} 1}]") // a dying job would hold its key
 }
 
 // take acquires once all changes are saved.

@@ -165,7 +165,7 @@ func (q *Queue) ForgetIdle(nowMs, highWatermark int64) {
 
 // Bytes estimates the memory of the queue and its window.
 func (q *Queue) Bytes() int64 {
-	const runBytes, spanBytes, offsetBytes = 24, 96, 8
-	window := q.window.total.spans*spanBytes + q.window.overdue.capacity*offsetBytes
+	const runBytes, spanBytes, lockBytes = 24, 96, 16
+	window := q.window.total.spans*spanBytes + q.window.overdue.capacity*lockBytes
 	return q.entries.bytes() + int64(cap(q.unwanted)*runBytes+len(q.ids.ring)*dedupSlotBytes) + window
 }

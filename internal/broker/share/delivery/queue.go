@@ -161,6 +161,9 @@ func (q *Queue) backOff(nowMs int64, s slot, deliveries int16) {
 	s.delivered = true
 	s.atLimit = deliveries >= q.limit
 	s.dueMs = q.Policy.retryAt(nowMs, deliveries)
+	if awaitMs := q.window.at(s.offset).awaitMs; awaitMs > 0 && q.window.overdue.has(s.offset) {
+		s.dueMs = max(s.dueMs, nowMs+awaitMs)
+	}
 	q.place(nowMs, s)
 }
 
@@ -337,7 +340,7 @@ func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
 				q.window.move(s, acknowledged)
 			default:
 				// The acquisition was never saved, so undoing it needs no revision.
-				s.status = status{deliveries: g.Deliveries - 1, cohort: s.cohort}
+				s.status = status{deliveries: g.Deliveries - 1, cohort: s.cohort, awaitMs: s.awaitMs}
 				switch g.Deliveries {
 				case 1:
 					s.cohort = 0

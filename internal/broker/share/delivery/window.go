@@ -70,7 +70,11 @@ type status struct {
 	// acceptedLate means that an earlier holder has done the work, so this delivery is the last.
 	// Queue.acceptLate sets it on an acquired record, and unlock clears it.
 	acceptedLate bool
-	unsaved      Revision // of its last change; move sets it and Saved clears it
+	// awaitMs, unless 0, means that an earlier holder has done the work, but another may still run it. It
+	// is how long a retry waits for the other's answer. Queue.awaitAnswers sets it, and like cohort it
+	// is cleared once the record cannot be delivered again.
+	awaitMs int64
+	unsaved Revision // of its last change; move sets it and Saved clears it
 }
 
 func (s *status) finished() bool { return s.state == acknowledged || s.state == archived }
@@ -160,6 +164,7 @@ func (w *Window) move(s *span, to state) {
 	s.unlock()
 	if to != available {
 		s.cohort = 0
+		s.awaitMs = 0
 	}
 	if to == archiving {
 		w.givenUp = w.givenUp.with(s.Range)
