@@ -121,12 +121,15 @@ func (h *Handlers) startQueue(name string, start *queuewire.Start, offsets map[s
 
 // explainNoTopics adds a queuewire.NoTopics to a group that was described without topics.
 func (h *Handlers) explainNoTopics(c *Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
-	topics, exists, err := shareadmin.Find(h.ShareOffsets, g.GroupID)
+	found, err := shareadmin.Find(h.ShareOffsets, g.GroupID)
 	g.ErrorCode, g.ErrorMessage = c.errorFor(err)
-	hidden := slices.ContainsFunc(topics, func(t logrecord.ShareTopic) bool {
+	hidden := slices.ContainsFunc(found.Topics, func(t logrecord.ShareTopic) bool {
 		return h.topicName(t.ID) != "" && !c.may(acl.Describe, acl.Topic, t.Name)
 	})
-	queuewire.Put(&g.UnknownTags, queuewire.NoTopics{Hidden: hidden, NoGroup: !exists, Startable: !hidden && h.startable(g.GroupID, exists)})
+	queuewire.Put(&g.UnknownTags, queuewire.NoTopics{
+		Hidden: hidden, NoGroup: !found.Exists, Emptied: found.Exists && !found.HasState,
+		Startable: !hidden && h.startable(g.GroupID, found.Exists),
+	})
 }
 
 // startable reports whether a queue that reads no topic may be started on the one with its name.

@@ -69,25 +69,26 @@ func (c *call) previewReset(q offsetReset) (preview []offsetMove, err error) {
 	return preview, err
 }
 
-func (c *call) resetOffsets(q offsetReset) (empty, error) {
+func (c *call) resetOffsets(q offsetReset) (queueEffect, error) {
 	if _, err := q.position(); err != nil {
-		return empty{}, err
+		return queueEffect{}, err
 	}
 	g, err := c.findGroup(q.Group)
 	if err != nil {
-		return empty{}, err
+		return queueEffect{}, err
 	}
 	moves, err := c.planReset(g, q)
 	if err != nil {
-		return empty{}, err
+		return queueEffect{}, err
 	}
 	if q.Previewed != nil {
 		moves, err = asPreviewed(moves, q.Previewed)
 	}
 	if err != nil {
-		return empty{}, err
+		return queueEffect{}, err
 	}
-	return empty{}, g.Reset(c, c.client, moves)
+	effect := queueEffect{c.queues().ResetWarning(c, g, moves)}
+	return effect, g.Reset(c, c.client, moves)
 }
 
 func asPreviewed(planned []groups.Move, previewed []position) (moves []groups.Move, _ error) {

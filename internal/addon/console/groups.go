@@ -225,7 +225,8 @@ func (g *group) keepPage(q groupQuery) {
 	g.Offsets, g.paged = offsetListing().cut(q.paging, g.Offsets)
 }
 
-func (c *call) deleteGroup(q groupName) (empty, error) {
+func (c *call) deleteGroup(q groupName) (queueEffect, error) {
+	warnings := c.queues().DeletionWarnings(c, []string{q.Group})
 	_, err := c.admin.DeleteGroup(c, q.Group)
-	return empty{}, err
+	return queueEffect{warnings[q.Group]}, err
 }

@@ -47,24 +47,27 @@ func (q queueCreation) validate() error {
 	return cmp.Or(refuseManaged(cmp.Or(q.Topic, q.Queue)), refuseManaged(q.DeadLetterTopic))
 }
 
-func (c *call) createQueue(q queueCreation) (empty, error) {
+func (c *call) createQueue(q queueCreation) (queueEffect, error) {
 	if err := q.validate(); err != nil {
-		return empty{}, err
+		return queueEffect{}, err
 	}
 	for key, text := range q.Configs {
 		value, err := configValue(key, text)
 		if err != nil {
-			return empty{}, err
+			return queueEffect{}, err
 		}
 		q.Configs[key] = value
 	}
 	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
-	_, err := c.queues().Create(c, queue.Spec{
+	created, err := c.queues().Create(c, queue.Spec{
 		Name: q.Queue, Topic: q.Topic, FromBeginning: q.FromBeginning, Partitions: q.Partitions, Replicas: q.Replicas,
 		DeleteOnAck: q.DeleteOnAck, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
 		Delay: ms(q.DelayMs), Backoff: ms(q.BackoffMs), MaxBackoff: ms(q.MaxBackoffMs), TTL: ms(q.TTLMs), Lock: ms(q.LockMs),
 		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
 		DeadLetterTopic: q.DeadLetterTopic, NoDeadLetters: q.NoDeadLetters, Configs: q.Configs,
 	})
-	return empty{}, err
+	if created.Warning == "" {
+		return queueEffect{}, err
+	}
+	return queueEffect{"queue " + q.Queue + " " + created.Warning}, err
 }

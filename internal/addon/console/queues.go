@@ -60,9 +60,15 @@ func (c *call) describeQueue(q queueName) (queueStatus, error) {
 	return newQueueStatus(d), err
 }
 
-func (c *call) deleteQueue(q queueName) (empty, error) {
+// queueEffect is the response to a change that can move a queue's progress.
+type queueEffect struct {
+	Warning string `json:"warning,omitempty" doc:"How many waiting jobs a queue skips, or how many finished ones it repeats."`
+}
+
+func (c *call) deleteQueue(q queueName) (queueEffect, error) {
+	effect := queueEffect{c.queues().KeptJobsWarning(c, q.Queue)}
 	_, err := c.queues().Delete(c, q.Queue)
-	return empty{}, err
+	return effect, err
 }
 
 type queueSide struct {

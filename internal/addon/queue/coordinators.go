@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/internal/base/retry"
 )
@@ -28,6 +29,20 @@ const (
 var coordinatorTopics = []struct{ topic, replicasKey string }{
 	{"__consumer_offsets", offsetsReplicasKey},
 	{"__share_group_state", shareStateReplicasKey},
+}
+
+// checkShareGroups fails if the broker lacks the request that starts a queue. Create would otherwise
+// find that out after it has made the topics.
+func (c *Client) checkShareGroups(ctx context.Context) error {
+	request := kmsg.ApiVersionsRequest{ClientSoftwareName: "sluice", ClientSoftwareVersion: "unknown"} // a broker rejects empty ones
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return err
+	}
+	if !kversion.FromApiVersionsResponse(response).HasKey(kmsg.AlterShareGroupOffsets.Int16()) {
+		return refusal("create a queue", kerr.UnsupportedVersion, new("the broker does not serve the share groups of Kafka 4.1 or later"))
+	}
+	return nil
 }
 
 // brokerGrace is how long a cluster that is starting gets to gain the brokers that it needs.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/base/shell"
 	"sluice/internal/contract/queuewire"
 )
 
@@ -18,6 +19,9 @@ import (
 func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	q := s.parts()
 	if err := s.check(); err != nil {
+		return q, err
+	}
+	if err := c.checkShareGroups(ctx); err != nil {
 		return q, err
 	}
 	if err := c.awaitCoordinators(ctx); err != nil {
@@ -34,7 +38,13 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err != nil {
 		return q, fmt.Errorf("the queue was created, but is not started: %w", err)
 	}
-	return q, retryStep(ctx, func() error { return c.checkServed(ctx, s.Name) })
+	if err := retryStep(ctx, func() error { return c.checkServed(ctx, s.Name) }); err != nil {
+		return q, err
+	}
+	if steps.hadSource {
+		q.Warning = c.startWarning(ctx, q.Topic, steps.from)
+	}
+	return q, nil
 }
 
 // creation is one call of Create.
@@ -45,6 +55,9 @@ type creation struct {
 
 	// sawNone is set by an attempt that finds no queue. One that a later attempt finds was created meanwhile.
 	sawNone bool
+	// Each attempt sets the other fields.
+	hadSource bool // the queue's topic existed before it
+	atEnd     bool // the queue is to skip the records of that topic
 	// from is where the last attempt would start the queue, or nil for the start of the log.
 	from *position
 }
@@ -62,6 +75,11 @@ func (c *creation) attempt(ctx context.Context) error {
 		return fmt.Errorf("%w: %s", ErrExists, c.spec.Name)
 	}
 	c.sawNone = c.sawNone || !defined
+	c.hadSource = found.source.exists
+	c.atEnd, err = c.startsAtEnd(ctx, defined)
+	if err != nil {
+		return err
+	}
 	leftover, err := c.checkGroup(ctx, found)
 	if err != nil {
 		return err
@@ -71,10 +89,10 @@ func (c *creation) attempt(ctx context.Context) error {
 		return err
 	}
 	c.from = nil
-	if found.source.exists && (c.spec.startsAtEnd() || leftover) {
+	if found.source.exists && (c.atEnd || leftover) {
 		// The end is read before the write, or the queue would skip the jobs that are sent in between.
 		err = retryStep(ctx, func() (err error) {
-			c.from, err = c.locate(ctx, c.parts.Topic, c.spec.startsAtEnd())
+			c.from, err = c.locate(ctx, c.parts.Topic, c.atEnd)
 			return err
 		})
 		if err != nil {
@@ -84,6 +102,19 @@ func (c *creation) attempt(ctx context.Context) error {
 		c.from.Reset = !defined
 	}
 	return c.define(ctx, d)
+}
+
+// startsAtEnd follows the Spec, unless the queue is defined and its group has lost its topic. The
+// records of the new topic are then its jobs, and a Kafka worker would start with the first as well.
+func (c *creation) startsAtEnd(ctx context.Context, defined bool) (bool, error) {
+	s := &c.spec
+	atEnd := s.Topic != "" && !s.FromBeginning
+	if !atEnd || !defined || s.FromEnd {
+		return atEnd, nil
+	}
+	g, err := c.describeOffsets(ctx, s.Name, &queuewire.Inspect{})
+	why := queuewire.Get[queuewire.NoTopics](&g.UnknownTags)
+	return why == nil || !why.Emptied, err
 }
 
 // checkGroup accepts an unused name, or a share group without partitions, such as that of workers that
@@ -102,9 +133,12 @@ func (c *creation) checkGroup(ctx context.Context, found snapshot) (leftover boo
 		return false, err
 	case started && found.hasQueue(c.parts):
 		return false, fmt.Errorf("%w: %s", ErrExists, s.Name)
-	case started && !found.hadQueue(c.parts), g.ProtocolType != "share":
+	case g.ProtocolType != "share":
 		return false, fmt.Errorf("%w: %s", ErrOtherGroup, s.Name)
-	case g.GroupState == "Stable" && s.startsAtEnd():
+	case started && !found.hadQueue(c.parts):
+		return false, fmt.Errorf("%w: %s; if it is that of workers that started before the queue, stop them, and run `sluice group delete %s`",
+			ErrOtherGroup, s.Name, shell.Operand(s.Name))
+	case g.GroupState == "Stable" && c.atEnd:
 		return false, refusal("start "+s.Name+" at the end of "+s.Topic, kerr.NonEmptyGroup, new("stop its consumers first"))
 	}
 	return started, nil

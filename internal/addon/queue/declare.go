@@ -47,7 +47,7 @@ func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string
 		}
 	} else if q := s.ownParts(); q.DeadLetterTopic != "" {
 		found, err := c.snapshot(ctx, q)
-		if err != nil {
+		if err := cmp.Or(err, found.hidden); err != nil {
 			return nil, false, err
 		}
 		if err := c.checkDeadLetters(ctx, q, found.deadLetters); err != nil {
@@ -87,7 +87,7 @@ func (c *Client) LostDeadLetterTopic(ctx context.Context, s Spec) (string, error
 // CreateDeadLetterTopic creates the dead-letter topic of a Spec as Create does, unless it exists.
 func (c *Client) CreateDeadLetterTopic(ctx context.Context, s Spec) error {
 	found, err := c.snapshot(ctx, s.ownParts())
-	if err := cmp.Or(err, found.source.denied); err != nil {
+	if err := cmp.Or(err, found.hidden, found.source.denied); err != nil {
 		return err
 	}
 	return c.ensureTopics(ctx, s.missingDeadLetters(found, found.source.configs)...)

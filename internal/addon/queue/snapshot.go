@@ -16,6 +16,7 @@ import (
 type snapshot struct {
 	group               map[string]string
 	source, deadLetters foundTopic
+	hidden              error // why the caller may not even know whether one of the topics exists
 }
 
 type foundTopic struct {
@@ -44,7 +45,9 @@ func (c *Client) snapshot(ctx context.Context, q Created) (s snapshot, err error
 			t.denied = err
 			_, err = c.layout(ctx, name)
 		}
-		if err != nil && !isMissing(err) {
+		if errors.Is(err, kerr.TopicAuthorizationFailed) {
+			s.hidden = t.denied
+		} else if err != nil && !isMissing(err) {
 			return s, cmp.Or(t.denied, err)
 		}
 		t.exists = err == nil

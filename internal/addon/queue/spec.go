@@ -30,6 +30,7 @@ type Spec struct {
 	Name          string // of the share group
 	Topic         string // shared with other queues; if empty, the queue gets a topic called Name
 	FromBeginning bool   // include the records that Topic already holds
+	FromEnd       bool   // leave them out, even if the queue exists and has lost its topic
 	Partitions    int32
 	Replicas      int16
 	DeleteOnAck   bool
@@ -58,6 +59,9 @@ type Created struct {
 	Name            string `json:"queue"`
 	Topic           string `json:"topic"`
 	DeadLetterTopic string `json:"deadLetterTopic,omitempty"`
+	// Warning says how many records of an existing topic the queue skips, or may run again. It follows
+	// "queue NAME" in a sentence, and is empty if the topic had none.
+	Warning string `json:"-"`
 }
 
 func defaultDeadLetterTopic(queue string) string { return "dlq." + queue }
@@ -80,8 +84,6 @@ func (s *Spec) check() error {
 	}
 	return nil
 }
-
-func (s *Spec) startsAtEnd() bool { return s.Topic != "" && !s.FromBeginning }
 
 const (
 	kafkaLockKey       = "share.record.lock.duration.ms"

@@ -32,6 +32,9 @@ const (
 // planTopics checks the topics that exist, and adds the others to a definition, which it validates.
 // Using a topic that exists needs no CREATE permission.
 func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition) error {
+	if found.hidden != nil { // CREATE alone would make a topic on which the caller cannot start the queue
+		return found.hidden
+	}
 	if err := c.checkDeadLetters(ctx, c.parts, found.deadLetters); err != nil {
 		return err
 	}

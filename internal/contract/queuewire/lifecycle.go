@@ -62,6 +62,9 @@ type Start struct {
 type NoTopics struct {
 	Hidden  bool `json:"hidden,omitempty"`  // it has some, but the caller may describe none of them
 	NoGroup bool `json:"noGroup,omitempty"` // no share group has the name
+	// Emptied means that the group exists, and no start of it is unfinished. A queue's group is in that
+	// state once its topic has been deleted. Release 0.7 never sets it.
+	Emptied bool `json:"emptied,omitempty"`
 	// Startable allows anybody to send a Start for the topic with the queue's name. A coordinator of
 	// release 0.6 never allows it, and would take each Start for a reset.
 	Startable bool `json:"startable,omitempty"`

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
@@ -42,6 +44,7 @@ func groupDelete(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
+		warnings := queue.NewClient(cl.Client).DeletionWarnings(ctx, in.names())
 		deleted, err := client.DeleteGroups(ctx, cl.Admin, in.names()...)
 		if err != nil {
 			return cl.Explain(err)
@@ -49,6 +52,9 @@ func groupDelete(ctx context.Context, in *invocation) error {
 		results := map[string]error{}
 		for name, g := range deleted {
 			results[name] = withReason(g.Err, g.ErrMessage)
+			if g.Err == nil {
+				output.Warn(in.Err, warnings[name])
+			}
 		}
 		return in.printStatuses("GROUP", results)
 	})
@@ -189,6 +195,7 @@ func groupSeek(ctx context.Context, in *invocation) error {
 		}
 		moves, err := g.PlanReset(ctx, cl.Client, selection, groups.To(position))
 		if err == nil {
+			output.Warn(in.Err, queue.NewClient(cl.Client).ResetWarning(ctx, g, moves))
 			err = g.Reset(ctx, cl.Client, moves)
 		}
 		if err != nil {

@@ -149,6 +149,19 @@ func TestTimesAllowForTheTestClock(t *testing.T) {
 	})
 }
 
+func TestQueueChanges_CountSkippedAndRepeatedJobs(t *testing.T) {
+	t.Parallel()
+	withCluster(t, nil, func(c consoleWorld) {
+		c.CreateTopic("events", 1)
+		c.Send("events", "a", "b")
+		c.expect(0, `POST queue?queue=q {"topic":"events"}`, 200, "queue q starts at the end, and skips the 2 records")
+		c.expect(0, `PUT group/offsets?group=q {"topic":"events","to":"offset","at":"1"}`, 200, "repeat up to 1 finished job")
+		c.expect(0, "DELETE group?group=q", 200, "repeats up to 1 finished job")
+		c.expect(0, `POST queue?queue=q {"topic":"events","from_beginning":true}`, 200, "queue q runs the 2 records")
+		c.expect(0, "DELETE queue?queue=q", 200, "skips 2 waiting jobs")
+	})
+}
+
 func TestExportFailsVisiblyAtAnOversizedBatch(t *testing.T) {
 	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {

@@ -2,8 +2,8 @@
 
 export type Routes = {
   'DELETE /console/acl': Empty
-  'DELETE /console/group': Empty
-  'DELETE /console/queue': Empty
+  'DELETE /console/group': QueueEffect
+  'DELETE /console/queue': QueueEffect
   'DELETE /console/queue/letter': Empty
   'DELETE /console/queue/records': Empty
   'DELETE /console/records': Empty
@@ -70,7 +70,7 @@ export type Routes = {
   'POST /console/mirror/rejoin': Empty
   'POST /console/mirror/resume': Empty
   'POST /console/mirror/stop': Empty
-  'POST /console/queue': Empty
+  'POST /console/queue': QueueEffect
   'POST /console/queue/letter/redrive': Progress
   'POST /console/queue/redrive': Progress
   'POST /console/record': KafkaRecord
@@ -91,7 +91,7 @@ export type Routes = {
   'POST /restore': RestoreEvent
   'POST /snapshots/{name}/restore': Empty
   'PUT /console/configs': Empty
-  'PUT /console/group/offsets': Empty
+  'PUT /console/group/offsets': QueueEffect
   'PUT /console/quota': Empty
   'PUT /console/subject/compatibility': Empty
   'PUT /console/topic/partitions': Empty
@@ -624,6 +624,10 @@ export type Push = {
   principal: string
   pushed_ms: number
   software: string
+}
+
+export type QueueEffect = {
+  warning?: string
 }
 
 export type QueueList = {

@@ -137,3 +137,24 @@ func TestPurgeDead_KeepsTheRecordsOfAHiddenGroup(t *testing.T) {
 		w.Equal(starts["dlq.q"][0].Offset, "0")
 	}, brokertest.WithAuthorizer...)
 }
+
+func TestCreate_FindsAnExistingQueueWithoutARightOnItsDeadLetters(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.Deny(kadm.NewACLs().Topics("dlq.q", "dlq.new").Operations(kadm.OpAll))
+		wantError(w, queue.ErrExists)(w.Queues.Create(w.Context(), queue.Spec{Name: "q"}))
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Create(w.Context(), queue.Spec{Name: "new"}))
+		wantError(w, queue.ErrNotFound)(w.Queues.Describe(w.Context(), "new"))
+	}, brokertest.WithAuthorizer...)
+}
+
+func TestCreate_MakesNoTopicThatItMayNotDescribe(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.Must(w.Admin.CreateACLs(w.Context(), kadm.NewACLs().Topics("q").Allow("User:ANONYMOUS").
+			ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpCreate)))
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Create(w.Context(), queue.Spec{Name: "q", NoDeadLetters: true}))
+		wantError(w, queue.ErrNotFound)(w.Queues.Describe(w.Context(), "q"))
+	}, brokertest.WithAuthorizer...)
+}

@@ -60,6 +60,8 @@ type Step struct {
 
 	place setup.Place
 	run   func(context.Context) error
+	// outcome, if set, is where run leaves a Detail that the plan could not know.
+	outcome *string
 }
 
 func (s Step) String() string {
@@ -174,13 +176,16 @@ func (p *planner) skip(place setup.Place, format string, args ...any) {
 
 // Apply runs the steps in order, and calls done after each. It adds a step that it skips to Notes.
 func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
-	for _, s := range p.Steps {
+	for i, s := range p.Steps {
 		switch err := s.run(ctx); {
 		case errors.Is(err, errOvertaken): // no failure: a later run would not seed the topic either
 			s.Action, s.Detail = "skip", err.Error()
 			p.Notes = append(p.Notes, s.place.Wrap(errors.New(s.String())).Error())
 		case err != nil:
 			return s.place.Wrap(err)
+		case s.outcome != nil:
+			s.Detail = *s.outcome
+			p.Steps[i] = s
 		}
 		done(s)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/setup"
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/internal/client"
 )
@@ -170,20 +171,15 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	}
 	switch {
 	case !exists:
-		p.add(q.Place, Step{Action: "create", Kind: "queue", Name: q.Name}, func(ctx context.Context) error {
-			_, err := p.queues.Create(ctx, spec)
-			if errors.Is(err, queue.ErrExists) { // by another run, or else as another kind of group
-				if _, notQueue := p.queues.Describe(ctx, q.Name); notQueue == nil {
-					return nil
-				}
-			}
-			return err
-		})
+		p.createQueue(q.Place, spec)
 	case len(pending) > 0:
 		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(pending)},
 			func(ctx context.Context) error { return p.queues.Update(ctx, q.Name, pending) })
 	}
 	if exists {
+		if err := p.noteOtherTopic(ctx, q); err != nil {
+			return err
+		}
 		if err := p.deadLetterTopic(ctx, q.Place, spec); err != nil {
 			return err
 		}
@@ -199,5 +195,30 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 		return p.updateTopic(ctx, ownTopic(q), topic)
 	}
 	_, err = p.createTopic(ctx, ownTopic(q), true)
+	return err
+}
+
+func (p *planner) createQueue(place setup.Place, spec queue.Spec) {
+	warning := new("")
+	p.add(place, Step{Action: "create", Kind: "queue", Name: spec.Name, outcome: warning}, func(ctx context.Context) error {
+		created, err := p.queues.Create(ctx, spec)
+		*warning = created.Warning
+		if errors.Is(err, queue.ErrExists) { // by another run, or else as another kind of group
+			if _, notQueue := p.queues.Describe(ctx, spec.Name); notQueue == nil {
+				return nil
+			}
+		}
+		return err
+	})
+}
+
+// noteOtherTopic warns if an existing queue does not read the file's topic. Moving the queue would
+// abandon the jobs of its present one.
+func (p *planner) noteOtherTopic(ctx context.Context, q setup.Queue) error {
+	topics, err := p.known.queues.Topics(ctx, q.Name)
+	if wanted := cmp.Or(q.Topic, q.Name); err == nil && !slices.Contains(topics, wanted) {
+		p.note(q.Place, "queue %s keeps reading %s instead of %s; to move it, stop its workers, run `sluice group delete %s`, and apply the file again",
+			q.Name, strings.Join(topics, ", "), wanted, shell.Operand(q.Name))
+	}
 	return err
 }

@@ -176,15 +176,21 @@ func (o *Offsets) Partitions(id string) (topics []logrecord.ShareTopic, err erro
 	return topics, err
 }
 
-// Find returns the partitions that a share group has now, and whether the group exists. A method
-// would be part of the exported API, because api.Deps reveals Offsets.
-func Find(o *Offsets, id string) (topics []logrecord.ShareTopic, exists bool, err error) {
+// Found is what a coordinator knows of a share group.
+type Found struct {
+	Exists   bool
+	Topics   []logrecord.ShareTopic // those that are initialized
+	HasState bool                   // of those, or of a change that has not finished
+}
+
+// Find returns a share group as it is now. A method would be part of the exported API, because
+// api.Deps reveals Offsets.
+func Find(o *Offsets, id string) (found Found, err error) {
 	err = o.submit(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
-		topics = m.SharePartitions(id)
-		exists = m.IsShareGroup(id)
+		found = Found{Exists: m.IsShareGroup(id), Topics: m.SharePartitions(id), HasState: m.HasShareState(id)}
 		return machine.Effects{}, nil
 	})
-	return topics, exists, err
+	return found, err
 }
 
 // Describe returns a share partition's saved state and its lag, which is -1 if unknown.

@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 	"sluice/internal/client"
 )
 
@@ -51,7 +52,11 @@ func newDeleteCommand() *cobra.Command {
 			defer done()
 			results := []deletedGroup{}
 			var errs []error
+			warnings := queue.NewClient(c.Client).DeletionWarnings(ctx, groups, topics...)
 			report := func(group string, err error) {
+				if err == nil {
+					output.Warn(cmd.ErrOrStderr(), warnings[group])
+				}
 				result := deletedGroup{Group: group, Topics: topics, Deleted: err == nil && !bool(dryRun), found: err == nil}
 				if err != nil && (!ifExists || exit.Code(err) != exit.NotFound) {
 					result.Error = err.Error()

@@ -12,6 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/internal/client/groups"
@@ -71,7 +72,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
 				return err
 			}
 			defer done()
-			rows, err := resetGroup(ctx, c, args[0], chosen, target, dryRun)
+			rows, err := resetGroup(ctx, c, args[0], chosen, target, dryRun, cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -97,7 +98,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
 	return f.AddTo(cmd)
 }
 
-func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offsets.Selection, to groups.Target, dryRun bool) ([]resetPartition, error) {
+func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offsets.Selection, to groups.Target, dryRun bool, stderr io.Writer) ([]resetPartition, error) {
 	g, err := groups.Describe(ctx, c.Client, id)
 	if err != nil {
 		return nil, connect.Failure(c, err)
@@ -114,11 +115,13 @@ func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offset
 	case len(moves) == 0:
 		return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", output.Clean(id))
 	}
+	warning := queue.NewClient(c.Client).ResetWarning(ctx, g, moves)
 	if !dryRun {
 		if err := g.Reset(ctx, c.Client, moves); err != nil {
 			return nil, refusedGroup(c, "reset", id, err, "")
 		}
 	}
+	output.Warn(stderr, warning)
 	var rows []resetPartition
 	for _, m := range moves {
 		rows = append(rows, resetPartition{m.Topic, m.Partition, m.From, m.To})

@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
@@ -30,9 +31,15 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 			}
 		}
 	}
+	warnings := queue.NewClient(c.Client).DeletionWarnings(ctx, names)
 	results, err := client.DeleteGroups(ctx, c.Admin, names...)
 	if err != nil {
 		return err
+	}
+	for _, result := range results.Sorted() {
+		if result.Err == nil {
+			output.Warn(t.Err, warnings[result.Group])
+		}
 	}
 	if results.Error() == nil {
 		t.printf("Deletion of requested %s groups ('%s') was successful.\n", t.kind.noun, output.Clean(strings.Join(names, "', '")))

@@ -14,6 +14,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 	"sluice/internal/base/textfile"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
@@ -56,6 +57,7 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client) error {
 		if err != nil {
 			return selectionFailure(c, err)
 		}
+		output.Warn(t.Err, queue.NewClient(c.Client).ResetWarning(ctx, g, moves))
 		planned = append(planned, plannedReset{g, moves})
 	}
 	if t.execute {

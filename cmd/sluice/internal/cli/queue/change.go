@@ -42,6 +42,9 @@ The header ` + queue.DelayHeader + ` delays a single record. To change a queue l
 		run: func(ctx context.Context, c *queue.Client, name string) (created, error) {
 			spec.Name = name
 			q, err := c.Create(ctx, spec)
+			if q.Warning != "" {
+				output.Warn(cmd.ErrOrStderr(), "queue "+name+" "+q.Warning)
+			}
 			if !errors.Is(err, queue.ErrExists) {
 				return created{q, true}, err
 			}
@@ -76,6 +79,7 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 			return errors.New("want beginning or end")
 		}
 		s.FromBeginning = position.IsBeginning()
+		s.FromEnd = position.IsEnd()
 		return nil
 	})
 	f.BoolVar(&s.FromBeginning, "from-beginning", false, "")
@@ -248,7 +252,11 @@ was named by --topic, or has another group.`,
 			if dryRun {
 				remove = c.PreviewDelete
 			}
+			warning := c.KeptJobsWarning(ctx, name)
 			d, err := remove(ctx, name)
+			if err == nil {
+				output.Warn(cmd.ErrOrStderr(), warning)
+			}
 			missing = *ifExists && errors.Is(err, queue.ErrNotFound)
 			if missing {
 				return d, nil

@@ -4,7 +4,7 @@ import { api } from '../lib/api.js'
 import { decimal, duration, integer, partitions } from '../lib/format.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
-import { ask, dangerButton } from '../ui/dialog.js'
+import { ask, dangerButton, showWarning } from '../ui/dialog.js'
 import { OFFSET_INPUT, TIME_INPUT, optionalNumber, parseOffset } from '../ui/form.js'
 import { list, numeric, pageQuery, table } from '../ui/table.js'
 import {
@@ -31,7 +31,7 @@ export default function (page) {
     }),
     header: (loaded) => pageHeader(name, backLink('/groups', 'Groups'), loaded && [
       dangerButton(page, 'Delete group', `Delete ${name}?`, 'Its offsets are deleted too. The group must have no members.',
-        () => api('DELETE /console/group', { query }).then(() => location.assign('#/groups'))),
+        () => api('DELETE /console/group', { query }).then(showWarning).then(() => location.assign('#/groups'))),
       page.settings.controls && memberCount(loaded.group) > 0 && button('Rebalance', () => ask(page, {
         title: `Force ${name} to rebalance?`,
         verb: 'Rebalance',
@@ -146,7 +146,7 @@ const reset = (page, group, previews = new Map()) => ask(page, {
   },
   async submit(values) {
     const request = resetRequest(group.name, values)
-    await api('PUT /console/group/offsets', { ...request, body: { ...request.body, previewed: previews.get(JSON.stringify(request)) } })
+    showWarning(await api('PUT /console/group/offsets', { ...request, body: { ...request.body, previewed: previews.get(JSON.stringify(request)) } }))
     return `Reset the offsets in ${values.topic}.`
   },
 })

@@ -18,6 +18,11 @@ export function toast(tone, text) {
   setTimeout(() => element.remove(), TOAST_MS)
 }
 
+/** Shows the warning of a response, if it has one. @param {{ warning?: string }} response */
+export function showWarning({ warning }) {
+  if (warning) toast('warn', `Warning: ${warning}.`)
+}
+
 /** Runs an action that needs no confirmation. @param {Page} page @param {() => Promise<unknown>} action */
 export async function attempt(page, action) {
   await action().catch((error) => toast('bad', messageOf(error)))
