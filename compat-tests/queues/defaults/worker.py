@@ -1,4 +1,4 @@
-"""A worker of queue q at the client's defaults. Each job is its duration in milliseconds."""
+"""A worker of queue q at the client's defaults. See defaultQueue for its jobs and its output."""
 
 import sys
 import time
@@ -8,10 +8,13 @@ from confluent_kafka import ShareConsumer
 consumer = ShareConsumer({"bootstrap.servers": sys.argv[1], "group.id": "q"})
 consumer.subscribe(["q"])
 while True:
-    for job in consumer.poll(1.0):
+    jobs = consumer.poll(1.0)
+    for job in jobs:
         if job.error():
             print(job.error(), file=sys.stderr)
             continue
-        duration_ms = int(job.value() or 0)
-        print(f"ran {duration_ms} ms", flush=True)
-        time.sleep(duration_ms / 1000)
+        value = (job.value() or b"0").decode()
+        print(f"ran {value} at {time.time_ns() // 1_000_000}", flush=True)
+        time.sleep(int(value.split(",")[0]) / 1000)
+    if jobs:
+        print(f"finished at {time.time_ns() // 1_000_000}", flush=True)
