@@ -5,12 +5,14 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"encoding/xml"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -74,7 +76,26 @@ func (f *fakeS3) serve(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusNotFound, "NoSuchKey")
 	default:
 		maps.Copy(w.Header(), object.header)
+		w.Header().Set("ETag", fmt.Sprintf(`"%x"`, md5.Sum(object.content)))
 		http.ServeContent(w, r, "", time.Unix(1, 0), bytes.NewReader(object.content))
+	}
+}
+
+// breakResponses ends the next responses after some bytes of their body, and calls then after each.
+func (f *fakeS3) breakResponses(count int32, afterBytes int, then func()) {
+	var broken atomic.Int32
+	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+		if broken.Add(1) > count {
+			return false
+		}
+		whole := httptest.NewRecorder()
+		f.serve(whole, r)
+		then()
+		maps.Copy(w.Header(), whole.Header())
+		w.Header().Set("Content-Length", fmt.Sprint(whole.Body.Len()))
+		w.WriteHeader(whole.Code)
+		_, _ = w.Write(whole.Body.Next(afterBytes)) // the server then closes the connection
+		return true
 	}
 }
 

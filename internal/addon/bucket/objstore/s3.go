@@ -141,8 +141,11 @@ func (b *s3Store) contentMD5(ctx context.Context, content io.ReaderAt, size int6
 }
 
 func (b *s3Store) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
-	body, _, err := b.get(ctx, key, position, length)
-	return body, err
+	body, header, err := b.get(ctx, key, position, length)
+	if err != nil || !isPatient(ctx) {
+		return body, err
+	}
+	return &resumingBody{ctx: ctx, store: b, key: key, etag: header.Get("ETag"), position: position, length: length, body: body}, nil
 }
 
 func (b *s3Store) get(ctx context.Context, key string, position, length int64) (io.ReadCloser, http.Header, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -292,6 +293,73 @@ func TestS3_PatientRequestsOutlastABusyServer(t *testing.T) {
 				t.Errorf("without patience: %v; with it: %v", hasty, patient)
 			}
 		})
+	}
+}
+
+func TestS3_PatientReadsOutlastBrokenResponses(t *testing.T) {
+	get := func(position, length int64) func(context.Context, Store) (string, error) {
+		return func(ctx context.Context, s Store) (string, error) {
+			r, err := s.Get(ctx, "key", position, length)
+			if err != nil {
+				return "", err
+			}
+			defer r.Close()
+			content, err := io.ReadAll(r)
+			return string(content), err
+		}
+	}
+	list := func(ctx context.Context, s Store) (keys string, _ error) {
+		for o, err := range s.List(ctx, "") {
+			if err != nil {
+				return "", err
+			}
+			keys += o.Key
+		}
+		return keys, nil
+	}
+	for name, test := range map[string]struct {
+		read       func(context.Context, Store) (string, error)
+		afterBytes int
+		want       string
+	}{
+		"an object":             {get(0, ToEnd), 2, "0123456789"},
+		"before the first byte": {get(0, ToEnd), 0, "0123456789"},
+		"a range":               {get(1, 7), 2, "1234567"},
+		"a range past the end":  {get(3, 20), 2, "3456789"},
+		"a listing":             {list, 30, "key"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFake(t)
+			f.objects["prefix/key"] = fakeObject{content: []byte("0123456789")}
+			f.breakResponses(3, test.afterBytes, func() {})
+			s := f.open("", nil)
+			if got, err := test.read(t.Context(), s); !errors.Is(err, io.ErrUnexpectedEOF) {
+				t.Errorf("without patience: %q, %v", got, err)
+			}
+			if got, err := test.read(Patient(t.Context()), s); got != test.want || err != nil {
+				t.Errorf("with patience: %q, %v", got, err)
+			}
+		})
+	}
+}
+
+func TestS3_APatientReadNeverJoinsTwoObjects(t *testing.T) {
+	f := newFake(t)
+	f.objects["prefix/key"] = fakeObject{content: []byte("older")}
+	f.breakResponses(1, 2, func() { f.objects["prefix/key"] = fakeObject{content: []byte("newer")} })
+	if got, err := ReadAll(Patient(t.Context()), f.open("", nil), "key", 10); !errors.Is(err, errReplaced) {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestS3_PatienceSparesAWrongEndpoint(t *testing.T) {
+	closed := httptest.NewServer(nil)
+	closed.Close()
+	s, err := openURL("s3://bucket/prefix?region=test&endpoint="+closed.URL, validKeys)
+	expectError(t, err, "")
+	if _, err := ReadAll(t.Context(), s, "key", 1); err == nil || isBroken(err) {
+		t.Errorf("a patient read would repeat this: %v", err)
 	}
 }
 

@@ -61,7 +61,7 @@ func isCredential(r logrecord.ClusterRecord) bool {
 // metadata log. The brokers' own may have changed, and a repair needs them to log in to each other.
 func (n Node) newerCredentials(ctx context.Context, image *metadata.Image) (records []logrecord.ClusterRecord, _ error) {
 	err := n.withBucket(func(store objstore.Store) error {
-		stored, err := backup.ReadStored(ctx, store, tier.Generation(image))
+		stored, err := backup.ReadStored(objstore.Patient(ctx), store, tier.Generation(image))
 		if err != nil {
 			return err
 		}

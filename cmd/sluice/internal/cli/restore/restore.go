@@ -131,7 +131,7 @@ func Survey(ctx context.Context, url string, request backup.Request) (*backup.Re
 	store = objstore.ReadOnly(store)
 	if request.List {
 		report := backup.NewReport()
-		report.States, err = backup.ListStates(ctx, store)
+		report.States, err = backup.ListStates(objstore.Patient(ctx), store)
 		return report, err
 	}
 	survey, err := backup.Take(ctx, store, backup.Query{Selection: request.Selection, NewestOffsets: request.NewestOffsets})
