@@ -78,7 +78,8 @@ func (a *Addon) probeStore(ctx context.Context) (service.Due, error) {
 		log.Warn("tiered storage has no conditional writes; if two copies of this cluster start together, both may write until their next check")
 	}
 	if capabilities.Versioned {
-		log.Info("the bucket keeps deleted objects as versions; a lifecycle rule for noncurrent versions frees their space")
+		log.Info("the bucket keeps deleted objects as versions; a lifecycle rule must expire the noncurrent versions to free their space, " +
+			"and set ExpiredObjectDeleteMarker to keep listings fast")
 	}
 	return service.Due{}, nil
 }

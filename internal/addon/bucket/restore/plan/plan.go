@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/logcopy"
+	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/queuewire"
@@ -246,16 +247,24 @@ func (p *Plan) takenError(topic string, queues []changedQueue) error {
 		problem += ", and queue " + q.name + " with other settings"
 		steps = append(steps, q.deletionAdvice())
 	}
-	return fmt.Errorf("%s: %s, and %s", problem, strings.Join(steps, ", "), p.retryAdvice())
+	return fmt.Errorf("%s: %s, and %s", problem, strings.Join(steps, ", "), p.retryAdvice(topic))
 }
 
 // retryAdvice names the state, because a name alone selects the topic that was deleted last. That is
 // the one that the operator is about to delete, if it has a backup by then.
-func (p *Plan) retryAdvice() string {
+func (p *Plan) retryAdvice(topic string) string {
 	if p.Request.Whole() || !p.Request.At.IsZero() || p.Store.Source == nil {
 		return "restore again"
 	}
-	return "restore again with --state " + p.Store.Source.Key
+	return p.recoverAdvice(topic)
+}
+
+func (p *Plan) recoverAdvice(topic string) string {
+	flags := "--state " + p.Store.Source.Key + " --apply"
+	if operand := shell.Operand(topic); operand != topic { // no flag can follow "--"
+		return "run `sluice recover " + flags + " " + operand + "`"
+	}
+	return "run `sluice recover " + topic + " " + flags + "`"
 }
 
 // reportMissingDeadLetters names the dead-letter topics that a restore of some topics leaves out.

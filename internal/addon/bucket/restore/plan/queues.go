@@ -87,9 +87,9 @@ func (q changedQueue) deletionAdvice() string {
 
 // noteChanged does not ask for consent, because the operator may have changed the settings on purpose.
 func (p *Plan) noteChanged(q changedQueue, topic string) {
-	retry := p.retryAdvice()
+	retry := p.retryAdvice(topic)
 	if p.Request.Whole() { // once that is complete, another would not undo the topic's deletion
-		retry = "restore topic " + topic + " with --state " + p.Store.Source.Key
+		retry = p.recoverAdvice(topic)
 	}
 	notes := []string{ // `sluice recover` would cut one long note
 		fmt.Sprintf("queue %s keeps settings that differ from the stored ones, and a shorter TTL can drop the restored jobs: %s", q.name, strings.Join(q.keys, ", ")),
