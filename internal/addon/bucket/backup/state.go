@@ -1,6 +1,3 @@
-// Package backup is what an object store holds for the recovery of a cluster: copies of the cluster's
-// state beside the remote segments, and the survey that tells what can be rebuilt from both
-// (docs/operate/restore.md). It needs no broker. The functions are safe for concurrent use.
 package backup
 
 import (

@@ -1,7 +1,7 @@
 package restore
 
 // What a state keeps of the previous one, because an internal topic has lost records. Without that, the
-// backup would follow the loss within one round.
+// next backup would follow the loss.
 
 import (
 	"context"

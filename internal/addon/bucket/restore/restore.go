@@ -1,11 +1,3 @@
-// Package restore uploads a cluster's state to its tiered storage, and rebuilds topics or the whole
-// cluster from there (docs/operate/restore.md).
-//
-// A restore copies no record. It creates a topic with the ID that its objects have, registers them, and
-// lets each replica continue after them. Every step only adds, and is skipped if it has been done, so an
-// interrupted restore is completed by running it again.
-//
-// A Service is safe for concurrent use. A broker runs one restore at a time.
 package restore
 
 import (
@@ -60,14 +52,15 @@ type Options struct {
 // Service is one broker's part in backups and restores.
 type Service struct {
 	Options
-	token    *semaphore.Weighted      // held during a restore or an upload, which must not record half of one
-	schedule atomic.Pointer[schedule] // nil outside this broker's turn, and while the cluster has no backups
-	copying  copying
-	uploads  uploads
+	// backupLock is held during a backup or a restore, so that no state records half of a restore.
+	backupLock *semaphore.Weighted
+	copies     copyProgress
+	states     knownStates
+	schedule   atomic.Pointer[schedule] // nil outside this broker's turn, and while the cluster has no backups
 }
 
-// New returns a Service. Step makes it upload.
-func New(o Options) *Service { return &Service{Options: o, token: semaphore.NewWeighted(1)} }
+// New returns a Service. Step makes its backups.
+func New(o Options) *Service { return &Service{Options: o, backupLock: semaphore.NewWeighted(1)} }
 
 // Restore brings back what the store has and the cluster lacks. progress is called on one goroutine.
 func (s *Service) Restore(ctx context.Context, request backup.Request, progress func(string)) (_ *backup.Report, err error) {
@@ -85,12 +78,12 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 		report.Note("a staging copy is not compared with the store, which is another cluster's")
 		return report, nil
 	}
-	// An upload can take minutes, and a verification hours. Neither must wait for the other.
+	// A backup can take minutes, and a verification hours. Neither must wait for the other.
 	if !request.DryRun && !request.Verify {
-		if err := s.acquireToken(ctx, progress); err != nil {
+		if err := s.lockBackups(ctx, progress); err != nil {
 			return nil, err
 		}
-		defer s.token.Release(1)
+		defer s.backupLock.Release(1)
 	}
 	switch {
 	case s.Tiered.ReadOnly() && (request.Confirm || request.TakeOver):
@@ -105,14 +98,14 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 	return s.restore(ctx, request, progress)
 }
 
-// acquireToken reports a wait, because the command takes a broker that sends nothing for unreachable.
-func (s *Service) acquireToken(ctx context.Context, progress func(string)) error {
-	acquired := s.token.TryAcquire(1)
+// lockBackups reports a wait, because the command takes a broker that sends nothing for unreachable.
+func (s *Service) lockBackups(ctx context.Context, progress func(string)) error {
+	acquired := s.backupLock.TryAcquire(1)
 	if acquired {
 		return nil
 	}
 	progress("waiting for a running backup or restore")
-	return s.token.Acquire(ctx, 1)
+	return s.backupLock.Acquire(ctx, 1)
 }
 
 // A run is one restore.
@@ -209,7 +202,7 @@ func (r *run) carryOut(ctx context.Context) error {
 	return nil
 }
 
-// markRestored first uploads a state, which a marked cluster must have.
+// markRestored first stores a state, which a marked cluster must have.
 func (r *run) markRestored(ctx context.Context) error {
 	if !r.Complete() {
 		return nil
@@ -219,7 +212,7 @@ func (r *run) markRestored(ctx context.Context) error {
 	if r.Store.Source != nil && !r.OwnState {
 		r.settled.predecessor = r.Store.State
 	}
-	if err := r.uploadWhole(ctx, r.settled); err != nil {
+	if err := r.backUpWhole(ctx, r.settled); err != nil {
 		return fmt.Errorf("the cluster is restored, but its state could not be uploaded: %w", err)
 	}
 	store, own := r.Tiered.Store(), tier.Generation(r.Image())

@@ -121,7 +121,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 		if request.DryRun {
 			return report, nil
 		}
-		return report, s.uploadWhole(ctx, settled{}) // an earlier run may have ended before that
+		return report, s.backUpWhole(ctx, settled{}) // an earlier run may have ended before that
 	case !mayNotWrite(err):
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 	if err := s.regainOwnership(ctx, lost, nil); err != nil {
 		return nil, err
 	}
-	if err := s.uploadWhole(ctx, settled{}); err != nil {
+	if err := s.backUpWhole(ctx, settled{}); err != nil {
 		return nil, fmt.Errorf("the cluster has taken the store over, but its state could not be uploaded: %w", err)
 	}
 	report.Unconfirmed = true
@@ -200,7 +200,7 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 		return report, nil
 	}
 	// The mark makes a later restore use this cluster's own state, so there must be one.
-	if err := s.uploadWhole(ctx, settled{}); err != nil {
+	if err := s.backUpWhole(ctx, settled{}); err != nil {
 		return nil, fmt.Errorf("the cluster's state could not be uploaded: %w", err)
 	}
 	if err := backup.Restored.Set(ctx, store, own, ""); err != nil {

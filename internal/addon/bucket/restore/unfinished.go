@@ -54,7 +54,7 @@ func (r *run) endUndeletions(ctx context.Context) error {
 	if err != nil || len(r.settled.refused) == 0 || r.Request.Whole() || !r.OwnState {
 		return err
 	}
-	if err := r.uploadWhole(ctx, r.settled); err != nil {
+	if err := r.backUpWhole(ctx, r.settled); err != nil {
 		r.Report.Fail("the next states may lack those offsets, so restore again with --state %s: %v", r.Store.Source.Key, err)
 	}
 	return nil

@@ -1,14 +1,3 @@
-// Package tier runs tiered storage on a broker (KIP-405). It follows __remote_log_metadata, tells each
-// replica which of its records have a copy, and uploads and deletes for the partitions that the broker
-// leads. Package policy decides, package reader serves reads.
-//
-// Tick reviews the partitions periodically. A review does only local work, and leaves the rest to
-// three queues, which upload, delete and look for copies, so a store that hangs stops neither reviews
-// nor reads. A partition has at most one task in each queue, and a task takes its own view when it starts.
-// Tasks block only in calls to the store and to brokers, which lets the simulator drive them.
-//
-// A Service is safe for concurrent use. Service.mu is never held with a partition's lock, and neither
-// is held across a request.
 package tier
 
 import (

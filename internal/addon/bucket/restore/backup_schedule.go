@@ -1,6 +1,6 @@
 package restore
 
-// When a broker uploads the cluster's state, and what it reports about that.
+// When a broker makes a backup, and what it reports about that.
 
 import (
 	"cmp"
@@ -16,28 +16,28 @@ import (
 )
 
 const (
-	// lookInterval is how often a broker checks whether an upload is due.
+	// lookInterval is how often a broker checks whether a backup is due.
 	lookInterval  = 10 * time.Second
-	uploadTimeout = 5 * time.Minute
+	backupTimeout = 5 * time.Minute
 )
 
-// schedule is what a broker remembers during its turn to upload.
+// schedule is what a broker remembers during its turn to make the backups.
 type schedule struct {
 	// completeMs is when the store last had the cluster's complete state, as far as this broker knows. It is
 	// 0 while the broker has neither read nor stored one.
 	completeMs int64
-	dueAt      time.Duration // of the next round, on Options.Clock; only a success advances it
-	err        error         // of the last round
+	dueAt      time.Duration // of the next backup, on Options.Clock; only a success advances it
+	err        error         // of the last backup
 	loss       error         // names what the newest state keeps because the cluster has lost it; nil if nothing, or after err
 }
 
 // Status describes the backups. It is zero on a broker whose turn it is not.
 type Status struct {
 	AgeMs int64 // how long the store may have lacked changes to the cluster's state; 0 if that is unknown
-	Err   error // of the last round, or else what the cluster has lost and the backup keeps
+	Err   error // of the last backup, or else what the cluster has lost and the backup keeps
 }
 
-// Status returns the state of this broker's uploads.
+// Status returns the status of this broker's backups.
 func (s *Service) Status() Status {
 	turn := s.schedule.Load()
 	switch {
@@ -50,31 +50,31 @@ func (s *Service) Status() Status {
 }
 
 // StepInterval returns the time between two steps.
-func StepInterval(c *config.Broker) time.Duration { return min(uploadInterval(c), lookInterval) }
+func StepInterval(c *config.Broker) time.Duration { return min(backupInterval(c), lookInterval) }
 
-func uploadInterval(c *config.Broker) time.Duration {
+func backupInterval(c *config.Broker) time.Duration {
 	return time.Duration(c.StateUploadIntervalMs()) * time.Millisecond
 }
 
-// Step uploads the cluster's state if that is due, once the cluster has something to back up.
-// Two brokers that both have the turn only upload twice.
+// Step makes a backup if one is due, once the cluster has something to back up.
+// Two brokers that both have the turn only store more states.
 func (s *Service) Step(ctx context.Context) (service.Due, error) {
 	next, image := service.After(StepInterval(s.Config())), s.Image()
 	if tier.Generation(image).IsZero() {
 		s.EndTurn()
 		return next, s.startIfNeeded(ctx, image)
 	}
-	turn, interval := *cmp.Or(s.schedule.Load(), &schedule{}), uploadInterval(s.Config())
+	turn, interval := *cmp.Or(s.schedule.Load(), &schedule{}), backupInterval(s.Config())
 	if turn.completeMs == 0 {
 		turn.completeMs = cmp.Or(s.lastStored(ctx), &backup.State{}).LastCompleteMs()
-		s.schedule.Store(new(turn)) // the round may take minutes
+		s.schedule.Store(new(turn)) // the backup may take minutes
 	}
 	if left := turn.dueAt - s.Clock.Elapsed(); left > 0 && left <= interval { // the interval may have been lowered
 		s.refreshLoss(ctx, turn)
 		return next, nil
 	}
 	beganMs := s.Clock.NowMs()
-	turn.loss, turn.err = s.uploadUnlessRestoring(ctx)
+	turn.loss, turn.err = s.backUpUnlessRestoring(ctx)
 	if turn.err == nil {
 		turn.completeMs = beganMs
 		turn.dueAt = s.Clock.Elapsed() + interval
@@ -92,13 +92,13 @@ func (s *Service) lastStored(ctx context.Context) *backup.State {
 	ctx, cancel := context.WithTimeout(ctx, lookInterval)
 	defer cancel()
 	stored, err := backup.ReadStored(ctx, s.Tiered.Store(), tier.Generation(s.Image()))
-	if err != nil { // the round reports it
+	if err != nil { // the backup reports it
 		return nil
 	}
 	return stored.Latest
 }
 
-// refreshLoss ends the report of a loss between two rounds, since any broker may repair it.
+// refreshLoss ends the report of a loss between two backups, since any broker may repair it.
 func (s *Service) refreshLoss(ctx context.Context, turn schedule) {
 	if turn.loss == nil {
 		return
@@ -109,12 +109,12 @@ func (s *Service) refreshLoss(ctx context.Context, turn schedule) {
 	}
 }
 
-func (s *Service) uploadUnlessRestoring(ctx context.Context) (loss, err error) {
-	if err := s.token.Acquire(ctx, 1); err != nil {
+func (s *Service) backUpUnlessRestoring(ctx context.Context) (loss, err error) {
+	if err := s.backupLock.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer s.token.Release(1)
-	state, err := s.upload(ctx, settled{})
+	defer s.backupLock.Release(1)
+	state, err := s.backUp(ctx, settled{})
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (s *Service) uploadUnlessRestoring(ctx context.Context) (loss, err error) {
 
 // recordDeletions stores a state before a deleted topic returns as it was at an earlier time, if the newest state
 // still has that topic. Otherwise the topic, which keeps its ID, would seem to have lost its later records: the next
-// repair would bring them back, and until then the uploads would fail. The caller holds the token.
+// repair would bring them back, and until then the backups would fail. The caller holds backupLock.
 func (s *Service) recordDeletions(ctx context.Context, request backup.Request) error {
 	own := tier.Generation(s.Image())
 	if request.DryRun || request.Verify || request.Whole() || request.Newest() || s.Tiered.ReadOnly() || own.IsZero() {
@@ -142,32 +142,32 @@ func (s *Service) recordDeletions(ctx context.Context, request backup.Request) e
 	if needed, err := unrecorded(); !needed {
 		return err
 	}
-	_, uploadErr := s.upload(ctx, settled{})
-	if errors.As(uploadErr, new(*tier.FencedError)) {
+	_, backupErr := s.backUp(ctx, settled{})
+	if errors.As(backupErr, new(*tier.FencedError)) {
 		return nil // the newest state may be later than this cluster's metadata; takeOwnership decides
 	}
-	// A round that fails may still have stored its state, or been overtaken by another broker's.
+	// A backup that fails may still have stored its state, or been overtaken by another broker's.
 	if needed, err := unrecorded(); !needed {
 		return err
 	}
-	return errors.Join(errors.New("the newest backup still has the deleted topic; try again after the next one"), uploadErr)
+	return errors.Join(errors.New("the newest backup still has the deleted topic; try again after the next one"), backupErr)
 }
 
-// uploadWhole repeats the round while it is copying topics that take longer than one. The caller holds the
-// token.
-func (s *Service) uploadWhole(ctx context.Context, done settled) error {
-	round := func(ctx context.Context) error {
-		_, err := s.upload(ctx, done)
+// backUpWhole repeats a backup while it is copying topics that take longer than backupTimeout. The caller
+// holds backupLock.
+func (s *Service) backUpWhole(ctx context.Context, done settled) error {
+	backUp := func(ctx context.Context) error {
+		_, err := s.backUp(ctx, done)
 		return err
 	}
 	for {
-		before := s.copying.bytes.Load()
-		err := round(ctx)
+		before := s.copies.bytes.Load()
+		err := backUp(ctx)
 		switch {
 		case err == nil:
 			return nil
-		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) || s.copying.bytes.Load() == before:
-			return retryStep(ctx, round)
+		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) || s.copies.bytes.Load() == before:
+			return retryStep(ctx, backUp)
 		}
 	}
 }

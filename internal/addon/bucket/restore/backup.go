@@ -1,7 +1,7 @@
 package restore
 
-// One upload of the cluster's state. A round reads the previous state from the store, so it sees what another
-// broker has uploaded or pruned, and what has been lost.
+// One backup of the cluster. It reads the previous state from the store, so it sees what another broker has
+// stored or pruned, and what has been lost.
 
 import (
 	"cmp"
@@ -20,11 +20,12 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// errOvertaken fails a round that has not seen the newest state. The next one keeps its copies.
-var errOvertaken = errors.New("another broker has stored a state during this round")
+// errOvertaken fails a backup that has not seen the newest state. The next one keeps its copies.
+var errOvertaken = errors.New("another broker has stored a state during this backup")
 
-// uploads is what a broker keeps from one round to the next. The token guards it.
-type uploads struct {
+// knownStates is what a broker remembers of the stored states from one backup to the next.
+// Service.backupLock guards it.
+type knownStates struct {
 	backup.Pruner
 	// latest is the key of the newest state that this broker knows, and seenAt when it first did, on Options.Clock.
 	latest string
@@ -32,17 +33,18 @@ type uploads struct {
 }
 
 // since returns how long the broker has known a state.
-func (u *uploads) since(key string, now time.Duration) time.Duration {
-	if key != u.latest || key == "" {
-		u.latest, u.seenAt = key, now
+func (k *knownStates) since(key string, now time.Duration) time.Duration {
+	if key != k.latest || key == "" {
+		k.latest = key
+		k.seenAt = now
 	}
-	return now - u.seenAt
+	return now - k.seenAt
 }
 
-// upload stores the state, unless the store has it, and returns it. The caller holds the token. A part that
-// cannot be read fails the whole, because a restore would take its absence for a deletion.
-func (s *Service) upload(ctx context.Context, done settled) (*backup.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
+// backUp stores the cluster's state, unless the store has it, and returns it. The caller holds backupLock.
+// Anything that cannot be read fails the backup, because a restore would take its absence for a deletion.
+func (s *Service) backUp(ctx context.Context, done settled) (*backup.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	// The time precedes the metadata, so that a topic which the state lacks has only later uploads.
 	nowMs := s.Clock.NowMs()
@@ -67,7 +69,7 @@ func (s *Service) upload(ctx context.Context, done settled) (*backup.State, erro
 	if withSegments != nil {
 		state.NoteStrays(withSegments)
 	}
-	state.Stamp(stored, claim.Number, nowMs, s.uploads.since(stored.Key, stampedAt).Milliseconds())
+	state.Stamp(stored, claim.Number, nowMs, s.states.since(stored.Key, stampedAt).Milliseconds())
 	if stored.Latest.Term == 0 {
 		highest, err := backup.HighestTerm(ctx, store)
 		if err != nil {
@@ -92,19 +94,19 @@ func (s *Service) upload(ctx context.Context, done settled) (*backup.State, erro
 	if err != nil {
 		return nil, err
 	}
-	behind, err := s.addCopies(ctx, admin, image, stored, &state, done)
+	copyErr, err := s.addCopies(ctx, admin, image, stored, &state, done)
 	if anyBehind(&state) {
 		state.CompleteMs = cmp.Or(stored.Latest.LastCompleteMs(), state.DateMs())
 	}
 	// After a truncation the state needs new ends, or every later deletion would count as a loss.
 	if err != nil || stored.Has(state) && !truncated {
-		return &state, cmp.Or(err, behind)
+		return &state, cmp.Or(err, copyErr)
 	}
 	if err := s.put(ctx, own, claim, stored, state); err != nil {
 		return nil, err
 	}
-	s.uploads.since(backup.StateKey(own, state.TakenMs), stampedAt)
-	return &state, cmp.Or(s.prune(ctx, own, claim, &state), behind)
+	s.states.since(backup.StateKey(own, state.TakenMs), stampedAt)
+	return &state, cmp.Or(s.prune(ctx, own, claim, &state), copyErr)
 }
 
 // storedTopics returns nil if the catalog cannot be read, which must not stop the backup of everything else.
@@ -120,7 +122,7 @@ func (s *Service) storedTopics(ctx context.Context, previous *backup.State, hist
 
 func (s *Service) put(ctx context.Context, own uuid.UUID, claim term.Claim, stored backup.Stored, state backup.State) error {
 	store := s.Tiered.Store()
-	if len(state.Copies()) > 0 { // copying may have taken minutes since the round's first check
+	if len(state.Copies()) > 0 { // copying may have taken minutes since the backup's first check
 		if err := s.Tiered.CheckOwner(ctx); err != nil {
 			return err
 		}
@@ -147,7 +149,7 @@ func (s *Service) prune(ctx context.Context, own uuid.UUID, claim term.Claim, ne
 			return err
 		}
 	}
-	return s.uploads.Prune(ctx, s.Tiered.Store(), own, newest, time.Duration(s.Config().StateHistoryMs())*time.Millisecond)
+	return s.states.Prune(ctx, s.Tiered.Store(), own, newest, time.Duration(s.Config().StateHistoryMs())*time.Millisecond)
 }
 
 // addContents adds the offsets, groups and schemas. truncated means that an internal topic has lost records
