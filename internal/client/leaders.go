@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/base/retry"
 	"sluice/internal/client/logread"
@@ -96,14 +95,20 @@ func (l *Leaders) Ask(ctx context.Context, partition int32, request func(context
 	})
 }
 
-// Fetch sends f to the leader of its partition in this topic, and outlasts elections.
-func (l *Leaders) Fetch(ctx context.Context, f logread.Fetch) (p *kmsg.FetchResponseTopicPartition, err error) {
+// ReadNext is the function of that name for a partition of this topic. It outlasts elections.
+func (l *Leaders) ReadNext(ctx context.Context, f logread.Fetch) (c Chunk, err error) {
+	f.Topic = l.Name
 	f.TopicID = l.id
 	err = l.Ask(ctx, f.Partition, func(ctx context.Context, leader *kgo.Broker) (err error) {
-		p, err = f.Read(ctx, leader)
+		c, err = ReadNext(ctx, leader, f)
 		return err
 	})
-	return p, err
+	return c, err
+}
+
+// AwaitNext is ReadNext, but also outlasts a download from tiered storage of up to Patience.
+func (l *Leaders) AwaitNext(ctx context.Context, f logread.Fetch) (Chunk, error) {
+	return AwaitDownload(ctx, l.Patience, func() (Chunk, error) { return l.ReadNext(ctx, f) })
 }
 
 // Retry repeats an attempt while that may help, for at most Patience.
@@ -116,8 +121,12 @@ func (l *Leaders) Retry(ctx context.Context, attempt func(context.Context) error
 	})
 }
 
-// retriable takes any error without a Kafka code for a failed connection.
+// retriable takes any other error without a Kafka code for a failed connection.
 func retriable(err error) bool {
+	// A download is left to the caller, which may have other partitions to read meanwhile.
+	if errors.Is(err, logread.ErrOffloaded) || errors.As(err, new(undecodable)) {
+		return false
+	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return code.Retriable
 	}

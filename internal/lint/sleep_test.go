@@ -16,6 +16,7 @@ import (
 
 // allowedSleeps counts the sleeps that are a test's input and not a wait for an event.
 var allowedSleeps = map[string]int{
+	"cmd/sluice/slow_bucket_test.go":            1, // the latency of the bucket
 	"compat-tests/clients/application_test.go":  1, // the pace of retries
 	"compat-tests/clients/deployment_test.go":   1, // the pace of a producer
 	"compat-tests/clients/events_test.go":       2, // the durations of the pauses

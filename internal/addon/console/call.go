@@ -90,16 +90,16 @@ func (c *call) newClient(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, er
 	}, extra...)...)
 }
 
-// fetchFrom sends a Fetch, and repeats it while the user's quota withholds the records. The client
-// waits out the throttle time in between.
+// fetchFrom sends a request of a read, and repeats a Fetch while the user's quota withholds the records.
+// The client waits out the throttle time in between.
 func (c *call) fetchFrom(ctx context.Context, broker int32, request kmsg.Request) (kmsg.Response, error) {
 	for {
 		response, err := c.client.Broker(int(broker)).Request(ctx, request)
 		if err != nil {
 			return nil, err
 		}
-		if fetched := response.(*kmsg.FetchResponse); len(fetched.Topics) > 0 || fetched.ThrottleMillis == 0 {
-			return fetched, nil
+		if fetched, isFetch := response.(*kmsg.FetchResponse); !isFetch || len(fetched.Topics) > 0 || fetched.ThrottleMillis == 0 {
+			return response, nil
 		}
 	}
 }

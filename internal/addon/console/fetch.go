@@ -14,7 +14,6 @@ import (
 	"sluice/internal/base/retry"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/logread"
-	"sluice/internal/client/offsets"
 )
 
 const (
@@ -35,16 +34,14 @@ const (
 	recordsAndMarkers            // with the markers that end transactions
 )
 
-// fetcher reads a topic from its leaders, and passes over the offsets that it no longer has.
+// fetcher reads a topic from its leaders, and passes over the offsets that it does not have.
 func (c *call) fetcher(t kmsg.MetadataResponseTopic, visible visibility) scan.Fetch {
-	fetch := c.strictFetcher(t, visible)
 	return func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
-		records, next, err := fetch(ctx, r)
-		if errors.Is(err, kerr.OffsetOutOfRange) { // retention overtook the scan
-			kept, err := c.resolve(offsets.Span{From: offsets.Beginning}, t, []int32{r.Partition})
-			return nil, max(r.Start, kept[r.Partition].Start), err
+		chunk, err := c.readNext(ctx, t, visible, r)
+		if errors.Is(err, kerr.OffsetOutOfRange) { // beyond the end
+			return nil, r.Start, nil
 		}
-		return records, next, err
+		return chunk.Records, chunk.Next, err
 	}
 }
 
@@ -52,58 +49,40 @@ var errNoRecords = errors.New("the leader returns no records")
 
 // completeFetcher reads every offset of a range, or fails.
 func (c *call) completeFetcher(t kmsg.MetadataResponseTopic, visible visibility) scan.Fetch {
-	fetch := c.strictFetcher(t, visible)
-	return func(ctx context.Context, r scan.Range) (records []*kgo.Record, next int64, err error) {
-		err = retryEmpty(ctx, errNoRecords, func() (err error) {
-			records, next, err = fetch(ctx, r)
-			if err == nil && next <= r.Start {
+	policy := retry.Policy{First: emptyFetchPause, Patience: emptyFetchPatience}
+	return func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
+		var chunk kafkaclient.Chunk
+		err := policy.Do(ctx, func(err error) bool { return errors.Is(err, errNoRecords) }, func() (err error) {
+			chunk, err = c.readNext(ctx, t, visible, r)
+			if err == nil && chunk.Next <= r.Start {
 				return errNoRecords
 			}
 			return err
 		})
-		if errors.Is(err, kerr.OffsetOutOfRange) {
-			err = explainf(err, "Offset %d of partition %d was deleted before it was read.", r.Start, r.Partition)
+		if chunk.Outcome == kafkaclient.Deleted || errors.Is(err, kerr.OffsetOutOfRange) {
+			err = explainf(kerr.OffsetOutOfRange, "Offset %d of partition %d was deleted before it was read.", r.Start, r.Partition)
 		}
-		return records, next, cmp.Or(err, ctx.Err())
+		return chunk.Records, chunk.Next, cmp.Or(err, ctx.Err())
 	}
 }
 
-// retryEmpty repeats a fetch while it fails for that reason, for at most emptyFetchPatience.
-func retryEmpty(ctx context.Context, reason error, fetch func() error) error {
-	waiting, cancel := context.WithTimeout(ctx, emptyFetchPatience)
-	defer cancel()
-	return retry.Every(emptyFetchPause).Do(waiting, func(err error) bool { return errors.Is(err, reason) }, fetch)
-}
-
-// strictFetcher fails with OFFSET_OUT_OF_RANGE at an offset that the topic no longer has. It waits for
-// tiered storage, because a scan would take the empty response for the end.
-func (c *call) strictFetcher(t kmsg.MetadataResponseTopic, visible visibility) scan.Fetch {
-	return func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
-		if err := checkPartition(t, &r.Partition); err != nil {
-			return nil, 0, err
-		}
-		leader := t.Partitions[r.Partition].Leader
-		if leader < 0 {
-			return nil, 0, explainf(kerr.LeaderNotAvailable, "Partition %d has no leader.", r.Partition)
-		}
-		f := logread.Fetch{
-			Topic: *t.Topic, TopicID: t.TopicID, Partition: r.Partition, Offset: r.Start,
-			MaxBytes:  int32(min(r.End-r.Start, maxFetchOffsets)) * fetchBytesPerOffset,
-			Committed: visible == committedRecords, Markers: visible == recordsAndMarkers,
-		}
-		var fetched *kmsg.FetchResponseTopicPartition
-		err := retryEmpty(ctx, logread.ErrOffloaded, func() (err error) {
-			fetched, err = f.Read(ctx, logread.Broker(c.fetchFrom, leader))
-			if err == nil && len(fetched.RecordBatches) == 0 && f.Offset < fetched.HighWatermark {
-				return f.CheckEmpty(ctx, c.client.Broker(int(leader)))
-			}
-			return err
-		})
-		if err != nil {
-			return nil, 0, err
-		}
-		return kafkaclient.DecodeBatches(f.Options(), fetched)
+// readNext reads from the start of a range, and waits for tiered storage.
+func (c *call) readNext(ctx context.Context, t kmsg.MetadataResponseTopic, visible visibility, r scan.Range) (kafkaclient.Chunk, error) {
+	if err := checkPartition(t, &r.Partition); err != nil {
+		return kafkaclient.Chunk{}, err
 	}
+	leader := t.Partitions[r.Partition].Leader
+	if leader < 0 {
+		return kafkaclient.Chunk{}, explainf(kerr.LeaderNotAvailable, "Partition %d has no leader.", r.Partition)
+	}
+	f := logread.Fetch{
+		Topic: *t.Topic, TopicID: t.TopicID, Partition: r.Partition, Offset: r.Start,
+		MaxBytes:  int32(min(r.End-r.Start, maxFetchOffsets)) * fetchBytesPerOffset,
+		Committed: visible == committedRecords, Markers: visible == recordsAndMarkers,
+	}
+	return kafkaclient.AwaitDownload(ctx, emptyFetchPatience, func() (kafkaclient.Chunk, error) {
+		return kafkaclient.ReadNext(ctx, logread.Broker(c.fetchFrom, leader), f)
+	})
 }
 
 // checkPartition accepts nil, which stands for any or all partitions.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,7 +15,11 @@ import (
 	"sluice/internal/client/logread"
 )
 
-const fetchBytes = 1 << 20
+const (
+	fetchBytes = 1 << 20
+	// readPatience limits a cursor's wait for a leader, and for a download from tiered storage.
+	readPatience = 30 * time.Second
+)
 
 // layout returns a topic's current metadata, bypassing the client's cache.
 func (c *Client) layout(ctx context.Context, topic string) (*kmsg.MetadataResponseTopic, error) {
@@ -31,7 +36,8 @@ type cursor struct {
 	topic     string
 	partition int32
 
-	from int64 // the offset of the last seek; a seek below it discards records
+	leaders *client.Leaders // nil until a fetch has found the topic
+	from    int64           // the offset of the last seek; a seek below it discards records
 	// records has every record from that offset on, as far as fetched. fetch fills it when it is
 	// empty, and seek drops its head.
 	records []*kgo.Record
@@ -44,11 +50,7 @@ func (r *cursor) seek(ctx context.Context, offset, end int64) (*kgo.Record, erro
 	}
 	r.from = offset
 	for len(r.records) == 0 && offset < end {
-		var next int64
-		err := retryStep(ctx, func() (err error) {
-			next, err = r.fetch(ctx, offset)
-			return err
-		})
+		next, err := r.fetch(ctx, offset)
 		if err != nil || next <= offset {
 			return nil, refusal(fmt.Sprintf("read %s-%d", r.topic, r.partition), err, nil)
 		}
@@ -62,32 +64,18 @@ func (r *cursor) seek(ctx context.Context, offset, end int64) (*kgo.Record, erro
 
 // fetch fills r.records and returns the offset to fetch next.
 func (r *cursor) fetch(ctx context.Context, offset int64) (next int64, err error) {
-	t, err := r.client.layout(ctx, r.topic)
-	if err != nil {
-		return 0, err
-	}
-	leader := int32(-1)
-	for _, p := range t.Partitions {
-		if p.Partition == r.partition {
-			leader = p.Leader
+	if r.leaders == nil {
+		leaders := &client.Leaders{Kafka: r.client.kafka, Name: r.topic, Patience: readPatience}
+		open := func() error { return errors.Unwrap(leaders.Open(ctx, new(string))) } // seek names the attempt
+		if err := retryStep(ctx, open); err != nil {
+			return 0, err
 		}
+		r.leaders = leaders
 	}
-	if leader < 0 {
-		return 0, kerr.LeaderNotAvailable
+	chunk, err := r.leaders.AwaitNext(ctx, logread.Fetch{Partition: r.partition, Offset: offset, MaxBytes: fetchBytes})
+	if errors.Is(err, kerr.OffsetOutOfRange) { // a user or a dead letter may name any offset
+		return offset, nil
 	}
-	f := logread.Fetch{Topic: r.topic, TopicID: t.TopicID, Partition: r.partition, Offset: offset, MaxBytes: fetchBytes}
-	fetched, err := f.Send(ctx, r.client.kafka.Broker(int(leader)))
-	if errors.Is(err, logread.ErrOmitted) { // a throttled response is empty
-		return 0, kerr.NetworkException
-	}
-	if err != nil {
-		return 0, errors.Join(kerr.NetworkException, err)
-	}
-	records, next, err := client.DecodeBatches(f.Options(), fetched)
-	if errors.Is(err, kerr.OffsetOutOfRange) {
-		starts, err := offsetsOf(r.client.admin.ListStartOffsets(ctx, r.topic))
-		return starts[r.topic][r.partition].At, err
-	}
-	r.records = records
-	return next, err
+	r.records = chunk.Records
+	return chunk.Next, err
 }

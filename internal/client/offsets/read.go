@@ -9,14 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"sluice/internal/base/retry"
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
-	"sluice/internal/contract/topicpartition"
 )
 
 const (
@@ -74,32 +72,19 @@ func (p reader) read(ctx context.Context, offset int64, maxBytes int32, view Vie
 	if err := p.open(); err != nil {
 		return nil, 0, err
 	}
-	f := logread.Fetch{Topic: p.leaders.Name, Partition: p.partition, Offset: offset, MaxBytes: maxBytes, Committed: view != Uncommitted, Wait: fetchWait}
-	// A leader also sends an empty response while it waits for tiered storage, so that is no gap.
-	err := retry.Every(fetchWait).Do(ctx, func(err error) bool { return errors.Is(err, errNoRecords) }, func() (err error) {
-		records, next, err = readOnce(ctx, p.leaders, f)
-		return err
+	f := logread.Fetch{Partition: p.partition, Offset: offset, MaxBytes: maxBytes, Committed: view != Uncommitted, Wait: fetchWait}
+	// The offset is below an end that a leader has named, so the present leader's is about to rise.
+	err := retry.Every(fetchWait).Do(ctx, func(err error) bool { return errors.Is(err, errNoRecords) }, func() error {
+		c, err := p.leaders.AwaitNext(ctx, f)
+		switch c.Outcome {
+		case client.OpenTransaction:
+			return errOpenTransaction
+		case client.End:
+			return errNoRecords
+		default:
+			records, next = c.Records, c.Next
+			return err
+		}
 	})
 	return records, next, err
-}
-
-func readOnce(ctx context.Context, leaders *client.Leaders, f logread.Fetch) ([]*kgo.Record, int64, error) {
-	p, err := leaders.Fetch(ctx, f)
-	if errors.Is(err, kerr.OffsetOutOfRange) { // retention has overtaken the reader
-		start := lookUp(ctx, leaders.Kafka, Selection{f.Topic: {f.Partition}}, logread.Earliest, HighWatermark)[topicpartition.Of(f.Topic, f.Partition)]
-		if start.err == nil && start.offset > f.Offset {
-			return nil, start.offset, nil
-		}
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	records, next, err := client.DecodeBatches(f.Options(), p)
-	switch {
-	case err != nil || next > f.Offset:
-		return records, next, err
-	case f.Committed && p.LastStableOffset <= f.Offset && f.Offset < p.HighWatermark:
-		return nil, 0, errOpenTransaction
-	}
-	return nil, 0, errNoRecords
 }

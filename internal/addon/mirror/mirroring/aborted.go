@@ -72,9 +72,10 @@ func (r *logReader) abortedAcross(ctx context.Context, offset int64) ([]kmsg.Fet
 func (r *logReader) batchAt(ctx context.Context, f logread.Fetch) (*kmsg.FetchResponseTopicPartition, error) {
 	f.MaxBytes = 1
 	f.Wait = longWait // for tiered storage
-	fetched, err := r.send(ctx, &f)
+	var fetched *kmsg.FetchResponseTopicPartition
+	leader, err := r.address(ctx, &f)
 	if err == nil {
-		err = kerr.ErrorForCode(fetched.ErrorCode)
+		fetched, err = f.Read(ctx, leader)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read offset %d of %s: %w", f.Offset, r.at, err)

@@ -6,9 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"iter"
-	"slices"
 	"strings"
 	"time"
 
@@ -96,53 +94,53 @@ type logReader struct {
 }
 
 func (r *logReader) records(ctx context.Context, span status.Range) iter.Seq[plan.Record] {
-	const attempts = 30 // outlast an election, or a quota's pause
+	const attempts = 30 // outlast an election, a quota's pause, or a download from tiered storage
 	return func(yield func(plan.Record) bool) {
 		for offset, failures := span.From, 0; offset < span.To; {
-			records, next, err := r.fetch(ctx, offset)
-			if errors.Is(err, kerr.OffsetOutOfRange) {
-				r.start = offsets.Read(ctx, r.cluster, []string{r.at.Topic})[r.at.Topic].Partitions[r.at.Partition].Start
+			chunk, err := r.readNext(ctx, offset)
+			if chunk.Outcome == client.Deleted {
+				r.start = chunk.Next
+				r.err = kerr.OffsetOutOfRange
+				return
 			}
-			if next <= offset {
+			if chunk.Next <= offset {
 				r.topic = nil
 				failures++
-				if failures == attempts || r.start > offset || isDenial(err) || clock.Sleep(ctx, r.clock, time.Second) != nil {
+				if failures == attempts || isDenial(err) || clock.Sleep(ctx, r.clock, time.Second) != nil {
 					r.err = cmp.Or(err, errUnanswered)
 					return
 				}
 				continue
 			}
-			for _, one := range records {
+			for _, one := range chunk.Records {
 				if one.Offset >= span.To || !yield(describeRecord(one)) {
 					return
 				}
 			}
-			offset, failures = next, 0
+			offset, failures = chunk.Next, 0
 		}
 	}
 }
 
-func (r *logReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Record, next int64, _ error) {
+func (r *logReader) readNext(ctx context.Context, offset int64) (client.Chunk, error) {
 	const fetchBytes = 1 << 20
 	f := logread.Fetch{Offset: offset, MaxBytes: fetchBytes, Markers: true}
-	fetched, err := r.send(ctx, &f)
-	if errors.Is(err, logread.ErrOmitted) { // a throttled response is empty
-		return nil, 0, nil
-	}
+	leader, err := r.address(ctx, &f)
 	if err != nil {
-		return nil, 0, err
+		return client.Chunk{}, err
 	}
+	chunk, err := client.ReadNext(ctx, leader, f)
 	if r.bytesPerSecond > 0 {
-		pause := time.Duration(float64(len(fetched.RecordBatches)) / float64(r.bytesPerSecond) * float64(time.Second))
+		pause := time.Duration(float64(chunk.Bytes) / float64(r.bytesPerSecond) * float64(time.Second))
 		if err := clock.Sleep(ctx, r.clock, pause); err != nil {
-			return nil, 0, err
+			return client.Chunk{}, err
 		}
 	}
-	return client.DecodeBatches(f.Options(), fetched)
+	return chunk, err
 }
 
-// send names the partition in a fetch, and sends that to its leader.
-func (r *logReader) send(ctx context.Context, f *logread.Fetch) (*kmsg.FetchResponseTopicPartition, error) {
+// address names the partition in a fetch, and returns its leader.
+func (r *logReader) address(ctx context.Context, f *logread.Fetch) (*kgo.Broker, error) {
 	if r.topic == nil {
 		view, err := describeSource(ctx, r.cluster, []string{r.at.Topic})
 		if err != nil {
@@ -150,14 +148,10 @@ func (r *logReader) send(ctx context.Context, f *logread.Fetch) (*kmsg.FetchResp
 		}
 		r.topic = cmp.Or(view.topics[r.at.Topic], &kmsg.MetadataResponseTopic{})
 	}
-	i := slices.IndexFunc(r.topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == r.at.Partition })
-	if i < 0 || r.topic.Partitions[i].Leader < 0 {
-		return nil, cmp.Or(kerr.ErrorForCode(r.topic.ErrorCode), error(kerr.LeaderNotAvailable))
-	}
 	f.Topic = r.at.Topic
 	f.TopicID = r.topic.TopicID
 	f.Partition = r.at.Partition
-	return f.Send(ctx, r.cluster.Broker(int(r.topic.Partitions[i].Leader)))
+	return client.LeaderOf(r.cluster, r.topic, r.at.Partition)
 }
 
 func describeRecord(r *kgo.Record) plan.Record {

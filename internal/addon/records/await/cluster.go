@@ -1,6 +1,7 @@
 package await
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,36 +156,31 @@ func (r *remote) hasRecords(ctx context.Context, p groups.Partition) bool {
 		return true
 	}
 	for offset := p.Next(); offset < p.End; {
-		records, next, err := r.fetch(ctx, at, offset)
+		chunk, err := r.readNext(ctx, at, offset)
 		switch {
 		case errors.Is(err, kerr.TopicAuthorizationFailed):
 			r.records[at] = math.MaxInt64
-		case len(records) > 0:
-			r.records[at] = records[len(records)-1].Offset
+		case len(chunk.Records) > 0:
+			r.records[at] = chunk.Records[len(chunk.Records)-1].Offset
 		}
-		if err != nil || len(records) > 0 || next <= offset {
+		if err != nil || len(chunk.Records) > 0 || chunk.Next <= offset { // after a download, the next poll reads again
 			return true
 		}
-		offset = next
+		offset = chunk.Next
 	}
 	return false
 }
 
-// fetch returns the committed records of the next few batches.
-func (r *remote) fetch(ctx context.Context, at topicpartition.Name, offset int64) (_ []*kgo.Record, next int64, _ error) {
+// readNext reads the committed records of the next few batches.
+func (r *remote) readNext(ctx context.Context, at topicpartition.Name, offset int64) (client.Chunk, error) {
 	const fetchBytes = 64 << 10
 	topics, err := client.DescribeTopics(ctx, r.cl, at.Topic)
 	if err != nil || len(topics) != 1 {
-		return nil, 0, err
+		return client.Chunk{}, cmp.Or[error](err, kerr.UnknownTopicOrPartition)
 	}
-	i := slices.IndexFunc(topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == at.Partition && p.Leader >= 0 })
-	if i < 0 {
-		return nil, 0, kerr.LeaderNotAvailable
-	}
-	f := logread.Fetch{Topic: at.Topic, TopicID: topics[0].TopicID, Partition: at.Partition, Offset: offset, MaxBytes: fetchBytes, Committed: true}
-	fetched, err := f.Read(ctx, r.cl.Broker(int(topics[0].Partitions[i].Leader)))
+	leader, err := client.LeaderOf(r.cl, &topics[0], at.Partition)
 	if err != nil {
-		return nil, 0, err
+		return client.Chunk{}, err
 	}
-	return client.DecodeBatches(f.Options(), fetched)
+	return client.ReadNext(ctx, leader, logread.Fetch{Topic: at.Topic, TopicID: topics[0].TopicID, Partition: at.Partition, Offset: offset, MaxBytes: fetchBytes, Committed: true})
 }

@@ -9,13 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/base/clock"
 	"sluice/internal/client"
 	"sluice/internal/client/logread"
-	"sluice/internal/client/offsets"
 )
 
 const (
@@ -121,43 +119,25 @@ func read(ctx context.Context, source *client.Leaders, unread []Range, yield fun
 	}
 }
 
-// fetch never takes an empty response for a gap: a leader also sends one while it waits for tiered
-// storage.
-func fetch(ctx context.Context, source *client.Leaders, r Range) (ch chunk, err error) {
-	f := logread.Fetch{Topic: source.Name, Partition: r.Partition, Offset: r.Next, MaxBytes: fetchBytes, Committed: true, Wait: fetchWait}
-	p, err := source.Fetch(ctx, f)
-	if errors.Is(err, kerr.OffsetOutOfRange) {
-		return skipDeleted(ctx, source, r)
-	}
-	if err != nil {
-		return ch, err
-	}
-	records, next, err := client.DecodeBatches(f.Options(), p)
+// fetch waits for nothing, so that the other partitions go on.
+func fetch(ctx context.Context, source *client.Leaders, r Range) (chunk, error) {
+	c, err := source.ReadNext(ctx, logread.Fetch{Partition: r.Partition, Offset: r.Next, MaxBytes: fetchBytes, Committed: true, Wait: fetchWait})
+	next := min(c.Next, r.End)
 	switch {
+	case errors.Is(err, logread.ErrOffloaded):
+		return chunk{waiting: err}, nil
 	case err != nil:
-		return ch, err
-	case next <= r.Next && p.LastStableOffset <= r.Next && r.Next < p.HighWatermark:
+		return chunk{}, err
+	case c.Outcome == client.Deleted:
+		return chunk{next: next, deleted: next - r.Next}, nil
+	case c.Outcome == client.OpenTransaction:
 		return chunk{waiting: ErrOpenTransaction}, nil
-	case next <= r.Next:
+	case c.Outcome == client.End: // a copy must not take that for the end of its range
 		return chunk{waiting: errNoRecords}, nil
 	}
+	records := c.Records
 	for len(records) > 0 && records[len(records)-1].Offset >= r.End {
 		records = records[:len(records)-1]
 	}
-	return chunk{records: records, next: min(next, r.End)}, nil
-}
-
-// skipDeleted continues at the start of the log. It fails if the log has instead lost its end.
-func skipDeleted(ctx context.Context, source *client.Leaders, r Range) (chunk, error) {
-	ctx, cancel := context.WithTimeout(ctx, source.Patience)
-	defer cancel()
-	logs, err := offsets.Select(ctx, source.Kafka, offsets.Selection{source.Name: {r.Partition}}, offsets.HighWatermark)
-	if err != nil {
-		return chunk{}, err
-	}
-	next := min(logs[source.Name][r.Partition].Start, r.End)
-	if next <= r.Next {
-		return chunk{}, kerr.OffsetOutOfRange
-	}
-	return chunk{next: next, deleted: next - r.Next}, nil
+	return chunk{records: records, next: next}, nil
 }

@@ -8,11 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client"
 	"sluice/internal/client/logread"
 	"sluice/protocol/record"
 )
@@ -104,39 +103,25 @@ func (w *endWatch) probeGroup(ctx context.Context) error {
 
 // nextRecord returns an offset such that the partition has no record from u.next up to it.
 func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unreadRange) (int64, error) {
-	f := logread.Fetch{Topic: u.Topic, TopicID: topic.ID, Partition: u.Partition, Offset: u.next, MaxBytes: probeBytes, Committed: w.committed, Markers: true}
-	p, err := w.fetch(ctx, topic, f)
-	if errors.Is(err, kerr.OffsetOutOfRange) {
-		ranges, err := w.client.Ranges(ctx, w.committed, u.Topic)
-		start := ranges[u.Topic][u.Partition].Start // 0 after an error
-		w.remaining.deletedBefore(u.Name, start)
-		return start, err
-	}
-	if err != nil {
-		return 0, err
-	}
-	readable := p.HighWatermark
-	if w.committed {
-		readable = p.LastStableOffset
-	}
-	if readable <= u.next && u.next < p.HighWatermark {
-		return 0, errOpenTransaction
-	}
-	if len(p.RecordBatches) == 0 { // a leader returns the first batch, however large, if it has one at hand
-		return readable, f.CheckEmpty(ctx, w.client.Broker(int(topic.Partitions[u.Partition].Leader)))
-	}
-	fetched, next := kgo.ProcessFetchPartition(f.Options(), p, kgo.DefaultDecompressor(), nil)
-	if len(fetched.Records) > 0 {
-		return fetched.Records[0].Offset, nil
-	}
-	return next, fetched.Err
-}
-
-func (w *endWatch) fetch(ctx context.Context, topic kadm.TopicDetail, f logread.Fetch) (*kmsg.FetchResponseTopicPartition, error) {
-	detail, ok := topic.Partitions[f.Partition]
+	detail, ok := topic.Partitions[u.Partition]
 	if !ok || detail.Leader < 0 {
-		return nil, kerr.LeaderNotAvailable
+		return 0, kerr.LeaderNotAvailable
 	}
-	f.LeaderEpoch = new(record.LeaderEpoch(detail.LeaderEpoch))
-	return f.Read(ctx, w.client.Broker(int(detail.Leader)))
+	chunk, err := client.ReadNext(ctx, w.client.Broker(int(detail.Leader)), logread.Fetch{
+		Topic: u.Topic, TopicID: topic.ID, Partition: u.Partition, Offset: u.next, LeaderEpoch: new(record.LeaderEpoch(detail.LeaderEpoch)),
+		MaxBytes: probeBytes, Committed: w.committed, Markers: true,
+	})
+	switch {
+	case err != nil:
+		return 0, err
+	case chunk.Outcome == client.Deleted:
+		w.remaining.deletedBefore(u.Name, chunk.Next)
+	case chunk.Outcome == client.OpenTransaction:
+		return 0, errOpenTransaction
+	case chunk.Outcome == client.End:
+		return chunk.EndOffset, nil
+	case len(chunk.Records) > 0:
+		return chunk.Records[0].Offset, nil
+	}
+	return chunk.Next, nil
 }
