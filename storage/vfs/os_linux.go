@@ -41,5 +41,11 @@ func usage(dir string) (totalBytes, freeBytes int64, err error) {
 	if err := retryInterrupted(func() error { return unix.Statfs(dir, &s) }); err != nil {
 		return 0, 0, err
 	}
-	return int64(s.Blocks) * s.Bsize, int64(s.Bavail) * s.Bsize, nil
+	totalBytes, freeBytes = sizesOf(&s)
+	return totalBytes, freeBytes, nil
+}
+
+// sizesOf multiplies the blocks by Frsize. Bsize is the transfer size, which on virtiofs is 256 times that.
+func sizesOf(s *unix.Statfs_t) (totalBytes, freeBytes int64) {
+	return int64(s.Blocks) * s.Frsize, int64(s.Bavail) * s.Frsize
 }
