@@ -482,5 +482,5 @@ func newLoggerTo(out zapcore.WriteSyncer, level, format string) (*zap.Logger, za
 	default:
 		return nil, at, exit.Usagef("--log-format %s: want console or json", format)
 	}
-	return zap.New(zapcore.NewCore(encoder, out, at)), at, nil
+	return zap.New(zapcore.NewCore(encoder, escapedLog{out}, at)), at, nil
 }

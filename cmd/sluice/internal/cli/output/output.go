@@ -131,9 +131,15 @@ func Clean(s string) string { return cleanExcept(s, "") }
 // and tabs, so a name in that text still needs Clean to stay on its line.
 func CleanLines(s string) string { return cleanExcept(s, "\n\t") }
 
+// DrivesTerminal reports whether r is a control character, or reorders the text that follows it. The marks
+// of direction that Arabic and Hebrew texts contain, such as U+200F, do neither.
+func DrivesTerminal(r rune) bool {
+	return unicode.IsControl(r) || '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
+}
+
 func cleanExcept(s, kept string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && !strings.ContainsRune(kept, r) {
+		if DrivesTerminal(r) && !strings.ContainsRune(kept, r) {
 			return unicode.ReplacementChar
 		}
 		return r
