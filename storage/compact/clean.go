@@ -158,10 +158,26 @@ func StateOf(log *partlog.Log, highWatermark, cleanedTo int64) State {
 	}
 	for i := range s.Segments {
 		segment := &s.Segments[i]
-		segment.FirstTimestampMs = backdated(segment.FirstTimestampMs, log.AgedMs(segment.BaseOffset))
+		first := notBefore(segment.FirstTimestampMs, log.ArrivedAfterMs(segment.BaseOffset))
+		segment.FirstTimestampMs = backdated(first, log.AgedMs(segment.BaseOffset))
 		segment.LargestTimestampMs = backdated(segment.LargestTimestampMs, log.AgedMs(s.next(i)-1))
 	}
 	return s
+}
+
+// notBefore raises a timestamp, if there is one, to a time after which its record arrived. Each segment of
+// a backfill would otherwise be overdue at once, and cause a compaction of the whole log.
+func notBefore(timestamp func() (int64, error), arrivedMs int64) func() (int64, error) {
+	if arrivedMs <= 0 {
+		return timestamp
+	}
+	return func() (int64, error) {
+		ms, err := timestamp()
+		if ms > 0 {
+			ms = max(ms, arrivedMs)
+		}
+		return ms, err
+	}
 }
 
 // backdated applies partlog.Log.Age to a timestamp, if there is one.

@@ -158,6 +158,7 @@ func (l *Log) switchTiering(c *Config) {
 func (l *Log) offloadLocked(c *Config, highWatermark int64, full bool) (deleted int, err error) {
 	due, err := l.dueLocallyLocked(c, highWatermark, full)
 	if err == nil && due == len(l.list()) && l.Stopped() == nil {
+		l.noteArrivalLocked()
 		_, err = l.rollLocked(l.end.Load()) // only a closed segment is uploaded
 	}
 	if err != nil {
@@ -195,6 +196,10 @@ func (l *Log) dueLocallyLocked(c *Config, highWatermark int64, full bool) (int, 
 	local := &Config{Tiered: true, RetentionMs: c.LocalRetentionMs, RetentionBytes: c.LocalRetentionBytes}
 	bySize, sizeErr := l.countOldestLocked(highWatermark, l.beyondSizeLocked(local))
 	byTime, timeErr := l.countOldestLocked(highWatermark, l.beyondTimeLocked(local))
+	// Each roll leads to an upload and another call, so old timestamps must not cause one every time.
+	if l.ArrivedAfterMs(l.last().BaseOffset()) > l.nowMs-c.LocalRetentionMs {
+		byTime = min(byTime, len(l.list())-1)
+	}
 	return max(bySize, byTime), errors.Join(sizeErr, timeErr)
 }
 
