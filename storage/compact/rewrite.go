@@ -166,7 +166,7 @@ func (w *rewriter) keep(v record.View) bool {
 	return true
 }
 
-// keepEmpty reports whether to keep an empty batch, to preserve its producer's sequence or the
+// keepEmpty reports whether to keep an empty batch, to preserve its producer's window or the
 // log's last offset.
 func (w *rewriter) keepEmpty(b record.Batch) bool {
 	if b.NextOffset() == w.task.HighWatermark {
@@ -176,10 +176,15 @@ func (w *rewriter) keepEmpty(b record.Batch) bool {
 	if !b.HasProducerID() || !ok {
 		return false
 	}
-	if last.Offset != record.NoOffset {
+	switch {
+	case last.Offset == record.NoOffset:
+		return b.IsControl() && b.ProducerEpoch() == last.Epoch
+	case b.IsTransactional():
+		// The transaction has ended, so its producer retries none of its batches.
 		return b.LastOffset() == last.Offset
 	}
-	return b.IsControl() && b.ProducerEpoch() == last.Epoch
+	// A replica that copies the compacted log, and then leads, knows only these batches when they are retried.
+	return b.BaseOffset() >= last.WindowOffset
 }
 
 // flush writes the buffered batches.

@@ -92,6 +92,7 @@ func checkReads(t failer, l *Log, m model, r *rand.Rand) {
 func checkState(t failer, l *Log, m model) {
 	t.Helper()
 	checkTimes(t, l, m)
+	checkRetries(t, l, m)
 	want := map[record.ProducerID]producer.State{}
 	lastOffset := map[record.ProducerID]int64{}
 	open := map[record.ProducerID]int64{}
@@ -161,6 +162,22 @@ func checkState(t failer, l *Log, m model) {
 	}
 	if !m.partial && !slices.Equal(gotAborted, aborted) {
 		t.Fatalf("aborted transactions %v, want %v", gotAborted, aborted)
+	}
+}
+
+// checkRetries sends each producer's last five batches again. They must get their original offsets.
+func checkRetries(t failer, l *Log, m model) {
+	t.Helper()
+	retried := map[record.ProducerID]int{}
+	for _, b := range slices.Backward(m.from(m.start)) {
+		if !b.HasProducerID() || b.IsControl() || retried[b.ProducerID()] == producer.WindowBatches {
+			continue
+		}
+		retried[b.ProducerID()]++
+		info, err := l.AppendAsLeader(slices.Clone(b), b.LeaderEpoch(), Client, 0)
+		if err != nil || !info.Duplicate || info.BaseOffset != b.BaseOffset() || info.LastOffset != b.LastOffset() {
+			t.Fatalf("the retry of the batch at %d: %+v, %v", b.BaseOffset(), info, err)
+		}
 	}
 }
 

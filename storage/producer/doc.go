@@ -12,7 +12,8 @@
 // sequence, so a retry that has left the window is refused, and not stored again.
 //
 // Every batch carries its producer, epoch and sequence. Followers and recovery apply the same
-// batches as the leader did, so a new or restarted leader knows the sequences of its own log.
+// batches as the leader did, so a new or restarted leader knows the sequences of its own log. A snapshot
+// holds each window, and compaction keeps the headers of its batches.
 //
 // # The states of a producer
 //

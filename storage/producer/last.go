@@ -6,6 +6,8 @@ import "sluice/protocol/record"
 type LastRecord struct {
 	Offset int64 // of its last record, inclusive; record.NoOffset if there is none in the current epoch
 	Epoch  record.ProducerEpoch
+	// WindowOffset is the first offset of the oldest batch that the producer may retry, or record.NoOffset.
+	WindowOffset int64
 }
 
 // LastRecords returns each producer's last batch. Compaction keeps these so that sequences survive
@@ -13,9 +15,10 @@ type LastRecord struct {
 func (t *Table) LastRecords() map[record.ProducerID]LastRecord {
 	all := make(map[record.ProducerID]LastRecord, len(t.producers))
 	for id, e := range t.producers {
-		l := LastRecord{Offset: record.NoOffset, Epoch: e.epoch}
+		l := LastRecord{Offset: record.NoOffset, Epoch: e.epoch, WindowOffset: record.NoOffset}
 		if a, ok := e.window.last(); ok {
 			l.Offset = a.lastOffset
+			l.WindowOffset = e.window.first().firstOffset()
 		}
 		all[id] = l
 	}

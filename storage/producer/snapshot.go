@@ -21,19 +21,27 @@ import (
 //	entry:  producer id 8, epoch 2, last sequence 4, last offset 8, offset delta 4, timestamp 8,
 //	        coordinator epoch 4, first offset of the open transaction 8
 //	trailer: first offset 8, highest producer id 8, latest timestamp 8
+//	older:  producer id 8, last sequence 4, last offset 8, offset delta 4, timestamp 8
 //
-// An entry describes the producer's last batch. The rest of its window is not stored. The trailer is
-// there only if the table has forgotten producers early, and bounds those. Kafka ignores it.
+// An entry describes the producer's last batch, and Kafka ignores all that follows the entries. The
+// trailer bounds the producers that the table has forgotten early; without any, its offset is -1. The
+// older batches of the windows follow it, by producer and then oldest first. A file with neither kind of
+// content ends with its entries.
 const (
 	snapshotVersion     = 1
 	snapshotHeaderBytes = 10
 	snapshotCoveredAt   = 6
 	snapshotEntryBytes  = 46
 	maxSnapshotEntries  = 1_000_000 // as many as Kafka reads
+	maxSnapshotBytes    = snapshotHeaderBytes + maxSnapshotEntries*snapshotEntryBytes + SnapshotTrailerBytes
 )
 
-// SnapshotTrailerBytes is the size of the trailer, in a snapshot that has one.
-const SnapshotTrailerBytes = 24
+const (
+	// SnapshotTrailerBytes is the size of the trailer, in a snapshot that has one.
+	SnapshotTrailerBytes = 24
+	// SnapshotBatchBytes is the size of each of the older batches that follow the trailer.
+	SnapshotBatchBytes = 32
+)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -49,29 +57,68 @@ func (t *Table) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, snapshotVersion)
 	dst = append(dst, 0, 0, 0, 0)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(t.producers)))
-	for _, id := range slices.Sorted(maps.Keys(t.producers)) {
+	ids := slices.Sorted(maps.Keys(t.producers))
+	for _, id := range ids {
 		e := t.producers[id]
 		last, ok := e.window.last()
 		if !ok {
 			last = appended{lastSeq: record.NoSequence, lastOffset: record.NoOffset}
 		}
+		last.timestampMs = e.lastTimestampMs
 		dst = binary.BigEndian.AppendUint64(dst, uint64(id))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(e.epoch))
-		dst = binary.BigEndian.AppendUint32(dst, uint32(last.lastSeq))
-		dst = binary.BigEndian.AppendUint64(dst, uint64(last.lastOffset))
-		dst = binary.BigEndian.AppendUint32(dst, uint32(last.offsetDelta))
-		dst = binary.BigEndian.AppendUint64(dst, uint64(e.lastTimestampMs))
+		dst = last.encode(dst)
 		dst = binary.BigEndian.AppendUint32(dst, uint32(e.coordinatorEpoch))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(e.txnFirstOffset))
 	}
-	if f := t.forgotten; f.any {
-		for _, field := range []int64{f.from, int64(f.maxID), f.timestampMs} {
-			dst = binary.BigEndian.AppendUint64(dst, uint64(field))
-		}
-	}
+	dst = t.appendTrailer(dst, ids, start+maxSnapshotBytes)
 	sum := crc32.Checksum(dst[start+snapshotCoveredAt:], castagnoli)
 	binary.BigEndian.PutUint32(dst[start+2:], sum)
 	return dst
+}
+
+// appendTrailer appends the trailer and the older batches of the producers ids, as far as dst stays within
+// maxBytes. A larger file would be read in part, and fail its checksum.
+func (t *Table) appendTrailer(dst []byte, ids []record.ProducerID, maxBytes int) []byte {
+	entriesEnd, f := len(dst), t.forgotten
+	if !f.any {
+		f.from = record.NoOffset
+	}
+	for _, field := range []int64{f.from, int64(f.maxID), f.timestampMs} {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(field))
+	}
+	for _, id := range ids {
+		w := &t.producers[id].window
+		if len(dst)+(int(w.count)-1)*SnapshotBatchBytes > maxBytes {
+			break
+		}
+		last, _ := w.last()
+		for a := range w.all {
+			if a != last {
+				dst = a.encode(binary.BigEndian.AppendUint64(dst, uint64(id)))
+			}
+		}
+	}
+	if !f.any && len(dst) == entriesEnd+SnapshotTrailerBytes {
+		return dst[:entriesEnd]
+	}
+	return dst
+}
+
+func (a appended) encode(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(a.lastSeq))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(a.lastOffset))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(a.offsetDelta))
+	return binary.BigEndian.AppendUint64(dst, uint64(a.timestampMs))
+}
+
+func decodeAppended(b []byte) appended {
+	return appended{
+		lastSeq:     int32(binary.BigEndian.Uint32(b)),
+		lastOffset:  int64(binary.BigEndian.Uint64(b[4:])),
+		offsetDelta: int32(binary.BigEndian.Uint32(b[12:])),
+		timestampMs: int64(binary.BigEndian.Uint64(b[16:])),
+	}
 }
 
 // Load replaces the table by a snapshot taken at endOffset. Producers that have expired at nowMs
@@ -92,22 +139,21 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	if count < 0 || count > maxSnapshotEntries || int64(len(b)) < count*snapshotEntryBytes {
 		return &CorruptSnapshot{fmt.Sprintf("%d producers in %d bytes", count, len(b))}
 	}
-	t.loadTrailer(b[count*snapshotEntryBytes:], nowMs, expirationMs)
+	older := t.loadTrailer(b[count*snapshotEntryBytes:], nowMs, expirationMs)
 	for ; count > 0; count-- {
 		id := record.ProducerID(binary.BigEndian.Uint64(b))
 		e := newEntry()
 		e.epoch = record.ProducerEpoch(binary.BigEndian.Uint16(b[8:]))
-		last := appended{
-			lastSeq:     int32(binary.BigEndian.Uint32(b[10:])),
-			lastOffset:  int64(binary.BigEndian.Uint64(b[14:])),
-			offsetDelta: int32(binary.BigEndian.Uint32(b[22:])),
-			timestampMs: int64(binary.BigEndian.Uint64(b[26:])),
-		}
+		last := decodeAppended(b[10:])
 		e.lastTimestampMs = last.timestampMs
 		e.coordinatorEpoch = int32(binary.BigEndian.Uint32(b[34:]))
 		e.markerBound = endOffset - 1 // the snapshot does not say where the last marker is
 		if first := int64(binary.BigEndian.Uint64(b[38:])); first >= 0 {
 			e.txnFirstOffset = first
+		}
+		for len(older) > 0 && record.ProducerID(binary.BigEndian.Uint64(older)) == id {
+			e.window.add(decodeAppended(older[8:]))
+			older = older[SnapshotBatchBytes:]
 		}
 		if last.lastOffset >= 0 {
 			e.window.add(last)
@@ -124,15 +170,17 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	return nil
 }
 
-func (t *Table) loadTrailer(b []byte, nowMs, expirationMs int64) {
-	if len(b) != SnapshotTrailerBytes {
-		return
+// loadTrailer takes what follows the entries, and returns the older batches among it.
+func (t *Table) loadTrailer(b []byte, nowMs, expirationMs int64) (older []byte) {
+	if len(b)%SnapshotBatchBytes != SnapshotTrailerBytes {
+		return nil
 	}
 	field := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
 	f := forgotten{any: true, from: field(0), maxID: record.ProducerID(field(1)), timestampMs: field(2)}
 	if f.from >= 0 && nowMs-f.timestampMs < expirationMs {
 		t.forgotten = f
 	}
+	return b[SnapshotTrailerBytes:]
 }
 
 // Snapshots manages one log's producer snapshots, each named after its table's end offset.
@@ -250,7 +298,7 @@ func (s *Snapshots) read(offset int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, min(size, snapshotHeaderBytes+maxSnapshotEntries*snapshotEntryBytes+SnapshotTrailerBytes))
+	b := make([]byte, min(size, maxSnapshotBytes))
 	if n, err := f.ReadAt(b, 0); n < len(b) {
 		return nil, err
 	}

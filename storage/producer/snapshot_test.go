@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -117,5 +118,36 @@ func TestSnapshots_LoadLatest_ReadFails(t *testing.T) {
 	})
 	if _, err := s.LoadLatest(new(Table), 1, 0, 1); !errors.Is(err, failure) || len(s.Offsets()) != 1 {
 		t.Errorf("%v, with snapshots at %v", err, s.Offsets())
+	}
+}
+
+func TestTable_Load_RestoresTheWindows(t *testing.T) {
+	h := &history{t: t}
+	h.write(1, 0)
+	h.write(2, 0, 1, 2, 3, 4, 5, 6)
+	h.mark(3, 0)
+	h.write(4, 0, 1)
+	windows := func() (all [][]appended) {
+		for _, s := range h.Active() {
+			all = append(all, slices.Collect(h.producers[s.ProducerID].window.all))
+		}
+		return all
+	}
+	want := windows()
+	h.reload(1000)
+	if got := windows(); !slices.EqualFunc(got, want, slices.Equal) || h.forgotten.any {
+		t.Errorf("%v, want %v; forgotten: %+v", got, want, h.forgotten)
+	}
+}
+
+func TestTable_AppendTrailer_LeavesOutTheWindowsThatDoNotFit(t *testing.T) {
+	h := &history{t: t}
+	h.write(1, 0, 1, 2)
+	h.write(2, 0, 1, 2)
+	const one, both = SnapshotTrailerBytes + 2*SnapshotBatchBytes, SnapshotTrailerBytes + 4*SnapshotBatchBytes
+	for maxBytes, want := range map[int]int{one - 1: 0, one: one, both - 1: one, both: both} {
+		if got := len(h.appendTrailer(nil, []record.ProducerID{1, 2}, maxBytes)); got != want {
+			t.Errorf("%d bytes within %d, want %d", got, maxBytes, want)
+		}
 	}
 }

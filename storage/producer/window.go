@@ -56,6 +56,9 @@ func (w *window) all(yield func(appended) bool) {
 	}
 }
 
+// first is the oldest batch of a window that is not empty.
+func (w *window) first() appended { return w.batches[w.start] }
+
 // last is the newest batch; ok is false if there is none.
 func (w *window) last() (a appended, ok bool) {
 	if w.count == 0 {
@@ -84,7 +87,7 @@ func (w *window) find(firstSeq, lastSeq int32) (appended, bool) {
 
 // lacksOlder reports whether a sequence precedes a window that is not empty, and has room for more.
 func (w *window) lacksOlder(sequence int32) bool {
-	return w.count < WindowBatches && sequence < w.batches[w.start].firstSeq()
+	return w.count < WindowBatches && sequence < w.first().firstSeq()
 }
 
 // follows reports whether a sequence is the successor of last. 0 follows MaxInt32.

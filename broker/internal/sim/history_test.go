@@ -20,9 +20,10 @@ type history struct {
 	*world
 	// committed holds each partition's records seen below any high watermark, by offset.
 	committed [][]seen
-	acked     []map[string]int64 // by partition: value → acknowledged offset
-	givenUp   map[int]gap        // by partition: the records that all replicas have lost
-	leaders   map[leadership]int // the leader of each partition and of the quorum, by epoch
+	acked     []map[string]int64  // by partition: value → acknowledged offset
+	writes    map[series][]*write // in the order of their sequences
+	givenUp   map[int]gap         // by partition: the records that all replicas have lost
+	leaders   map[leadership]int  // the leader of each partition and of the quorum, by epoch
 	epochs    map[int]record.LeaderEpoch
 	images    map[int64]uint64         // of the cluster, by offset
 	at        map[*replica.Replica]*at // the last observed state of each replica in its broker's current incarnation
@@ -48,10 +49,11 @@ const metadataLog = -1
 type at struct {
 	read, highWatermark int64
 	epoch               record.LeaderEpoch
+	retriedBelow        record.LeaderEpoch // retryLastBatches has run in the epochs below this one in which it led
 }
 
 func newHistory(w *world) *history {
-	h := &history{world: w, givenUp: map[int]gap{}, leaders: map[leadership]int{}, epochs: map[int]record.LeaderEpoch{}, images: map[int64]uint64{}, at: map[*replica.Replica]*at{}}
+	h := &history{world: w, writes: map[series][]*write{}, givenUp: map[int]gap{}, leaders: map[leadership]int{}, epochs: map[int]record.LeaderEpoch{}, images: map[int64]uint64{}, at: map[*replica.Replica]*at{}}
 	for range w.partitions {
 		h.committed = append(h.committed, nil)
 		h.acked = append(h.acked, map[string]int64{})
@@ -178,6 +180,10 @@ func (h *history) lookAt(n *node, p int, r *replica.Replica) {
 		h.fail(ruleMonotonic, "node %d, partition %d: epoch %d after %d, high watermark %d after %d", n.id, p, epoch, known.epoch, high, known.highWatermark)
 	}
 	known.epoch, known.highWatermark = epoch, high
+	if leader == partition.BrokerID(n.id) && epoch >= known.retriedBelow {
+		known.retriedBelow = epoch + 1
+		h.retryLastBatches(n, p, r, epoch)
+	}
 	if h.harm.tiered { // the copies of deleted records may be gone before this replica hears of it
 		start = max(start, min(h.deletedTo[p], r.Tiered().Log.LocalLogStartOffset()))
 	}

@@ -102,6 +102,8 @@ func (w *world) newWrite(p, count int, o record.BuilderOptions, name string) *wr
 	if err != nil {
 		w.fail(rulePanic, "build: %v", err)
 	}
+	of := series{p, o.ProducerID, o.ProducerEpoch}
+	w.writes[of] = append(w.writes[of], x)
 	return x
 }
 

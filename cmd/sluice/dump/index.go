@@ -144,7 +144,10 @@ func (p *printer) producerEntries(header func(version uint16, checksum uint32, c
 		p.damageAt(2, "snapshot checksum mismatch")
 	}
 	entries := content[headerBytes:]
-	if rest := int64(len(entries)) - count*size; rest != 0 && rest != producer.SnapshotTrailerBytes {
+	switch rest := int64(len(entries)) - count*size; {
+	case count >= 0 && rest%producer.SnapshotBatchBytes == producer.SnapshotTrailerBytes:
+		entries = entries[:count*size]
+	case rest != 0:
 		p.damageAt(covered, "%d producers take %d bytes, %d follow", count, count*size, len(entries))
 	}
 	for at := int64(headerBytes); len(entries) >= size; entries, at = entries[size:], at+size {
