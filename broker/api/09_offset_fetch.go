@@ -58,17 +58,15 @@ func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Rep
 		complete(Respond(response))
 	})
 	for i := range groups {
-		h.fetchOffsets(c, groups[i], request.RequireStable, func(result kmsg.OffsetFetchResponseGroup) {
-			if size.add(fetchedOffsetsBytes(&result)) {
-				results[i] = result
-			}
+		h.fetchOffsets(c, groups[i], request.RequireStable, size, func(result kmsg.OffsetFetchResponseGroup) {
+			results[i] = result
 			all.done()
 		})
 	}
 	return reply
 }
 
-func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, requireStable bool, done func(kmsg.OffsetFetchResponseGroup)) {
+func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, requireStable bool, size *responseSize, done func(kmsg.OffsetFetchResponseGroup)) {
 	if err := c.require(acl.Describe, acl.Group, asked.Group); err != nil {
 		done(failedOffsetFetch(c, &asked, err))
 		return
@@ -97,7 +95,11 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 	}
 	var fetched kmsg.OffsetFetchResponseGroup
 	h.submitGroup(asked.Group, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
-		fetched = m.FetchOffsets(&asked, requireStable)
+		// Results wait for pending writes, so counting them only in done would let all be built first.
+		if !size.over() {
+			fetched = m.FetchOffsets(&asked, requireStable)
+			size.add(fetchedOffsetsBytes(&fetched))
+		}
 		return machine.Effects{}, nil
 	}, func(err error) {
 		h.raiseCleared(&fetched)

@@ -18,8 +18,15 @@ import (
 func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransactionsRequest) Reply {
 	response := request.ResponseKind().(*kmsg.DescribeTransactionsResponse)
 	response.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(request.TransactionalIDs))
-	reply, complete := c.Pending()
-	all := newCountdown(len(request.TransactionalIDs), func() { complete(response) })
+	reply, complete := c.PendingReply()
+	size := h.newResponseSize()
+	all := newCountdown(len(request.TransactionalIDs), func() {
+		if size.over() {
+			complete(size.tooLarge())
+			return
+		}
+		complete(Respond(response))
+	})
 	for i, id := range request.TransactionalIDs {
 		described := &response.TransactionStates[i]
 		fail := func(err error) {
@@ -36,7 +43,10 @@ func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransa
 			continue
 		}
 		h.txns.Submit(id, func(m *txn.Machine, _ int64) (machine.Effects, error) {
-			*described = m.Describe(id)
+			if !size.over() {
+				*described = m.Describe(id)
+				size.add(describedTransactionBytes(described))
+			}
 			return machine.Effects{}, nil
 		}, func(err error) {
 			if err != nil {

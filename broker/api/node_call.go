@@ -123,7 +123,7 @@ func (h *Handlers) callAsNode(c *Context, payload []byte) Reply {
 // openDelegated returns the context and the body of the user's request in a call's payload.
 func (h *Handlers) openDelegated(c *Context, payload []byte) (user *Context, body []byte, err error) {
 	envelope := kmsg.NewPtrEnvelopeRequest()
-	if err := codec.DecodeRequest(envelope, payload, c.charge); err != nil {
+	if err := codec.DecodeRequest(envelope, payload, c.maxResultBytes(), c.charge); err != nil {
 		return nil, nil, kerr.InvalidRequest
 	}
 	user = c.nested(originDelegated)

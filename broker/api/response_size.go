@@ -2,9 +2,12 @@ package api
 
 import (
 	"fmt"
+	"math"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/broker/wire/codec"
 )
 
 // maxResponseBytes limits amplification: a small request can name one large group or broker a million
@@ -23,6 +26,19 @@ func (h *Handlers) newResponseSize() *responseSize {
 	return &responseSize{limit: min(maxResponseBytes, h.Config().MaxItemBytes())}
 }
 
+// maxResultBytes limits the encoded results for the elements of c's request, before any is built. A node
+// has room for several times fewer partitions than that lets a request name.
+func (c *Context) maxResultBytes() int64 {
+	if c.row.listeners == ControllerListener {
+		return math.MaxInt64 // a small controller must still hear of every partition of a large broker
+	}
+	if c.handlers.Config == nil {
+		return maxResponseBytes
+	}
+	const memoryPerByte = 4 // the structs, the handler's work for each, and the buffer
+	return min(maxResponseBytes, c.handlers.Config().MaxItemBytes()/memoryPerByte)
+}
+
 // add counts n bytes and reports whether the response is still within the limit.
 func (a *responseSize) add(n int) bool { return a.bytes.Add(int64(n)) <= a.limit }
 
@@ -37,8 +53,7 @@ func (a *responseSize) tooLarge() Reply {
 	return Hangup(fmt.Sprintf("response would exceed %d bytes", a.limit))
 }
 
-// elementBytes estimates the size of a response element, excluding its strings.
-const elementBytes = 64
+const elementBytes = codec.ElementBytes
 
 func textBytes(texts ...*string) (n int) {
 	for _, t := range texts {
@@ -65,6 +80,15 @@ func fetchedOffsetsBytes(g *kmsg.OffsetFetchResponseGroup) int {
 		for j := range g.Topics[i].Partitions {
 			n += elementBytes + textBytes(g.Topics[i].Partitions[j].Metadata)
 		}
+	}
+	return n
+}
+
+func describedTransactionBytes(t *kmsg.DescribeTransactionsResponseTransactionState) int {
+	const partitionBytes = 4
+	n := elementBytes + len(t.TransactionalID)
+	for i := range t.Topics {
+		n += elementBytes + len(t.Topics[i].Topic) + partitionBytes*len(t.Topics[i].Partitions)
 	}
 	return n
 }

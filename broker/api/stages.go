@@ -63,7 +63,7 @@ func decodeBody(c *Context, in inbound) (Reply, bool) {
 	if call, private := in.request.(*noderpc.Request); private {
 		err = call.ReadFrom(in.body) // codec knows only Kafka's layouts
 	} else {
-		err = codec.DecodeRequest(in.request, in.body, c.charge)
+		err = codec.DecodeRequest(in.request, in.body, c.maxResultBytes(), c.charge)
 	}
 	if err != nil {
 		return unreadable("malformed %s request, version %d: %v", c.row.name, c.Version, err), true

@@ -35,11 +35,17 @@ var (
 // records, alias body. It rejects a body that exceeds MemoryLimit or has a null in a non-nullable
 // field, which kmsg would read as empty. For a large body it passes the estimated size to charge,
 // and fails if charge returns false.
-func DecodeRequest(request kmsg.Request, body []byte, charge func(n int) bool) error {
+//
+// A handler builds a result for each element of a request, which may be a hundred times larger than
+// the element. So DecodeRequest also rejects a body whose results could exceed maxResponseBytes.
+func DecodeRequest(request kmsg.Request, body []byte, maxResponseBytes int64, charge func(n int) bool) error {
 	w := walker{b: body, limit: MemoryLimit(len(body))}
 	w.walk(layoutOf(request))
 	if w.malformed {
 		return errMalformed
+	}
+	if w.responseBytes > maxResponseBytes {
+		return fmt.Errorf("so many elements that the response could exceed %d bytes; ask for less at once", maxResponseBytes)
 	}
 	if len(body) > smallBodyBytes {
 		switch {

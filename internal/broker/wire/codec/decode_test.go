@@ -34,7 +34,7 @@ func TestDecode_Null(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			test.request.SetVersion(test.version)
-			if err := DecodeRequest(test.request, test.body, nil); (err == nil) != test.ok {
+			if err := DecodeRequest(test.request, test.body, anyResponse, nil); (err == nil) != test.ok {
 				t.Errorf("error %v, want one: %v", err, !test.ok)
 			}
 		})
@@ -66,7 +66,7 @@ func TestV33_DecodingIsBounded(t *testing.T) {
 			fresh.SetVersion(request.GetVersion())
 			layoutOf(fresh)
 			runtime.ReadMemStats(&before)
-			DecodeRequest(fresh, body, unlimited)
+			DecodeRequest(fresh, body, anyResponse, unlimited)
 			runtime.ReadMemStats(&after)
 			// kmsg's maps for tagged fields grow by doubling, which allocates about twice what is kept.
 			if spent, bound := int(after.TotalAlloc-before.TotalAlloc), 2*(decodedBase+decodedPerByte*len(body)); spent > bound {
@@ -101,10 +101,29 @@ func TestDecode_LargeHonestRequest(t *testing.T) {
 	body := request.AppendTo(nil)
 	got := kmsg.NewPtrOffsetCommitRequest()
 	got.SetVersion(9)
-	if err := DecodeRequest(got, body, unlimited); err != nil {
+	if err := DecodeRequest(got, body, anyResponse, unlimited); err != nil {
 		t.Fatal(err)
 	}
 	if !reflect.DeepEqual(got.Topics[49].Partitions[999], request.Topics[49].Partitions[999]) {
 		t.Error("decoded something else")
+	}
+}
+
+const anyResponse = 1 << 60
+
+func TestDecodeRequest_CountsTheResults(t *testing.T) {
+	topics := []kmsg.OffsetFetchRequestTopic{{Topic: "orders", Partitions: make([]int32, 10)}}
+	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{{AcknowledgeTypes: make([]int8, 1000)}}
+	for request, want := range map[kmsg.Request]int64{
+		&kmsg.OffsetFetchRequest{Version: 1, Group: "not counted", Topics: topics}: ElementBytes + 10*(ElementBytes+int64(len("orders"))),
+		&kmsg.DescribeGroupsRequest{Groups: []string{"a", "b"}}:                    2 * ElementBytes,
+		&kmsg.ShareAcknowledgeRequest{Version: 1, Topics: []kmsg.ShareAcknowledgeRequestTopic{
+			{Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{AcknowledgementBatches: batches}}},
+		}}: 3 * ElementBytes,
+	} {
+		body := request.AppendTo(nil)
+		if below, at := DecodeRequest(request, body, want-1, nil), DecodeRequest(request, body, want, nil); below == nil || at != nil {
+			t.Errorf("%T: %v below %d bytes, and %v with them", request, below, want, at)
+		}
 	}
 }

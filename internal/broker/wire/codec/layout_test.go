@@ -96,7 +96,7 @@ func TestDecode_LongText(t *testing.T) {
 			refused := func(body []byte) bool {
 				into := kmsg.RequestForKey(request.Key())
 				into.SetVersion(request.GetVersion())
-				return DecodeRequest(into, body, charge) != nil
+				return DecodeRequest(into, body, anyResponse, charge) != nil
 			}
 			text.value.SetString(longest)
 			body := request.AppendTo(nil)

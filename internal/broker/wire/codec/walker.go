@@ -4,10 +4,13 @@ import "encoding/binary"
 
 // walker validates a body against a layout and estimates what decoding it would allocate.
 type walker struct {
-	b         []byte
-	memory    int
-	limit     int
-	malformed bool // truncated, or has an invalid length or null
+	b      []byte
+	memory int
+	limit  int
+	// responseBytes estimates a response with a result for each array element so far.
+	responseBytes int64
+	depth         int  // of the arrays around the current field
+	malformed     bool // truncated, or has an invalid length or null
 }
 
 // tagMemory approximates the map entry that kmsg keeps for an unknown tagged field.
@@ -18,27 +21,36 @@ const tagMemory = 64
 // compared and not stored.
 const taggedFactor = 16
 
+// ElementBytes estimates the size of a response element, excluding its strings.
+const ElementBytes = 64
+
 func (w *walker) walk(l *layout) {
+	nameBytes := 0 // of this element's strings; the error of each of a topic's partitions may quote its name
 	for i := range l.fields {
 		f := &l.fields[i]
 		switch f.kind {
 		case fixed:
 			w.skip(f.width)
 		case stringField:
-			w.skipString(f, l.flexible)
+			n := w.skipString(f, l.flexible)
+			if w.depth > 0 {
+				nameBytes += n
+			}
 		case bytesField:
 			w.skip(w.length(f, l.flexible, 4))
 		case fixedArray:
-			n := w.array(f, l.flexible)
+			n := w.array(f, l.flexible, nameBytes)
 			w.skip(n * f.width)
 		case stringArray:
-			for n := w.array(f, l.flexible); n > 0 && w.ok(); n-- {
+			for n := w.array(f, l.flexible, nameBytes); n > 0 && w.ok(); n-- {
 				w.skipString(&wireField{}, l.flexible)
 			}
 		case structArray:
-			for n := w.array(f, l.flexible); n > 0 && w.ok(); n-- {
+			w.depth++
+			for n := w.array(f, l.flexible, nameBytes); n > 0 && w.ok(); n-- {
 				w.walk(f.element)
 			}
+			w.depth--
 		case inlineStruct:
 			w.walk(f.element)
 		case nullableStruct:
@@ -80,22 +92,26 @@ func (w *walker) skip(n int) {
 // coordinator records cannot hold one: a longer ID would be replayed as a different ID.
 const MaxStringBytes = 1<<15 - 1
 
-// skipString skips a string and counts the copy that decoding makes.
-func (w *walker) skipString(f *wireField, flexible bool) {
+// skipString skips a string, counts the copy that decoding makes, and returns its length.
+func (w *walker) skipString(f *wireField, flexible bool) int {
 	n := w.length(f, flexible, 2)
 	w.malformed = w.malformed || n > MaxStringBytes
 	w.skip(n)
 	w.memory += n + 16
+	return n
 }
 
-// array reads an array's length and counts the memory of its elements.
-func (w *walker) array(f *wireField, flexible bool) int {
+// array reads an array's length and counts the memory of its elements and the size of their results.
+func (w *walker) array(f *wireField, flexible bool, nameBytes int) int {
 	n := w.length(f, flexible, 4)
 	if n > len(w.b) {
 		w.malformed = true
 		return 0
 	}
 	w.memory += n * f.memory
+	if f.width != 1 { // single bytes, such as the types of acknowledgements, get no results
+		w.responseBytes += int64(n) * int64(ElementBytes+nameBytes)
+	}
 	return n
 }
 
