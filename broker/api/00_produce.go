@@ -185,6 +185,7 @@ func (p *produceCall) query(w *produceWrite) partition.AppendQuery {
 // written records the outcome of an append. flusher is nil unless the batch still needs its flush.
 func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result partition.AppendResult, err error) {
 	if err != nil {
+		err = p.explainGap(w, err)
 		p.fail(w.topic, w.answer, w.replica, err)
 		p.noteRefusal(w.asked, w.answer.Partition, w.batch, err)
 		w.traffic.ProduceFailed()

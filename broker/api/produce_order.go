@@ -6,8 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 )
@@ -16,6 +18,13 @@ import (
 // producer's first batch and appends the second, which was already in flight, the retry of the first
 // is out of order for ever. So after the broker has refused a batch, later ones get a retriable error
 // until the producer retries.
+//
+// The first batch may also have gone to the last leader. So for a while after an election, a producer that
+// the log does not know must send a batch with a later sequence twice. It retries in order.
+//
+// A log that knows the producer refuses the later batches itself, as out of order. librdkafka takes that
+// for a reason to start a new epoch, in which it sends its unanswered batches of all partitions again. So
+// they get the retriable error too, if the earlier batch did.
 //
 // Kafka 4.5 instead accepts only sequence 0 in an empty log. That error is fatal to librdkafka, KafkaJS
 // and aiokafka when a producer rightly continues from a log that has been deleted.
@@ -26,16 +35,43 @@ func (p *produceCall) start(w *produceWrite) record.Start {
 	if !b.HasProducerID() || b.BaseSequence() <= 0 {
 		return record.StartAnywhere
 	}
-	if r := &p.handlers.refused; r.any(p.context.NowMs) && r.precede(sequenceOf(w.asked, w.answer.Partition, b), b.BaseSequence()) {
+	refused, found := p.refusedOf(w)
+	if found && refused.precedes(b.BaseSequence()) || !found && p.followsElection(w) {
 		return record.StartLater
 	}
 	return record.StartAnywhere
 }
 
-// noteRefusal records that one partition's records, which may be malformed, were not appended.
+// refusedOf returns the batch of w's series that its producer is expected to retry.
+func (p *produceCall) refusedOf(w *produceWrite) (refusedBatch, bool) {
+	if r := &p.handlers.refused; r.any(p.context.NowMs) {
+		return r.get(sequenceOf(w.asked, w.answer.Partition, w.batch))
+	}
+	return refusedBatch{}, false
+}
+
+// followsElection reports whether an earlier batch may still be in flight to the last leader of w's partition.
+func (p *produceCall) followsElection(w *produceWrite) bool {
+	successor, ok := w.replica.(backend.Successor)
+	return ok && successor.TookOverMs() > max(p.context.NowMs-inFlightMs, 0)
+}
+
+// explainGap replaces the error of a batch that is out of order only until an earlier one is retried.
+func (p *produceCall) explainGap(w *produceWrite, err error) error {
+	if _, outOfOrder := errors.AsType[*producer.OutOfOrderSequence](err); !outOfOrder {
+		return err
+	}
+	if refused, found := p.refusedOf(w); found && refused.retriable && refused.precedes(w.batch.BaseSequence()) {
+		return producer.ErrOvertakes
+	}
+	return err
+}
+
+// noteRefusal records that one partition's records, which may be malformed, were not appended. err
+// is nil for an injected fault.
 func (p *produceCall) noteRefusal(topic *kmsg.ProduceRequestTopic, partition int32, records []byte, err error) {
 	if b := record.Batch(records); len(b) >= record.HeaderBytes && isOneBatch(b) && b.HasProducerID() {
-		p.handlers.refused.add(sequenceOf(topic, partition, b), b.BaseSequence(), errors.Is(err, producer.ErrOvertakes), p.context.NowMs)
+		p.handlers.refused.add(sequenceOf(topic, partition, b), b.BaseSequence(), err, p.context.NowMs)
 	}
 }
 
@@ -73,13 +109,15 @@ type refusedBatch struct {
 	// heldBack is the sequence of the first batch that got producer.ErrOvertakes, or record.NoSequence.
 	// Producers retry in order. If that batch comes again, the refused one has therefore been given
 	// up, or appended by another leader.
-	heldBack int32
+	heldBack  int32
+	retriable bool // the producer was told to retry the batch
 }
 
 func (r refusedBatch) precedes(sequence int32) bool { return sequence > max(r.sequence, r.heldBack) }
 
 const (
-	refusalMemoryMs = 60_000 // twice the time after which clients give up a request in flight
+	inFlightMs      = 30_000 // after which clients give up a request
+	refusalMemoryMs = 2 * inFlightMs
 	maxRefusals     = 32_768 // in each generation of refusedBatches
 )
 
@@ -113,13 +151,8 @@ func (r *refusedBatches) getLocked(key sequenceKey) (refusedBatch, bool) {
 	return refused, ok && refused.epoch == key.epoch
 }
 
-// precede reports whether the batch with this sequence would overtake a refused one.
-func (r *refusedBatches) precede(key sequenceKey, sequence int32) bool {
-	refused, ok := r.get(key)
-	return ok && refused.precedes(sequence)
-}
-
-func (r *refusedBatches) add(key sequenceKey, sequence int32, heldBack bool, nowMs int64) {
+func (r *refusedBatches) add(key sequenceKey, sequence int32, err error, nowMs int64) {
+	retriable := err == nil || kerr.IsRetriable(kerr.ErrorForCode(backend.ErrorCode(err)))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.any(nowMs) {
@@ -129,8 +162,8 @@ func (r *refusedBatches) add(key sequenceKey, sequence int32, heldBack bool, now
 	refused, ok := r.getLocked(key)
 	switch {
 	case !ok || !refused.precedes(sequence):
-		refused = refusedBatch{epoch: key.epoch, sequence: sequence, heldBack: record.NoSequence}
-	case heldBack && refused.heldBack == record.NoSequence:
+		refused = refusedBatch{epoch: key.epoch, sequence: sequence, heldBack: record.NoSequence, retriable: retriable}
+	case errors.Is(err, producer.ErrOvertakes) && refused.heldBack == record.NoSequence:
 		refused.heldBack = sequence
 	}
 	if r.newer == nil || len(r.newer) >= maxRefusals {
