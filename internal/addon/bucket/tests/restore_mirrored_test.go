@@ -3,6 +3,8 @@ package tests
 // A standby that loses the log of a mirrored topic.
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/addon/bucket/backup"
+	"sluice/internal/addon/bucket/catalog"
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/brokertest"
 	"sluice/internal/contract/mirror"
@@ -135,5 +138,49 @@ func TestMirroredLog_GetsItsMarkersFromItsSource(t *testing.T) {
 		w.steerMirror(mirror.Run)
 		w.sleep(30 * time.Second)
 		w.Equal(len(w.committed("t", 0)), "2")
+	})
+}
+
+// No leader deletes an unfinished segment by itself, so the discarded records would come back after a failover.
+func TestMirroredLog_ARepairRetiresADiscardedSegmentThatIsUnfinished(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		source := brokertest.Start(s.T, 1, broker.Config{Listen: "source:19092"})
+		source.CreateTopic("t", 1)
+		disks := machine{dir: s.TempDir(), network: source.Network}
+		w := s.start(disks)
+		w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+		w.Must(mirrors.Create(w.Context(), w.Kafka, "m", definition.Source{Seeds: source.Addresses()}, mirror.Spec{Topics: []string{"t"}}))
+		described := func() mirrors.Mirror {
+			w.sleep(30 * time.Second)
+			m, err := mirrors.Describe(w.Context(), w.Kafka, "m")
+			w.Must(err)
+			return m
+		}
+		w.Must(mirrors.Stop{Force: true}.Begin(w.Context(), w.Kafka, described()))
+		stopped := described()
+		w.fill("t", "drill")
+		announcement, uploaded := w.CommittedRecords(catalog.Topic)[:1], s.bucket.Objects()
+		segment := w.objects("t-*/0/*")
+		w.Must(mirrors.Rejoin(w.Context(), w.Kafka, stopped, nil))
+		consent := mirrors.Change{Goal: mirror.Run}
+		rejoined := described()
+		for _, loss := range rejoined.Losses() {
+			consent.Accepted = append(consent.Accepted, loss.Loss)
+		}
+		w.Must(mirrors.Alter(w.Context(), w.Kafka, rejoined, consent))
+		w.sleep(time.Minute)
+		w.Equal(w.objects("t-*/0/*"), "[]")
+
+		w = s.withoutLogs(w, disks, catalog.Topic)
+		for _, path := range segment { // as if the deletion had failed
+			w.Must(os.MkdirAll(filepath.Dir(path), 0o755))
+			w.Must(os.WriteFile(path, []byte(uploaded[path]), 0o644))
+		}
+		w.electUnclean(catalog.Topic)
+		w.appendToCatalog(announcement)
+		w.Equal(w.missing(), "catalog")
+		w.repair(true)
+		w.sleep(time.Minute)
+		w.Equal(w.objects("t-*/0/*"), "[]")
 	})
 }
