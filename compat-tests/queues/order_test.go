@@ -22,10 +22,8 @@ func TestKeyOrder(t *testing.T) {
 			t.Parallel()
 			const lock = 10 * time.Minute
 			q := newDefaultQueue(t, 1, queue.Spec{FIFO: true, Lock: lock})
+			q.joinWorkers(command, 3)
 			q.sendRounds(keys, 100, 1, 50, 1)
-			for range 3 {
-				q.startWorker(command)
-			}
 			history := q.drain(lock)
 			if err := ordertest.CheckOnceInOrder(history); err != nil || len(history) != 4*keys {
 				t.Errorf("%d runs of %d jobs: %v", len(history), 4*keys, err)
@@ -35,11 +33,12 @@ func TestKeyOrder(t *testing.T) {
 			t.Parallel()
 			const lock = 2 * time.Second
 			q := newDefaultQueue(t, 1, queue.Spec{FIFO: true, Lock: lock, MaxDeliveries: queue.Unlimited})
+			q.joinWorkers(command, 2)
+			q.workers[1].Pause()
 			q.sendRounds(keys, 400, 1)
-			q.startWorker(command)
 			// The second worker gets expired jobs, and is still running them when the first accepts them.
-			sluicetest.Until(t, patience, "half of the first poll", func() bool { return strings.Count(q.workers[0].Output(), "ran ") > keys/2 })
-			q.startWorker(command)
+			sluicetest.Until(t, patience, "expired locks", func() bool { return strings.Count(q.workers[0].Output(), "ran ") > keys/4 })
+			q.workers[1].Resume()
 			history := q.drain(lock)
 			t.Logf("%d runs of %d jobs", len(history), 2*keys)
 			if err := ordertest.CheckLateAcceptances(history); err != nil {
@@ -50,6 +49,18 @@ func TestKeyOrder(t *testing.T) {
 			}
 		})
 	}
+}
+
+// joinWorkers starts workers and waits until they are members, so that the time that a process needs
+// to start does not decide which jobs it gets.
+func (q *defaultQueue) joinWorkers(command []string, count int) {
+	for range count {
+		q.startWorker(command)
+	}
+	sluicetest.Until(q.t, 5*patience, "the workers' joins", func() bool {
+		d, err := q.queues.Describe(q.t.Context(), "q")
+		return err == nil && d.Consumers == count
+	})
 }
 
 // sendRounds sends each key a job of each duration.
