@@ -77,6 +77,35 @@ func TestLate_AHungWorkerDelaysAKeyByOnePoll(t *testing.T) {
 	m.wantTake("a", "[{{1 1} 1}]")
 }
 
+// Without a delivery limit, the poll would otherwise be late for ever.
+func TestLate_BesideAHungWorkerAcceptedJobsComeInSmallerPolls(t *testing.T) {
+	for ackType, want := range map[int8]string{delivery.Accept: "[{{0 1} 4}]", delivery.Release: "[{{0 3} 4}]"} {
+		m := newOverdueWithKeys(t, []byte("a"), []byte("b"), []byte("c"), []byte("d"))
+		m.rules.DeliveryLimit = delivery.Unlimited
+		m.take("hung", 4)
+		m.pass(100)
+		for _, want := range []string{"[{{0 3} 3}]", want} {
+			if err := m.answer("a", 0, ackType, ackType, ackType, ackType); !errors.Is(err, delivery.ErrLate) {
+				t.Fatal(err)
+			}
+			m.pass(0)
+			m.pass(1000)
+			m.wantTake("a", want)
+			m.pass(100)
+		}
+	}
+}
+
+func TestLate_ARejectionOverridesAnAwaitedAcceptance(t *testing.T) {
+	m := newOverdueWithKeys(t, key)
+	m.take("b", 1)
+	m.acceptInVain("a", 0)
+	m.ack("b", 0, delivery.Reject)
+	if !m.q.Dying() {
+		t.Error("the job gets no dead letter")
+	}
+}
+
 func TestLate_NothingWaitsForAWorkerThatHasGone(t *testing.T) {
 	m := newOverdueWithKeys(t, key)
 	m.take("b", 1)
