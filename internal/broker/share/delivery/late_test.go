@@ -106,6 +106,17 @@ func TestLate_ARejectionOverridesAnAwaitedAcceptance(t *testing.T) {
 	}
 }
 
+func TestLate_ADeliveryThatIsNeverAnsweredDoesNotProlongTheWait(t *testing.T) {
+	m := newOverdueWithKeys(t, key)
+	m.pass(10_000)
+	m.wantTake("a", "[{{0 0} 2}]")
+	m.pass(150)
+	m.acceptInVain("a", 0)
+	m.pass(0)
+	m.pass(250) // the poll's time, and one lock's
+	m.wantTake("a", "[{{0 0} 3}]")
+}
+
 func TestLate_NothingWaitsForAWorkerThatHasGone(t *testing.T) {
 	m := newOverdueWithKeys(t, key)
 	m.take("b", 1)
