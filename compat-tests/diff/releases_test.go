@@ -24,8 +24,8 @@ var (
 	writeReleases = flag.Bool("write-releases", false, "rewrite the lists of differences in testdata")
 )
 
-// startRelease starts a release of Kafka, and Sluice with --kafka-version.
-func startRelease(t *testing.T, version string) [2]string {
+// useRelease makes startKafka start a release, and startSluice pass it to --kafka-version.
+func useRelease(t *testing.T, version string) {
 	t.Helper()
 	if !*releases {
 		t.Skip("run with -releases: make test-full PART=kafka-versions")
@@ -33,19 +33,27 @@ func startRelease(t *testing.T, version string) [2]string {
 	t.Setenv("KAFKA_REF_VERSION", version)
 	release = version
 	t.Cleanup(func() { release = "" })
-	undoProfile := func(_, _ string) []string { return []string{"log.segment.delete.delay.ms=60000"} }
+}
+
+func undoProfile(_, _ string) []string { return []string{"log.segment.delete.delay.ms=60000"} }
+
+// startRelease starts a release of Kafka, and Sluice with --kafka-version.
+func startRelease(t *testing.T, version string) [2]string {
+	t.Helper()
+	useRelease(t, version)
 	addresses := [2]string{startKafka(t, "", undoProfile), startSluice(t, undoProfile)}
 	learnServed(t, addresses)
 	return addresses
 }
 
-// TestReleases_Table checks every row of internal/contract/kafkaversion against a running broker: the APIs, the
-// features, and the names and defaults of the configs.
+// TestReleases_Table checks every row of internal/contract/kafkaversion against what that release of Kafka
+// was recorded to offer: the APIs, the features, and the names and defaults of the configs.
 func TestReleases_Table(t *testing.T) {
-	for _, version := range strings.Fields("2.8.2 3.0.2 3.1.2 3.2.3 3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.0 4.1.0 4.2.0 4.3.1 4.4.0") {
+	recorded := readOffers(t)
+	for _, version := range kafkaReleases {
 		t.Run(version, func(t *testing.T) {
-			addresses := startRelease(t, version)
-			kafka, sluice := offered(t, addresses[0]), offered(t, addresses[1])
+			useRelease(t, version)
+			kafka, sluice := recorded[version], offered(t, startSluice(t, undoProfile))
 			all := maps.Clone(kafka)
 			maps.Copy(all, sluice)
 			var lines []string
@@ -71,6 +79,7 @@ func orNone(text string) string {
 // offered returns a broker's APIs, features and configs, by a name that says which of them each is.
 func offered(t *testing.T, address string) map[string]string {
 	t.Helper()
+	learnServed(t, [2]string{address, address})
 	c := &conn{address: address}
 	defer c.close()
 	call := func(req kmsg.Request, version int16) kmsg.Response {
