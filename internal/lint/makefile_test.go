@@ -52,7 +52,7 @@ func TestParts_RunEveryCompatPackage(t *testing.T) {
 // calls, would never run.
 func TestParts_HaveATierThatRuns(t *testing.T) {
 	table := repositoryFile(t, partsTable)
-	tiered := captures(partName+`\(\) \{ # (?:ci|full|piece|manual): `, table)
+	tiered := captures(partName+`\(\) \{ # (?:ci|full|sweep|piece|manual): `, table)
 	if all := captures(partName, table); len(all) == 0 || !slices.Equal(all, tiered) {
 		t.Errorf("the parts are %q, but those with a tier are %q", all, tiered)
 	}
