@@ -21,8 +21,9 @@ import (
 // It prints "read KEY" for each record that it consumes. It reads these commands from its standard
 // input, and prints "ok" or "failed REASON" when one has completed:
 //
-//	send FIRST COUNT BYTES   random values with the keys from FIRST on, each to partition KEY % PARTITIONS
-//	begin, commit, abort     a transaction
+//	start FIRST COUNT BYTES   sends random values with the keys from FIRST on, each to partition KEY % PARTITIONS
+//	wait                      waits for the records of the start commands since the last wait
+//	begin, commit, abort      a transaction
 var libraries = []client{
 	javaProgram("java", "Events", "4.4.0", "1.7.36"),
 	installedAs("confluent-kafka", "librdkafka", "confluent_events.py"),
@@ -62,7 +63,7 @@ type application struct {
 	read    sync.Map   // the keys that the consumer has printed
 
 	transactional bool
-	// allowed is the outcome on Kafka. It is empty before the event, and while recording.
+	// allowed has the symptoms of knownSymptoms. It is empty before the event, and while recording.
 	allowed outcome
 	// hung is set once a command gets no reply. A late reply would be taken for the next command's.
 	hung    bool
@@ -70,6 +71,7 @@ type application struct {
 	// The log must have each key of acknowledged, and no key of withdrawn, which were rejected or
 	// aborted. The keys of other failed writes are in neither.
 	acknowledged, withdrawn []string
+	inFlight                []string // keys that were started, and for which the next write waits too
 	skippable               []string // keys written before the consumer found its position in a new log
 	outcome                 outcome  // the symptoms so far
 }
@@ -138,9 +140,9 @@ func (a *application) do(commands ...string) error {
 	return nil
 }
 
-// newRecords returns unused keys, and the command that sends them.
+// newRecords returns unused keys, and the command that starts to send them.
 func (a *application) newRecords(count, bytes int) (keys []string, send string) {
-	send = fmt.Sprintf("send %d %d %d", a.nextKey, count, bytes)
+	send = fmt.Sprintf("start %d %d %d", a.nextKey, count, bytes)
 	for range count {
 		keys = append(keys, fmt.Sprint(a.nextKey))
 		a.nextKey++
@@ -151,15 +153,56 @@ func (a *application) newRecords(count, bytes int) (keys []string, send string) 
 // write produces valid records, and reports whether all were acknowledged.
 func (a *application) write(count, bytes int) bool {
 	keys, send := a.newRecords(count, bytes)
-	commands := []string{send}
+	keys = append(keys, a.inFlight...)
+	a.inFlight = nil
+	commands := []string{send, "wait"}
 	if a.transactional {
-		commands = []string{"begin", send, "commit"}
+		commands = []string{"begin", send, "wait", "commit"}
 	}
 	if err := a.do(commands...); err != nil {
 		a.note(writeFails, err)
 		return false
 	}
 	a.acknowledged = append(a.acknowledged, keys...)
+	return true
+}
+
+// pipelining has the libraries that send a partition's next batch before they have the response to the last.
+var pipelining = []string{"java", "librdkafka", "franz-go"}
+
+// sendAhead starts several writes to each partition while their responses are lost. It returns when the
+// broker has stored as many as the library sends ahead, which the consumer shows by reading them.
+func (a *application) sendAhead(partitions int) {
+	const writes = 3
+	for i := range writes {
+		keys, send := a.newRecords(partitions, smallValue)
+		a.inFlight = append(a.inFlight, keys...)
+		if err := a.do(send); err != nil {
+			a.t.Errorf("%s: %v", a.Name, err)
+		}
+		if i > 0 && !slices.Contains(pipelining, strings.TrimSuffix(a.Name, "-848")) {
+			continue
+		}
+		// A write can take several of the five requests that may be in flight, so the last one may stay unsent.
+		limit := patience
+		if i == writes-1 {
+			limit = time.Second
+		}
+		stored := func() bool { return slices.ContainsFunc(keys, func(key string) bool { return a.hasRead(key) }) }
+		if !within(limit, stored) && limit == patience {
+			a.t.Errorf("%s has only %d writes in flight", a.Name, i)
+		}
+	}
+}
+
+// within reports whether a condition comes true before the limit.
+func within(limit time.Duration, condition func() bool) bool {
+	deadline := time.Now().Add(limit)
+	for poll := time.Tick(20 * time.Millisecond); !condition(); <-poll {
+		if time.Now().After(deadline) {
+			return false
+		}
+	}
 	return true
 }
 
@@ -183,16 +226,8 @@ func (a *application) keepWriting(count int) {
 
 // awaitRead notes a stop unless the consumer reads the keys.
 func (a *application) awaitRead(keys []string) {
-	deadline := time.Now().Add(a.limit(consumerStops))
-	poll := time.Tick(20 * time.Millisecond)
-	for _, key := range keys {
-		for !a.hasRead(key) {
-			if time.Now().After(deadline) {
-				a.note(consumerStops, "it has not read key "+key)
-				return
-			}
-			<-poll
-		}
+	if !within(a.limit(consumerStops), func() bool { return a.hasRead(keys...) }) {
+		a.note(consumerStops, "it has not read all keys up to "+keys[len(keys)-1])
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ type deployment struct {
 	event
 	t            *testing.T
 	brokers      []sluicetest.Broker
+	relays       []*relay // one for each broker, if the event interrupts them
 	bootstrap    []string
 	topics       []string // one for each application, and otherTopic
 	applications []*application
@@ -74,11 +76,31 @@ func newBrokers(t *testing.T, e event) (brokers []sluicetest.Broker) {
 	return brokers
 }
 
+// advertise makes a broker that has not started yet send its clients to another address.
+func advertise(t *testing.T, b sluicetest.Broker, address string) {
+	setting := "advertised.listeners=PLAINTEXT://" + address
+	switch b := b.(type) {
+	case *sluicetest.Process:
+		b.Args = append(b.Args, "--set", setting)
+	case *sluicetest.Kafka:
+		properties, err := os.ReadFile(b.Config)
+		check(t, err)
+		check(t, os.WriteFile(b.Config, fmt.Appendln(properties, setting), 0o644))
+	}
+}
+
 // deploy returns when each application has written and read records of every partition.
 func deploy(t *testing.T, e event) *deployment {
 	d := &deployment{event: e, t: t, brokers: newBrokers(t, e), topics: []string{otherTopic}}
 	for _, b := range d.brokers {
-		d.bootstrap = append(d.bootstrap, b.Bootstrap())
+		address := b.Bootstrap()
+		if e.interrupts {
+			r := newRelay(t, address)
+			advertise(t, b, r.address)
+			d.relays = append(d.relays, r)
+			address = r.address
+		}
+		d.bootstrap = append(d.bootstrap, address)
 	}
 	for _, c := range d.libraries() {
 		d.topics = append(d.topics, c.name)
@@ -114,7 +136,23 @@ func together[T any](items []T, f func(T)) {
 
 func (d *deployment) each(f func(*application)) { together(d.applications, f) }
 
-func (d *deployment) stopBrokers() { together(d.brokers, sluicetest.Broker.Stop) }
+// loseResponses leaves each producer with stored batches for which it will get no response.
+func (d *deployment) loseResponses() {
+	together(d.relays, func(r *relay) { r.losing.Store(true) })
+	d.each(func(a *application) { a.sendAhead(d.partitions) })
+	together(d.relays, func(r *relay) { r.losing.Store(false) })
+}
+
+// endBrokers stops or kills them.
+func (d *deployment) endBrokers(end func(sluicetest.Broker)) {
+	together(d.relays, (*relay).refuse)
+	together(d.brokers, end)
+}
+
+func (d *deployment) resumeBroker() {
+	d.brokers[0].Resume()
+	d.relays[0].cut()
+}
 
 func (d *deployment) startBrokers() {
 	for _, b := range d.brokers {
@@ -122,6 +160,9 @@ func (d *deployment) startBrokers() {
 	}
 	for _, b := range d.brokers {
 		b.WaitReady()
+	}
+	for _, r := range d.relays {
+		r.listen()
 	}
 }
 

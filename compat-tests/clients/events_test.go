@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/compat-tests/sluicetest"
 )
 
 var (
@@ -29,24 +31,24 @@ type event struct {
 	transactional bool               // the producers write in transactions
 	groups        bool               // it affects the members of groups, so the libraries also run with KIP-848
 	newClusterID  bool               // a broker that has lost its data gets another cluster ID
-	spared        []string           // libraries that must have no symptom, although they have some on Kafka
+	interrupts    bool               // it stops or pauses the brokers, which first store batches whose responses are lost
 	partitions    int                // of each topic; 3 by default
 	configs       map[string]*string // of each topic
 }
 
 var events = []event{
-	{name: "restart", happen: restart, groups: true},
-	{name: "restart-without-data", happen: restartWithoutData, groups: true, spared: []string{"java-848"}},
+	{name: "restart", happen: restart, interrupts: true, groups: true},
+	{name: "restart-without-data", happen: restartWithoutData, interrupts: true, groups: true},
 	{name: "recreated-topic", happen: recreateTopics},
 	{name: "emptied-topic", happen: emptyTopics},
 	{name: "rejected-record", happen: sendLargeRecord, configs: map[string]*string{"max.message.bytes": new("100000")}},
 	{name: "abort", happen: abort, transactional: true},
-	{name: "new-cluster", happen: restartWithoutData, long: true, groups: true, newClusterID: true, spared: []string{"java-848"}},
-	{name: "crash", happen: crash, long: true},
-	{name: "all-nodes-stop", happen: restart, long: true, cluster: true},
-	{name: "broker-pause", happen: pauseBroker, long: true},
+	{name: "new-cluster", happen: restartWithoutData, interrupts: true, long: true, groups: true, newClusterID: true},
+	{name: "crash", happen: crash, interrupts: true, long: true},
+	{name: "all-nodes-stop", happen: restart, interrupts: true, long: true, cluster: true},
+	{name: "broker-pause", happen: pauseBroker, interrupts: true, long: true},
 	{name: "client-pause", happen: pauseClients, long: true, groups: true},
-	{name: "backlog", happen: backlog, long: true, partitions: 100, under: smallContainer},
+	{name: "backlog", happen: backlog, interrupts: true, long: true, partitions: 100, under: smallContainer},
 }
 
 // libraries returns those that go through the event.
@@ -56,7 +58,7 @@ func (e event) libraries() []client {
 
 const smallValue = 100 // bytes
 
-// TestEvents checks that no event gives a long-lived client a symptom that it does not have on Kafka.
+// TestEvents checks that no event gives a long-lived client a symptom, apart from knownSymptoms.
 func TestEvents(t *testing.T) {
 	skipUnasked(t, "events")
 	for _, c := range libraries {
@@ -72,17 +74,23 @@ func TestEvents(t *testing.T) {
 			t.Parallel()
 			d := deploy(t, e)
 			for _, a := range d.applications {
-				if !*record && !slices.Contains(e.spared, a.Name) {
-					a.allowed = kafka.get(t, e.name, a.Name)
+				if !*record {
+					a.allowed = knownOutcome(e.name, a.Name)
 				}
+			}
+			if e.interrupts {
+				d.loseResponses()
 			}
 			e.happen(d)
 			d.examine()
 			for _, a := range d.applications {
 				if *record {
 					kafka.add(t, e.name, a.Name, a.outcome)
-				} else if slices.ContainsFunc(a.outcome, func(s symptom) bool { return !slices.Contains(a.allowed, s) }) {
-					t.Errorf("%s has %v, but may have only %v", a.Name, a.outcome, a.allowed)
+					continue
+				}
+				onKafka := kafka.get(t, e.name, a.Name)
+				if slices.ContainsFunc(a.outcome, func(s symptom) bool { return !slices.Contains(a.allowed, s) }) {
+					t.Errorf("%s has %v, but may have only %v; on Kafka it has %v", a.Name, a.outcome, a.allowed, onKafka)
 				}
 			}
 		})
@@ -90,12 +98,12 @@ func TestEvents(t *testing.T) {
 }
 
 func restart(d *deployment) {
-	d.stopBrokers()
+	d.endBrokers(sluicetest.Broker.Stop)
 	d.startBrokers()
 }
 
 func restartWithoutData(d *deployment) {
-	d.stopBrokers()
+	d.endBrokers(sluicetest.Broker.Stop)
 	d.replaceTopics(func() {
 		d.brokers[0].Erase()
 		d.startBrokers()
@@ -131,7 +139,7 @@ func sendLargeRecord(d *deployment) {
 	d.each(func(a *application) {
 		keys, send := a.newRecords(1, 200_000)
 		a.withdrawn = keys
-		if err := a.do(send); err == nil {
+		if err := a.do(send, "wait"); err == nil {
 			d.t.Errorf("%s got no error for the large record", a.Name)
 		}
 	})
@@ -141,7 +149,7 @@ func abort(d *deployment) {
 	d.each(func(a *application) {
 		keys, send := a.newRecords(d.partitions, smallValue)
 		a.withdrawn = keys
-		if err := a.do("begin", send, "abort"); err != nil {
+		if err := a.do("begin", send, "wait", "abort"); err != nil {
 			a.note(writeFails, err)
 		}
 	})
@@ -150,14 +158,14 @@ func abort(d *deployment) {
 // crash kills the broker while the producers wait for its responses.
 func crash(d *deployment) {
 	d.stallWrites(d.partitions, smallValue, time.Second, func() {
-		d.brokers[0].Kill()
+		d.endBrokers(sluicetest.Broker.Kill)
 		d.startBrokers()
 	})
 }
 
 // pauseBroker outlasts the request timeout of most libraries, so the broker gets their batches twice.
 func pauseBroker(d *deployment) {
-	d.stallWrites(d.partitions, smallValue, 35*time.Second, d.brokers[0].Resume)
+	d.stallWrites(d.partitions, smallValue, 35*time.Second, d.resumeBroker)
 }
 
 // pauseClients outlasts the session timeout of every library.
@@ -170,7 +178,7 @@ func pauseClients(d *deployment) {
 // backlog gives each producer nearly a megabyte for each partition. With so few records, franz-go
 // buffers them all before it sends any, and then sends one request of 90 MB.
 func backlog(d *deployment) {
-	d.stallWrites(d.partitions, 900_000, 5*time.Second, d.brokers[0].Resume)
+	d.stallWrites(d.partitions, 900_000, 5*time.Second, d.resumeBroker)
 }
 
 // stallWrites has each application write to a paused broker, and calls end after the duration.

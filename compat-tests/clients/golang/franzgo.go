@@ -35,7 +35,11 @@ func startFranzGo() commands {
 		return &kgo.Record{Topic: topic, Partition: partition, Key: key, Value: value}
 	}
 	return commands{
-		"send":   func() error { return producer.ProduceSync(ctx, scanRecords(newRecord)...).FirstErr() },
+		"start": func() error {
+			records := scanRecords(newRecord)
+			return start(func() error { return producer.ProduceSync(ctx, records...).FirstErr() })
+		},
+		"wait":   wait,
 		"begin":  producer.BeginTransaction,
 		"commit": func() error { return producer.EndTransaction(ctx, kgo.TryCommit) },
 		"abort":  func() error { return producer.EndTransaction(ctx, kgo.TryAbort) },

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"log"
@@ -37,7 +38,26 @@ func main() {
 	}
 }
 
-// scanRecords reads the arguments of a send command, and returns its records.
+// started has a channel for the result of each start command since the last wait.
+var started []chan error
+
+// start runs send in the background.
+func start(send func() error) error {
+	result := make(chan error, 1)
+	started = append(started, result)
+	go func() { result <- send() }()
+	return nil
+}
+
+func wait() (first error) {
+	for _, result := range started {
+		first = cmp.Or(first, <-result)
+	}
+	started = nil
+	return first
+}
+
+// scanRecords reads the arguments of a start command, and returns its records.
 func scanRecords[R any](newRecord func(partition int32, key, value []byte) R) []R {
 	var first, count, size int
 	must(fmt.Scan(&first, &count, &size))

@@ -36,14 +36,20 @@ func startSarama() commands {
 	newRecord := func(partition int32, key, value []byte) *sarama.ProducerMessage {
 		return &sarama.ProducerMessage{Topic: topic, Partition: partition, Key: sarama.ByteEncoder(key), Value: sarama.ByteEncoder(value)}
 	}
-	send := func() error {
-		err := producer.SendMessages(scanRecords(newRecord))
+	send := func(records []*sarama.ProducerMessage) error {
+		err := producer.SendMessages(records)
 		if each, ok := errors.AsType[sarama.ProducerErrors](err); ok {
 			return each[0] // the list's own message has no cause
 		}
 		return err
 	}
-	return commands{"send": send, "begin": producer.BeginTxn, "commit": producer.CommitTxn, "abort": producer.AbortTxn}
+	return commands{
+		"start": func() error {
+			records := scanRecords(newRecord)
+			return start(func() error { return send(records) })
+		},
+		"wait": wait, "begin": producer.BeginTxn, "commit": producer.CommitTxn, "abort": producer.AbortTxn,
+	}
 }
 
 type saramaHandler struct{}

@@ -21,6 +21,7 @@ public class Events {
     static final String TOPIC = System.getenv("TOPIC");
     static final String TRANSACTIONAL_ID = System.getenv("TRANSACTIONAL_ID");
     static final int PARTITIONS = Integer.parseInt(System.getenv("PARTITIONS"));
+    static final List<Future<?>> RESULTS = new ArrayList<>();
 
     static void consume() {
         Map<String, Object> config = Map.of("bootstrap.servers", BOOTSTRAP, "group.id", TOPIC,
@@ -37,13 +38,17 @@ public class Events {
         }
     }
 
-    static void send(KafkaProducer<String, byte[]> producer, int first, int count, int size) throws Exception {
-        var results = new ArrayList<Future<?>>();
+    static void start(KafkaProducer<String, byte[]> producer, int first, int count, int size) {
         for (int key = first; key < first + count; key++) {
             var value = new byte[size];
             new Random().nextBytes(value);
-            results.add(producer.send(new ProducerRecord<>(TOPIC, key % PARTITIONS, String.valueOf(key), value)));
+            RESULTS.add(producer.send(new ProducerRecord<>(TOPIC, key % PARTITIONS, String.valueOf(key), value)));
         }
+    }
+
+    static void await(KafkaProducer<String, byte[]> producer) throws Exception {
+        var results = List.copyOf(RESULTS);
+        RESULTS.clear();
         producer.flush();
         for (var result : results) {
             result.get();
@@ -64,7 +69,8 @@ public class Events {
         while (input.hasNext()) {
             try {
                 switch (input.next()) {
-                    case "send" -> send(producer, input.nextInt(), input.nextInt(), input.nextInt());
+                    case "start" -> start(producer, input.nextInt(), input.nextInt(), input.nextInt());
+                    case "wait" -> await(producer);
                     case "begin" -> producer.beginTransaction();
                     case "commit" -> producer.commitTransaction();
                     case "abort" -> producer.abortTransaction();

@@ -31,8 +31,16 @@ async function send(first, count, size) {
   }
 }
 
+// A send begins when the one before has ended: KafkaJS takes back the sequences of a failed attempt,
+// so a concurrent send would get them.
+let sending = Promise.resolve()
+
 const commands = {
-  send,
+  start: (...args) => {
+    sending = sending.then(() => send(...args))
+    sending.catch(() => {}) // wait reports it
+  },
+  wait: () => sending.finally(() => { sending = Promise.resolve() }),
   begin: async () => { transaction = await producer.transaction() },
   commit: () => transaction.commit(),
   abort: () => transaction.abort(),

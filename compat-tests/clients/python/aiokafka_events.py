@@ -27,18 +27,24 @@ async def consume():
 
 
 async def main():
-    async def send(first, count, size):
-        results = [
-            await producer.send(TOPIC, os.urandom(size), str(key).encode(), key % PARTITIONS)
-            for key in range(first, first + count)
-        ]
-        await asyncio.gather(*results)
+    results = []
+
+    async def start(first, count, size):
+        for key in range(first, first + count):
+            results.append(await producer.send(TOPIC, os.urandom(size), str(key).encode(), key % PARTITIONS))
+
+    async def wait():
+        try:
+            await asyncio.gather(*results)
+        finally:
+            results.clear()
 
     producer = AIOKafkaProducer(bootstrap_servers=BOOTSTRAP, enable_idempotence=True, transactional_id=TRANSACTIONAL_ID)
     await producer.start()
     consuming = asyncio.create_task(consume())
     commands = {
-        "send": send,
+        "start": start,
+        "wait": wait,
         "begin": producer.begin_transaction,
         "commit": producer.commit_transaction,
         "abort": producer.abort_transaction,

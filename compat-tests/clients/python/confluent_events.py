@@ -32,23 +32,28 @@ def consume():
             report(f"read {message.key().decode()}")
 
 
-def send(first, count, size):
-    results = []
+def start(first, count, size):
     for key in range(first, first + count):
         producer.produce(TOPIC, os.urandom(size), str(key), key % PARTITIONS, lambda error, _: results.append(error))
-    while len(results) < count:
+
+
+def wait():
+    while len(producer) > 0:
         producer.poll(1)
-    for error in results:
-        if error:
-            raise KafkaException(error)
+    errors = [error for error in results if error]
+    results.clear()
+    if errors:
+        raise KafkaException(errors[0])
 
 
+results = []
 producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "transactional.id": TRANSACTIONAL_ID})
 if TRANSACTIONAL_ID:
     producer.init_transactions()
 threading.Thread(target=consume, daemon=True).start()
 commands = {
-    "send": send,
+    "start": start,
+    "wait": wait,
     "begin": producer.begin_transaction,
     "commit": producer.commit_transaction,
     "abort": producer.abort_transaction,
