@@ -77,6 +77,8 @@ func (t *tally) addUnpassed(outcome, category string) string {
 
 // reportData is the input of the templates.
 type reportData struct {
+	races races
+
 	Upstream, Own suiteGroup
 	Suites        []*suiteRow
 	// Unpassed has one row for each counted test that is not a pass.
@@ -130,7 +132,11 @@ func readReportData(here string) (*reportData, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &reportData{}
+	races, err := readRaces(here)
+	if err != nil {
+		return nil, err
+	}
+	d := &reportData{races: races}
 	for i := range table {
 		switch k, err := readKept(here, &table[i]); {
 		case errors.Is(err, os.ErrNotExist):
@@ -178,6 +184,9 @@ func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 			continue
 		}
 		category, reason := expectation(entries, k.ours.suite, test)
+		if outcome == flaky {
+			reason = cmp.Or(reason, d.races.of(test))
+		}
 		group.addUnpassed(outcome, category)
 		shown := row.addUnpassed(outcome, category)
 		d.Unpassed = append(d.Unpassed, unpassedRow{Suite: s.client, Test: test, Outcome: shown, Reason: reason})
