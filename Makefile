@@ -90,8 +90,12 @@ RACE_PACKAGES := ./...
 # The packages that import sync or context, and those whose tests start whole brokers.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
 WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/internal\/brokertest/ { print $$1 }')
-# Whole brokers are slow under the race detector, so CI starts only those of one package.
-RACE_SHORT_PACKAGES = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT)) ./broker/internal/tests
+# Whole brokers link every add-on, and are slow under the race detector. So CI checks the broker's own
+# concurrent packages, and a release also the other ones and the whole brokers of one package.
+RACE_PLAIN = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT))
+OUTSIDE_BROKER = $(addprefix $(shell go list -m)/,cmd/% examples/% internal/addon/% internal/assembly% internal/client%)
+RACE_SHORT_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(RACE_PLAIN))
+RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests
 # By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.
 race: export GORACE ?= atexit_sleep_ms=0
 .PHONY: race
