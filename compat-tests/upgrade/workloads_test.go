@@ -195,6 +195,7 @@ func idempotence(c *cluster) func() {
 	return func() {
 		send(5, kerr.OutOfOrderSequenceNumber)
 		send(1, nil) // A retry is acknowledged and not appended.
+		send(0, nil) // So is that of an earlier batch, which a snapshot before format version 7 lacks.
 		send(2, nil)
 		c.wantCommitted(topic, "sequence=0 sequence=1 sequence=2")
 		if next, _, err := c.newClient().ProducerID(c.t.Context()); err != nil || next <= id {
