@@ -19,8 +19,8 @@ import (
 // is out of order for ever. So after the broker has refused a batch, later ones get a retriable error
 // until the producer retries.
 //
-// The first batch may also have gone to the last leader. So for a while after an election, a producer that
-// the log does not know must send a batch with a later sequence twice. It retries in order.
+// If the first batch has gone to the last leader, the broker cannot tell the second from that of an expired
+// producer. It accepts it, because KafkaJS loses and repeats records when some partitions refuse a request.
 //
 // A log that knows the producer refuses the later batches itself, as out of order. librdkafka takes that
 // for a reason to start a new epoch, in which it sends its unanswered batches of all partitions again. So
@@ -35,8 +35,7 @@ func (p *produceCall) start(w *produceWrite) record.Start {
 	if !b.HasProducerID() || b.BaseSequence() <= 0 {
 		return record.StartAnywhere
 	}
-	refused, found := p.refusedOf(w)
-	if found && refused.precedes(b.BaseSequence()) || !found && p.followsElection(w) {
+	if refused, found := p.refusedOf(w); found && refused.precedes(b.BaseSequence()) {
 		return record.StartLater
 	}
 	return record.StartAnywhere
@@ -48,12 +47,6 @@ func (p *produceCall) refusedOf(w *produceWrite) (refusedBatch, bool) {
 		return r.get(sequenceOf(w.asked, w.answer.Partition, w.batch))
 	}
 	return refusedBatch{}, false
-}
-
-// followsElection reports whether an earlier batch may still be in flight to the last leader of w's partition.
-func (p *produceCall) followsElection(w *produceWrite) bool {
-	successor, ok := w.replica.(backend.Successor)
-	return ok && successor.TookOverMs() > max(p.context.NowMs-inFlightMs, 0)
 }
 
 // explainGap replaces the error of a batch that is out of order only until an earlier one is retried.
@@ -116,8 +109,7 @@ type refusedBatch struct {
 func (r refusedBatch) precedes(sequence int32) bool { return sequence > max(r.sequence, r.heldBack) }
 
 const (
-	inFlightMs      = 30_000 // after which clients give up a request
-	refusalMemoryMs = 2 * inFlightMs
+	refusalMemoryMs = 60_000 // twice the time after which clients give up a request in flight
 	maxRefusals     = 32_768 // in each generation of refusedBatches
 )
 

@@ -178,7 +178,6 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 	r.advanceLocked(r.config.Load(), nowMs)
 	r.role.Store(&role{
 		leader: registration.Leader, leaderEpoch: p.LeaderEpoch, epochStartOffset: state.EpochStartOffset(),
-		tookOverMs: r.tookOverMs(registration.Leader, p, nowMs),
 	})
 	r.writer.Unlock()
 	r.review(nowMs)

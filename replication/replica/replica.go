@@ -57,23 +57,7 @@ type role struct {
 	leader           partition.BrokerID
 	leaderEpoch      record.LeaderEpoch
 	epochStartOffset int64
-	tookOverMs       int64 // when this broker became the leader after another may have been; 0 if it has not
 	gone             error // returned to callers once the replica is deleted or offline
-}
-
-// TookOverMs returns the time at which this broker became the leader of a partition that another broker may
-// have led before, or 0.
-func (r *Replica) TookOverMs() int64 { return r.role.Load().tookOverMs }
-
-// tookOverMs returns that field for the role that follows the present one.
-func (r *Replica) tookOverMs(leader partition.BrokerID, p *metadata.Partition, nowMs int64) int64 {
-	switch present := r.role.Load(); {
-	case leader != r.set.nodeID() || p.LeaderEpoch == 0 || len(p.Replicas) == 1:
-		return 0
-	case present.leader == leader:
-		return present.tookOverMs
-	}
-	return nowMs
 }
 
 // stored is a log and its log directory.

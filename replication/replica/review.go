@@ -150,7 +150,7 @@ func (r *Replica) leadLocked(s *suspect, nowMs int64) error {
 	r.log().AssignEpochStart(epoch, end)
 	r.advanceLocked(r.config.Load(), nowMs)
 	// Readers take no lock, so the role is published after the epoch and the high watermark.
-	r.role.Store(&role{leader: r.set.nodeID(), leaderEpoch: epoch, epochStartOffset: end, tookOverMs: r.tookOverMs(r.set.nodeID(), s.partition, nowMs)})
+	r.role.Store(&role{leader: r.set.nodeID(), leaderEpoch: epoch, epochStartOffset: end})
 	return nil
 }
 

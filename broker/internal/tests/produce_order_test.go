@@ -99,31 +99,15 @@ func TestFirstBatch_IsNotOvertakenInALogWithRecords(t *testing.T) {
 	}, "default.replication.factor=3")
 }
 
-// The Java client sends the second batch to the new leader while the old one still has the first.
-func TestFirstBatch_IsNotOvertakenOnTheNextLeader(t *testing.T) {
+// An expired producer continues with its next sequence. KafkaJS would lose and repeat records after a refusal.
+func TestFirstBatch_OfAnUnknownProducerIsAcceptedAfterAnElection(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 		c.CreateTopic("t", 1)
 		leadOn(c, 2)
-		known := brokertest.NewSequencer(c)
-		known.SendSequence(2, 0, nil)
 		leadOn(c, 3)
-		s := brokertest.NewSequencer(c)
-		s.SendSequence(2, 0, kerr.NotLeaderForPartition)
-		s.SendSequence(3, 1, kerr.NotEnoughReplicas)
-		s.SendSequence(3, 2, kerr.NotEnoughReplicas)
-		for sequence := range int32(3) {
-			s.SendSequence(3, sequence, nil)
-		}
-
-		known.SendSequence(3, 1, nil)
-		brokertest.NewSequencer(c).SendSequence(3, 0, nil)
-		expired := brokertest.NewSequencer(c)
-		expired.SendSequence(3, 7, kerr.NotEnoughReplicas)
-		expired.SendSequence(3, 7, nil)
-		c.Pass(30 * time.Second)
 		brokertest.NewSequencer(c).SendSequence(3, 7, nil)
-	}, "default.replication.factor=3", "auto.leader.rebalance.enable=false")
+	}, "default.replication.factor=3")
 }
 
 // After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would send the batches of all partitions again in a new epoch.
@@ -236,7 +220,6 @@ func TestFirstBatch_ALiveProducerContinuesInAnEmptyLog(t *testing.T) {
 				s.SendSequence(1, 0, nil)
 				empty(s)
 				leadOn(c, 1)
-				c.Pass(time.Minute) // see TestFirstBatch_IsNotOvertakenOnTheNextLeader
 				s.SendSequence(1, 1, nil)
 				leadOn(c, 2)
 				s.SendSequence(2, 3, kerr.OutOfOrderSequenceNumber)

@@ -64,11 +64,6 @@ type JointAppender interface {
 	AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error)
 }
 
-// A Successor is a Replica that knows when it took the leadership over from another broker, or returns 0.
-type Successor interface {
-	TookOverMs() int64
-}
-
 // A Candidate is a Replica that can describe its log for an unclean election.
 type Candidate interface {
 	WholePosition() partition.Position

@@ -182,7 +182,6 @@ var (
 	_ backend.Candidate     = (*replica.Replica)(nil)
 	_ backend.Flusher       = (*replica.Replica)(nil)
 	_ backend.JointAppender = (*replica.Replica)(nil)
-	_ backend.Successor     = (*replica.Replica)(nil)
 )
 
 // Get returns the replica of a partition.
