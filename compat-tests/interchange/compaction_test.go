@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -285,14 +284,9 @@ func describeBatch(t *testing.T, b record.Batch) []string {
 	return lines
 }
 
-// emptyIdempotent matches an empty batch that has a producer, and not the attribute of a transaction (0x10).
-var emptyIdempotent = regexp.MustCompile(` count 0 attributes 0x[0-7] .* producer \d+/`)
-
 // sameLog compares what was described.
 func sameLog(t *testing.T, about string, got, want []string) {
 	t.Helper()
-	// Of a producer without transactions, Sluice keeps the headers of the last five batches, and Kafka only one.
-	got = slices.DeleteFunc(got, func(line string) bool { return emptyIdempotent.MatchString(line) && !slices.Contains(want, line) })
 	batches, empty, horizons := 0, 0, 0
 	for _, line := range want {
 		if strings.HasPrefix(line, "batch") {

@@ -142,6 +142,8 @@ func (p *pair) elect(id record.ProducerID) {
 func (p *pair) shrink(w *world) {
 	p.must(w.log.Flush())
 	if w.config.Compact {
+		// The cleaner stays below the high watermark, so an in-sync follower has copied the whole batches.
+		p.replicate(p.leader.log.LogEndOffset())
 		w.clean()
 	}
 	if w.config.Tiered {

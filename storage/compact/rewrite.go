@@ -166,7 +166,7 @@ func (w *rewriter) keep(v record.View) bool {
 	return true
 }
 
-// keepEmpty reports whether to keep an empty batch, to preserve its producer's window or the
+// keepEmpty reports whether to keep an empty batch, to preserve its producer's sequence or the
 // log's last offset.
 func (w *rewriter) keepEmpty(b record.Batch) bool {
 	if b.NextOffset() == w.task.HighWatermark {
@@ -176,15 +176,10 @@ func (w *rewriter) keepEmpty(b record.Batch) bool {
 	if !b.HasProducerID() || !ok {
 		return false
 	}
-	switch {
-	case last.Offset == record.NoOffset:
-		return b.IsControl() && b.ProducerEpoch() == last.Epoch
-	case b.IsTransactional():
-		// The transaction has ended, so its producer retries none of its batches.
+	if last.Offset != record.NoOffset {
 		return b.LastOffset() == last.Offset
 	}
-	// A replica that copies the compacted log, and then leads, knows only these batches when they are retried.
-	return b.BaseOffset() >= last.WindowOffset
+	return b.IsControl() && b.ProducerEpoch() == last.Epoch
 }
 
 // flush writes the buffered batches.

@@ -13,7 +13,7 @@
 //
 // Every batch carries its producer, epoch and sequence. Followers and recovery apply the same
 // batches as the leader did, so a new or restarted leader knows the sequences of its own log. A snapshot
-// holds each window, and compaction keeps the headers of its batches.
+// holds each window.
 //
 // # The states of a producer
 //

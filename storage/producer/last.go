@@ -6,8 +6,6 @@ import "sluice/protocol/record"
 type LastRecord struct {
 	Offset int64 // of its last record, inclusive; record.NoOffset if there is none in the current epoch
 	Epoch  record.ProducerEpoch
-	// WindowOffset is the first offset of the oldest batch that the producer may retry, or record.NoOffset.
-	WindowOffset int64
 }
 
 // LastRecords returns each producer's last batch. Compaction keeps these so that sequences survive
@@ -15,10 +13,9 @@ type LastRecord struct {
 func (t *Table) LastRecords() map[record.ProducerID]LastRecord {
 	all := make(map[record.ProducerID]LastRecord, len(t.producers))
 	for id, e := range t.producers {
-		l := LastRecord{Offset: record.NoOffset, Epoch: e.epoch, WindowOffset: record.NoOffset}
+		l := LastRecord{Offset: record.NoOffset, Epoch: e.epoch}
 		if a, ok := e.window.last(); ok {
 			l.Offset = a.lastOffset
-			l.WindowOffset = e.window.first().firstOffset()
 		}
 		all[id] = l
 	}

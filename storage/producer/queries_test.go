@@ -19,7 +19,7 @@ func tableAfter(t *testing.T, steps ...string) *Table {
 
 func TestTable_LastRecords(t *testing.T) {
 	table := tableAfter(t, "batch producer=1 count=3", "marker producer=2 epoch=4")
-	want := map[record.ProducerID]LastRecord{1: {Offset: 2}, 2: {Offset: record.NoOffset, Epoch: 4, WindowOffset: record.NoOffset}}
+	want := map[record.ProducerID]LastRecord{1: {Offset: 2}, 2: {Offset: record.NoOffset, Epoch: 4}}
 	if got := table.LastRecords(); !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
