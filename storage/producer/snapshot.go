@@ -24,9 +24,9 @@ import (
 //	older:  producer id 8, last sequence 4, last offset 8, offset delta 4, timestamp 8
 //
 // An entry describes the producer's last batch, and Kafka ignores all that follows the entries. The
-// trailer bounds the producers that the table has forgotten early; without any, its offset is -1. The
-// older batches of the windows follow it, by producer and then oldest first. A file with neither kind of
-// content ends with its entries.
+// trailer bounds the producers that the table has forgotten early; without any, its offset is -1, and
+// the older batches of the windows follow it, by producer and then oldest first. A file with neither kind
+// of content ends with its entries.
 const (
 	snapshotVersion     = 1
 	snapshotHeaderBytes = 10
@@ -87,6 +87,11 @@ func (t *Table) appendTrailer(dst []byte, ids []record.ProducerID, maxBytes int)
 	for _, field := range []int64{f.from, int64(f.maxID), f.timestampMs} {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(field))
 	}
+	// Release 0.7 ignores a trailer that older batches follow, and would store a forgotten producer's
+	// retry twice. DuplicateBefore searches for those batches instead.
+	if f.any {
+		return dst
+	}
 	for _, id := range ids {
 		w := &t.producers[id].window
 		if len(dst)+(int(w.count)-1)*SnapshotBatchBytes > maxBytes {
@@ -99,7 +104,7 @@ func (t *Table) appendTrailer(dst []byte, ids []record.ProducerID, maxBytes int)
 			}
 		}
 	}
-	if !f.any && len(dst) == entriesEnd+SnapshotTrailerBytes {
+	if len(dst) == entriesEnd+SnapshotTrailerBytes {
 		return dst[:entriesEnd]
 	}
 	return dst

@@ -151,3 +151,13 @@ func TestTable_AppendTrailer_LeavesOutTheWindowsThatDoNotFit(t *testing.T) {
 		}
 	}
 }
+
+func TestTable_AppendTrailer_EndsWithTheBoundsOfForgottenProducers(t *testing.T) {
+	h := &history{t: t}
+	h.write(1, 0)
+	h.Trim(0)
+	h.write(2, 0, 1, 2)
+	if got := len(h.appendTrailer(nil, []record.ProducerID{2}, maxSnapshotBytes)); got != SnapshotTrailerBytes {
+		t.Errorf("%d bytes, but release 0.7 reads only a trailer of %d", got, SnapshotTrailerBytes)
+	}
+}
