@@ -145,6 +145,7 @@ func (w *Window) fail(rules Rules, s *span, cause Cause) {
 func (w *Window) ReleaseAll(rules Rules, member string) {
 	w.release(rules, math.MaxInt64, func(s *span) bool { return s.holder == member })
 	w.overdue.set(member, nil)
+	w.endAwaits()
 }
 
 // Expire releases the records whose locks have timed out, and returns their number.

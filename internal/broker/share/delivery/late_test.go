@@ -118,11 +118,43 @@ func TestLate_ADeliveryThatIsNeverAnsweredDoesNotProlongTheWait(t *testing.T) {
 }
 
 func TestLate_NothingWaitsForAWorkerThatHasGone(t *testing.T) {
-	m := newOverdueWithKeys(t, key)
+	m := newOverdueWithKeys(t, key, key)
 	m.take("b", 1)
 	m.acceptInVain("a", 0)
+	m.w.ReleaseAll(m.rules, "a")
+	m.wantTake("c", "[]")
 	m.w.ReleaseAll(m.rules, "b")
-	m.wantTake("a", "[{{0 0} 3}]")
+	m.wantTake("c", "[{{1 1} 1}]")
+}
+
+func TestLate_AKeyGoesOnOnceTheAwaitedWorkersHaveGone(t *testing.T) {
+	m := newOverdueWithKeys(t, key, key)
+	for _, member := range []string{"b", "c"} {
+		m.take(member, 1)
+		m.pass(100)
+	}
+	m.acceptInVain("a", 0)
+	m.pass(0)
+	m.w.ReleaseAll(m.rules, "b")
+	m.wantTake("a", "[]")
+	m.w.ReleaseAll(m.rules, "c")
+	m.wantTake("a", "[{{1 1} 1}]")
+}
+
+func TestLate_AJobThatIsLongerThanTheLockOutlastsAHungWorker(t *testing.T) {
+	m := newOverdueWithKeys(t, key, key) // a hangs
+	m.rules.DeliveryLimit = delivery.Unlimited
+	for range 3 {
+		m.take("b", 1)
+		m.pass(150)
+		m.acceptInVain("b", 0)
+		m.pass(0)
+		m.pass(150)
+	}
+	m.wantTake("b", "[{{0 0} 5}]")
+	m.pass(150)
+	m.ack("b", 0, delivery.Accept)
+	m.wantTake("b", "[{{1 1} 1}]")
 }
 
 func TestLate_AJobWithoutAKeyAwaitsNoAnswer(t *testing.T) {

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -39,9 +40,13 @@ func (o *overdue) set(member string, locks []expiredLock) {
 }
 
 // has reports whether any member has yet to answer an expired lock of a record.
-func (o *overdue) has(offset int64) bool {
+func (o *overdue) has(offset int64) bool { return o.hasSince(offset, math.MinInt64) }
+
+// hasSince is has for the locks that expired at expiredMs or later.
+func (o *overdue) hasSince(offset, expiredMs int64) bool {
 	for _, locks := range o.byMember {
-		if _, found := slices.BinarySearchFunc(locks, expiredLock{offset: offset}, byOffset); found {
+		next, _ := slices.BinarySearchFunc(locks, expiredLock{offset: offset + 1}, byOffset)
+		if next > 0 && locks[next-1].offset == offset && locks[next-1].expiredMs >= expiredMs {
 			return true
 		}
 	}

@@ -27,18 +27,20 @@ type worker struct {
 type received struct {
 	offset int64
 	last   bool // the job has no delivery left
+	count  int16
 }
 
 // workersModel records what the workers of a queue with key order run.
 type workersModel struct {
 	*queueModel
-	workers []*worker
-	history []ordertest.Run
+	workers  []*worker
+	history  []ordertest.Run
+	accepted map[int64]bool // the jobs that any worker has accepted
 }
 
 func newWorkersModel(t *testing.T, seed uint64, limit int16) *workersModel {
 	rules := delivery.Rules{LockMs: 100, DeliveryLimit: limit, Window: 2000, DeadLetters: true}
-	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules)}
+	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules), accepted: map[int64]bool{}}
 	keys := 1 + m.rng.Int64N(70)
 	for offset := range 3 * keys {
 		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: fmt.Append(nil, offset%keys)}, present: true})
@@ -60,7 +62,7 @@ func (m *workersModel) fetch(w *worker) {
 	for _, g := range m.take(w.name, w.maxJobs) {
 		for _, j := range m.jobs[g.First : g.Last+1] {
 			j.holder, j.untilMs = w.name, m.nowMs+m.rules.LockMs
-			w.ahead = append(w.ahead, received{j.Offset, g.Deliveries == m.rules.DeliveryLimit})
+			w.ahead = append(w.ahead, received{j.Offset, g.Deliveries == m.rules.DeliveryLimit, g.Deliveries})
 		}
 	}
 }
@@ -69,7 +71,10 @@ func (m *workersModel) acceptPoll(w *worker) {
 	for i, r := range w.poll {
 		j := m.jobs[r.offset]
 		inTime := j.holder == w.name && m.nowMs < j.untilMs
-		m.history[w.started[i]].Conclusive = inTime || r.last
+		// The queue cannot tell a slow worker from one that hangs, so it waits for only so many deliveries.
+		repeated := m.accepted[r.offset] && r.count >= 5
+		m.accepted[r.offset] = true
+		m.history[w.started[i]].Conclusive = inTime || r.last || repeated
 		if err := m.answer(w.name, r.offset, delivery.Accept); inTime && err != nil {
 			m.t.Fatalf("accepting job %d in time: %v", r.offset, err)
 		}
