@@ -141,6 +141,20 @@ func TestLate_AKeyGoesOnOnceTheAwaitedWorkersHaveGone(t *testing.T) {
 	m.wantTake("a", "[{{1 1} 1}]")
 }
 
+func TestLate_AnyLastAnswerEndsTheWait(t *testing.T) {
+	for ackType, want := range map[int8]string{delivery.Release: "[{{1 1} 1}]", delivery.Reject: "[{{1 1} 1}]", delivery.Renew: "[]"} {
+		m := newOverdueWithKeys(t, key, key)
+		m.take("b", 1)
+		m.pass(100)
+		m.acceptInVain("a", 0)
+		m.pass(0)
+		if err := m.answer("b", 0, ackType); !errors.Is(err, delivery.ErrLate) {
+			t.Fatal(err)
+		}
+		m.wantTake("a", want)
+	}
+}
+
 func TestLate_AJobThatIsLongerThanTheLockOutlastsAHungWorker(t *testing.T) {
 	m := newOverdueWithKeys(t, key, key) // a hangs
 	m.rules.DeliveryLimit = delivery.Unlimited
