@@ -53,3 +53,11 @@ func TestObsolete_ReplacedRecordsGoWithThoseThatReplacedThem(t *testing.T) {
 		}
 	}
 }
+
+func TestObsolete_KeepsWhatALogHasLostAfterItsDeletedRecords(t *testing.T) {
+	v := viewOf(t, copyOf(10, 13, copied), copyOf(13, 20, copying))
+	v.LogStartOffset, v.LogEndOffset = 13, 13
+	if got := v.Obsolete(); len(got) != 1 || got[0].EndOffset != 13 {
+		t.Errorf("%v are obsolete, want only the first segment", got)
+	}
+}
