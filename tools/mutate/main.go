@@ -116,17 +116,22 @@ func check(ctx context.Context, g group, o options, out io.Writer) (clean bool, 
 }
 
 // testPackage gives the selected mutants of a package to its own tests.
-func testPackage(ctx context.Context, t target, firstID int, o options) (v *verdict, err error) {
-	v = &verdict{}
-	if v.source, err = readSource(t, firstID); err != nil {
+func testPackage(ctx context.Context, t target, firstID int, o options) (*verdict, error) {
+	source, err := readSource(t, firstID)
+	if err != nil {
 		return nil, err
 	}
-	if v.reasons, err = readReasons(o.reasons, t.dir); err != nil {
+	reasons, err := readReasons(o.reasons, t.dir)
+	if err != nil {
 		return nil, err
 	}
-	if v.selected, err = t.selectMutants(ctx, v.mutants, o.since); err != nil {
+	selected, err := t.selectMutants(ctx, source.mutants, o.since)
+	if err != nil {
 		return nil, err
 	}
-	v.killers, err = kill(ctx, v.source, v.selected, o)
-	return v, err
+	killers, err := kill(ctx, source, selected, o)
+	if err != nil {
+		return nil, err
+	}
+	return &verdict{source: source, selected: selected, reasons: reasons, killers: killers}, nil
 }
