@@ -31,6 +31,8 @@ var kafkaSuites = []suite{
 	kafkaOwn("scala", "Apache Kafka's Scala tests", 90*time.Minute),
 	kafkaOwn("streams", "Kafka Streams' tests", 60*time.Minute),
 	kafkaOwn("streams-more", "Kafka Streams' other tests", 120*time.Minute),
+	kafkaOwn("connect", "Kafka Connect's tests", 60*time.Minute),
+	kafkaOwn("mirror", "MirrorMaker 2's tests", 90*time.Minute),
 	{
 		name: "kafka-programs", client: "Apache Kafka's system-test programs", version: "4.3.1", own: true, source: "kafka-own/programs", budget: 15 * time.Minute, brokers: 1,
 		install: `OWN_TESTS_HOME=$PWD/.. "$HERE/../kafka-own/run" install`,

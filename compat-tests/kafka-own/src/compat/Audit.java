@@ -1,13 +1,5 @@
 package compat;
 
-import net.bytebuddy.ByteBuddy;
-import net.bytebuddy.dynamic.loading.ClassReloadingStrategy;
-import net.bytebuddy.implementation.Implementation;
-import net.bytebuddy.implementation.StubMethod;
-import net.bytebuddy.matcher.ElementMatchers;
-
-import org.apache.kafka.streams.integration.utils.EmbeddedKafkaCluster;
-
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -44,11 +36,9 @@ public final class Audit implements BeforeAllCallback, BeforeEachCallback, Invoc
         if (ACTIVE) {
             // Mockito attaches its agent on first use and stays broken if that is interrupted.
             Mockito.mock(Runnable.class);
-            // This readiness check would fail every Streams class before its first test.
-            new ByteBuddy().with(Implementation.Context.Disabled.Factory.INSTANCE)
-                .redefine(EmbeddedKafkaCluster.class)
-                .method(ElementMatchers.named("verifyClusterReadiness")).intercept(StubMethod.INSTANCE)
-                .make().load(Audit.class.getClassLoader(), ClassReloadingStrategy.fromInstalledAgent());
+            // These readiness checks would fail every Streams and Connect class in its setup.
+            Stubs.disable(org.apache.kafka.streams.integration.utils.EmbeddedKafkaCluster.class, "verifyClusterReadiness");
+            Stubs.disable(org.apache.kafka.connect.util.clusters.EmbeddedKafkaCluster.class, "verifyClusterReadiness");
         }
     }
 

@@ -116,6 +116,7 @@ final class BrokerStands {
                 return p;
             });
             case "shutdown" -> { external.stopBroker(id); yield null; }
+            case "awaitShutdown" -> { Wait.until(60, "broker " + id + " was not stopped", () -> external.isStopped(id)); yield null; }
             case "startup" -> { external.startBroker(id); yield null; }
             default -> throw Stand.internals("BrokerServer." + method);
         });

@@ -77,7 +77,8 @@ public final class ExternalBrokers {
 
     public static TestAbortedException internals(String what) { return Stand.internals(what); }
 
-    private static String text(Object value) {
+    /** A setting's value as it is written in server.properties. */
+    public static String text(Object value) {
         if (value instanceof Password p) return p.value();
         return value instanceof List<?> l ? l.stream().map(Object::toString).collect(Collectors.joining(",")) : value.toString();
     }

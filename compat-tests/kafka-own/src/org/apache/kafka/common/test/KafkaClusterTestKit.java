@@ -1,5 +1,6 @@
 package org.apache.kafka.common.test;
 
+import compat.ExternalBrokers;
 import compat.ExternalKit;
 
 import kafka.server.BrokerServer;
@@ -12,7 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Stands where Kafka's class of this name is, before it on the class path: what EmbeddedKafkaCluster of the Streams tests is made of, over
+ * Stands where Kafka's class of this name is, before it on the class path: what EmbeddedKafkaCluster of the Streams and Connect tests is made of, over
  * brokers outside of the JVM.
  */
 public final class KafkaClusterTestKit implements AutoCloseable {
@@ -35,12 +36,7 @@ public final class KafkaClusterTestKit implements AutoCloseable {
         return Admin.create(p);
     }
 
-    /** As many as there are, to be counted: there is no object of a broker. */
-    public Map<Integer, BrokerServer> brokers() {
-        Map<Integer, BrokerServer> m = new TreeMap<>();
-        for (int id = 0; id < external.count(); id++) m.put(id, null);
-        return m;
-    }
+    public Map<Integer, BrokerServer> brokers() { return external.servers(); }
     public Map<Integer, ControllerServer> controllers() { throw ExternalKit.internals("ControllerServer"); }
     public MockFaultHandler fatalFaultHandler() { return faults; }
     public MockFaultHandler nonFatalFaultHandler() { return faults; }
@@ -52,7 +48,7 @@ public final class KafkaClusterTestKit implements AutoCloseable {
         public Builder(TestKitNodes nodes) { this.nodes = nodes; }
 
         public Builder setConfigProp(String key, Object value) {
-            properties.put(key, String.valueOf(value));
+            properties.put(key, ExternalBrokers.text(value));
             return this;
         }
         public Builder setStandalone(boolean standalone) { return this; }
