@@ -229,6 +229,7 @@ func (p *Plan) fitTopics() {
 			p.Report.Fail("topic %s %v", t.Name, err)
 			continue
 		}
+		p.reportUndonePurges(t)
 		kept = append(kept, t)
 	}
 	p.Store.Topics = kept
