@@ -248,6 +248,25 @@ func TestUnfinished_RefusedManifestsAddNoSegments(t *testing.T) {
 	})
 }
 
+// An operator may take the objects without a manifest for garbage.
+func TestUnfinished_NoManifestFollowsRemovedObjects(t *testing.T) {
+	for _, suffix := range []string{layout.LogSuffix, layout.IndexesSuffix} {
+		t.Run(suffix, func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				s.refuseManifests()
+				w := s.start(machine{})
+				w.apply("topics: [{name: t, configs: {" + offloading + "}}]")
+				w.fill("t", "a")
+				w.remove("t-*/0/*" + suffix)
+				s.interceptNothing()
+				w.sleep(15 * time.Second)
+				w.Equal(w.command(backup.Request{Verify: true}).Losses, "[]")
+				w.Equal(fmt.Sprint(w.localStart("t"), w.committed("t", 0)), "1 [0=a]")
+			})
+		})
+	}
+}
+
 func TestUnfinished_RefusedManifestsAddNoSegmentsForAGap(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		s.interceptNothing()
