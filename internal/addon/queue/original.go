@@ -25,6 +25,11 @@ func (c *Client) Original(ctx context.Context, name string, letter Letter) (*kgo
 	if err != nil {
 		return nil, err
 	}
+	t, err := c.layout(ctx, topic)
+	// The cursor reports any error, but would wait for a leader of a partition that does not exist.
+	if err == nil && (letter.Partition < 0 || int(letter.Partition) >= len(t.Partitions)) {
+		return nil, ErrNoLetter
+	}
 	log := cursor{client: c, topic: topic, partition: letter.Partition}
 	dead, err := log.seek(ctx, letter.Offset, letter.Offset+1)
 	if err != nil {

@@ -324,6 +324,12 @@ func TestResendingADeadLetterTargetsItsQueue(t *testing.T) {
 		c.expect(0, "GET queue/records?queue=q&dead=true&text=new", 200, "[]")
 		c.expect(0, "GET queue/letter?queue=q&partition=0&offset=0", 200, `"topic":"t"`, `"headers":[{"key":"h","value":null}]`)
 		c.expect(0, "GET queue/letter?queue=q&partition=0&offset=9", 404)
+		for _, absent := range []string{"1", "-1"} {
+			letter := "?queue=q&offset=0&partition=" + absent
+			c.expect(0, "GET queue/letter"+letter, 404)
+			c.expect(0, "DELETE queue/letter"+letter, 404)
+			c.expect(0, "POST queue/letter/redrive"+letter, 404)
+		}
 		edited := base64.StdEncoding.EncodeToString([]byte("new"))
 		c.expect(0, `POST record?topic=t {"queue":"q","value":{"base64":"`+edited+`"}}`, 200)
 		c.expect(0, "GET queue/records?queue=q", 200, edited)
