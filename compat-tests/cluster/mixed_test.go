@@ -87,6 +87,7 @@ type mixedSetup struct {
 	properties []string // override mixedProperties
 	load       load
 	outages    bool // whether a commit of a group may fail
+	proxied    bool // whether the nodes reach the bucket through an uploadProxy, which needs loopback
 }
 
 // mixed is a secured cluster with a bucket, on which every feature has a workload with an audit.
@@ -95,8 +96,9 @@ type mixed struct {
 	t      *testing.T
 	setup  mixedSetup
 	s3     *sluicetest.S3
-	bucket string      // its URL
-	admin  *kgo.Client // a super user
+	bucket string       // its URL
+	admin  *kgo.Client  // a super user
+	proxy  *uploadProxy // nil unless setup.proxied
 	// The user app has these clients for each node.
 	sqs        []*sqs.Client
 	registries []*sr.Client
@@ -119,11 +121,12 @@ type workload struct {
 	audit    func()       // ends the workload and checks all its records; nil if each round does that
 }
 
-// startMixed starts three nodes on loopback from a binary, "" for the one under test, with a light
-// load. Without outages, no commit of a group may fail.
-func startMixed(t *testing.T, binary string, outages bool) *mixed {
+// startMixed starts three nodes on loopback with a light load.
+func startMixed(t *testing.T, setup mixedSetup) *mixed {
 	t.Helper()
-	setup := mixedSetup{hosts: sluicetest.LoopbackHosts(t, 3), testIP: "127.0.0.1", binary: binary, load: lightLoad, outages: outages}
+	setup.hosts = sluicetest.LoopbackHosts(t, 3)
+	setup.testIP = "127.0.0.1"
+	setup.load = lightLoad
 	return startMixedOn(t, &nemesis{}, setup)
 }
 
@@ -135,6 +138,10 @@ func startMixedOn(t *testing.T, n *nemesis, setup mixedSetup) *mixed {
 	t.Logf("-seed %d", *seed)
 	m := &mixed{nemesis: n, t: t, setup: setup, s3: sluicetest.StartS3At(t, setup.testIP)}
 	m.bucket = m.s3.URL("mixed")
+	if setup.proxied {
+		m.proxy = startUploadProxy(t, m.s3.Endpoint)
+		m.bucket = strings.Replace(m.bucket, m.s3.Endpoint, m.proxy.endpoint, 1)
+	}
 	properties := append(mixedProperties(m.bucket), setup.properties...)
 	layout := secured(t, sluicetest.Layout{Hosts: setup.hosts, Properties: properties, Binary: setup.binary})
 	layout.Args = func(id int) []string {

@@ -16,7 +16,7 @@ import (
 // TestRollBack upgrades a cluster of the last release node by node, uses what is new, goes back by the
 // steps of docs/operate/upgrade.md, and upgrades again. The workloads of the soak test run throughout.
 func TestRollBack(t *testing.T) {
-	m := startMixed(t, lastRelease(t), false)
+	m := startMixed(t, mixedSetup{binary: lastRelease(t), proxied: true})
 	m.awaitWorkloads()
 	m.moveMessage("released")
 
@@ -47,15 +47,23 @@ func TestRollBack(t *testing.T) {
 	m.finish()
 }
 
-// roll replaces the binary node by node. Every workload must advance in each mix of releases.
+// roll replaces the binary node by node, each during an upload if it leads a tiered partition. Every
+// workload must advance in each mix of releases.
 func (m *mixed) roll(binary string) {
 	m.t.Helper()
+	interrupted := 0
 	for i, p := range m.Nodes {
+		if held := m.proxy.holdUpload(int32(i + 1)); held {
+			interrupted++
+		}
 		p.Binary = binary
 		p.Restart()
 		m.awaitSync(m.t)
 		m.awaitWorkloads()
-		m.t.Logf("node %d runs %s", i+1, binary)
+		m.t.Logf("node %d runs %s; interrupted uploads: %d", i+1, binary, interrupted)
+	}
+	if interrupted == 0 {
+		m.t.Fatal("no node has stopped during an upload")
 	}
 }
 

@@ -15,7 +15,7 @@ var soakFor = flag.Duration("soak", 10*time.Minute, "duration of TestSoak")
 // are paused instead, which moves their roles too. All nodes restart before and after that time.
 func TestSoak(t *testing.T) {
 	const sampleInterval, samplesPerFault = 5 * time.Second, 8
-	m := startMixed(t, "", true)
+	m := startMixed(t, mixedSetup{outages: true})
 	g := newGauges(m)
 	defer g.judge() // also after a failed audit, so that a long run is not wasted
 	m.startMirrorChurn(m.startMirror("mirrored"))
