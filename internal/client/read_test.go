@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/logread"
@@ -104,6 +105,44 @@ func TestAwaitDownload(t *testing.T) {
 			})
 			if !errors.Is(err, test.want) {
 				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
+// Deleted without a later offset would make the reader repeat its fetch for ever.
+func TestSkipDeleted_NeedsALaterStart(t *testing.T) {
+	if c, err := skipDeleted(t.Context(), fakeLeader{start: 5}, logread.Fetch{Offset: 5}); !errors.Is(err, kerr.OffsetOutOfRange) {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+func TestLeaderOf(t *testing.T) {
+	topic := &kmsg.MetadataResponseTopic{Partitions: []kmsg.MetadataResponseTopicPartition{{Partition: 1, Leader: 0}, {Partition: 0, Leader: -1}}}
+	for partition, want := range map[int32]error{0: kerr.LeaderNotAvailable, 1: nil, 2: kerr.LeaderNotAvailable} {
+		if _, err := LeaderOf(new(kgo.Client), topic, partition); !errors.Is(err, want) {
+			t.Errorf("partition %d: %v, want %v", partition, err, want)
+		}
+	}
+	topic.ErrorCode = kerr.TopicAuthorizationFailed.Code
+	if _, err := LeaderOf(new(kgo.Client), topic, 1); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Errorf("a refused topic: %v", err)
+	}
+}
+
+func TestLeadersRetry_EndsAtAFinalError(t *testing.T) {
+	for failure, final := range map[error]bool{
+		kerr.NotLeaderForPartition: false, context.DeadlineExceeded: false,
+		kerr.TopicAuthorizationFailed: true, ErrRecreated: true, kgo.ErrClientClosed: true, context.Canceled: true,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			attempts := 0
+			err := (&Leaders{Patience: time.Second}).Retry(t.Context(), func(context.Context) error {
+				attempts++
+				return failure
+			})
+			if !errors.Is(err, failure) || (attempts == 1) != final {
+				t.Errorf("%v: %v after %d attempts", failure, err, attempts)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -12,7 +13,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/iotest"
 	"time"
 )
 
@@ -341,6 +344,39 @@ func TestS3_PatientReadsOutlastBrokenResponses(t *testing.T) {
 				t.Errorf("with patience: %q, %v", got, err)
 			}
 		})
+	}
+}
+
+func TestS3_APatientReadContinuesAfterAReset(t *testing.T) {
+	const content = "0123"
+	for name, test := range map[string]struct {
+		beforeReset string
+		requests    int32
+	}{
+		"without bytes":       {"", 2},
+		"with some bytes":     {content[:2], 2},
+		"with the last bytes": {content, 1},
+	} {
+		f := newFake(t)
+		f.objects["prefix/key"] = fakeObject{content: []byte(content)}
+		var requests atomic.Int32
+		f.intercept = func(http.ResponseWriter, *http.Request) bool {
+			requests.Add(1)
+			return false
+		}
+		r, err := f.open("", nil).Get(Patient(t.Context()), "key", 0, int64(len(content)))
+		expectError(t, err, "")
+		expectError(t, r.Close(), "")
+		reset := iotest.ErrReader(&net.OpError{Op: "read", Err: syscall.ECONNRESET})
+		r.(*resumingBody).body = io.NopCloser(iotest.DataErrReader(io.MultiReader(strings.NewReader(test.beforeReset), reset)))
+
+		first := make([]byte, len(content))
+		n, _ := r.Read(first) // it must not be empty, or a caller would repeat it without a limit
+		rest, err := io.ReadAll(r)
+		if n == 0 || string(first[:n])+string(rest) != content || err != nil || requests.Load() != test.requests {
+			t.Errorf("%s: %q and %q in %d requests, %v", name, first[:n], rest, requests.Load(), err)
+		}
+		expectError(t, r.Close(), "")
 	}
 }
 
