@@ -248,6 +248,40 @@ func TestUnfinished_RefusedManifestsAddNoSegments(t *testing.T) {
 	})
 }
 
+func TestUnfinished_NoManifestFollowsDeletedRecords(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		s.refuseManifests()
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, configs: {" + offloading + "}}]")
+		w.fill("t", "a")
+		w.purgeBefore(1)
+		s.interceptNothing()
+		w.fill("t", "b")
+		w.settle()
+		w.Equal(fmt.Sprint(len(w.objects("t-*/0/*"+layout.ManifestSuffix)), w.localStart("t"), w.committed("t", 0)), "1 2 [1=b]")
+	})
+}
+
+// The end of tiering deletes the segment, although the log still has its records.
+func TestUnfinished_NoManifestFollowsADeletedSegment(t *testing.T) {
+	for name, pause := range map[string]time.Duration{"abandoned": 10 * time.Second, "erased": 3 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				s.refuseManifests()
+				w := s.start(machine{settings: map[string]string{"sluice.tiered.delete.grace.ms": "0"}})
+				w.apply("topics: [{name: t, configs: {" + offloading + ", remote.log.delete.on.disable: true}}]")
+				w.fill("t", "a")
+				w.configure("t", "remote.storage.enable", new("false"))
+				w.sleep(pause)
+				s.interceptNothing()
+				w.configure("t", "remote.storage.enable", new("true"))
+				w.sleep(15 * time.Second)
+				w.Equal(fmt.Sprint(len(w.objects("t-*/0/*"+layout.ManifestSuffix)), w.localStart("t"), w.committed("t", 0)), "1 1 [0=a]")
+			})
+		})
+	}
+}
+
 // An operator may take the objects without a manifest for garbage.
 func TestUnfinished_NoManifestFollowsRemovedObjects(t *testing.T) {
 	for _, suffix := range []string{layout.LogSuffix, layout.IndexesSuffix} {
