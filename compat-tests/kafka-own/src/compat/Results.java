@@ -69,7 +69,10 @@ public final class Results implements TestExecutionListener {
         finished(t, r);
         if (t.getSource().orElse(null) instanceof ClassSource s) {
             append(ENDED, s.getClassName() + "\n");
-            if (stray || Audit.ACTIVE && Thread.activeCount() > MAX_LEAKED_THREADS) Runtime.getRuntime().halt(AGAIN);
+            // Connect's tests leak consumers. One that reaches a later cluster on the same port
+            // auto-creates the offsets topic without compaction, and then no worker starts.
+            boolean leaks = !Audit.ACTIVE && s.getClassName().startsWith("org.apache.kafka.connect.");
+            if (stray || leaks || Audit.ACTIVE && Thread.activeCount() > MAX_LEAKED_THREADS) Runtime.getRuntime().halt(AGAIN);
         }
     }
 
