@@ -3,14 +3,16 @@ package compact
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"math"
 	"math/bits"
 )
 
-// entryBytes is the size of an offset map entry, as in Kafka: a 16-byte key hash and an offset.
-const entryBytes = 24
+// entryBytes is the size of an offset map entry. Each time that the map is full, the cleaner rewrites
+// the log, so smaller entries save passes.
+const entryBytes = 16
 
-// offsetMap maps keys to their latest offsets in fixed memory. A key is identified by the first 16
-// bytes of its SHA-256, which makes collisions negligible.
+// offsetMap maps keys to their latest offsets in fixed memory. A key is identified by the first 12
+// bytes of its SHA-256. Among a billion keys, the chance that any two share those is below 1e-11.
 //
 // It is an ordered hash table with linear probing: entries are sorted by hash, and an insert shifts
 // later ones. A miss stops at the first larger hash, so probes stay short in a nearly full table.
@@ -19,13 +21,18 @@ type offsetMap struct {
 	slots uint64 // home slots, excluding spareSlots
 	limit int    // maximum number of keys
 	count int    // keys in it
+	first int64  // the offset of the first key that was put
 	last  int64  // the last offset mapped, inclusive; -1 for none
 }
 
 type mapEntry struct {
-	high, low uint64
-	next      int64 // offset plus one; 0 = empty
+	high uint64
+	low  uint32
+	next uint32 // the offset minus the map's first, plus one; 0 = empty
 }
+
+// holds reports whether a slot is in use for the key of e.
+func (x *mapEntry) holds(e mapEntry) bool { return x.next != 0 && x.high == e.high && x.low == e.low }
 
 // spareSlots are at the end of a table. The last one stays empty.
 const spareSlots = 64
@@ -50,12 +57,16 @@ func mapSize(bufferBytes int64, loadFactor float64, offsets int64) (slots, limit
 // put records a key's offset; offsets must not decrease. A full map returns false, even for a key
 // that it already holds, as in Kafka.
 func (m *offsetMap) put(key []byte, offset int64) bool {
-	if m.count >= m.limit {
+	if m.count == 0 {
+		m.first = offset
+	}
+	// A later offset would wrap around in its entry, and the key's older records would stay.
+	if m.count >= m.limit || offset-m.first >= math.MaxUint32 {
 		return false
 	}
 	at, e := m.find(key)
 	here := &m.table[at]
-	if here.high != e.high || here.low != e.low || here.next == 0 {
+	if !here.holds(e) {
 		end := at
 		for m.table[end].next != 0 {
 			end++
@@ -67,7 +78,7 @@ func (m *offsetMap) put(key []byte, offset int64) bool {
 		copy(m.table[at+1:end+1], m.table[at:end])
 		m.count++
 	}
-	e.next = offset + 1
+	e.next = uint32(offset-m.first) + 1
 	*here = e
 	m.last = offset
 	return true
@@ -76,8 +87,8 @@ func (m *offsetMap) put(key []byte, offset int64) bool {
 // get is the newest offset of a key, -1 if the map does not have it.
 func (m *offsetMap) get(key []byte) int64 {
 	at, e := m.find(key)
-	if found := &m.table[at]; found.high == e.high && found.low == e.low {
-		return found.next - 1
+	if found := &m.table[at]; found.holds(e) {
+		return m.first + int64(found.next) - 1
 	}
 	return -1
 }
@@ -85,7 +96,7 @@ func (m *offsetMap) get(key []byte) int64 {
 // find returns where a key is or would be, and its hash.
 func (m *offsetMap) find(key []byte) (at int, e mapEntry) {
 	hash := sha256.Sum256(key)
-	e = mapEntry{high: binary.BigEndian.Uint64(hash[:]), low: binary.BigEndian.Uint64(hash[8:])}
+	e = mapEntry{high: binary.BigEndian.Uint64(hash[:]), low: binary.BigEndian.Uint32(hash[8:])}
 	home, _ := bits.Mul64(e.high, m.slots)
 	for at = int(home); ; at++ {
 		if x := &m.table[at]; x.next == 0 || x.high > e.high || x.high == e.high && x.low >= e.low {

@@ -3,8 +3,10 @@ package compact
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
+	"unsafe"
 )
 
 // The offset map behaves like a Go map, up to its last slot.
@@ -38,6 +40,18 @@ func TestOffsetMap_Model(t *testing.T) {
 	}
 }
 
+func TestOffsetMap_OffsetsFarApart(t *testing.T) {
+	const first, last int64 = 1 << 40, 1<<40 + math.MaxUint32 - 1
+	m, a, b := newOffsetMap(10, 9), []byte("a"), []byte("b")
+	want(t, "put", []bool{m.put(a, first), m.put(b, last), m.put(a, last+1)}, "[true true false]")
+	want(t, "offsets", []int64{m.get(a), m.get(b), m.last}, []int64{first, last, last})
+}
+
+func TestMapEntry(t *testing.T) {
+	want(t, "size", unsafe.Sizeof(mapEntry{}), entryBytes)
+	want(t, "an empty slot holds the hash 0", new(mapEntry).holds(mapEntry{}), false)
+}
+
 func TestMapSize(t *testing.T) {
 	for _, c := range []struct {
 		buffer       int64
@@ -45,15 +59,15 @@ func TestMapSize(t *testing.T) {
 		offsets      int64
 		slots, limit int
 	}{
-		{128 << 20, 0.9, 1 << 40, 5592405, 5033164}, // as Apache Kafka's with its defaults
-		{1 << 40, 0.9, 1 << 40, 89478485, 80530636},
-		{2400, 1, 1 << 40, 100, 100},
-		{2400, 7, 1 << 40, 100, 100},
-		{2400, 0.9, 89, 100, 89},
+		{128 << 20, 0.9, 1 << 40, 8388608, 7549747}, // the defaults
+		{1 << 40, 0.9, 1 << 40, 134217727, 120795954},
+		{1600, 1, 1 << 40, 100, 100},
+		{1600, 7, 1 << 40, 100, 100},
+		{1600, 0.9, 89, 100, 89},
 		{128 << 20, 0.9, 30, 46, 30},
 		{128 << 20, 0.9, 0, 1, 0},
-		{48, 0.9, 10, 2, 1},
-		{48, 0, 10, 2, 1},
+		{32, 0.9, 10, 2, 1},
+		{32, 0, 10, 2, 1},
 		{0, -1, 10, 1, 1},
 	} {
 		if slots, limit := mapSize(c.buffer, c.load, c.offsets); slots != c.slots || limit != c.limit {
