@@ -114,14 +114,7 @@ func leaderOfAFrozenFollower(b *testing.B) *sluicetest.Process {
 	cluster.WaitReady()
 	leader, follower := cluster.Nodes[0], cluster.Nodes[1]
 	client := newClient(b, leader.Address)
-	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}},
-	}}
-	created, err := create.RequestWith(b.Context(), client)
-	must(b, err)
-	must(b, kerr.ErrorForCode(created.Topics[0].ErrorCode))
+	must(b, createAssigned(b.Context(), client, "t", 1, []int32{1, 2}))
 	sluicetest.Eventually(b, patience, func(ctx context.Context) error {
 		ends, err := kadm.NewClient(client).ListEndOffsets(ctx, "t")
 		return errors.Join(err, ends.Error())

@@ -12,7 +12,7 @@ import (
 
 // confine runs a node in a cgroup below the test's own, in which the kernel kills it beyond limitMiB. That
 // needs root and the memory controller of cgroup v1. Elsewhere, only the Go runtime gets the limit.
-func confine(t *testing.T, p *sluicetest.Process, limitMiB int) {
+func confine(t testing.TB, p *sluicetest.Process, limitMiB int) {
 	t.Helper()
 	dir, err := newCgroup()
 	if err != nil {

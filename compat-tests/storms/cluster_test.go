@@ -58,13 +58,17 @@ func startSharedCluster(t *testing.T, limitMiB int) *sharedCluster {
 func (c *sharedCluster) target() sluicetest.Host { return c.hosts[c.targetID-1] }
 
 func (c *sharedCluster) createTopic(ctx context.Context, name string, partitions, replicas int32) error {
+	return createAssigned(ctx, c.admin, name, partitions, []int32{c.targetID, c.targetID%3 + 1, (c.targetID+1)%3 + 1}[:replicas])
+}
+
+// createAssigned creates a topic whose partitions all have the same replicas.
+func createAssigned(ctx context.Context, client *kgo.Client, name string, partitions int32, nodes []int32) error {
 	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
-	nodes := []int32{c.targetID, c.targetID%3 + 1, (c.targetID+1)%3 + 1}[:replicas]
 	for i := range partitions {
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: nodes})
 	}
 	request := kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: int32(patience.Milliseconds())}
-	response, err := request.RequestWith(ctx, c.admin)
+	response, err := request.RequestWith(ctx, client)
 	if err != nil {
 		return err
 	}

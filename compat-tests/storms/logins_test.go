@@ -30,11 +30,12 @@ import (
 
 // newKeyStore writes a PEM key store, and returns the TLS of a client that trusts it. With RSA, the
 // node does most of the work of a handshake.
-func newKeyStore(t *testing.T) (path string, client *tls.Config) {
+func newKeyStore(t testing.TB) (path string, client *tls.Config) {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"localhost"}, NotAfter: time.Now().AddDate(1, 0, 0)}
+	template.Subject.CommonName = "localhost" // Kafka refuses a certificate without an issuer
 	signed, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	must(t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
@@ -42,9 +43,13 @@ func newKeyStore(t *testing.T) (path string, client *tls.Config) {
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})
 	path = filepath.Join(t.TempDir(), "broker.pem")
 	must(t, os.WriteFile(path, append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), certificate...), 0o600))
-	client = &tls.Config{ServerName: "localhost", RootCAs: x509.NewCertPool(), CurvePreferences: []tls.CurveID{tls.X25519}}
+	return path, trusting(certificate)
+}
+
+func trusting(certificate []byte) *tls.Config {
+	client := &tls.Config{ServerName: "localhost", RootCAs: x509.NewCertPool(), CurvePreferences: []tls.CurveID{tls.X25519}}
 	client.RootCAs.AppendCertsFromPEM(certificate)
-	return path, client
+	return client
 }
 
 const iterations = 4096

@@ -40,8 +40,22 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+const (
+	producerTopic = "running"
+	// trustStoreVariable names a PEM file, if the producer must use TLS.
+	trustStoreVariable = "SLUICE_STORM_TRUST_STORE"
+)
+
 func openProducer(address string) (round func() error, err error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic("running"), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))
+	options := []kgo.Opt{kgo.SeedBrokers(address), kgo.DefaultProduceTopic(producerTopic), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0)}
+	if path := os.Getenv(trustStoreVariable); path != "" {
+		certificate, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, kgo.DialTLSConfig(trusting(certificate)))
+	}
+	client, err := kgo.NewClient(options...)
 	return func() error {
 		return client.ProduceSync(context.Background(), kgo.SliceRecord(make([]byte, 100))).FirstErr()
 	}, err
@@ -77,7 +91,7 @@ func repeatUntilEndOfInput(open neighbour, nodes string) error {
 }
 
 // startNeighbour returns once the neighbour runs. stop returns its longest round.
-func startNeighbour(t *testing.T, variable, nodes string) (stop func() string) {
+func startNeighbour(t testing.TB, variable, nodes string) (stop func() string) {
 	t.Helper()
 	program, err := os.Executable()
 	must(t, err)

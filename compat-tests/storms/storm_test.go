@@ -41,9 +41,9 @@ func startNode(t *testing.T, limitMiB int, args ...string) *sluicetest.Process {
 	return p
 }
 
-func newClient(t testing.TB, address string) *kgo.Client {
+func newClient(t testing.TB, address string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(address))...)
 	must(t, err)
 	t.Cleanup(client.Close)
 	return client
@@ -76,11 +76,17 @@ func peakMiB(t *testing.T, p *sluicetest.Process) int {
 
 func statusMiB(t *testing.T, p *sluicetest.Process, field string) int {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	return procField(t, p.PID(), "status", field) >> 10
+}
+
+// procField returns a number from one of a process's files in /proc.
+func procField(t testing.TB, pid int, file, field string) int {
+	t.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	must(t, err)
-	kib, err := strconv.Atoi(string(regexp.MustCompile(field + `:\s*(\d+)`).FindSubmatch(status)[1]))
+	value, err := strconv.Atoi(string(regexp.MustCompile(field + `:\s*(\d+)`).FindSubmatch(text)[1]))
 	must(t, err)
-	return kib >> 10
+	return value
 }
 
 // storm runs clients at once, beside a producer that was running before. Each client must succeed, and
