@@ -260,6 +260,7 @@ func (c *Cleaner) indexSegment(run *partlog.Cleaning, s *segment.Segment, start 
 				return &badBatch{err: err}
 			}
 		case !txns.records(b):
+			m.prefetch(b)
 			if err := c.filter.Each(b, func(v record.View) bool {
 				if v.Key == nil || v.Offset < start {
 					return true

@@ -23,6 +23,8 @@ type offsetMap struct {
 	count int    // keys in it
 	first int64  // the offset of the first key that was put
 	last  int64  // the last offset mapped, inclusive; -1 for none
+
+	prefetched prefetched
 }
 
 type mapEntry struct {
@@ -93,12 +95,22 @@ func (m *offsetMap) get(key []byte) int64 {
 	return -1
 }
 
+// hashOf returns a key's entry without an offset.
+func hashOf(key []byte) mapEntry {
+	hash := sha256.Sum256(key)
+	return mapEntry{high: binary.BigEndian.Uint64(hash[:]), low: binary.BigEndian.Uint32(hash[8:])}
+}
+
+// home returns the first slot that an entry can have.
+func (m *offsetMap) home(e mapEntry) int {
+	home, _ := bits.Mul64(e.high, m.slots)
+	return int(home)
+}
+
 // find returns where a key is or would be, and its hash.
 func (m *offsetMap) find(key []byte) (at int, e mapEntry) {
-	hash := sha256.Sum256(key)
-	e = mapEntry{high: binary.BigEndian.Uint64(hash[:]), low: binary.BigEndian.Uint32(hash[8:])}
-	home, _ := bits.Mul64(e.high, m.slots)
-	for at = int(home); ; at++ {
+	e = m.prefetched.hash(key)
+	for at = m.home(e); ; at++ {
 		if x := &m.table[at]; x.next == 0 || x.high > e.high || x.high == e.high && x.low >= e.low {
 			return at, e
 		}

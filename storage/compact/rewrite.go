@@ -110,6 +110,9 @@ func (w *rewriter) batch(b record.Batch) error {
 		stats.ReadRecords += int64(b.Count())
 		return nil
 	}
+	if b.BaseOffset() <= w.offsets.last { // later keys would be hashed for nothing
+		w.offsets.prefetch(b)
+	}
 	out, counts, err := w.cleaner.filter.Apply(w.cleaner.out, b, retention)
 	w.cleaner.out = out
 	stats.ReadRecords += int64(counts.Read)
