@@ -64,7 +64,7 @@ func BenchmarkCommit(b *testing.B) {
 }
 
 func BenchmarkLoad(b *testing.B) {
-	r := &offsetRecord{group: "group", topic: "topic", offset: &committedOffset{offset: 1, expiresAtMs: neverExpires, topicID: idA}}
+	r := &offsetRecord{group: "group", topic: "topic", offset: &committedOffset{offset: 1, offsetDetails: &offsetDetails{expiresAtMs: neverExpires, topicID: idA}}}
 	value, _ := r.AppendValue(nil)
 	var keys [][]byte
 	for i := range int32(1000) {

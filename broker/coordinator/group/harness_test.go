@@ -234,7 +234,9 @@ func offsetsOf(m *Machine) map[string]string {
 	for group, topics := range m.offsets.byGroup {
 		for topic, partitions := range topics {
 			for partition, c := range partitions {
-				all[fmt.Sprintf("%s %s-%d", group, topic, partition)] = fmt.Sprintf("%+v", *c)
+				own := *c
+				own.offsetDetails = nil // its address differs
+				all[fmt.Sprintf("%s %s-%d", group, topic, partition)] = fmt.Sprintf("%+v %+v", own, *c.offsetDetails)
 			}
 		}
 	}

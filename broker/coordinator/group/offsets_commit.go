@@ -54,10 +54,8 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 				offset: &committedOffset{
 					offset:        p.Offset,
 					leaderEpoch:   leaderEpoch,
-					metadata:      metadata,
 					committedAtMs: nowMs,
-					expiresAtMs:   expiresAtMs,
-					topicID:       topicID,
+					offsetDetails: m.offsets.share(offsetDetails{metadata, expiresAtMs, topicID}),
 				},
 			})
 		}

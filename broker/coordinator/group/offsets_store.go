@@ -12,14 +12,21 @@ const neverExpires = -1
 type committedOffset struct {
 	offset        int64 // the next one to be read
 	leaderEpoch   int32 // of the last record that was read; noLeaderEpoch when not given
-	metadata      string
 	committedAtMs int64
-	expiresAtMs   int64    // neverExpires, unless OffsetCommit v2 to v4 set a retention time
-	topicID       [16]byte // at the time of the commit; zero in old record versions
-	recordOffset  int64    // where the record is in the log
+	recordOffset  int64 // where the record is in the log
 	// movedAtMs is the time of the first of the commits in a row that have this offset. put sets it.
 	// It is not stored, so after compaction and a load it is that of a later commit.
 	movedAtMs int64
+
+	*offsetDetails // never nil
+}
+
+// offsetDetails are usually the same for all of a topic's partitions in a commit, whose offsets then share
+// them to save memory. They do not change.
+type offsetDetails struct {
+	metadata    string
+	expiresAtMs int64    // neverExpires, unless OffsetCommit v2 to v4 set a retention time
+	topicID     [16]byte // at the time of the commit; zero in old record versions
 }
 
 type partitionKey struct {
@@ -44,6 +51,8 @@ type offsetStore struct {
 	pending map[record.ProducerID]map[partitionKey]*committedOffset // by producer id, of open transactions
 	open    map[string]map[partitionKey]map[record.ProducerID]struct{}
 	// open indexes pending by group and partition.
+
+	lastDetails *offsetDetails // the last result of share, or nil
 }
 
 func newOffsetStore() offsetStore {
@@ -54,6 +63,14 @@ func newOffsetStore() offsetStore {
 		pending:  map[record.ProducerID]map[partitionKey]*committedOffset{},
 		open:     map[string]map[partitionKey]map[record.ProducerID]struct{}{},
 	}
+}
+
+// share returns a copy of d, which is that of the previous call if they are equal.
+func (s *offsetStore) share(d offsetDetails) *offsetDetails {
+	if s.lastDetails == nil || *s.lastDetails != d {
+		s.lastDetails = new(d)
+	}
+	return s.lastDetails
 }
 
 // get returns a committed offset, nil when there is none.

@@ -135,7 +135,7 @@ func TestFetch_RequireStable(t *testing.T) {
 	h.mustCommit(commit{generation: -1, offset: 3})
 	producer := machine.Producer{ID: 9, Epoch: 1}
 	pending := func(offset int64) {
-		h.m.Replay(100+offset, producer, &offsetRecord{group: "g", topic: topicA, offset: &committedOffset{offset: offset, expiresAtMs: neverExpires}})
+		h.m.Replay(100+offset, producer, &offsetRecord{group: "g", topic: topicA, offset: &committedOffset{offset: offset, offsetDetails: &offsetDetails{expiresAtMs: neverExpires}}})
 	}
 	pending(10)
 	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.ErrorCode != kerr.UnstableOffsetCommit.Code || p.Offset != -1 {
@@ -156,7 +156,7 @@ func TestFetch_RequireStable(t *testing.T) {
 
 	// A commit that came after that of the transaction wins, whenever the transaction ends.
 	pending(12)
-	h.m.Replay(1000, machine.NoProducer, &offsetRecord{group: "g", topic: topicA, offset: &committedOffset{offset: 13, expiresAtMs: neverExpires}})
+	h.m.Replay(1000, machine.NoProducer, &offsetRecord{group: "g", topic: topicA, offset: &committedOffset{offset: 13, offsetDetails: &offsetDetails{expiresAtMs: neverExpires}}})
 	h.m.ReplayEndTxn(producer, commitMarker)
 	if p := h.fetchOf("g", topicA, 0, idA, requireStable); p.Offset != 13 {
 		t.Errorf("%+v", p)

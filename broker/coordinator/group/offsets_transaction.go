@@ -38,8 +38,8 @@ func (m *Machine) CommitTransactionalOffsets(nowMs int64, req *kmsg.TxnOffsetCom
 			o.effects.Records = append(o.effects.Records, &offsetRecord{
 				group: req.Group, topic: t.Topic, partition: p.Partition,
 				offset: &committedOffset{
-					offset: p.Offset, leaderEpoch: max(p.LeaderEpoch, noLeaderEpoch), metadata: metadata,
-					committedAtMs: nowMs, expiresAtMs: neverExpires, topicID: t.TopicID,
+					offset: p.Offset, leaderEpoch: max(p.LeaderEpoch, noLeaderEpoch), committedAtMs: nowMs,
+					offsetDetails: m.offsets.share(offsetDetails{metadata, neverExpires, t.TopicID}),
 				},
 			})
 		}

@@ -113,7 +113,7 @@ func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 	case k.IsOffsetCommit():
 		r := &offsetRecord{group: k.Group, topic: k.Topic, partition: k.Partition}
 		if value != nil {
-			r.offset, err = parseOffset(value)
+			r.offset, err = m.parseOffset(value)
 			if err != nil {
 				return nil, fmt.Errorf("group %q, offset for %s-%d: %w", k.Group, k.Topic, k.Partition, err)
 			}
@@ -134,7 +134,7 @@ func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 	return nil, fmt.Errorf("%w: %d", machine.ErrUnknownRecord, k.Type)
 }
 
-func parseOffset(value []byte) (*committedOffset, error) {
+func (m *Machine) parseOffset(value []byte) (*committedOffset, error) {
 	v, err := logrecord.ParseOffsetCommitValue(value)
 	if err != nil {
 		return nil, err
@@ -142,10 +142,8 @@ func parseOffset(value []byte) (*committedOffset, error) {
 	return &committedOffset{
 		offset:        v.Offset,
 		leaderEpoch:   v.LeaderEpoch,
-		metadata:      v.Metadata,
 		committedAtMs: v.CommitTimestamp,
-		expiresAtMs:   v.ExpireTimestamp,
-		topicID:       v.TopicID,
+		offsetDetails: m.offsets.share(offsetDetails{v.Metadata, v.ExpireTimestamp, v.TopicID}),
 	}, nil
 }
 
