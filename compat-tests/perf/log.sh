@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# The log of Apache Kafka and of Sluice, one after the other, as a table in Markdown: recovery after kill -9, compaction, and flushing before the
+# The log of Apache Kafka and of Sluice, one after the other, as a table in Markdown: recovery after kill -9 and flushing before the
 # acknowledgement. log.sh > TABLE
 #
 # Needs 2 x GB of disk below RUN. Everything is on loopback; what it starts it stops.
 #
-#   GB (10): what is recovered   PORT (24300; Kafka's controller 100 above)   RUN (a new folder)   ONLY (recovery,partitions,compaction,flush)
+#   GB (10): what is recovered   PORT (24300; Kafka's controller 100 above)   RUN (a new folder)   ONLY (recovery,partitions,flush)
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
-gb=${GB:-10} port=${PORT:-24300} run=${RUN:-$(mktemp -d)} only=,${ONLY:-recovery,partitions,compaction,flush},
+gb=${GB:-10} port=${PORT:-24300} run=${RUN:-$(mktemp -d)} only=,${ONLY:-recovery,partitions,flush},
 mkdir -p "$run"
 trap end_all EXIT
 address=127.0.0.1:$port
@@ -27,34 +27,6 @@ recovery() {
   row "$what after \`kill -9\`: until it can be used" "$name" "$(figure usable)" s
   row "the same, CPU" "$name" "$(figure start_cpu)" s
 }
-# bytes_of GLOB: of all logs of a topic.
-bytes_of() { cat "$run"/broker/data/$1/*.log 2>/dev/null | wc -c; }
-cpu_of() { awk '{print ($14 + $15) / 100}' "/proc/$1/stat"; }
-# compaction NAME: a million records of 1 KiB under 100,000 keys, in segments of 64 MiB; from when the topic is to be compacted until its size has
-# not changed for five seconds.
-compaction() {
-  local name=$1 before after began ended size last cpu
-  command_of "$name" "$port" "$run/broker" log.cleaner.backoff.ms=100 log.segment.delete.delay.ms=0 log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000
-  begin "$port" "$run/$name.log"
-  "$sluice" topic create compacted --partitions 1 --set segment.bytes=67108864 --set min.cleanable.dirty.ratio=0.01 -b "$address" >&2
-  awk 'BEGIN { v = sprintf("%1000s", ""); gsub(/ /, "v", v); for (i = 0; i < 1000000; i++) printf "%d:%d-%s\n", i * 7919 % 100000, i, v }' |
-    "$sluice" produce compacted --key-separator : -b "$address" > /dev/null
-  before=$(bytes_of 'compacted-0') cpu=$(cpu_of "$pid")
-  echo 5 > "/proc/$pid/clear_refs" # the peak of memory counts from here
-  began=$(date +%s.%N) ended=$began last=$before
-  "$sluice" config set topic compacted cleanup.policy=compact -b "$address" >&2
-  while [ "$(echo "$last == $before || $(date +%s.%N) - $ended < 5" | bc)" = 1 ]; do
-    [ "$(echo "$(date +%s.%N) - $began < 300" | bc)" = 1 ] || { say "$name did not compact within 5 minutes"; break; }
-    sleep 0.1
-    size=$(bytes_of 'compacted-0')
-    [ "$size" = "$last" ] || { last=$size; ended=$(date +%s.%N); }
-  done
-  after=$last
-  row "compaction of $((before / 1000000)) MB to $((after / 1000000)) MB: read" "$name" "$(echo "scale=3; $before / 1000000 / ($ended - $began)" | bc)" MB/s
-  row "the same, CPU" "$name" "$(echo "$(cpu_of "$pid") - $cpu" | bc)" s
-  row "the same, most memory resident" "$name" "$(awk '/VmHWM/ {print $2 / 1024}' "/proc/$pid/status")" MiB
-  end
-}
 # flush NAME PRODUCERS RECORDS: each record a batch and a request of its own, on the disk before it is acknowledged.
 flush() {
   timeout 120 "$perf" produce -bootstrap "$address" -producers "$2" -partitions 1 -records "$3" -size 1024 -linger 0s -batch 1100 -json "$run/result.json" > "$run/flush.out" ||
@@ -70,7 +42,6 @@ for name in kafka sluice; do
   say "$name"
   wanted recovery && recovery "$name" "$gb GB in 12 partitions" 1 -partitions 12 -records $((gb * 1000000)) -size 1000 -batch 65536
   wanted partitions && recovery "$name" "2,000 partitions" 20 -partitions 100 -records 4000 -size 1000
-  wanted compaction && compaction "$name"
   if wanted flush; then
     command_of "$name" "$port" "$run/broker" log.flush.interval.messages=1
     begin "$port" "$run/$name.log"
