@@ -62,7 +62,9 @@ func TestCompactionBesideOffsets(t *testing.T) {
 	}
 	c.setConfig(tableTopic, "cleanup.policy", "compact")
 	log.awaitDirtyRatio(0)
-	t.Logf("the peak is %d MiB", procField(t, c.nodes[0].PID(), "status", "VmHWM")>>10)
+	if peak := procField(t, c.nodes[0].PID(), "status", "VmHWM") >> 10; peak > containerMiB {
+		t.Errorf("the node has used %d MiB", peak)
+	}
 	log.check(keys + 1)
 }
 

@@ -207,7 +207,8 @@ func describe(segments []*segment.Segment) []Segment {
 // index builds the offset map from the dirty segments.
 func (c *Cleaner) index(run *partlog.Cleaning, segments []*segment.Segment, t Task) (*offsetMap, error) {
 	start, end := t.Candidate.FirstDirtyOffset, t.Candidate.FirstUncleanableOffset
-	m := newOffsetMap(mapSize(t.MapBytes, t.LoadFactor, end-start))
+	wantedSlots, _ := mapSize(t.MapBytes, t.LoadFactor, end-start)
+	m := newOffsetMap(mapSize(min(t.MapBytes, makeRoom(int64(wantedSlots)*entryBytes)), t.LoadFactor, end-start))
 	first := max(len(segments)-1, 0)
 	for first > 0 && segments[first].BaseOffset() > start {
 		first--
