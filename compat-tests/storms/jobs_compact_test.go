@@ -71,8 +71,9 @@ func TestCompactionBesideOffsets(t *testing.T) {
 func (c *jobCluster) compact() {
 	keys := scaled(tableKeys)
 	log := c.newKeyedLog(keys, 100)
-	disk := c.timeToRead(c.segments(1, tableTopic))
-	c.evict(c.segments(1, tableTopic))
+	dirty := c.segments(1, tableTopic)
+	disk := min(c.timeToRead(dirty), c.timeToRead(dirty)) // as in measure
+	c.evict(dirty)
 	c.measure(fmt.Sprintf("compact %g million keys", float64(keys)/1e6), func() {
 		c.setConfig(tableTopic, "cleanup.policy", "compact")
 		log.awaitDirtyRatio(0)

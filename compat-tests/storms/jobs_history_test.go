@@ -17,7 +17,7 @@ const (
 	largeBatchKB      = 100
 )
 
-func historySize() string { return fmt.Sprintf("%g GB", float64(scaled(historyKB))/1e6) }
+func gigabytes(kB int) string { return fmt.Sprintf("%g GB", float64(scaled(kB))/1e6) }
 
 // fill writes records of about 1 kB, and returns how many each partition got.
 func (c *jobCluster) fill(topic string, totalKB, batchKB int) (records int64) {
@@ -37,15 +37,15 @@ func (c *jobCluster) fill(topic string, totalKB, batchKB int) (records int64) {
 	return records
 }
 
-func (c *jobCluster) copyReplicas(batchKB int) {
+func (c *jobCluster) copyReplicas(totalKB, batchKB int) {
 	c.createTopic(historyTopic, historyPartitions, 1)
-	c.fill(historyTopic, historyKB, batchKB)
+	c.fill(historyTopic, totalKB, batchKB)
 	source := c.segments(1, historyTopic)
 	for range *rounds {
 		c.reassign(historyTopic, historyPartitions, 1)
 		c.awaitRemoval(2, historyTopic)
 		c.evict(source)
-		c.measure(fmt.Sprintf("copy %s in %d kB batches", historySize(), batchKB),
+		c.measure(fmt.Sprintf("copy %s in %d kB batches", gigabytes(totalKB), batchKB),
 			func() { c.reassign(historyTopic, historyPartitions, 1, 2) },
 			func() time.Duration { return c.timeToCopy(source) })
 		c.checkReplicasEqual(historyTopic)
@@ -61,7 +61,7 @@ func (c *jobCluster) returnAfterKill() {
 		c.nodes[1].Kill()
 		c.awaitISR(1, topic, producerTopic)
 		c.fill(topic, historyKB/10, largeBatchKB)
-		c.measure(fmt.Sprintf("return with %s unflushed", historySize()), func() {
+		c.measure(fmt.Sprintf("return with %s unflushed", gigabytes(historyKB)), func() {
 			c.nodes[1].Launch()
 			c.awaitISR(2, topic, producerTopic)
 		}, func() time.Duration { return c.timeToRead(c.segments(2, topic)) })
@@ -80,7 +80,7 @@ func (c *jobCluster) readHistory() {
 	for range *rounds {
 		c.evict(files)
 		var records int64
-		c.measure(fmt.Sprintf("read %s of history", historySize()), func() {
+		c.measure(fmt.Sprintf("read %s of history", gigabytes(historyKB)), func() {
 			leader.consume(historyTopic, historyPartitions, end, func(b record.Batch) { records += int64(b.Count()) })
 		}, func() time.Duration { return c.timeToRead(files) })
 		if records != end*historyPartitions {

@@ -31,10 +31,10 @@ func BenchmarkJobs(b *testing.B) {
 		tls  bool
 		run  func(*jobCluster)
 	}{
-		{"copy-large", false, func(c *jobCluster) { c.copyReplicas(largeBatchKB) }},
-		{"copy-small", false, func(c *jobCluster) { c.copyReplicas(1) }},
-		{"copy-large-tls", true, func(c *jobCluster) { c.copyReplicas(largeBatchKB) }},
-		{"copy-small-tls", true, func(c *jobCluster) { c.copyReplicas(1) }},
+		{"copy-large", false, func(c *jobCluster) { c.copyReplicas(historyKB, largeBatchKB) }},
+		{"copy-small", false, func(c *jobCluster) { c.copyReplicas(historyKB/2, 1) }},
+		{"copy-large-tls", true, func(c *jobCluster) { c.copyReplicas(historyKB, largeBatchKB) }},
+		{"copy-small-tls", true, func(c *jobCluster) { c.copyReplicas(historyKB/2, 1) }},
 		{"return", false, (*jobCluster).returnAfterKill},
 		{"read", false, (*jobCluster).readHistory},
 		{"read-tls", true, (*jobCluster).readHistory},
@@ -100,7 +100,8 @@ func (c *jobCluster) measure(job string, work func(), disk func() time.Duration)
 	must(c, err)
 	f[delayMs] = float64(delay.Milliseconds())
 	if disk != nil {
-		f[diskSeconds] = disk().Seconds()
+		// In a virtual machine, the first use of free memory can take ten times as long as the disk.
+		f[diskSeconds] = min(disk(), disk()).Seconds()
 	}
 	c.Logf("%s: %.2f", job, f)
 	*c.table = append(*c.table, sample{job, c.broker, f})
