@@ -40,7 +40,8 @@ import (
 // fetch.max.bytes caps. The first batch is always returned whole. In a session, partitions that
 // returned records move to the back.
 //
-// After a reset that keeps clients, a consumer skips the removed records (cleared.go).
+// After a reset that keeps clients, a consumer skips the removed records (cleared.go). Up to
+// version 11, it also skips batches without records (fetch_empty.go).
 //
 // Offloaded records come from the cache of tiered storage (fetch_remote.go). A follower gets
 // OFFSET_MOVED_TO_TIERED_STORAGE for them.

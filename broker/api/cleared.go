@@ -35,23 +35,6 @@ func isOutOfRange(err error) bool {
 	return errors.As(err, new(*partition.OffsetOutOfRange)) || errors.As(err, new(*partlog.OffsetOutOfRange))
 }
 
-// firstFetchWithBridge leaves out kafka-python 2.0, which sends version 4 and raises an IndexError if a
-// response has only an empty batch. Such a consumer moves on with the next record.
-const firstFetchWithBridge = 5
-
-// bridgeCleared gives a consumer that gets no records an empty batch, as compaction leaves, which moves
-// its position past the cleared ones. Without it, a consumer that reads to the log end offset, as Kafka
-// Streams does to restore a store, would wait for the next record.
-func (part *fetchPart) bridgeCleared(version int16) {
-	if version < firstFetchWithBridge {
-		return
-	}
-	resumedAt := part.partition.ResumedAt
-	if resumedAt > 0 && part.code == 0 && part.result.Settled && part.preferred == partition.NoBroker {
-		part.bridge = record.EmptyBatch(resumedAt - 1)
-	}
-}
-
 // raiseCleared reports a committed offset among the cleared records as their end, so that no tool
 // counts them as lag.
 func (h *Handlers) raiseCleared(g *kmsg.OffsetFetchResponseGroup) {

@@ -50,7 +50,7 @@ func (f *fetchCall) finish() Reply {
 	body := &fetchBody{version: f.context.Version, all: f.parts}
 	for i := range f.parts.all {
 		part := &f.parts.all[i]
-		part.bridgeCleared(f.context.Version)
+		part.bridgeSkipped(f.context.Version)
 		if f.updateSession(part) {
 			f.parts.included = append(f.parts.included, part)
 		}

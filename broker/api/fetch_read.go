@@ -21,7 +21,7 @@ type fetchPart struct {
 	code         int16
 	result       partition.ReadResult
 	slice        partlog.Slice
-	bridge       record.Batch         // sent instead of an empty slice; see bridgeCleared
+	bridge       record.Batch         // sent instead of an empty slice; see bridgeSkipped
 	preferred    partition.BrokerID   // preferred read replica, or partition.NoBroker
 	leader       *partition.NotLeader // leader hint for a leadership error
 	aborted      []partlog.AbortedTransaction
@@ -150,6 +150,9 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	part.result, part.slice, err = part.replica.Read(q)
 	if err != nil {
 		err = f.readPastCleared(part, q, err)
+	}
+	if err == nil {
+		f.readPastEmpty(part, q)
 	}
 	if err != nil && errors.As(err, new(*partition.Loading)) {
 		f.loading = true
