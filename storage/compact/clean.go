@@ -165,18 +165,12 @@ func StateOf(log *partlog.Log, highWatermark, cleanedTo int64) State {
 	return s
 }
 
-// notBefore raises a timestamp, if there is one, to a time after which its record arrived. Each segment of
-// a backfill would otherwise be overdue at once, and cause a compaction of the whole log.
+// notBefore raises a timestamp to a time after which its record arrived. Each segment of a
+// backfill would otherwise be overdue at once, and cause a compaction of the whole log.
 func notBefore(timestamp func() (int64, error), arrivedMs int64) func() (int64, error) {
-	if arrivedMs <= 0 {
-		return timestamp
-	}
 	return func() (int64, error) {
 		ms, err := timestamp()
-		if ms > 0 {
-			ms = max(ms, arrivedMs)
-		}
-		return ms, err
+		return max(ms, arrivedMs), err
 	}
 }
 

@@ -134,7 +134,7 @@ func TestTable_Load_RestoresTheWindows(t *testing.T) {
 		return all
 	}
 	want := windows()
-	h.reload(1000)
+	h.reload(0) // so early that a trailer of zeros has not expired
 	if got := windows(); !slices.EqualFunc(got, want, slices.Equal) || h.forgotten.any {
 		t.Errorf("%v, want %v; forgotten: %+v", got, want, h.forgotten)
 	}
