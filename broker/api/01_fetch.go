@@ -41,7 +41,8 @@ import (
 // returned records move to the back.
 //
 // After a reset that keeps clients, a consumer skips the removed records (cleared.go). Up to
-// version 11, it also skips batches without records (fetch_empty.go).
+// version 11, it also skips batches without records (fetch_empty.go), and gets the aborted
+// transactions in the order in which it meets them (fetch_aborted.go).
 //
 // Offloaded records come from the cache of tiered storage (fetch_remote.go). A follower gets
 // OFFSET_MOVED_TO_TIERED_STORAGE for them.

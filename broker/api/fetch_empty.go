@@ -5,9 +5,6 @@ package api
 // fetch begins after them, as if compaction had removed them.
 
 import (
-	"bufio"
-	"io"
-
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -40,17 +37,15 @@ func (f *fetchCall) readPastEmpty(part *fetchPart, q partition.ReadQuery) {
 
 // endOfEmptyBatches returns the offset after the intact empty batches with which s begins.
 func endOfEmptyBatches(s *partlog.Slice) int64 {
-	batches := bufio.NewReader(io.NewSectionReader(s.Source(), s.Position, s.Bytes))
-	b := make(record.Batch, record.HeaderBytes)
 	end := s.FetchOffset
-	for {
-		_, err := io.ReadFull(batches, b)
+	for b := range headersOf(s) {
 		// Without the checksum, a damaged header would make the consumer skip records silently.
-		if err != nil || b.Count() > 0 || !b.ValidCRC() {
-			return end
+		if b.Count() > 0 || !b.ValidCRC() {
+			break
 		}
 		end = b.NextOffset()
 	}
+	return end
 }
 
 // firstFetchWithBridge leaves out kafka-python 2.0, which sends version 4 and raises an IndexError if a

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"bufio"
 	"errors"
+	"io"
+	"iter"
 	"slices"
 	"sync"
 
@@ -168,8 +171,10 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	if err == nil && f.isolation == partition.ReadCommitted && part.result.Diverging == nil {
 		part.listsAborted = true
 		if part.slice.Bytes > 0 {
-			// The slice includes aborted records. The consumer drops them by this list.
 			part.aborted, err = abortedIn(part)
+		}
+		if f.context.Version < firstFetchWithAnyOrder {
+			part.aborted = orderByAppearance(part.aborted, &part.slice)
 		}
 	}
 	if err != nil {
@@ -194,21 +199,20 @@ func (f *fetchCall) followerAt(fetchOffset, logStartOffset int64) *partition.Fol
 	return &f.position
 }
 
-// abortedIn lists the aborted transactions that overlap a part. It looks up the slice's end offset
-// only if the log has any, which is rare.
-func abortedIn(part *fetchPart) ([]partlog.AbortedTransaction, error) {
-	if remote := part.slice.Remote(); remote != nil {
-		return remote.Aborted, nil
+// headersOf yields the header of each batch in s, which is valid until the next. It ends at a failed read.
+func headersOf(s *partlog.Slice) iter.Seq[record.Batch] {
+	return func(yield func(record.Batch) bool) {
+		batches := bufio.NewReader(io.NewSectionReader(s.Source(), s.Position, s.Bytes))
+		header := make(record.Batch, record.HeaderBytes)
+		for {
+			if _, err := io.ReadFull(batches, header); err != nil || !yield(header) {
+				return
+			}
+			if _, err := batches.Discard(int(record.SizeOf(header) - record.HeaderBytes)); err != nil {
+				return
+			}
+		}
 	}
-	fetchOffset := part.slice.FetchOffset
-	if !part.replica.HasAborted(fetchOffset) {
-		return nil, nil
-	}
-	end, err := part.slice.UpperBound()
-	if err != nil {
-		return nil, err
-	}
-	return part.replica.AbortedTransactions(fetchOffset, min(end, part.result.LastStableOffset))
 }
 
 // fail replaces a partition's result with an error.

@@ -41,28 +41,34 @@ func TestSegmentEndsWithAnEmptyBatch(t *testing.T) {
 		}
 	}
 	want := []int64{0, 2, 3}
-	check := func(got []int64, err error) error {
-		if err == nil && !slices.Equal(got, want) {
+	sluicetest.Eventually(t, time.Minute, func(ctx context.Context) error {
+		records, err := readCompacted(ctx, log, 0)
+		if got := offsetsOf(records); err == nil && !slices.Equal(got, want) {
 			return fmt.Errorf("read the offsets %v, want %v", got, want)
 		}
 		return err
-	}
-	sluicetest.Eventually(t, time.Minute, func(ctx context.Context) error {
-		records, err := readCompacted(ctx, log, 0)
-		return check(offsetsOf(records), err)
 	})
 
+	checkEveryReader(ctx, t, log, 0, want)
+}
+
+// checkEveryReader has each library, except those that are named, read the log from an offset.
+func checkEveryReader(ctx context.Context, t *testing.T, log compacted, start int64, want []int64, except ...string) {
 	for _, reader := range compactedReaders {
+		if slices.Contains(except, reader.client) {
+			continue
+		}
 		t.Run(reader.client, func(t *testing.T) {
 			skipUnasked(t, reader.client)
+			var got []int64
 			var err error
 			if reader.run != nil {
-				err = check(reader.run(ctx, log, 0))
+				got, err = reader.run(ctx, log, start)
 			} else {
-				err = check(slices.Concat(runCompacted(t, reader.client, reader.command, log, []int64{0})...), nil)
+				got = slices.Concat(runCompacted(t, reader.client, reader.command, log, []int64{start})...)
 			}
-			if err != nil {
-				t.Error(err)
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("from %d: read the offsets %v, want %v; %v", start, got, want, err)
 			}
 		})
 	}
