@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 
@@ -160,7 +161,9 @@ func (a *assigner) run(ctx context.Context) {
 			} else {
 				backoff = min(2*backoff, maxAssignBackoffMs)
 			}
-			pause(ctx, backoff) // let the metadata catch up
+			// The metadata catches up meanwhile. If all replicas have resigned, equal pauses would make
+			// them yield together, return together, and so move the leadership for ever.
+			pause(ctx, backoff+rand.Int64N(backoff))
 		}
 	}
 }
