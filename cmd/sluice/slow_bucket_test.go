@@ -45,6 +45,7 @@ var slowReads = []struct {
 	{(*slowSite).aborted, "consume {t} --until-end --read-committed", ""},
 	{(*slowSite).mirrored, "mirror verify {t} --records -o json -b {standby}", `"records": 3`},
 	{(*slowSite).jobs, "queue peek {t}", "three"},
+	{(*slowSite).history, "queue create {t} --topic {t}-history --from beginning; queue peek {t}", "three"},
 	{(*slowSite).jobs, "consume {t} --share-group {t} --max 3", "three\n"},
 	{(*slowSite).deadLetters, "queue peek {t} --dead", "three"},
 	{(*slowSite).deadLetters, "queue redrive {t}; queue peek {t}", "three"},
@@ -58,6 +59,7 @@ var slowReads = []struct {
 	{(*slowSite).topic, "GET /console/records/export?topic={t}&from=oldest", "three"},
 	{(*slowSite).topic, `topic create {t}-copy; POST /console/records/copy?topic={t} {"target": "{t}-copy"}; consume {t}-copy --until-end`, "three\n"},
 	{(*slowSite).jobs, "GET /console/queue/records?queue={t}", encoded("three")},
+	{(*slowSite).history, "queue create {t} --topic {t}-history --from beginning; GET /console/queue/records?queue={t}", encoded("three")},
 	{(*slowSite).deadLetters, "GET /console/queue/records?queue={t}&dead=true", encoded("three")},
 	{(*slowSite).deadLetters, "GET /console/queue/letter?queue={t}&partition=0&offset=1", encoded("two")},
 	{(*slowSite).deadLetters, "POST /console/queue/letter/redrive?queue={t}&partition=0&offset=1; queue peek {t}", "two"},
@@ -114,8 +116,12 @@ type slowStore struct {
 // Get lets a leader respond to several fetches before it has a block. An upload reads its objects to their end.
 func (s slowStore) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
 	if name, suffix, _ := layout.ParseKey(key); suffix == layout.LogSuffix && length != objstore.ToEnd {
-		s.downloads.Store(layout.TopicOf(name.TopicPrefix), true)
-		time.Sleep(time.Second)
+		topic, delay := layout.TopicOf(name.TopicPrefix), time.Second
+		if strings.HasSuffix(topic, "-history") {
+			delay *= 8 // a leader waits 3 s for its scan when the queue is created, and again in a peek
+		}
+		s.downloads.Store(topic, true)
+		time.Sleep(delay)
 	}
 	return s.Store.Get(ctx, key, position, length)
 }
@@ -198,6 +204,9 @@ func (s *slowSite) topic(name string) string {
 	s.produce(s.client(), name)
 	return name
 }
+
+// history is a topic that a new queue has to scan.
+func (s *slowSite) history(name string) string { return s.topic(name + "-history") }
 
 func (s *slowSite) aborted(name string) string {
 	s.createWithGroup(name)

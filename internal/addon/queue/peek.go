@@ -1,14 +1,18 @@
 package queue
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/base/retry"
 	"sluice/internal/contract/queuewire"
 )
 
@@ -79,17 +83,13 @@ func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, e
 	if err != nil {
 		return nil, err
 	}
-	read, err := c.inspect(ctx, name, limit)
+	partitions, err := c.awaitPending(ctx, name, limit)
 	if err != nil {
 		return nil, err
 	}
-	partitions := read.partitions
 	// Short partitions go first, so that the others can use what they leave of their share.
 	slices.SortStableFunc(partitions, func(a, b Partition) int { return len(a.Records) - len(b.Records) })
 	for i, p := range partitions {
-		if p.err != nil {
-			return nil, p.err
-		}
 		log := cursor{client: c, topic: p.Topic, partition: p.Partition}
 		share := min(len(p.Records), (limit-len(out.messages))/(len(partitions)-i))
 		for _, pending := range p.Records[:share] {
@@ -111,6 +111,21 @@ func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, e
 	}
 	slices.SortStableFunc(out.messages, func(a, b Message) int { return a.Timestamp.Compare(b.Timestamp) })
 	return out.messages, nil
+}
+
+// awaitPending returns a queue's partitions with up to limit records each. It outlasts a leader's download
+// of those from tiered storage.
+func (c *Client) awaitPending(ctx context.Context, name string, limit int) (partitions []Partition, err error) {
+	unscanned := func(err error) bool { return errors.Is(err, kerr.RequestTimedOut) }
+	err = retry.Policy{First: retryBackoff, Patience: readPatience}.Do(ctx, unscanned, func() error {
+		read, err := c.inspect(ctx, name, limit)
+		partitions = read.partitions
+		for _, p := range partitions {
+			err = cmp.Or(err, p.err)
+		}
+		return err
+	})
+	return partitions, err
 }
 
 // PeekDead returns the first of a queue's dead letters that are left.

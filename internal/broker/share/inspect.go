@@ -17,7 +17,10 @@ import (
 // inspectTimeout is how long Inspect waits for a queue to load and to fill its look-ahead.
 const inspectTimeout = 3 * time.Second
 
-var errNotAQueue = kafkaerr.New(kerr.InvalidConfig, "The group has no queue feature enabled.")
+var (
+	errNotAQueue = kafkaerr.New(kerr.InvalidConfig, "The group has no queue feature enabled.")
+	errUnscanned = kafkaerr.New(kerr.RequestTimedOut, "The leader has not read the queue's next jobs yet, which may be in tiered storage.")
+)
 
 // condition is a delayed.Operation that waits for a function to return true.
 type condition struct {
@@ -71,14 +74,18 @@ func (p *sharePartition) await(ctx context.Context, step func(*sharePartition) (
 	return err
 }
 
-// Inspect returns the status of a queue on a partition that this broker leads.
+// Inspect returns the status of a queue on a partition that this broker leads. It fails if it lists
+// fewer records than peek because it could not read the others.
 func (l *Leader) Inspect(ctx context.Context, groupID string, id ID, peek int) (status queuewire.Status, err error) {
 	// It waits for one look-ahead and one save only, because a busy queue never settles.
 	var target int64
 	var saved chan error
+	var scanErr error
+	peek = min(peek, queuewire.MaxPeek)
 	err = l.visit(ctx, groupID, id, func(p *sharePartition) bool {
 		p.advanceLocked(false)
-		status = p.statusLocked(min(peek, queuewire.MaxPeek))
+		status = p.statusLocked(peek)
+		scanErr = p.scanErr
 		target = cmp.Or(target, p.readable-max(0, status.Unscanned-delivery.LookAhead))
 		_, incomplete := p.queue.NextScan(target, p.pressure())
 		if !incomplete && saved == nil {
@@ -87,6 +94,13 @@ func (l *Leader) Inspect(ctx context.Context, groupID string, id ID, peek int) (
 		}
 		return len(saved) > 0 || p.scanErr != nil || p.syncErr != nil
 	})
+	// The caller would take a short list for all jobs, and an empty one for an empty queue.
+	if unscanned := saved == nil; err == nil && unscanned && len(status.Records) < peek {
+		if scanErr == nil || transient(scanErr) {
+			return status, errUnscanned
+		}
+		return status, scanErr
+	}
 	return status, err
 }
 
