@@ -4,6 +4,7 @@ package tests
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,17 +25,17 @@ func (s *site) afterLostLog(configs string) *restoreWorld {
 	return w
 }
 
-func TestPurgeAfterALoss_TheLostRecordsReturnOnlyWithConsent(t *testing.T) {
+func TestPurgeAfterALoss_TheLostRecordsReturnWithAWarning(t *testing.T) {
 	for name, test := range map[string]struct {
 		configs, uploadAgeMs string
 		newCluster           bool
 		want                 string
 	}{
-		"uploaded":                    {tiered, "1000", false, "[1=b 2=c]"},
-		"never uploaded":              {tiered, "-1", false, "[1=b 2=c]"},
-		"uploaded, new cluster":       {tiered, "1000", true, "[1=b 2=c]"},
-		"never uploaded, new cluster": {tiered, "-1", true, "[1=b 2=c]"},
-		"copied":                      {"sluice.backup.enable: true", "-1", false, "[0=a 1=b 2=c]"},
+		"uploaded":                         {tiered, "1000", false, "[1=b 2=c]"},
+		"never uploaded":                   {tiered, "-1", false, "[1=b 2=c]"},
+		"uploaded in a lost cluster":       {tiered, "1000", true, "[1=b 2=c]"},
+		"never uploaded in a lost cluster": {tiered, "-1", true, "[1=b 2=c]"},
+		"copied":                           {"sluice.backup.enable: true", "-1", false, "[0=a 1=b 2=c]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			atSite(t, 1, func(s *site) {
@@ -48,19 +49,15 @@ func TestPurgeAfterALoss_TheLostRecordsReturnOnlyWithConsent(t *testing.T) {
 					w = s.start(successorOf(oldID))
 				}
 
-				report := w.command(backup.Request{Repair: true})
-				if !report.Refused {
-					w.Fatalf("the repair needs no consent, and t has %v", w.committed("t", 0))
-				}
-				w.Contains(report.Damage, "t-0: the effect of a purge, if one has followed the loss of its records up to offset 2")
-				w.repair(true)
+				const warning = "t-0 gets back its lost records up to offset 2"
+				w.Contains(w.command(backup.Request{Repair: true, DryRun: true}).Notes, warning)
+				w.Contains(w.repair(false).Notes, warning)
 				w.Equal(w.committed("t", 0), test.want)
 			})
 		})
 	}
 }
 
-// The plan's advice.
 func TestPurgeAfterALoss_AWriteKeepsTheLostRecordsOut(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.afterLostLog(tiered)
@@ -75,7 +72,7 @@ func TestPurgeAfterALoss_AWriteKeepsTheLostRecordsOut(t *testing.T) {
 	})
 }
 
-func TestPurgeBeforeALoss_NeedsNoConsent(t *testing.T) {
+func TestPurgeBeforeALoss_GetsNoWarning(t *testing.T) {
 	for _, elected := range []bool{false, true} {
 		t.Run(fmt.Sprint("elected=", elected), func(t *testing.T) {
 			atSite(t, 1, func(s *site) {
@@ -90,7 +87,9 @@ func TestPurgeBeforeALoss_NeedsNoConsent(t *testing.T) {
 				if elected {
 					w.electUnclean("t")
 				}
-				w.repair(false)
+				if notes := fmt.Sprint(w.repair(false).Notes); strings.Contains(notes, "purge it again") {
+					w.Error(notes)
+				}
 				w.Equal(w.committed("t", 0), "[1=b]")
 			})
 		})

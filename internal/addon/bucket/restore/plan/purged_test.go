@@ -20,17 +20,17 @@ func TestReportUndonePurges(t *testing.T) {
 		log                    *logplan.Log
 		stateStart             int64
 		stateEnd               backup.LogEnd
-		copied, intact, asking bool
+		copied, intact, warned bool
 	}{
-		"a purged log":                     {log: led(5, 5), asking: true},
-		"a purged log, also in the state":  {log: led(5, 5), stateStart: 5, stateEnd: cut, asking: true},
-		"a purged log with a copy":         {log: led(5, 5), copied: true, asking: true},
+		"a purged log":                     {log: led(5, 5), warned: true},
+		"a purged log, also in the state":  {log: led(5, 5), stateStart: 5, stateEnd: cut, warned: true},
+		"a purged log with a copy":         {log: led(5, 5), copied: true, warned: true},
 		"a purge before the upload":        {log: led(2, 2)},
 		"a purge past the store's end":     {log: led(10, 10)},
 		"a log with a record":              {log: led(5, 6), stateStart: 5, stateEnd: cut},
 		"a log without a leader":           {log: &logplan.Log{StartOffset: 5, EndOffset: 5}},
 		"a log that is left to a mirror":   {log: led(5, 5), intact: true},
-		"a state after a loss and a purge": {stateStart: 5, stateEnd: cut, asking: true},
+		"a state after a loss and a purge": {stateStart: 5, stateEnd: cut, warned: true},
 		"a state after only a loss":        {stateStart: 2, stateEnd: cut},
 		"a state after a clean election":   {stateStart: 5, stateEnd: backup.LogEnd{Offset: 10, LeaderEpoch: 2}},
 		"a state before the last upload":   {stateStart: 5, stateEnd: backup.LogEnd{Offset: 5, LeaderEpoch: 1}},
@@ -54,9 +54,9 @@ func TestReportUndonePurges(t *testing.T) {
 			p.Partitions = map[uuid.UUID][]Partition{topic.ID: {{Head: h, Finding: logplan.Finding{Relation: relation, Best: logplan.Replica{Log: test.log}}}}}
 		}
 		p.reportUndonePurges(topic)
-		damage := strings.Join(p.Report.Damage, "\n")
-		if test.asking && strings.Count(damage, "up to offset 9") != 1 || !test.asking && damage != "" {
-			t.Errorf("%s: the damage is %q", name, damage)
+		notes := strings.Join(p.Report.Notes, "\n")
+		if test.warned && strings.Count(notes, "up to offset 9") != 1 || !test.warned && notes != "" {
+			t.Errorf("%s: the notes are %q", name, notes)
 		}
 	}
 }
