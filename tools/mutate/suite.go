@@ -20,7 +20,7 @@ import (
 // A mutant can loop, allocate or wait forever. Exceeding one of these limits kills it. The tight limit is
 // on CPU time, so that a busy machine kills no mutant.
 const (
-	memoryLimitKiB = 2 << 20
+	memoryLimitKiB = 4 << 20
 	cpuFactor      = 5 // times what the tests took without a mutant, plus cpuMargin
 	cpuMargin      = 2 * time.Second
 	waitFactor     = 10 // likewise for elapsed time
