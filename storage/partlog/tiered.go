@@ -166,7 +166,9 @@ func (l *Log) offloadLocked(c *Config, highWatermark int64, full bool) (deleted 
 	}
 	segments := l.list()
 	n := l.offloadableLocked(due, min(l.copiedToLocked(), highWatermark))
-	if n == 0 && (l.saved != nil || !segments[0].Created()) {
+	// The file also follows a purge. MissingHead would otherwise let the purged segments explain a lost one.
+	recorded := l.saved != nil && l.saved.Local >= segments[0].BaseOffset()
+	if n == 0 && (recorded || !segments[0].Created()) {
 		return 0, nil
 	}
 	// The deleted records can no longer rebuild the producer state and the leader epochs, so those

@@ -126,6 +126,24 @@ func TestTiered_ALostSegmentIsNotTakenForAnOffloadedOne(t *testing.T) {
 	}
 }
 
+func TestTiered_APurgedSegmentDoesNotExplainALostOne(t *testing.T) {
+	fsys := vfs.NewMem()
+	l := tieredLog(t, fsys)
+	if err := l.AdvanceLogStartOffset(3); err != nil {
+		t.Fatal(err)
+	}
+	offload(t, l, 0, record.NoLeaderEpoch, 3) // the deleted files are still there
+	if gap := MissingHead(fsys, "/t-0", 0); gap != nil {
+		t.Fatalf("before the loss: %+v", gap)
+	}
+	if err := fsys.Remove("/t-0/00000000000000000002.log"); err != nil {
+		t.Fatal(err)
+	}
+	if gap := MissingHead(fsys, "/t-0", 0); gap == nil || gap.From != 3 || gap.To != 4 {
+		t.Fatalf("%+v", gap)
+	}
+}
+
 func TestTiered_RecordsItsStartBeforeRetentionRuns(t *testing.T) {
 	fsys := vfs.NewMem()
 	tieredLog(t, fsys)
