@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -139,6 +140,25 @@ func TestResponses_OfARepeatedTransactionAreLimited(t *testing.T) {
 		c.Must(client.ProduceSync(c.Context(), records...).FirstErr())
 		for times, served := range map[int]bool{10: true, 4000: false} {
 			request := &kmsg.DescribeTransactionsRequest{TransactionalIDs: slices.Repeat([]string{"large"}, times)}
+			if size := responseBytes(c, kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); (size > 0) != served {
+				t.Errorf("%d times: a response of %d bytes", times, size)
+			}
+		}
+	})
+}
+
+// A response with the groups that fit would show the others without offsets, and their consumers would reset.
+func TestResponses_OfARepeatedGroupAreLimited(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 10)
+		var offsets kadm.Offsets
+		for partition := range int32(10) {
+			offsets.Add(kadm.Offset{Topic: "t", Partition: partition, LeaderEpoch: -1, Metadata: strings.Repeat("x", 4000)})
+		}
+		c.Must(kadm.NewClient(c.Client()).CommitAllOffsets(c.Context(), "large", offsets))
+		for times, served := range map[int]bool{10: true, 4000: false} {
+			request := &kmsg.OffsetFetchRequest{Version: 8, Groups: slices.Repeat([]kmsg.OffsetFetchRequestGroup{{Group: "large"}}, times)}
 			if size := responseBytes(c, kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); (size > 0) != served {
 				t.Errorf("%d times: a response of %d bytes", times, size)
 			}
