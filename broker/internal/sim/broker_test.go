@@ -473,6 +473,9 @@ func (f followers) Log(topic uuid.UUID, index int32) pull.Log {
 	if f.harm.copy != nil {
 		return f.harm.copy(r)
 	}
+	if f.harm.compacted {
+		return notingGaps{r, f.node}
+	}
 	return r
 }
 

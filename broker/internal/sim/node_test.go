@@ -62,6 +62,7 @@ type node struct {
 	stalledMs          int64   // until then it waits for its disk, and only its pulses continue
 	inFlight           []inFlight
 	wounded            bool // it has lost unflushed data, and the cluster does not know yet
+	skipped            []skipped
 }
 
 func (n *node) steadyMs() int64 { return n.world.nowMs + n.steadyAheadMs }

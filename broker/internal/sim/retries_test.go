@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sluice/protocol/record"
+	"sluice/replication/partition"
 	"sluice/replication/replica"
 	"sluice/storage/producer"
 )
@@ -15,6 +16,29 @@ type series struct {
 	partition int
 	producer  record.ProducerID
 	epoch     record.ProducerEpoch
+}
+
+// skipped is a range of offsets that compaction had removed before a node copied them.
+type skipped struct {
+	partition int
+	from, to  int64
+}
+
+// notingGaps is a follower's log that adds to its node's skipped ranges.
+type notingGaps struct {
+	*replica.Replica
+	node *node
+}
+
+func (l notingGaps) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
+	next := f.FetchOffset
+	for b, rest, err := record.Split(f.Batches); err == nil; b, rest, err = record.Split(rest) {
+		if b.BaseOffset() > next {
+			l.node.skipped = append(l.node.skipped, skipped{int(l.Index()), next, b.BaseOffset()})
+		}
+		next = b.NextOffset()
+	}
+	return l.Replica.AppendFetched(f, nowMs)
 }
 
 // retryLastBatches sends a new leader's log the acknowledged batches that a producer with five in flight
@@ -34,6 +58,10 @@ func (h *history) retryLastBatches(n *node, p int, r *replica.Replica, epoch rec
 			}
 			if h.harm.compacted && x.transactional != "" {
 				continue // compaction keeps only the last batch of transactions that have ended
+			}
+			neverCopied := func(s skipped) bool { return s.partition == p && s.from <= offset && offset < s.to }
+			if x.batch.LastSequence() != state.LastSequence && slices.ContainsFunc(n.skipped, neverCopied) {
+				continue // docs/reference/durability.md names this limit
 			}
 			info, err := log.AppendAsLeader(slices.Clone(x.batch), epoch, record.Client, h.nowMs)
 			if log.Stopped() == nil && (err != nil || !info.Duplicate || info.BaseOffset != offset) {
