@@ -13,14 +13,16 @@ func TestMakeRoom(t *testing.T) {
 	for _, c := range []struct{ limitMiB, liveMiB, wantedMiB, leastMiB, mostMiB, collections int64 }{
 		{512, 0, 64, 64, 64, 0},
 		{512, 0, 65, 65, 65, 1},
-		{512, 200, 400, 180, 248, 1},
+		{512, 200, 400, 232, 256, 1},
 		{256, 200, 64, 32, 32, 1},
 		{32, 40, 16, 8, 8, 1},
 	} {
 		debug.SetMemoryLimit(c.limitMiB << 20)
-		live := make([]byte, c.liveMiB<<20)
 		var before, after runtime.MemStats
+		debug.FreeOSMemory()
 		runtime.ReadMemStats(&before)
+		// What earlier tests have left counts towards liveMiB.
+		live := make([]byte, max(0, c.liveMiB<<20-int64(before.Sys-before.HeapReleased)))
 		if got := min(c.wantedMiB, makeRoom(c.wantedMiB<<20)>>20); got < c.leastMiB || got > c.mostMiB {
 			t.Errorf("%+v: %d MiB", c, got)
 		}
