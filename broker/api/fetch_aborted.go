@@ -25,7 +25,7 @@ func abortedIn(part *fetchPart) ([]partlog.AbortedTransaction, error) {
 	return part.replica.AbortedTransactions(fetchOffset, min(end, part.result.LastStableOffset))
 }
 
-// firstFetchWithAnyOrder is the version from which all known consumers sort the list themselves. They
+// firstFetchWithAnyOrder is the version from which no known consumer depends on the list's order. Those
 // do not pay for the read of the slice in orderByAppearance.
 const firstFetchWithAnyOrder = 12
 

@@ -62,7 +62,8 @@ type node struct {
 	stalledMs          int64   // until then it waits for its disk, and only its pulses continue
 	inFlight           []inFlight
 	wounded            bool // it has lost unflushed data, and the cluster does not know yet
-	skipped            []skipped
+
+	skipped []skipped // only grows, also across restarts; notingGaps adds to it
 }
 
 func (n *node) steadyMs() int64 { return n.world.nowMs + n.steadyAheadMs }
