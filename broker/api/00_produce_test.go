@@ -484,3 +484,12 @@ func TestProduce_CorruptInOne(t *testing.T) {
 		}
 	})
 }
+
+func TestProduce_TruncatedBatchForAnUnknownTopic(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		truncated := buildBatch(w.t, sequenced(7, 0, 0), "v")[:20]
+		if got := w.dial().produce("missing", truncated).ErrorCode; got != kerr.UnknownTopicOrPartition.Code {
+			w.t.Errorf("error %d", got)
+		}
+	})
+}

@@ -150,6 +150,23 @@ func TestFetch_SessionBehindEmptyBatches(t *testing.T) {
 	})
 }
 
+// No bridge follows such a log's last batch, so only the empty ones can move the consumer's position.
+func TestFetch_EmptyBatchesBeforeAGapAtTheEnd(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createWithLayout("t", "r..")
+		file, err := w.fs.OpenFile("/d1/t-0/00000000000000000010.log", os.O_CREATE|os.O_RDWR, 0o644)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		file.Close()
+		w.restart()
+		got, _ := fetchedBatches(ask[*kmsg.FetchResponse](w.dial(), fetchRequest(11, "t", uuid.UUID{}, 1)))
+		if !slices.Equal(got, []int64{1, 2}) {
+			w.t.Errorf("got the batches %v, want 1 and 2", got)
+		}
+	})
+}
+
 func TestFetch_DamagedEmptyBatchHidesNoRecord(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.createWithLayout("t", ".rr")

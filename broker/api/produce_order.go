@@ -32,7 +32,7 @@ import (
 // start returns how w's producer may begin, in case the log does not know it.
 func (p *produceCall) start(w *produceWrite) record.Start {
 	b := w.batch
-	if !b.HasProducerID() || b.BaseSequence() <= 0 {
+	if b.BaseSequence() <= 0 { // or a malformed batch with a negative sequence would hold back the first
 		return record.StartAnywhere
 	}
 	if refused, found := p.refusedOf(w); found && refused.precedes(b.BaseSequence()) {
@@ -63,7 +63,7 @@ func (p *produceCall) explainGap(w *produceWrite, err error) error {
 // noteRefusal records that one partition's records, which may be malformed, were not appended. err
 // is nil for an injected fault.
 func (p *produceCall) noteRefusal(topic *kmsg.ProduceRequestTopic, partition int32, records []byte, err error) {
-	if b := record.Batch(records); len(b) >= record.HeaderBytes && isOneBatch(b) && b.HasProducerID() {
+	if b := record.Batch(records); isOneBatch(b) && b.HasProducerID() {
 		p.handlers.refused.add(sequenceOf(topic, partition, b), b.BaseSequence(), err, p.context.NowMs)
 	}
 }

@@ -130,6 +130,30 @@ func TestLaterBatch_IsRetriableIfTheEarlierOneWas(t *testing.T) {
 	}, "default.replication.factor=3")
 }
 
+func TestLaterBatch_IsNotRetriableForARefusalInAnotherEpoch(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		s := brokertest.NewSequencer(c)
+		c.CreateTopic("t", 1)
+		s.SendSequence(1, 0, nil)
+		c.Must(c.Controls.AddFault(broker.Fault{API: "Produce", Topic: "t", Error: "KAFKA_STORAGE_ERROR", Count: 1}))
+		s.Epoch++
+		s.SendSequence(1, 0, kerr.KafkaStorageError)
+		s.Epoch--
+		s.SendSequence(1, 2, kerr.OutOfOrderSequenceNumber)
+	})
+}
+
+func TestFirstBatch_IsNotHeldBackByAMalformedOne(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		s := brokertest.NewSequencer(c)
+		c.CreateTopic("t", 1)
+		s.SendSequence(1, -1, kerr.InvalidRecord)
+		s.SendSequence(1, 0, nil)
+	})
+}
+
 func TestFirstBatch_IsNotOvertakenInARecreatedTopic(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -124,6 +126,32 @@ func TestDecodeRequest_CountsTheResults(t *testing.T) {
 		body := request.AppendTo(nil)
 		if below, at := DecodeRequest(request, body, want-1, nil), DecodeRequest(request, body, want, nil); below == nil || at != nil {
 			t.Errorf("%T: %v below %d bytes, and %v with them", request, below, want, at)
+		}
+	}
+}
+
+func TestDecodeRequest_LimitsAndChargesTheMemory(t *testing.T) {
+	named := func(n, nameBytes int) kmsg.Request {
+		return &kmsg.DescribeGroupsRequest{Version: 5, Groups: slices.Repeat([]string{strings.Repeat("g", nameBytes)}, n)}
+	}
+	for name, test := range map[string]struct {
+		request          kmsg.Request
+		room             bool
+		charged, decoded bool
+	}{
+		"a small body":               {named(30_000, 0), false, false, true},
+		"a small estimate":           {named(2, 30_000), false, false, true},
+		"a large estimate":           {named(10, 30_000), true, true, true},
+		"a large one without room":   {named(10, 30_000), false, true, false},
+		"an estimate over the limit": {named(100_000, 0), true, false, false},
+	} {
+		charged := false
+		err := DecodeRequest(named(0, 0), test.request.AppendTo(nil), anyResponse, func(int) bool {
+			charged = true
+			return test.room
+		})
+		if charged != test.charged || (err == nil) != test.decoded {
+			t.Errorf("%s: charged is %v, and the error %v", name, charged, err)
 		}
 	}
 }
