@@ -94,6 +94,16 @@ func TestSlowBucket_HidesNoRecord(t *testing.T) {
 	all.Wait()
 }
 
+func TestBrokenBucket_FailsAPeek(t *testing.T) {
+	t.Parallel()
+	s := startSlowSite(t)
+	s.offload(s.topic("q-broken"))
+	s.run("q", "queue create {t} --topic {t}-broken --from beginning")
+	if jobs, err := queue.NewClient(s.client()).Peek(t.Context(), "q", 10); err == nil {
+		t.Errorf("the queue seems to have the jobs %v", jobs)
+	}
+}
+
 // slowStores has, for the directory of each slow bucket, a *sync.Map of the topics that were downloaded from it.
 var slowStores sync.Map
 
@@ -119,6 +129,9 @@ func (s slowStore) Get(ctx context.Context, key string, position, length int64) 
 		topic, delay := layout.TopicOf(name.TopicPrefix), time.Second
 		if strings.HasSuffix(topic, "-history") {
 			delay *= 8 // a leader waits 3 s for its scan when the queue is created, and again in a peek
+		}
+		if strings.HasSuffix(topic, "-broken") {
+			return nil, io.ErrUnexpectedEOF
 		}
 		s.downloads.Store(topic, true)
 		time.Sleep(delay)
