@@ -116,7 +116,13 @@ final class BrokerStands {
                 return p;
             });
             case "shutdown" -> { external.stopBroker(id); yield null; }
-            case "awaitShutdown" -> { Wait.until(60, "broker " + id + " was not stopped", () -> external.isStopped(id)); yield null; }
+            case "awaitShutdown" -> {
+                Wait.until(60, "broker " + id + " was not stopped", () -> external.isStopped(id));
+                // The tests expect a client to lose its leader during a restart. Sluice would be back
+                // within the client's reconnect backoff.
+                Wait.ms(3000);
+                yield null;
+            }
             case "startup" -> { external.startBroker(id); yield null; }
             default -> throw Stand.internals("BrokerServer." + method);
         });
