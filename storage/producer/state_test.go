@@ -151,6 +151,14 @@ func TestWindow_FirstSequence(t *testing.T) {
 }
 
 // A producer's malformed control batch is an error from any origin.
+func TestFollows_WrapsOnlyAfterTheLastSequence(t *testing.T) {
+	for last, want := range map[int32]bool{math.MaxInt32: true, math.MaxInt32 - 1: false} {
+		if got := follows(last, 0); got != want {
+			t.Errorf("0 follows %d: %v", last, got)
+		}
+	}
+}
+
 func TestTable_Prepare_MalformedMarker(t *testing.T) {
 	o := record.BuilderOptions{ProducerID: 1, BaseSequence: record.NoSequence, Control: true, Transactional: true}
 	b, err := record.NewBuilder(o).Add(record.ControlRecord(record.LeaderChange{}, 1)).Build()
