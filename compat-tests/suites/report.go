@@ -184,7 +184,7 @@ func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 			continue
 		}
 		category, reason := expectation(entries, k.ours.suite, test)
-		if outcome == flaky {
+		if outcome == flaky || outcome == failed {
 			reason = cmp.Or(reason, d.races.of(test))
 		}
 		group.addUnpassed(outcome, category)
