@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/server"
 	"sluice/internal/base/memory"
 	"sluice/protocol/uuid"
 )
@@ -106,4 +107,43 @@ func TestFetch_OfASessionOrTheNodeWaitsWithoutMemory(t *testing.T) {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
+}
+
+// A session's next fetch is a few bytes long, but its response can hold every partition.
+func TestFetch_OfALargeSessionNeedsMemoryForResponses(t *testing.T) {
+	const consumer, fewParts = -1, 100
+	for name, test := range map[string]struct {
+		replicaID  int32
+		partitions int
+		refused    bool
+	}{
+		"a large session": {consumer, fewParts + 1, true},
+		"a small session": {consumer, fewParts, false},
+		"a follower":      {2, fewParts + 1, false},
+	} {
+		world(t, nil, func(w *partitionsWorld) {
+			w.createFollowed(test.partitions)
+			first := fetchRequest(12, "t", uuid.UUID{}, make([]int64, test.partitions)...)
+			first.ReplicaID, first.SessionEpoch = test.replicaID, 0
+			c := w.dial()
+			next := incremental(ask[*kmsg.FetchResponse](c, first).SessionID, 1, 0, 1)
+			next.ReplicaID = test.replicaID
+
+			slow, unread := w.dial(), fetchRequest(12, "missing", uuid.UUID{}, make([]int64, 500)...)
+			slow.send(unread)
+			synctest.Wait()
+			w.server.SetLimits(server.Limits{QueuedBytes: 4096}) // a fraction of the unread response
+			c.send(next)
+			if _, err := c.receive(next); (err != nil) != test.refused {
+				t.Errorf("%s: while a response is unread, got the error %v", name, err)
+			}
+
+			await[*kmsg.FetchResponse](slow, unread)
+			synctest.Wait()
+			next.SessionEpoch++
+			if code := ask[*kmsg.FetchResponse](w.dial(), next).ErrorCode; code != 0 {
+				t.Errorf("%s: after the response was read, got the code %d", name, code)
+			}
+		})
+	}
 }
