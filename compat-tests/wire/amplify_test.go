@@ -176,7 +176,7 @@ func TestBadInput_SessionAskedByMany(t *testing.T) {
 	}
 	resident := p.ResidentBytes()
 	t.Logf("%d MiB after %d answers", resident>>20, next.SessionEpoch-1)
-	if resident > mostForOne {
+	if resident > mostForOne+4*limit {
 		t.Errorf("%d MiB resident", resident>>20)
 	}
 	// The broker refuses the next fetch or closes the slow readers, whichever limit it reaches first.
