@@ -255,12 +255,24 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // ResidentBytes is the process's resident memory as the system counts it.
 func (p *Process) ResidentBytes() int64 {
 	p.t.Helper()
+	return p.statusBytes("VmRSS")
+}
+
+// AnonymousBytes is ResidentBytes without the pages of files. How many pages of the binary are
+// resident depends on how the kernel has cached it.
+func (p *Process) AnonymousBytes() int64 {
+	p.t.Helper()
+	return p.statusBytes("RssAnon")
+}
+
+func (p *Process) statusBytes(field string) int64 {
+	p.t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	for line := range strings.Lines(string(status)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, field+":"); ok {
 			kib, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
 			if err != nil {
 				p.t.Fatal(err)
@@ -268,7 +280,7 @@ func (p *Process) ResidentBytes() int64 {
 			return kib << 10
 		}
 	}
-	p.t.Fatal("no VmRSS line")
+	p.t.Fatalf("no %s line", field)
 	return 0
 }
 

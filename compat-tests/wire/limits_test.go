@@ -21,10 +21,10 @@ func TestLimits_IdleMemory(t *testing.T) {
 	if got := produce(c, topic, 0, batch(t, plain(), values(1000, "v")...)); got.ErrorCode != none {
 		t.Fatalf("produce: error %d", got.ErrorCode)
 	}
-	resident := p.ResidentBytes()
-	t.Logf("one topic with one record: %d KiB resident", resident/kib)
-	if resident > 45<<20 { // about 30 MiB are pages of the binary
-		t.Errorf("%d MiB resident", resident>>20)
+	anonymous := p.AnonymousBytes()
+	t.Logf("one topic with one record: %d KiB resident, %d KiB anonymous", p.ResidentBytes()/kib, anonymous/kib)
+	if anonymous > 15<<20 {
+		t.Errorf("%d MiB of anonymous memory", anonymous>>20)
 	}
 }
 
