@@ -34,7 +34,9 @@ func (s state) diff(after state) error {
 
 // state fails until every replica is in the ISR.
 func (c *cluster) state(ctx context.Context) (state, error) {
-	metadata, err := c.admin.Metadata(ctx)
+	// Asking for the authorized operations bypasses the client's cache, which lacks the topics that
+	// a broker has just created.
+	metadata, err := c.admin.Metadata(kadm.WithAuthorizedOps(ctx))
 	if err := errors.Join(err, metadata.Topics.Error()); err != nil {
 		return nil, err
 	}
