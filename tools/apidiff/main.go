@@ -45,16 +45,7 @@ const (
 
 // forUsers lists the additions since the last release, each as this command prints it and with the
 // reason why users need it. Every exported name must keep working in all later releases.
-var forUsers = []string{
-	// A program that appends to a log must tell its producer to retry after this error.
-	"storage/producer.ErrVerifyAgain: added",
-	// A program that reads snapshot files needs it, or it takes their older batches for damage.
-	"storage/producer.SnapshotBatchBytes: added",
-	// Without it, a program that compacts a log rewrites it for each record of a backfill.
-	"storage/partlog.(*module.storage/partlog.Log).ArrivedAfterMs: added",
-	// A field of the JSON in a response, which tells a queue whose topic was deleted from one that never started.
-	"internal/contract/queuewire.NoTopics.Emptied: added",
-}
+var forUsers = []string{}
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.
 func unlistedChanges(oldDir, newDir string, listed []string) ([]string, error) {
