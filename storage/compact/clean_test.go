@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -200,22 +201,51 @@ func TestClean_EndOfLog_StaysReachable(t *testing.T) {
 	w.send(5, false, compress.None, "a", "3")
 }
 
-// An emptied marker that is its producer's last batch carries no transaction result. A new follower
-// and a log replay must both accept it.
-func TestClean_EmptyMarker_IsReadAgain(t *testing.T) {
-	w := newWorld(t, vfs.NewMem())
+// expireLastMarker leaves a log that begins with an expired marker, its producer's last batch.
+func expireLastMarker(w *world) (marker int64) {
 	w.send(7, true, compress.None, "a", "aborted")
 	w.epochs[7]++ // as in transaction version 2
-	marker := w.end(7, false)
-	for range 3 { // remove its records, set the horizon, remove the marker's record
+	marker = w.end(7, false)
+	for range 3 { // remove its records, set the horizon, pass the horizon
 		w.roll()
 		w.put("z", "1")
 		w.clean()
 		w.nowMs += 1001
 	}
-	got := w.batches(0)
-	if b := got[0]; b.BaseOffset() != marker || !b.IsControl() || b.Count() != 0 {
+	return marker
+}
+
+func TestClean_LastMarker_StaysWholeUntilItsProducerExpires(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	marker := expireLastMarker(w)
+	if b := w.batches(0)[0]; b.BaseOffset() != marker || b.Count() != 1 {
 		t.Fatalf("the log begins with the batch at %d, of %d records", b.BaseOffset(), b.Count())
+	}
+	w.log.ExpireProducers(w.nowMs + 24*3_600_000)
+	w.roll()
+	w.put("z", "1")
+	w.clean()
+	if b := w.batches(0)[0]; b.BaseOffset() == marker {
+		t.Error("the marker has outlasted its producer")
+	}
+}
+
+// Kafka and releases up to 0.8 remove the record of such a marker, which then carries no transaction
+// result. A new follower and a log replay must both accept it.
+func TestClean_EmptyMarker_IsReadAgain(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	expireLastMarker(w)
+	got := w.batches(0)
+	empty, _, err := new(record.Filter).Apply(nil, got[0], record.Retention{Keep: func(record.View) bool { return false }, KeepEmpty: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got[0] = empty
+	err = w.log.Extent(0).Rewrite(w.nowMs, func(write func([]byte) error) error {
+		return write(slices.Concat(got[:len(got)-1]...)) // the last is in the active segment
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	follower, err := partlog.Open(partlog.Options{FS: vfs.NewMem(), Dir: partition, Config: w.config, NowMs: w.nowMs})
 	if err != nil {

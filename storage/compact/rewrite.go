@@ -97,7 +97,10 @@ func (w *rewriter) batch(b record.Batch) error {
 		}
 		// A marker whose records are gone first gets a delete horizon: a consumer may have just
 		// read them.
-		w.dropAll, retention.SetHorizon = idle && w.expired, idle
+		retention.SetHorizon = idle
+		// A marker whose batch must stay keeps its record. aiokafka and kafka-python crash on a
+		// control batch without one.
+		w.dropAll = idle && w.expired && !retention.KeepEmpty
 		if w.dropAll {
 			w.removedTo = b.NextOffset()
 		}
