@@ -1,6 +1,8 @@
 package partlog
 
 import (
+	"slices"
+
 	"sluice/protocol/record"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -180,26 +182,40 @@ func (l *Log) OffsetForTimestamp(timestampMs, upTo int64) (TimestampOffset, bool
 // upTo (exclusive). Records below the log start offset do not count: a consumer cannot fetch them.
 func (l *Log) OffsetOfMaxTimestamp(upTo int64) (TimestampOffset, bool, error) {
 	return l.findByTime(upTo, func(segments []*segment.Segment) (segment.Found, bool, error) {
-		var newest *segment.Segment
-		largest := record.NoTimestamp
 		start := l.start.Load()
-		for _, s := range segments[max(floor(segments, start), 0):] {
-			timestampMs, err := s.MaxTimestampFrom(start)
-			if err != nil {
-				return segment.Found{}, false, err
-			}
-			if timestampMs > largest {
-				newest, largest = s, timestampMs
-			}
+		newest, largest, err := newestSegment(segments[max(floor(segments, start), 0):], start)
+		if err != nil || newest == nil {
+			return segment.Found{}, false, err
 		}
-		if newest == nil {
-			return segment.Found{}, false, nil
+		if found, ok, err := newest.FindMaxTimestamp(); err != nil || ok && found.Offset >= start {
+			return found, ok, err
 		}
-		if newest.BaseOffset() < start {
-			return newest.FindTimestamp(largest, start)
-		}
-		return newest.FindMaxTimestamp()
+		return newest.FindTimestamp(largest, start)
 	})
+}
+
+// newestSegment returns the largest timestamp of the records from start on, and the first segment that
+// has it, or nil.
+func newestSegment(segments []*segment.Segment, start int64) (newest *segment.Segment, largest int64, err error) {
+	// Backwards, so that the indexes rule out all but one segment of an ordinary log.
+	for _, s := range slices.Backward(segments) {
+		indexed, err := s.MaxTimestamp()
+		if err != nil {
+			return nil, 0, err
+		}
+		if indexed.TimestampMs < largest {
+			continue
+		}
+		// The index also counts deleted records, and the batches that compaction has emptied.
+		timestampMs, err := s.MaxTimestampFrom(start)
+		if err != nil {
+			return nil, 0, err
+		}
+		if timestampMs >= largest {
+			newest, largest = s, timestampMs
+		}
+	}
+	return newest, largest, nil
 }
 
 func (l *Log) findByTime(upTo int64, find func([]*segment.Segment) (segment.Found, bool, error)) (TimestampOffset, bool, error) {

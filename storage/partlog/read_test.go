@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/protocol/record"
 	"sluice/storage/segment"
 	"sluice/storage/vfs/errorfs"
 )
@@ -92,6 +93,64 @@ func TestOffsetOfMaxTimestamp_IsTheFirst(t *testing.T) {
 		found, _, err := r.OffsetOfMaxTimestamp(9)
 		expect(t, start, []any{found.Offset, err}, []any{start, nil})
 	}
+}
+
+// emptied returns b as compaction leaves it if it removes all records.
+func emptied(t *testing.T, b record.Batch) record.Batch {
+	header, _, err := new(record.Filter).Apply(nil, b, record.Retention{Keep: func(record.View) bool { return false }, KeepEmpty: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return header
+}
+
+func TestOffsetOfMaxTimestamp_IgnoresEmptyBatches(t *testing.T) {
+	// Each number is a batch's timestamp, which is negated for an empty batch. A 0 begins a segment.
+	for _, test := range []struct {
+		log  []int64
+		want int64
+	}{
+		{[]int64{10, -90, 30, 20}, 2},
+		{[]int64{10, -90, 90}, 2},
+		{[]int64{40, 0, 30, -90, 0, 20}, 0},
+		{[]int64{-90, 10, 0, 30, 0, 30, -80}, 2},
+		{[]int64{-90, 0, -80}, record.NoOffset},
+	} {
+		r := newRig(t)
+		for _, timestampMs := range test.log {
+			if timestampMs == 0 {
+				r.roll()
+				continue
+			}
+			b := plain(t, 10, max(timestampMs, -timestampMs))
+			if timestampMs < 0 {
+				b = emptied(t, b)
+			}
+			b.SetBaseOffset(r.LogEndOffset())
+			r.follow(b)
+		}
+		found, ok, err := r.OffsetOfMaxTimestamp(9)
+		r.must(err)
+		if !ok {
+			found.Offset = record.NoOffset
+		}
+		expect(t, test.log, found.Offset, test.want)
+	}
+}
+
+func TestOffsetOfMaxTimestamp_ReadsOneSegmentOfAnOrdinaryLog(t *testing.T) {
+	reads := func(segments int64) int {
+		r := newRig(t)
+		for i := range segments {
+			r.roll()
+			mustAppend(t, r.Log, plain(t, 10, 100+i), 1000)
+		}
+		return r.count(errorfs.OpRead, ".log", func() {
+			_, _, err := r.OffsetOfMaxTimestamp(9)
+			r.must(err)
+		})
+	}
+	expect(t, "reads", reads(5), reads(1))
 }
 
 func TestSlice(t *testing.T) {

@@ -175,10 +175,11 @@ func (s *Segment) FindMaxTimestamp() (found Found, ok bool, err error) {
 }
 
 // MaxTimestampFrom returns the largest timestamp of the records at or after startOffset, or
-// record.NoTimestamp. It scans them if the segment's largest may belong to an earlier record.
+// record.NoTimestamp. It scans them if the segment's largest may belong to an earlier record, or to
+// one that compaction has removed.
 func (s *Segment) MaxTimestampFrom(startOffset int64) (int64, error) {
 	whole, err := s.MaxTimestamp()
-	if err != nil || startOffset <= s.baseOffset {
+	if err != nil || whole.TimestampMs < 0 {
 		return whole.TimestampMs, err
 	}
 	if first, ok, err := s.FindMaxTimestamp(); err != nil || ok && first.Offset >= startOffset {
@@ -186,6 +187,9 @@ func (s *Segment) MaxTimestampFrom(startOffset int64) (int64, error) {
 	}
 	largest := record.NoTimestamp
 	err = s.eachFrom(startOffset, func(b record.Batch, at Location, load func() (record.Batch, error)) (bool, error) {
+		if b.Count() == 0 {
+			return true, nil
+		}
 		var err error
 		if at.BaseOffset < startOffset && startOffset < at.NextOffset { // the header is not enough
 			b, err = load()
