@@ -148,9 +148,7 @@ func (p *produceCall) writeHeld() {
 		switch w := &p.held[i]; {
 		case w.txnErr != nil:
 			p.fail(w.topic, w.answer, nil, w.txnErr)
-			if w.joining == nil { // otherwise OpenTransaction has told the log
-				p.noteRefusal(w.asked, w.answer.Partition, w.batch, w.txnErr)
-			}
+			p.noteRefusal(w.asked, w.answer.Partition, w.batch, w.txnErr)
 			w.traffic.ProduceFailed()
 		case w.err != nil:
 			p.fail(w.topic, w.answer, w.replica, w.err)

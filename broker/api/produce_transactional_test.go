@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -95,28 +96,41 @@ func TestTransactions_AwaitReplicationWithoutTheirFrames(t *testing.T) {
 	}
 }
 
-// A transaction version 1 client pipelines writes, and verification of the first fails. The second
-// must not be appended before it, or every retry of the first would be out of order.
+// A client pipelines writes, and verification of the first fails, as while its coordinator moves. The
+// second must not be appended before it, or every retry of the first would be out of order. It must
+// get a retriable error, because librdkafka fails the transaction on OUT_OF_ORDER_SEQUENCE_NUMBER.
 func TestProduce_TransactionBeginsWithItsFirstBatch(t *testing.T) {
-	world(t, nil, func(w *partitionsWorld) {
-		w.create("t", 1)
-		id := "id"
-		w.handlers.Transactions = &loadingOnce{machine: withOpenTransaction(t, id)}
-		c := w.dial()
-		for _, test := range []struct {
-			sequence int32
-			want     *kerr.Error
-		}{{0, kerr.NotEnoughReplicas}, {1, kerr.OutOfOrderSequenceNumber}, {0, nil}, {1, nil}} {
-			options := sequenced(5, 0, test.sequence)
-			options.Transactional = true
-			q := produceRequest(11, -1, "t", buildBatch(t, options, "v"))
-			q.TransactionID = &id
-			code := ask[*kmsg.ProduceResponse](c, q).Topics[0].Partitions[0].ErrorCode
-			if test.want == nil && code != 0 || test.want != nil && code != test.want.Code {
-				t.Errorf("sequence %d: %v, want %v", test.sequence, kerr.ErrorForCode(code), test.want)
-			}
-		}
-	})
+	type step struct {
+		sequence int32
+		want     error
+	}
+	for name, steps := range map[string][]step{
+		"retries in order": {{0, kerr.NotEnoughReplicas}, {1, kerr.NotEnoughReplicas}, {0, nil}, {1, nil}},
+		// The broker then takes the first for given up, and only the log stops the second.
+		"the second is retried first": {
+			{0, kerr.NotEnoughReplicas}, {1, kerr.NotEnoughReplicas}, {1, kerr.OutOfOrderSequenceNumber}, {0, nil}, {1, nil},
+		},
+		"a gap after the retry": {{0, kerr.NotEnoughReplicas}, {0, nil}, {2, kerr.OutOfOrderSequenceNumber}, {1, nil}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			world(t, nil, func(w *partitionsWorld) {
+				w.create("t", 1)
+				id := "id"
+				w.handlers.Transactions = &loadingOnce{machine: withOpenTransaction(t, id)}
+				c := w.dial()
+				for _, step := range steps {
+					options := sequenced(5, 0, step.sequence)
+					options.Transactional = true
+					q := produceRequest(11, -1, "t", buildBatch(w.t, options, "v"))
+					q.TransactionID = &id
+					err := kerr.ErrorForCode(ask[*kmsg.ProduceResponse](c, q).Topics[0].Partitions[0].ErrorCode)
+					if !errors.Is(err, step.want) {
+						w.t.Errorf("sequence %d: %v, want %v", step.sequence, err, step.want)
+					}
+				}
+			})
+		})
+	}
 }
 
 // lateCoordinator is a remote transaction coordinator that knows only partition 0 so far.
