@@ -35,7 +35,11 @@ func (c *Context) maxResultBytes() int64 {
 	if c.handlers.Config == nil {
 		return maxResponseBytes
 	}
-	const memoryPerByte = 4 // the structs, the handler's work for each, and the buffer
+	memoryPerByte := int64(4) // the structs, the handler's work for each, and the buffer
+	if c.row.key == int16(kmsg.OffsetFetch) {
+		// An admin client names every partition for each group. The results are small, and quote no name.
+		memoryPerByte = 2
+	}
 	return min(maxResponseBytes, c.handlers.Config().MaxItemBytes()/memoryPerByte)
 }
 

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -64,6 +65,9 @@ func decodeBody(c *Context, in inbound) (Reply, bool) {
 		err = call.ReadFrom(in.body) // codec knows only Kafka's layouts
 	} else {
 		err = codec.DecodeRequest(in.request, in.body, c.maxResultBytes(), c.charge)
+		if err != nil && !errors.Is(err, codec.ErrMalformed) {
+			return unreadable("%s request, version %d, is over a limit: %v", c.row.name, c.Version, err), true
+		}
 	}
 	if err != nil {
 		return unreadable("malformed %s request, version %d: %v", c.row.name, c.Version, err), true

@@ -26,10 +26,10 @@ const (
 	decodedMinCharge = 64 << 10 // smaller estimates are not charged
 )
 
-var (
-	errMalformed = errors.New("truncated body, invalid length, or null in a non-nullable field")
-	errMemory    = errors.New("too many requests in memory (queued.max.request.bytes)")
-)
+// ErrMalformed is DecodeRequest's error for an invalid body. Its other errors name a limit.
+var ErrMalformed = errors.New("truncated body, invalid length, or null in a non-nullable field")
+
+var errMemory = errors.New("too many requests in memory (queued.max.request.bytes)")
 
 // DecodeRequest decodes body into request, whose version must be set. Byte fields, including
 // records, alias body. It rejects a body that exceeds MemoryLimit or has a null in a non-nullable
@@ -42,7 +42,7 @@ func DecodeRequest(request kmsg.Request, body []byte, maxResponseBytes int64, ch
 	w := walker{b: body, limit: MemoryLimit(len(body))}
 	w.walk(layoutOf(request))
 	if w.malformed {
-		return errMalformed
+		return ErrMalformed
 	}
 	if w.responseBytes > maxResponseBytes {
 		return fmt.Errorf("so many elements that the response could exceed %d bytes; ask for less at once", maxResponseBytes)
@@ -56,7 +56,7 @@ func DecodeRequest(request kmsg.Request, body []byte, maxResponseBytes int64, ch
 		}
 	}
 	if request.ReadFrom(body) != nil {
-		return errMalformed // kmsg's only error text refers to responses
+		return ErrMalformed // kmsg's only error text refers to responses
 	}
 	return nil
 }
