@@ -20,6 +20,7 @@ type pair struct {
 	leader, follower *world
 	epoch            record.LeaderEpoch
 	maxProducers     int64 // that a log keeps; 0 for no limit
+	ageMs            int64 // of the records when they are sent
 	sent             map[record.ProducerID][]record.Batch
 }
 
@@ -31,6 +32,13 @@ func newPair(t *testing.T, seed uint64, change func(*partlog.Config), maxProduce
 		p.stop(w)
 	}
 	return p
+}
+
+// backdate moves the clocks ahead of the timestamps of the records.
+func (p *pair) backdate(ms int64) {
+	p.ageMs = ms
+	p.leader.nowMs += ms
+	p.follower.nowMs += ms
 }
 
 func (p *pair) must(err error) {
@@ -73,7 +81,7 @@ func transactional(id record.ProducerID) bool { return id%2 == 1 }
 func (p *pair) batch(id record.ProducerID, sequence int32) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: id, BaseSequence: sequence, Transactional: transactional(id)})
 	for range 1 + p.random.IntN(3) {
-		b.Add(record.Record{TimestampMs: p.leader.nowMs, Key: fmt.Append(nil, p.random.IntN(3)), Value: []byte("v")})
+		b.Add(record.Record{TimestampMs: p.leader.nowMs - p.ageMs, Key: fmt.Append(nil, p.random.IntN(3)), Value: []byte("v")})
 	}
 	batch, err := b.Build()
 	p.must(err)
@@ -202,20 +210,29 @@ func (p *pair) check(id record.ProducerID) {
 // Each of a producer's last five batches gets its original offsets, whatever has happened to the log.
 func TestRetries_Model(t *testing.T) {
 	const producers, seeds, steps = 8, 40, 120
+	const twoDaysMs = 48 * 3_600_000
+	forever := func(c *partlog.Config) { c.Compact, c.RetentionMs = false, -1 }
 	for name, kind := range map[string]struct {
 		change       func(*partlog.Config)
 		maxProducers int64
+		ageMs        int64
 	}{
 		"plain":     {change: func(c *partlog.Config) { c.Compact = false }},
 		"trimmed":   {change: func(c *partlog.Config) { c.Compact = false }, maxProducers: producers / 2},
 		"compacted": {change: func(*partlog.Config) {}},
 		"tiered":    {change: func(c *partlog.Config) { c.Compact, c.Tiered, c.LocalRetentionBytes = false, true, 0 }},
+
+		"backfill":         {change: forever, ageMs: twoDaysMs},
+		"trimmed backfill": {change: forever, ageMs: twoDaysMs, maxProducers: producers / 2},
+		"tiered backfill":  {change: func(c *partlog.Config) { forever(c); c.Tiered, c.LocalRetentionBytes = true, 0 }, ageMs: twoDaysMs},
 	} {
 		for seed := range uint64(seeds) {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
 				p := newPair(t, seed, kind.change, kind.maxProducers)
+				p.backdate(kind.ageMs)
 				for range steps {
 					p.step(record.ProducerID(p.random.IntN(producers)))
+					p.leader.log.ExpireProducers(p.leader.nowMs)
 					p.check(record.ProducerID(p.random.IntN(producers)))
 				}
 			})

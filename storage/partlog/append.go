@@ -97,7 +97,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appe
 	if o.origin == Client {
 		historyKnown = l.recallProducerLocked(b)
 	}
-	update, duplicate, isDuplicate, err := l.prepareLocked(b, o.origin, o.transactionVersion)
+	duplicate, isDuplicate, err := l.prepareLocked(b, o.origin, o.transactionVersion)
 	// A duplicate opens no transaction, so it is acknowledged even after its marker.
 	if o.transactional && !isDuplicate {
 		if txnErr := l.producers.CheckVerified(b, o.origin, o.verification); txnErr != nil {
@@ -127,7 +127,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appe
 	if err := active.Append(b, c.IndexIntervalBytes); err != nil {
 		return info, l.failed("append", err)
 	}
-	if err := l.applyLocked(update, active); err != nil {
+	if err := l.applyLocked(b, active); err != nil {
 		return info, l.failed("append to the transaction index", err)
 	}
 	l.appendedLocked(info.LastOffset + 1)
@@ -139,22 +139,25 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appe
 }
 
 // prepareLocked is producer.Table.Prepare. It also recognizes a batch that was in flight to the last leader.
-func (l *Log) prepareLocked(b record.Batch, origin record.Origin, transactionVersion int16) (producer.Update, producer.Duplicate, bool, error) {
-	update, duplicate, isDuplicate, err := l.producers.Prepare(b, origin, transactionVersion)
+func (l *Log) prepareLocked(b record.Batch, origin record.Origin, transactionVersion int16) (producer.Duplicate, bool, error) {
+	_, duplicate, isDuplicate, err := l.producers.Prepare(b, origin, transactionVersion)
 	if _, outOfOrder := errors.AsType[*producer.OutOfOrderSequence](err); !outOfOrder {
-		return update, duplicate, isDuplicate, err
+		return duplicate, isDuplicate, err
 	}
 	latest, _ := l.epochs.Latest()
 	duplicate, isDuplicate = l.producers.DuplicateBefore(latest.StartOffset, b, l.visitFrom)
 	if isDuplicate {
 		err = nil
 	}
-	return producer.Update{}, duplicate, isDuplicate, err
+	return duplicate, isDuplicate, err
 }
 
 // applyLocked records in the producer state a batch that has been written to s.
-func (l *Log) applyLocked(u producer.Update, s *segment.Segment) error {
-	txn, ended := l.producers.Apply(u)
+func (l *Log) applyLocked(b record.Batch, s *segment.Segment) error {
+	txn, ended, err := l.producers.Advance(b, l.nowMs)
+	if err != nil {
+		return err
+	}
 	if ended && txn.Aborted {
 		// Aborted records stay in the log. Only this index tells read_committed consumers to skip them.
 		return s.AppendAborted(segment.AbortedTxn{
@@ -167,7 +170,6 @@ func (l *Log) applyLocked(u producer.Update, s *segment.Segment) error {
 // appendedLocked publishes the active segment's batches below end. Readers take no lock, so the
 // batches must have been written and applied.
 func (l *Log) appendedLocked(end int64) {
-	l.producers.SetEndOffset(end)
 	l.countProducersLocked()
 	l.busy = true
 	l.end.Store(end)

@@ -144,10 +144,6 @@ func (l *Log) replayBatchLocked(b record.Batch, s *segment.Segment) error {
 	if e := b.LeaderEpoch(); e >= 0 && e > l.epochs.LatestEpoch() {
 		l.epochs.Assign(e, b.BaseOffset())
 	}
-	update, _, _, err := l.producers.Prepare(b, Replication, 0)
-	if err != nil {
-		return err
-	}
 	// A follower that becomes leader gets the retries of these batches, and their markers.
-	return l.applyLocked(update, s)
+	return l.applyLocked(b, s)
 }

@@ -123,10 +123,11 @@ func (e *Export) fill(s *segment.Segment, offset int64) error {
 func (l *Log) producersAt(offset int64) ([]byte, error) {
 	producers := l.newProducerTable()
 	l.mu.Lock()
-	_, err := l.snapshots.LoadLatest(producers, offset, l.nowMs, l.expirationMs.Load())
+	nowMs := l.nowMs
+	_, err := l.snapshots.LoadLatest(producers, offset, nowMs, l.expirationMs.Load())
 	l.mu.Unlock()
 	if err == nil && producers.EndOffset() < offset {
-		err = l.replayProducers(producers, producers.EndOffset(), offset)
+		err = l.replayProducers(producers, producers.EndOffset(), offset, nowMs)
 	}
 	return producers.Append(nil), err
 }

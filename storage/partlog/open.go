@@ -315,7 +315,6 @@ func (l *Log) recoverFrom(i int) error {
 		l.report(Recovery{SegmentBase: s.BaseOffset(), SegmentsLeft: len(segments) - i})
 		r := Recovery{SegmentBase: s.BaseOffset()}
 		cut, err := scan(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
-			l.producers.SetEndOffset(header.NextOffset())
 			return l.replayBatchLocked(header, s)
 		}, func(f vfs.File, position, size int64) error {
 			return l.keepTail(&r, s, f, position, size, segments[i+1:])
@@ -395,18 +394,4 @@ func (l *Log) removeStraySnapshots() error {
 		}
 	}
 	return nil
-}
-
-// replayVisitor returns a visitor that applies the batches starting below to.
-func replayVisitor(into *producer.Table, to int64) func(record.Batch) (bool, error) {
-	return func(header record.Batch) (bool, error) {
-		if header.BaseOffset() >= to {
-			return false, nil
-		}
-		update, _, _, err := into.Prepare(header, Replication, 0)
-		if err == nil {
-			into.Apply(update)
-		}
-		return true, err
-	}
 }

@@ -275,7 +275,7 @@ func TestTruncateTo_ReplaysOnlyTheLog(t *testing.T) {
 	r.transact(8)
 	r.transact(9)
 	var table producer.Table
-	r.must(r.replayProducers(&table, 0, 1))
+	r.must(r.replayProducers(&table, 0, 1, 1000))
 	expect(t, "producers below offset 1", len(table.Active()), 1)
 	r.must(errors.Join(r.AdvanceLogStartOffset(1), r.TruncateTo(2)))
 	expect(t, "producers from offset 1 to 2", len(r.ActiveProducers(1000)), 1)

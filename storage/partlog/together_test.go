@@ -48,6 +48,8 @@ func TestAppendTogether_EqualsAppendingOneByOne(t *testing.T) {
 		next, nowMs, shared := record.BuilderOptions{ProducerID: 7}, int64(1000), 0
 		for round := range 100 {
 			epoch := record.LeaderEpoch(round / 30)
+			timestampMs := nowMs
+			nowMs += 25 // the snapshots hold the time of the append, which one write has only once
 			var batches []record.Batch
 			for range 2 + random.IntN(4) {
 				o := next
@@ -60,8 +62,8 @@ func TestAppendTogether_EqualsAppendingOneByOne(t *testing.T) {
 					o.ProducerEpoch++
 					o.BaseSequence *= random.Int32N(2)
 				}
-				nowMs += random.Int64N(10)
-				b := build(t, o, random.IntN(100), nowMs)
+				timestampMs += random.Int64N(10)
+				b := build(t, o, random.IntN(100), timestampMs)
 				batches = append(batches, slices.Clone(b))
 				if info, err := single.AppendAsLeader(b, epoch, Client, nowMs); err == nil && !info.Duplicate && b.HasProducerID() {
 					next.ProducerEpoch, next.BaseSequence = o.ProducerEpoch, o.BaseSequence+1

@@ -3,6 +3,7 @@ package partlog
 import (
 	"slices"
 
+	"sluice/protocol/record"
 	"sluice/storage/producer"
 	"sluice/storage/segment"
 )
@@ -195,7 +196,7 @@ func (l *Log) loadProducersLocked(offset int64) error {
 	if !ok {
 		from = l.start.Load()
 	}
-	if err := l.replayProducers(rebuilt, from, offset); err != nil {
+	if err := l.replayProducers(rebuilt, from, offset, l.nowMs); err != nil {
 		return err
 	}
 	rebuilt.SetEndOffset(offset)
@@ -204,11 +205,18 @@ func (l *Log) loadProducersLocked(offset int64) error {
 	return nil
 }
 
-// replayProducers applies the batches in [from, to) to a table.
-func (l *Log) replayProducers(into *producer.Table, from, to int64) error {
+// replayProducers applies the batches that begin in [from, to) to a table.
+func (l *Log) replayProducers(into *producer.Table, from, to, nowMs int64) error {
+	apply := func(header record.Batch) (bool, error) {
+		if header.BaseOffset() >= to {
+			return false, nil
+		}
+		_, _, err := into.Advance(header, nowMs)
+		return true, err
+	}
 	segments := l.list()
 	for i := max(floor(segments, from), 0); i < len(segments) && segments[i].BaseOffset() < to; i++ {
-		if err := segments[i].Visit(from, replayVisitor(into, to)); err != nil {
+		if err := segments[i].Visit(from, apply); err != nil {
 			return err
 		}
 	}

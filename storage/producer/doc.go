@@ -1,7 +1,7 @@
 // Package producer holds a partition's producer state: recent sequence numbers for duplicate
 // detection, epochs for fencing, and open transactions.
 //
-// Prepare validates a batch without side effects, and Apply records it after the append. Callers
+// Prepare validates a batch without side effects, and Advance records it after the append. Callers
 // serialize access to a Table; only LastStableOffset may run concurrently.
 //
 // # Why a retry is stored once
@@ -23,7 +23,7 @@
 //	forgotten  shared bounds (forget.go)       the entry that Search rebuilds from the log
 //	unknown    nothing: it is new or expired   no earlier batch; but see CheckStart and Expect
 //
-// Apply makes a producer known. Trim makes it noted or forgotten, to bound the memory. Expire and a
+// A batch makes a producer known. Trim makes it noted or forgotten, to bound the memory. Expire and a
 // marker of ResetID make it unknown. That limits the guarantee: a retry is stored again if its producer
 // has become unknown, or if Search cannot reach the original, which Search reports. A forgotten
 // producer's first batch is recognized only if the retry keeps its timestamp; see MayHaveForgotten.

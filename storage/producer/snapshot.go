@@ -20,13 +20,8 @@ import (
 //	header: version 2, CRC-32C of the rest 4, number of producers 4
 //	entry:  producer id 8, epoch 2, last sequence 4, last offset 8, offset delta 4, timestamp 8,
 //	        coordinator epoch 4, first offset of the open transaction 8
-//	trailer: first offset 8, highest producer id 8, latest timestamp 8
-//	older:  producer id 8, last sequence 4, last offset 8, offset delta 4, timestamp 8
 //
-// An entry describes the producer's last batch, and Kafka ignores all that follows the entries. The
-// trailer bounds the producers that the table has forgotten early; without any, its offset is -1, and
-// the older batches of the windows follow it, by producer and then oldest first. A file with neither kind
-// of content ends with its entries.
+// An entry describes the producer's last batch. trailer.go describes what may follow the entries.
 const (
 	snapshotVersion     = 1
 	snapshotHeaderBytes = 10
@@ -34,13 +29,6 @@ const (
 	snapshotEntryBytes  = 46
 	maxSnapshotEntries  = 1_000_000 // as many as Kafka reads
 	maxSnapshotBytes    = snapshotHeaderBytes + maxSnapshotEntries*snapshotEntryBytes + SnapshotTrailerBytes
-)
-
-const (
-	// SnapshotTrailerBytes is the size of the trailer, in a snapshot that has one.
-	SnapshotTrailerBytes = 24
-	// SnapshotBatchBytes is the size of each of the older batches that follow the trailer.
-	SnapshotBatchBytes = 32
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -74,39 +62,6 @@ func (t *Table) Append(dst []byte) []byte {
 	dst = t.appendTrailer(dst, ids, start+maxSnapshotBytes)
 	sum := crc32.Checksum(dst[start+snapshotCoveredAt:], castagnoli)
 	binary.BigEndian.PutUint32(dst[start+2:], sum)
-	return dst
-}
-
-// appendTrailer appends the trailer and the older batches of the producers ids, as far as dst stays within
-// maxBytes. A larger file would be read in part, and fail its checksum.
-func (t *Table) appendTrailer(dst []byte, ids []record.ProducerID, maxBytes int) []byte {
-	entriesEnd, f := len(dst), t.forgotten
-	if !f.any {
-		f.from = record.NoOffset
-	}
-	for _, field := range []int64{f.from, int64(f.maxID), f.timestampMs} {
-		dst = binary.BigEndian.AppendUint64(dst, uint64(field))
-	}
-	// Release 0.7 ignores a trailer that older batches follow, and would store a forgotten producer's
-	// retry twice. DuplicateBefore searches for those batches instead.
-	if f.any {
-		return dst
-	}
-	for _, id := range ids {
-		w := &t.producers[id].window
-		if len(dst)+(int(w.count)-1)*SnapshotBatchBytes > maxBytes {
-			break
-		}
-		last, _ := w.last()
-		for a := range w.all {
-			if a != last {
-				dst = a.encode(binary.BigEndian.AppendUint64(dst, uint64(id)))
-			}
-		}
-	}
-	if len(dst) == entriesEnd+SnapshotTrailerBytes {
-		return dst[:entriesEnd]
-	}
 	return dst
 }
 
@@ -144,7 +99,10 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	if count < 0 || count > maxSnapshotEntries || int64(len(b)) < count*snapshotEntryBytes {
 		return &CorruptSnapshot{fmt.Sprintf("%d producers in %d bytes", count, len(b))}
 	}
-	older := t.loadTrailer(b[count*snapshotEntryBytes:], nowMs, expirationMs)
+	rest := parseTrailer(b[count*snapshotEntryBytes:])
+	if nowMs-rest.forgotten.activeMs < expirationMs {
+		t.forgotten = rest.forgotten
+	}
 	for ; count > 0; count-- {
 		id := record.ProducerID(binary.BigEndian.Uint64(b))
 		e := newEntry()
@@ -156,15 +114,12 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 		if first := int64(binary.BigEndian.Uint64(b[38:])); first >= 0 {
 			e.txnFirstOffset = first
 		}
-		for len(older) > 0 && record.ProducerID(binary.BigEndian.Uint64(older)) == id {
-			e.window.add(decodeAppended(older[8:]))
-			older = older[SnapshotBatchBytes:]
-		}
+		rest.fill(id, e)
 		if last.lastOffset >= 0 {
 			e.window.add(last)
 		}
 		b = b[snapshotEntryBytes:]
-		if e.expired(nowMs, expirationMs) {
+		if t.expired(e, nowMs, expirationMs) {
 			continue
 		}
 		t.insert(id, e)
@@ -173,19 +128,6 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 		}
 	}
 	return nil
-}
-
-// loadTrailer takes what follows the entries, and returns the older batches among it.
-func (t *Table) loadTrailer(b []byte, nowMs, expirationMs int64) (older []byte) {
-	if len(b)%SnapshotBatchBytes != SnapshotTrailerBytes {
-		return nil
-	}
-	field := func(i int) int64 { return int64(binary.BigEndian.Uint64(b[8*i:])) }
-	f := forgotten{any: true, from: field(0), maxID: record.ProducerID(field(1)), timestampMs: field(2)}
-	if f.from >= 0 && nowMs-f.timestampMs < expirationMs {
-		t.forgotten = f
-	}
-	return b[SnapshotTrailerBytes:]
 }
 
 // Snapshots manages one log's producer snapshots, each named after its table's end offset.

@@ -152,12 +152,13 @@ func TestTable_AppendTrailer_LeavesOutTheWindowsThatDoNotFit(t *testing.T) {
 	}
 }
 
-func TestTable_AppendTrailer_EndsWithTheBoundsOfForgottenProducers(t *testing.T) {
+func TestTable_Load_RestoresTheWindowsBesideForgottenProducers(t *testing.T) {
 	h := &history{t: t}
 	h.write(1, 0)
 	h.Trim(0)
 	h.write(2, 0, 1, 2)
-	if got := len(h.appendTrailer(nil, []record.ProducerID{2}, maxSnapshotBytes)); got != SnapshotTrailerBytes {
-		t.Errorf("%d bytes, but release 0.7 reads only a trailer of %d", got, SnapshotTrailerBytes)
+	h.reload(0)
+	if got := h.producers[2].window.count; got != 3 || !h.forgotten.any {
+		t.Errorf("%d batches; forgotten: %+v", got, h.forgotten)
 	}
 }

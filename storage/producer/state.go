@@ -23,7 +23,8 @@ type State struct {
 // entry is one producer's state.
 type entry struct {
 	window          window // empty if only markers are known in this epoch
-	lastTimestampMs int64  // of the last batch or marker; expiry counts from it
+	lastTimestampMs int64  // of the last batch or marker
+	appendedMs      int64  // when this replica applied it, or record.NoTimestamp if Advance was not used
 	txnFirstOffset  int64  // listed in transactions.open, or noTxn if no transaction is open
 	// markerBound is at or above the offset of the producer's last known marker, or record.NoOffset.
 	// A marker sets it exactly. A note and a snapshot lack that offset, and give the last one that
@@ -41,7 +42,7 @@ const (
 func newEntry() *entry {
 	return &entry{
 		epoch: record.NoProducerEpoch, coordinatorEpoch: noCoordinatorEpoch,
-		txnFirstOffset: noTxn, markerBound: record.NoOffset, lastTimestampMs: record.NoTimestamp,
+		txnFirstOffset: noTxn, markerBound: record.NoOffset, lastTimestampMs: record.NoTimestamp, appendedMs: record.NoTimestamp,
 	}
 }
 
@@ -56,11 +57,6 @@ func (e *entry) enter(epoch record.ProducerEpoch) {
 	}
 }
 
-// expired is false during a transaction, however old: its marker needs the entry to end it.
-func (e *entry) expired(nowMs, expirationMs int64) bool {
-	return !e.inTransaction() && nowMs-e.lastTimestampMs >= expirationMs
-}
-
 // Table is a log's producer state up to EndOffset. Only LastStableOffset is safe for concurrent
 // use.
 type Table struct {
@@ -68,6 +64,7 @@ type Table struct {
 	expected      map[record.ProducerID]expected // for producers without an entry; nil while empty
 	txns          transactions
 	end           int64        // see EndOffset
+	gapEnd        int64        // where the last gap that Advance has seen between two batches ends, or 0
 	highWatermark atomic.Int64 // the largest one passed to LastStableOffset
 
 	forgotten forgotten // covers every producer that Trim has removed and that has not expired since
@@ -83,7 +80,7 @@ func (t *Table) SetEndOffset(offset int64) { t.end = offset }
 
 // Reset empties the table and sets its end offset.
 func (t *Table) Reset(offset int64) {
-	t.producers, t.end = nil, offset
+	t.producers, t.end, t.gapEnd = nil, offset, 0
 	t.forgotten = forgotten{}
 	t.txns.open, t.txns.ended = nil, nil
 	t.txns.publish()
@@ -93,7 +90,7 @@ func (t *Table) Reset(offset int64) {
 // TakeOver moves from's state into t, atomically for LastStableOffset. from must not be used
 // afterwards.
 func (t *Table) TakeOver(from *Table) {
-	t.producers, t.end = from.producers, from.end
+	t.producers, t.end, t.gapEnd = from.producers, from.end, from.gapEnd
 	t.forgotten = from.forgotten
 	t.trimmed += from.trimmed
 	t.txns.open, t.txns.ended = from.txns.open, from.txns.ended
@@ -114,8 +111,11 @@ type Completed struct {
 // mirror appends that marker when it stops, because the IDs before it are another cluster's.
 const ResetID record.ProducerID = math.MaxInt64
 
-// Apply records an appended batch. ended is true if it completed a transaction.
-func (t *Table) Apply(u Update) (c Completed, ended bool) {
+// Apply records an appended batch. ended is true if it completed a transaction. The producer will expire
+// by the batch's timestamp alone, so a log uses Advance.
+func (t *Table) Apply(u Update) (c Completed, ended bool) { return t.apply(u, record.NoTimestamp) }
+
+func (t *Table) apply(u Update, appendedMs int64) (c Completed, ended bool) {
 	if !u.hasProducer {
 		return Completed{}, false
 	}
@@ -138,6 +138,7 @@ func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	}
 	e.enter(u.epoch)
 	e.lastTimestampMs = u.batch.timestampMs
+	e.appendedMs = appendedMs
 	if u.marker {
 		return t.applyMarker(e, u)
 	}
@@ -182,24 +183,4 @@ func (t *Table) Active() []State {
 	}
 	slices.SortFunc(states, func(a, b State) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
 	return states
-}
-
-// Expire forgets the producers without an open transaction that were last seen expirationMs ago or earlier.
-func (t *Table) Expire(nowMs, expirationMs int64) {
-	for id, e := range t.producers {
-		if e.expired(nowMs, expirationMs) {
-			delete(t.producers, id)
-		}
-	}
-	if len(t.producers) == 0 {
-		t.producers = nil // a map does not return the memory of deleted keys
-	}
-	if nowMs-t.forgotten.timestampMs >= expirationMs {
-		t.forgotten = forgotten{}
-	}
-	for id, x := range t.expected {
-		if nowMs-x.atMs >= expirationMs {
-			delete(t.expected, id)
-		}
-	}
 }

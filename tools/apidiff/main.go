@@ -45,7 +45,10 @@ const (
 
 // forUsers lists the additions since the last release, each as this command prints it and with the
 // reason why users need it. Every exported name must keep working in all later releases.
-var forUsers = []string{}
+var forUsers = []string{
+	// A program that keeps a producer table needs it, or the producers of a backfill expire at once.
+	"storage/producer.(*module.storage/producer.Table).Advance: added",
+}
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.
 func unlistedChanges(oldDir, newDir string, listed []string) ([]string, error) {
