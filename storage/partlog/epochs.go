@@ -22,6 +22,37 @@ func (l *Log) readEpochs() error {
 	return err
 }
 
+// keptEpochs is how many leader epochs of deleted records a tiered log keeps. The last ones matter,
+// because remote storage has those of the records that were uploaded.
+const keptEpochs = 32
+
+// forgetEpochsBefore follows a rise of the log start offset. The deleted records of a tiered log can come
+// back, and only their epochs tell them from the copies of records that an unclean election has replaced.
+func (l *Log) forgetEpochsBefore(start int64) {
+	if l.config.Load().Tiered {
+		if deleted := epochsBelow(l.epochs.Entries(), start); len(deleted) > 0 {
+			start = deleted[max(len(deleted)-keptEpochs, 0)].StartOffset
+		}
+	}
+	l.epochs.TruncateFromStart(start)
+}
+
+// Epochs returns the leader epochs from the log start offset on. The list must not be modified.
+func (l *Log) Epochs() []epoch.Entry {
+	entries, start := l.epochs.Entries(), l.logStart.Load()
+	for len(entries) > 1 && entries[1].StartOffset <= start {
+		entries = entries[1:]
+	}
+	if len(entries) > 0 && entries[0].StartOffset < start {
+		entries = slices.Clone(entries)
+		entries[0].StartOffset = start
+	}
+	return entries
+}
+
+// EpochHistory is Epochs, but in a tiered log it begins with the last epochs of the deleted records.
+func (l *Log) EpochHistory() []epoch.Entry { return l.epochs.Entries() }
+
 // verifyEpochs trims the leader epochs to the log, and rebuilds them if they contradict the
 // batches. With wrong epochs, followers and consumers would truncate at the wrong offset.
 func (l *Log) verifyEpochs(m manifest) error {
@@ -29,7 +60,7 @@ func (l *Log) verifyEpochs(m manifest) error {
 	if err := l.epochs.TruncateFromEnd(end); err != nil {
 		return err
 	}
-	l.epochs.TruncateFromStart(start)
+	l.forgetEpochsBefore(start)
 	if m.segments != nil && m.epochs == l.epochsFingerprint() {
 		return errors.Join(l.noteDivergedSegments(m), l.noteDivergedEnd())
 	}
@@ -48,7 +79,7 @@ func (l *Log) verifyEpochs(m manifest) error {
 		}
 	}
 	found.TruncateFromStart(start)
-	if !trimmedFrom(l.epochs.Entries(), found.Entries()) {
+	if !trimmedFrom(l.Epochs(), found.Entries()) {
 		l.report(Recovery{SegmentBase: l.list()[0].BaseOffset(), Repaired: epoch.FileName + " missing or wrong, rebuilt"})
 	}
 	l.epochs = found

@@ -81,7 +81,7 @@ func (l *Log) Export(offset int64) (*Export, error) {
 		return nil, ErrChanged
 	}
 	e.Head = Head{StartOffset: l.logStart.Load(), EndOffset: segments[i+1].BaseOffset()}
-	e.Epochs = epochsBelow(l.epochs.Entries(), e.EndOffset)
+	e.Epochs = epochsBelow(l.Epochs(), e.EndOffset)
 	err := e.fill(segments[i], offset)
 	if changed := e.Check(); changed != nil {
 		return nil, changed

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/protocol/record"
 	"sluice/storage/epoch"
 	"sluice/storage/producer"
 	"sluice/storage/segment"
@@ -74,6 +75,23 @@ func TestTiered_LowerLogStartOffset(t *testing.T) {
 	}
 	r := newRig(t, 2).deleteBelow(1)
 	expect(t, "without tiering", []any{r.LowerLogStartOffset(0, nil), r.LogStartOffset()}, []any{ErrNotTiered, 1})
+}
+
+func TestTiered_KeepsTheLastEpochsOfDeletedRecords(t *testing.T) {
+	for _, r := range []*rig{configured(t, tiered), newRig(t)} {
+		for i := range keptEpochs + 2 {
+			r.follow(batchAt(t, int64(2*i), record.LeaderEpoch(i), 2))
+		}
+		r.must(r.AdvanceLogStartOffset(2*keptEpochs + 3))
+		expect(t, "the log's epochs", r.Epochs(), "[{33 67}]")
+		if !r.config.Load().Tiered {
+			expect(t, "without tiering", r.EpochHistory(), "[{33 67}]")
+			continue
+		}
+		expect(t, "the oldest epoch", r.EpochHistory()[0], "{2 4}")
+		r.restart(nil)
+		expect(t, "after a restart", r.EpochHistory()[0], "{2 4}")
+	}
 }
 
 func TestTiered_ATruncationOfLocalRecordsOffloadsNothing(t *testing.T) {

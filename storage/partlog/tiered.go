@@ -106,9 +106,6 @@ func (l *Log) Offloaded(offset int64) bool {
 	return offset < l.start.Load() && offset >= l.logStart.Load() && l.config.Load().Tiered
 }
 
-// Epochs returns the leader epochs from the log start offset on. The list must not be modified.
-func (l *Log) Epochs() []epoch.Entry { return l.epochs.Entries() }
-
 // copied is the end of the records that remote storage holds, and the leader epoch of the last.
 type copied struct {
 	to        int64
@@ -232,7 +229,7 @@ type Head struct {
 func (l *Log) Head() (Head, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	h := Head{StartOffset: l.logStart.Load(), EndOffset: l.start.Load(), Epochs: l.epochs.Entries()}
+	h := Head{StartOffset: l.logStart.Load(), EndOffset: l.start.Load(), Epochs: l.Epochs()}
 	producers := l.newProducerTable()
 	if h.StartOffset < h.EndOffset {
 		if _, err := l.snapshots.LoadLatest(producers, h.EndOffset, l.nowMs, l.expirationMs.Load()); err != nil {
@@ -315,7 +312,7 @@ func (l *Log) LowerLogStartOffset(offset int64, epochs []epoch.Entry) error {
 		return nil
 	}
 	history := epochsBelow(epochs, start)
-	for _, own := range l.epochs.Entries() {
+	for _, own := range l.Epochs() {
 		if len(history) == 0 || own.Epoch != history[len(history)-1].Epoch {
 			history = append(history, own)
 		}

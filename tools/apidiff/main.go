@@ -48,6 +48,8 @@ const (
 var forUsers = []string{
 	// A program that keeps a producer table needs it, or the producers of a backfill expire at once.
 	"storage/producer.(*module.storage/producer.Table).Advance: added",
+	// A program that brings back a tiered log's deleted records needs it, or it also brings back replaced ones.
+	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
 }
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.

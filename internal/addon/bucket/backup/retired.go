@@ -35,7 +35,7 @@ func ReadGrace(ctx context.Context, store objstore.Store, generation uuid.UUID, 
 	if err != nil && !permanent(err) {
 		return r, false, fmt.Errorf("read %s: %w", store.URL(key), err)
 	}
-	if errors.Join(err, json.Unmarshal(content, &r)) != nil {
+	if errors.Join(err, json.Unmarshal(content, &r)) != nil || !catalog.ValidHistory(r.Epochs) {
 		return grace.Record{}, false, nil //nolint:nilerr // see above
 	}
 	return r, true, nil

@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"sluice/internal/addon/bucket/catalog"
+	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )
 
@@ -88,6 +90,30 @@ func TestUpdate_NeverReleasesEarly(t *testing.T) {
 		}
 		if released == 0 {
 			t.Fatalf("seed %d: nothing was released", seed)
+		}
+	}
+}
+
+func TestRecord_KeepsTheEpochsOfWhatCanComeBack(t *testing.T) {
+	history := []catalog.Epoch{{Epoch: 1}, {Epoch: 2, StartOffset: 10}, {Epoch: 3, StartOffset: 50}}
+	r := Record{LogStartOffset: 5}.Update(View{GraceMs: testGraceMs, LogStartOffset: 40, History: history})
+	rebuilt := func(e record.LeaderEpoch, start int64) []catalog.Epoch {
+		return r.History([]catalog.Epoch{{Epoch: e, StartOffset: start}})
+	}
+	for name, test := range map[string]struct {
+		got  []catalog.Epoch
+		want string
+	}{
+		"stored":                      {r.Epochs, "[{1 5} {2 10}]"},
+		"an empty log":                {r.History(nil), "[{1 5} {2 10}]"},
+		"rebuilt":                     {rebuilt(4, 40), "[{1 5} {2 10} {4 40}]"},
+		"rebuilt after a later purge": {rebuilt(4, 41), "[{4 41}]"},
+		"the same, in the same epoch": {rebuilt(2, 41), "[{1 5} {2 10}]"},
+		"undone in part":              {r.Undo(10).Epochs, "[{1 5}]"},
+		"the period is over":          {r.Update(View{ElapsedMs: 2 * testGraceMs, GraceMs: testGraceMs, LogStartOffset: 40}).Epochs, "[]"},
+	} {
+		if fmt.Sprint(test.got) != test.want {
+			t.Errorf("%s: got %v, want %s", name, test.got, test.want)
 		}
 	}
 }

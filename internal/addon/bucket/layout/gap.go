@@ -16,11 +16,10 @@ import (
 // aborts the transactions that are open before it, because their markers were among those offsets.
 func GapSource(from, to int64, before State, timestampMs int64) (Source, error) {
 	var producers producer.Table
-	if err := producers.Load(before.Producers, from, 0, math.MaxInt64); err != nil || len(before.History) == 0 {
+	if err := producers.Load(before.Producers, from, 0, math.MaxInt64); err != nil || len(catalog.EpochsBetween(before.History, from, from+1)) == 0 {
 		return Source{}, damagedf("the segment before offset %d has no valid producers or leader epochs", from)
 	}
 	source := Source{StartOffset: from, EndOffset: to, State: State{History: before.History, Producers: new(producer.Table).Append(nil)}}
-	leaderEpoch := (&catalog.Segment{Epochs: before.History}).LastEpoch()
 	var batches []byte
 	next := from
 	for _, p := range producers.Active() {
@@ -35,13 +34,19 @@ func GapSource(from, to int64, before State, timestampMs int64) (Source, error) 
 			return Source{}, err
 		}
 		marker.SetBaseOffset(next)
-		marker.SetLeaderEpoch(leaderEpoch)
+		marker.SetLeaderEpoch(catalog.EpochsBetween(before.History, next, to)[0].Epoch)
 		batches = append(batches, marker...)
 		source.Aborted = append(source.Aborted, segment.AbortedTxn{ProducerID: p.ProducerID, FirstOffset: p.CurrentTxnFirstOffset, LastOffset: next})
 		next++
 	}
-	if next < to {
-		batches = append(batches, logcopy.Part{EndOffset: to, LeaderEpoch: leaderEpoch, MaxTimestampMs: timestampMs}.Placeholder(next)...)
+	// A consumer whose position had another epoch than the log reports would take that for a truncation.
+	epochs := catalog.EpochsBetween(before.History, next, to)
+	for i, e := range epochs {
+		empty := logcopy.Part{EndOffset: to, LeaderEpoch: e.Epoch, MaxTimestampMs: timestampMs}
+		if i+1 < len(epochs) {
+			empty.EndOffset = epochs[i+1].StartOffset
+		}
+		batches = append(batches, empty.Placeholder(e.StartOffset)...)
 	}
 	source.Batches = bytes.NewReader(batches)
 	source.Bytes = int64(len(batches))

@@ -83,7 +83,7 @@ func describeLog(r *replica.Replica, sample *int64) *inspectedLog {
 	l := &inspectedLog{Log: logplan.Log{
 		LeaderEpoch: leaderEpoch, Leads: t.Leads(), Incomplete: r.Incomplete() != nil,
 		StartOffset: at.LogStartOffset, LocalStartOffset: min(t.Log.LocalLogStartOffset(), at.LogEndOffset), EndOffset: at.LogEndOffset,
-		HighWatermark: at.HighWatermark, Epochs: t.Log.Epochs(),
+		HighWatermark: at.HighWatermark, Epochs: t.Log.Epochs(), History: t.Log.EpochHistory(),
 	}}
 	if sample != nil {
 		l.Sample = backup.FingerprintOf(r.BatchAt(*sample))

@@ -51,7 +51,7 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 	if topic.Log.Delete {
 		keep.Ms, keep.Bytes = topic.Log.RetentionMs, topic.Log.RetentionBytes
 	}
-	u.Undeletion = logplan.Undelete(l, remote, from, keep)
+	u.Undeletion = logplan.Undelete(l, remote, stored, from, keep)
 	if len(u.Spans) > 0 {
 		u.undone = stored.Undo(u.Spans[0].From)
 	}

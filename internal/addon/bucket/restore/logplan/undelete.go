@@ -3,9 +3,8 @@ package logplan
 // Taking back a purge or an expiry, whose segments are still in the store.
 
 import (
-	"slices"
-
 	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/grace"
 	"sluice/storage/epoch"
 )
 
@@ -19,6 +18,8 @@ type Undeletion struct {
 	Spans []catalog.Span
 	// Expired counts the earlier offsets that stay deleted, because retention would delete them again.
 	Expired int64
+
+	history []epoch.Entry // of the log, from the first span on or earlier
 }
 
 // MostDeleted returns the best log, or nil, with the start offset of the replica that has deleted most. A plan
@@ -37,9 +38,12 @@ func (p Partition) MostDeleted() *Log {
 	return &l
 }
 
-// Undelete plans how a log returns to an earlier start offset, as far as its copies allow.
-func Undelete(l *Log, remote *catalog.Partition, from int64, keep Retention) (u Undeletion) {
-	lineage := catalog.Lineage{Remote: remote, History: l.Epochs, LogEndOffset: l.EndOffset}
+// Undelete plans how a log returns to an earlier start offset, as far as its copies allow. deleted is the
+// partition's grace record.
+func Undelete(l *Log, remote *catalog.Partition, deleted grace.Record, from int64, keep Retention) (u Undeletion) {
+	known := deleted.History(catalog.ExtendBack(l.Epochs, l.History))
+	lineage := catalog.Lineage{Remote: remote, History: known, LogEndOffset: l.EndOffset}.Completed()
+	u.history = lineage.History
 	// Below RetiredTo, a missing segment has been erased, and its offsets must not come back as a gap.
 	// If the log or a copy has that offset, the erased segment was of a discarded history.
 	if _, held := lineage.At(remote.RetiredTo - 1); !held && remote.RetiredTo <= l.StartOffset {
@@ -81,19 +85,10 @@ func (u Undeletion) OffsetsBelow(offset int64) (n int64) {
 	return n
 }
 
-// History returns the leader epochs of the offsets below one. A gap continues the epoch before it.
-func (u Undeletion) History(to int64) (history []epoch.Entry) {
-	for _, span := range u.Spans {
-		if span.Segment == nil || span.From >= to {
-			continue
-		}
-		entries := []epoch.Entry{{Epoch: epochAt(span.Epochs, span.From), StartOffset: span.From}}
-		for _, e := range span.Epochs {
-			if span.From < e.StartOffset && e.StartOffset < min(span.To, to) {
-				entries = append(entries, e)
-			}
-		}
-		history = append(history, entries...)
+// History returns the leader epochs from the new log start offset to another offset.
+func (u Undeletion) History(to int64) []epoch.Entry {
+	if len(u.Spans) == 0 {
+		return nil
 	}
-	return slices.CompactFunc(history, func(a, b epoch.Entry) bool { return a.Epoch == b.Epoch })
+	return catalog.EpochsBetween(u.history, u.Spans[0].From, to)
 }

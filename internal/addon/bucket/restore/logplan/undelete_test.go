@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sluice/internal/addon/bucket/catalog"
+	"sluice/internal/addon/bucket/grace"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/storage/epoch"
@@ -42,7 +43,7 @@ func TestUndelete(t *testing.T) {
 		}
 		var u Undeletion
 		c.Publish(func(_ catalog.Key, p *catalog.Partition) {
-			u = Undelete(&Log{StartOffset: test.start, EndOffset: 40}, p, test.from, test.keep)
+			u = Undelete(&Log{StartOffset: test.start, EndOffset: 40}, p, grace.Record{}, test.from, test.keep)
 		})
 		spans := []string{}
 		for _, span := range u.Spans {

@@ -130,7 +130,7 @@ func (r *Reader) CatalogLoaded() {
 // LineageOf matches remote segments with a replica's log.
 func LineageOf(t replica.Tiered, remote *catalog.Partition) catalog.Lineage {
 	end := t.Log.LogEndOffset() // first, so that the epochs cover it
-	return catalog.Lineage{Remote: remote, History: t.Log.Epochs(), LogEndOffset: end}
+	return catalog.Lineage{Remote: remote, History: t.Log.EpochHistory(), LogEndOffset: end}
 }
 
 func keyOf(t replica.Tiered) catalog.Key { return catalog.Key{TopicID: t.TopicID(), Index: t.Index()} }
