@@ -128,8 +128,6 @@ func (w *Window) fail(rules Rules, s *span, cause Cause) {
 		w.move(s, acknowledged)
 	case cause == Exhausted && s.deliveries < rules.DeliveryLimit:
 		w.move(s, available)
-	case cause != Rejected && s.awaitMs > 0:
-		w.move(s, acknowledged) // the work is done, and a dead letter would release the key just the same
 	case cause == Exhausted && s.leased && rules.DeadLetters:
 		w.move(s, available) // and spent: a dead letter now could overtake an earlier record of its key
 	case rules.DeadLetters:
@@ -145,7 +143,6 @@ func (w *Window) fail(rules Rules, s *span, cause Cause) {
 func (w *Window) ReleaseAll(rules Rules, member string) {
 	w.release(rules, math.MaxInt64, func(s *span) bool { return s.holder == member })
 	w.overdue.set(member, nil)
-	w.endAwaits()
 }
 
 // Expire releases the records whose locks have timed out, and returns their number.

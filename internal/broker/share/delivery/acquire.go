@@ -6,9 +6,6 @@ import "cmp"
 // bounds the number of spans, since one batch can hold millions of records.
 const maxOvershoot = 20_000
 
-// kafkaDeliveryLimit is the default of share.delivery.count.limit.
-const kafkaDeliveryLimit = 5
-
 // Extent is a run of offsets that the caller has read and that are delivered or skipped together.
 // It is a record batch, or the end of one.
 type Extent struct {
@@ -165,12 +162,7 @@ func (c *selection) offer(w *Window, extent Range) bool {
 func (c *selection) admit(s *status) bool {
 	limit := c.rules.DeliveryLimit
 	if limit == Unlimited {
-		if s.awaitMs == 0 {
-			return true // no record can use up its neighbours' deliveries
-		}
-		// Beside a worker that hangs, only a timely acceptance finishes this record, and in a large
-		// acquisition it would be late for ever.
-		limit = kafkaDeliveryLimit
+		return true // no record can use up its neighbours' deliveries
 	}
 	halvings := s.deliveries - max(2, (limit+1)/2) + 1
 	switch {

@@ -58,42 +58,70 @@ func TestLate_TheLastAnswerReleasesTheKey(t *testing.T) {
 		m.pass(150)
 		m.acceptInVain("a", 0)
 		m.wantTake("c", "[]")
-		m.pass(249)
+		m.pass(199) // a has taken 250 ms, and the second lock expired 50 ms before its answer
 		m.wantTake("c", "[]")
 		m.ack(second, 0, delivery.Accept)
 		m.wantTake("c", "[{{1 1} 1}]")
 	}
 }
 
-func TestLate_AHungWorkerDelaysAKeyByOnePoll(t *testing.T) {
+func TestLate_AHungWorkerDelaysAKeyForABoundedTime(t *testing.T) {
+	const hour = 3_600_000
+	for name, c := range map[string]struct{ fetchAfterMs, acceptAfterMs, waitMs int64 }{
+		"its lock has expired": {0, 150, 200},  // the acceptance took 250 ms, and the lock expired 50 ms before
+		"it has the lock":      {50, 20, 250},  // the acceptance took 170 ms, and the lock has 80 ms left
+		"both saw an outage":   {0, 1000, 200}, // the outage is not waited for again
+		"at most five minutes": {hour, 100, 300_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newOverdueWithKeys(t, key, key)
+			m.pass(c.fetchAfterMs)
+			m.take("hung", 1)
+			m.pass(c.acceptAfterMs)
+			m.acceptInVain("a", 0)
+			m.pass(c.waitMs - 1)
+			m.wantTake("a", "[]")
+			m.pass(1)
+			m.wantTake("a", "[{{1 1} 1}]")
+		})
+	}
+}
+
+func TestLate_OnlyTheFirstAcceptanceProlongsTheWait(t *testing.T) {
 	m := newOverdueWithKeys(t, key, key)
-	m.take("hung", 1)
-	m.pass(150)
-	m.acceptInVain("a", 0)
-	m.take("nobody", 0)
-	m.pass(250)
-	m.wantTake("a", "[{{0 0} 3}]")
-	m.ack("a", 0, delivery.Accept)
+	for _, member := range []string{"b", "hung"} {
+		m.take(member, 1)
+		m.pass(100)
+	}
+	m.acceptInVain("a", 0) // after 300 ms
+	m.pass(299)
+	m.acceptInVain("b", 0)
+	m.pass(1)
 	m.wantTake("a", "[{{1 1} 1}]")
 }
 
-// Without a delivery limit, the poll would otherwise be late for ever.
-func TestLate_BesideAHungWorkerAcceptedJobsComeInSmallerPolls(t *testing.T) {
-	for ackType, want := range map[int8]string{delivery.Accept: "[{{0 1} 4}]", delivery.Release: "[{{0 3} 4}]"} {
-		m := newOverdueWithKeys(t, []byte("a"), []byte("b"), []byte("c"), []byte("d"))
-		m.rules.DeliveryLimit = delivery.Unlimited
-		m.take("hung", 4)
-		m.pass(100)
-		for _, want := range []string{"[{{0 3} 3}]", want} {
-			if err := m.answer("a", 0, ackType, ackType, ackType, ackType); !errors.Is(err, delivery.ErrLate) {
-				t.Fatal(err)
-			}
-			m.pass(0)
-			m.pass(1000)
-			m.wantTake("a", want)
-			m.pass(100)
-		}
+// The share coordinator stores no locks, and the job's TTL must not make it a dead letter meanwhile.
+func TestLate_ALockIsRestoredBeforeItsTimeoutIsSaved(t *testing.T) {
+	m := newOverdueWithKeys(t, key, key)
+	m.take("b", 1)
+	m.nowMs += 100
+	m.w.Expire(m.nowMs, m.rules)
+	m.acceptInVain("a", 0)
+	if saved := fmt.Sprint(m.w.Changes().Batches); saved != "[{0 0 0 2}]" {
+		t.Errorf("saves %s, want an available job", saved)
 	}
+	m.wantTake("c", "[]")
+	if m.q.Ready() != 0 {
+		t.Error("the job counts as ready")
+	}
+}
+
+func TestLate_ALeaseIsNotProlonged(t *testing.T) {
+	m := newOverdueWithKeys(t, key, key)
+	m.q.Acquire(m.nowMs, m.rules, delivery.Demand{Member: "sqs", Lease: true, MaxRecords: 1})
+	m.acceptInVain("a", 0)
+	m.pass(100)
+	m.wantTake("a", "[{{1 1} 1}]")
 }
 
 func TestLate_ARejectionOverridesAnAwaitedAcceptance(t *testing.T) {
@@ -104,17 +132,6 @@ func TestLate_ARejectionOverridesAnAwaitedAcceptance(t *testing.T) {
 	if !m.q.Dying() {
 		t.Error("the job gets no dead letter")
 	}
-}
-
-func TestLate_ADeliveryThatIsNeverAnsweredDoesNotProlongTheWait(t *testing.T) {
-	m := newOverdueWithKeys(t, key)
-	m.pass(10_000)
-	m.wantTake("a", "[{{0 0} 2}]")
-	m.pass(150)
-	m.acceptInVain("a", 0)
-	m.pass(0)
-	m.pass(250) // the poll's time, and one lock's
-	m.wantTake("a", "[{{0 0} 3}]")
 }
 
 func TestLate_NothingWaitsForAWorkerThatHasGone(t *testing.T) {
@@ -141,31 +158,22 @@ func TestLate_AKeyGoesOnOnceTheAwaitedWorkersHaveGone(t *testing.T) {
 	m.wantTake("a", "[{{1 1} 1}]")
 }
 
-func TestLate_AnyLastAnswerEndsTheWait(t *testing.T) {
-	for ackType, want := range map[int8]string{delivery.Release: "[{{1 1} 1}]", delivery.Reject: "[{{1 1} 1}]", delivery.Renew: "[]"} {
+func TestLate_OnlyAVerdictEndsTheWait(t *testing.T) {
+	for ackType, want := range map[int8]string{delivery.Release: "[{{1 1} 1}]", delivery.Renew: "[]"} {
 		m := newOverdueWithKeys(t, key, key)
+		m.rules.Renew = true
 		m.take("b", 1)
 		m.pass(100)
 		m.acceptInVain("a", 0)
-		m.pass(0)
-		if err := m.answer("b", 0, ackType); !errors.Is(err, delivery.ErrLate) {
-			t.Fatal(err)
-		}
+		m.ack("b", 0, ackType)
 		m.wantTake("a", want)
 	}
 }
 
+// a hangs. If it were as quick as b, it would have answered by now.
 func TestLate_AJobThatIsLongerThanTheLockOutlastsAHungWorker(t *testing.T) {
-	m := newOverdueWithKeys(t, key, key) // a hangs
-	m.rules.DeliveryLimit = delivery.Unlimited
-	for range 3 {
-		m.take("b", 1)
-		m.pass(150)
-		m.acceptInVain("b", 0)
-		m.pass(0)
-		m.pass(150)
-	}
-	m.wantTake("b", "[{{0 0} 5}]")
+	m := newOverdueWithKeys(t, key, key)
+	m.take("b", 1)
 	m.pass(150)
 	m.ack("b", 0, delivery.Accept)
 	m.wantTake("b", "[{{1 1} 1}]")
@@ -181,11 +189,9 @@ func TestLate_AJobWithoutAKeyAwaitsNoAnswer(t *testing.T) {
 func TestLate_AnAcceptedJobGetsNoDeadLetter(t *testing.T) {
 	m := newOverdueWithKeys(t, key, key)
 	m.rules.DeliveryLimit = 2
-	unsent := m.take("b", 1)
+	m.take("b", 1)
 	m.acceptInVain("a", 0)
-	m.q.Revoke(m.nowMs, "b", unsent, false)
-	m.wantTake("b", "[{{0 0} 2}]")
-	m.pass(100)
+	m.pass(200)
 	m.wantTake("a", "[{{1 1} 1}]") // a dying job would hold its key
 }
 

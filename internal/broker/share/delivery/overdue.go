@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"math"
 	"slices"
 )
 
@@ -39,18 +38,22 @@ func (o *overdue) set(member string, locks []expiredLock) {
 	o.capacity += int64(cap(locks))
 }
 
-// has reports whether any member has yet to answer an expired lock of a record.
-func (o *overdue) has(offset int64) bool { return o.hasSince(offset, math.MinInt64) }
-
-// hasSince is has for the locks that expired at expiredMs or later.
-func (o *overdue) hasSince(offset, expiredMs int64) bool {
-	for _, locks := range o.byMember {
+// newest returns the unanswered lock of a record that expired last, and its member.
+func (o *overdue) newest(offset int64) (member string, newest expiredLock, found bool) {
+	for m, locks := range o.byMember {
 		next, _ := slices.BinarySearchFunc(locks, expiredLock{offset: offset + 1}, byOffset)
-		if next > 0 && locks[next-1].offset == offset && locks[next-1].expiredMs >= expiredMs {
-			return true
+		if next > 0 && locks[next-1].offset == offset && (!found || locks[next-1].expiredMs > newest.expiredMs) {
+			member, newest, found = m, locks[next-1], true
 		}
 	}
-	return false
+	return member, newest, found
+}
+
+// remove forgets a lock that newest has returned.
+func (o *overdue) remove(member string, lock expiredLock) {
+	locks := o.byMember[member]
+	next, _ := slices.BinarySearchFunc(locks, expiredLock{offset: lock.offset + 1}, byOffset)
+	o.set(member, slices.Delete(locks, next-1, next))
 }
 
 // settle forgets the locks that a member has answered, and those below the start offset.

@@ -147,7 +147,7 @@ func (q *Queue) apply(nowMs int64, c change) {
 			q.drop(Range{next, s.offset - 1})
 			next = s.offset + 1
 			// After a late acceptance the entry stays busy, or its TTL could make it a dead letter.
-			if !q.window.Finished(s.offset) {
+			if !q.window.Finished(s.offset) && !q.window.at(s.offset).acceptedLate {
 				q.backOff(nowMs, s, c.deliveries)
 			}
 		}
@@ -161,9 +161,6 @@ func (q *Queue) backOff(nowMs int64, s slot, deliveries int16) {
 	s.delivered = true
 	s.atLimit = deliveries >= q.limit
 	s.dueMs = q.Policy.retryAt(nowMs, deliveries)
-	if awaitMs := q.window.at(s.offset).awaitMs; awaitMs > 0 && q.window.overdue.has(s.offset) {
-		s.dueMs = max(s.dueMs, nowMs+awaitMs)
-	}
 	q.place(nowMs, s)
 }
 
@@ -340,7 +337,7 @@ func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
 				q.window.move(s, acknowledged)
 			default:
 				// The acquisition was never saved, so undoing it needs no revision.
-				s.status = status{deliveries: g.Deliveries - 1, cohort: s.cohort, awaitMs: s.awaitMs}
+				s.status = status{deliveries: g.Deliveries - 1, cohort: s.cohort}
 				switch g.Deliveries {
 				case 1:
 					s.cohort = 0

@@ -48,7 +48,11 @@ func (w *Window) Changes() logrecord.ShareState {
 	write := logrecord.ShareState{StartOffset: w.StartOffset(), Completed: int32(min(finished, math.MaxInt32))}
 	for _, s := range w.where(hasUnsaved) {
 		if s.unsaved != 0 {
-			write.Batches = append(write.Batches, logrecord.ShareBatch{First: s.First, Last: s.Last, State: int8(s.state), Deliveries: s.deliveries})
+			saved := s.state
+			if saved == acquired { // a late acceptance has restored a lock before its timeout was saved
+				saved = available
+			}
+			write.Batches = append(write.Batches, logrecord.ShareBatch{First: s.First, Last: s.Last, State: int8(saved), Deliveries: s.deliveries})
 		}
 	}
 	// Kafka cannot move its start offset from a gap across more finished records than its window

@@ -1,17 +1,3 @@
-// Package delivery is the deterministic core of a share partition: which records a member may
-// acquire, who holds them until when, and what must be saved. A Window implements Kafka's rules
-// and sees only offsets. A Queue on top of it chooses among records by their keys, headers and
-// timestamps.
-//
-//	available ──acquire──▶ acquired ──accept──▶ acknowledged
-//	    ▲                   │   │
-//	    └─release, timeout──┘   └─reject, delivery limit──▶ (archiving ──dead letter──▶) archived
-//
-// Invariants: a record has at most one holder. Acknowledged and archived are final. Locks are not
-// saved; every other change is, and a record is neither delivered again nor dead-lettered until
-// its last change has been saved.
-//
-// Concurrency: the caller serializes all calls on a Window and its Queue.
 package delivery
 
 import "sluice/internal/contract/queuewire"
@@ -67,14 +53,10 @@ type status struct {
 	holder    string
 	expiresMs int64
 	leased    bool // the lock is a lease
-	// acceptedLate means that an earlier holder has done the work, so this delivery is the last.
+	// acceptedLate means that an earlier holder has done the work, so this lock is the last.
 	// Queue.acceptLate sets it on an acquired record, and unlock clears it.
 	acceptedLate bool
-	// awaitMs, unless 0, means that an earlier holder has done the work, but another may still run it. It
-	// is how long a retry waits for the other's answer. Queue.awaitAnswers sets it, and like cohort it
-	// is cleared once the record cannot be delivered again.
-	awaitMs int64
-	unsaved Revision // of its last change; move sets it and Saved clears it
+	unsaved      Revision // of its last change; move sets it and Saved clears it
 }
 
 func (s *status) finished() bool { return s.state == acknowledged || s.state == archived }
@@ -164,7 +146,6 @@ func (w *Window) move(s *span, to state) {
 	s.unlock()
 	if to != available {
 		s.cohort = 0
-		s.awaitMs = 0
 	}
 	if to == archiving {
 		w.givenUp = w.givenUp.with(s.Range)

@@ -10,11 +10,12 @@ import (
 	"sluice/protocol/record"
 )
 
-// worker is a client at its defaults: it polls many jobs, runs them in turn whether or not their locks
-// have expired, and accepts them all at the end.
+// worker is a client that polls many jobs, runs them in turn whether or not their locks have expired,
+// and accepts them all at the end.
 type worker struct {
 	name         string
 	maxJobs      int64
+	pace         *delivery.Pace // nil if it has chosen maxJobs
 	jobMs        int64
 	fetchesAhead bool // it fetches the next poll while it runs one, as franz-go does
 	hangs        bool // in its first job, for ever
@@ -27,29 +28,28 @@ type worker struct {
 type received struct {
 	offset int64
 	last   bool // the job has no delivery left
-	count  int16
 }
 
 // workersModel records what the workers of a queue with key order run.
 type workersModel struct {
 	*queueModel
-	workers  []*worker
-	history  []ordertest.Run
-	accepted map[int64]bool // the jobs that any worker has accepted
+	workers []*worker
+	history []ordertest.Run
+	// quickBelow is the first offset whose job takes its worker's jobMs. The earlier ones take 1 ms.
+	quickBelow int64
 }
 
-func newWorkersModel(t *testing.T, seed uint64, limit int16) *workersModel {
-	rules := delivery.Rules{LockMs: 100, DeliveryLimit: limit, Window: 2000, DeadLetters: true}
-	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules), accepted: map[int64]bool{}}
-	keys := 1 + m.rng.Int64N(70)
-	for offset := range 3 * keys {
+func newWorkersModel(t *testing.T, seed uint64, rules delivery.Rules, maxKeys, rounds int64) *workersModel {
+	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules)}
+	keys := 1 + m.rng.Int64N(maxKeys)
+	for offset := range rounds * keys {
 		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: fmt.Append(nil, offset%keys)}, present: true})
 	}
-	m.scan(3*keys, delivery.Relaxed)
+	m.scan(rounds*keys, delivery.Relaxed)
 	for i := range 1 + m.rng.IntN(4) {
 		m.workers = append(m.workers, &worker{
 			name: fmt.Sprint(i), maxJobs: 10 + m.rng.Int64N(60), jobMs: 1 + m.rng.Int64N(12),
-			fetchesAhead: m.rng.IntN(3) == 0, busyUntilMs: m.rng.Int64N(300),
+			fetchesAhead: m.rng.IntN(3) == 0, busyUntilMs: m.rng.Int64N(3 * rules.LockMs),
 		})
 	}
 	return m
@@ -59,27 +59,31 @@ func (m *workersModel) fetch(w *worker) {
 	if len(w.ahead) > 0 {
 		return
 	}
-	for _, g := range m.take(w.name, w.maxJobs) {
-		for _, j := range m.jobs[g.First : g.Last+1] {
-			j.holder, j.untilMs = w.name, m.nowMs+m.rules.LockMs
-			w.ahead = append(w.ahead, received{j.Offset, g.Deliveries == m.rules.DeliveryLimit, g.Deliveries})
+	m.take("nobody", 0)
+	rules, jobs := m.rules, w.maxJobs
+	if w.pace != nil {
+		jobs, rules.LockMs = w.pace.Allow(m.nowMs, rules)
+	}
+	for _, g := range m.q.Acquire(m.nowMs, rules, delivery.Demand{Member: w.name, MaxRecords: min(jobs, w.maxJobs)}) {
+		for offset := g.First; offset <= g.Last; offset++ {
+			w.ahead = append(w.ahead, received{offset, g.Deliveries == rules.DeliveryLimit})
 		}
+	}
+	if n := len(w.ahead); n > 0 && w.pace != nil {
+		w.pace.Delivered(delivery.Poll{Jobs: int64(n), LastOffset: w.ahead[n-1].offset, AtMs: m.nowMs, LockMs: rules.LockMs})
 	}
 }
 
 func (m *workersModel) acceptPoll(w *worker) {
 	for i, r := range w.poll {
-		j := m.jobs[r.offset]
-		inTime := j.holder == w.name && m.nowMs < j.untilMs
-		// The queue cannot tell a slow worker from one that hangs, so it waits for only so many deliveries.
-		repeated := m.accepted[r.offset] && r.count >= 5
-		m.accepted[r.offset] = true
-		m.history[w.started[i]].Conclusive = inTime || r.last || repeated
+		_, holder := m.w.Delivery(r.offset)
+		inTime := holder == w.name
+		m.history[w.started[i]].Conclusive = inTime || r.last
+		if w.pace != nil {
+			w.pace.Answered(m.nowMs, m.rules, 0, acks(r.offset, delivery.Accept))
+		}
 		if err := m.answer(w.name, r.offset, delivery.Accept); inTime && err != nil {
 			m.t.Fatalf("accepting job %d in time: %v", r.offset, err)
-		}
-		if inTime {
-			j.untilMs = 0
 		}
 	}
 	w.poll, w.started = nil, nil
@@ -102,6 +106,9 @@ func (m *workersModel) work(w *worker) {
 		w.started = append(w.started, len(m.history))
 		m.history = append(m.history, ordertest.Run{Key: string(m.jobs[next.offset].Key), Job: next.offset, Conclusive: next.last})
 		w.busyUntilMs = m.nowMs + w.jobMs
+		if next.offset < m.quickBelow {
+			w.busyUntilMs = m.nowMs + 1
+		}
 	}
 }
 
@@ -122,24 +129,55 @@ func (m *workersModel) drain() {
 	}
 }
 
-func TestWorkersModel_PollsWithinTheLockRunOnceInOrder(t *testing.T) {
-	for seed := range *seeds {
-		m := newWorkersModel(t, seed, 5)
-		for _, w := range m.workers {
-			w.maxJobs = min(w.maxJobs, (m.rules.LockMs-1)/w.jobMs/2) // a poll that is fetched ahead waits for another
-		}
-		m.drain()
-		if err := ordertest.CheckOnceInOrder(m.history); err != nil || len(m.history) != len(m.jobs) {
-			t.Errorf("seed %d: %d runs of %d jobs: %v", seed, len(m.history), len(m.jobs), err)
-		}
+func (m *workersModel) checkOnceInOrder() {
+	if err := ordertest.CheckOnceInOrder(m.history); err != nil || len(m.history) != len(m.jobs) {
+		m.t.Errorf("%d runs of %d jobs: %v", len(m.history), len(m.jobs), err)
 	}
 }
 
-// The queue must also become empty, even without a delivery limit and beside a worker that hangs.
+func workersRules(lockMs int64, limit int16) delivery.Rules {
+	return delivery.Rules{LockMs: lockMs, DeliveryLimit: limit, Window: 2000, DeadLetters: true}
+}
+
+func TestWorkersModel_PollsWithinTheLockRunOnceInOrder(t *testing.T) {
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := newWorkersModel(t, seed, workersRules(100, 5), 70, 3)
+			for _, w := range m.workers {
+				w.maxJobs = min(w.maxJobs, (m.rules.LockMs-1)/w.jobMs/2) // a poll that is fetched ahead waits for another
+			}
+			m.drain()
+			m.checkOnceInOrder()
+		})
+	}
+}
+
+// The workers differ in speed and join at any time, and the jobs turn slow at any offset. Two first polls
+// fit in the lock, since jobs take at most 12 ms.
+func TestWorkersModel_WorkersAtTheirDefaultsRunOnceInOrder(t *testing.T) {
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := newWorkersModel(t, seed, workersRules(200, 5), 300, 5)
+			m.quickBelow = m.rng.Int64N(int64(len(m.jobs)))
+			for _, w := range m.workers {
+				w.maxJobs = 500
+				w.pace = &delivery.Pace{}
+			}
+			m.drain()
+			m.checkOnceInOrder()
+		})
+	}
+}
+
+// The workers are alike, because a queue waits for one only as long as another took. The queue must also
+// become empty, even without a delivery limit and beside a worker that hangs.
 func TestWorkersModel_LateAcceptanceReversesNoKey(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			m := newWorkersModel(t, seed, []int16{5, delivery.Unlimited}[seed%2])
+			m := newWorkersModel(t, seed, workersRules(100, []int16{5, delivery.Unlimited}[seed%2]), 70, 3)
+			for _, w := range m.workers {
+				w.maxJobs, w.jobMs, w.fetchesAhead = m.workers[0].maxJobs, m.workers[0].jobMs, m.workers[0].fetchesAhead
+			}
 			if seed%8 < 2 {
 				m.workers = append(m.workers, &worker{name: "hung", maxJobs: 500, hangs: true})
 			}

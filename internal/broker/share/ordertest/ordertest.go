@@ -12,8 +12,7 @@ type Run struct {
 	Key string
 	Job int64 // ascending within a key, in the order of sending
 	// Conclusive means that this run would have ended the job even if the queue took no late acceptance:
-	// its worker had the job's lock when it accepted, or the delivery was the job's last. With a
-	// delivery limit above five, a repeated acceptance from the fifth delivery on stands for that.
+	// its worker had the job's lock when it accepted, or the delivery was the job's last.
 	Conclusive bool
 }
 

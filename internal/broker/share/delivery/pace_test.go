@@ -1,0 +1,114 @@
+package delivery_test
+
+import (
+	"fmt"
+	"testing"
+
+	"sluice/internal/broker/share/delivery"
+)
+
+// pacedWorker fetches from an endless backlog.
+type pacedWorker struct {
+	delivery.Pace
+	rules       delivery.Rules
+	nowMs, next int64
+}
+
+// fetch takes up to ready jobs, and returns the poll.
+func (w *pacedWorker) fetch(ready int64) delivery.Poll {
+	jobs, lockMs := w.Allow(w.nowMs, w.rules)
+	jobs = min(jobs, ready)
+	w.next += jobs
+	poll := delivery.Poll{Jobs: jobs, Partition: 1, LastOffset: w.next - 1, AtMs: w.nowMs, LockMs: lockMs}
+	w.Delivered(poll)
+	return poll
+}
+
+func (w *pacedWorker) answer(afterMs int64, poll delivery.Poll, ackType int8) {
+	w.nowMs += afterMs
+	whole := delivery.Range{First: poll.LastOffset - poll.Jobs + 1, Last: poll.LastOffset}
+	w.Answered(w.nowMs, w.rules, poll.Partition, []delivery.Ack{{Range: whole, Types: []int8{ackType}}})
+}
+
+// allowed returns the next poll's jobs and lock, as JOBS/SECONDS.
+func (w *pacedWorker) allowed() string {
+	jobs, lockMs := w.Allow(w.nowMs, w.rules)
+	return fmt.Sprintf("%d/%d", jobs, lockMs/1000)
+}
+
+func TestPace(t *testing.T) {
+	// A stage is some polls of up to ready jobs. Each takes pollMs, and jobMs for each job.
+	type stage struct{ polls, ready, pollMs, jobMs int64 }
+	quick := stage{7, 500, 1, 0}
+	for name, c := range map[string]struct {
+		lockMs int64
+		stages []stage
+		want   string // after each poll of the last stage
+	}{
+		"quick jobs double the poll":           {30_000, []stage{{5, 500, 0, 0}}, "[16/60 32/120 64/240 128/300 256/300]"},
+		"polls take a third of the lock":       {3000, []stage{{4, 500, 0, 25}}, "[16/6 32/12 40/15 40/15]"},
+		"and at most ten seconds":              {600_000, []stage{{3, 500, 0, 500}}, "[16/600 20/600 20/600]"},
+		"jobs turn slow":                       {30_000, []stage{quick, {2, 500, 0, 500}}, "[20/300 20/90]"},
+		"the backlog ends":                     {3000, []stage{{2, 500, 0, 0}, {5, 1, 0, 0}}, "[24/9 18/9 13/6 9/6 8/3]"},
+		"threads with short jobs":              {30_000, []stage{{3, 500, 5000, 0}}, "[16/60 32/120 64/240]"},
+		"threads with long jobs":               {30_000, []stage{{2, 500, 29_999, 0}}, "[8/30 8/30]"},
+		"a first poll outlasts the lock":       {30_000, []stage{{2, 500, 0, 5000}}, "[3/30 3/30]"},
+		"one job outlasts the lock":            {30_000, []stage{{2, 500, 0, 40_000}}, "[1/30 1/30]"},
+		"threads recover from an outage":       {30_000, []stage{{1, 500, 600_000, 0}, {5, 500, 10_000, 0}}, "[2/30 3/30 5/30 8/30 8/30]"},
+		"a poll ends just as its locks expire": {30_000, []stage{{1, 500, 30_000, 0}}, "[4/30]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := &pacedWorker{rules: delivery.Rules{LockMs: c.lockMs}}
+			var got []string
+			for _, s := range c.stages {
+				got = nil
+				for range s.polls {
+					poll := w.fetch(s.ready)
+					w.answer(s.pollMs+poll.Jobs*s.jobMs, poll, delivery.Accept)
+					got = append(got, w.allowed())
+				}
+			}
+			if fmt.Sprint(got) != c.want {
+				t.Errorf("got %v, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestPace_WhatEndsAPoll(t *testing.T) {
+	const accept, renew = delivery.Accept, delivery.Renew
+	for name, c := range map[string]struct {
+		partition uint64
+		acks      []delivery.Ack // for a poll of offsets 0 to 7 in partition 1
+		want      string         // at once, and once the locks have expired
+	}{
+		"its last job":          {1, acks(7, delivery.Release), "16/60 16/60"},
+		"an earlier job":        {1, acks(0, accept, accept), "8/30 4/30"},
+		"a later job":           {1, acks(8, accept), "8/30 4/30"},
+		"another partition":     {2, acks(7, accept), "8/30 4/30"},
+		"a renewal":             {1, acks(6, accept, renew, accept), "8/30 8/30"},
+		"another job's renewal": {1, acks(6, renew, accept, renew), "16/60 16/60"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := &pacedWorker{rules: delivery.Rules{LockMs: 30_000}}
+			w.fetch(500)
+			w.Answered(w.nowMs, w.rules, c.partition, c.acks)
+			got := w.allowed()
+			w.nowMs += 30_000
+			if got += " " + w.allowed(); got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+// If each fetch restarted the timing, a client that fetches ahead would never be timed.
+func TestPace_TimesAPollWhileTheNextIsFetched(t *testing.T) {
+	w := &pacedWorker{rules: delivery.Rules{LockMs: 30_000}}
+	first := w.fetch(500)
+	w.fetch(500)
+	w.answer(1, first, delivery.Accept)
+	if got := w.allowed(); got != "16/60" {
+		t.Errorf("got %s", got)
+	}
+}
