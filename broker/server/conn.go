@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"sluice/internal/broker/wire/inuse"
 )
 
 // readBufferBytes is the largest read buffer that a connection holds while it waits for input.
@@ -40,6 +42,7 @@ type Conn struct {
 	frameCap    atomic.Int64 // the frame limit before login; 0 afterwards
 	client      atomic.Pointer[ClientSoftware]
 
+	usage          inuse.Check // set by handlers, and read when the idle timeout ends
 	closedByClient atomic.Bool // set by close, before ctx ends
 
 	upload upload
@@ -88,7 +91,7 @@ func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 	c.loginClock.start = c.stats.openedAt
 	c.login.timeout = l.LoginTimeout
 	c.frameCap.Store(int64(l.PreLoginFrameBytes))
-	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.ctx, c.cancel = context.WithCancel(c.usage.Context())
 	c.queue.changed.L = &c.queue
 	c.reader.init(socket)
 	c.reader.memory = s.connMemory

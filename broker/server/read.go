@@ -334,6 +334,9 @@ func (c *Conn) read(p []byte) (int, error) {
 			r.activeAt = time.Now()
 		}
 		c.queue.Unlock()
+		if c.usage.InUse() {
+			r.activeAt = time.Now()
+		}
 		r.armedAt = time.Time{}
 		if since := time.Since(r.activeAt); since >= idle {
 			return 0, fmt.Errorf("%w for %v (connections.max.idle.ms)", errIdle, since.Round(time.Second))

@@ -140,15 +140,17 @@ func TestQueue_HintsAtAnOrdinaryConsumer(t *testing.T) {
 	})
 }
 
+func doctorFinds(w *brokertest.Cluster, code string) bool {
+	b, err := health.ReadBroker(w.Context(), w.Kafka.Broker(1), 1, health.Reading{Configs: true})
+	w.Must(err)
+	return strings.Contains(fmt.Sprint(health.Check(health.Cluster{Brokers: []health.Broker{b}})), code)
+}
+
 func TestStatus_AMalformedHeaderIsLoggedAndFound(t *testing.T) {
 	t.Parallel()
 	for _, header := range []string{"delay-ms=5s", "delay-ms=60000.0", "ttl-ms=1h"} {
 		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-			found := func() bool {
-				b, err := health.ReadBroker(w.Context(), w.Kafka.Broker(1), 1, health.Reading{Configs: true})
-				w.Must(err)
-				return strings.Contains(fmt.Sprint(health.Check(health.Cluster{Brokers: []health.Broker{b}})), "queue-header-ignored")
-			}
+			found := func() bool { return doctorFinds(w, "queue-header-ignored") }
 			w.CreateQueue(queue.Spec{Name: "q"}, queuewire.TTLHeader+"=ttl-ms")
 			w.Send("q", "plain", "overdue delay-ms=-20", "now delay-ms=0", "never delay-ms=99999999999999999999")
 			w.Counts("q", "ready=3 delayed=1")

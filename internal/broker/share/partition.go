@@ -68,9 +68,8 @@ type sharePartition struct {
 
 	// Counts of records since it was opened.
 	deadLetters, lockTimeouts, lost atomic.Int64
-	// badHeaderUntilMs is when the report of a malformed header ends, by Leader.nowMs, or 0 before the
-	// first. Only the scan goroutine sets it.
-	badHeaderUntilMs atomic.Int64
+	// A job had a malformed delay or TTL header; a worker's connection closed while it had jobs.
+	badHeader, disconnection incident
 
 	mu sync.Mutex
 	// window is nil before the first load and after close. A later load replaces it only if the

@@ -2,6 +2,7 @@ package share
 
 import (
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -15,8 +16,25 @@ import (
 // longTransaction is how long an open transaction may hold a queue up before that is a problem.
 const longTransaction = 10 * time.Second
 
-// badHeaderReport is how long a malformed header is reported, and keeps further ones out of the log.
-const badHeaderReport = 10 * time.Minute
+// incidentReport is how long an incident is reported, and keeps further ones out of the log.
+const incidentReport = 10 * time.Minute
+
+// An incident is an event that holds no job up, but that `sluice doctor` reports for a while. It is no
+// queuewire.Problem, because a wait does not succeed while its queue has one.
+type incident struct {
+	untilMs atomic.Int64 // when the report ends, by Leader.nowMs, or 0 before the first
+}
+
+func (i *incident) reported(nowMs int64) bool { return nowMs < i.untilMs.Load() }
+
+// begin starts a report unless there is one. Its calls must not overlap.
+func (i *incident) begin(nowMs int64) (begun bool) {
+	if i.reported(nowMs) {
+		return false
+	}
+	i.untilMs.Store(nowMs + incidentReport.Milliseconds())
+	return true
+}
 
 // Hold is a group that makes no progress and so keeps a partition from deleting on ack.
 type Hold struct {
@@ -35,29 +53,37 @@ func (l *Leader) currentHolds() map[ID]Hold {
 	return nil
 }
 
-// reportBadHeader warns of a record whose delay or TTL has no effect. That is no queuewire.Problem,
-// because a wait does not succeed while its queue has one.
+// reportBadHeader warns of a record whose delay or TTL has no effect.
 func (p *sharePartition) reportBadHeader(items []delivery.Item) {
 	offset, found := delivery.FirstBadHeader(items)
-	if !found || p.hasBadHeader() {
+	if !found {
 		return
 	}
-	p.badHeaderUntilMs.Store(p.leader.nowMs() + badHeaderReport.Milliseconds())
-	p.logger().Warn("a job's delay or TTL is not a whole number of milliseconds; ignoring the header", zap.Int64("offset", offset))
+	if begun := p.badHeader.begin(p.leader.nowMs()); begun {
+		p.logger().Warn("a job's delay or TTL is not a whole number of milliseconds; ignoring the header", zap.Int64("offset", offset))
+	}
 }
 
-func (p *sharePartition) hasBadHeader() bool { return p.leader.nowMs() < p.badHeaderUntilMs.Load() }
+// reportDisconnection warns of jobs that run again although their locks had time left.
+func (p *sharePartition) reportDisconnection(member string) {
+	if begun := p.disconnection.begin(p.leader.nowMs()); begun {
+		p.logger().Warn("a worker's connection closed while it had jobs; releasing them", zap.String("member", member))
+	}
+}
 
 // QueueFailures counts the queues that fail on any partition that this broker leads.
 func (l *Leader) QueueFailures() queuewire.Failures {
 	deadLetter, scan, save, badHeader := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{}
-	memory := map[string]bool{}
+	memory, disconnection, nowMs := map[string]bool{}, map[string]bool{}, l.nowMs()
 	for _, p := range l.loaded() {
 		if p.ctx.Err() != nil || l.QueueSettings(p.key.Group) == nil {
 			continue
 		}
-		if p.hasBadHeader() {
+		if p.badHeader.reported(nowMs) {
 			badHeader[p.key.Group] = true
+		}
+		if p.disconnection.reported(nowMs) {
+			disconnection[p.key.Group] = true
 		}
 		p.mu.Lock()
 		if p.deadLetterErr != nil {
@@ -74,7 +100,10 @@ func (l *Leader) QueueFailures() queuewire.Failures {
 		}
 		p.mu.Unlock()
 	}
-	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save), BadHeader: len(badHeader), Memory: len(memory)}
+	return queuewire.Failures{
+		DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save),
+		BadHeader: len(badHeader), Disconnection: len(disconnection), Memory: len(memory),
+	}
 }
 
 // countsLocked is the part of statusLocked that looks for no problems.

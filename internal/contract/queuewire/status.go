@@ -155,6 +155,8 @@ type Failures struct {
 	Save       int `json:"save"`
 	// BadHeader counts those in which it has recently ignored a malformed delay or TTL header.
 	BadHeader int `json:"badHeader,omitempty"`
+	// Disconnection counts those in which a worker's connection has recently closed while it had jobs.
+	Disconnection int `json:"disconnection,omitempty"`
 	// Memory counts those with the problem MemoryFull.
 	Memory int `json:"memory,omitempty"`
 }

@@ -7,8 +7,8 @@ import (
 	"sluice/internal/contract/report"
 )
 
-// checkQueues finds brokers on which an error or a lack of memory holds up the jobs of a queue, or
-// that ignore their delays.
+// checkQueues finds brokers on which an error or a lack of memory holds up the jobs of a queue, that
+// ignore their delays, or whose workers lose jobs with their connections.
 func checkQueues(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		failures := report.OfQueueFailures.In(b.Configs)
@@ -25,6 +25,11 @@ func checkQueues(c Cluster, f *findings) {
 		if failures.Memory > 0 {
 			f.add(Warning, "queue-memory-full", fmt.Sprintf("broker %d lacks the memory to look ahead in %s, so jobs that are due may wait", b.ID, units.Count(failures.Memory, "queue")),
 				"add memory or raise sluice.queue.index.max.bytes, or reduce the largest backlogs in `sluice queue list`")
+		}
+		if failures.Disconnection > 0 {
+			f.add(Warning, "queue-worker-disconnected",
+				fmt.Sprintf("a worker's connection to broker %d has closed while it had jobs of %s, so those jobs run again whatever the lock's time", b.ID, units.Count(failures.Disconnection, "queue")),
+				"unless the worker was killed, have it renew the lock during a long job, because a client can close a silent connection after 30 s; the broker's log names the queue")
 		}
 		if failures.BadHeader > 0 {
 			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d has ignored a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),

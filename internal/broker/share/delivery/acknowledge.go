@@ -138,6 +138,16 @@ func (w *Window) fail(rules Rules, s *span, cause Cause) {
 	}
 }
 
+// Holds reports whether a member has a lock.
+func (w *Window) Holds(member string) bool {
+	for _, s := range w.where(func(t *summary) bool { return t.locked > 0 }) {
+		if s.holder == member {
+			return true
+		}
+	}
+	return false
+}
+
 // ReleaseAll releases a member's records. Their deliveries count, or a record that crashes its
 // consumer would never reach the delivery limit.
 func (w *Window) ReleaseAll(rules Rules, member string) {
