@@ -19,6 +19,7 @@ import (
 
 const (
 	patience       = time.Minute
+	examples       = "../../examples/queue/"
 	confluentKafka = "confluent-kafka==2.16.1"
 )
 
@@ -54,7 +55,6 @@ var codecs = []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), 
 
 // The example workers consume a queue that has every feature.
 func TestWorkers(t *testing.T) {
-	const examples = "../../examples/queue/"
 	for name, install := range map[string]func(*testing.T) []string{
 		"franz-go": func(t *testing.T) []string {
 			binary := t.TempDir() + "/worker"

@@ -34,9 +34,29 @@ func main() {
 	defer stop()
 	for ctx.Err() == nil {
 		fetches := client.PollFetches(ctx)
-		fetches.EachRecord(func(r *kgo.Record) { r.Ack(process(string(r.Value), r.DeliveryCount())) })
+		fetches.EachRecord(func(r *kgo.Record) { work(client, r) })
 		if err := errors.Join(fetches.Err(), client.FlushAcks(ctx)); err != nil && ctx.Err() == nil {
 			log.Print(err)
+		}
+	}
+}
+
+// work runs a job and renews its lock meanwhile. The renewals also keep the client from closing the
+// connection as idle after 30 s, which would end the lock too.
+func work(client *kgo.Client, r *kgo.Record) {
+	interval := min(time.Until(r.AcquisitionDeadline())/3, 10*time.Second)
+	done := make(chan kgo.AckStatus)
+	go func() { done <- process(string(r.Value), r.DeliveryCount()) }()
+	for {
+		select {
+		case status := <-done:
+			r.Ack(status)
+			return
+		case <-time.After(interval):
+			r.Ack(kgo.AckRenew)
+			if err := client.FlushAcks(context.Background()); err != nil {
+				log.Print(err)
+			}
 		}
 	}
 }

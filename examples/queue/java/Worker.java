@@ -1,7 +1,13 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
@@ -14,7 +20,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  * </pre>
  */
 public class Worker {
-    public static void main(String[] args) throws InterruptedException {
+    public static void main(String[] args) throws InterruptedException, ExecutionException {
         if (args.length < 2) {
             System.err.println("usage: Worker BOOTSTRAP QUEUE [TOPIC]");
             System.exit(2);
@@ -25,12 +31,35 @@ public class Worker {
                 "max.poll.records", 1, "share.acquire.mode", "record_limit");
         try (var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(args[args.length - 1]));
+            Job job = null; // the one that is running
             while (true) {
-                // Each poll sends the acknowledgements of the one before.
+                // Each poll sends the acknowledgements of the one before, and returns a renewed job again.
                 for (var record : consumer.poll(Duration.ofSeconds(1))) {
-                    consumer.acknowledge(record, process(String.valueOf(record.value()), record.deliveryCount().orElseThrow()));
+                    if (job == null || !job.is(record)) {
+                        job = Job.start(record);
+                    }
+                    int waitMs = Math.min(consumer.acquisitionLockTimeoutMs().orElseThrow() / 3, 10_000);
+                    try {
+                        consumer.acknowledge(record, job.result().get(waitMs, TimeUnit.MILLISECONDS));
+                        job = null;
+                    } catch (TimeoutException stillRunning) {
+                        consumer.acknowledge(record, AcknowledgeType.RENEW);
+                    }
                 }
             }
+        }
+    }
+
+    /** A job runs in a thread of its own, so that the worker can go on polling and renew its lock. */
+    record Job(int partition, long offset, Future<AcknowledgeType> result) {
+        static Job start(ConsumerRecord<String, String> record) {
+            var task = new FutureTask<>(() -> process(String.valueOf(record.value()), record.deliveryCount().orElseThrow()));
+            new Thread(task).start();
+            return new Job(record.partition(), record.offset(), task);
+        }
+
+        boolean is(ConsumerRecord<String, String> record) {
+            return record.partition() == partition && record.offset() == offset;
         }
     }
 

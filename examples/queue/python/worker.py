@@ -2,6 +2,8 @@
 
 pip install 'confluent-kafka>=2.16'
 python worker.py localhost:9092 jobs
+
+This client cannot renew a lock, so give the queue a --lock that is longer than any job.
 """
 
 import sys
@@ -32,6 +34,8 @@ def main(args: list[str]) -> None:
             "share.acknowledgement.mode": "explicit",
             # A job's lock runs from its fetch, so take only what can be finished within one lock.
             "max.poll.records": 1,
+            # By default, the poll after a job of five minutes fails. This is the maximum, one day.
+            "max.poll.interval.ms": 86_400_000,
         }
     )
     try:
