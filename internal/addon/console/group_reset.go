@@ -87,8 +87,23 @@ func (c *call) resetOffsets(q offsetReset) (queueEffect, error) {
 	if err != nil {
 		return queueEffect{}, err
 	}
-	effect := queueEffect{c.queues().ResetWarning(c, g, moves)}
-	return effect, g.Reset(c, c.client, moves)
+	warning, err := c.queues().Reset(c, g, moves)
+	return queueEffect{warning}, err
+}
+
+// previewResetEffect has a route of its own, because the response of previewReset is a bare list.
+func (c *call) previewResetEffect(q offsetReset) (queueEffect, error) {
+	g, err := c.findGroup(q.Group)
+	if err != nil || g.Type != groups.Share {
+		return queueEffect{}, err
+	}
+	g.Members = nil
+	moves, err := c.planReset(g, q)
+	if err != nil {
+		return queueEffect{}, err
+	}
+	warning, err := c.queues().PreviewReset(c, g, moves)
+	return queueEffect{warning}, err
 }
 
 func asPreviewed(planned []groups.Move, previewed []position) (moves []groups.Move, _ error) {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -226,7 +227,13 @@ func (g *group) keepPage(q groupQuery) {
 }
 
 func (c *call) deleteGroup(q groupName) (queueEffect, error) {
-	warnings := c.queues().DeletionWarnings(c, []string{q.Group})
-	_, err := c.admin.DeleteGroup(c, q.Group)
-	return queueEffect{warnings[q.Group]}, err
+	deleted, err := c.queues().DeleteGroups(c, q.Group)
+	if err != nil || len(deleted) == 0 {
+		return queueEffect{}, cmp.Or(err, errors.New("the DeleteGroups response lacks the group"))
+	}
+	return queueEffect{deleted[0].Warning}, deleted[0].Err
+}
+
+func (c *call) previewDeleteGroup(q groupName) (queueEffect, error) {
+	return queueEffect{c.queues().PreviewDeleteGroups(c, []string{q.Group})[q.Group]}, nil
 }

@@ -13,7 +13,7 @@ import (
 type queueCreation struct {
 	queueName
 	Topic           string            `json:"topic,omitempty"`
-	FromBeginning   bool              `json:"from_beginning,omitempty"`
+	FromBeginning   *bool             `json:"from_beginning,omitempty"`
 	Partitions      int32             `json:"partitions,omitempty"`
 	Replicas        int16             `json:"replicas,omitempty"`
 	DeleteOnAck     bool              `json:"delete_on_ack,omitempty"`
@@ -47,27 +47,49 @@ func (q queueCreation) validate() error {
 	return cmp.Or(refuseManaged(cmp.Or(q.Topic, q.Queue)), refuseManaged(q.DeadLetterTopic))
 }
 
-func (c *call) createQueue(q queueCreation) (queueEffect, error) {
+func (q queueCreation) spec() (queue.Spec, error) {
 	if err := q.validate(); err != nil {
-		return queueEffect{}, err
+		return queue.Spec{}, err
 	}
 	for key, text := range q.Configs {
 		value, err := configValue(key, text)
 		if err != nil {
-			return queueEffect{}, err
+			return queue.Spec{}, err
 		}
 		q.Configs[key] = value
 	}
 	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
-	created, err := c.queues().Create(c, queue.Spec{
-		Name: q.Queue, Topic: q.Topic, FromBeginning: q.FromBeginning, Partitions: q.Partitions, Replicas: q.Replicas,
+	s := queue.Spec{
+		Name: q.Queue, Topic: q.Topic, Partitions: q.Partitions, Replicas: q.Replicas,
 		DeleteOnAck: q.DeleteOnAck, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
 		Delay: ms(q.DelayMs), Backoff: ms(q.BackoffMs), MaxBackoff: ms(q.MaxBackoffMs), TTL: ms(q.TTLMs), Lock: ms(q.LockMs),
 		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
 		DeadLetterTopic: q.DeadLetterTopic, NoDeadLetters: q.NoDeadLetters, Configs: q.Configs,
-	})
-	if created.Warning == "" {
+	}
+	s.SetStart(q.FromBeginning)
+	return s, nil
+}
+
+func (q queueCreation) effect(warning string) queueEffect {
+	if warning == "" {
+		return queueEffect{}
+	}
+	return queueEffect{"queue " + q.Queue + " " + warning}
+}
+
+func (c *call) createQueue(q queueCreation) (queueEffect, error) {
+	spec, err := q.spec()
+	if err != nil {
 		return queueEffect{}, err
 	}
-	return queueEffect{"queue " + q.Queue + " " + created.Warning}, err
+	created, err := c.queues().Create(c, spec)
+	return q.effect(created.Warning), err
+}
+
+func (c *call) previewCreateQueue(q queueCreation) (queueEffect, error) {
+	spec, err := q.spec()
+	if err != nil {
+		return queueEffect{}, err
+	}
+	return q.effect(c.queues().PreviewCreate(c, spec)), nil
 }

@@ -60,15 +60,19 @@ func (c *call) describeQueue(q queueName) (queueStatus, error) {
 	return newQueueStatus(d), err
 }
 
-// queueEffect is the response to a change that can move a queue's progress.
+// queueEffect is the response to a change that can move a queue's progress, or to its preview.
 type queueEffect struct {
 	Warning string `json:"warning,omitempty" doc:"How many waiting jobs a queue skips, or how many finished ones it repeats."`
 }
 
 func (c *call) deleteQueue(q queueName) (queueEffect, error) {
-	effect := queueEffect{c.queues().KeptJobsWarning(c, q.Queue)}
-	_, err := c.queues().Delete(c, q.Queue)
-	return effect, err
+	deleted, err := c.queues().Delete(c, q.Queue)
+	return queueEffect{deleted.Warning}, err
+}
+
+func (c *call) previewDeleteQueue(q queueName) (queueEffect, error) {
+	deleted, err := c.queues().PreviewDelete(c, q.Queue)
+	return queueEffect{deleted.Warning}, err
 }
 
 type queueSide struct {

@@ -31,16 +31,21 @@ var coordinatorTopics = []struct{ topic, replicasKey string }{
 	{"__share_group_state", shareStateReplicasKey},
 }
 
-// checkShareGroups fails if the broker lacks the request that starts a queue. Create would otherwise
-// find that out after it has made the topics.
+// checkShareGroups fails if the broker lacks the request that starts a queue, or has share groups turned
+// off, as Kafka 4.1 does by default. Create would otherwise find that out after it has made the topics.
 func (c *Client) checkShareGroups(ctx context.Context) error {
 	request := kmsg.ApiVersionsRequest{ClientSoftwareName: "sluice", ClientSoftwareVersion: "unknown"} // a broker rejects empty ones
 	response, err := request.RequestWith(ctx, c.kafka)
 	if err != nil {
 		return err
 	}
-	if !kversion.FromApiVersionsResponse(response).HasKey(kmsg.AlterShareGroupOffsets.Int16()) {
-		return refusal("create a queue", kerr.UnsupportedVersion, new("the broker does not serve the share groups of Kafka 4.1 or later"))
+	enabled := response.FinalizedFeaturesEpoch < 0 || // the broker does not know its features yet
+		slices.ContainsFunc(response.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+			return f.Name == "share.version" && f.MaxVersionLevel > 0
+		})
+	if !enabled || !kversion.FromApiVersionsResponse(response).HasKey(kmsg.AlterShareGroupOffsets.Int16()) {
+		return refusal("create a queue", kerr.UnsupportedVersion,
+			new("the broker serves no share groups, which need Kafka 4.2 or the feature share.version; upgrade it, or start Sluice without --kafka-version"))
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 		return q, err
 	}
 	if steps.hadSource {
-		q.Warning = c.startWarning(ctx, q.Topic, steps.from)
+		q.Warning = c.startWarning(ctx, s, steps.from)
 	}
 	return q, nil
 }

@@ -18,6 +18,8 @@ type Deleted struct {
 	Name    string   `json:"queue"`
 	Deleted []string `json:"deletedTopics"`
 	Kept    []string `json:"keptTopics"` // not created for the queue, or used by another group
+	// Warning says how many jobs a new queue on the kept topics would skip or repeat, or is empty.
+	Warning string `json:"-"`
 }
 
 // Delete removes a queue without consumers: its group, its configs and the topics it owns. If the
@@ -90,6 +92,9 @@ func (c *Client) planDeletion(ctx context.Context, name string) (d deletion, err
 	d.result.Kept = append(d.result.Kept, without(used, doomed)...)
 	if d.configs[queuewire.SQSAttributes] != "" && slices.Contains(d.result.Kept, name) {
 		d.unread, err = c.unreadEnds(ctx, name)
+	}
+	if err == nil {
+		d.result.Warning = c.keptJobsWarning(ctx, d)
 	}
 	return d, err
 }

@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -115,4 +116,23 @@ func (c *Client) PreviewLetters(ctx context.Context, name string, letters []Lett
 func (c *Client) PreviewDelete(ctx context.Context, name string) (Deleted, error) {
 	d, err := c.planDeletion(ctx, name)
 	return d.result, err
+}
+
+// PreviewCreate returns the Created.Warning that Create would return now. It does not tell whether
+// Create would succeed.
+func (c *Client) PreviewCreate(ctx context.Context, s Spec) (warning string) {
+	topic := s.parts().Topic
+	if _, err := c.layout(ctx, topic); err != nil {
+		return "" // Create makes the topic, or reports the error
+	}
+	_, notDefined := c.settings(ctx, s.Name)
+	atEnd, err := (&creation{Client: c, spec: s}).startsAtEnd(ctx, notDefined == nil)
+	var from *position
+	if err == nil && atEnd {
+		from, err = c.locate(ctx, topic, true)
+	}
+	if err != nil {
+		return fmt.Sprintf("may skip or run the records that topic %s already holds, which cannot be counted: %v", topic, err)
+	}
+	return c.startWarning(ctx, s, from)
 }

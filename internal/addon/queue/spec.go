@@ -54,6 +54,13 @@ type Spec struct {
 	KeepDefined bool
 }
 
+// SetStart applies a user's choice of whether to include the records that Topic holds, or nil for none.
+// An explicit "no" differs from the default for a queue that has lost its topic.
+func (s *Spec) SetStart(fromBeginning *bool) {
+	s.FromBeginning = fromBeginning != nil && *fromBeginning
+	s.FromEnd = fromBeginning != nil && !*fromBeginning
+}
+
 // Created names the parts of a new queue.
 type Created struct {
 	Name            string `json:"queue"`

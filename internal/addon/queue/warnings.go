@@ -2,7 +2,8 @@ package queue
 
 // Whatever makes a queue skip waiting jobs or repeat finished ones says how many. The counts are of
 // offsets, which include transaction markers and records that the queue does not route. A count that
-// fails does not fail the operation: the warning then says so.
+// fails does not fail the operation: the warning then says so. Only the operations and their previews
+// call these functions, so that no front end can forget a warning.
 
 import (
 	"cmp"
@@ -19,15 +20,19 @@ import (
 	"sluice/internal/contract/queuewire"
 )
 
-// startWarning returns the Created.Warning of a queue that has started on an existing topic. from is
-// nil for the start of the log.
-func (c *Client) startWarning(ctx context.Context, topic string, from *position) string {
+// startWarning returns the Created.Warning of a queue that starts on an existing topic. from is nil for
+// the start of the log.
+func (c *Client) startWarning(ctx context.Context, s Spec, from *position) string {
+	topic := s.parts().Topic
 	starts, startsErr := offsetsOf(c.admin.ListStartOffsets(ctx, topic))
 	ends, endsErr := offsetsOf(c.admin.ListEndOffsets(ctx, topic))
 	format := "runs %s that topic %s already holds, even if an earlier worker has finished some"
-	if from != nil && from.atEnd {
+	switch ttl := s.groupConfigs()[queuewire.TTLMs]; {
+	case from != nil && from.atEnd:
 		ends = from.offsets
 		format = "starts at the end, and skips %s that topic %s already holds"
+	case ttl != "" && ttl != "0":
+		format = "takes %s that topic %s already holds: those older than its TTL expire, and it runs the others, even if an earlier worker has finished some"
 	}
 	if err := cmp.Or(startsErr, endsErr); err != nil {
 		return fmt.Sprintf(format+" (%v)", "any records", topic, err)
@@ -58,13 +63,15 @@ func (p progress) finishedFrom(offset int64) int64 {
 // waitingBefore returns the most unfinished records that there can be before an offset.
 func (p progress) waitingBefore(offset int64) int64 { return max(0, min(p.waiting, offset-p.start)) }
 
-// progressOf returns nothing for a group that is not a started queue, as far as the caller may know.
-func (c *Client) progressOf(ctx context.Context, name string) ([]progress, error) {
+// progressOf returns nothing for a group that is not a queue, as far as the caller may know. A queue that
+// is not started has progress only with asIfStarted.
+func (c *Client) progressOf(ctx context.Context, name string, asIfStarted bool) ([]progress, error) {
 	if _, err := c.settings(ctx, name); err != nil {
 		return nil, nil //nolint:nilerr // a warning would mislead the users of other share groups
 	}
-	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
-	if err != nil || len(partitions) == 0 {
+	r, err := c.reading(ctx, name, &queuewire.Inspect{})
+	partitions := r.partitions
+	if err != nil || len(partitions) == 0 || r.notStarted && !asIfStarted {
 		return nil, err
 	}
 	starts, startsErr := offsetsOf(c.admin.ListStartOffsets(ctx, topicsOf(partitions)...))
@@ -83,15 +90,19 @@ func uncounted(name string, err error) string {
 	return fmt.Sprintf("queue %s may skip waiting jobs or repeat finished ones, which cannot be counted: %v", name, err)
 }
 
-// ResetWarning says what a reset would make a group skip and repeat, if it is a queue. It is empty
+// passed words a count of the records behind a queue. Its saved state does not tell the jobs that it has
+// run from the records that it skipped at its start.
+func passed(records int64) string { return units.Count(records, "finished or skipped record") }
+
+// resetWarning says what a reset would make a group skip and repeat, if it is a queue. It is empty
 // otherwise, or if there is nothing.
-func (c *Client) ResetWarning(ctx context.Context, g *groups.Group, moves []groups.Move) string {
+func (c *Client) resetWarning(ctx context.Context, g *groups.Group, moves []groups.Move) string {
 	if g.Type != groups.Share {
 		return ""
 	}
 	ctx, cancel := client.WithHalfTheTime(ctx) // a silent leader must not use up the time of the reset
 	defer cancel()
-	all, err := c.progressOf(ctx, g.ID)
+	all, err := c.progressOf(ctx, g.ID, true)
 	if err != nil {
 		return uncounted(g.ID, err)
 	}
@@ -111,7 +122,7 @@ func (c *Client) ResetWarning(ctx context.Context, g *groups.Group, moves []grou
 		effects = append(effects, "skip up to "+units.Count(skipped, "waiting job"))
 	}
 	if repeated > 0 {
-		effects = append(effects, "repeat up to "+units.Count(repeated, "finished job"))
+		effects = append(effects, "run up to "+passed(repeated))
 	}
 	if len(effects) == 0 {
 		return ""
@@ -119,39 +130,20 @@ func (c *Client) ResetWarning(ctx context.Context, g *groups.Group, moves []grou
 	return fmt.Sprintf("the reset makes queue %s %s", g.ID, strings.Join(effects, ", and "))
 }
 
-// DeletionWarnings says, for each of the groups that is a queue, what follows from deleting its offsets
-// in some topics, or in all if there are none. It leaves out a queue whose topics hold no record.
-func (c *Client) DeletionWarnings(ctx context.Context, names []string, topics ...string) map[string]string {
-	ctx, cancel := client.WithHalfTheTime(ctx) // a silent leader must not use up the time of the deletion
-	defer cancel()
-	warnings := map[string]string{}
-	for batch := range slices.Chunk(names, queuesPerRead) {
-		described, _ := c.admin.DescribeShareGroups(ctx, batch...) // the deletion reports what is wrong
-		for name, g := range described {
-			if g.Err != nil { // other groups cost no further request
-				continue
-			}
-			if warning := c.deletionWarning(ctx, name, topics); warning != "" {
-				warnings[name] = warning
-			}
-		}
-	}
-	return warnings
-}
-
-// KeptJobsWarning says how many of a queue's jobs the topics hold that Delete would keep, or is empty.
-func (c *Client) KeptJobsWarning(ctx context.Context, name string) string {
-	ctx, cancel := client.WithHalfTheTime(ctx) // a silent leader must not use up the time of the deletion
-	defer cancel()
-	d, err := c.planDeletion(ctx, name)
-	if err != nil || len(d.result.Kept) == 0 || len(d.unread) > 0 { // Delete reports the error, and empties an unread topic
+// keptJobsWarning says how many of a queue's jobs the topics hold that a deletion keeps, or is empty.
+func (c *Client) keptJobsWarning(ctx context.Context, d deletion) string {
+	if len(d.result.Kept) == 0 || len(d.unread) > 0 { // Delete empties an unread topic
 		return ""
 	}
-	return c.deletionWarning(ctx, name, d.result.Kept)
+	ctx, cancel := client.WithHalfTheTime(ctx) // a silent leader must not use up the time of the deletion
+	defer cancel()
+	return c.deletionWarning(ctx, d.result.Name, d.result.Kept)
 }
 
+// deletionWarning says what follows from deleting a queue's offsets in some topics, or in all if there
+// are none. It is empty if those hold no record.
 func (c *Client) deletionWarning(ctx context.Context, name string, topics []string) string {
-	all, err := c.progressOf(ctx, name)
+	all, err := c.progressOf(ctx, name, false)
 	if err != nil {
 		return uncounted(name, err)
 	}
@@ -164,7 +156,7 @@ func (c *Client) deletionWarning(ctx context.Context, name string, topics []stri
 	}
 	var effects []string
 	if finished > 0 {
-		effects = append(effects, "a new start at the first record repeats up to "+units.Count(finished, "finished job"))
+		effects = append(effects, "a new start at the first record runs up to "+passed(finished))
 	}
 	if waiting > 0 {
 		effects = append(effects, "a new start at the end skips "+units.Count(waiting, "waiting job"))

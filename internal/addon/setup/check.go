@@ -104,7 +104,7 @@ func (c *checker) queue(q *Queue) {
 	}
 	ownsTopic := q.Layout != Layout{} || len(q.TopicConfigs) > 0 || len(q.Loaded) > 0
 	c.forbid(q.Place, q.Topic != "" && ownsTopic, "a queue with a shared topic cannot set its partitions, replicas, configs or records: declare them under topics")
-	c.forbid(q.Place, q.FromBeginning && q.Topic == "", "from-beginning needs a topic")
+	c.forbid(q.Place, q.Spec().FromBeginning && q.Topic == "", "from-beginning needs a topic")
 	c.forbid(q.Place, q.NoDeadLetters && q.DeadLetterTopic != "", "dead-letter-topic and no-dead-letters exclude each other")
 	c.forbid(q.Place, q.DeadLetterQueue != "" && (q.NoDeadLetters || q.DeadLetterTopic != ""), "dead-letter-queue excludes dead-letter-topic and no-dead-letters")
 	c.forbid(q.Place, q.MatchAny && len(q.BindHeaders) == 0, "match-any needs bind-header")

@@ -81,6 +81,9 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, f field) {
 		return
 	}
 	switch {
+	case v.Kind() == reflect.Pointer: // a value whose zero differs from its absence
+		v.Set(reflect.New(v.Type().Elem()))
+		d.decode(n, v.Elem(), f)
 	case v.Kind() == reflect.Struct:
 		d.decodeStruct(n, v, f)
 	case v.Kind() == reflect.Slice && n.Kind != yaml.SequenceNode:

@@ -117,8 +117,8 @@ type Record struct {
 type Queue struct {
 	Place         `yaml:"-"`
 	Name          string `yaml:"name" required:"true" doc:"The name of the queue, of its share group and, by default, of its topic."`
-	Topic         string `yaml:"topic,omitempty" doc:"A shared topic to read from its end, instead of a topic of its own."`
-	FromBeginning bool   `yaml:"from-beginning,omitempty" doc:"With topic, include the records that it already holds."`
+	Topic         string `yaml:"topic,omitempty" doc:"A shared topic to read, instead of a topic of its own."`
+	FromBeginning *bool  `yaml:"from-beginning,omitempty" doc:"With topic, include the records that it already holds. The default is false, unless the queue exists and its topic was deleted."`
 	Layout        `yaml:",inline"`
 	DeleteOnAck   bool `yaml:"delete-on-ack,omitempty" doc:"Delete records as soon as every group has finished them."`
 
@@ -143,24 +143,29 @@ type Queue struct {
 
 // Spec returns the queue as its client takes it.
 func (q *Queue) Spec() queue.Spec {
-	return queue.Spec{
-		Name: q.Name, Topic: q.Topic, FromBeginning: q.FromBeginning, Partitions: q.Partitions, Replicas: q.Replicas, DeleteOnAck: q.DeleteOnAck,
+	s := queue.Spec{
+		Name: q.Name, Topic: q.Topic, Partitions: q.Partitions, Replicas: q.Replicas, DeleteOnAck: q.DeleteOnAck,
 		FIFO: q.FIFO, Delay: time.Duration(q.Delay), Backoff: time.Duration(q.Backoff), MaxBackoff: time.Duration(q.MaxBackoff),
 		TTL: time.Duration(q.TTL), Lock: time.Duration(q.Lock), MaxDeliveries: int(q.MaxDeliveries),
 		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
 		DeadLetterTopic: cmp.Or(q.DeadLetterQueue, q.DeadLetterTopic), DeadLettersReady: q.DeadLetterQueue != "",
 		NoDeadLetters: q.NoDeadLetters, Configs: q.Configs, TopicConfigs: q.TopicConfigs,
 	}
+	s.SetStart(q.FromBeginning)
+	return s
 }
 
 // QueueOf is the inverse of Queue.Spec.
 func QueueOf(s queue.Spec) Queue {
 	q := Queue{
-		Name: s.Name, Topic: s.Topic, FromBeginning: s.FromBeginning, Layout: Layout{s.Partitions, s.Replicas}, DeleteOnAck: s.DeleteOnAck,
+		Name: s.Name, Topic: s.Topic, Layout: Layout{s.Partitions, s.Replicas}, DeleteOnAck: s.DeleteOnAck,
 		FIFO: s.FIFO, Delay: Duration(s.Delay), Backoff: Duration(s.Backoff), MaxBackoff: Duration(s.MaxBackoff),
 		TTL: Duration(s.TTL), Lock: Duration(s.Lock), MaxDeliveries: int32(s.MaxDeliveries),
 		Bind: s.Bind, BindHeaders: s.BindHeaders, MatchAny: s.AnyHeader,
 		DeadLetterTopic: s.DeadLetterTopic, NoDeadLetters: s.NoDeadLetters, Configs: s.Configs, TopicConfigs: s.TopicConfigs,
+	}
+	if s.FromBeginning || s.FromEnd {
+		q.FromBeginning = &s.FromBeginning
 	}
 	if s.DeadLettersReady {
 		q.DeadLetterQueue = s.DeadLetterTopic

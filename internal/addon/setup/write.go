@@ -35,6 +35,8 @@ func schemaOf(t reflect.Type, f field) object {
 		return own.jsonSchema(f)
 	}
 	switch t.Kind() {
+	case reflect.Pointer:
+		return schemaOf(t.Elem(), f)
 	case reflect.Struct:
 		properties, required := object{}, []string{}
 		for _, f := range fieldsOf(t) {

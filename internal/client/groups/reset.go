@@ -92,8 +92,9 @@ func (g *Group) PlanReset(ctx context.Context, cl *kgo.Client, selection offsets
 	return moves, nil
 }
 
-// Reset commits planned moves. If the group does not exist, that creates a classic group. The
-// coordinator refuses if a member has joined since the group was described.
+// Reset commits planned moves. If the group does not exist, that creates a classic group, so a front
+// end calls queue.Client.Reset. The coordinator refuses if a member has joined since the group was
+// described.
 func (g *Group) Reset(ctx context.Context, cl *kgo.Client, moves []Move) error {
 	if len(moves) == 0 {
 		return nil
@@ -108,25 +109,4 @@ func (g *Group) Reset(ctx context.Context, cl *kgo.Client, moves []Move) error {
 		return cmp.Or(err, results.Error())
 	}
 	return admin.CommitAllOffsets(ctx, g.ID, commit)
-}
-
-// DeleteOffsets deletes the group's offsets in the partitions, and returns each partition's result.
-// Kafka deletes a share group's offsets by topic, so that loses them in all partitions of the topics.
-func (g *Group) DeleteOffsets(ctx context.Context, cl *kgo.Client, partitions kadm.TopicsSet) (kadm.DeleteOffsetsResponses, error) {
-	admin := kadm.NewClient(cl)
-	if g.Type != Share {
-		return admin.DeleteOffsets(ctx, g.ID, partitions)
-	}
-	byTopic, err := admin.DeleteShareGroupOffsets(ctx, g.ID, partitions.Topics()...)
-	if err != nil {
-		return nil, err
-	}
-	results := kadm.DeleteOffsetsResponses{}
-	for topic, ids := range partitions {
-		results[topic] = map[int32]error{}
-		for id := range ids {
-			results[topic][id] = byTopic[topic]
-		}
-	}
-	return results, nil
 }

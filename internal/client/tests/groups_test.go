@@ -1,7 +1,6 @@
 package tests
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,8 +139,11 @@ func TestEveryType(t *testing.T) {
 			batch[0].ReadLag(w.Context(), w.Kafka)
 			w.Equal(lags(batch[0]), lags(g))
 
-			results, err := g.DeleteOffsets(w.Context(), w.Kafka, kadm.TopicsSet{"t": {0: {}, 1: {}, 2: {}}})
-			w.Must(cmp.Or(err, results.Error()))
+			if g.Type == groups.Share {
+				w.Must(w.Admin.DeleteShareGroupOffsets(w.Context(), id, "t"))
+			} else {
+				w.Must(w.Admin.DeleteOffsets(w.Context(), id, kadm.TopicsSet{"t": {0: {}, 1: {}, 2: {}}}))
+			}
 			w.Equal(lags(describe(w, id)), "= -1")
 		}
 		w.Equal(describe(w, "missing").Exists(), "false")

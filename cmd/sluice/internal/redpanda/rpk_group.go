@@ -14,7 +14,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/queue"
-	"sluice/internal/client"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
 )
@@ -44,17 +43,14 @@ func groupDelete(ctx context.Context, in *invocation) error {
 		return err
 	}
 	return in.withClient(ctx, c, func(ctx context.Context, cl *connect.Client) error {
-		warnings := queue.NewClient(cl.Client).DeletionWarnings(ctx, in.names())
-		deleted, err := client.DeleteGroups(ctx, cl.Admin, in.names()...)
+		deleted, err := queue.NewClient(cl.Client).DeleteGroups(ctx, in.names()...)
 		if err != nil {
 			return cl.Explain(err)
 		}
 		results := map[string]error{}
-		for name, g := range deleted {
-			results[name] = withReason(g.Err, g.ErrMessage)
-			if g.Err == nil {
-				output.Warn(in.Err, warnings[name])
-			}
+		for _, g := range deleted {
+			results[g.Group] = withReason(g.Err, g.ErrMessage)
+			output.Warn(in.Err, g.Warning)
 		}
 		return in.printStatuses("GROUP", results)
 	})
@@ -194,13 +190,14 @@ func groupSeek(ctx context.Context, in *invocation) error {
 			}
 		}
 		moves, err := g.PlanReset(ctx, cl.Client, selection, groups.To(position))
-		if err == nil {
-			output.Warn(in.Err, queue.NewClient(cl.Client).ResetWarning(ctx, g, moves))
-			err = g.Reset(ctx, cl.Client, moves)
-		}
 		if err != nil {
 			return cl.Explain(err)
 		}
+		warning, err := queue.NewClient(cl.Client).Reset(ctx, g, moves)
+		if err != nil {
+			return cl.Explain(err)
+		}
+		output.Warn(in.Err, warning)
 		rows := []string{"TOPIC\tPARTITION\tPRIOR-OFFSET\tCURRENT-OFFSET"}
 		for _, m := range moves {
 			rows = append(rows, fmt.Sprintf("%s\t%d\t%d\t%d", m.Topic, m.Partition, m.From, m.To))

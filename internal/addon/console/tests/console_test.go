@@ -154,11 +154,30 @@ func TestQueueChanges_CountSkippedAndRepeatedJobs(t *testing.T) {
 	withCluster(t, nil, func(c consoleWorld) {
 		c.CreateTopic("events", 1)
 		c.Send("events", "a", "b")
-		c.expect(0, `POST queue?queue=q {"topic":"events"}`, 200, "queue q starts at the end, and skips the 2 records")
-		c.expect(0, `PUT group/offsets?group=q {"topic":"events","to":"offset","at":"1"}`, 200, "repeat up to 1 finished job")
-		c.expect(0, "DELETE group?group=q", 200, "repeats up to 1 finished job")
-		c.expect(0, `POST queue?queue=q {"topic":"events","from_beginning":true}`, 200, "queue q runs the 2 records")
-		c.expect(0, "DELETE queue?queue=q", 200, "skips 2 waiting jobs")
+		for _, step := range []struct{ preview, change, want string }{
+			{`POST queue/preview?queue=q {"topic":"events"}`, `POST queue?queue=q {"topic":"events"}`, "queue q starts at the end, and skips the 2 records"},
+			{
+				`POST group/offsets/effect?group=q {"topic":"events","to":"offset","at":"1"}`,
+				`PUT group/offsets?group=q {"topic":"events","to":"offset","at":"1"}`, "run up to 1 finished or skipped record",
+			},
+			{"GET group/deletion?group=q", "DELETE group?group=q", "runs up to 1 finished or skipped record"},
+			{
+				`POST queue/preview?queue=q {"topic":"events","from_beginning":true}`,
+				`POST queue?queue=q {"topic":"events","from_beginning":true}`, "queue q runs the 2 records",
+			},
+			{"GET queue/deletion?queue=q", "DELETE queue?queue=q", "skips 2 waiting jobs"},
+		} {
+			c.expect(0, step.preview, 200, step.want)
+			c.expect(0, step.change, 200, step.want)
+		}
+
+		// A queue that has lost its topic starts at the first record, unless the user says otherwise.
+		c.CreateTopic("gone", 1)
+		c.expect(0, `POST queue?queue=moved {"topic":"gone"}`, 200, "!warning")
+		c.Must(c.Admin.DeleteTopic(c.Context(), "gone"))
+		c.Converge()
+		c.expect(0, `POST queue/preview?queue=moved {"topic":"events"}`, 200, "runs the 2 records")
+		c.expect(0, `POST queue?queue=moved {"topic":"events","from_beginning":false}`, 200, "skips the 2 records")
 	})
 }
 

@@ -23,6 +23,7 @@ export type Routes = {
   'GET /console/cluster': Cluster
   'GET /console/configs': Config[]
   'GET /console/group': Group
+  'GET /console/group/deletion': QueueEffect
   'GET /console/group/diagnosis': Diagnosis
   'GET /console/groups': GroupList
   'GET /console/live': Frame
@@ -33,6 +34,7 @@ export type Routes = {
   'GET /console/protection/recovery': RecoveryPlan
   'GET /console/protection/states': StoredState[]
   'GET /console/queue': QueueStatus
+  'GET /console/queue/deletion': QueueEffect
   'GET /console/queue/extent': Extent
   'GET /console/queue/letter': Original
   'GET /console/queue/records': QueuedRecord[]
@@ -65,6 +67,7 @@ export type Routes = {
   'POST /clock/advance': ClockStatus
   'POST /console/acl': Empty
   'POST /console/configs/losses': string[]
+  'POST /console/group/offsets/effect': QueueEffect
   'POST /console/group/offsets/preview': OffsetMove[]
   'POST /console/mirror/pause': Empty
   'POST /console/mirror/rejoin': Empty
@@ -72,6 +75,7 @@ export type Routes = {
   'POST /console/mirror/stop': Empty
   'POST /console/queue': QueueEffect
   'POST /console/queue/letter/redrive': Progress
+  'POST /console/queue/preview': QueueEffect
   'POST /console/queue/redrive': Progress
   'POST /console/record': KafkaRecord
   'POST /console/record/sample': SampleRecord

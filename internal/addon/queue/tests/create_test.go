@@ -156,7 +156,7 @@ func TestCreate_RepeatsAFailedStartAtTheEnd(t *testing.T) {
 
 func TestCreate_MakesNothingWithoutShareGroups(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"3.9", "4.0"} {
+	for _, version := range []string{"3.9", "4.0", "4.1"} {
 		brokertest.RunWith(t, 1, broker.Config{KafkaVersion: version}, func(w *brokertest.Cluster) {
 			wantError(w, kerr.UnsupportedVersion)(w.Queues.Create(w.Context(), queue.Spec{Name: "q"}))
 			topics, err := w.Admin.ListTopics(w.Context())

@@ -49,7 +49,7 @@ func TestLifecycleOnACluster(t *testing.T) {
 
 		wantError(w, kerr.NonEmptyGroup)(w.Queues.Delete(ctx, "q"))
 		worker.Close()
-		w.Equal(fmt.Sprint(w.Queues.Delete(ctx, "q")), "{q [dlq.q] [q]} <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(ctx, "q")), "{q [dlq.q] [q] queue q loses its progress: a new start at the first record runs up to 41 finished or skipped records} <nil>")
 		listed, err := w.Queues.List(ctx)
 		w.Equal(fmt.Sprint(len(listed), err), "1 <nil>")
 		w.CreateQueue(queue.Spec{Name: "q"})
@@ -114,7 +114,7 @@ func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
 		w.Send("guest", "x")
 		w.Take(w.Worker("guest", "guest"), "x", kgo.AckReject)
 		w.Equal(fmt.Sprint(w.Queues.Redrive(w.Context(), "owner", queue.RedriveOptions{})), "{0 1 0} <nil>")
-		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "owner")), "{owner [owner] [dlq.owner]} <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "owner")), "{owner [owner] [dlq.owner] } <nil>")
 		w.Counts("guest", "dead=1")
 	})
 }
@@ -129,9 +129,9 @@ func TestDelete_KeepsTheTopicOfAMemberWithoutOffsets(t *testing.T) {
 		former := w.Client(kgo.ConsumerGroup("former"), kgo.ConsumeTopics("left"), kgo.DisableAutoCommit())
 		w.Pass(10 * time.Second)
 		former.Close()
-		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "read")), "{read [] [read]} <nil>")
-		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "left")), "{left [left] []} <nil>")
-		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "unread")), "{unread [unread] []} <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "read")), "{read [] [read] } <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "left")), "{left [left] [] } <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "unread")), "{unread [unread] [] } <nil>")
 	})
 }
 

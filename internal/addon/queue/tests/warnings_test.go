@@ -2,6 +2,7 @@ package tests
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,7 +15,9 @@ import (
 func wantCreated(w *brokertest.Cluster, spec queue.Spec, warning, counts string) {
 	w.Helper()
 	w.Converge()
-	created, err := queue.NewClient(w.Client()).Create(w.Context(), spec) // without metadata of a deleted topic
+	queues := queue.NewClient(w.Client()) // without metadata of a deleted topic
+	w.Equal(queues.PreviewCreate(w.Context(), spec), warning)
+	created, err := queues.Create(w.Context(), spec)
 	w.Must(err)
 	w.Equal(created.Warning, warning)
 	w.Counts(spec.Name, counts)
@@ -30,6 +33,8 @@ func TestCreate_CountsTheRecordsOfAnExistingTopic(t *testing.T) {
 		w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"events": {0: {Topic: "events", At: 1}}}))
 		wantCreated(w, queue.Spec{Name: "all", Topic: "events", FromBeginning: true},
 			"runs the 3 records that topic events already holds, even if an earlier worker has finished some", "ready=3")
+		wantCreated(w, queue.Spec{Name: "ttl", Topic: "events", FromBeginning: true, TTL: time.Hour},
+			"takes the 3 records that topic events already holds: those older than its TTL expire, and it runs the others, even if an earlier worker has finished some", "ready=3")
 
 		w.Must(w.Admin.DeleteGroup(w.Context(), "first"))
 		wantCreated(w, queue.Spec{Name: "first", Topic: "events"}, "starts at the end, and skips the 3 records that topic events already holds", "")
@@ -52,33 +57,66 @@ func TestResetWarning(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		finishSome(w)
 		for to, want := range map[int64]string{
-			0: "repeat up to 3 finished jobs",
-			2: "repeat up to 1 finished job",
-			3: "skip up to 1 waiting job, and repeat up to 1 finished job",
+			0: "run up to 3 finished or skipped records",
+			2: "run up to 1 finished or skipped record",
+			3: "skip up to 1 waiting job, and run up to 1 finished or skipped record",
 			6: "skip up to 3 waiting jobs",
 		} {
-			warning := w.Queues.ResetWarning(w.Context(), &groups.Group{ID: "q", Type: groups.Share}, []groups.Move{{Topic: "events", To: to}})
+			warning, err := w.Queues.PreviewReset(w.Context(), &groups.Group{ID: "q", Type: groups.Share}, []groups.Move{{Topic: "events", To: to}})
+			w.Must(err)
 			w.Equal(warning, "the reset makes queue q "+want)
 		}
-		w.Equal(w.Queues.ResetWarning(w.Context(), &groups.Group{ID: "q", Type: groups.Share}, []groups.Move{{Topic: "other"}}), "")
+		warning, err := w.Queues.PreviewReset(w.Context(), &groups.Group{ID: "q", Type: groups.Share}, []groups.Move{{Topic: "other"}})
+		w.Must(err)
+		w.Equal(warning, "")
+	})
+}
+
+// A classic group would take the queue's name.
+func TestReset_CreatesAShareGroupOnlyForAQueue(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.Send("q", "finished", "waiting")
+		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		for name, want := range map[string]string{"q": "share the reset makes queue q skip up to 1 waiting job", "other": "classic "} {
+			g, err := groups.Describe(w.Context(), w.Kafka, name)
+			w.Must(err)
+			warning, err := w.Queues.Reset(w.Context(), g, []groups.Move{{Topic: "q", To: 1}})
+			w.Must(err)
+			g, err = groups.Describe(w.Context(), w.Kafka, name)
+			w.Must(err)
+			w.Equal(string(g.Type)+" "+warning, want)
+		}
+		w.Take(w.Worker("q", "q"), "waiting", kgo.AckAccept)
 	})
 }
 
 func TestDeletionWarnings(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		const want = "queue q loses its progress: a new start at the first record repeats up to 3 finished jobs, and a new start at the end skips 3 waiting jobs"
+		const want = "queue q loses its progress: a new start at the first record runs up to 3 finished or skipped records, and a new start at the end skips 3 waiting jobs"
 		finishSome(w)
 		w.CreateQueue(queue.Spec{Name: "empty"})
 		atEnd := kadm.Offsets{"events": {0: {Topic: "events", At: 6, LeaderEpoch: -1}}}
 		w.Must(w.Admin.AlterShareGroupOffsets(w.Context(), "plain", atEnd))
 		w.Must(w.Admin.CommitAllOffsets(w.Context(), "classic", atEnd))
 		names := []string{"q", "empty", "plain", "classic", "missing"}
-		w.Equal(w.Queues.DeletionWarnings(w.Context(), names), "map[q:"+want+"]")
-		w.Equal(w.Queues.DeletionWarnings(w.Context(), names, "other"), "map[]")
+		w.Equal(w.Queues.PreviewDeleteGroups(w.Context(), names), "map[q:"+want+"]")
+		w.Equal(w.Queues.PreviewDeleteGroups(w.Context(), names, "other"), "map[]")
 
-		w.Equal(w.Queues.KeptJobsWarning(w.Context(), "q"), want)
 		w.Send("empty", "job") // it goes with its topic
-		w.Equal(w.Queues.KeptJobsWarning(w.Context(), "empty"), "")
+		for name, want := range map[string]string{"q": want, "empty": ""} {
+			deleted, err := w.Queues.PreviewDelete(w.Context(), name)
+			w.Must(err)
+			w.Equal(deleted.Warning, want)
+		}
+
+		worker := w.Worker("q", "events")
+		w.Take(worker, "4 5", kgo.AckRelease)
+		refused, err := w.Queues.DeleteGroups(w.Context(), "q")
+		w.Must(err)
+		w.Contains(refused[0].Err, "NON_EMPTY_GROUP")
+		w.Equal(refused[0].Warning, "")
 	})
 }

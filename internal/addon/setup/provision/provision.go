@@ -60,7 +60,7 @@ type Step struct {
 
 	place setup.Place
 	run   func(context.Context) error
-	// outcome, if set, is where run leaves a Detail that the plan could not know.
+	// outcome, if set, is where run leaves a Detail that replaces the plan's forecast.
 	outcome *string
 }
 

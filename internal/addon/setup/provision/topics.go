@@ -171,7 +171,7 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	}
 	switch {
 	case !exists:
-		p.createQueue(q.Place, spec)
+		p.createQueue(ctx, q.Place, spec)
 	case len(pending) > 0:
 		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(pending)},
 			func(ctx context.Context) error { return p.queues.Update(ctx, q.Name, pending) })
@@ -198,9 +198,14 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	return err
 }
 
-func (p *planner) createQueue(place setup.Place, spec queue.Spec) {
+func (p *planner) createQueue(ctx context.Context, place setup.Place, spec queue.Spec) {
 	warning := new("")
-	p.add(place, Step{Action: "create", Kind: "queue", Name: spec.Name, outcome: warning}, func(ctx context.Context) error {
+	step := Step{Action: "create", Kind: "queue", Name: spec.Name, outcome: warning}
+	// The prefetched topics spare a file of new queues a request for each. Create reports an error.
+	if topic, _ := describeTopic(ctx, p.known.topics, cmp.Or(spec.Topic, spec.Name)); topic != nil {
+		step.Detail = p.known.queues.PreviewCreate(ctx, spec)
+	}
+	p.add(place, step, func(ctx context.Context) error {
 		created, err := p.queues.Create(ctx, spec)
 		*warning = created.Warning
 		if errors.Is(err, queue.ErrExists) { // by another run, or else as another kind of group

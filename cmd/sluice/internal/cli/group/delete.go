@@ -17,7 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/queue"
-	"sluice/internal/client"
+	"sluice/internal/client/groups"
 )
 
 // deletedGroup is the output of `sluice group delete` for one group.
@@ -41,7 +41,7 @@ func newDeleteCommand() *cobra.Command {
   sluice group delete readers --topic orders`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: connect.CompleteGroups(&f.Flags),
-		RunE: func(cmd *cobra.Command, groups []string) error {
+		RunE: func(cmd *cobra.Command, names []string) error {
 			if slices.Contains(topics, "") {
 				return exit.Usagef("the name of the topic is empty")
 			}
@@ -52,10 +52,10 @@ func newDeleteCommand() *cobra.Command {
 			defer done()
 			results := []deletedGroup{}
 			var errs []error
-			warnings := queue.NewClient(c.Client).DeletionWarnings(ctx, groups, topics...)
-			report := func(group string, err error) {
+			queues := queue.NewClient(c.Client)
+			report := func(group, warning string, err error) {
 				if err == nil {
-					output.Warn(cmd.ErrOrStderr(), warnings[group])
+					output.Warn(cmd.ErrOrStderr(), warning)
 				}
 				result := deletedGroup{Group: group, Topics: topics, Deleted: err == nil && !bool(dryRun), found: err == nil}
 				if err != nil && (!ifExists || exit.Code(err) != exit.NotFound) {
@@ -66,20 +66,22 @@ func newDeleteCommand() *cobra.Command {
 			}
 			switch {
 			case len(topics) > 0:
-				for _, group := range groups {
-					report(group, deleteOffsets(ctx, c, group, topics, ifExists, dryRun))
+				for _, group := range names {
+					warning, err := deleteOffsets(ctx, c, group, topics, ifExists, dryRun)
+					report(group, warning, err)
 				}
 			case bool(dryRun):
-				for _, group := range groups {
-					report(group, checkDeletable(ctx, c, group))
+				warnings := queues.PreviewDeleteGroups(ctx, names)
+				for _, group := range names {
+					report(group, warnings[group], checkDeletable(ctx, c, group))
 				}
 			default:
-				deleted, err := client.DeleteGroups(ctx, c.Admin, groups...)
+				deleted, err := queues.DeleteGroups(ctx, names...)
 				if err != nil {
 					return c.Explain(err)
 				}
-				for _, g := range deleted.Sorted() {
-					report(g.Group, refusedGroup(c, "delete", g.Group, g.Err, g.ErrMessage))
+				for _, g := range deleted {
+					report(g.Group, g.Warning, refusedGroup(c, "delete", g.Group, g.Err, g.ErrMessage))
 				}
 			}
 			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
@@ -115,10 +117,10 @@ func checkDeletable(ctx context.Context, c *connect.Client, id string) error {
 
 // deleteOffsets deletes a group's offsets in the topics. Without ifExists, it deletes none if a topic
 // has none.
-func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []string, ifExists bool, dryRun output.DryRun) error {
+func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []string, ifExists bool, dryRun output.DryRun) (warning string, _ error) {
 	g, err := findGroup(ctx, c, id)
 	if err != nil {
-		return err
+		return "", err
 	}
 	stored := g.Stored()
 	var partitions kadm.TopicsSet
@@ -131,11 +133,19 @@ func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []s
 		partitions.Add(topic, stored[topic]...)
 	}
 	if missing != nil && (!ifExists || len(partitions) == 0) {
-		return missing
+		return "", missing
 	}
-	if dryRun {
-		return nil
+	queues := queue.NewClient(c.Client)
+	switch {
+	case bool(dryRun):
+		return queues.PreviewDeleteGroups(ctx, []string{id}, topics...)[id], nil
+	case g.Type == groups.Share:
+		results, warning, err := queues.DeleteShareOffsets(ctx, id, partitions.Topics()...)
+		for _, topic := range topics {
+			err = cmp.Or(err, results[topic])
+		}
+		return warning, refusedGroup(c, "delete offsets of", id, err, "")
 	}
-	results, err := g.DeleteOffsets(ctx, c.Client, partitions)
-	return refusedGroup(c, "delete offsets of", id, cmp.Or(err, results.Error()), "")
+	results, err := c.Admin.DeleteOffsets(ctx, id, partitions)
+	return "", refusedGroup(c, "delete offsets of", id, cmp.Or(err, results.Error()), "")
 }

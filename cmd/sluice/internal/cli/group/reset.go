@@ -115,11 +115,14 @@ func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offset
 	case len(moves) == 0:
 		return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", output.Clean(id))
 	}
-	warning := queue.NewClient(c.Client).ResetWarning(ctx, g, moves)
-	if !dryRun {
-		if err := g.Reset(ctx, c.Client, moves); err != nil {
-			return nil, refusedGroup(c, "reset", id, err, "")
-		}
+	queues := queue.NewClient(c.Client)
+	reset := queues.Reset
+	if dryRun {
+		reset = queues.PreviewReset
+	}
+	warning, err := reset(ctx, g, moves)
+	if err != nil {
+		return nil, refusedGroup(c, "reset", id, err, "")
 	}
 	output.Warn(stderr, warning)
 	var rows []resetPartition

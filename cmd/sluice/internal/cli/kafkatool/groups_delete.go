@@ -13,8 +13,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/addon/queue"
-	"sluice/internal/client"
-	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
 )
 
@@ -31,22 +29,21 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 			}
 		}
 	}
-	warnings := queue.NewClient(c.Client).DeletionWarnings(ctx, names)
-	results, err := client.DeleteGroups(ctx, c.Admin, names...)
+	results, err := queue.NewClient(c.Client).DeleteGroups(ctx, names...)
 	if err != nil {
 		return err
 	}
-	for _, result := range results.Sorted() {
-		if result.Err == nil {
-			output.Warn(t.Err, warnings[result.Group])
-		}
+	failed := false
+	for _, result := range results {
+		output.Warn(t.Err, result.Warning)
+		failed = failed || result.Err != nil
 	}
-	if results.Error() == nil {
+	if !failed {
 		t.printf("Deletion of requested %s groups ('%s') was successful.\n", t.kind.noun, output.Clean(strings.Join(names, "', '")))
 		return nil
 	}
 	t.printf("\nError: Deletion of some %s groups failed:\n", t.kind.noun)
-	for _, result := range results.Sorted() {
+	for _, result := range results {
 		if result.Err != nil {
 			t.printf("* Group '%s' could not be deleted due to: %v\n", output.Clean(result.Group), result.Err)
 		}
@@ -72,8 +69,7 @@ func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error
 			partitions.Add(topic, id)
 		}
 	}
-	g := groups.Group{ID: t.groups[0]} // of no type, so the coordinator refuses a share group
-	results, err := g.DeleteOffsets(ctx, c.Client, partitions)
+	results, err := c.Admin.DeleteOffsets(ctx, t.groups[0], partitions)
 	if err != nil {
 		return err
 	}

@@ -57,17 +57,22 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client) error {
 		if err != nil {
 			return selectionFailure(c, err)
 		}
-		output.Warn(t.Err, queue.NewClient(c.Client).ResetWarning(ctx, g, moves))
 		planned = append(planned, plannedReset{g, moves})
 	}
+	queues := queue.NewClient(c.Client)
+	reset := queues.PreviewReset
 	if t.execute {
-		for _, p := range planned {
-			if err := p.group.Reset(ctx, c.Client, p.moves); err != nil {
-				return c.Refused("reset the group "+p.group.ID, err, "")
-			}
-			client.Progressed(ctx)
+		reset = queues.Reset
+	}
+	for _, p := range planned {
+		warning, err := reset(ctx, p.group, p.moves)
+		if err != nil {
+			return c.Refused("reset the group "+p.group.ID, err, "")
 		}
-	} else if !t.dryRun {
+		output.Warn(t.Err, warning)
+		client.Progressed(ctx)
+	}
+	if !t.execute && !t.dryRun {
 		fmt.Fprintln(t.Err, "WARN: nothing was changed, because --execute is missing.")
 	}
 	return t.printReset(planned)

@@ -109,12 +109,11 @@ func (t *groupsTool) deleteShareOffsets(ctx context.Context, c *connect.Client) 
 	if slices.ContainsFunc(t.topics, func(topic string) bool { return strings.Contains(topic, ":") }) {
 		return errors.New("a share group's offsets are deleted by topic: --topic takes no partitions")
 	}
-	warnings := queue.NewClient(c.Client).DeletionWarnings(ctx, t.groups[:1], t.topics...)
-	results, err := c.Admin.DeleteShareGroupOffsets(ctx, t.groups[0], t.topics...)
+	results, warning, err := queue.NewClient(c.Client).DeleteShareOffsets(ctx, t.groups[0], t.topics...)
 	if err != nil {
 		return c.Refused("delete the offsets of the group "+t.groups[0], err, "")
 	}
-	output.Warn(t.Err, warnings[t.groups[0]])
+	output.Warn(t.Err, warning)
 	var rows [][]any
 	for _, topic := range slices.Sorted(maps.Keys(results)) {
 		rows = append(rows, []any{topic, deletionStatus(results[topic])})

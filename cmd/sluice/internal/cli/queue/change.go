@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -72,17 +73,20 @@ The header ` + queue.DelayHeader + ` delays a single record. To change a queue l
 
 func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f := cmd.Flags()
-	f.StringVarP(&s.Topic, "topic", "t", "", "read this shared `TOPIC` from its end, instead of a topic named after the queue")
-	f.Func("from", "with --topic, start at its `beginning|end` (default end)", func(text string) error {
+	f.StringVarP(&s.Topic, "topic", "t", "", "read this shared `TOPIC`, instead of a topic named after the queue")
+	f.Func("from", "with --topic, start at its `beginning|end` (default end, or beginning if the queue exists and its topic was deleted)", func(text string) error {
 		position, err := offsets.Parse(text, time.Now())
 		if err != nil || !position.IsBeginning() && !position.IsEnd() {
 			return errors.New("want beginning or end")
 		}
-		s.FromBeginning = position.IsBeginning()
-		s.FromEnd = position.IsEnd()
+		s.SetStart(new(position.IsBeginning()))
 		return nil
 	})
-	f.BoolVar(&s.FromBeginning, "from-beginning", false, "")
+	f.BoolFunc("from-beginning", "", func(text string) error {
+		fromBeginning, err := strconv.ParseBool(text)
+		s.SetStart(&fromBeginning)
+		return err
+	})
 	_ = f.MarkHidden("from-beginning") // the flag exists
 	f.Int32VarP(&s.Partitions, "partitions", "p", -1, "give a new topic `N` partitions; -1 is the broker's default")
 	f.Int16VarP(&s.Replicas, "replicas", "r", -1, "give new topics `N` replicas; -1 is the broker's default")
@@ -252,11 +256,8 @@ was named by --topic, or has another group.`,
 			if dryRun {
 				remove = c.PreviewDelete
 			}
-			warning := c.KeptJobsWarning(ctx, name)
 			d, err := remove(ctx, name)
-			if err == nil {
-				output.Warn(cmd.ErrOrStderr(), warning)
-			}
+			output.Warn(cmd.ErrOrStderr(), d.Warning)
 			missing = *ifExists && errors.Is(err, queue.ErrNotFound)
 			if missing {
 				return d, nil

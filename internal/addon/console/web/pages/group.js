@@ -4,7 +4,7 @@ import { api } from '../lib/api.js'
 import { decimal, duration, integer, partitions } from '../lib/format.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
-import { ask, dangerButton, showWarning } from '../ui/dialog.js'
+import { ask, dangerButton, showWarning, warningOf } from '../ui/dialog.js'
 import { OFFSET_INPUT, TIME_INPUT, optionalNumber, parseOffset } from '../ui/form.js'
 import { list, numeric, pageQuery, table } from '../ui/table.js'
 import {
@@ -31,7 +31,8 @@ export default function (page) {
     }),
     header: (loaded) => pageHeader(name, backLink('/groups', 'Groups'), loaded && [
       dangerButton(page, 'Delete group', `Delete ${name}?`, 'Its offsets are deleted too. The group must have no members.',
-        () => api('DELETE /console/group', { query }).then(showWarning).then(() => location.assign('#/groups'))),
+        () => api('DELETE /console/group', { query }).then(showWarning).then(() => location.assign('#/groups')),
+        { preview: () => api('GET /console/group/deletion', { query }).then(warningOf) }),
       page.settings.controls && memberCount(loaded.group) > 0 && button('Rebalance', () => ask(page, {
         title: `Force ${name} to rebalance?`,
         verb: 'Rebalance',
@@ -140,9 +141,9 @@ const reset = (page, group, previews = new Map()) => ask(page, {
   ],
   async preview(values) {
     const request = resetRequest(group.name, values)
-    const moves = await api('POST /console/group/offsets/preview', request)
+    const [moves, effect] = await Promise.all([api('POST /console/group/offsets/preview', request), api('POST /console/group/offsets/effect', request)])
     previews.set(JSON.stringify(request), moves.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
-    return movesTable(moves)
+    return [warningOf(effect), movesTable(moves)]
   },
   async submit(values) {
     const request = resetRequest(group.name, values)

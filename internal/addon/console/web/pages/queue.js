@@ -9,7 +9,7 @@ import { produce } from '../records/produce.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { isLarge } from '../ui/deletion.js'
-import { ask, dangerButton, showWarning, toast } from '../ui/dialog.js'
+import { ask, dangerButton, showWarning, toast, warningOf } from '../ui/dialog.js'
 import { numeric, opener, table } from '../ui/table.js'
 import {
   addButton, backLink, button, card, cardBar, currentTab, emptyState, loading, muted, notice, pageHeader, row, stateBadge, stats, tabs,
@@ -82,7 +82,7 @@ function queueButtons(page, queue, dead, records) {
       `It has ${plural(pending, 'pending record')}, ${plural(letters, 'dead letter')} and ${plural(queue.consumers, 'consumer')}. ` +
       'Topics created for it are deleted too, unless another group reads them.',
       () => api('DELETE /console/queue', { query }).then(showWarning).then(() => location.assign('#/queues')),
-      isLarge(pending + letters) ? name : undefined),
+      { typed: isLarge(pending + letters) ? name : undefined, preview: () => api('GET /console/queue/deletion', { query }).then(warningOf) }),
     !searching && queue.dead_letter_topic && button('Redrive', () => withExtent(name, true, (extent) => redrive(page, name, extent))),
     listed.length > 0 && button('Redrive listed', () => ask(page, {
       title: `Redrive the ${plural(listed.length, 'listed dead letter')} of ${name}?`,

@@ -2,7 +2,7 @@
 
 import { api } from '../lib/api.js'
 import { duration } from '../lib/format.js'
-import { ask, showWarning } from '../ui/dialog.js'
+import { ask, showWarning, warningOf } from '../ui/dialog.js'
 import { DURATION_INPUT, optionalDuration, optionalNumber, parseLines, parsePairs } from '../ui/form.js'
 import { list, numeric, pageQuery } from '../ui/table.js'
 import { addButton, badge, emptyState, link, pageHeader, row, unreachableNotice } from '../ui/widgets.js'
@@ -66,6 +66,7 @@ const create = (page) => ask(page, {
     { name: 'matchAny', label: 'One header condition is enough', type: 'checkbox' },
     { name: 'configs', label: 'Other group configs, one per line', rows: 1, placeholder: 'key=value' },
   ],
+  preview: async (values) => warningOf(await api('POST /console/queue/preview', { query: { queue: values.name }, body: specOf(values) })),
   submit: (values) => api('POST /console/queue', { query: { queue: values.name }, body: specOf(values) })
     .then(showWarning).then(() => `Created ${values.name}.`),
 })

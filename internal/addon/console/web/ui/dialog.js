@@ -23,6 +23,9 @@ export function showWarning({ warning }) {
   if (warning) toast('warn', `Warning: ${warning}.`)
 }
 
+/** The warning of a preview, if it has one. @param {{ warning?: string }} response */
+export const warningOf = ({ warning }) => warning && notice('warn', `Warning: ${warning}.`)
+
 /** Runs an action that needs no confirmation. @param {Page} page @param {() => Promise<unknown>} action */
 export async function attempt(page, action) {
   await action().catch((error) => toast('bad', messageOf(error)))
@@ -114,7 +117,8 @@ export function ask(page, { title, text, details, fields = () => [], preview, ty
 /**
  * A button for a destructive action, which asks first. It is absent on a read-only console.
  * @param {Page} page @param {string} verb @param {string} title @param {string} text
- * @param {() => Promise<unknown>} submit @param {string} [typed] a name that the user must type
+ * @param {() => Promise<unknown>} submit
+ * @param {{ typed?: string, preview?: () => Promise<Content> }} [options] as for ask
  */
-export const dangerButton = (page, verb, title, text, submit, typed) =>
-  page.writable && button(verb, () => ask(page, { title, text, verb, danger: true, submit, typed }), 'danger')
+export const dangerButton = (page, verb, title, text, submit, options) =>
+  page.writable && button(verb, () => ask(page, { title, text, verb, danger: true, submit, ...options }), 'danger')

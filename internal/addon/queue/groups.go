@@ -1,0 +1,105 @@
+package queue
+
+// The operations on groups that can move a queue's progress. They work on groups of any type, so that
+// no front end has to tell a queue from another group, and each returns the warning to show. It is
+// counted before the change, and is empty if the group is no queue or the change fails.
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/internal/client"
+	"sluice/internal/client/groups"
+)
+
+// Reset commits the moves that Group.PlanReset has returned. If the group does not exist, it creates a
+// share group for a queue's name, and a classic group for any other.
+func (c *Client) Reset(ctx context.Context, g *groups.Group, moves []groups.Move) (warning string, err error) {
+	g, err = c.withType(ctx, g)
+	if err != nil {
+		return "", err
+	}
+	warning = c.resetWarning(ctx, g, moves)
+	if err := g.Reset(ctx, c.kafka, moves); err != nil {
+		return "", err
+	}
+	return warning, nil
+}
+
+// PreviewReset returns the warning that Reset would return now.
+func (c *Client) PreviewReset(ctx context.Context, g *groups.Group, moves []groups.Move) (warning string, err error) {
+	g, err = c.withType(ctx, g)
+	if err != nil {
+		return "", err
+	}
+	return c.resetWarning(ctx, g, moves), nil
+}
+
+// withType gives a queue's missing group its type. A classic group would take the name, and no worker
+// could join.
+func (c *Client) withType(ctx context.Context, g *groups.Group) (*groups.Group, error) {
+	if g.Exists() {
+		return g, nil
+	}
+	// Unlike reading the group's configs, this needs no right that a reset does not.
+	names, err := c.NamesOn(ctx, g.Coordinator.NodeID)
+	if err != nil || !slices.Contains(names, g.ID) {
+		return g, err
+	}
+	typed := *g
+	typed.Type = groups.Share
+	return &typed, nil
+}
+
+// DeletedGroup is the result of deleting one group.
+type DeletedGroup struct {
+	kadm.DeleteGroupResponse
+	Warning string
+}
+
+// DeleteGroups deletes groups, and returns their results sorted by name.
+func (c *Client) DeleteGroups(ctx context.Context, names ...string) ([]DeletedGroup, error) {
+	warnings := c.PreviewDeleteGroups(ctx, names)
+	responses, err := client.DeleteGroups(ctx, c.admin, names...)
+	var results []DeletedGroup
+	for _, r := range responses.Sorted() {
+		result := DeletedGroup{DeleteGroupResponse: r}
+		if r.Err == nil {
+			result.Warning = warnings[r.Group]
+		}
+		results = append(results, result)
+	}
+	return results, err
+}
+
+// DeleteShareOffsets deletes a share group's offsets in some topics, and returns each topic's result.
+func (c *Client) DeleteShareOffsets(ctx context.Context, name string, topics ...string) (results map[string]error, warning string, err error) {
+	warnings := c.PreviewDeleteGroups(ctx, []string{name}, topics...)
+	results, err = c.admin.DeleteShareGroupOffsets(ctx, name, topics...)
+	if err != nil {
+		return nil, "", err
+	}
+	return results, warnings[name], nil
+}
+
+// PreviewDeleteGroups returns, by name, the warnings that DeleteGroups would return now, or with topics
+// those of DeleteShareOffsets. It does not tell whether the deletion would succeed.
+func (c *Client) PreviewDeleteGroups(ctx context.Context, names []string, topics ...string) map[string]string {
+	ctx, cancel := client.WithHalfTheTime(ctx) // a silent leader must not use up the time of the deletion
+	defer cancel()
+	warnings := map[string]string{}
+	for batch := range slices.Chunk(names, queuesPerRead) {
+		described, _ := c.admin.DescribeShareGroups(ctx, batch...) // the deletion reports what is wrong
+		for name, g := range described {
+			if g.Err != nil { // other groups cost no further request
+				continue
+			}
+			if warning := c.deletionWarning(ctx, name, topics); warning != "" {
+				warnings[name] = warning
+			}
+		}
+	}
+	return warnings
+}
