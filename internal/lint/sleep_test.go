@@ -26,6 +26,7 @@ var allowedSleeps = map[string]int{
 	"compat-tests/cluster/vanish_test.go":       2, // the quiet time before a fault, and the start of a measurement
 	"compat-tests/cluster/nemesis_test.go":      1, // the random duration of an injected fault
 	"compat-tests/cluster/sqs_ledger_test.go":   2, // the pace of the clients' requests and retries
+	"compat-tests/queues/pace_test.go":          1, // the duration of a job
 	"compat-tests/registry/bench_test.go":       1, // the idle time before a measurement of memory
 	"compat-tests/tiered/bench_store_test.go":   2, // the store's latency and rate
 	"compat-tests/tiered/bench_latency_test.go": 2, // the pace of a consumer, and a measurement without load

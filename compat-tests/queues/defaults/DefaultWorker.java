@@ -14,7 +14,7 @@ public class DefaultWorker {
                 var jobs = consumer.poll(Duration.ofSeconds(1));
                 for (var job : jobs) {
                     System.out.println("ran " + job.value() + " at " + System.currentTimeMillis());
-                    Thread.sleep(Long.parseLong(job.value().split(",")[0]));
+                    Thread.sleep(Long.parseLong(job.value().split(",")[0]) * Long.parseLong(args[1]));
                 }
                 if (!jobs.isEmpty()) {
                     System.out.println("finished at " + System.currentTimeMillis());

@@ -15,6 +15,6 @@ while True:
             continue
         value = (job.value() or b"0").decode()
         print(f"ran {value} at {time.time_ns() // 1_000_000}", flush=True)
-        time.sleep(int(value.split(",")[0]) / 1000)
+        time.sleep(int(value.split(",")[0]) * int(sys.argv[2]) / 1000)
     if jobs:
         print(f"finished at {time.time_ns() // 1_000_000}", flush=True)

@@ -18,6 +18,10 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	slowness, err := strconv.Atoi(os.Args[2])
+	if err != nil {
+		log.Fatal(err)
+	}
 	for {
 		jobs := client.PollFetches(context.Background()).Records()
 		for _, job := range jobs {
@@ -26,8 +30,8 @@ func main() {
 			if err != nil {
 				log.Fatal(err)
 			}
-			fmt.Println("ran", string(job.Value), "at", time.Now().UnixMilli(), "until", job.AcquisitionDeadline().UnixMilli())
-			time.Sleep(time.Duration(durationMs) * time.Millisecond)
+			fmt.Println("ran", string(job.Value), "at", time.Now().UnixMilli())
+			time.Sleep(time.Duration(durationMs*slowness) * time.Millisecond)
 		}
 		if len(jobs) > 0 {
 			fmt.Println("finished at", time.Now().UnixMilli())
