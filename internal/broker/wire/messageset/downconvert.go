@@ -81,7 +81,9 @@ func (e *Encoder) addBatch(batch record.Batch) error {
 		case batch.Codec() == compress.None:
 			e.add(&m)
 		default:
-			if len(w.inner)+m.size() > e.MaxBytes {
+			// pykafka counts the offsets of format v1 back from the wrapper's, so a gap would shift them.
+			afterGap := e.Format == V1 && m.Offset != w.outer.Offset+1
+			if afterGap || len(w.inner)+m.size() > e.MaxBytes {
 				if err := e.flush(&w); err != nil {
 					return err
 				}

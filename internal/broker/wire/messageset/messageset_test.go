@@ -138,6 +138,25 @@ func TestEncoder_StopsAtAnUnconvertibleBatch(t *testing.T) {
 	}
 }
 
+func TestEncoder_BeginsAWrapperAfterAGap(t *testing.T) {
+	whole := batchOf(record.BuilderOptions{Codec: compress.Gzip}, make([]record.Record, 5)...)
+	batch, _, err := new(record.Filter).Apply(nil, whole, record.Retention{Keep: func(v record.View) bool { return v.Offset != 2 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for format, want := range map[Format][]uint64{V0: {4}, V1: {1, 4}} {
+		e := Encoder{Format: format, MaxBytes: 1 << 20}
+		err := e.addBytes(batch)
+		var wrappers []uint64 // their offsets
+		for set := e.Bytes(); len(set) > 0; set = set[12+binary.BigEndian.Uint32(set[8:]):] {
+			wrappers = append(wrappers, binary.BigEndian.Uint64(set))
+		}
+		if err != nil || !slices.Equal(wrappers, want) {
+			t.Errorf("format v%d: the wrappers end at %v, want %v; %v", format, wrappers, want, err)
+		}
+	}
+}
+
 func TestEncoder_Lz4HeaderChecksum(t *testing.T) {
 	for format, checksum := range map[Format]byte{V0: 0x1a, V1: 0x82} {
 		e := Encoder{Format: format, AtLeastOne: true}
