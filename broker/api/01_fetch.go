@@ -41,8 +41,9 @@ import (
 // returned records move to the back.
 //
 // After a reset that keeps clients, a consumer skips the removed records (cleared.go). Up to
-// version 11, it also skips batches without records (fetch_empty.go), and gets the aborted
-// transactions in the order in which it meets them (fetch_aborted.go).
+// version 11, it gets the aborted transactions in the order in which it meets them (fetch_aborted.go).
+// Up to that version, and in version 12 with read_committed, it also skips the batches without records
+// on which consumers fail (fetch_empty.go, fetch_omit.go).
 //
 // Offloaded records come from the cache of tiered storage (fetch_remote.go). A follower gets
 // OFFSET_MOVED_TO_TIERED_STORAGE for them.
@@ -110,6 +111,7 @@ type fetchCall struct {
 	image      *metadata.Image
 	parts      *fetchParts // as the session's partitions, in order; nil while parked
 	bytes      int64       // total size of the slices
+	omissions  int         // in all parts; at most maxOmissions
 	respondNow bool        // the client must act on an error, a diverging epoch or a preferred replica
 	loading    bool        // some partition's records are being downloaded from tiered storage
 	readable   int         // the partitions that exist and that the client may read

@@ -2,9 +2,13 @@ package api
 
 // Compaction, a mirror, a restore and a repair leave batches without records. A consumer that takes its
 // position from the records, as KafkaJS does, never passes a response that has only such batches. So its
-// fetch begins after them, as if compaction had removed them.
+// fetch begins after them, as if compaction had removed them. It also begins after a batch whose records
+// from the fetch offset on were removed, which kafka-go would otherwise fetch for ever.
 
 import (
+	"math"
+	"time"
+
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -14,38 +18,75 @@ import (
 // (KIP-595). A mirror does so, and needs the empty batches for it.
 const firstFetchOfEveryBatch = 12
 
-// readPastEmpty replaces a consumer's slice that begins with empty batches by the slice after them.
-func (f *fetchCall) readPastEmpty(part *fetchPart, q partition.ReadQuery) {
-	if f.context.Version >= firstFetchOfEveryBatch || replicaID(f.request) != consumer {
-		return
+// skipsEmpty reports whether the fetch is spared the empty batches on which consumers fail.
+func (f *fetchCall) skipsEmpty() bool {
+	if replicaID(f.request) != consumer {
+		return false
 	}
-	for part.slice.FirstBatchBytes == record.HeaderBytes {
+	// kafka-python sends that version, and crashes on an empty control batch if it reads committed
+	// records. A mirror reads all records.
+	if f.context.Version == firstFetchOfEveryBatch {
+		return f.isolation == partition.ReadCommitted
+	}
+	return f.context.Version < firstFetchOfEveryBatch
+}
+
+// readPastEmpty replaces a slice that begins with batches without a record for the consumer by the
+// slice after them.
+func (f *fetchCall) readPastEmpty(part *fetchPart, q partition.ReadQuery) (err error) {
+	q.LastFetchedEpoch = record.NoLeaderEpoch // that epoch may end below the new offset
+	for {
 		q.Offset = endOfEmptyBatches(&part.slice)
 		if q.Offset <= part.slice.FetchOffset {
-			return // the first batch is cut off or damaged, and would be read again for ever
-		}
-		result, slice, err := part.replica.Read(q)
-		bridged := result.Settled && f.context.Version >= firstFetchWithBridge
-		if err != nil || slice.FirstBatchBytes == 0 && !bridged {
-			return // only the empty batches can move the consumer's position now
+			return nil
 		}
 		part.slice.Close()
-		part.result, part.slice = result, slice
+		part.result, part.slice, err = part.replica.Read(q)
 		part.partition.ResumedAt = q.Offset
+		if err != nil {
+			return err
+		}
+		bridgedAfterWait := part.result.Settled && f.context.Version >= firstFetchWithBridge
+		if part.slice.FirstBatchBytes == 0 && !bridgedAfterWait {
+			// Only an empty batch can move the consumer's position now.
+			part.bridge = record.EmptyBatch(q.Offset - 1)
+			f.bytes += int64(len(part.bridge))
+		}
 	}
 }
 
-// endOfEmptyBatches returns the offset after the intact empty batches with which s begins.
+// isEmpty verifies the checksum, or a damaged header would make the consumer skip records silently.
+func isEmpty(header record.Batch) bool { return header.Count() == 0 && header.ValidCRC() }
+
+// endOfEmptyBatches returns the offset after the first batches of s that have no record from its fetch
+// offset on. It reads nothing of an ordinary slice.
 func endOfEmptyBatches(s *partlog.Slice) int64 {
 	end := s.FetchOffset
+	if s.FirstBatchBytes != record.HeaderBytes && !s.StartsInBatch {
+		return end
+	}
 	for b := range headersOf(s) {
-		// Without the checksum, a damaged header would make the consumer skip records silently.
-		if b.Count() > 0 || !b.ValidCRC() {
+		startsIn := b.BaseOffset() < s.FetchOffset
+		if !isEmpty(b) && (!startsIn || hasRecordsLeft(s, b)) {
 			break
 		}
 		end = b.NextOffset()
 	}
 	return end
+}
+
+// hasRecordsLeft reports whether the first batch of s has a record from the fetch offset on. It is true
+// for a batch that is cut off or damaged, which the consumer must not skip.
+func hasRecordsLeft(s *partlog.Slice, header record.Batch) bool {
+	if whole := int64(header.Count()) == header.NextOffset()-header.BaseOffset(); whole || s.Bytes < s.FirstBatchBytes {
+		return true
+	}
+	b := make(record.Batch, s.FirstBatchBytes)
+	if n, _ := s.Source().ReadAt(b, s.Position); n < len(b) || !b.ValidCRC() {
+		return true
+	}
+	_, found, err := b.FirstSince(math.MinInt64, s.FetchOffset)
+	return found || err != nil
 }
 
 // firstFetchWithBridge leaves out kafka-python 2.0, which sends version 4 and raises an IndexError if a
@@ -56,11 +97,24 @@ const firstFetchWithBridge = 5
 // offsets that the read has skipped. Without it, a consumer that reads to the log end offset, as Kafka
 // Streams does to restore a store, would wait for the next record.
 func (part *fetchPart) bridgeSkipped(version int16) {
-	if version < firstFetchWithBridge {
-		return
+	if part.needsBridge(version) {
+		part.bridge = record.EmptyBatch(part.partition.ResumedAt - 1)
 	}
-	resumedAt := part.partition.ResumedAt
-	if resumedAt > 0 && part.code == 0 && part.result.Settled && part.preferred == partition.NoBroker {
-		part.bridge = record.EmptyBatch(resumedAt - 1)
+}
+
+func (part *fetchPart) needsBridge(version int16) bool {
+	atEnd := part.code == 0 && part.result.Settled && part.preferred == partition.NoBroker
+	return version >= firstFetchWithBridge && part.partition.ResumedAt > 0 && atEnd
+}
+
+// maxWait returns how long to park the fetch. kafka-go goes back to offset 1 if a response with only an
+// empty batch arrives before its deadline, which it has rounded down to get max_wait_ms.
+func (f *fetchCall) maxWait() time.Duration {
+	wait := milliseconds(f.request.MaxWaitMillis)
+	for i := range f.parts.all {
+		if f.parts.all[i].needsBridge(f.context.Version) {
+			return wait + time.Millisecond
+		}
 	}
+	return wait
 }

@@ -124,8 +124,9 @@ type fetchBody struct {
 
 // cut is a buffer position where a file range is inserted.
 type cut struct {
-	at    int
-	slice partlog.Slice
+	at      int
+	slice   partlog.Slice
+	omitted []omission
 }
 
 func (b *fetchBody) flexible() bool { return b.version >= 12 }
@@ -145,7 +146,8 @@ func (b *fetchBody) reply() Reply {
 	at := 0
 	for i := range b.cuts {
 		c := &b.cuts[i] // a copy would escape to the heap
-		segments = append(segments, server.Segment{Bytes: b.buffer.B[at:c.at]}, segmentOf(&c.slice))
+		segments = append(segments, server.Segment{Bytes: b.buffer.B[at:c.at]})
+		segments = c.appendSegments(segments)
 		at = c.at
 	}
 	segments = append(segments, server.Segment{Bytes: b.buffer.B[at:]})
@@ -156,11 +158,14 @@ func (b *fetchBody) reply() Reply {
 }
 
 // segmentOf returns the part of a response that sends a slice without copying it.
-func segmentOf(s *partlog.Slice) server.Segment {
+func segmentOf(s *partlog.Slice) server.Segment { return segmentOfRange(s, 0, s.Bytes) }
+
+// segmentOfRange is segmentOf for the slice's bytes [from, to).
+func segmentOfRange(s *partlog.Slice, from, to int64) server.Segment {
 	if remote := s.Remote(); remote != nil {
-		return server.Segment{Bytes: remote.Content[s.Position : s.Position+s.Bytes]}
+		return server.Segment{Bytes: remote.Content[s.Position+from : s.Position+to]}
 	}
-	return server.Segment{Source: s.Source(), Offset: s.Position, Length: s.Bytes, Owner: s}
+	return server.Segment{Source: s.Source(), Offset: s.Position + from, Length: to - from, Owner: s}
 }
 
 func (b *fetchBody) done() {
@@ -256,7 +261,7 @@ func (b *fetchBody) appendPart(dst []byte, i int) []byte {
 		dst = kbin.AppendInt32(dst, int32(part.preferred))
 	}
 	// Encode no records as length 0, because some clients cannot parse null.
-	size := part.slice.Bytes + int64(len(part.bridge))
+	size := part.sentBytes() + int64(len(part.bridge))
 	if b.flexible() {
 		dst = kbin.AppendUvarint(dst, uint32(size)+1)
 	} else {
@@ -264,7 +269,7 @@ func (b *fetchBody) appendPart(dst []byte, i int) []byte {
 	}
 	dst = append(dst, part.bridge...)
 	if part.slice.Bytes > 0 {
-		b.cuts = append(b.cuts, cut{len(dst), part.slice})
+		b.cuts = append(b.cuts, cut{len(dst), part.slice, part.omitted})
 		part.slice = partlog.Slice{} // the response owns it now
 	}
 	if b.flexible() {

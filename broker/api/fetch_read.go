@@ -1,9 +1,7 @@
 package api
 
 import (
-	"bufio"
 	"errors"
-	"io"
 	"iter"
 	"slices"
 	"sync"
@@ -24,6 +22,7 @@ type fetchPart struct {
 	code         int16
 	result       partition.ReadResult
 	slice        partlog.Slice
+	omitted      []omission           // the parts of slice that are not sent; ascending, and not adjacent
 	bridge       record.Batch         // sent instead of an empty slice; see bridgeSkipped
 	preferred    partition.BrokerID   // preferred read replica, or partition.NoBroker
 	leader       *partition.NotLeader // leader hint for a leadership error
@@ -37,6 +36,7 @@ func (f *fetchCall) read() {
 	partitions := f.pending()
 	f.parts = newFetchParts(len(partitions))
 	f.bytes = 0
+	f.omissions = 0
 	f.respondNow = false
 	f.readable = f.session.Len() - len(partitions) // the idle ones; find counts the others
 	f.loading = false
@@ -154,8 +154,8 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	if err != nil {
 		err = f.readPastCleared(part, q, err)
 	}
-	if err == nil {
-		f.readPastEmpty(part, q)
+	if err == nil && f.skipsEmpty() {
+		err = f.readPastEmpty(part, q)
 	}
 	if err != nil && errors.As(err, new(*partition.Loading)) {
 		f.loading = true
@@ -167,6 +167,9 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	if part.slice.Bytes < part.slice.FirstBatchBytes { // return nothing rather than a partial batch
 		part.slice.Close()
 		part.slice = partlog.Slice{}
+	}
+	if f.skipsEmpty() && !f.isLegacy() {
+		f.omitEmptyRuns(part)
 	}
 	if err == nil && f.isolation == partition.ReadCommitted && part.result.Diverging == nil {
 		part.listsAborted = true
@@ -199,17 +202,36 @@ func (f *fetchCall) followerAt(fetchOffset, logStartOffset int64) *partition.Fol
 	return &f.position
 }
 
-// headersOf yields the header of each batch in s, which is valid until the next. It ends at a failed read.
+// headerBuffers are those of headersOf.
+var headerBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
+
+// largeBatchBytes is the size from which a read of each header costs less than a copy of the batches.
+const largeBatchBytes = 4 << 10
+
+// headersOf yields the header of each batch in s, which is valid until the next. It ends at a failed
+// read or an impossible length.
 func headersOf(s *partlog.Slice) iter.Seq[record.Batch] {
 	return func(yield func(record.Batch) bool) {
-		batches := bufio.NewReader(io.NewSectionReader(s.Source(), s.Position, s.Bytes))
-		header := make(record.Batch, record.HeaderBytes)
-		for {
-			if _, err := io.ReadFull(batches, header); err != nil || !yield(header) {
+		buffer := headerBuffers.Get().(*[32 << 10]byte)
+		defer headerBuffers.Put(buffer)
+		var ahead []byte // the bytes from position on that have been read
+		readBytes := int64(record.HeaderBytes)
+		for position := int64(0); position+record.HeaderBytes <= s.Bytes; {
+			if len(ahead) < record.HeaderBytes {
+				ahead = buffer[:min(readBytes, s.Bytes-position)]
+				if n, _ := s.Source().ReadAt(ahead, s.Position+position); n < len(ahead) {
+					return
+				}
+			}
+			size := record.SizeOf(ahead)
+			if size < record.HeaderBytes || !yield(ahead[:record.HeaderBytes]) {
 				return
 			}
-			if _, err := batches.Discard(int(record.SizeOf(header) - record.HeaderBytes)); err != nil {
-				return
+			position += size
+			ahead = ahead[min(size, int64(len(ahead))):]
+			readBytes = min(4*readBytes, int64(len(buffer)))
+			if size >= largeBatchBytes {
+				readBytes = record.HeaderBytes
 			}
 		}
 	}
@@ -219,6 +241,7 @@ func headersOf(s *partlog.Slice) iter.Seq[record.Batch] {
 func (f *fetchCall) fail(part *fetchPart, err error) {
 	part.slice.Close()
 	part.slice = partlog.Slice{}
+	part.omitted = nil
 	part.replica = nil
 	part.listsAborted = false
 	part.preferred = partition.NoBroker

@@ -69,12 +69,13 @@ func (f *fetchCall) park() Reply {
 		return f.finish()
 	}
 	operation, keys := f.wait()
+	maxWait := f.maxWait()
 	f.parts.free()
 	f.parts = nil
 	f.session.Leave()
 	f.request.Topics, f.request.ForgottenTopics = nil, nil // not covered by the memory budget while parked
 	f.context.release()
-	f.handlers.Waiting.Park(f.context, operation, keys, milliseconds(f.request.MaxWaitMillis))
+	f.handlers.Waiting.Park(f.context, operation, keys, maxWait)
 	return pendingReply
 }
 

@@ -25,6 +25,7 @@ func (l *Log) verifyIndexes(f dirListing, n int) error {
 			return err
 		}
 		if problem == "" && f.manifest.vouchesFor(s) {
+			f.manifest.restoreEmptyRuns(s)
 			continue
 		}
 		a, err := auditor.audit(s)

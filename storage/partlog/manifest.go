@@ -30,6 +30,9 @@ type manifest struct {
 	sum      uint32
 	epochs   uint32
 	segments map[int64]manifestEntry // by base offset
+	// withoutEmptyRuns repeats the entries of the segments that have none; see Slice.MayHaveEmptyRuns. In
+	// the file, their base offsets are complemented, so release 0.8 finds no segment for them.
+	withoutEmptyRuns map[int64]manifestEntry
 }
 
 type manifestEntry struct {
@@ -37,21 +40,41 @@ type manifestEntry struct {
 	fingerprint uint32
 }
 
+func entryOf(s *segment.Segment) manifestEntry { return manifestEntry{s.Size(), s.Fingerprint()} }
+
+func (e manifestEntry) append(b []byte, baseOffset int64) []byte {
+	b = binary.BigEndian.AppendUint64(b, uint64(baseOffset))
+	b = binary.BigEndian.AppendUint64(b, uint64(e.logBytes))
+	return binary.BigEndian.AppendUint32(b, e.fingerprint)
+}
+
 func (m manifest) vouchesFor(s *segment.Segment) bool {
 	e, ok := m.segments[s.BaseOffset()]
-	return ok && e == manifestEntry{s.Size(), s.Fingerprint()}
+	return ok && e == entryOf(s)
+}
+
+// restoreEmptyRuns spares the fetches of a loaded segment the search for empty runs, if it has none.
+func (m manifest) restoreEmptyRuns(s *segment.Segment) {
+	if m.withoutEmptyRuns[s.BaseOffset()] == entryOf(s) {
+		s.NoteNoEmptyRuns(0, s.Size())
+	}
 }
 
 func parseManifest(b []byte) manifest {
 	if len(b) < manifestHeaderBytes || (len(b)-manifestHeaderBytes)%manifestEntryBytes != 0 {
 		return manifest{}
 	}
-	m := manifest{binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[6:]), map[int64]manifestEntry{}}
+	m := manifest{binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[6:]), map[int64]manifestEntry{}, map[int64]manifestEntry{}}
 	if m.sum != crc32.Checksum(b[4:], castagnoli) || binary.BigEndian.Uint16(b[4:]) != manifestVersion {
 		return manifest{}
 	}
 	for b = b[manifestHeaderBytes:]; len(b) > 0; b = b[manifestEntryBytes:] {
-		m.segments[int64(binary.BigEndian.Uint64(b))] = manifestEntry{int64(binary.BigEndian.Uint64(b[8:])), binary.BigEndian.Uint32(b[16:])}
+		e := manifestEntry{int64(binary.BigEndian.Uint64(b[8:])), binary.BigEndian.Uint32(b[16:])}
+		if base := int64(binary.BigEndian.Uint64(b)); base >= 0 {
+			m.segments[base] = e
+		} else {
+			m.withoutEmptyRuns[^base] = e
+		}
 	}
 	return m
 }
@@ -70,10 +93,13 @@ func (l *Log) saveManifestLocked() {
 	b := binary.BigEndian.AppendUint16(make([]byte, 4), manifestVersion)
 	b = binary.BigEndian.AppendUint32(b, l.epochsFingerprint())
 	for _, s := range l.list() {
-		if _, unverified := l.unverified[s]; s.Created() && !unverified {
-			b = binary.BigEndian.AppendUint64(b, uint64(s.BaseOffset()))
-			b = binary.BigEndian.AppendUint64(b, uint64(s.Size()))
-			b = binary.BigEndian.AppendUint32(b, s.Fingerprint())
+		if _, unverified := l.unverified[s]; !s.Created() || unverified {
+			continue
+		}
+		e := entryOf(s)
+		b = e.append(b, s.BaseOffset())
+		if !s.MayHaveEmptyRuns(0, e.logBytes) {
+			b = e.append(b, ^s.BaseOffset())
 		}
 	}
 	sum := crc32.Checksum(b[4:], castagnoli)

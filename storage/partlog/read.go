@@ -18,8 +18,11 @@ type Slice struct {
 	// FirstBatchBytes is the size of the first batch. It exceeds Bytes if the caller's limit cut
 	// that batch short.
 	FirstBatchBytes int64
-	LogStartOffset  int64
-	LogEndOffset    int64 // exclusive
+	// StartsInBatch is set if FetchOffset is above the first batch's base offset. Compaction may then have
+	// left that batch no record from FetchOffset on.
+	StartsInBatch  bool
+	LogStartOffset int64
+	LogEndOffset   int64 // exclusive
 
 	segment *segment.Segment // to be released
 	bound   int64            // exclusive upper bound of the segment's offsets
@@ -104,6 +107,7 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 			return s, nil
 		}
 		s.FirstBatchBytes = at.Bytes
+		s.StartsInBatch = at.BaseOffset < fetchOffset
 		most := max(int64(maxBytes), 0)
 		if atLeastOne {
 			most = max(most, at.Bytes)

@@ -3,6 +3,8 @@ package partlog
 import (
 	"bytes"
 	"io/fs"
+
+	"sluice/protocol/record"
 )
 
 // RemoteBatches are whole batches that were read from remote storage.
@@ -18,6 +20,7 @@ func (b RemoteBatches) Slice(log *Log, fetchOffset, firstBatchBytes int64) Slice
 	return Slice{
 		File: &remoteFile{Reader: bytes.NewReader(b.Content), batches: b}, Bytes: int64(len(b.Content)),
 		FetchOffset: fetchOffset, FirstBatchBytes: firstBatchBytes, LogStartOffset: log.LogStartOffset(), LogEndOffset: log.LogEndOffset(),
+		StartsInBatch: len(b.Content) >= record.HeaderBytes && record.Batch(b.Content).BaseOffset() < fetchOffset,
 	}
 }
 

@@ -16,6 +16,7 @@ func Load(o Options, files Files) *Segment {
 	s := New(o)
 	s.created = true
 	s.size.Store(files.Log)
+	s.emptyRuns.reset(files.Log)
 	s.nextOffset.Store(unknownEnd)
 	s.maxKnown.Store(false)
 	if files.Offsets >= 0 {
@@ -272,6 +273,7 @@ func (s *Segment) rewindIndexes() {
 	s.lastIndexed, s.lastTime = 0, timeEntry{timestampMs: record.NoTimestamp}
 	s.setMax(record.NoTimestamp, s.baseOffset)
 	s.firstKnown = false
+	s.emptyRuns.reset(0)
 	if s.recent.Load() != nil {
 		s.recent.Store(new(recentBatches))
 	}

@@ -49,6 +49,7 @@ type Segment struct {
 	suspect    atomic.Bool  // a reader found a corrupt or mismatched index
 
 	quarantined atomic.Pointer[[]Damage]
+	emptyRuns   emptyRuns
 
 	// The largest timestamp, and the last offset of the first batch that has it. A loaded segment
 	// reads them lazily from the time index.
@@ -310,13 +311,14 @@ func (s *Segment) openForAppend() (vfs.File, error) {
 	return f, err
 }
 
-// index records a batch in the maximum timestamp, the recent batches and, every intervalBytes, both
-// indexes.
+// index records a batch in the maximum timestamp, the empty runs, the recent batches and, every
+// intervalBytes, both indexes.
 func (s *Segment) index(b record.Batch, position int64, size, intervalBytes int) error {
 	last := b.LastOffset()
 	if position == 0 {
 		s.firstMs, s.firstKnown = b.MaxTimestamp(), true
 	}
+	s.emptyRuns.note(b, position, position+int64(size))
 	if t := b.MaxTimestamp(); t > s.maxTimestampMs.Load() {
 		s.setMax(t, last)
 	}

@@ -48,6 +48,13 @@ const (
 var forUsers = []string{
 	// A program that keeps a producer table needs it, or the producers of a backfill expire at once.
 	"storage/producer.(*module.storage/producer.Table).Advance: added",
+	// A program that serves a log to consumers needs these, or it must read each slice to find the
+	// batches on which some of them fail.
+	"storage/partlog.(*module.storage/partlog.Slice).MayHaveEmptyRuns: added",
+	"storage/partlog.(*module.storage/partlog.Slice).NoteNoEmptyRuns: added",
+	"storage/partlog.Slice.StartsInBatch: added",
+	"storage/segment.(*module.storage/segment.Segment).MayHaveEmptyRuns: added",
+	"storage/segment.(*module.storage/segment.Segment).NoteNoEmptyRuns: added",
 	// A program that brings back a tiered log's deleted records needs it, or it also brings back replaced ones.
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
 }
