@@ -38,7 +38,7 @@ var libraries = []client{
 
 // installedAs returns a client that runs a script with the installation of a row of the matrix.
 func installedAs(row, name, script string) client {
-	c := matrix[slices.IndexFunc(matrix, func(c client) bool { return c.name == row })]
+	c := matrixRow(row)
 	c.name, c.command = name, []string{c.command[0], script}
 	return c
 }
@@ -151,13 +151,21 @@ func (a *application) newRecords(count, bytes int) (keys []string, send string) 
 }
 
 // write produces valid records, and reports whether all were acknowledged.
-func (a *application) write(count, bytes int) bool {
-	keys, send := a.newRecords(count, bytes)
-	keys = append(keys, a.inFlight...)
+func (a *application) write(count, bytes int) bool { return a.writeSeveral(1, count, bytes) }
+
+// writeSeveral is write for several sends, with one wait and at most one transaction.
+func (a *application) writeSeveral(sends, count, bytes int) bool {
+	keys := a.inFlight
 	a.inFlight = nil
-	commands := []string{send, "wait"}
+	var commands []string
+	for range sends {
+		sent, send := a.newRecords(count, bytes)
+		keys = append(keys, sent...)
+		commands = append(commands, send)
+	}
+	commands = append(commands, "wait")
 	if a.transactional {
-		commands = []string{"begin", send, "wait", "commit"}
+		commands = slices.Concat([]string{"begin"}, commands, []string{"commit"})
 	}
 	if err := a.do(commands...); err != nil {
 		a.note(writeFails, err)

@@ -50,6 +50,9 @@ func newBrokers(t *testing.T, e event) (brokers []sluicetest.Broker) {
 	// Otherwise, a client's request could create a topic before the test does.
 	const setting = "auto.create.topics.enable=false"
 	layout := sluicetest.Layout{Hosts: sluicetest.LoopbackHosts(t, 3), Properties: []string{setting}}
+	if e.transactional { // so that all producers have one coordinator
+		layout.Properties = append(layout.Properties, "transaction.state.log.num.partitions=1")
+	}
 	switch {
 	case e.cluster && *record:
 		for _, node := range sluicetest.NewKafkaCluster(t, reference(), layout) {

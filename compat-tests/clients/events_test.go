@@ -7,10 +7,12 @@ import (
 	"flag"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
@@ -46,6 +48,7 @@ var events = []event{
 	{name: "new-cluster", happen: restartWithoutData, interrupts: true, long: true, groups: true, newClusterID: true},
 	{name: "crash", happen: crash, interrupts: true, long: true},
 	{name: "all-nodes-stop", happen: restart, interrupts: true, long: true, cluster: true},
+	{name: "coordinator-move", happen: moveCoordinator, long: true, cluster: true, transactional: true},
 	{name: "broker-pause", happen: pauseBroker, interrupts: true, long: true},
 	{name: "client-pause", happen: pauseClients, long: true, groups: true},
 	{name: "backlog", happen: backlog, interrupts: true, long: true, partitions: 100, under: smallContainer},
@@ -152,6 +155,44 @@ func abort(d *deployment) {
 		if err := a.do("begin", send, "wait", "abort"); err != nil {
 			a.note(writeFails, err)
 		}
+	})
+}
+
+// moveCoordinator moves the coordinator of the transactions from node to node. Each transaction sends
+// several writes without a wait, so a move can come between the verifications of two batches.
+func moveCoordinator(d *deployment) {
+	const moves, writes = 60, 4
+	var moving atomic.Bool
+	moving.Store(true)
+	var transactions sync.WaitGroup
+	defer transactions.Wait()
+	defer moving.Store(false)
+	for _, a := range d.applications {
+		transactions.Go(func() {
+			for ok := true; ok && moving.Load(); {
+				ok = a.writeSeveral(writes, d.partitions, smallValue)
+			}
+		})
+	}
+	for move := range int32(moves) {
+		d.moveLeader("__transaction_state", []int32{move%3 + 1, (move+1)%3 + 1, (move+2)%3 + 1})
+		time.Sleep(300 * time.Millisecond) // or the clients would use up their retries
+	}
+}
+
+// moveLeader makes the first of the replicas the leader of a topic's only partition.
+func (d *deployment) moveLeader(topic string, replicas []int32) {
+	d.withClient(func(ctx context.Context, cl *kgo.Client) error {
+		admin := kadm.NewClient(cl)
+		assigned, err := admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{topic: {0: replicas}})
+		if err = errors.Join(err, assigned.Error()); err != nil {
+			return err
+		}
+		elected, err := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
+		if err != nil || errors.Is(elected[topic][0].Err, kerr.ElectionNotNeeded) {
+			return err
+		}
+		return elected[topic][0].Err
 	})
 }
 

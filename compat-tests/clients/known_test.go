@@ -22,6 +22,9 @@ var knownSymptoms = []knownSymptom{
 	// batch's sequences back (sendMessages.js), although the broker may have stored it. Its next batch
 	// passes for a retry: the broker cannot compare the two, because a retry gets new timestamps.
 	{events: outages, libraries: []string{"kafkajs"}, symptoms: outcome{writeFails, recordLost}},
+	// KafkaJS looks the coordinator up before each request, and does not retry an EndTxn that gets
+	// NOT_COORDINATOR (commit in eosManager/index.js). Its producer then stays in that transaction.
+	{events: []string{"coordinator-move"}, libraries: []string{"kafkajs"}, symptoms: outcome{writeFails, producerStops}},
 	// franz-go never adopts a new topic ID (recreatedFrom in its metadata.go), until the application purges
 	// the topic. Keeping the old ID would hide from every client that the records are gone.
 	{

@@ -126,6 +126,10 @@ var matrix = []client{
 	{name: "java-tools", install: []string{"../../reference/kafka", "install"}, dir: "javatools", command: []string{"./smoke.sh"}, env: []string{"KAFKA=" + reference()}},
 }
 
+func matrixRow(name string) client {
+	return matrix[slices.IndexFunc(matrix, func(c client) bool { return c.name == name })]
+}
+
 func reference() string {
 	path, err := filepath.Abs("../reference/kafka")
 	if err != nil {
