@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 	"net"
@@ -18,9 +19,10 @@ import (
 type relay struct {
 	t               *testing.T
 	address, broker string
-	listener        net.Listener // nil while the broker is down, so that connections are refused
-	losing          atomic.Bool  // a connection that sends a Produce gets no further response
-	unanswered      sync.Map     // those connections, until cut closes them
+	listener        net.Listener                        // nil while the broker is down, so that connections are refused
+	losing          atomic.Bool                         // a connection that sends a Produce gets no further response
+	unanswered      sync.Map                            // those connections, until cut closes them
+	observe         func(client net.Conn, fetch []byte) // gets each Fetch request from its version on, unless it is nil
 }
 
 func newRelay(t *testing.T, broker string) *relay {
@@ -90,14 +92,23 @@ func (r *relay) copyRequests(broker, client net.Conn) {
 		if _, err := io.ReadFull(client, head); err != nil {
 			return
 		}
-		if key := kmsg.Key(binary.BigEndian.Uint16(head[sizeBytes:])); key == kmsg.Produce && r.losing.Load() {
+		key := kmsg.Key(binary.BigEndian.Uint16(head[sizeBytes:]))
+		if key == kmsg.Produce && r.losing.Load() {
 			r.unanswered.Store(client, true)
 		}
 		if _, err := broker.Write(head); err != nil {
 			return
 		}
-		if _, err := io.CopyN(broker, client, int64(binary.BigEndian.Uint32(head))-keyBytes); err != nil {
+		var fetch bytes.Buffer
+		rest := io.Reader(client)
+		if key == kmsg.Fetch && r.observe != nil {
+			rest = io.TeeReader(client, &fetch)
+		}
+		if _, err := io.CopyN(broker, rest, int64(binary.BigEndian.Uint32(head))-keyBytes); err != nil {
 			return
+		}
+		if fetch.Len() > 0 {
+			r.observe(client, fetch.Bytes())
 		}
 	}
 }
