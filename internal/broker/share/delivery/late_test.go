@@ -116,12 +116,29 @@ func TestLate_ALockIsRestoredBeforeItsTimeoutIsSaved(t *testing.T) {
 	}
 }
 
+func TestLate_AnExpiredLockIsNotHeld(t *testing.T) {
+	m := newOverdue(t, 2)
+	m.take("b", 1)
+	if m.w.Holds("a") || !m.w.Holds("b") {
+		t.Errorf("a holds a lock: %t, b: %t", m.w.Holds("a"), m.w.Holds("b"))
+	}
+}
+
 func TestLate_ALeaseIsNotProlonged(t *testing.T) {
 	m := newOverdueWithKeys(t, key, key)
 	m.q.Acquire(m.nowMs, m.rules, delivery.Demand{Member: "sqs", Lease: true, MaxRecords: 1})
 	m.acceptInVain("a", 0)
 	m.pass(100)
 	m.wantTake("a", "[{{1 1} 1}]")
+}
+
+// One job that hangs its worker must not use up the deliveries of the others in its poll.
+func TestLate_ExpiredJobsComeInSmallerPolls(t *testing.T) {
+	m := newOverdue(t, 8)
+	for _, want := range []string{"[{{0 7} 2}]", "[{{0 7} 3}]", "[{{0 3} 4}]", "[{{0 0} 5}]"} {
+		m.wantTake("b", want)
+		m.pass(100)
+	}
 }
 
 func TestLate_ARejectionOverridesAnAwaitedAcceptance(t *testing.T) {

@@ -112,3 +112,12 @@ func TestPace_TimesAPollWhileTheNextIsFetched(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// A worker with a small fetch answers jobs that no pace has timed.
+func TestPace_IgnoresAnAnswerWithoutAPoll(t *testing.T) {
+	w := &pacedWorker{rules: delivery.Rules{LockMs: 30_000}}
+	w.Answered(0, w.rules, 0, acks(0, delivery.Accept))
+	if got := w.allowed(); got != "8/30" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"sluice/broker/config"
@@ -22,12 +23,12 @@ type worker struct {
 
 	busyUntilMs int64
 	ahead, poll []received // fetched, and being run
-	started     []int      // the places in the history of those jobs of poll that it has started
+	started     int        // the jobs of poll that it has started
 }
 
 type received struct {
 	offset int64
-	last   bool // the job has no delivery left
+	atMs   int64 // of the fetch
 }
 
 // workersModel records what the workers of a queue with key order run.
@@ -37,10 +38,13 @@ type workersModel struct {
 	history []ordertest.Run
 	// quickBelow is the first offset whose job takes its worker's jobMs. The earlier ones take 1 ms.
 	quickBelow int64
+	// holdMs is, for each job that a worker has accepted or that has had its last delivery, for how long
+	// from a fetch the queue must still hold its key for another worker.
+	holdMs map[int64]int64
 }
 
 func newWorkersModel(t *testing.T, seed uint64, rules delivery.Rules, maxKeys, rounds int64) *workersModel {
-	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules)}
+	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules), holdMs: map[int64]int64{}}
 	keys := 1 + m.rng.Int64N(maxKeys)
 	for offset := range rounds * keys {
 		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: fmt.Append(nil, offset%keys)}, present: true})
@@ -66,7 +70,10 @@ func (m *workersModel) fetch(w *worker) {
 	}
 	for _, g := range m.q.Acquire(m.nowMs, rules, delivery.Demand{Member: w.name, MaxRecords: min(jobs, w.maxJobs)}) {
 		for offset := g.First; offset <= g.Last; offset++ {
-			w.ahead = append(w.ahead, received{offset, g.Deliveries == rules.DeliveryLimit})
+			w.ahead = append(w.ahead, received{offset, m.nowMs})
+			if g.Deliveries == rules.DeliveryLimit {
+				m.holdMs[offset] = 0
+			}
 		}
 	}
 	if n := len(w.ahead); n > 0 && w.pace != nil {
@@ -75,10 +82,14 @@ func (m *workersModel) fetch(w *worker) {
 }
 
 func (m *workersModel) acceptPoll(w *worker) {
-	for i, r := range w.poll {
+	for _, r := range w.poll {
 		_, holder := m.w.Delivery(r.offset)
 		inTime := holder == w.name
-		m.history[w.started[i]].Conclusive = inTime || r.last
+		if _, accepted := m.holdMs[r.offset]; inTime {
+			m.holdMs[r.offset] = 0
+		} else if !accepted {
+			m.holdMs[r.offset] = m.rules.LockMs + m.nowMs - r.atMs
+		}
 		if w.pace != nil {
 			w.pace.Answered(m.nowMs, m.rules, 0, acks(r.offset, delivery.Accept))
 		}
@@ -86,25 +97,30 @@ func (m *workersModel) acceptPoll(w *worker) {
 			m.t.Fatalf("accepting job %d in time: %v", r.offset, err)
 		}
 	}
-	w.poll, w.started = nil, nil
+	w.poll, w.started = nil, 0
 }
 
 func (m *workersModel) work(w *worker) {
 	if len(w.poll) > 0 && w.fetchesAhead {
 		m.fetch(w)
 	}
-	if m.nowMs < w.busyUntilMs || w.hangs && len(w.started) > 0 {
+	if m.nowMs < w.busyUntilMs || w.hangs && w.started > 0 {
 		return
 	}
-	if len(w.started) == len(w.poll) {
+	if w.started == len(w.poll) {
 		m.acceptPoll(w)
 		m.fetch(w)
 		w.poll, w.ahead = w.ahead, nil
 	}
 	if len(w.poll) > 0 {
-		next := w.poll[len(w.started)]
-		w.started = append(w.started, len(m.history))
-		m.history = append(m.history, ordertest.Run{Key: string(m.jobs[next.offset].Key), Job: next.offset, Conclusive: next.last})
+		next := w.poll[w.started]
+		w.started++
+		run := ordertest.Run{Key: string(m.jobs[next.offset].Key), Job: next.offset}
+		overtaken := slices.ContainsFunc(m.history, func(r ordertest.Run) bool { return r.Key == run.Key && r.Job > run.Job })
+		if holdMs, ended := m.holdMs[run.Job]; overtaken && (!ended || m.nowMs-next.atMs < holdMs) {
+			m.t.Fatalf("job %d starts after the key's next one, although it was fetched only %d ms ago", run.Job, m.nowMs-next.atMs)
+		}
+		m.history = append(m.history, run)
 		w.busyUntilMs = m.nowMs + w.jobMs
 		if next.offset < m.quickBelow {
 			w.busyUntilMs = m.nowMs + 1
@@ -169,22 +185,17 @@ func TestWorkersModel_WorkersAtTheirDefaultsRunOnceInOrder(t *testing.T) {
 	}
 }
 
-// The workers are alike, because a queue waits for one only as long as another took. The queue must also
-// become empty, even without a delivery limit and beside a worker that hangs.
-func TestWorkersModel_LateAcceptanceReversesNoKey(t *testing.T) {
+// After a late acceptance, the key waits for another worker's lock and for as long as the accepting worker
+// took; work checks that. The queue must also become empty, even without a delivery limit and beside a
+// worker that hangs.
+func TestWorkersModel_LateAcceptanceHoldsTheKey(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newWorkersModel(t, seed, workersRules(100, []int16{5, delivery.Unlimited}[seed%2]), 70, 3)
-			for _, w := range m.workers {
-				w.maxJobs, w.jobMs, w.fetchesAhead = m.workers[0].maxJobs, m.workers[0].jobMs, m.workers[0].fetchesAhead
-			}
 			if seed%8 < 2 {
 				m.workers = append(m.workers, &worker{name: "hung", maxJobs: 500, hangs: true})
 			}
 			m.drain()
-			if err := ordertest.CheckLateAcceptances(m.history); err != nil {
-				t.Error(err)
-			}
 		})
 	}
 }
