@@ -128,7 +128,7 @@ var pure = []string{
 	"internal/addon/mirror/plan", "internal/addon/mirror/schemagate", "internal/addon/mirror/status", "internal/addon/recovery/plan",
 	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/movejournal", "internal/broker/node/liveness",
 	"internal/broker/share/delivery", "internal/broker/share/route", "internal/broker/sharestate",
-	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr",
+	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr", "internal/contract/losswire",
 	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/report", "internal/contract/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/btree", "replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",

@@ -17,6 +17,7 @@ type completion struct {
 	token      machine.Token // the waiting request, or 0
 	outcome    Outcome       // its response
 	unmarked   Partitions    // without a marker as far as is known
+	located    []byte        // the encoded positions of the markers so far; see MarkersLocated
 	attempt    uint64        // id of the latest marker request
 	answerAtMs int64
 	retryAtMs  int64 // of markers, or of the end when all are written; 0: markers are being written
@@ -162,9 +163,11 @@ func (m *Machine) advanceCompletion(nowMs int64, t *transaction) machine.Effects
 // rewrites the markers.
 func (m *Machine) finish(nowMs int64, t *transaction) machine.Effects {
 	m.retryLater(nowMs, t) // in case the log refuses the record; replaying it cancels the timer
+	next := t.completed(nowMs)
+	next.markers = t.completion.located
 	return machine.Effects{
 		Answers: t.completion.answer(t.completion.outcome), AtOnce: true,
-		Records: []machine.Record{m.record(t.id, t.completed(nowMs))},
+		Records: []machine.Record{m.record(t.id, next)},
 	}
 }
 

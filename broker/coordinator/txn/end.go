@@ -40,6 +40,7 @@ func (m *Machine) EndTxn(nowMs int64, req EndRequest, token machine.Token) (mach
 	case next == nil: // retry of a completed request
 		return machine.Effects{Answers: []machine.Answer{{Token: token, Response: Outcome{Producer: t.identity()}}}}, nil
 	}
+	t.inherited = false
 	return m.decide(t.id, next, &completion{token: token, outcome: Outcome{Producer: next.completed(nowMs).identity()}}), nil
 }
 

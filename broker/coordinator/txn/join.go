@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/protocol/record"
 )
 
 // An AddRequest adds partitions to a producer's transaction, which begins with them if none is open.
@@ -19,6 +20,9 @@ func (m *Machine) AddPartitions(nowMs int64, req AddRequest) (machine.Effects, e
 	t := m.transactions[req.TransactionalID]
 	if err := t.check(req.Producer); err != nil {
 		return m.ConfirmRejection(req.TransactionalID, req.Producer, err), err
+	}
+	if req.TransactionVersion >= record.TransactionsV2 { // the sender is a leader
+		t.opened(req.Partitions)
 	}
 	if t.status == Ongoing && t.partitions.containsAll(req.Partitions) {
 		return machine.Effects{}, nil
@@ -68,5 +72,6 @@ func (m *Machine) VerifyPartition(transactionalID string, p machine.Producer, to
 		// No marker would follow the batch.
 		return kerr.TransactionAbortable
 	}
+	t.opened(Partitions{{Topic: topic, Partitions: []int32{partition}}})
 	return nil
 }

@@ -50,6 +50,7 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	m.attempt = uint64(nowMs) << 20 // distinguishes results meant for an earlier machine of this partition
 	var decided []string
 	for _, id := range m.ids() {
+		m.transactions[id].inherited = true
 		if m.transactions[id].status.prepared() {
 			decided = append(decided, id)
 		}
@@ -113,6 +114,11 @@ func (m *Machine) expireIDs(nowMs int64) machine.Effects {
 		// A transaction in progress stays: nothing else knows which partitions need its markers.
 		if t.status.idle() && t.updatedMs <= nowMs-cfg.IDExpirationMs {
 			expired = append(expired, id)
+		}
+		// Some applications use each id once, and would have all those transactions' partitions in memory.
+		if t.updatedMs <= nowMs-cfg.IDExpirationCheckMs {
+			t.committed = nil
+			t.aborted = nil
 		}
 	}
 	slices.Sort(expired)

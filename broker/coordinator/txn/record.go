@@ -2,6 +2,7 @@ package txn
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -45,6 +46,9 @@ func (r *stateRecord) AppendValue(dst []byte) ([]byte, bool) {
 	if s.status == Empty && s.lastEpoch != record.NoProducerEpoch {
 		// Without it, the next coordinator fences a producer that retries InitProducerId.
 		logrecord.SetLastProducerEpoch(&v, int16(s.lastEpoch))
+	}
+	if len(s.markers) > 0 {
+		v.UnknownTags.Set(markersTag, s.markers)
 	}
 	if s.status != Empty { // the list is null for Empty
 		v.Topics = make([]kmsg.TxnMetadataValueTopic, len(s.partitions))
@@ -100,6 +104,11 @@ func parseState(v *kmsg.TxnMetadataValue) (*state, error) {
 		// Without it, the next coordinator fences a producer that recovers from a timeout.
 		s.lastEpoch = s.epochBeforeEnd()
 	}
+	v.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == markersTag {
+			s.markers = slices.Clone(value)
+		}
+	})
 	topics := make([]TopicPartitions, len(v.Topics))
 	for i, t := range v.Topics {
 		topics[i] = TopicPartitions{Topic: t.Topic, Partitions: t.Partitions}
@@ -134,6 +143,7 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 		m.transactions[logged.id] = t
 	}
 	wasOngoing := t.state != nil && t.status == Ongoing
+	t.replay(t.state, logged.state)
 	t.state = logged.state
 	t.completion = nil
 	switch {

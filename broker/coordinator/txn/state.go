@@ -55,6 +55,8 @@ type state struct {
 	status                     Status
 	partitions                 Partitions // those that need a marker; they only grow until the transaction is complete
 	startMs, updatedMs         int64      // the timeout counts from startMs, and the id's expiry from updatedMs
+	// markers has their encoded positions, in the state that completes a transaction before version 2.
+	markers []byte
 }
 
 // exhausted says that the producer cannot be given another epoch.
@@ -64,6 +66,7 @@ func (s *state) exhausted() bool { return s.epoch >= lastUsableEpoch }
 func (s *state) change() *state {
 	next := *s
 	next.prevProducerID = s.producerID
+	next.markers = nil
 	return &next
 }
 
@@ -74,6 +77,7 @@ type transaction struct {
 	timer      timer       // the timeout while Ongoing, otherwise the completion's next step
 	timedOut   bool        // the timeout fired; startMs is unreliable after a clock change
 	completion *completion // set once the decision is committed; the next record clears it
+	hindsight
 }
 
 // identity is the producer as it is now.

@@ -1,0 +1,128 @@
+package txn
+
+// This coordinator's log and a partition's log can each lose records that the other refers to. The
+// partition's leader finds that out from what this file tells it; see package afterloss.
+
+import (
+	"slices"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/losswire"
+	"sluice/protocol/record"
+)
+
+// hindsight is what a transactional id remembers, in memory only, besides its current state.
+type hindsight struct {
+	// inherited is set by the load, and cleared by the next InitProducerID or EndTxn. Until then, the
+	// producer may be ahead of the state.
+	inherited bool
+	// verified is set by the first InitProducerID after the load, whose epoch may have been issued before.
+	// It collects the partitions that are opened to that epoch, and the next epoch clears it.
+	verified *Partitions
+	// committed and aborted identify the last transactions that have ended so, or are nil. Each is the
+	// prepared state in transaction version 2, and before that the complete one.
+	committed, aborted *state
+}
+
+// replay notes the change from one state to the next. from is nil for the first.
+func (h *hindsight) replay(from, to *state) {
+	if from != nil && from.identity() != to.identity() {
+		h.verified = nil
+		if h.inherited && to.status == Empty {
+			h.verified = new(Partitions)
+			h.inherited = false
+		}
+	}
+	ended := to
+	if len(to.markers) == 0 {
+		if from == nil || !from.status.prepared() || from.clientTransactionVersion < record.TransactionsV2 {
+			return
+		}
+		ended = from
+	}
+	switch to.status {
+	case CompleteCommit:
+		h.committed = ended
+	case CompleteAbort:
+		h.aborted = ended
+	}
+}
+
+// opened notes that a leader may now append the current epoch's batches to some partitions.
+func (h *hindsight) opened(partitions Partitions) {
+	if h.verified != nil && !h.verified.containsAll(partitions) {
+		*h.verified = h.verified.With(partitions...)
+	}
+}
+
+// MarkersLocated records where an attempt has written markers. It precedes MarkersWritten.
+func (m *Machine) MarkersLocated(transactionalID string, attempt uint64, markers []losswire.Marker) {
+	if t := m.transactions[transactionalID]; t != nil && t.completion != nil && t.completion.attempt == attempt {
+		t.completion.located = appendMarkers(t.completion.located, markers)
+	}
+}
+
+// CheckProducers takes the highest epoch that a broker's partitions have of each producer, and returns
+// those of the producers that this machine has.
+//
+// An epoch is issued only after its record is committed. So a partition with a higher epoch than the
+// coordinator's proves that the log has lost records. The partition would refuse the next producers, and
+// a zombie could have any of their epochs. The effects therefore use up the epochs of that producer ID,
+// which fences all who have it, and gives the next producer a new one.
+func (m *Machine) CheckProducers(highest map[record.ProducerID]record.ProducerEpoch) ([]losswire.Producer, machine.Effects) {
+	var ids []string
+	for id, t := range m.transactions {
+		if _, asked := highest[t.producerID]; asked {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	var found []losswire.Producer
+	effects := machine.Effects{Splittable: true}
+	for _, id := range ids {
+		t := *m.transactions[id]
+		// A prepared transaction must keep the epoch of its markers. The leader asks again.
+		if highest[t.producerID] > t.epoch && !t.exhausted() && !t.status.prepared() {
+			t.state = t.usedUp()
+			t.verified = nil
+			effects.Records = append(effects.Records, m.record(id, t.state))
+		}
+		found = append(found, t.describeProducer())
+	}
+	return found, effects
+}
+
+// usedUp returns the state in the last epoch, which no producer has been given.
+func (s *state) usedUp() *state {
+	next := s.change()
+	next.epoch = lastUsableEpoch
+	next.lastEpoch = record.NoProducerEpoch
+	return next
+}
+
+func (t *transaction) describeProducer() losswire.Producer {
+	p := losswire.Producer{ID: t.producerID, Epoch: t.epoch, Unsure: t.inherited || t.clientTransactionVersion >= record.TransactionsV2}
+	switch {
+	case t.status == Ongoing:
+		p.Ongoing = t.partitions.byName()
+	case t.status.prepared():
+		p.Ending = t.partitions.byName()
+	}
+	if t.verified != nil {
+		p.Verified = t.verified.byName()
+	}
+	for _, s := range []*state{t.committed, t.aborted} {
+		if s != nil && s.producerID == t.producerID {
+			p.Ended = append(p.Ended, losswire.End{Commit: s == t.committed, Epoch: s.epoch - 1, Partitions: s.partitions.byName(), Markers: parseMarkers(s.markers)})
+		}
+	}
+	return p
+}
+
+func (p Partitions) byName() losswire.Partitions {
+	named := make(losswire.Partitions, len(p))
+	for _, t := range p {
+		named[t.Topic] = t.Partitions
+	}
+	return named
+}

@@ -1,0 +1,153 @@
+package txn
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/losswire"
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
+)
+
+// check tells the machine that a partition has p, and returns what it says of that producer.
+func (h *harness) check(p machine.Producer) losswire.Producer {
+	h.t.Helper()
+	found, effects := h.m.CheckProducers(map[record.ProducerID]record.ProducerEpoch{p.ID: p.Epoch})
+	h.apply(effects)
+	if len(found) != 1 {
+		h.t.Fatalf("found %+v", found)
+	}
+	return found[0]
+}
+
+func (h *harness) wantChecked(p machine.Producer, want losswire.Producer) {
+	h.t.Helper()
+	want.ID = p.ID
+	if diff := cmp.Diff(want, h.check(p)); diff != "" {
+		h.t.Fatalf("(-want +got):\n%s", diff)
+	}
+}
+
+// endAt ends a transaction of version 1 in t-0, whose marker goes to an offset.
+func (h *harness) endAt(p machine.Producer, commit bool, offset int64) losswire.End {
+	h.t.Helper()
+	h.manual = true
+	h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
+	_, err := h.end("x", p, commit, clientV1)
+	h.wantErr(err, nil)
+	at := []losswire.Marker{{Topic: uuid.UUID{1}, LeaderEpoch: 2, Offset: offset}}
+	h.m.MarkersLocated("x", h.markers[0].Attempt-1, []losswire.Marker{{Offset: -1}}) // the late result of an earlier attempt
+	h.m.MarkersLocated("x", h.markers[0].Attempt, at)
+	h.report(nil)
+	return losswire.End{Commit: commit, Epoch: p.Epoch - 1, Partitions: losswire.Partitions{}, Markers: at}
+}
+
+var onlyT0 = losswire.Partitions{"t": {0}}
+
+func TestCheckProducers_AHigherEpochGivesTheNextProducerANewID(t *testing.T) {
+	for name, ongoing := range map[string]bool{"idle": false, "ongoing": true} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t, 2)
+			h.mustInit("other")
+			before := h.mustInit("x")
+			if ongoing {
+				h.wantErr(h.add("x", before, 2, parts("t", 0)), nil)
+			}
+			zombie := machine.Producer{ID: before.ID, Epoch: before.Epoch + 1}
+			h.check(zombie)
+			h.reload()
+			for _, p := range []machine.Producer{before, zombie} {
+				h.wantErr(h.add("x", p, 2, parts("t", 0)), kerr.ProducerFenced)
+			}
+			if ongoing {
+				_, err := h.init("x", nil)
+				h.wantErr(err, kerr.ConcurrentTransactions)
+			}
+			if next := h.mustInit("x"); next.ID == before.ID {
+				t.Errorf("the next producer is %+v", next)
+			}
+		})
+	}
+}
+
+func TestCheckProducers_ChangesNothingElse(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.wantErr(h.add("x", p, 2, parts("t", 0)), nil)
+	records := len(h.log)
+	h.wantChecked(p, losswire.Producer{Ongoing: onlyT0, Unsure: true})
+
+	h.manual = true
+	_, err := h.end("x", p, withCommit, clientV2)
+	h.wantErr(err, nil)
+	h.wantChecked(machine.Producer{ID: p.ID, Epoch: 9}, losswire.Producer{Epoch: 1, Ending: onlyT0, Unsure: true})
+	if len(h.log) != records+1 {
+		t.Errorf("%d records besides the decision", len(h.log)-records-1)
+	}
+}
+
+func TestCheckProducers_RemembersTheLastCommitAndAbort(t *testing.T) {
+	t.Run("version 2", func(t *testing.T) {
+		h := newHarness(t, 2)
+		p := h.mustInit("x")
+		for _, commit := range []bool{withCommit, withAbort, withCommit} {
+			h.wantErr(h.add("x", p, 2, parts("t", 0)), nil)
+			p = h.mustEnd("x", p, commit, clientV2)
+		}
+		h.reload()
+		p = h.mustInit("x")
+		ended := []losswire.End{{Commit: true, Epoch: 2, Partitions: onlyT0}, {Epoch: 1, Partitions: onlyT0}}
+		if diff := cmp.Diff(ended, h.check(p).Ended); diff != "" {
+			t.Errorf("(-want +got):\n%s", diff)
+		}
+		h.sleep(2 * h.cfg.IDExpirationCheckMs)
+		if ended := h.check(p).Ended; ended != nil {
+			t.Errorf("an idle id keeps %+v", ended)
+		}
+	})
+	t.Run("version 1", func(t *testing.T) {
+		h := newHarness(t, 2)
+		p := h.mustInit("x")
+		aborted := h.endAt(p, withAbort, 10)
+		h.endAt(p, withCommit, 20)
+		committed := h.endAt(p, withCommit, 30)
+		h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
+		h.reload()
+		h.wantChecked(p, losswire.Producer{Ongoing: onlyT0, Unsure: true, Ended: []losswire.End{committed, aborted}})
+		committed = h.endAt(p, withCommit, 40)
+		h.wantChecked(p, losswire.Producer{Ended: []losswire.End{committed, aborted}})
+	})
+}
+
+func TestCheckProducers_TracksOnlyTheFirstEpochAfterALoad(t *testing.T) {
+	h := newHarness(t, 2)
+	h.mustInit("x")
+	h.wantChecked(h.mustInit("x"), losswire.Producer{Epoch: 1})
+	h.reload()
+	p := h.mustInit("x")
+	h.wantErr(h.add("x", p, 0, parts("t", 0, 1)), nil)
+	h.wantChecked(p, losswire.Producer{Epoch: 2, Ongoing: losswire.Partitions{"t": {0, 1}}, Verified: losswire.Partitions{}})
+	h.wantErr(h.m.VerifyPartition("x", p, "t", 0), nil)
+	h.wantErr(h.add("x", p, 2, parts("u", 0)), nil)
+	if got := h.check(p).Verified; !cmp.Equal(got, losswire.Partitions{"t": {0}, "u": {0}}) {
+		t.Errorf("verified: %v", got)
+	}
+	if got := h.check(h.mustEnd("x", p, withCommit, clientV2)).Verified; got != nil {
+		t.Errorf("verified in the next epoch: %v", got)
+	}
+}
+
+func TestMarkersField_HasALimit(t *testing.T) {
+	all := slices.Repeat([]losswire.Marker{{Partition: 1000, LeaderEpoch: 1000, Offset: 1 << 40}}, 100_000)
+	encoded := appendMarkers(nil, all)
+	if kept := parseMarkers(encoded); len(kept) < 1000 || len(encoded) > 2*maxMarkersBytes || kept[0] != all[0] {
+		t.Errorf("%d markers in %d bytes", len(kept), len(encoded))
+	}
+	if cut := parseMarkers(encoded[:len(encoded)-1]); cut != nil {
+		t.Errorf("%d markers in a malformed field", len(cut))
+	}
+}
