@@ -29,14 +29,19 @@ func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGr
 		}
 	}
 	if left != nil {
-		switch g.state {
-		case stateStable, stateCompletingRebalance:
-			g.rebalanceOrCompleteJoin(o, *left)
-		case statePreparingRebalance:
-			g.completeJoinIfAllJoined(o)
-		}
+		g.membersLeft(o, *left)
 	}
 	return results, o.effects
+}
+
+// membersLeft follows the removal of members.
+func (g *classicGroup) membersLeft(o *op, why cause) {
+	switch g.state {
+	case stateStable, stateCompletingRebalance:
+		g.rebalanceOrCompleteJoin(o, why)
+	case statePreparingRebalance:
+		g.completeJoinIfAllJoined(o)
+	}
 }
 
 func (g *classicGroup) leave(o *op, l kmsg.LeaveGroupRequestMember) error {

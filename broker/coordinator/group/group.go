@@ -110,6 +110,7 @@ const (
 	topicsChanged       = "subscribed topics changed"
 	regexMatchesChanged = "regex matches changed"
 	assignmentNotStored = "failed to store the assignment"
+	offsetsLowered      = "offsets lowered after a loss of records"
 	groupTooLarge       = "group exceeds its maximum size"
 )
 

@@ -209,6 +209,15 @@ func (h *harness) checkReplayLaw() {
 	if diff := cmp.Diff(offsetsOf(fresh), offsetsOf(h.m)); diff != "" {
 		h.t.Fatalf("offsets after replay (-) are not the live ones (+):\n%s", diff)
 	}
+	for group, topics := range fresh.offsets.byGroup {
+		for topic, partitions := range topics {
+			for partition, c := range partitions {
+				if c.byMember && !h.m.offsets.get(group, topic, partition).byMember {
+					h.t.Fatalf("after replay, an administrator's offset of %s for %s-%d counts as a member's", group, topic, partition)
+				}
+			}
+		}
+	}
 	if diff := cmp.Diff(fmt.Sprint(fresh.offsets.open), fmt.Sprint(h.m.offsets.open)); diff != "" {
 		h.t.Fatalf("pending offsets after replay (-) are not the live ones (+):\n%s", diff)
 	}
@@ -236,6 +245,7 @@ func offsetsOf(m *Machine) map[string]string {
 			for partition, c := range partitions {
 				own := *c
 				own.offsetDetails = nil // its address differs
+				own.byMember = false    // the log lacks the members of a classic group's first rebalance
 				all[fmt.Sprintf("%s %s-%d", group, topic, partition)] = fmt.Sprintf("%+v %+v", own, *c.offsetDetails)
 			}
 		}

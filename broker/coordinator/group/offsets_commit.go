@@ -55,7 +55,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 					offset:        p.Offset,
 					leaderEpoch:   leaderEpoch,
 					committedAtMs: nowMs,
-					offsetDetails: m.offsets.share(offsetDetails{metadata, expiresAtMs, topicID}),
+					offsetDetails: m.offsets.share(offsetDetails{metadata: metadata, expiresAtMs: expiresAtMs, topicID: topicID}),
 				},
 			})
 		}

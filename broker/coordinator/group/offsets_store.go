@@ -10,8 +10,11 @@ const neverExpires = -1
 
 // A committedOffset is what a group has committed for one partition. It does not change.
 type committedOffset struct {
-	offset        int64 // the next one to be read
-	leaderEpoch   int32 // of the last record that was read; noLeaderEpoch when not given
+	offset      int64 // the next one to be read
+	leaderEpoch int32 // of the last record that was read; noLeaderEpoch when not given
+	// byMember means that the group had members when the record was replayed, and so refused an
+	// administrator's commits. After a load, it can be false for a member's commit.
+	byMember      bool
 	committedAtMs int64
 	recordOffset  int64 // where the record is in the log
 	// movedAtMs is the time of the first of the commits in a row that have this offset. put sets it.
@@ -27,6 +30,7 @@ type offsetDetails struct {
 	metadata    string
 	expiresAtMs int64    // neverExpires, unless OffsetCommit v2 to v4 set a retention time
 	topicID     [16]byte // at the time of the commit; zero in old record versions
+	skipped     skipped  // set by CheckOffsets, and passed on by keepSkipped
 }
 
 type partitionKey struct {
@@ -47,6 +51,8 @@ type offsetStore struct {
 	// byGroup, its value after the group's last such change.
 	version  uint64
 	versions map[string]uint64
+	// marked has the keys of the offsets in byGroup with skipped records.
+	marked map[partitionKey]struct{}
 
 	pending map[record.ProducerID]map[partitionKey]*committedOffset // by producer id, of open transactions
 	open    map[string]map[partitionKey]map[record.ProducerID]struct{}
@@ -60,6 +66,7 @@ func newOffsetStore() offsetStore {
 		byGroup:  map[string]byTopic{},
 		groupsOf: map[string]map[string]struct{}{},
 		versions: map[string]uint64{},
+		marked:   map[partitionKey]struct{}{},
 		pending:  map[record.ProducerID]map[partitionKey]*committedOffset{},
 		open:     map[string]map[partitionKey]map[record.ProducerID]struct{}{},
 	}
@@ -96,6 +103,12 @@ func (s *offsetStore) put(group, topic string, partition int32, c *committedOffs
 	previous := partitions[partition]
 	if previous == nil {
 		s.count++
+	} else if previous.skipped != (skipped{}) {
+		c.keepSkipped(previous)
+		delete(s.marked, partitionKey{group, topic, partition})
+	}
+	if c.skipped != (skipped{}) {
+		s.marked[partitionKey{group, topic, partition}] = struct{}{}
 	}
 	if previous != nil && previous.offset == c.offset {
 		c.movedAtMs = previous.movedAtMs
@@ -130,6 +143,7 @@ func (s *offsetStore) remove(group, topic string, partition int32) {
 		}
 	}
 	key := partitionKey{group, topic, partition}
+	delete(s.marked, key)
 	for producerID := range s.open[group][key] {
 		delete(s.pending[producerID], key)
 	}

@@ -11,7 +11,7 @@ func TestOffsetStore_MemoryOfAnOffset(t *testing.T) {
 		t.Errorf("an offset takes %d bytes", size)
 	}
 	s := newOffsetStore()
-	for _, d := range []offsetDetails{{}, {"m", 0, [16]byte{}}, {"m", 1, [16]byte{}}, {"m", 1, idA}} {
+	for _, d := range []offsetDetails{{}, {metadata: "m"}, {metadata: "m", expiresAtMs: 1}, {metadata: "m", expiresAtMs: 1, topicID: idA}} {
 		if first, second := s.share(d), s.share(d); first != second || *first != d {
 			t.Errorf("%+v became %+v at %p and %p", d, *first, first, second)
 		}

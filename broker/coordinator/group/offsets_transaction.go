@@ -39,7 +39,7 @@ func (m *Machine) CommitTransactionalOffsets(nowMs int64, req *kmsg.TxnOffsetCom
 				group: req.Group, topic: t.Topic, partition: p.Partition,
 				offset: &committedOffset{
 					offset: p.Offset, leaderEpoch: max(p.LeaderEpoch, noLeaderEpoch), committedAtMs: nowMs,
-					offsetDetails: m.offsets.share(offsetDetails{metadata, neverExpires, t.TopicID}),
+					offsetDetails: m.offsets.share(offsetDetails{metadata: metadata, expiresAtMs: neverExpires, topicID: t.TopicID}),
 				},
 			})
 		}

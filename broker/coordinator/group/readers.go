@@ -9,7 +9,7 @@ type Reader struct {
 	Share           bool
 	Idle            bool            // it has no members
 	QueuePartitions int32           // if the group is a queue, its partitions below this have state
-	Committed       map[int32]int64 // by partition, unless Share
+	Committed       map[int32]int64 // the first offset that it has not read, by partition, unless Share
 }
 
 // Readers returns the readers of the given topics, and every queue as a reader of its topics.
@@ -28,7 +28,7 @@ func (m *Machine) Readers(topics []string) (readers []Reader) {
 			current, _ := m.env.Topics().ByName(topic)
 			for partition, c := range offsets {
 				if c.topicID == current.ID || c.topicID == [16]byte{} {
-					r.Committed[partition] = c.offset
+					r.Committed[partition] = c.position()
 				}
 			}
 			readers = append(readers, r)

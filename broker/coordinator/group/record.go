@@ -35,6 +35,7 @@ func (r *offsetRecord) AppendValue(dst []byte) ([]byte, bool) {
 		CommitTimestamp: r.offset.committedAtMs,
 		ExpireTimestamp: r.offset.expiresAtMs,
 		TopicID:         r.offset.topicID,
+		UnknownTags:     r.offset.skipped.tags(),
 	}), false
 }
 
@@ -143,7 +144,7 @@ func (m *Machine) parseOffset(value []byte) (*committedOffset, error) {
 		offset:        v.Offset,
 		leaderEpoch:   v.LeaderEpoch,
 		committedAtMs: v.CommitTimestamp,
-		offsetDetails: m.offsets.share(offsetDetails{v.Metadata, v.ExpireTimestamp, v.TopicID}),
+		offsetDetails: m.offsets.share(offsetDetails{v.Metadata, v.ExpireTimestamp, v.TopicID, skippedIn(&v.UnknownTags)}),
 	}, nil
 }
 

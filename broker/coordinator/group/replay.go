@@ -46,6 +46,7 @@ func (m *Machine) replayOffset(offset int64, p machine.Producer, r *offsetRecord
 	}
 	c := *r.offset
 	c.recordOffset = offset
+	c.byMember = hasMembers(m.groups[r.group])
 	if p.ID < 0 {
 		m.offsets.put(r.group, r.topic, r.partition, &c)
 		return

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"errors"
 	"iter"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -182,6 +184,7 @@ func (m *Machine) FinishShareChange(nowMs int64, c *ShareChange, failed map[uuid
 	if len(failed) == 0 {
 		o.stopTimer(&g.busy)
 	}
+	g.catchUpEpoch(o, failed)
 	next := g.partitions.clone()
 	for _, t := range c.Topics {
 		switch pending, ok := next.initializing[t.ID]; {
@@ -200,6 +203,20 @@ func (m *Machine) FinishShareChange(nowMs int64, c *ShareChange, failed map[uuid
 		o.write(g, logrecord.KeySharePartitions, "", next.record())
 	}
 	return o.effects, nil
+}
+
+// catchUpEpoch raises the group epoch to a state epoch that has fenced a change. Every state epoch was once
+// the group's, so this log has lost records, and each later change would be fenced too.
+func (g *shareGroup) catchUpEpoch(o *op, failed map[uuid.UUID]error) {
+	epoch := g.current.Epoch
+	for _, err := range failed {
+		if fenced, ok := errors.AsType[*losswire.StateEpochAhead](err); ok {
+			epoch = max(epoch, fenced.Epoch)
+		}
+	}
+	if epoch > g.current.Epoch {
+		o.write(g, logrecord.KeyShareGroupEpoch, "", &logrecord.ShareGroupEpoch{Epoch: epoch, MetadataHash: g.current.MetadataHash})
+	}
 }
 
 // SharePartitions returns the initialized partitions of a share group. The caller must not modify

@@ -48,10 +48,10 @@ func TestOffsetVersions_FollowOnlyMoves(t *testing.T) {
 		changed   bool
 		movedAtMs int64 // of partition 0
 	}{
-		{partition: 0, offset: &committedOffset{offset: 1, committedAtMs: 10}, changed: true, movedAtMs: 10},
-		{partition: 0, offset: &committedOffset{offset: 1, committedAtMs: 20}, changed: false, movedAtMs: 10},
-		{partition: 0, offset: &committedOffset{offset: 2, committedAtMs: 30}, changed: true, movedAtMs: 30},
-		{partition: 1, offset: &committedOffset{offset: 2, committedAtMs: 40}, changed: true, movedAtMs: 30},
+		{partition: 0, offset: &committedOffset{offset: 1, committedAtMs: 10, offsetDetails: new(offsetDetails)}, changed: true, movedAtMs: 10},
+		{partition: 0, offset: &committedOffset{offset: 1, committedAtMs: 20, offsetDetails: new(offsetDetails)}, changed: false, movedAtMs: 10},
+		{partition: 0, offset: &committedOffset{offset: 2, committedAtMs: 30, offsetDetails: new(offsetDetails)}, changed: true, movedAtMs: 30},
+		{partition: 1, offset: &committedOffset{offset: 2, committedAtMs: 40, offsetDetails: new(offsetDetails)}, changed: true, movedAtMs: 30},
 		{partition: 1, offset: nil, changed: true, movedAtMs: 30},
 		{partition: 1, offset: nil, changed: false, movedAtMs: 30},
 	} {

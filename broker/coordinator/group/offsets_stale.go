@@ -1,0 +1,177 @@
+package group
+
+// A log can lose its newest records while a group's offset beyond them survives. New records then get
+// those offsets, and the group would skip them. The partition's leader reports where its log ended when
+// it took over; see package afterloss.
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/losswire"
+)
+
+// skipped are the records that a group would skip, or has skipped, because of a stale offset. The zero
+// value means that there are none.
+type skipped struct {
+	from, to int64 // to is the stale offset, and exclusive
+	foundMs  int64
+}
+
+// skippedForMs is how long a group that has moved on is still known to have skipped records.
+const skippedForMs = 24 * 60 * 60 * 1000
+
+// CheckOffsets finds the offsets that were committed before a takeover, and are beyond the log's end at
+// that time. It lowers those of a group's members, which have read the lost records. An operator, a mirror
+// or a restore may have set any other on purpose, so it only marks those.
+//
+// It fails with UNSTABLE_OFFSET_COMMIT while an open transaction has such an offset, but returns the others.
+func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (found []losswire.StaleOffset, _ machine.Effects, err error) {
+	o := m.begin(nowMs)
+	o.effects.Splittable = true
+	unaware := map[string]bool{} // the groups whose running members cannot notice the loss
+	for _, t := range topics {
+		for _, group := range sortedKeys(m.offsets.groupsOf[t.Name]) {
+			for _, takeover := range t.Takeovers {
+				c := m.offsets.get(group, t.Name, takeover.Partition)
+				if c == nil || differs(c.topicID, t.ID) || !c.isStaleAfter(takeover) {
+					continue
+				}
+				next := c.corrected(nowMs, takeover.EndOffset)
+				lowered := next.offset < c.offset
+				if lowered && c.leaderEpoch == noLeaderEpoch {
+					unaware[group] = true
+				}
+				o.effects.Records = append(o.effects.Records, &offsetRecord{group: group, topic: t.Name, partition: takeover.Partition, offset: next})
+				found = append(found, losswire.StaleOffset{
+					Group: group, Topic: t.Name, Partition: takeover.Partition, Offset: c.offset, EndOffset: takeover.EndOffset, Lowered: lowered,
+				})
+			}
+		}
+		if m.offsets.hasStalePending(t) {
+			err = kerr.UnstableOffsetCommit
+		}
+	}
+	if len(unaware) > 0 {
+		// Only after the commit, so that the members fetch the lowered offsets.
+		o.effects.Settled = func(nowMs int64, _ error) machine.Effects { return m.removeMembers(nowMs, sortedKeys(unaware)) }
+	}
+	return found, o.effects, err
+}
+
+func (c *committedOffset) isStaleAfter(t losswire.Takeover) bool {
+	// A later commit is of the records that the new leader has appended.
+	return c.position() > t.EndOffset && cmp.Or(c.movedAtMs, c.committedAtMs) < t.BeforeMs
+}
+
+// position returns the first offset that the group is not known to have read.
+func (c *committedOffset) position() int64 {
+	if c.skipped != (skipped{}) {
+		return c.skipped.from
+	}
+	return c.offset
+}
+
+// corrected returns the commit that replaces a stale one.
+func (c *committedOffset) corrected(nowMs, endOffset int64) *committedOffset {
+	next, details := *c, *c.offsetDetails
+	next.offsetDetails = &details
+	// The record that has marked an offset is no commit, even if the group had members then.
+	if c.byMember && c.skipped == (skipped{}) {
+		next.offset = endOffset
+		next.leaderEpoch = noLeaderEpoch
+		return &next
+	}
+	details.skipped = skipped{from: endOffset, to: c.offset, foundMs: nowMs}
+	return &next
+}
+
+// keepSkipped passes the mark of the previous commit on to one that has not gone back for the records. A
+// client that commits leader epochs finds the end of the old log by itself (KIP-320).
+func (c *committedOffset) keepSkipped(previous *committedOffset) {
+	s := previous.skipped
+	movedOn := c.skipped == (skipped{}) && c.offset >= s.to
+	if movedOn && previous.leaderEpoch == noLeaderEpoch && c.committedAtMs-s.foundMs < skippedForMs {
+		details := *c.offsetDetails
+		details.skipped = s
+		c.offsetDetails = &details
+	}
+}
+
+func (s *offsetStore) hasStalePending(t losswire.TopicTakeovers) bool {
+	for _, pending := range s.pending {
+		for key, c := range pending {
+			isStale := func(takeover losswire.Takeover) bool {
+				return takeover.Partition == key.partition && c.isStaleAfter(takeover)
+			}
+			if key.topic == t.Name && slices.ContainsFunc(t.Takeovers, isStale) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// removeMembers makes the members of classic groups join again. They then give up their positions, which
+// they would otherwise commit over the lowered offsets.
+func (m *Machine) removeMembers(nowMs int64, ids []string) machine.Effects {
+	o := m.begin(nowMs)
+	for _, id := range ids {
+		g := m.classic(id)
+		if g == nil || len(g.members) == 0 {
+			continue
+		}
+		for _, member := range slices.Clone(g.members) {
+			g.removeMember(o, member, kerr.UnknownMemberID)
+		}
+		g.membersLeft(o, cause{event: offsetsLowered})
+	}
+	return o.effects
+}
+
+// StaleOffsets returns the offsets that CheckOffsets has marked, in order.
+func (m *Machine) StaleOffsets() (all []losswire.StaleOffset) {
+	for _, key := range slices.SortedFunc(maps.Keys(m.offsets.marked), comparePartitions) {
+		s := m.offsets.get(key.group, key.topic, key.partition).skipped
+		all = append(all, losswire.StaleOffset{Group: key.group, Topic: key.topic, Partition: key.partition, Offset: s.to, EndOffset: s.from})
+	}
+	return all
+}
+
+// hasMembers is !isEmpty, without a visit of each member.
+func hasMembers(g group) bool {
+	switch g := g.(type) {
+	case *consumerGroup:
+		return len(g.members) > 0
+	case *streamsGroup:
+		return len(g.members) > 0
+	}
+	return !isEmpty(g)
+}
+
+// skippedTag is "SLS", a tagged field of an offset's record that Kafka ignores.
+const skippedTag = 0x534c53
+
+func (s skipped) tags() (tags kmsg.Tags) {
+	if s != (skipped{}) {
+		tags.Set(skippedTag, kbin.AppendInt64(kbin.AppendInt64(kbin.AppendInt64(nil, s.from), s.to), s.foundMs))
+	}
+	return tags
+}
+
+// skippedIn ignores a malformed field.
+func skippedIn(tags *kmsg.Tags) (found skipped) {
+	tags.Each(func(tag uint32, value []byte) {
+		r := kbin.Reader{Src: value}
+		if s := (skipped{from: r.Int64(), to: r.Int64(), foundMs: r.Int64()}); tag == skippedTag && r.Ok() {
+			found = s
+		}
+	})
+	return found
+}

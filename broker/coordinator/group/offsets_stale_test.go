@@ -1,0 +1,138 @@
+package group
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/losswire"
+)
+
+// takeOver reports that partition 0 of topic a has ended at offset 10 when its leader took over, at a time.
+func (h *harness) takeOver(atMs int64, topicID [16]byte) error {
+	h.t.Helper()
+	topics := []losswire.TopicTakeovers{{Name: topicA, ID: topicID, Takeovers: []losswire.Takeover{{EndOffset: 10, BeforeMs: atMs}}}}
+	_, effects, err := h.m.CheckOffsets(h.nowMs, topics)
+	h.apply(effects)
+	return err
+}
+
+// wantPosition checks the offset that the group fetches, the one that delete on ack sees, and the marks.
+func (h *harness) wantPosition(fetched, read int64, marks int) {
+	h.t.Helper()
+	got := fmt.Sprint(h.fetch("g", topicA, 0).Offset, h.m.offsets.get("g", topicA, 0).position(), len(h.m.StaleOffsets()))
+	if want := fmt.Sprint(fetched, read, marks); got != want {
+		h.t.Fatalf("got %s, want %s", got, want)
+	}
+}
+
+func TestCheckOffsets_LowersAMembersOffset(t *testing.T) {
+	for name, test := range map[string]struct {
+		leaderEpoch int32
+		wantState   string
+	}{
+		"with a leader epoch, the member notices the loss": {4, "Stable"},
+		"without one, it must join again":                  {noLeaderEpoch, "Empty"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			members, generation := h.stable(who{client: "a"})
+			h.mustCommit(commit{w: members[0], generation: generation, offset: 20, epoch: test.leaderEpoch})
+			h.reload()
+			h.sleep(1)
+			takeoverMs := h.nowMs
+			h.mustCommit(commit{w: members[0], generation: generation, offset: 20, epoch: test.leaderEpoch}) // an automatic commit
+			h.wantErr(h.takeOver(takeoverMs, idA), nil)
+			h.wantPosition(10, 10, 0)
+			h.wantState("g", test.wantState)
+			if epoch := h.fetch("g", topicA, 0).LeaderEpoch; epoch != noLeaderEpoch {
+				t.Errorf("the lowered offset has leader epoch %d", epoch)
+			}
+		})
+	}
+}
+
+func TestCheckOffsets_NeedsEvidence(t *testing.T) {
+	for name, test := range map[string]struct {
+		offset, takeoverAfterMs int64
+		topicID                 [16]byte
+	}{
+		"the end of the log":       {10, 1, idA},
+		"a commit of new records":  {20, 0, idA},
+		"a topic of the same name": {20, 1, idB},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			members, generation := h.stable(who{client: "a"})
+			h.mustCommit(commit{w: members[0], generation: generation, offset: test.offset, epoch: noLeaderEpoch})
+			h.wantErr(h.takeOver(h.nowMs+test.takeoverAfterMs, test.topicID), nil)
+			h.wantPosition(test.offset, test.offset, 0)
+			h.wantState("g", "Stable")
+		})
+	}
+}
+
+func TestCheckOffsets_OnlyMarksAnotherOffset(t *testing.T) {
+	marked := func(t *testing.T, leaderEpoch int32) *harness {
+		h := newHarness(t)
+		h.mustCommit(commit{generation: -1, offset: 20, epoch: leaderEpoch})
+		h.wantErr(h.takeOver(h.nowMs+1, idA), nil)
+		h.reload()
+		h.wantPosition(20, 10, 1)
+		return h
+	}
+	t.Run("also once the group has members", func(t *testing.T) {
+		h := newHarness(t)
+		h.mustCommit(commit{generation: -1, offset: 20})
+		h.stable(who{client: "a"})
+		h.wantErr(h.takeOver(h.nowMs, idA), nil)
+		_, effects, _ := h.m.CheckOffsets(h.nowMs, []losswire.TopicTakeovers{{Name: topicA, Takeovers: []losswire.Takeover{{EndOffset: 5, BeforeMs: h.nowMs}}}})
+		h.apply(effects)
+		h.wantPosition(20, 5, 1)
+	})
+	t.Run("until a reset", func(t *testing.T) {
+		h := marked(t, noLeaderEpoch)
+		h.mustCommit(commit{generation: -1, offset: 19})
+		h.wantPosition(19, 19, 0)
+	})
+	t.Run("until a deletion", func(t *testing.T) {
+		h := marked(t, noLeaderEpoch)
+		h.wantCode(h.deleteGroup("g"), nil)
+		if marks := h.m.StaleOffsets(); marks != nil {
+			t.Errorf("%+v", marks)
+		}
+	})
+	t.Run("for a day if the group skips the records", func(t *testing.T) {
+		h := marked(t, noLeaderEpoch)
+		h.mustCommit(commit{generation: -1, offset: 20, epoch: noLeaderEpoch})
+		h.sleep(skippedForMs - 1)
+		h.mustCommit(commit{generation: -1, offset: 25, epoch: noLeaderEpoch})
+		h.wantPosition(25, 10, 1)
+		h.sleep(1)
+		h.mustCommit(commit{generation: -1, offset: 26, epoch: noLeaderEpoch})
+		h.wantPosition(26, 26, 0)
+	})
+	t.Run("until the next commit of a client that checks leader epochs", func(t *testing.T) {
+		h := marked(t, 4)
+		h.mustCommit(commit{generation: -1, offset: 25, epoch: 6})
+		h.wantPosition(25, 25, 0)
+	})
+}
+
+// A new transaction coordinator may commit the offset at any moment, so the leader must ask again.
+func TestCheckOffsets_WaitsForATransactionsOffset(t *testing.T) {
+	h := newHarness(t)
+	takeovers := []losswire.TopicTakeovers{{Name: topicA, Takeovers: []losswire.Takeover{{EndOffset: 10, BeforeMs: h.nowMs + 1}}}}
+	pending := func(topic string, partition int32, offset int64) error {
+		c := &committedOffset{offset: offset, committedAtMs: h.nowMs, offsetDetails: &offsetDetails{}}
+		h.m.Replay(offset, machine.Producer{ID: 9}, &offsetRecord{group: "g", topic: topic, partition: partition, offset: c})
+		_, _, err := h.m.CheckOffsets(h.nowMs, takeovers)
+		return err
+	}
+	h.wantErr(pending(topicB, 0, 20), nil)
+	h.wantErr(pending(topicA, 1, 20), nil)
+	h.wantErr(pending(topicA, 0, 10), nil)
+	h.wantErr(pending(topicA, 0, 20), kerr.UnstableOffsetCommit)
+}
