@@ -22,6 +22,7 @@ func (h *Handlers) readShareGroupState(c *Context, request *kmsg.ReadShareGroupS
 				r.Partition, r.ErrorCode, r.ErrorMessage = p.Partition, code, message
 				r.StateEpoch, r.StartOffset = s.StateEpoch, s.StartOffset
 				logrecord.PutShareLeases(&r.UnknownTags, s.Leases)
+				sharestate.PutLogEpoch(&r.UnknownTags, s.LogEpoch)
 				for _, b := range s.Batches {
 					r.StateBatches = append(r.StateBatches, kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch{
 						FirstOffset: b.First, LastOffset: b.Last, DeliveryState: b.State, DeliveryCount: b.Deliveries,

@@ -23,10 +23,11 @@ func (h *Handlers) writeShareGroupState(c *Context, request *kmsg.WriteShareGrou
 			for _, b := range p.StateBatches {
 				write.Batches = append(write.Batches, sharestate.Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Deliveries: b.DeliveryCount})
 			}
-			call.add(t.TopicID, p.Partition, write, func(_ sharestate.State, code int16, message *string) {
+			added := call.add(t.TopicID, p.Partition, write, func(_ sharestate.State, code int16, message *string) {
 				r := &results[i]
 				r.Partition, r.ErrorCode, r.ErrorMessage = p.Partition, code, message
 			})
+			added.LostFrom = sharestate.GetLostFrom(&p.UnknownTags)
 		}
 	}
 	return h.runStateCall(c, call, request, response)

@@ -24,6 +24,7 @@ func (h *Handlers) readShareGroupStateSummary(c *Context, request *kmsg.ReadShar
 				r := &results[i]
 				r.Partition, r.ErrorCode, r.ErrorMessage = p.Partition, code, message
 				r.StateEpoch, r.LeaderEpoch, r.StartOffset, r.DeliveryCompleteCount = s.StateEpoch, s.LeaderEpoch, s.StartOffset, s.Completed
+				sharestate.PutLogEpoch(&r.UnknownTags, s.LogEpoch)
 			})
 		}
 	}

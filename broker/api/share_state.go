@@ -36,10 +36,12 @@ var stateFailurePrefixes = map[sharestate.Op]string{
 // stateResult fills in one partition of the response.
 type stateResult func(s sharestate.State, code int16, message *string)
 
-func (call *stateCall) add(topic uuid.UUID, index int32, s sharestate.State, result stateResult) {
+// add returns the partition's request, which is valid until the next call.
+func (call *stateCall) add(topic uuid.UUID, index int32, s sharestate.State, result stateResult) *sharestate.Request {
 	key := sharestate.Key{Group: call.group, Topic: topic, Partition: index}
 	call.requests = append(call.requests, sharestate.Request{Op: call.op, Key: key, State: s})
 	call.results = append(call.results, result)
+	return &call.requests[len(call.requests)-1]
 }
 
 // runStateCall sends response once every partition is filled in. As in Kafka, a request without a

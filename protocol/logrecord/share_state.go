@@ -32,7 +32,13 @@ type ShareState struct {
 	CreatedMs, WrittenMs int64 // snapshots only
 	Batches              []ShareBatch
 	Leases               []ShareLease
+	// LogEpoch is a leader epoch in which the log had every record that the state names. It is nil if that
+	// is unknown, as after a reset. Apache Kafka ignores the tagged field that holds it.
+	LogEpoch *int32
 }
+
+// shareLogEpochTag is "SLE".
+const shareLogEpochTag = 0x534c45
 
 // ShareBatch is a run of offsets with the same state.
 type ShareBatch struct {
@@ -116,5 +122,11 @@ func (r ShareRecord) codeValue(c *coder) {
 		c.stateTags()
 	})
 	completed := tagged{name: "DeliveryCompleteCount", set: v.Completed != -1, code: func(c *coder) { c.int32(&v.Completed) }}
-	c.stateTags(completed, taggedLeases(&v.Leases))
+	logEpoch := tagged{tag: shareLogEpochTag, name: "LogEpoch", set: v.LogEpoch != nil, code: func(c *coder) {
+		if !c.writing {
+			v.LogEpoch = new(int32)
+		}
+		c.int32(v.LogEpoch)
+	}}
+	c.stateTags(completed, logEpoch, taggedLeases(&v.Leases))
 }

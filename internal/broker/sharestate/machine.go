@@ -4,7 +4,8 @@
 // Invariants: state changes only in Replay. A share partition's state is its latest snapshot plus
 // the updates after it, so the log below the oldest such snapshot can be pruned. Between two
 // initializations neither the start offset nor any record's state moves backwards, which makes
-// writes safe to retry and to reorder.
+// writes safe to retry and to reorder. The exception is a leader's first write after its log has lost
+// records (lost.go).
 //
 // Concurrency: the coordinator runtime serializes all calls.
 package sharestate
@@ -107,6 +108,7 @@ func updated(s State, update *State) State {
 		s.LeaderEpoch = update.LeaderEpoch
 	}
 	s.Completed = update.Completed
+	s.LogEpoch = update.LogEpoch
 	s.Batches = patch(s.Batches, normalize(update.Batches, s.StartOffset), s.StartOffset)
 	s.Leases = liveLeases(s, update.Leases)
 	return s

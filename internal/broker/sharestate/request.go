@@ -31,6 +31,9 @@ type Request struct {
 	Op  Op
 	Key Key
 	State
+	// LostFrom is set in the Write of a leader that has checked the state against its log. It is where the
+	// saved LogEpoch ends in that log, or NothingLost.
+	LostFrom *int64
 }
 
 // Do runs a request. Read and Summarize return the state.
@@ -48,9 +51,13 @@ func (m *Machine) Do(nowMs int64, r Request) (State, machine.Effects, error) {
 	case r.Op == Initialize && !e.isRepeatedBy(r.State):
 		change = snapshot(r.Key, initial(nowMs, r, e))
 	case r.Op == Read && r.LeaderEpoch != e.LeaderEpoch:
-		change = m.update(nowMs, r.Key, State{LeaderEpoch: r.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed})
+		change = m.update(nowMs, r.Key, State{LeaderEpoch: r.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed, LogEpoch: e.LogEpoch})
+	case r.Op == Write && e.isCutBy(r):
+		// One record holds the cut and the new LogEpoch, which hides the loss.
+		cut := &entry{State: Cut(e.State, *r.LostFrom)}
+		change = snapshotAfter(nowMs, r.Key, cut.State, cut.advancedBy(r))
 	case r.Op == Write:
-		change = m.update(nowMs, r.Key, e.advancedBy(r.State))
+		change = m.update(nowMs, r.Key, e.advancedBy(r))
 	case r.Op == Delete && e != nil:
 		change = snapshot(r.Key, nil)
 	default:
@@ -78,13 +85,13 @@ func (m *Machine) check(r Request, e *entry) error {
 		return kerr.FencedStateEpoch
 	case !m.exists(r.Key):
 		return kerr.UnknownTopicOrPartition
-	case r.Op == Write && e.overflows(r.State):
+	case r.Op == Write && e.overflows(r):
 		return kafkaerr.New(kerr.InvalidRequest, fmt.Sprintf("The share partition would have more than %d state batches.", maxBatches))
 	}
 	return nil
 }
 
-func (e *entry) overflows(write State) bool {
+func (e *entry) overflows(write Request) bool {
 	if 2*(len(e.Batches)+len(write.Batches)) <= maxBatches { // n batches merge into fewer than 2n
 		return false
 	}
@@ -110,7 +117,7 @@ func initial(nowMs int64, r Request, previous *entry) *State {
 }
 
 // advancedBy returns the update for a write, which may be older than the entry.
-func (e *entry) advancedBy(write State) State {
+func (e *entry) advancedBy(write Request) State {
 	u := State{LeaderEpoch: e.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed}
 	if cmp.Or(cmp.Compare(write.StartOffset, e.StartOffset), cmp.Compare(write.Completed, e.Completed)) > 0 {
 		u.StartOffset = write.StartOffset
@@ -118,6 +125,9 @@ func (e *entry) advancedBy(write State) State {
 	}
 	u.Batches = normalize(write.Batches, u.StartOffset)
 	u.Leases = write.Leases
+	if write.LostFrom != nil {
+		u.LogEpoch = new(write.LeaderEpoch)
+	}
 	return u
 }
 
@@ -128,7 +138,12 @@ func (m *Machine) update(nowMs int64, key Key, u State) machine.Record {
 		u.SnapshotEpoch = e.SnapshotEpoch
 		return logrecord.ShareRecord{Type: logrecord.KeyShareUpdate, Key: key, Value: &u}
 	}
-	s := updated(e.State, &u)
+	return snapshotAfter(nowMs, key, e.State, u)
+}
+
+// snapshotAfter returns the snapshot of a state with an update.
+func snapshotAfter(nowMs int64, key Key, before, u State) machine.Record {
+	s := updated(before, &u)
 	s.SnapshotEpoch++
 	s.CreatedMs = nowMs
 	s.WrittenMs = nowMs

@@ -39,6 +39,7 @@ func encode(r sharestate.Request) kmsg.Request {
 			StartOffset: r.StartOffset, DeliveryCompleteCount: r.Completed,
 		}
 		logrecord.PutShareLeases(&p.UnknownTags, r.Leases)
+		sharestate.PutLostFrom(&p.UnknownTags, r.LostFrom)
 		for _, b := range r.Batches {
 			p.StateBatches = append(p.StateBatches, kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch{
 				FirstOffset: b.First, LastOffset: b.Last, DeliveryState: b.State, DeliveryCount: b.Deliveries,
@@ -78,6 +79,7 @@ func decode(response kmsg.Response) (s sharestate.State, err error) {
 		for _, p := range only(r.Topics).Partitions {
 			err = kafkaerr.FromResponse(p.ErrorCode, p.ErrorMessage)
 			s = sharestate.State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset, Leases: logrecord.GetShareLeases(&p.UnknownTags)}
+			s.LogEpoch = sharestate.GetLogEpoch(&p.UnknownTags)
 			for _, b := range p.StateBatches {
 				s.Batches = append(s.Batches, sharestate.Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Deliveries: b.DeliveryCount})
 			}
@@ -86,6 +88,7 @@ func decode(response kmsg.Response) (s sharestate.State, err error) {
 		for _, p := range only(r.Topics).Partitions {
 			err = kafkaerr.FromResponse(p.ErrorCode, p.ErrorMessage)
 			s = sharestate.State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount}
+			s.LogEpoch = sharestate.GetLogEpoch(&p.UnknownTags)
 		}
 	}
 	return s, err
