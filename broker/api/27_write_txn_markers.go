@@ -9,6 +9,7 @@ import (
 
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/txnflow"
+	"sluice/internal/contract/losswire"
 )
 
 // WriteTxnMarkers, versions 1 to 2.
@@ -61,7 +62,8 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 					all.done()
 					continue
 				}
-				h.markers.Write(marker, t.Topic, p, func(err error) {
+				h.markers.Write(marker, t.Topic, p, func(at *losswire.Marker, err error) {
+					txnflow.PutPosition(&result.UnknownTags, at)
 					result.ErrorCode = c.code(err)
 					all.done()
 				})

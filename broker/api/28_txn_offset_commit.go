@@ -87,7 +87,7 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 		return Respond(response)
 	}
 	reply, complete := c.Pending()
-	h.commitInTransaction(c.Version, &known, func(committed *kmsg.TxnOffsetCommitResponse, err error) {
+	h.commitInTransaction(c.Version, &known, true, func(committed *kmsg.TxnOffsetCommitResponse, err error) {
 		if c.Version < firstOffsetsLoading && errors.Is(err, kerr.CoordinatorLoadInProgress) {
 			err = kerr.CoordinatorNotAvailable
 		}
@@ -107,8 +107,8 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 }
 
 // commitInTransaction adds the group to the transaction, or verifies it, and then stores the
-// offsets.
-func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCommitRequest, done func(*kmsg.TxnOffsetCommitResponse, error)) {
+// offsets. mayWait is false once the request has waited for a check of its producer.
+func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCommitRequest, mayWait bool, done func(*kmsg.TxnOffsetCommitResponse, error)) {
 	if request.Group == "" {
 		done(nil, kerr.InvalidGroupID)
 		return
@@ -123,6 +123,10 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 	open, asOf, in, err := replica.OpenTransaction(producer.ID, producer.Epoch, record.NoSequence)
 	if err != nil {
 		done(nil, machine.OperationError(backend.KafkaError(err)))
+		return
+	}
+	if mayWait && h.isUnchecked(group.Topic, index, producer.ID) {
+		h.checks.Await(func() { h.commitInTransaction(version, request, false, done) })
 		return
 	}
 	v := h.txns.Verification(transactionVersionOf(version, firstOffsetsV2), record.NoOffset)

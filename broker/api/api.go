@@ -163,7 +163,8 @@ type Handlers struct {
 	topicLists         topicLists
 	responseBytes      [privateKeySlot + 1]atomic.Int32 // last response size per key, to size the next buffer
 	txns               *txnflow.Router
-	markers            *txnflow.MarkerWriter
+	markers            txnflow.CheckedWriter
+	checks             backend.ProducerChecks // nil unless Replicas implements it
 	queues             txnflow.ProducerQueues
 	refused            refusedBatches
 	conditionalAppends conditionalAppends
@@ -206,7 +207,9 @@ func (h *Handlers) initTransactions() {
 			NodeID: h.NodeID, Image: image, Channel: backend.ChannelFunc(h.channel), Log: h.Log,
 		}
 	}
-	h.markers = &txnflow.MarkerWriter{
+	h.checks, _ = h.Replicas.(backend.ProducerChecks)
+	h.markers.Checks = h.checks
+	h.markers.MarkerWriter = &txnflow.MarkerWriter{
 		NodeID: h.NodeID, Replicas: h.Replicas, Groups: h.Groups, Transactions: h.Transactions,
 		Waiting: h.Waiting, Image: image, NowMs: h.NowMs, Log: h.Log,
 	}

@@ -75,13 +75,52 @@ func (p *produceCall) chargeCopy(b record.Batch) error {
 // connection's other requests.
 func (p *produceCall) transactional() Reply {
 	h := p.handlers
-	producer := batchProducer(p.held[0].batch)
-	version := transactionVersionOf(p.context.Version, firstProduceV2)
-	var joining txnflow.Participants
-	blocks := false
+	id := p.held[0].batch.ProducerID()
+	joining := p.findUnverified()
+	blocks, unchecked := false, false
 	for i := range p.held {
 		w := &p.held[i]
-		w.verification = h.txns.Verification(version, record.NoOffset)
+		blocks = blocks || w.replica.FlushesFirst()
+		unchecked = unchecked || w.txnErr == nil && h.isUnchecked(w.topic, w.answer.Partition, id)
+	}
+	if unchecked {
+		slot := h.queues.Reserve(id, blocks)
+		h.checks.Await(func() { p.joinAndWrite(p.findUnverified(), slot) })
+		return pendingReply
+	}
+	// A batch that needs no verification still waits behind those that do, or it would overtake them
+	// and be out of sequence.
+	if len(joining) > 0 || h.queues.Busy(id) {
+		p.joinAndWrite(joining, h.queues.Reserve(id, blocks))
+		return pendingReply
+	}
+	p.writeHeld()
+	if p.waits() {
+		return p.park()
+	}
+	return p.reply()
+}
+
+// isUnchecked reports whether a transactional write must wait for h.checks. After a loss, it could
+// otherwise continue a transaction that has ended, or pass for the retry of another producer's batch.
+func (h *Handlers) isUnchecked(topic string, index int32, id record.ProducerID) bool {
+	return h.checks != nil && h.checks.Unchecked(topic, index, id)
+}
+
+func (p *produceCall) transactionVersion() int16 {
+	return transactionVersionOf(p.context.Version, firstProduceV2)
+}
+
+// findUnverified returns the partitions about which the coordinator must be asked.
+func (p *produceCall) findUnverified() (joining txnflow.Participants) {
+	version := p.transactionVersion()
+	for i := range p.held {
+		w := &p.held[i]
+		if w.txnErr != nil {
+			continue // from before a check, which has not covered this partition
+		}
+		w.joining = nil
+		w.verification = p.handlers.txns.Verification(version, record.NoOffset)
 		if owntopic.IsCoordinated(w.topic) {
 			w.err = cmp.Or(w.err, error(kerr.InvalidTopicException))
 			if version >= record.TransactionsV2 {
@@ -100,18 +139,13 @@ func (p *produceCall) transactional() Reply {
 			w.joining = &txnflow.Participant{Topic: w.topic, Partition: w.answer.Partition}
 			joining = append(joining, w.joining)
 		}
-		blocks = blocks || w.replica.FlushesFirst()
 	}
-	// A batch that needs no verification still waits behind those that do, or it would overtake them
-	// and be out of sequence.
-	if len(joining) == 0 && !h.queues.Busy(producer.ID) {
-		p.writeHeld()
-		if p.waits() {
-			return p.park()
-		}
-		return p.reply()
-	}
-	slot := h.queues.Reserve(producer.ID, blocks)
+	return joining
+}
+
+// joinAndWrite asks the coordinator about the partitions, if any, and then writes in the slot's turn.
+func (p *produceCall) joinAndWrite(joining txnflow.Participants, slot *txnflow.Slot) {
+	h := p.handlers
 	joined := func(err error) {
 		h.queues.Run(slot, func() {
 			p.applyVerification(err)
@@ -122,10 +156,9 @@ func (p *produceCall) transactional() Reply {
 	}
 	if len(joining) == 0 {
 		joined(nil) // it waits for earlier writes only
-	} else {
-		h.txns.JoinWithRetry(*p.request.TransactionID, producer, joining, version, joined)
+		return
 	}
-	return pendingReply
+	h.txns.JoinWithRetry(*p.request.TransactionID, batchProducer(p.held[0].batch), joining, p.transactionVersion(), joined)
 }
 
 // applyVerification applies the coordinator's results to the held batches. err applies to all that

@@ -57,6 +57,15 @@ var forUsers = []string{
 	"storage/segment.(*module.storage/segment.Segment).NoteNoEmptyRuns: added",
 	// A program that brings back a tiered log's deleted records needs it, or it also brings back replaced ones.
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
+	// A program that hosts the coordinators needs these, or new work goes wrong after its logs lose records.
+	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).CheckOffsets: added",
+	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).StaleOffsets: added",
+	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).CheckProducers: added",
+	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).MarkersLocated: added",
+	"internal/broker/sharestate.Request.LostFrom: added",
+	// A stored field, which a program that reads __share_group_state needs. The request embeds it.
+	"protocol/logrecord.ShareState.LogEpoch: added",
+	"internal/broker/sharestate.Request.LogEpoch: added",
 }
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.

@@ -21,6 +21,16 @@ type Replicas interface {
 	SaveLogStartOffsets()
 }
 
+// ProducerChecks is implemented by Replicas whose leaders compare their producers with the transaction
+// coordinators; see package afterloss.
+type ProducerChecks interface {
+	// Unchecked reports whether a partition's state of a producer awaits that comparison.
+	Unchecked(topic string, index int32, id record.ProducerID) bool
+	// Await calls f on another goroutine after the next attempt, whether or not that succeeds. The
+	// attempt covers the replicas that lead at the call.
+	Await(f func())
+}
+
 // DirectoryMover serves AlterReplicaLogDirs.
 type DirectoryMover interface {
 	// MoveReplica starts moving a replica to the log directory at path.

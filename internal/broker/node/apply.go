@@ -32,6 +32,8 @@ func (n *Node) apply(d *metadata.Delta) {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
 	}
 	n.countReplicasLocked(d)
+	n.producerChecks.Apply(d)
+	n.offsetChecks.Apply(d)
 	n.replicas.Apply(d)
 	for _, a := range n.addons {
 		if a.Apply != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	cryptorand "crypto/rand"
+	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"sluice/internal/base/clock"
 	"sluice/internal/base/memory"
 	"sluice/internal/base/wake"
+	"sluice/internal/broker/afterloss"
 	"sluice/internal/broker/autocreate"
 	"sluice/internal/broker/node/advertise"
 	"sluice/internal/broker/node/coordhost"
@@ -36,26 +38,28 @@ import (
 
 // role is the part of a node that serves clients and holds partitions.
 type role struct {
-	clients      listenerGroup
-	registration *lifecycle.Broker
-	replicas     *replica.Set
-	fetchers     *fetcher.Set
-	scrubber     *replica.Scrubber
-	groups       *coordhost.Groups
-	transactions *coordhost.Transactions
-	shareStates  *coordhost.ShareStates
-	shares       *share.Leader
-	shareOffsets *shareadmin.Offsets
-	state        *topiclog.Table // of the services
-	stateChanged wake.Signal     // notified when this broker, as its leader, has updated state
-	refusals     *refusal.Log
-	inspected    *inspect.Node
-	producerIDs  *txnflow.ProducerIDs
-	deleted      autocreate.DeletedTopics
-	replication  autocreate.ReplicationCheck
-	waiting      *delayed.Purgatory
-	telemetry    *telemetry.Service
-	forwarder    *telemetry.Forwarder // nil without a collector
+	clients        listenerGroup
+	registration   *lifecycle.Broker
+	replicas       *replica.Set
+	fetchers       *fetcher.Set
+	scrubber       *replica.Scrubber
+	groups         *coordhost.Groups
+	transactions   *coordhost.Transactions
+	shareStates    *coordhost.ShareStates
+	shares         *share.Leader
+	shareOffsets   *shareadmin.Offsets
+	state          *topiclog.Table // of the services
+	stateChanged   wake.Signal     // notified when this broker, as its leader, has updated state
+	refusals       *refusal.Log
+	inspected      *inspect.Node
+	producerIDs    *txnflow.ProducerIDs
+	deleted        autocreate.DeletedTopics
+	replication    autocreate.ReplicationCheck
+	waiting        *delayed.Purgatory
+	producerChecks *afterloss.Transactions
+	offsetChecks   *afterloss.Offsets
+	telemetry      *telemetry.Service
+	forwarder      *telemetry.Forwarder // nil without a collector
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -179,7 +183,8 @@ func (n *Node) openCoordinators() {
 		NodeID: n.nodeID(), Peers: n.newPeers("transaction-markers"), Replicas: replicaTable{n.replicas},
 		Groups: n.groups, Waiting: n.waiting, Image: node.Image, NowMs: n.clock.NowMs, Log: n.log,
 	}
-	n.transactions = coordhost.NewTransactions(node, markers, n.producerIDs)
+	n.openLossChecks(markers)
+	n.transactions = coordhost.NewTransactions(node, txnflow.CheckedWriter{MarkerWriter: markers, Checks: n.producerChecks}, n.producerIDs)
 	n.openShares(node)
 	n.closers = append(n.closers, n.closeCoordinators)
 }
@@ -237,7 +242,7 @@ func (n *Node) serveClients() error {
 	deps.Fetching = n.options.Test.Fetching
 	deps.TopicPeers = n.newPeers("topic-propagation")
 	deps.Peers = n.newPeers("transaction-partitions")
-	deps.Replicas = replicaTable{n.replicas}
+	deps.Replicas = checkedReplicas{replicaTable{n.replicas}, n.producerChecks}
 	deps.Waiting = n.waiting
 	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
 	deps.Sessions.UseMemory(n.memory.Pool(memory.FetchSessions))
@@ -255,6 +260,7 @@ func (n *Node) serveClients() error {
 	deps.SchemaValidator = n.schemaValidator()
 	deps.AppendedAt = n.appendedAt
 	deps.Calls[noderpc.Unread] = n.inspected.UnreadHandler()
+	maps.Copy(deps.Calls, afterloss.Server{Groups: n.groups, Transactions: n.transactions, AwaitMetadata: n.AwaitMetadata, Log: n.log}.Calls())
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

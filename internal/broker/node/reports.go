@@ -32,6 +32,7 @@ func (n *Node) reportTable() report.Table {
 			report.OfScrubber.From(n.reportScrubber),
 			report.OfQueueFailures.From(func() queuewire.Failures { return n.shares.QueueFailures() }),
 			report.OfOversizeOperations.From(n.reportOversizeOperations),
+			report.OfStaleOffsets.From(n.reportStaleOffsets),
 			report.OfMemory.From(n.reportMemory),
 			report.OfStrays.From(n.reportStrays),
 			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),

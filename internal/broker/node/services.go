@@ -42,8 +42,11 @@ func (n *Node) nodeServices() []serviceRow {
 func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 	system := clock.System()
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
+	sweeper.Unchecked = n.offsetChecks.Unchecked
 	sweeper.Lull = n.newLull()
 	return []serviceRow{
+		{true, service.Service{Name: "transaction-checks", Clock: system, Step: n.producerChecks.Step, End: n.producerChecks.End}},
+		{true, service.Service{Name: "offset-checks", Clock: system, Step: n.offsetChecks.Step}},
 		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},
 		// The scrubber's rate limit protects a real disk.
 		{true, service.Service{Name: "scrubber", Clock: system, Step: n.scrub, End: n.scrubber.SaveCursor}},

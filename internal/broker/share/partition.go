@@ -65,6 +65,7 @@ type sharePartition struct {
 	// What the coordinator held after the last load or save. Only the sync goroutine uses them.
 	stateEpoch int32
 	savedStart int64
+	lostFrom   int64 // LostFrom of the last load
 
 	// Counts of records since it was opened.
 	deadLetters, lockTimeouts, lost atomic.Int64
@@ -79,6 +80,8 @@ type sharePartition struct {
 	// An administrator can reset an empty group's offsets without telling the leader. reload and
 	// Leader.recheck set it, and load clears it.
 	stale bool
+	// needsLogEpoch starts a save without a change. load sets it by lacksLogEpoch, and save clears it.
+	needsLogEpoch bool
 	// reloads counts the calls of reload. A load leaves stale set if the count has changed since it
 	// began, because it may have read the state before the reset. recheck does not count, so that
 	// frequent inspections cannot keep the partition stale; a reset that it misses is found by the

@@ -25,7 +25,7 @@ func (p *sharePartition) scheduleSyncLocked() {
 	}
 	switch {
 	case p.syncing:
-	case unsaved:
+	case unsaved, p.window != nil && p.needsLogEpoch:
 		p.spawnLocked(&p.syncing, func() { p.handleSyncError(p.save()) })
 	case p.stale:
 		reloads := p.reloads
@@ -58,7 +58,7 @@ func (p *sharePartition) handleSyncError(err error) {
 
 // save writes all changes so far in one request.
 func (p *sharePartition) save() error {
-	write := sharestate.Request{Op: sharestate.Write, Key: p.key}
+	write := sharestate.Request{Op: sharestate.Write, Key: p.key, LostFrom: new(p.lostFrom)}
 	var revision delivery.Revision
 	var lost int64
 	loaded := p.update(func(w *delivery.Window) {
@@ -78,6 +78,7 @@ func (p *sharePartition) save() error {
 	p.savedStart = write.StartOffset
 	p.update(func(w *delivery.Window) {
 		w.Saved(revision)
+		p.needsLogEpoch = false
 		p.unsavedLost -= lost
 		p.reportLost(lost, write.StartOffset)
 		p.leasesSavedLocked(revision)
@@ -89,24 +90,37 @@ func (p *sharePartition) save() error {
 	return nil
 }
 
-// load reads the saved state, which also fences earlier leaders. It keeps a window that matches, and
-// with it the locks.
+// load builds the window of the saved state. It keeps one that matches, and with it the locks.
 func (p *sharePartition) load(reloads int) error {
-	l := p.leader
-	saved, err := l.State.Do(p.ctx, sharestate.Request{Op: sharestate.Read, Key: p.key, State: sharestate.State{LeaderEpoch: int32(p.leaderEpoch)}})
+	saved, err := p.readState()
 	if err != nil {
 		return err
+	}
+	p.lostFrom, err = LostFrom(p.replica, p.leaderEpoch, saved)
+	if err != nil {
+		return err
+	}
+	// The coordinator cuts its state only with the next save. Until then, a restore can bring the
+	// records back without a repeated delivery.
+	isCut := sharestate.Reaches(saved, p.lostFrom)
+	if isCut {
+		saved = sharestate.Cut(saved, p.lostFrom)
 	}
 	w, err := p.restore(saved)
 	if err != nil {
 		return err
 	}
+	needsLogEpoch := p.lacksLogEpoch(saved)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	matches := p.window != nil && saved.StateEpoch == p.stateEpoch && saved.StartOffset == p.savedStart
 	if !matches && p.ctx.Err() == nil {
 		p.settleLocked(math.MaxUint64, kerr.InvalidRecordState) // their revisions are the old window's
+		if isCut {
+			p.logger().Warn("the log has lost records that the group has received; it goes on with those that replace them", zap.Int64("lost_from_offset", p.lostFrom))
+		}
 		p.window = w
+		p.needsLogEpoch = needsLogEpoch
 		p.unsavedLost = 0
 		p.stateEpoch = saved.StateEpoch
 		p.savedStart = saved.StartOffset

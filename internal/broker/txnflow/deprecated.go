@@ -3,7 +3,9 @@ package txnflow
 // Programs can reach these methods through api.Handlers. The broker does not use them.
 
 import (
+	"sluice/broker/coordinator/txn"
 	"sluice/internal/contract/idepoch"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
@@ -42,4 +44,11 @@ func (p *ProducerIDs) IsNew(id record.ProducerID) bool {
 		return false
 	}
 	return block{m.newFrom, allocated}.has(id) || m.spared[0].has(id) || m.spared[1].has(id)
+}
+
+// CarryOut is CheckedWriter.CarryOut without checks and positions.
+//
+// Deprecated: a leader cannot repeat such a marker if its log loses it.
+func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions)) {
+	CheckedWriter{MarkerWriter: w}.CarryOut(m, coordinatorEpoch, func(retry txn.Partitions, _ []losswire.Marker) { done(retry) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
@@ -85,7 +86,7 @@ func (r *Router) joinRemote(coordinator metadata.BrokerID, transactionalID strin
 		return kerr.ErrorForCode(response.ErrorCode)
 	}
 	// A partition that the response omits must not pass as verified: it may never get a marker.
-	setResult := partitions.expectResults(kerr.CoordinatorNotAvailable)
+	waiting := partitions.expectResults(kerr.CoordinatorNotAvailable)
 	for _, t := range response.Transactions {
 		for _, topic := range t.Topics {
 			for _, partition := range topic.Partitions {
@@ -93,7 +94,9 @@ func (r *Router) joinRemote(coordinator metadata.BrokerID, transactionalID strin
 				if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.OperationNotAttempted) {
 					err = kerr.CoordinatorNotAvailable // the partitions exist, so the coordinator's metadata is stale
 				}
-				setResult(topic.Topic, partition.Partition, err)
+				if p := waiting[topicpartition.Of(topic.Topic, partition.Partition)]; p != nil {
+					p.Err = err
+				}
 			}
 		}
 	}

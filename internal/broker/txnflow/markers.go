@@ -17,7 +17,9 @@ import (
 	"sluice/broker/delayed"
 	"sluice/internal/broker/backend"
 	"sluice/internal/contract/commitkey"
+	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -52,8 +54,8 @@ type Marker struct {
 }
 
 // CarryOut writes the markers of a transaction that this node's coordinator has prepared. done
-// receives the partitions to retry, possibly before CarryOut returns.
-func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions)) {
+// receives the partitions to retry and the positions of the markers, possibly before CarryOut returns.
+func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions, located []losswire.Marker)) {
 	marker := &Marker{Producer: m.Producer, CoordinatorEpoch: int32(coordinatorEpoch), Commit: m.Commit, TransactionVersion: m.TransactionVersion}
 	var all Participants
 	blocks := false
@@ -64,7 +66,7 @@ func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 		blocks = blocks || w.blocksOnDisk(t)
 	}
 	if len(all) == 0 {
-		done(nil)
+		done(nil, nil)
 		return
 	}
 	var finished atomic.Int64
@@ -72,7 +74,7 @@ func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 		total := finished.Add(int64(n))
 		// A write in progress has no error yet, so an earlier report would count it as a success.
 		if total == int64(len(all)) {
-			done(w.toRetry(m, all))
+			done(w.toRetry(m, all), all.markers())
 		}
 	}
 	local, remote := w.byLeader(all)
@@ -84,7 +86,8 @@ func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 	}
 	write := func() {
 		for _, p := range local {
-			w.Write(marker, p.Topic, p.Partition, func(err error) {
+			w.Write(marker, p.Topic, p.Partition, func(at *losswire.Marker, err error) {
+				p.marker = at
 				p.Err = err
 				finish(1)
 			})
@@ -128,14 +131,17 @@ func (w *MarkerWriter) writeRemote(leader metadata.BrokerID, m *Marker, partitio
 	}
 	request := kmsg.NewPtrWriteTxnMarkersRequest()
 	request.Markers = append(request.Markers, one)
-	setResult := partitions.expectResults(kerr.NotLeaderForPartition)
+	waiting := partitions.expectResults(kerr.NotLeaderForPartition)
 	response, ok := requestPeer[*kmsg.WriteTxnMarkersResponse](w.Peers, leader, request)
 	if !ok || len(response.Markers) == 0 {
 		return
 	}
 	for _, t := range response.Markers[0].Topics {
 		for _, p := range t.Partitions {
-			setResult(t.Topic, p.Partition, kerr.ErrorForCode(p.ErrorCode))
+			if participant := waiting[topicpartition.Of(t.Topic, p.Partition)]; participant != nil {
+				participant.marker = getPosition(&p.UnknownTags, p.Partition)
+				participant.Err = kerr.ErrorForCode(p.ErrorCode)
+			}
 		}
 	}
 }
@@ -192,6 +198,10 @@ func (w *MarkerWriter) Write(m *Marker, topic string, index int32, done func(err
 		done(backend.KafkaError(err))
 		return
 	}
+	w.append(m, replica, topic, index, done)
+}
+
+func (w *MarkerWriter) append(m *Marker, replica backend.Replica, topic string, index int32, done func(error)) {
 	// Only a coordinator may append to its own topic.
 	var coordinated func(partition int32, e coordinator.EndTransaction, done func(error))
 	switch {
@@ -217,6 +227,7 @@ func (w *MarkerWriter) Write(m *Marker, topic string, index int32, done func(err
 	}
 	nowMs := w.NowMs()
 	if m.batch == nil {
+		var err error
 		m.batch, err = record.EndTxnBatch(m.Producer.ID, m.Producer.Epoch,
 			record.EndTxnMarker{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}, nowMs)
 		if err != nil {

@@ -2,7 +2,9 @@ package txnflow
 
 import (
 	"context"
+	"errors"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -10,9 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/delayed"
 	"sluice/internal/broker/backend"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -61,6 +65,7 @@ type localLeader struct {
 	backend.Replica
 	commits   bool
 	commitErr error
+	leadErr   error
 }
 
 func (localLeader) Serial() uint64     { return 1 }
@@ -68,6 +73,16 @@ func (localLeader) FlushesFirst() bool { return false }
 
 func (localLeader) AppendMarker(record.Batch, partition.AppendQuery, int16, int64) (partition.AppendResult, error) {
 	return partition.AppendResult{LastOffset: 7, HighWatermark: 7}, nil
+}
+
+func (localLeader) TopicID() uuid.UUID { return uuid.UUID{0: 1} }
+
+func (localLeader) OpenTransaction(id record.ProducerID, _ record.ProducerEpoch, _ int32) (bool, int64, record.LeaderEpoch, error) {
+	return id == 0, 7, 3, nil
+}
+
+func (l localLeader) EndOffsetForEpoch(_, _ record.LeaderEpoch) (partition.EpochEnd, error) {
+	return partition.EpochEnd{}, l.leadErr
 }
 
 func (l localLeader) Committed(partition.AppendResult) (bool, error) { return l.commits, l.commitErr }
@@ -120,6 +135,79 @@ func TestCarryOut_RetriesEveryMarkerThatIsStillNeeded(t *testing.T) {
 			w.CarryOut(txn.Markers{Partitions: partitions}, 0, func(retry txn.Partitions) { reports <- retry })
 			if retry := <-reports; retry.Contains("t", test.partition) != test.wantRetry || retry.Contains("deleted", 0) {
 				t.Errorf("%s: retries %+v", name, retry)
+			}
+		})
+	}
+}
+
+func TestCarryOut_LocatesTheMarkersThatEndATransactionOfVersion1(t *testing.T) {
+	local := losswire.Marker{Topic: uuid.UUID{0: 1}, LeaderEpoch: 3, Offset: 7}
+	remote := losswire.Marker{Topic: uuid.UUID{0: 1}, Partition: 1, LeaderEpoch: 4, Offset: 9}
+	for name, test := range map[string]struct {
+		markers    txn.Markers
+		remoteCode int16
+		want       []losswire.Marker
+	}{
+		"both":                    {want: []losswire.Marker{local, remote}},
+		"a failed write":          {remoteCode: kerr.RequestTimedOut.Code, want: []losswire.Marker{local}},
+		"version 2":               {markers: txn.Markers{TransactionVersion: 2}, want: []losswire.Marker{remote}},
+		"no transaction was open": {markers: txn.Markers{Producer: machine.Producer{ID: 1}}, want: []losswire.Marker{remote}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			result := kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: 1, ErrorCode: test.remoteCode}
+			PutPosition(&result.UnknownTags, &remote)
+			response := &kmsg.WriteTxnMarkersResponse{Markers: []kmsg.WriteTxnMarkersResponseMarker{{
+				Topics: []kmsg.WriteTxnMarkersResponseMarkerTopic{{Topic: "t", Partitions: []kmsg.WriteTxnMarkersResponseMarkerTopicPartition{result}}},
+			}}}
+			w := &MarkerWriter{
+				NodeID: thisBroker, Peers: &peer{response: response}, Replicas: localReplicas{leader: localLeader{commits: true}},
+				Waiting: delayed.New(), Image: imageWith(t, "t", thisBroker, otherBroker), NowMs: func() int64 { return 0 }, Log: zap.NewNop(),
+			}
+			defer w.Waiting.Close()
+			test.markers.Partitions = txn.Partitions{{Topic: "t", Partitions: []int32{0, 1}}}
+			reports := make(chan []losswire.Marker, 1)
+			CheckedWriter{MarkerWriter: w}.CarryOut(test.markers, 0, func(_ txn.Partitions, located []losswire.Marker) { reports <- located })
+			if got := <-reports; !slices.Equal(got, test.want) {
+				t.Errorf("got %+v, want %+v", got, test.want)
+			}
+		})
+	}
+}
+
+// dueCheck is a check of producers that has yet to run.
+type dueCheck struct{ waiting []func() }
+
+func (*dueCheck) Unchecked(string, int32, record.ProducerID) bool { return true }
+func (c *dueCheck) Await(f func())                                { c.waiting = append(c.waiting, f) }
+
+func TestWrite_OnlyACommitWaitsForTheCheck(t *testing.T) {
+	for name, test := range map[string]struct {
+		commit  bool
+		leadErr error
+		waits   int
+		want    error
+	}{
+		"a commit":                     {commit: true, waits: 1},
+		"an abort":                     {},
+		"a replica that does not lead": {commit: true, leadErr: &partition.NotLeader{}, want: kerr.NotLeaderForPartition},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check := new(dueCheck)
+			w := &MarkerWriter{
+				Replicas: localReplicas{leader: localLeader{commits: true, leadErr: test.leadErr}},
+				Waiting:  delayed.New(), NowMs: func() int64 { return 0 },
+			}
+			defer w.Waiting.Close()
+			results := make(chan error, 1)
+			CheckedWriter{w, check}.Write(&Marker{Commit: test.commit}, "t", 0, func(_ *losswire.Marker, err error) { results <- err })
+			if len(check.waiting) != test.waits || test.waits > 0 && len(results) > 0 {
+				t.Fatalf("%d writes wait, and %d are done", len(check.waiting), len(results))
+			}
+			for _, f := range check.waiting {
+				f()
+			}
+			if err := <-results; !errors.Is(err, test.want) {
+				t.Errorf("got %v, want %v", err, test.want)
 			}
 		})
 	}

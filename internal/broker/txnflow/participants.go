@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/topicpartition"
 )
 
@@ -12,6 +13,8 @@ type Participant struct {
 	Topic     string
 	Partition int32
 	Err       error
+
+	marker *losswire.Marker // of a write of markers; may be nil
 }
 
 // Participants is a list in which the partitions of a topic are adjacent.
@@ -37,17 +40,23 @@ func (all Participants) takeError() (first error) {
 	return first
 }
 
-// expectResults fails every participant with err and returns a function that records the actual
-// result of one. A partition that a response omits therefore keeps err.
-func (all Participants) expectResults(err error) (setResult func(topic string, partition int32, err error)) {
+// markers returns the known positions of the markers that were written.
+func (all Participants) markers() (located []losswire.Marker) {
+	for _, p := range all {
+		if p.Err == nil && p.marker != nil {
+			located = append(located, *p.marker)
+		}
+	}
+	return located
+}
+
+// expectResults fails every participant with err, and indexes them for the actual results. A partition
+// that a response omits therefore keeps err.
+func (all Participants) expectResults(err error) map[topicpartition.Name]*Participant {
 	waiting := make(map[topicpartition.Name]*Participant, len(all))
 	for _, p := range all {
 		p.Err = err
 		waiting[topicpartition.Of(p.Topic, p.Partition)] = p
 	}
-	return func(topic string, partition int32, err error) {
-		if p := waiting[topicpartition.Of(topic, partition)]; p != nil {
-			p.Err = err
-		}
-	}
+	return waiting
 }

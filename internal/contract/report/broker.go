@@ -20,6 +20,7 @@ var (
 	OfOversizeOperations = JSON[[]OversizeOperation]("sluice.coordinator.oversize.operations")
 	OfMemory             = JSON[Memory]("sluice.memory.report")
 	OfStrays             = JSON[Strays]("sluice.stray.partitions")
+	OfStaleOffsets       = LongJSON[StaleOffsets]("sluice.stale.offsets")
 	// OfUnderMinISR has the partitions that a broker leads, and in which it refuses acks=all.
 	OfUnderMinISR = JSON[Partitions]("sluice.under.min.isr.partitions")
 

@@ -79,6 +79,7 @@ func checks() []check {
 		{run: checkDrains},
 		{configs: status.OfMirrors.Names(), run: checkMirrors},
 		{configs: report.OfOversizeOperations.Names(), run: checkCoordinators},
+		{configs: report.OfStaleOffsets.Names(), run: checkStaleOffsets},
 		{configs: node, run: checkProducers},
 		{configs: node, run: checkSkippedConfigs},
 		{configs: services, run: checkServices},

@@ -9,6 +9,7 @@ import (
 	"sluice/internal/base/assert"
 	"sluice/internal/broker/node/feature"
 	"sluice/internal/broker/txnflow"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -18,13 +19,13 @@ import (
 type Transactions struct {
 	*coordinator.Runtime[*txn.Machine]
 	leadership  *leadership
-	markers     *txnflow.MarkerWriter
+	markers     txnflow.CheckedWriter
 	producerIDs *txnflow.ProducerIDs
 	log         *zap.Logger
 }
 
 // NewTransactions returns a transaction coordinator with no partitions loaded.
-func NewTransactions(n Node, markers *txnflow.MarkerWriter, producerIDs *txnflow.ProducerIDs) *Transactions {
+func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow.ProducerIDs) *Transactions {
 	t := &Transactions{markers: markers, producerIDs: producerIDs, log: n.Log}
 	machineConfig := func() *txn.Config {
 		b := n.Settings.Broker()
@@ -59,8 +60,9 @@ func (t *Transactions) Apply(d *metadata.Delta) { t.leadership.apply(d) }
 func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, request any) {
 	switch request := request.(type) {
 	case txn.Markers:
-		t.markers.CarryOut(request, epoch, func(retry txn.Partitions) {
+		t.markers.CarryOut(request, epoch, func(retry txn.Partitions, located []losswire.Marker) {
 			t.Report(partition, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+				m.MarkersLocated(request.TransactionalID, request.Attempt, located)
 				return m.MarkersWritten(nowMs, request.TransactionalID, request.Attempt, retry), nil
 			}, t.logFailure("failed to complete transaction; retrying", request.TransactionalID, partition))
 		})

@@ -69,6 +69,13 @@ const (
 	// Unread returns the time of the oldest unread record at offsets of partitions that the receiver leads.
 	// Package inspect defines the payloads, which are JSON.
 	Unread Method = 14
+	// CheckProducers compares the sender's transactional producers with the receiver's coordinators. Package
+	// afterloss defines the payloads of this and the next two methods, which are JSON.
+	CheckProducers Method = 15
+	// CheckOffsets compares the offsets of the receiver's groups with the ends of the sender's logs.
+	CheckOffsets Method = 16
+	// CheckShare asks whether a share group has initialized a partition.
+	CheckShare Method = 17
 )
 
 const (
@@ -101,6 +108,10 @@ var methods = map[Method]struct {
 	Restore:  {"Restore", maxPayloadBytes, true},
 	Survey:   {"Survey", maxPayloadBytes, true},
 	Unread:   {"Unread", maxQueryBytes, false},
+
+	CheckOffsets:   {"CheckOffsets", maxPayloadBytes, false},
+	CheckProducers: {"CheckProducers", maxPayloadBytes, false},
+	CheckShare:     {"CheckShare", maxQueryBytes, false},
 }
 
 func (m Method) String() string {

@@ -26,6 +26,7 @@ import (
 	"sluice/internal/broker/sharestate"
 	"sluice/internal/client/logread"
 	"sluice/internal/contract/kafkaerr"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -65,6 +66,16 @@ func (o *Offsets) submit(id string, op func(*group.Machine, int64) (machine.Effe
 
 // Change begins and completes a change. It returns the outcome for each of its topics.
 func (o *Offsets) Change(id string, begin Begin) (map[uuid.UUID]error, error) {
+	outcomes, err := o.changeOnce(id, begin)
+	for _, failure := range outcomes {
+		if err == nil && errors.Is(failure, kerr.FencedStateEpoch) { // the group has now caught up with that epoch
+			return o.changeOnce(id, begin)
+		}
+	}
+	return outcomes, err
+}
+
+func (o *Offsets) changeOnce(id string, begin Begin) (map[uuid.UUID]error, error) {
 	var err error
 	for range (retry.Policy{First: busyBackoff, Attempts: busyAttempts, Clock: o.State.Clock}).Loop(o.Lifetime) {
 		var change *group.ShareChange
@@ -92,7 +103,7 @@ func (o *Offsets) Complete(c *group.ShareChange, commitErr error) (map[uuid.UUID
 		defer cancel()
 		for i, r := range requests {
 			calls.Go(func() error {
-				_, errs[i] = o.State.Do(ctx, r)
+				errs[i] = o.changeState(ctx, r)
 				return errs[i]
 			})
 		}
@@ -113,6 +124,16 @@ func (o *Offsets) Complete(c *group.ShareChange, commitErr error) (map[uuid.UUID
 		return m.FinishShareChange(nowMs, c, failed)
 	})
 	return outcomes, cmp.Or(commitErr, err)
+}
+
+// changeState runs one request of a change. If that is fenced, the error has the stored state epoch.
+func (o *Offsets) changeState(ctx context.Context, r sharestate.Request) error {
+	_, err := o.State.Do(ctx, r)
+	if !errors.Is(err, kerr.FencedStateEpoch) {
+		return err
+	}
+	stored, err := o.State.Do(ctx, sharestate.Request{Op: sharestate.Summarize, Key: r.Key})
+	return cmp.Or[error](err, &losswire.StateEpochAhead{Epoch: stored.StateEpoch})
 }
 
 func requestsOf(c *group.ShareChange) (requests []sharestate.Request) {

@@ -21,6 +21,7 @@ import (
 	"sluice/internal/broker/share"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
+	"sluice/internal/contract/topicpartition"
 	"sluice/replication/metadata"
 )
 
@@ -34,6 +35,9 @@ type ListReaders func(ctx context.Context, topics []string) ([]group.Reader, err
 type Sweeper struct {
 	// Lull may be set before the first step.
 	Lull *share.Lull
+	// Unchecked may be replaced then. It returns the partitions in which a group's offset may be that of
+	// a lost record.
+	Unchecked func() map[topicpartition.Name]bool
 
 	leader      *share.Leader
 	listReaders ListReaders
@@ -48,7 +52,7 @@ type Sweeper struct {
 
 // New returns the Sweeper of the partitions that l leads.
 func New(l *share.Leader, listReaders ListReaders) *Sweeper {
-	return &Sweeper{leader: l, listReaders: listReaders}
+	return &Sweeper{leader: l, listReaders: listReaders, Unchecked: func() map[topicpartition.Name]bool { return nil }}
 }
 
 // Step sweeps once. It has no timer while no group or topic uses the features.
@@ -94,6 +98,8 @@ type led struct {
 	name    string
 	configs map[string]string // of the topic
 	readers []group.Reader
+	// unchecked is from Sweeper.Unchecked, as it was before the readers were listed.
+	unchecked bool
 	// From the configs, once the partition is known to delete finished records.
 	onAck  bool
 	keepMs int64 // negative without an age limit
@@ -102,6 +108,8 @@ type led struct {
 func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
 	l := s.leader
 	image := l.Image() // before the readers, so that they are never those of a deleted namesake
+	// Also before the readers, whose offsets are corrected by the end of a check.
+	unchecked := s.Unchecked()
 	bounded, cancel := context.WithTimeout(ctx, readersTimeout)
 	// Only delete on ack waits for groups other than queues, which are always listed.
 	onAck := slices.DeleteFunc(slices.Clone(trimmed), func(name string) bool { return !l.Config().DeletesOnAck(topicConfigs(image, name)) })
@@ -115,6 +123,7 @@ func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
 			}
 		}
 		if _, found := slices.BinarySearch(trimmed, p.name); found {
+			p.unchecked = unchecked[topicpartition.Of(p.name, p.Index)]
 			p.onAck, p.keepMs = l.Config().DeletesOnAck(p.configs), l.Config().KeepFinishedMs(p.configs)
 			due = append(due, p)
 		}

@@ -100,8 +100,11 @@ func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []posi
 func (s *Sweeper) locate(ctx context.Context, p led, replica backend.Replica, r group.Reader) (at position, err error) {
 	l, logStart := s.leader, replica.LogStartOffset()
 	at = position{Reader: r, start: r.Committed[p.Index]}
-	if r.Share {
+	switch {
+	case r.Share:
 		at.start, err = s.shareStart(ctx, p, replica, string(r.Group))
+	case p.unchecked: // a stale offset would cover records that the group has not read
+		at.start = logStart
 	}
 	// A position beyond the log's end is from before a truncation, or was never in this log. The group
 	// will start over, so it says nothing about the records that are there now.
@@ -127,8 +130,11 @@ func (s *Sweeper) shareStart(ctx context.Context, p led, replica backend.Replica
 	key := sharestate.Key{Group: groupID, Topic: p.Topic, Partition: p.Index}
 	saved, err := l.State.Do(ctx, sharestate.Request{Op: sharestate.Summarize, Key: key})
 	switch {
-	case err != nil, saved.StartOffset != sharestate.Unset:
-		return saved.StartOffset, err
+	case err != nil:
+		return 0, err
+	case saved.StartOffset != sharestate.Unset:
+		lostFrom, err := share.LostFrom(replica, p.LeaderEpoch, saved)
+		return min(saved.StartOffset, lostFrom), err
 	case saved.StateEpoch == 0: // not initialized yet; a partition that was added is read in full
 		return 0, nil
 	}

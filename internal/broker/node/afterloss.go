@@ -1,0 +1,45 @@
+package node
+
+// The node's side of package afterloss.
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sluice/broker/coordinator/group"
+	"sluice/internal/base/clock"
+	"sluice/internal/broker/afterloss"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/txnflow"
+	"sluice/internal/contract/report"
+	"sluice/storage/logdir"
+)
+
+func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
+	n.producerChecks = afterloss.NewTransactions(afterloss.TransactionOptions{
+		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp,
+	})
+	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
+		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
+		Crashed: slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() }),
+	})
+}
+
+// checkedReplicas makes the handlers wait for the checks of producers.
+type checkedReplicas struct {
+	replicaTable
+	backend.ProducerChecks
+}
+
+func (n *Node) reportStaleOffsets() (r report.StaleOffsets) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	// A coordinator that is too busy to answer leaves its groups to the next report.
+	_ = n.groups.Each(ctx, func(_ int32, m *group.Machine) {
+		for _, o := range m.StaleOffsets() {
+			r.Add(afterloss.StaleOffset(o))
+		}
+	})
+	return r
+}

@@ -1,0 +1,49 @@
+package brokertest
+
+// A power failure cuts each log at its own point. These functions choose the points, on the disks of
+// nodes that have crashed.
+
+import (
+	"path"
+	"strings"
+
+	"sluice/protocol/record"
+	"sluice/storage/checkpoint"
+)
+
+// CutLog leaves keep(batches) of the batches in a node's replica of a partition, such as "t-0". The log
+// must have one segment, and the lost batches must be from after the node's start.
+func (s *Separate) CutLog(id int32, partition string, keep func(batches int) int) {
+	s.Helper()
+	disk := s.Disk(id)
+	for name, content := range ReadDisk(s.T, disk, path.Join(DataDir, partition)) {
+		if !strings.HasSuffix(name, ".log") {
+			continue
+		}
+		ends := []int{0}
+		for rest := content; len(rest) > 0; {
+			var err error
+			_, rest, err = record.Split(rest)
+			s.Must(err)
+			ends = append(ends, len(content)-len(rest))
+		}
+		if kept := keep(len(ends) - 1); kept < len(ends)-1 {
+			s.Must(checkpoint.WriteFile(disk, name, content[:ends[kept]]))
+		}
+	}
+}
+
+// LoseBatches is CutLog for up to a number of batches at the end of each replica.
+func (s *Separate) LoseBatches(partition string, count int) {
+	s.Helper()
+	replicas := 0
+	for _, id := range s.IDs() {
+		if _, err := s.Disk(id).Stat(path.Join(DataDir, partition)); err == nil {
+			s.CutLog(id, partition, func(batches int) int { return max(batches-count, 0) })
+			replicas++
+		}
+	}
+	if replicas == 0 {
+		s.Fatalf("no node has %s", partition)
+	}
+}
