@@ -89,6 +89,25 @@ test('queues', async (tab, sluice) => {
   await tab.sees('No queues yet')
 })
 
+test('a dialog counts the jobs of a queue before the change', async (tab, sluice) => {
+  const confirm = async (button, values, warning, verb = button) => {
+    await tab.press(button)
+    await tab.fill(values)
+    await tab.sees(warning)
+    await tab.press(verb)
+  }
+  await sluice.cli(['produce', 'events', 'a', 'b'])
+  await tab.go('/queues')
+  await confirm('Create queue', { Name: 'mail', Topic: 'events' }, 'starts at the end, and skips the 2 records', 'Create')
+  await tab.sees('Created mail')
+  await tab.go('/group?name=mail')
+  await confirm('Reset offsets', {}, 'the reset makes queue mail run up to 2', 'Cancel')
+  await confirm('Delete group', {}, 'queue mail loses its progress', 'Cancel')
+  await tab.go('/queue?name=mail')
+  await confirm('Delete queue', {}, 'queue mail loses its progress')
+  await tab.sees('No queues yet')
+})
+
 test('a page goes on polling after a response that it cannot render', async (tab) => {
   await tab.go('/queues')
   await tab.page.evaluate(() => { console.error = () => {} })
