@@ -48,6 +48,7 @@ import (
 	"sluice/internal/broker/testhook/trace"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/kafkaversion"
+	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
 )
@@ -215,11 +216,12 @@ func (h *Handlers) initTransactions() {
 	}
 	h.txns = &txnflow.Router{
 		NodeID: h.NodeID, Image: image, ProducerIDs: h.ProducerIDs, Clock: h.Clock,
-		Config:     func() *config.Broker { return h.Config() },
-		Local:      func() backend.Transactions { return h.Transactions },
-		Peers:      func() backend.Peers { return h.Peers },
-		NowMs:      func() int64 { return h.NowMs() },
-		JoinFailed: func(topic string) { h.traffic(topic).VerificationFailed() },
+		Config:      func() *config.Broker { return h.Config() },
+		Local:       func() backend.Transactions { return h.Transactions },
+		Peers:       func() backend.Peers { return h.Peers },
+		NowMs:       func() int64 { return h.NowMs() },
+		JoinFailed:  func(topic string) { h.traffic(topic).VerificationFailed() },
+		CreateTopic: func() error { return h.topicCreator().CreateInternal(context.Background(), owntopic.Transactions) },
 	}
 }
 

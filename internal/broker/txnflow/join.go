@@ -53,7 +53,20 @@ func (r *Router) Join(transactionalID string, p machine.Producer, partitions Par
 			return m.ConfirmRejection(transactionalID, p, rejection), nil
 		}
 		return m.AddPartitions(nowMs, txn.AddRequest{TransactionalID: transactionalID, Producer: p, Partitions: partitions.byTopic(), TransactionVersion: transactionVersion})
-	}, joined)
+	}, r.creatingTopic(joined))
+}
+
+// creatingTopic has __transaction_state created if its absence is why an operation has failed. A producer
+// that has outlived its cluster's metadata sends no FindCoordinator, and would retry for ever. Only a
+// coordinator may refuse it, because this broker's metadata may merely be behind.
+func (r *Router) creatingTopic(done func(error)) func(error) {
+	return func(err error) {
+		if _, exists := r.Image().Topic(txn.Topic); exists || !errors.Is(err, kerr.NotCoordinator) {
+			done(err)
+			return
+		}
+		go func() { done(cmp.Or(r.CreateTopic(), err)) }()
+	}
 }
 
 // remoteCoordinator returns the coordinator of a transactional ID if it is another broker.

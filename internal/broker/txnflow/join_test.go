@@ -38,6 +38,24 @@ func TestJoin_FailsWithoutTheCoordinatorsResult(t *testing.T) {
 	}
 }
 
+func TestJoin_CreatesOnlyAMissingTopic(t *testing.T) {
+	for _, test := range []struct {
+		topic   string
+		err     error
+		creates bool
+	}{{"t", kerr.NotCoordinator, true}, {"t", nil, false}, {txn.Topic, kerr.NotCoordinator, false}} {
+		created, result := false, make(chan error, 1)
+		r := &Router{Image: imageWith(t, test.topic, thisBroker), CreateTopic: func() error {
+			created = true
+			return nil
+		}}
+		r.creatingTopic(func(err error) { result <- err })(test.err)
+		if err := <-result; created != test.creates || !errors.Is(err, test.err) {
+			t.Errorf("%+v: created: %t, error: %v", test, created, err)
+		}
+	}
+}
+
 func TestJoin_OnlyVerifiesBeforeVersion2(t *testing.T) {
 	for version, wantVerifyOnly := range map[int16]bool{0: true, record.TransactionsV2: false} {
 		coordinator := new(peer)

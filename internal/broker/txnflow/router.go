@@ -46,6 +46,8 @@ type Router struct {
 	Clock       clock.Clock // schedules retries
 	// JoinFailed is called for each partition that Join could not add or verify.
 	JoinFailed func(topic string)
+	// CreateTopic creates __transaction_state. It blocks, and its errors are retriable.
+	CreateTopic func() error
 }
 
 // partitionFor returns the __transaction_state partition of a transactional ID. Until the topic
