@@ -35,6 +35,7 @@ func TestCluster_SurvivesTheActiveController(t *testing.T) {
 			}
 		}
 
+		work := cluster.BeginWork()
 		active := cluster.ActiveController()
 		if active == nil {
 			t.Fatal("no node is the active controller")
@@ -77,6 +78,7 @@ func TestCluster_SurvivesTheActiveController(t *testing.T) {
 				t.Errorf("partition %d: leader %d, replicas %v, in sync %v", p.Partition, p.Leader, p.Replicas, p.ISR)
 			}
 		}
+		cluster.Audit(work)
 	})
 }
 

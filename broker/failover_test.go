@@ -23,6 +23,7 @@ func TestFailover_IsolatedNode(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := startLab(t, 3, broker.Config{Overrides: c.overrides})
 				l.Must(l.Nodes[0].CreateTopic(l.Ctx, broker.Topic{Name: "t", Partitions: 1}))
+				work := l.BeginWork()
 				for node := int32(1); node <= 3; node++ {
 					l.Eventually("the ISR is full", func() bool { return len(l.Partition().ISR) == 3 })
 					time.Sleep(3 * time.Second)
@@ -37,6 +38,7 @@ func TestFailover_IsolatedNode(t *testing.T) {
 					}
 					l.Must(l.Controls.HealNode(l.Ctx, node))
 				}
+				l.Audit(work)
 			})
 		})
 	}

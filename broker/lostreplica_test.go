@@ -34,10 +34,12 @@ func runLossCluster(t *testing.T, minISR string, replicas []int32, test func(*lo
 			c.Configs[i].Log = zap.New(core)
 		}
 		c.CreateAssigned("t", [][]int32{replicas}, "min.insync.replicas="+minISR, "segment.ms=50")
+		work := c.BeginWork()
 		for range 3 {
 			c.writeSegment()
 		}
 		test(c)
+		c.Audit(work)
 	})
 }
 

@@ -42,6 +42,7 @@ func TestThreeNodes_LeaderStops(t *testing.T) {
 		if r, err := admin.CreateTopic(ctx, 1, 3, nil, "t"); err != nil || r.Err != nil {
 			t.Fatal(err, r.Err)
 		}
+		work := c.BeginWork()
 		next := 0
 		produce := func(count int) {
 			t.Helper()
@@ -95,6 +96,7 @@ func TestThreeNodes_LeaderStops(t *testing.T) {
 				t.Fatalf("record %d is %s: %s", i, v, strings.Join(got[max(0, i-3):min(len(got), i+3)], " "))
 			}
 		}
+		c.Audit(work)
 	})
 }
 

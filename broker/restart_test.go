@@ -20,7 +20,10 @@ import (
 // startThreeNodes starts a cluster that can crash, with Kafka's default timeouts.
 func startThreeNodes(t *testing.T) *brokertest.Separate {
 	c := brokertest.NewOnDisks(t, brokertest.NewDisks(3), 3)
-	c.Configure(map[string]string{"default.replication.factor": "3", "min.insync.replicas": "2"})
+	c.Configure(map[string]string{
+		"default.replication.factor": "3", "min.insync.replicas": "2",
+		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "share.coordinator.state.topic.num.partitions": "3",
+	})
 	c.StartNodes()
 	return c
 }
@@ -94,6 +97,7 @@ func TestRestart_AfterAKill(t *testing.T) {
 					}
 				}
 				write("first")
+				work := c.BeginWork()
 				time.Sleep(time.Minute)
 
 				killed := c.IDs()
@@ -125,6 +129,7 @@ func TestRestart_AfterAKill(t *testing.T) {
 				if took := time.Since(began); took > time.Second {
 					t.Errorf("a write succeeds %v after the start; the nodes serve after %v", took, serving)
 				}
+				c.Audit(work)
 			})
 		})
 	}

@@ -66,6 +66,7 @@ func TestEveryFault(t *testing.T) {
 	m.startSQS("retained", false) // A queue that deletes its records could hide a lost acknowledgement.
 	m.startMirror("mirrored")
 	m.startChurn()
+	work := m.beginWork()
 	m.awaitWorkloads()
 
 	m.harms = slices.Concat(harms, partitionHarms, diskHarms, bucketHarms(m.s3))
@@ -81,6 +82,7 @@ func TestEveryFault(t *testing.T) {
 		}
 	}
 
+	work.Audit()
 	m.awaitOffload(t)
 	m.audit()
 	m.judgeLogs(t)

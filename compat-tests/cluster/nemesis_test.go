@@ -49,6 +49,7 @@ func TestNemesis(t *testing.T) {
 	n.trial = begin(t, sluicetest.Layout{Hosts: hosts, Properties: impatient})
 	t.Cleanup(func() { n.keepData(t) })
 	n.makeMarks(t)
+	work := sluicetest.BeginWork(t, sluicetest.Reach(n.Bootstrap()...))
 
 	start, done, operations := time.Now(), map[string]int{}, 0
 	for round := range *rounds {
@@ -64,6 +65,7 @@ func TestNemesis(t *testing.T) {
 			t.Logf("round %d: %d records acknowledged, %d operations on topics, %v", round+1, n.total(), operations, time.Since(start).Round(time.Second))
 		}
 	}
+	work.Audit()
 	n.end(t)
 	t.Logf("%d rounds %v, %d records acknowledged, librdkafka sent some again in another epoch %d times, %d operations on topics, %v, -seed %d",
 		*rounds, done, n.total(), n.sentAnew, operations, time.Since(start).Round(time.Second), *seed)

@@ -19,6 +19,7 @@ func TestRollBack(t *testing.T) {
 	m := startMixed(t, mixedSetup{binary: lastRelease(t), proxied: true})
 	m.awaitWorkloads()
 	m.moveMessage("released")
+	work := m.beginWork()
 
 	m.roll(sluicetest.Binary(t))
 	m.command("cluster", "features", "upgrade")
@@ -37,6 +38,7 @@ func TestRollBack(t *testing.T) {
 	m.auditNewest()
 	m.command("mirror", "stop", "first")
 	m.wantWritable("first")
+	work.Audit()
 
 	m.roll(sluicetest.Binary(t))
 	m.moveMessage("again")
@@ -44,6 +46,7 @@ func TestRollBack(t *testing.T) {
 	m.startMirror("second")
 	m.awaitWorkloads()
 	m.awaitBackup()
+	work.Audit()
 	m.finish()
 }
 

@@ -31,6 +31,9 @@ func TestRollingUpgrade(t *testing.T) {
 	cl := openConsumer(t, n.Bootstrap(), "go")
 	n.also(func(_, ctx context.Context) { n.consume(ctx, cl, "go") })
 	n.awaitGroupsRead(t, 3)
+	target := sluicetest.Reach(n.Bootstrap()...)
+	target.ClassicOnly = true // at these feature levels
+	work := sluicetest.BeginWork(t, target)
 
 	for _, node := range n.Nodes {
 		node.Binary = sluicetest.Binary(t)
@@ -46,6 +49,7 @@ func TestRollingUpgrade(t *testing.T) {
 	for range *rounds {
 		n.restartEach(t)
 	}
+	work.Audit()
 	n.end(t)
 	t.Logf("%d records acknowledged, and read by three groups", n.total())
 }

@@ -189,6 +189,7 @@ func checkGroup(t *testing.T, address string, at int64) {
 // may pass for a clean one.
 func TestV30_KilledWhileRecovering(t *testing.T) {
 	p := sluicetest.Start(t)
+	work := sluicetest.BeginWork(t, sluicetest.Reach(p.Address))
 	createTopic(t, p.Address, "damaged", 1, "segment.bytes", "4194304")
 	end := writeBatches(t, p.Address, "damaged", 300, 20, damagedValueBytes)
 	p.Kill()
@@ -209,5 +210,6 @@ func TestV30_KilledWhileRecovering(t *testing.T) {
 		t.Fatalf("the log ends at %d, want %d", got, end-20)
 	}
 	checkLog(t, p.Address, "damaged", 0, end-20, damagedValueBytes)
+	work.Audit()
 	verifyDirectory(t, p, p.DataDir)
 }

@@ -49,6 +49,7 @@ func TestV30_KillNine(t *testing.T) {
 	t.Logf("%d rounds, -seed %d", *rounds, *seed)
 	random := rand.New(rand.NewPCG(*seed, 0))
 	p := sluicetest.Start(t)
+	newWork := sluicetest.BeginWork(t, sluicetest.Reach(p.Address))
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 
@@ -92,6 +93,7 @@ func TestV30_KillNine(t *testing.T) {
 	work.Wait()
 	<-consumed
 	l.checkRecords(t, p.Address)
+	newWork.Audit()
 	t.Logf("%d rounds, %d records acknowledged, %v", *rounds, l.acks.Load(), time.Since(start).Round(time.Second))
 }
 

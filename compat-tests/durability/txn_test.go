@@ -40,6 +40,7 @@ func TestTransactions_KillNine(t *testing.T) {
 	t.Logf("%d rounds, -seed %d", *rounds, *seed)
 	random := rand.New(rand.NewPCG(*seed, 1))
 	p := sluicetest.Start(t)
+	newWork := sluicetest.BeginWork(t, sluicetest.Reach(p.Address))
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	adm := kadm.NewClient(open(t, p.Address))
@@ -73,6 +74,7 @@ func TestTransactions_KillNine(t *testing.T) {
 	<-copied
 	written.check(t, p.Address)
 	checkOutput(t, p.Address)
+	newWork.Audit()
 	t.Logf("%d rounds, %d transactions answered", *rounds, written.finished.Load())
 }
 

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"sluice/compat-tests/sluicetest"
+	"sluice/internal/brokertest/newwork"
 )
 
 var settings = []string{
@@ -62,6 +64,17 @@ func (n *nodes) addServices(node *sluicetest.Process, registry, sqs string) {
 	node.Args = slices.Concat(node.Args, setFlags(serviceSettings...), []string{"--tiered-storage", n.bucket, "--schema-registry", registry, "--sqs", sqs})
 	n.registries = append(n.registries, registry)
 	n.queues = append(n.queues, sqs)
+}
+
+// forWork describes the nodes to the audit of new work, which begins on a release.
+func (n *nodes) forWork(r release) newwork.Cluster {
+	target := sluicetest.Reach(n.Bootstrap()...)
+	target.ClassicOnly = r.first()
+	if len(n.queues) > 0 {
+		target.SQS = n.queues[0]
+		target.HTTP = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	}
+	return target
 }
 
 func newBucket(t *testing.T) string { return "file://" + t.TempDir() }

@@ -258,6 +258,7 @@ func TestReleaseServicesSurviveARollingUpgrade(t *testing.T) {
 			c.writeSQSSettings()
 			c.kill(1, "before")
 			c.moveBack(1, "before", 1)
+			work := sluicetest.BeginWork(t, nodes.forWork(r))
 			records, schemas := tieredRecords, 0
 			for i, upgraded := range nodes.Nodes {
 				upgraded.Binary = sluicetest.Binary(t)
@@ -276,6 +277,7 @@ func TestReleaseServicesSurviveARollingUpgrade(t *testing.T) {
 			}
 			c.kill(2, "after")
 			c.moveBack(2, "after", 2)
+			work.Audit()
 		})
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/brokertest/newwork"
 )
 
 // state is the set of facts that clients can observe about a cluster's stored data.
@@ -77,7 +79,7 @@ func (c *cluster) addConfigs(ctx context.Context, s state, topics []string) erro
 
 // restless are the topics to which brokers add records, or from which they delete finished ones, in
 // the background. Their workloads check them.
-var restless = []string{"__remote_log_metadata", "__sluice_state", "tasks", "failed", "ordered.fifo"}
+var restless = []string{"__remote_log_metadata", "__sluice_state", "tasks", "failed", "ordered.fifo", newwork.SQSQueue}
 
 func (c *cluster) addLogs(ctx context.Context, s state, topics []string) error {
 	topics = slices.DeleteFunc(topics, func(name string) bool { return slices.Contains(restless, name) })

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"sluice/compat-tests/sluicetest"
 )
 
 const (
@@ -148,6 +150,7 @@ func testRestore(t *testing.T, r release, variant restoreVariant) {
 		checks = append(checks, c.writeCopyAndMark(r))
 	}
 	c.setPassword("create", "alice", "secret")
+	work := sluicetest.BeginWork(t, lost.forWork(r))
 	c.must(c.admin.CommitAllOffsets(t.Context(), "readers", kadm.Offsets{tieredTopic: {0: {Topic: tieredTopic, At: 1, LeaderEpoch: -1}}}))
 	c.awaitBackup("last-of-the-release")
 	records := tieredRecords
@@ -183,6 +186,8 @@ func testRestore(t *testing.T, r release, variant restoreVariant) {
 	}
 	c.offload("restored")
 	c.wantCommitted(tieredTopic, records+" restored=1")
+	work.Move(c.nodes.forWork(r))
+	work.Audit()
 }
 
 // loseAndRestore kills the only node, and restores its bucket on an empty node of a release.

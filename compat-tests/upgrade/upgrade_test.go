@@ -89,6 +89,7 @@ func testUpgrade(t *testing.T, nodes *nodes, r release, signal os.Signal) {
 	nodes.Launch()
 	nodes.WaitReady()
 	c := connect(t, nodes)
+	work := sluicetest.BeginWork(t, nodes.forWork(r))
 	var checks []func()
 	for _, write := range r.workloads() {
 		checks = append(checks, write(c))
@@ -105,4 +106,5 @@ func testUpgrade(t *testing.T, nodes *nodes, r release, signal os.Signal) {
 	for _, check := range checks {
 		check()
 	}
+	work.Audit()
 }

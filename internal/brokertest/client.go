@@ -82,25 +82,32 @@ func (c *Cluster) ClientAs(user string, options ...kgo.Opt) *kgo.Client {
 	if i < 0 {
 		c.Fatalf("the config has no user %s", user)
 	}
-	login := kgo.SASL(plain.Auth{User: user, Pass: c.users[i].Password}.AsMechanism())
-	return c.BareClient(append([]kgo.Opt{login}, options...)...)
+	return c.BareClient(append([]kgo.Opt{login(c.users[i])}, options...)...)
+}
+
+func login(u broker.User) kgo.Opt {
+	return kgo.SASL(plain.Auth{User: u.Name, Pass: u.Password}.AsMechanism())
 }
 
 // BareClient returns a client that logs in only if its options say so. They can also replace the
 // seed brokers and the dialer.
 func (c *Cluster) BareClient(options ...kgo.Opt) *kgo.Client {
 	c.Helper()
-	defaults := []kgo.Opt{kgo.SeedBrokers(c.Addresses()...), kgo.MetadataMinAge(100 * time.Millisecond)}
-	if c.Network != nil {
-		defaults = append(defaults, kgo.Dialer(c.Network.DialContext))
-	}
-	client, err := kgo.NewClient(slices.Concat(defaults, c.ClientOptions, options)...)
+	client, err := kgo.NewClient(append(c.clientOptions(), options...)...)
 	c.Must(err)
 	c.Cleanup(client.Close)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.clients = append(c.clients, client)
 	return client
+}
+
+func (c *Cluster) clientOptions() []kgo.Opt {
+	defaults := []kgo.Opt{kgo.SeedBrokers(c.Addresses()...), kgo.MetadataMinAge(100 * time.Millisecond)}
+	if c.Network != nil {
+		defaults = append(defaults, kgo.Dialer(c.Network.DialContext))
+	}
+	return append(defaults, c.ClientOptions...)
 }
 
 // HTTP returns a client for the admin port, the schema registry and the SQS endpoint. Each is off

@@ -15,7 +15,7 @@ type layer struct {
 // layers go from top to bottom. A package belongs to the first layer that lists it, and imports only
 // from that layer and those below.
 var layers = []layer{
-	{"test support", []string{"internal/brokertest", "internal/broker/golden"}},
+	{"test support", []string{"internal/brokertest/...", "internal/broker/golden"}},
 	{"programs", []string{"cmd/...", "examples/...", "packaging/stage"}},
 	{"assembly", []string{"broker", "broker/internal/...", "internal/assembly/..."}},
 	{"broker", []string{
@@ -139,7 +139,7 @@ var pure = []string{
 // All others take the time or a clock as an argument, so tests can move it.
 var systemTime = []string{
 	// Programs and clients.
-	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest", "internal/assembly/fixture",
+	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest/...", "internal/assembly/fixture",
 	"internal/addon/doctor/...", "internal/addon/mirror/mirrors", "internal/addon/queue",
 	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
 	"internal/addon/registry/schemas", "internal/addon/setup/provision",

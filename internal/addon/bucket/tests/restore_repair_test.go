@@ -136,6 +136,7 @@ topics: [{name: t, values: [a, b], configs: {` + tiered + `}}]
 users: [{name: alice, password-env: PASSWORD}]
 acls: [{user: alice, allow: consume, topics: t, groups: g}]`)
 				old.commit("g", "t", 1)
+				work := old.BeginWork(tieredWork...)
 				old.settle()
 				before := old.export()
 				old.halt()
@@ -150,6 +151,7 @@ acls: [{user: alice, allow: consume, topics: t, groups: g}]`)
 				next.Equal(next.repair(false).Missing, "[]")
 				next.command(backup.Request{Confirm: true})
 				next.Equal(next.missing(), "")
+				next.Audit(work)
 			})
 		})
 	}
@@ -169,6 +171,7 @@ func TestEmptiedInternalTopics_StayInTheBackup(t *testing.T) {
 					w.commit(group, "t", 2)
 				}
 				w.startShareGroup("workers", "t", 1)
+				work := w.BeginWork(tieredWork...)
 				w.settle()
 
 				w = s.withoutLogs(w, disks, internal...)
@@ -202,6 +205,7 @@ func TestEmptiedInternalTopics_StayInTheBackup(t *testing.T) {
 				w.Must(w.Admin.DeleteGroup(w.Context(), "lost"))
 				w.settle()
 				w.Equal(w.missing(), "")
+				w.Audit(work)
 			})
 		})
 	}
@@ -256,12 +260,14 @@ func TestEmptiedShareState_IsRepaired(t *testing.T) {
 		w := s.start(disks)
 		w.apply("topics: [{name: t, values: [a, b, c], configs: {" + tiered + "}}]")
 		w.startShareGroup("workers", "t", 2)
+		work := w.BeginWork(tieredWork...)
 		w.settle()
 		w = s.withoutLogs(w, disks, "__share_group_state")
 		w.electUnclean("__share_group_state")
 		w.Equal(w.missing(), "groups")
 		w.repair(false)
 		w.Equal(w.shareStart("workers", "t"), "2")
+		w.Audit(work)
 	})
 }
 

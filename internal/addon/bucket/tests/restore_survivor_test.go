@@ -41,6 +41,7 @@ func TestSurvivor_GetsTheBucketsRecords(t *testing.T) {
 		for _, order := range []string{"election first", "restore first", "no election"} {
 			t.Run(kind+", "+order, func(t *testing.T) {
 				runRestore(t, 3, func(w *restoreWorld) {
+					work := w.BeginWork(tieredWork...)
 					ahead := w.leaveSurvivor(configs)
 					elect := func() {
 						w.Must(w.Admin.ElectLeaders(w.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}}))
@@ -64,6 +65,7 @@ func TestSurvivor_GetsTheBucketsRecords(t *testing.T) {
 					w.sleep(10 * time.Second)
 					w.Must(w.Controls.MoveLeader(w.Context(), "t", 0, ahead))
 					w.Equal(w.pairs("t", 0), "[0:a=1 1:b=1 2:c=1 3:d=1 4]")
+					w.Audit(work)
 				})
 			})
 		}

@@ -34,6 +34,9 @@ import (
 
 const tiered = "remote.storage.enable: true, sluice.remote.upload.max.age.ms: 1000, retention.ms: -1"
 
+// tieredWork is tiered, as the arguments of BeginWork.
+var tieredWork = []string{"remote.storage.enable=true", "sluice.remote.upload.max.age.ms=1000", "retention.ms=-1"}
+
 // restoreWorld is a secured cluster in memory and in virtual time. Only its bucket outlives it.
 type restoreWorld struct {
 	*brokertest.Cluster
@@ -220,6 +223,7 @@ quotas: [{user: alice, consumer_byte_rate: 1000000}]`)
 		w.produce("orders", 2, "z")
 		w.commit("billing", "orders", 1)
 		w.commit("billing", "plain", 1)
+		work := w.BeginWork(tieredWork...)
 		w.settle()
 		before := w.export()
 		w.produce("orders", 0, "never uploaded")
@@ -262,6 +266,7 @@ quotas: [{user: alice, consumer_byte_rate: 1000000}]`)
 		w.loseDisks(1)
 		w.Contains(w.restore().Losses, "the replication factor falls to 1")
 		w.Equal(w.committed("orders", 0), "[0=a 1=b 2=c 3=d]")
+		w.Audit(work)
 	})
 }
 

@@ -34,6 +34,7 @@ func TestTiered_UncleanElection(t *testing.T) {
 		l.Eventually("two replicas", func() bool { return len(l.Partition().Replicas) == 2 && len(l.Partition().ISR) == 2 })
 		l.Must(l.alter("min.insync.replicas=1 local.retention.ms=3600000"))
 		l.Must(l.Controls.MoveLeader(l.Ctx, "t", 0, 2))
+		work := l.BeginWork()
 		l.write(20)
 		l.Must(l.Controls.StopNode(l.Ctx, 3))
 		for range 40 {
@@ -58,6 +59,7 @@ func TestTiered_UncleanElection(t *testing.T) {
 		l.write(30)
 		l.awaitOffloaded()
 		l.wantValues(0)
+		l.Audit(work)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/brokertest/newwork"
 	"sluice/internal/client"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
@@ -133,6 +134,36 @@ func TestMirror_ForcedStopAndBack(t *testing.T) {
 			l.Equal(committedValues(l.source, "t"), "0:a 1:b 5:new 7:home")
 		}
 	})
+}
+
+// The application moves with its producers, groups and queue. A forced stop loses its last round.
+func TestMirror_NewWorkAfterEachSwitch(t *testing.T) {
+	t.Parallel()
+	for _, goal := range []mirror.Goal{mirror.Stop, mirror.Force} {
+		t.Run(fmt.Sprint(goal), func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				work := l.source.BeginWork()
+				l.create("audit.*")
+				l.awaitCopy(newwork.Topic, newwork.Queue)
+				l.Pass(time.Minute) // for the groups and the queue
+				if goal == mirror.Force {
+					l.pause()
+				}
+				l.source.Audit(work)
+				l.stop(goal)
+				l.Audit(work)
+
+				back := l.back()
+				back.create("audit.*")
+				if goal == mirror.Force {
+					back.accept(back.await("both losses", func(m mirrors.Mirror) bool { return len(m.Losses()) == 2 }))
+				}
+				back.awaitCopy(newwork.Topic, newwork.Queue)
+				back.stop(mirror.Stop)
+				back.Audit(work)
+			})
+		})
+	}
 }
 
 func TestMirror_StartTime(t *testing.T) {

@@ -25,6 +25,7 @@ import (
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
 	"sluice/internal/brokertest"
+	"sluice/internal/brokertest/newwork"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -53,10 +54,16 @@ func TestRecoverModel(t *testing.T) {
 			atDisaster(t, 4, seed%3 == 2, seed%5 != 4, func(d *disaster) {
 				e := newEstate(d)
 				random := rand.New(rand.NewPCG(uint64(seed), 1))
+				work := d.BeginWork()
 				for range 2 {
 					e.use()
 					e.suffer(random)
 					e.recoverAndCheck()
+					if _, exists := d.partitions()[newwork.Topic]; !exists { // no copy of the metadata has survived
+						work.Close()
+						work = d.BeginWork()
+					}
+					d.Audit(work)
 				}
 			})
 		})

@@ -53,7 +53,9 @@ func TestRecover_Procedures(t *testing.T) {
 				d.create("tiered", 2, 1, 2, 3)
 				d.alter("tiered", "remote.storage.enable", "true")
 				d.send("kept", "tiered")
+				work := d.BeginWork("remote.storage.enable=true")
 				d.Settle(30 * time.Second)
+				d.Audit(work) // the bucket lacks this round
 				d.Crash(c.nodes...)
 				for _, dir := range c.dirs {
 					d.wipe(dir, c.nodes...)
@@ -70,6 +72,7 @@ func TestRecover_Procedures(t *testing.T) {
 				if voters := d.voters(); voters != siteVoters {
 					d.Errorf("the quorum has %d voters", voters)
 				}
+				d.Audit(work)
 			})
 		})
 	}

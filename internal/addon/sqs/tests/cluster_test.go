@@ -152,6 +152,7 @@ func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
 		const q, groups, each = "q.fifo", "abc", 20
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: q, FIFO: true, Partitions: 3}))
 		c.do("SetQueueAttributes", q, object{"Attributes": texts{"ContentBasedDeduplication": "true", "VisibilityTimeout": "120"}})
+		work := w.BeginWork()
 		var mu sync.Mutex
 		done, total := map[byte][]string{}, 0
 		finished := func() bool {
@@ -189,6 +190,7 @@ func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
 		for _, group := range []byte(groups) {
 			c.Equal(done[group], "[0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19]")
 		}
+		w.Audit(work)
 	})
 }
 
