@@ -1,0 +1,98 @@
+package broker_test
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/internal/brokertest"
+	"sluice/internal/brokertest/newwork"
+	"sluice/protocol/record"
+	"sluice/storage/checkpoint"
+	"sluice/storage/vfs"
+)
+
+var auditedLogs = []string{newwork.Topic, newwork.Queue, newwork.SQSQueue, "__consumer_offsets", "__transaction_state", "__share_group_state"}
+
+// A power failure takes the last batches of one log, on every replica, and leaves the other logs whole.
+func TestPowerFailure_OfOneLogHarmsNoNewWork(t *testing.T) {
+	t.Parallel()
+	for _, topic := range auditedLogs {
+		for _, size := range []struct{ nodes, batches int }{{1, 1}, {1, 3}, {1, 12}, {3, 5}} {
+			t.Run(fmt.Sprintf("%s/nodes=%d/batches=%d", topic, size.nodes, size.batches), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := brokertest.NewReplicated(t, brokertest.NewDisks(size.nodes))
+					c.Configure(map[string]string{
+						"share.coordinator.state.topic.num.partitions": "1", "share.coordinator.state.topic.replication.factor": fmt.Sprint(size.nodes),
+						"share.coordinator.state.topic.min.isr": "1", "log.roll.ms": "3600000",
+					})
+					c.Config(1).Properties["sluice.sqs.address"] = "node1:9324"
+					c.StartNodes()
+					work := c.BeginWork()
+					c.Audit(work)
+					c.Crash(c.IDs()...)
+					for _, id := range c.IDs() {
+						cutBatches(c.Cluster, c.Disk(id), topic, size.batches)
+					}
+					c.StartNodes()
+					c.Audit(work)
+				})
+			})
+		}
+	}
+}
+
+// The elected replica of one log has missed a whole round of the work, and no other log has.
+func TestUncleanElection_OfOneLogHarmsNoNewWork(t *testing.T) {
+	t.Parallel()
+	for _, topic := range auditedLogs {
+		t.Run(topic, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const ahead, behind = 2, 3
+				c := brokertest.NewOnDisks(t, brokertest.NewDisks(3), 1)
+				c.Configure(map[string]string{
+					"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
+				})
+				c.Config(1).Properties["sluice.sqs.address"] = "node1:9324"
+				c.StartNodes(1)
+				work := c.BeginWork()
+				c.StartNodes()
+				c.Must(c.Admin.AlterPartitionAssignments(c.Context(), kadm.AlterPartitionAssignmentsReq{topic: {0: {ahead, behind}}}))
+				c.Eventually("the move", func() bool {
+					moved, _ := c.Internals(1).Image().Topic(topic)
+					return len(moved.Partitions[0].Replicas) == 2
+				})
+				c.StopNode(behind)
+				c.Audit(work)
+				c.StopNode(ahead)
+				c.StartNodes(behind)
+				elected, err := c.Admin.ElectLeaders(c.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
+				c.Must(errors.Join(err, elected[topic][0].Err))
+				c.Audit(work)
+			})
+		})
+	}
+}
+
+// cutBatches removes up to a number of batches from the end of a topic's only segment.
+func cutBatches(c *brokertest.Cluster, disk *vfs.Mem, topic string, count int) {
+	files := brokertest.ReadDisk(c.T, disk, path.Join(brokertest.DataDir, topic+"-0"))
+	for name, content := range files {
+		if !strings.HasSuffix(name, ".log") {
+			continue
+		}
+		var starts []int
+		for at := 0; at < len(content); {
+			batch, _, err := record.Split(content[at:])
+			c.Must(err)
+			starts = append(starts, at)
+			at += len(batch)
+		}
+		c.Must(checkpoint.WriteFile(disk, name, content[:starts[max(len(starts)-count, 0)]]))
+	}
+}
