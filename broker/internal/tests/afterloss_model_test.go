@@ -1,0 +1,243 @@
+package tests
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/brokertest/newwork"
+)
+
+var powerSeeds = flag.Uint64("power-seeds", 8, "runs of TestPowerFailures_Model")
+
+// Whole brokers lose power three times, and each replica of each log is cut at its own point. After each
+// start, new work must be right. Package sim cannot show that, because it has no groups and no queues.
+func TestPowerFailures_Model(t *testing.T) {
+	t.Parallel()
+	for seed := range *powerSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			runLossy(t, 1+2*int(seed%2), func(c lossy) {
+				m := &powerModel{lossy: c, rng: rand.New(rand.NewPCG(seed, 0))}
+				m.run()
+			})
+		})
+	}
+}
+
+// powerModel adds to the audit of new work the transactions that a failure meets in every state.
+type powerModel struct {
+	lossy
+	rng  *rand.Rand
+	apps []*powerApp
+	all  []*powerTransaction
+}
+
+type powerApp struct {
+	id      string
+	version int
+	client  *kgo.Client       // nil until it starts, and after an error
+	open    *powerTransaction // nil between two
+	last    *powerTransaction // the one that it has begun last
+}
+
+type powerTransaction struct {
+	app      *powerApp
+	name     string
+	values   []string // that are acknowledged
+	outcome  string   // "committed" or "aborted" once that is acknowledged
+	old      bool     // it has begun before the last failure
+	doubtful bool     // see doubtVersion1
+}
+
+var powerLogs = []string{"pairs-0", "pairs-1", newwork.Topic + "-0", newwork.Queue + "-0", transactionLog, groupLog, shareLog}
+
+func (m *powerModel) run() {
+	m.CreateTopic("pairs", 2)
+	work := m.BeginWork()
+	for i := range 4 {
+		m.apps = append(m.apps, &powerApp{id: fmt.Sprint("app", i), version: 1 + i%2})
+	}
+	for range 3 {
+		points := []powerPoint{m.point()} // the logs are flushed at least up to the first
+		for range 10 + m.rng.IntN(60) {
+			if m.rng.IntN(25) == 0 {
+				m.Audit(work)
+			}
+			_ = m.step(m.apps[m.rng.IntN(len(m.apps))]) // the next step restarts the application
+			points = append(points, m.point())
+		}
+		m.fail(points)
+		for _, app := range m.apps {
+			m.goOn(app)
+		}
+		m.Audit(work)
+		m.check()
+	}
+}
+
+// powerPoint is the state between two steps.
+type powerPoint struct {
+	batches    map[string]int // of each log
+	unfinished []*powerApp    // those with a transaction that is ongoing for the coordinator
+}
+
+func (m *powerModel) point() powerPoint {
+	m.Pass(10 * time.Millisecond)
+	p := powerPoint{batches: map[string]int{}}
+	for _, log := range powerLogs {
+		m.CutLog(1, log, func(batches int) int {
+			p.batches[log] = batches
+			return batches
+		})
+	}
+	for _, app := range m.apps {
+		if app.last != nil && app.last.outcome == "" {
+			p.unfinished = append(p.unfinished, app)
+		}
+	}
+	return p
+}
+
+// fail cuts each log after one of the steps, or in the middle of one.
+func (m *powerModel) fail(points []powerPoint) {
+	m.Crash(m.IDs()...)
+	inMidStep := m.rng.IntN(3) == 0
+	unfinished := points[len(points)-1].unfinished // for the application, or for a replica of the coordinator
+	for _, log := range powerLogs {
+		survives := m.rng.IntN(3) == 0
+		for _, id := range m.IDs() {
+			m.CutLog(id, log, func(batches int) int {
+				at := points[m.rng.IntN(len(points))]
+				switch {
+				case survives:
+					return batches
+				case inMidStep || log != transactionLog:
+					return max(at.batches[log]-m.rng.IntN(3), points[0].batches[log])
+				}
+				unfinished = slices.Concat(unfinished, at.unfinished)
+				return at.batches[log]
+			})
+		}
+	}
+	for _, app := range m.apps {
+		if m.rng.IntN(2) == 0 {
+			m.stop(app)
+		}
+		if app.version == 1 && (inMidStep || app.client != nil && slices.Contains(unfinished, app)) {
+			m.doubtVersion1(app)
+		}
+	}
+	for _, t := range m.all {
+		t.old = true
+	}
+	m.Must(m.TryStartNodes())
+}
+
+// doubtVersion1 allows for the manual's limit: if the coordinator comes back with a transaction in
+// progress, its commit can include another of the same epoch, which a partition has left open.
+func (m *powerModel) doubtVersion1(app *powerApp) {
+	for _, t := range m.all {
+		t.doubtful = t.doubtful || !t.old && t.app == app
+	}
+}
+
+func (m *powerModel) stop(app *powerApp) {
+	if app.client != nil {
+		app.client.Close()
+	}
+	app.client = nil
+	app.open = nil
+}
+
+func (m *powerModel) step(app *powerApp) error {
+	switch choice := m.rng.IntN(10); {
+	case choice == 0:
+		m.stop(app)
+		return nil
+	case app.open == nil || choice < 5:
+		return m.write(app, m.rng.Int32N(2))
+	default:
+		return m.end(app, choice < 8)
+	}
+}
+
+func (m *powerModel) write(app *powerApp, partition int32) (err error) {
+	if app.client == nil {
+		app.client = m.producer(app.id, app.version, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	if app.open == nil {
+		app.open = &powerTransaction{app: app, name: fmt.Sprint(app.id, "/", len(m.all))}
+		app.last = app.open
+		m.all = append(m.all, app.open)
+		err = app.client.BeginTransaction()
+	}
+	t := app.open
+	value := fmt.Sprint(t.name, "/", len(t.values))
+	if err == nil {
+		err = app.client.ProduceSync(m.Context(), &kgo.Record{Topic: "pairs", Partition: partition, Value: []byte(value)}).FirstErr()
+	}
+	if err != nil {
+		m.stop(app)
+		return err
+	}
+	t.values = append(t.values, value)
+	return nil
+}
+
+func (m *powerModel) end(app *powerApp, commit bool) error {
+	t := app.open
+	app.open = nil
+	if err := app.client.EndTransaction(m.Context(), kgo.TransactionEndTry(commit)); err != nil {
+		t.doubtful = t.doubtful || commit
+		m.stop(app)
+		return err
+	}
+	t.outcome = map[bool]string{true: "committed", false: "aborted"}[commit]
+	return nil
+}
+
+// goOn ends an old transaction, and commits a new one. That may cost one restart for the loss of the
+// producer's own state, and one if the next producer overtakes the check.
+func (m *powerModel) goOn(app *powerApp) {
+	if app.open != nil {
+		_ = m.end(app, m.rng.IntN(2) == 0)
+	}
+	var err error
+	for range 3 {
+		err = m.write(app, 0)
+		if err == nil {
+			err = m.write(app, 1)
+		}
+		if err == nil {
+			err = m.end(app, true)
+		}
+		if err == nil {
+			return
+		}
+	}
+	m.Fatalf("%s cannot commit after two restarts: %v\n%s", app.id, err, m.Warnings())
+}
+
+func (m *powerModel) check() {
+	read := map[string]int{}
+	for _, r := range m.CommittedRecords("pairs") {
+		read[string(r.Value)]++
+	}
+	for _, t := range m.all {
+		for _, value := range t.values {
+			switch count := read[value]; {
+			case count > 1:
+				m.Fatalf("%s is read %d times", value, count)
+			case count == 0 && t.outcome == "committed" && !t.old:
+				m.Fatalf("%s is committed after the failure, and is not read\n%s", value, m.Warnings())
+			case count == 1 && t.outcome != "committed" && !t.doubtful:
+				m.Fatalf("%s of version %d is read, but its transaction is not committed\n%s", value, t.app.version, m.Warnings())
+			}
+		}
+	}
+}
