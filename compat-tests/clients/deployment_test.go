@@ -24,7 +24,7 @@ type deployment struct {
 	event
 	t            *testing.T
 	brokers      []sluicetest.Broker
-	relays       []*relay // one for each broker, if the event interrupts them
+	relays       []*relay // one for each broker, if the event interrupts them or delays requests
 	bootstrap    []string
 	topics       []string // one for each application, and otherTopic
 	applications []*application
@@ -97,8 +97,9 @@ func deploy(t *testing.T, e event) *deployment {
 	d := &deployment{event: e, t: t, brokers: newBrokers(t, e), topics: []string{otherTopic}}
 	for _, b := range d.brokers {
 		address := b.Bootstrap()
-		if e.interrupts {
+		if e.interrupts || e.produceDelay > 0 {
 			r := newRelay(t, address)
+			r.produceDelay = e.produceDelay
 			advertise(t, b, r.address)
 			d.relays = append(d.relays, r)
 			address = r.address

@@ -34,6 +34,7 @@ type event struct {
 	groups        bool               // it affects the members of groups, so the libraries also run with KIP-848
 	newClusterID  bool               // a broker that has lost its data gets another cluster ID
 	interrupts    bool               // it stops or pauses the brokers, which first store batches whose responses are lost
+	produceDelay  time.Duration      // of each Produce on its way to a broker
 	partitions    int                // of each topic; 3 by default
 	configs       map[string]*string // of each topic
 }
@@ -48,7 +49,7 @@ var events = []event{
 	{name: "new-cluster", happen: restartWithoutData, interrupts: true, long: true, groups: true, newClusterID: true},
 	{name: "crash", happen: crash, interrupts: true, long: true},
 	{name: "all-nodes-stop", happen: restart, interrupts: true, long: true, cluster: true},
-	{name: "coordinator-move", happen: moveCoordinator, long: true, cluster: true, transactional: true},
+	{name: "coordinator-move", happen: moveCoordinator, long: true, cluster: true, transactional: true, produceDelay: 20 * time.Millisecond},
 	{name: "broker-pause", happen: pauseBroker, interrupts: true, long: true},
 	{name: "client-pause", happen: pauseClients, long: true, groups: true},
 	{name: "backlog", happen: backlog, interrupts: true, long: true, partitions: 100, under: smallContainer},
@@ -161,7 +162,7 @@ func abort(d *deployment) {
 // moveCoordinator moves the coordinator of the transactions from node to node. Each transaction sends
 // several writes without a wait, so a move can come between the verifications of two batches.
 func moveCoordinator(d *deployment) {
-	const moves, writes = 60, 4
+	const moves, writes = 60, 3
 	var moving atomic.Bool
 	moving.Store(true)
 	var transactions sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -22,6 +23,7 @@ type relay struct {
 	listener        net.Listener                        // nil while the broker is down, so that connections are refused
 	losing          atomic.Bool                         // a connection that sends a Produce gets no further response
 	unanswered      sync.Map                            // those connections, until cut closes them
+	produceDelay    time.Duration                       // of each Produce, which spreads the requests that a client has in flight
 	observe         func(client net.Conn, fetch []byte) // gets each Fetch request from its version on, unless it is nil
 }
 
@@ -95,6 +97,9 @@ func (r *relay) copyRequests(broker, client net.Conn) {
 		key := kmsg.Key(binary.BigEndian.Uint16(head[sizeBytes:]))
 		if key == kmsg.Produce && r.losing.Load() {
 			r.unanswered.Store(client, true)
+		}
+		if key == kmsg.Produce {
+			time.Sleep(r.produceDelay)
 		}
 		if _, err := broker.Write(head); err != nil {
 			return

@@ -19,7 +19,8 @@ var allowedSleeps = map[string]int{
 	"cmd/sluice/slow_bucket_test.go":            1, // the latency of the bucket
 	"compat-tests/clients/application_test.go":  1, // the pace of retries
 	"compat-tests/clients/deployment_test.go":   1, // the pace of a producer
-	"compat-tests/clients/events_test.go":       2, // the durations of the pauses
+	"compat-tests/clients/events_test.go":       3, // the durations of the pauses, and the pace of a coordinator's moves
+	"compat-tests/clients/relay_test.go":        1, // the injected delay of a request
 	"compat-tests/cluster/delay_linux_test.go":  1, // the injected delay of a packet
 	"compat-tests/cluster/mirror_linux_test.go": 2, // the pace of a producer, and the injected delay of a packet
 	"compat-tests/cluster/steady_linux_test.go": 2, // the durations of the disturbances
