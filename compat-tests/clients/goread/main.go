@@ -112,10 +112,10 @@ func saramaRead(ctx context.Context, r *read) {
 	}
 	consumer, err := sarama.NewConsumer([]string{r.bootstrap}, config)
 	r.check(err)
-	defer consumer.Close()
+	defer func() { r.check(consumer.Close()) }()
 	partition, err := consumer.ConsumePartition(r.topic, 0, r.start)
 	r.check(err)
-	defer partition.Close()
+	defer func() { r.check(partition.Close()) }()
 	for {
 		select {
 		case message := <-partition.Messages():
@@ -137,7 +137,7 @@ func kafkaGo(ctx context.Context, r *read) {
 		config.IsolationLevel = kafka.ReadCommitted
 	}
 	reader := kafka.NewReader(config)
-	defer reader.Close()
+	defer func() { r.check(reader.Close()) }()
 	r.check(reader.SetOffset(r.start))
 	for {
 		message, err := reader.ReadMessage(ctx)

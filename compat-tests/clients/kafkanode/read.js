@@ -5,8 +5,7 @@ const kafka = require('kafka-node')
 
 async function read(line) {
   const [id, kafkaHost, topic, , fetchBytes, start, last] = line.split(' ')
-  // A message above the fetch size stops this consumer, so the size must hold the largest.
-  const size = Number(fetchBytes) ? { fetchMaxBytes: 2 * fetchBytes } : {}
+  const size = Number(fetchBytes) ? { fetchMaxBytes: Number(fetchBytes) } : {}
   const consumer = new kafka.Consumer(new kafka.KafkaClient({ kafkaHost, clientId: id }), [{ topic, partition: 0, offset: Number(start) }],
     { autoCommit: false, fromOffset: true, fetchMaxWaitMs: 50, ...size })
   const output = [id]

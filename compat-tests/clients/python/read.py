@@ -37,9 +37,11 @@ def read_confluent(read):
     from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
     size = {"max.partition.fetch.bytes": read.fetch_bytes} if read.fetch_bytes else {}
-    consumer = Consumer({"bootstrap.servers": read.bootstrap, "client.id": read.id, "group.id": read.id, "enable.auto.commit": False,
-                         "isolation.level": read.isolation, "fetch.wait.max.ms": MAX_WAIT_MS, "enable.partition.eof": True,
-                         "check.crcs": True, **size})
+    consumer = Consumer({
+        "bootstrap.servers": read.bootstrap, "client.id": read.id, "group.id": read.id, "enable.auto.commit": False,
+        "isolation.level": read.isolation, "fetch.wait.max.ms": MAX_WAIT_MS, "enable.partition.eof": True,
+        "check.crcs": True, **size,
+    })
     consumer.assign([TopicPartition(read.topic, 0, read.start)])
     at_end = False
     while read.goes_on(at_end):
@@ -84,9 +86,9 @@ def read_pykafka(read):
     from pykafka import KafkaClient
 
     client = KafkaClient(read.bootstrap, broker_version="0.10.0")
-    # With this version, a message above the fetch size stops a consumer, so the size must hold the largest.
-    size = {"fetch_message_max_bytes": 2 * read.fetch_bytes} if read.fetch_bytes else {}
-    consumer = client.topics[read.topic].get_simple_consumer(compacted_topic=True, auto_start=False, fetch_wait_max_ms=MAX_WAIT_MS, **size)
+    size = {"fetch_message_max_bytes": read.fetch_bytes} if read.fetch_bytes else {}
+    consumer = client.topics[read.topic].get_simple_consumer(
+        compacted_topic=True, auto_start=False, fetch_wait_max_ms=MAX_WAIT_MS, **size)
     consumer._running = True  # so that fetch works without the threads, which would begin at the log's start
     consumer._partitions_by_id[0].set_offset(read.start - 1)
     offset = -1
