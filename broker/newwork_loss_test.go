@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -16,6 +17,9 @@ import (
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 )
+
+// settling is the time in which the leader checks the offsets. A consumer that commits sooner is not set back.
+const settling = 2 * time.Second
 
 var auditedLogs = []string{newwork.Topic, newwork.Queue, newwork.SQSQueue, "__consumer_offsets", "__transaction_state", "__share_group_state"}
 
@@ -36,10 +40,12 @@ func TestPowerFailure_OfOneLogHarmsNoNewWork(t *testing.T) {
 					work := c.BeginWork()
 					c.Audit(work)
 					c.Crash(c.IDs()...)
+					c.Pass(time.Second) // or the last commit would be no older than the new leader
 					for _, id := range c.IDs() {
 						cutBatches(c.Cluster, c.Disk(id), topic, size.batches)
 					}
 					c.StartNodes()
+					c.Pass(settling)
 					c.Audit(work)
 				})
 			})
@@ -70,9 +76,11 @@ func TestUncleanElection_OfOneLogHarmsNoNewWork(t *testing.T) {
 				c.StopNode(behind)
 				c.Audit(work)
 				c.StopNode(ahead)
+				c.Pass(time.Second)
 				c.StartNodes(behind)
 				elected, err := c.Admin.ElectLeaders(c.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
 				c.Must(errors.Join(err, elected[topic][0].Err))
+				c.Pass(settling)
 				c.Audit(work)
 			})
 		})

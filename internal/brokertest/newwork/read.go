@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A consumer starts anew in each round, and continues where the brokers say that it was.
@@ -25,12 +26,12 @@ func (c Cluster) consumers() []consumer {
 	all := []consumer{
 		{"the read_committed reader", records, c.readCommitted},
 		{"the classic group", records, func(ctx context.Context, d *due) error {
-			return c.readInGroup(ctx, d, "audit-classic", kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second))
+			return c.readInGroup(ctx, d, "audit-classic", withoutEpochs, kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second))
 		}},
 	}
 	if !c.ClassicOnly {
 		all = append(all, consumer{"the KIP-848 group", records, func(ctx context.Context, d *due) error {
-			return c.readInGroup(ctx, d, "audit-848", kgo.ServerSideBalancer())
+			return c.readInGroup(ctx, d, "audit-848", keepEpochs, kgo.ServerSideBalancer())
 		}}, consumer{"the queue", func(r round) *due { return newDue(r.jobs...) }, c.runJobs})
 	}
 	if c.SQS != "" {
@@ -122,7 +123,19 @@ func (c Cluster) readCommitted(ctx context.Context, d *due) error {
 	return errors.Join(append(failures, err)...)
 }
 
-func (c Cluster) readInGroup(ctx context.Context, d *due, group string, options ...kgo.Opt) error {
+func keepEpochs(*kmsg.OffsetCommitRequest) error { return nil }
+
+// withoutEpochs commits as older clients do. The next member then cannot notice a shortened log by itself.
+func withoutEpochs(request *kmsg.OffsetCommitRequest) error {
+	for _, t := range request.Topics {
+		for i := range t.Partitions {
+			t.Partitions[i].LeaderEpoch = -1
+		}
+	}
+	return nil
+}
+
+func (c Cluster) readInGroup(ctx context.Context, d *due, group string, adjust func(*kmsg.OffsetCommitRequest) error, options ...kgo.Opt) error {
 	client, err := c.reader(Topic, append(options, kgo.ConsumerGroup(group), kgo.DisableAutoCommit())...)
 	if err != nil {
 		return err
@@ -133,7 +146,7 @@ func (c Cluster) readInGroup(ctx context.Context, d *due, group string, options 
 		if err := d.poll(ctx, client, func(*kgo.Record) {}); err != nil {
 			return err
 		}
-		lastCommit = client.CommitUncommittedOffsets(ctx)
+		lastCommit = client.CommitUncommittedOffsets(kgo.PreCommitFnContext(ctx, adjust))
 		return nil
 	})
 	return cmp.Or(err, lastCommit)
