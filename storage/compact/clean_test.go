@@ -201,6 +201,19 @@ func TestClean_EndOfLog_StaysReachable(t *testing.T) {
 	w.send(5, false, compress.None, "a", "3")
 }
 
+// In transaction version 1 the marker keeps the epoch, so the aborted batch still has its producer's sequence.
+func TestClean_LastAbortedBatch_StaysEmpty(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	w.send(7, true, compress.None, "a", "aborted")
+	w.end(7, false)
+	w.roll()
+	w.put("z", "1")
+	w.clean()
+	if b := w.batches(0)[0]; b.IsControl() || b.Count() != 0 {
+		t.Errorf("the log begins with the batch at %d, of %d records", b.BaseOffset(), b.Count())
+	}
+}
+
 // expireLastMarker leaves a log that begins with an expired marker, its producer's last batch.
 func expireLastMarker(w *world) (marker int64) {
 	w.send(7, true, compress.None, "a", "aborted")

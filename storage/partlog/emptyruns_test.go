@@ -75,7 +75,20 @@ func TestEmptyRuns_AfterATruncation(t *testing.T) {
 }
 
 func TestEmptyRuns_InRemoteBatches(t *testing.T) {
-	s := RemoteBatches{Content: batchAt(t, 4, 0, 2)}.Slice(newRig(t).Log, 5, 0)
+	s := RemoteBatches{Content: batchAt(t, 4, 0, 2)}.Slice(newRig(t).Log, 4, 0)
 	s.NoteNoEmptyRuns(s.Bytes)
-	expect(t, "doubt, and the start", []bool{s.MayHaveEmptyRuns(), s.StartsInBatch, new(Slice).MayHaveEmptyRuns()}, []bool{true, true, false})
+	expect(t, "with batches, and without", []bool{s.MayHaveEmptyRuns(), new(Slice).MayHaveEmptyRuns()}, []bool{true, false})
+}
+
+func TestSlice_StartsInBatch(t *testing.T) {
+	b := emptied(t, batchAt(t, 4, 0, 2))
+	r := newRig(t).follow(b)
+	for offset, want := range map[int64]bool{3: false, 4: false, 5: true} {
+		local, err := r.Read(offset, 1, wholeFirstBatch, 6)
+		r.must(err)
+		local.Close()
+		remote := RemoteBatches{Content: b}.Slice(r.Log, offset, 0)
+		expect(t, offset, []bool{local.StartsInBatch, remote.StartsInBatch}, []bool{want, want})
+	}
+	expect(t, "without batches", RemoteBatches{}.Slice(r.Log, 5, 0).StartsInBatch, false)
 }

@@ -115,3 +115,24 @@ func FuzzLoad_Trailer(f *testing.F) {
 		}
 	})
 }
+
+func TestTable_Append_HasTheTimesIfAnyProducerNeedsThem(t *testing.T) {
+	var table Table
+	advance(t, &table, 1, 0, 500)
+	advance(t, &table, 2, 1, 100)
+	if got := expiryOf(t, table.Append(nil), func(t *Table) bool { return t.producers[1] != nil }); got != 510 {
+		t.Errorf("the first producer expires at %d, want 510", got)
+	}
+}
+
+// Release 0.8 expires the forgotten producers by this timestamp.
+func TestTable_Trim_KeepsTheLatestTimestampOfAMarker(t *testing.T) {
+	var table Table
+	for id, timestampMs := range []int64{200, 100} {
+		table.Apply(Update{id: record.ProducerID(id), hasProducer: true, marker: true, batch: appended{timestampMs: timestampMs}})
+	}
+	table.Trim(0)
+	if got := table.forgotten.timestampMs; got != 200 {
+		t.Errorf("the latest timestamp is %d, want 200", got)
+	}
+}
