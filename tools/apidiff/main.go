@@ -57,6 +57,8 @@ var forUsers = []string{
 	"storage/segment.(*module.storage/segment.Segment).NoteNoEmptyRuns: added",
 	// A program that brings back a tiered log's deleted records needs it, or it also brings back replaced ones.
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
+	// A field of the JSON in sluice.queue.failures, which tells monitoring that workers lose their connections.
+	"internal/contract/queuewire.Failures.Disconnection: added",
 	// A program that hosts the coordinators needs these, or new work goes wrong after its logs lose records.
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).CheckOffsets: added",
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).StaleOffsets: added",
