@@ -55,7 +55,7 @@ type Cluster struct {
 
 	restored []string // the named topics that this run has restored
 	// damage is what a verification has found, and a dry run does not.
-	damage []string
+	damage []backup.Loss
 }
 
 // lossCodes are the findings about damaged data or a broken quorum that no step of a plan repairs.

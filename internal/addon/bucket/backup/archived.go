@@ -46,8 +46,9 @@ func (s *Survey) reportArchived(ctx context.Context, store objstore.Store, heads
 	})
 	for i, keys := range unreadable {
 		if len(keys) > 0 {
-			s.harm("%s: consumers stop at an archived object until you move it to a readable storage class; the partition has %d, such as %s",
-				heads[i].Name(), len(keys), store.URL(keys[0]))
+			loss := heads[i].Loss("consumers stop at an archived object until you move it to a readable storage class; the partition has %d, such as %s",
+				len(keys), store.URL(keys[0]))
+			s.Losses = append(s.Losses, loss.AsDamage())
 		}
 	}
 	return err

@@ -97,7 +97,9 @@ func (s *Survey) chooseState(ctx context.Context, store objstore.Store, own uuid
 	case s.Source == nil:
 		s.harm("the store has no state, so configs, users, ACLs, quotas, groups, schemas and topics without remote segments are lost")
 	case s.Selection.Whole():
-		s.Losses = append(s.Losses, s.State.Omitted...)
+		for _, text := range s.State.Omitted {
+			s.Losses = append(s.Losses, Loss{Kind: Omitted, Text: text})
+		}
 	}
 	return nil
 }

@@ -190,8 +190,8 @@ func (r Rewound) Describe(report *Report, restored func(group string) bool) {
 			units.Some(r.Short, 3), strings.Join(moved, ", ")))
 	}
 	if len(r.Uncovered) > 0 && slices.ContainsFunc(r.Groups, func(g Group) bool { return restored(g.Name) }) {
-		report.Losses = append(report.Losses, fmt.Sprintf("a group that has produced to %s does not produce the lost records again: "+
-			"no stored state is older than they are", Some(r.Uncovered)))
+		report.Lose("a group that has produced to %s does not produce the lost records again: "+
+			"no stored state is older than they are", Some(r.Uncovered))
 	}
 }
 

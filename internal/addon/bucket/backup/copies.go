@@ -5,7 +5,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -90,7 +89,6 @@ func (h *Head) takeCopy(store objstore.Store, c logcopy.Copy, present logcopy.Li
 		if present.Lacks(p) {
 			h.Missing += p.EndOffset - from
 			h.losses = append(h.losses, h.PartLoss(store, from, p))
-			h.damage = append(h.damage, h.PartLoss(store, from, p))
 		} else {
 			h.Bytes += p.Bytes
 			h.OldestMs, h.NewestMs = min(h.OldestMs, p.MaxTimestampMs), max(h.NewestMs, p.MaxTimestampMs)
@@ -103,15 +101,15 @@ func (h *Head) takeCopy(store objstore.Store, c logcopy.Copy, present logcopy.Li
 }
 
 // PartLoss describes the loss of a part of the head's copy, which begins at an offset.
-func (h *Head) PartLoss(store objstore.Store, from int64, p logcopy.Part) string {
-	return fmt.Sprintf("%s-%d: offsets %d to %d are left empty, so their keys are absent or have older values: %s is missing, damaged or archived",
-		h.Topic.Name, h.Index, from, p.EndOffset-1, store.URL(p.Key))
+func (h *Head) PartLoss(store objstore.Store, from int64, p logcopy.Part) Loss {
+	return h.Loss("offsets %d to %d are left empty, so their keys are absent or have older values: %s is missing, damaged or archived",
+		from, p.EndOffset-1, store.URL(p.Key)).AsDamage()
 }
 
 // VerifyCopies reads every object of the survey's copies, and describes those that are missing or damaged.
-// For one that the survey has already missed, the text is that in Losses. It only reads. An error means
-// that the check is incomplete.
-func (s *Survey) VerifyCopies(ctx context.Context, store objstore.Store) (problems []string, _ error) {
+// For one that the survey has already missed, the loss equals that in Losses. It only reads. An error
+// means that the check is incomplete.
+func (s *Survey) VerifyCopies(ctx context.Context, store objstore.Store) ([]Loss, error) {
 	var heads []*Head
 	for _, t := range s.Topics {
 		for _, index := range slices.Sorted(maps.Keys(t.Heads)) {
@@ -120,7 +118,7 @@ func (s *Survey) VerifyCopies(ctx context.Context, store objstore.Store) (proble
 			}
 		}
 	}
-	found := make([][]string, len(heads))
+	found := make([][]Loss, len(heads))
 	err := each(ctx, len(heads), func(ctx context.Context, i int) error {
 		from := heads[i].StartOffset
 		for _, p := range heads[i].Copy.Parts {

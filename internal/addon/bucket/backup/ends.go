@@ -83,12 +83,10 @@ func (s *Survey) reportReusedOffsets() {
 		partition, end := fmt.Sprintf("%s-%d", t.Name, index), cmp.Or(t.Heads[index], &Head{}).EndOffset
 		if start >= end && !reported[partition] {
 			reported[partition] = true
-			report := s.lose // an upload that was running when the cluster was lost
-			if s.inventory[parsed.ID].Complete {
-				report = s.harm
-			}
-			report("%s: new records reuse the offsets from %d, because the segment %s is incomplete or damaged. "+
-				"If you have its objects, put them back and restore again before any write", partition, end, name)
+			loss := LossIn(t.Name, index, "new records reuse the offsets from %d, because the segment %s is incomplete or damaged. "+
+				"If you have its objects, put them back and restore again before any write", end, name)
+			loss.Damage = s.inventory[parsed.ID].Complete // otherwise the upload was running when the cluster was lost
+			s.Losses = append(s.Losses, loss)
 		}
 	}
 }
@@ -102,7 +100,8 @@ func (s *Survey) reportMissingEnds() {
 				uploaded = cut.Offset // or the discarded records would count as damage
 			}
 			if end := cmp.Or(t.Heads[index], &Head{}).EndOffset; end < uploaded {
-				s.harm("%s-%d: offsets %d to %d had been uploaded, and have no segment", t.Name, index, end, uploaded-1)
+				loss := LossIn(t.Name, index, "offsets %d to %d had been uploaded, and have no segment", end, uploaded-1)
+				s.Losses = append(s.Losses, loss.AsDamage())
 			}
 		}
 	}

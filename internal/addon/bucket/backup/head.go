@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 
@@ -38,20 +37,24 @@ type Head struct {
 	OldestMs          int64 // the lowest MaxTimestampMs of a segment
 	NewestMs          int64
 
-	losses, damage []string           // as in Survey
-	unusable       []string           // as in Survey
-	grace          grace.Record       // zero unless the store has one of this history
-	deletionLoss   string             // see DeletionLoss
-	retired        []*catalog.Segment // the segments of an empty log
+	losses       []Loss             // as in Survey
+	unusable     []string           // as in Survey
+	grace        grace.Record       // zero unless the store has one of this history
+	deletionLoss Loss               // see DeletionLoss
+	retired      []*catalog.Segment // the segments of an empty log
+}
+
+// Loss returns the loss of some of the partition's records.
+func (h *Head) Loss(format string, args ...any) Loss {
+	return LossIn(h.Topic.Name, h.Index, format, args...)
 }
 
 func (h *Head) lose(format string, args ...any) {
-	h.losses = append(h.losses, fmt.Sprintf("%s-%d: ", h.Topic.Name, h.Index)+fmt.Sprintf(format, args...))
+	h.losses = append(h.losses, h.Loss(format, args...))
 }
 
 func (h *Head) harm(format string, args ...any) {
-	h.lose(format, args...)
-	h.damage = append(h.damage, h.losses[len(h.losses)-1])
+	h.losses = append(h.losses, h.Loss(format, args...).AsDamage())
 }
 
 // find chooses the history of the last leader, which after an unclean election need not be the longest.
@@ -151,8 +154,8 @@ func (h *Head) measure(last *catalog.Segment) error {
 }
 
 // AbortLoss returns the entry of Losses that a head with Open transactions has.
-func (h *Head) AbortLoss() string {
-	return fmt.Sprintf("%s: transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", h.Name(), len(h.Open))
+func (h *Head) AbortLoss() Loss {
+	return h.Loss("transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", len(h.Open))
 }
 
 // reportMissingStart compares the log's start with those that the state, the last upload and the start mark

@@ -5,53 +5,43 @@ package backup
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"sluice/internal/base/units"
 	"sluice/protocol/uuid"
 )
 
-// Part is what a cluster lacks of a survey.
-type Part struct {
+// RepairScope is what a cluster lacks of a survey.
+type RepairScope struct {
 	Whole   bool               // the cluster is a new one
 	Added   map[uuid.UUID]bool // the topics that come back with their groups
 	Records [][]byte           // as in State
 	Needs   func(*Head) bool   // reports whether a partition of another topic lacks something
 }
 
-// Narrow reduces the survey, with its losses, to a part.
-func (s *Survey) Narrow(p Part) {
-	s.part = &p
-	concerned := map[string]bool{} // the names of partitions
-	s.Topics = slices.DeleteFunc(s.Topics, func(t *Recoverable) bool {
-		before := len(concerned)
+// Narrow reduces the survey, with its losses, to a scope.
+func (s *Survey) Narrow(scope RepairScope) {
+	s.scope = &scope
+	concerned := map[string][]int32{} // the partitions, by topic
+	for _, t := range s.Topics {
 		for index := range t.Partitions {
-			if h := t.Heads[index]; p.Added[t.ID] || h != nil && p.Needs(h) {
-				concerned[fmt.Sprintf("%s-%d", t.Name, index)] = true
+			if h := t.Heads[index]; scope.Added[t.ID] || h != nil && scope.Needs(h) {
+				concerned[t.Name] = append(concerned[t.Name], index)
 			}
 		}
-		return len(concerned) == before
-	})
-	adds := len(p.Added)+len(p.Records) > 0
-	unrelated := func(loss string) bool {
-		if partition, _, found := CutPartition(loss); found {
-			return !concerned[partition]
+	}
+	s.Topics = slices.DeleteFunc(s.Topics, func(t *Recoverable) bool { return concerned[t.Name] == nil })
+	adds := len(scope.Added)+len(scope.Records) > 0
+	s.Losses = slices.DeleteFunc(s.Losses, func(loss Loss) bool {
+		if loss.Kind == InPartition {
+			return !slices.Contains(concerned[loss.Topic], loss.Partition)
 		}
 		// Any other loss is about the state, or about a topic to add.
-		return !p.Whole && (!adds || slices.Contains(s.State.Omitted, loss))
-	}
-	s.Losses = slices.DeleteFunc(s.Losses, unrelated)
-	s.Damage = slices.DeleteFunc(s.Damage, unrelated)
-}
-
-// CutPartition splits the loss of a partition, which begins with its name, as in "orders-0: ".
-func CutPartition(loss string) (partition, what string, found bool) {
-	partition, what, found = strings.Cut(loss, ": ")
-	return partition, what, found && !strings.Contains(partition, " ")
+		return !scope.Whole && (!adds || loss.Kind == Omitted)
+	})
 }
 
 // adds reports whether a topic of the survey comes back whole, with its groups.
-func (s *Survey) adds(t *Recoverable) bool { return s.part == nil || s.part.Added[t.ID] }
+func (s *Survey) adds(t *Recoverable) bool { return s.scope == nil || s.scope.Added[t.ID] }
 
 // Describe says what comes back of the topic.
 func (t *Recoverable) Describe() string {

@@ -65,6 +65,8 @@ type Report struct {
 	Groups    int           `json:"groups"`
 	Schemas   int           `json:"schemaRecords"`
 	Losses    []string      `json:"losses"`
+	// LossDetails has one entry for each of Losses, in the same order. Only Add and Retract change either.
+	LossDetails []Loss `json:"lossDetails,omitempty" doc:"The losses as data. Release 0.8 sends none."`
 	// Failures are the parts that this cluster has not taken. Another run can bring them back.
 	Failures []string `json:"failures,omitempty"`
 
@@ -115,20 +117,9 @@ func (r *Report) Note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
-// Lose adds a loss that is no damage.
-func (r *Report) Lose(format string, args ...any) {
-	r.Losses = append(r.Losses, fmt.Sprintf(format, args...))
-}
-
 // Fail adds a failure.
 func (r *Report) Fail(format string, args ...any) {
 	r.Failures = append(r.Failures, fmt.Sprintf(format, args...))
-}
-
-// Harm adds losses that are damage.
-func (r *Report) Harm(losses ...string) {
-	r.Losses = append(r.Losses, losses...)
-	r.Damage = append(r.Damage, losses...)
 }
 
 // Refuse reports whether a request must stop before it changes anything, and records that.
@@ -161,8 +152,7 @@ func (s *Survey) Report(nowMs int64) *Report {
 // Describe is Report for a report that has findings already.
 func (s *Survey) Describe(r *Report, nowMs int64) {
 	r.ClusterID, r.State, r.Others, r.Schemas = s.State.ClusterID, s.Source, s.Others, len(s.Schemas)
-	r.Losses = append(r.Losses, s.Losses...)
-	r.Damage = append(r.Damage, s.Damage...)
+	r.Add(s.Losses...)
 	r.Verified = s.verified
 	if s.verified {
 		s.noteUnfinished(r)
@@ -176,14 +166,14 @@ func (s *Survey) Describe(r *Report, nowMs int64) {
 		}
 	}
 	if len(untiered) > 0 {
-		r.Losses = append(r.Losses, "the records of the topics that were not tiered: "+strings.Join(untiered, ", "))
+		r.Lose("the records of the topics that were not tiered: %s", strings.Join(untiered, ", "))
 	}
 	restored := map[string]bool{}
 	for _, g := range s.Groups() {
 		r.Groups++
 		restored[g.Name] = true
 		if len(g.Lowered) > 0 {
-			r.Losses = append(r.Losses, fmt.Sprintf("group %s was ahead of the restored records of %s, and continues at their end", g.Name, strings.Join(g.Lowered, ", ")))
+			r.Add(OfGroup.Loss("group %s was ahead of the restored records of %s, and continues at their end", g.Name, strings.Join(g.Lowered, ", ")))
 		}
 	}
 	s.rewound.Describe(r, func(group string) bool { return restored[group] })
@@ -227,7 +217,7 @@ func (r *Report) addTopic(t *Recoverable, nowMs int64) {
 		topic.Newest = time.UnixMilli(newestMs).UTC()
 	}
 	if t.Expired(retentionMs, nowMs) {
-		r.Losses = append(r.Losses, fmt.Sprintf("topic %s has segments older than its retention.ms, which the cluster deletes once the restore is confirmed", t.Name))
+		r.Lose("topic %s has segments older than its retention.ms, which the cluster deletes once the restore is confirmed", t.Name)
 	}
 	r.Topics = append(r.Topics, topic)
 }
@@ -240,8 +230,8 @@ func (s *Survey) Records() (records []logrecord.ClusterRecord) {
 		groups[g.Name] = true
 	}
 	stored := s.State.Records
-	if s.part != nil {
-		stored = s.part.Records
+	if s.scope != nil {
+		stored = s.scope.Records
 	}
 	for _, encoded := range stored {
 		record, err := logrecord.ParseCluster(encoded)
@@ -289,9 +279,3 @@ func (s *Survey) Groups() (positions []Position) {
 	}
 	return positions
 }
-
-// FewerReplicas begins the entry of Report.Losses that the operator can avoid by starting more brokers.
-const FewerReplicas = "the replication factor falls"
-
-// UntilRestored ends an entry of Report.Losses that the restore of another topic makes good.
-func UntilRestored(topic string) string { return "until you restore the topic " + topic + " too" }

@@ -108,8 +108,8 @@ func (h *Head) AllSegments() []*catalog.Segment {
 	return slices.Concat(h.retired, h.Segments)
 }
 
-// DeletionLoss returns the entry of Losses that names the offsets which were deleted after the state, or "".
-func (h *Head) DeletionLoss() string {
+// DeletionLoss returns the entry of Losses that names the offsets which were deleted after the state, or the zero Loss.
+func (h *Head) DeletionLoss() Loss {
 	return h.deletionLoss
 }
 

@@ -43,9 +43,7 @@ type Survey struct {
 	// Others has the newest state of each generation but the source's.
 	Others []Entry
 	// Losses say what cannot be brought back, apart from the records that had not been uploaded.
-	Losses []string
-	// Damage has those of Losses that the store should have prevented.
-	Damage []string
+	Losses []Loss
 	// Newest is the store's newest term before the survey.
 	Newest term.Term
 
@@ -56,7 +54,7 @@ type Survey struct {
 	inventory Inventory
 	earlier   []Entry            // the states of the source's generation before it, the newest first
 	leftOut   map[uuid.UUID]bool // the segments that are later than the selected time
-	part      *Part              // nil unless the survey has been narrowed
+	scope     *RepairScope       // nil unless the survey has been narrowed
 	rewound   Rewound            // the groups of State
 	pinned    bool               // the topics are those of State, even if later ones have their names
 	verified  bool
@@ -189,18 +187,16 @@ func (s Selection) mayInclude(key string) bool {
 }
 
 func (s *Survey) lose(format string, args ...any) {
-	s.Losses = append(s.Losses, fmt.Sprintf(format, args...))
+	s.Losses = append(s.Losses, OtherLoss.Loss(format, args...))
 }
 
 // harm is lose for damage.
 func (s *Survey) harm(format string, args ...any) {
-	s.lose(format, args...)
-	s.Damage = append(s.Damage, s.Losses[len(s.Losses)-1])
+	s.Losses = append(s.Losses, OtherLoss.Loss(format, args...).AsDamage())
 }
 
 func (s *Survey) addLosses(h *Head) {
 	s.Losses = append(s.Losses, h.losses...)
-	s.Damage = append(s.Damage, h.damage...)
 }
 
 // permanent reports whether an error lies in an object. Any other may pass, and ends the survey: a

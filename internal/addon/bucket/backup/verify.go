@@ -12,7 +12,7 @@ import (
 	"sluice/internal/base/units"
 )
 
-// Verify reads and checks every object that a restore would use, and adds what is wrong to Damage. It only
+// Verify reads and checks every object that a restore would use, and adds what is wrong to Losses. It only
 // reads, and the store's cluster may be running. An error means that the check is incomplete.
 func (s *Survey) Verify(ctx context.Context, store objstore.Store) error {
 	ctx = objstore.Patient(ctx)
@@ -32,16 +32,13 @@ func (s *Survey) Verify(ctx context.Context, store objstore.Store) error {
 	}
 	for i, c := range segments {
 		if failures[i] != nil {
-			s.harm("%s-%d: offsets %d to %d cannot be read: %v", c.Topic, c.Index, c.StartOffset, c.EndOffset-1, failures[i])
+			loss := LossIn(c.Topic, c.Index, "offsets %d to %d cannot be read: %v", c.StartOffset, c.EndOffset-1, failures[i])
+			s.Losses = append(s.Losses, loss.AsDamage())
 		}
 	}
 	problems, err := s.VerifyCopies(ctx, store)
 	s.verified = err == nil
-	for _, problem := range problems {
-		if !slices.Contains(s.Damage, problem) {
-			s.harm("%s", problem)
-		}
-	}
+	s.Losses = append(s.Losses, problems...)
 	return err
 }
 

@@ -172,7 +172,7 @@ func (l *load) registration() (*metadata.Partition, error) {
 }
 
 // transfer gives the copy to the targets. An empty batch takes the place of a damaged part.
-func (l *load) transfer(ctx context.Context, lose func(string)) error {
+func (l *load) transfer(ctx context.Context, lose func(backup.Loss)) error {
 	if err := l.toTargets(ctx, copyCall{Step: emptyStep}, nil); err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (s *Service) compareHistories(ctx context.Context, lost *lostOwnership, rep
 	}
 	t.Logs = s.leaderLogs(ctx)
 	_, damage := t.Plan(lost.newest.History)
-	report.Harm(damage...)
+	report.Add(damage...)
 	return nil
 }
 

@@ -174,7 +174,7 @@ func (r *run) verifyCopies(ctx context.Context) error {
 		return nil
 	}
 	problems, err := r.Store.VerifyCopies(ctx, r.Tiered.Store())
-	r.Report.Harm(slices.DeleteFunc(problems, func(problem string) bool { return slices.Contains(r.Report.Damage, problem) })...)
+	r.Report.Add(problems...)
 	return err
 }
 

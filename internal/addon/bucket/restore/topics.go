@@ -29,19 +29,17 @@ const parallelPartitions = 64
 type topicSlots struct {
 	// tiered and copied limit the partitions in progress. Each load of a copy holds a part in memory.
 	tiered, copied *semaphore.Weighted
-	lose           func(string) // reports a damaged part
+	lose           func(backup.Loss) // reports a damaged part
 }
 
 // topics reports a topic that fails, and goes on with the others. Only the complete ones stay in the survey.
 func (r *run) topics(ctx context.Context) error {
 	var mu sync.Mutex // guards the report
 	slots := topicSlots{tiered: semaphore.NewWeighted(parallelPartitions), copied: semaphore.NewWeighted(logcopy.Parallel)}
-	slots.lose = func(loss string) {
+	slots.lose = func(loss backup.Loss) {
 		mu.Lock()
 		defer mu.Unlock()
-		if !slices.Contains(r.Report.Losses, loss) {
-			r.Report.Harm(loss)
-		}
+		r.Report.Add(loss)
 	}
 	queues := r.namesakeOffsets()
 	failures := make([]error, len(r.Store.Topics))

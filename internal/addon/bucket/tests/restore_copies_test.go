@@ -114,7 +114,7 @@ func (w *restoreWorld) surveyOfBucket() (*backup.Survey, objstore.Store) {
 	return survey, store
 }
 
-func (w *restoreWorld) verifyCopies() []string {
+func (w *restoreWorld) verifyCopies() []backup.Loss {
 	w.Helper()
 	survey, store := w.surveyOfBucket()
 	problems, err := survey.VerifyCopies(w.Context(), store)

@@ -444,6 +444,14 @@ export type ListPage = {
   total: number
 }
 
+export type Loss = {
+  damage?: boolean
+  kind: string
+  partition?: number
+  text: string
+  topic?: string
+}
+
 export type Member = {
   assignment: TopicPartition[]
   client_id: string
@@ -772,6 +780,7 @@ export type Report = {
   failures?: string[]
   groups: number
   liveWriter?: string
+  lossDetails?: Loss[]
   losses: string[]
   missing?: Missing[]
   notes?: string[]

@@ -18,7 +18,7 @@ type Bucket struct {
 	Confirmation *backup.Report
 
 	// Damage is what a reading of every object has found. It is empty without one.
-	Damage []string
+	Damage []backup.Loss
 
 	// Named are the topics that the operator has asked for. It is empty unless Cluster.ReadyForNamed.
 	Named []Named
@@ -121,7 +121,10 @@ func (p *clusterPlanner) fromBucket() {
 
 func (p *clusterPlanner) confirm(r *backup.Report) {
 	p.happened("the cluster has been restored, and deletes nothing from the bucket yet")
-	step := Step{Action: Confirm, Text: "let the cluster apply its retention to the bucket", Losses: lossesOf(r, nil)}
+	step := Step{Action: Confirm, Text: "let the cluster apply its retention to the bucket"}
+	for _, loss := range r.AllLosses() {
+		step.Losses = append(step.Losses, p.consentTo(loss))
+	}
 	if len(step.Losses) > 0 && len(p.cluster.Only) > 0 { // retention applies to every topic
 		p.referToWhole("to " + step.Text)
 		return
@@ -157,13 +160,16 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 	if r.Groups > 0 || slices.ContainsFunc(r.Missing, func(m backup.Missing) bool { return m.Kind == backup.MissingGroups }) {
 		p.note("stop the groups' consumers first, including SQS clients: they repeat or skip records until their offsets are back")
 	}
-	losses := lossesOf(r, p.cluster.Bucket.Damage)
+	var losses []Loss
+	for _, loss := range p.cluster.Bucket.withDamage(r) {
+		losses = append(losses, p.consentTo(loss))
+	}
 	if slices.ContainsFunc(r.Missing, func(m backup.Missing) bool { return m.Kind == backup.MissingTopic }) {
 		losses = append(losses, Loss{ofBucket, "the records that had not been uploaded, and the changes since the bucket's state"})
 	}
 	for _, e := range p.cluster.Offline {
 		if e.Leader != Unknown && e.Risk != "" && p.cluster.Bucket.continues(e) {
-			attribute(losses, e.name())
+			p.attribute(losses, e)
 			loss := Loss{e.name(), fmt.Sprintf("the records of %s that had not been uploaded (%s)", e.name(), e.Risk)}
 			losses = append(losses, p.inPartition(loss, p.cluster.Bucket.afterRepair(e.Topic), storedEnd(r, e)))
 		}
@@ -180,10 +186,11 @@ func (p *clusterPlanner) repair(r *backup.Report) {
 
 // attribute lets the consent for an offline partition cover what the bucket lacks of it, apart from damage.
 // Otherwise a state that is stored between two steps, with its copy behind, would stop the run.
-func attribute(losses []Loss, partition string) {
+func (p *Plan) attribute(losses []Loss, e Election) {
 	for i, loss := range losses {
-		if named, _, _ := backup.CutPartition(loss.Text); named == partition && loss.Of == ofBucket {
-			losses[i].Of = partition
+		source := p.reported[loss.Text]
+		if source.Kind == backup.InPartition && !source.Damage && source.Topic == e.Topic && source.Partition == e.Partition {
+			losses[i].Of = e.name()
 		}
 	}
 }
@@ -197,20 +204,20 @@ func storedEnd(r *backup.Report, e Election) int64 {
 	return r.Topics[i].Ends[e.Partition]
 }
 
-// lossesOf gives each piece of damage a subject of its own, so that consent to one report does not cover
-// damage that only a later one finds.
-func lossesOf(r *backup.Report, verified []string) (losses []Loss) {
-	for _, text := range verified {
-		if !slices.Contains(r.Damage, text) {
-			losses = append(losses, Loss{text, text})
-		}
+// withDamage returns the losses of a report, after the damage that only the verification has found.
+func (b *Bucket) withDamage(r *backup.Report) []backup.Loss {
+	losses := r.AllLosses()
+	unreported := slices.DeleteFunc(slices.Clone(b.Damage), func(damage backup.Loss) bool { return slices.Contains(losses, damage) })
+	return append(unreported, losses...)
+}
+
+// consentTo returns a report's loss as that of a step. Each piece of damage has a subject of its own, so
+// that consent to one report does not cover damage that only a later one finds.
+func (p *Plan) consentTo(source backup.Loss) Loss {
+	loss := Loss{ofBucket, source.String()}
+	if source.Damage {
+		loss.Of = loss.Text
 	}
-	for _, text := range r.Losses {
-		loss := Loss{ofBucket, text}
-		if slices.Contains(r.Damage, text) {
-			loss.Of = text
-		}
-		losses = append(losses, loss)
-	}
-	return losses
+	p.reported[loss.Text] = source
+	return loss
 }

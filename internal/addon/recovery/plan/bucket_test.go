@@ -8,12 +8,10 @@ import (
 )
 
 func TestRepair_ACopyThatFallsBehindNeedsNoSecondConsent(t *testing.T) {
-	r := &backup.Report{
-		Missing: []backup.Missing{{Kind: backup.MissingRecords, Topic: "t"}},
-		Losses:  []string{"t-0: behind", "t-0: damaged", "u-0: behind"}, Damage: []string{"t-0: damaged"},
-	}
+	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingRecords, Topic: "t"}}}
+	r.Add(backup.LossIn("t", 0, "behind"), backup.LossIn("t", 0, "damaged").AsDamage(), backup.LossIn("u", 0, "behind"))
 	cluster := &Cluster{Bucket: Bucket{Repair: r}, Offline: []Election{{Topic: "t", Leader: 1, Risk: "empty"}}}
-	p := clusterPlanner{&Plan{partitions: map[Loss]partitionLoss{}}, cluster}
+	p := clusterPlanner{newPlan(), cluster}
 	p.repair(r)
 	var subjects []string
 	for _, loss := range p.Steps[0].Losses {

@@ -5,7 +5,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sluice/internal/addon/bucket/backup"
@@ -38,10 +37,13 @@ func (p *clusterPlanner) unnamedIn(r *backup.Report) (topics []string) {
 			topics = append(topics, m.Topic)
 		}
 	}
-	for _, damage := range r.Damage {
-		partition, _, found := backup.CutPartition(damage)
-		if topic, _ := splitPartition(partition); found && !p.cluster.Concerns(topic) {
-			topics = append(topics, topic)
+	for _, loss := range r.AllLosses() {
+		switch {
+		case !loss.Damage:
+		case loss.Kind == backup.InPartition && !p.cluster.Concerns(loss.Topic):
+			topics = append(topics, loss.Topic)
+		case loss.Kind == backup.Unspecified && len(p.cluster.Only) > 0: // it may be another topic's
+			topics = append(topics, "what is damaged")
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
@@ -125,10 +127,10 @@ func (p *clusterPlanner) referToRestores() {
 
 // makesGood reports whether a loss ends with the restore of another named topic. Each has a dry run of
 // its own, which does not know that the others come back too.
-func (p *clusterPlanner) makesGood(loss Loss) bool {
+func (p *clusterPlanner) makesGood(loss backup.Loss) bool {
 	return slices.ContainsFunc(p.cluster.Bucket.Named, func(n Named) bool {
 		restorable := n.Report != nil && len(n.Report.Failures) == 0
-		return restorable && strings.HasSuffix(loss.Text, backup.UntilRestored(n.Topic))
+		return restorable && loss.Kind == backup.UntilRestored && loss.Topic == n.Topic
 	})
 }
 
@@ -139,15 +141,14 @@ func (p *clusterPlanner) undelete(n Named) {
 	p.Notes = append(p.Notes, n.Report.Notes...)
 	var losses []Loss
 	// What the report only states has happened already, so only damage and fewer replicas need consent.
-	for _, loss := range lossesOf(n.Report, p.cluster.Bucket.Damage) {
-		if p.makesGood(loss) {
-			continue
+	for _, loss := range p.cluster.Bucket.withDamage(n.Report) {
+		switch {
+		case p.makesGood(loss):
+		case loss.Damage, loss.Kind == backup.FewerReplicas, loss.Kind == backup.Unspecified:
+			losses = append(losses, p.consentTo(loss))
+		default:
+			p.note("the bucket cannot bring back: %s", loss)
 		}
-		if loss.Of == ofBucket && !strings.HasPrefix(loss.Text, backup.FewerReplicas) {
-			p.note("the bucket cannot bring back: %s", loss.Text)
-			continue
-		}
-		losses = append(losses, loss)
 	}
 	p.add(Step{Action: RestoreTopic, Topic: n.Topic, Text: "restore topic " + n.Topic + " from the bucket", Losses: losses})
 }

@@ -12,23 +12,26 @@ import (
 )
 
 func TestUndelete_FewerReplicasNeedConsent(t *testing.T) {
-	const fewer = backup.FewerReplicas + " to 2"
-	p := clusterPlanner{Plan: &Plan{}, cluster: &Cluster{}}
-	p.undelete(Named{Topic: "t", Report: &backup.Report{Losses: []string{"late", fewer}}})
+	const fewer = "any wording"
+	r := backup.NewReport()
+	r.Add(backup.OtherLoss.Loss("the replication factor falls"), backup.FewerReplicas.Loss(fewer))
+	p := clusterPlanner{Plan: newPlan(), cluster: &Cluster{}}
+	p.undelete(Named{Topic: "t", Report: r})
 	if losses := p.Steps[0].Losses; len(losses) != 1 || losses[0].Text != fewer {
 		t.Errorf("asks for consent to %v", losses)
 	}
 }
 
 func TestUndelete_DeadLettersAreLostOnlyIfTheirTopicStaysDeleted(t *testing.T) {
-	report := &backup.Report{Losses: []string{"the dead letters of q, " + backup.UntilRestored("dlq.q")}}
+	report := backup.NewReport()
+	report.Add(backup.Loss{Kind: backup.UntilRestored, Topic: "dlq.q", Text: "the dead letters of q"})
 	for other, wantNotes := range map[Named]int{
 		{Topic: "dlq.q", Report: &backup.Report{}}:                             0,
 		{Topic: "dlq", Report: &backup.Report{}}:                               1,
 		{Topic: "dlq.q", Refusal: "unknown"}:                                   1,
 		{Topic: "dlq.q", Report: &backup.Report{Failures: []string{"failed"}}}: 1,
 	} {
-		p := clusterPlanner{Plan: &Plan{}, cluster: &Cluster{Bucket: Bucket{Named: []Named{other}}}}
+		p := clusterPlanner{Plan: newPlan(), cluster: &Cluster{Bucket: Bucket{Named: []Named{other}}}}
 		p.undelete(Named{Topic: "q", Report: report})
 		if len(p.Notes) != wantNotes {
 			t.Errorf("beside %+v: the notes are %q", other, p.Notes)
@@ -44,11 +47,28 @@ func TestTakeOver_SetsAsideOnlyTheNamedTopics(t *testing.T) {
 	}
 	_, damage := ownership.TakeOver{Inventory: stored}.Plan("")
 	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingOwnership}}}
-	r.Harm(damage...)
+	r.Add(damage...)
 	for topic, want := range map[string]Action{"notes": Fix, "my-payments": Repair} {
 		p := ForCluster(&Cluster{Only: []string{topic}, Bucket: Bucket{Repair: r}})
 		if got, lines := p.Steps[0].Action, len(p.LossSummary()); got != want || lines > 1 {
 			t.Errorf("recover %s: the step is %s, with %d lines of losses", topic, got, lines)
+		}
+	}
+}
+
+// A broker of release 0.8 sends only the texts, which must never let a loss pass without consent.
+func TestReportWithoutDetails_NeedsConsentForEveryLoss(t *testing.T) {
+	old := &backup.Report{Losses: []string{"the replication factor falls to 1", "u-0: damaged"}, Damage: []string{"u-0: damaged"}}
+	p := clusterPlanner{Plan: newPlan(), cluster: &Cluster{}}
+	p.undelete(Named{Topic: "t", Report: old})
+	if losses := p.Steps[0].Losses; len(losses) != 2 || losses[1].Of != "u-0: damaged" {
+		t.Errorf("asks for consent to %v", losses)
+	}
+
+	old.Missing = []backup.Missing{{Kind: backup.MissingOwnership}}
+	for want, only := range map[Action][]string{Fix: {"t"}, Repair: nil} {
+		if got := ForCluster(&Cluster{Only: only, Bucket: Bucket{Repair: old}}).Steps[0].Action; got != want {
+			t.Errorf("recover %v: the step is %s, want %s", only, got, want)
 		}
 	}
 }

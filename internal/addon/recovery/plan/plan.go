@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/base/units"
 )
 
@@ -25,6 +26,7 @@ type Plan struct {
 	Notes      []string `json:"notes"`
 
 	partitions map[Loss]partitionLoss // has those of the steps' losses that inPartition has noted
+	reported   map[string]backup.Loss // has those that come from a restore's report, by their Text
 }
 
 // A Copy says where the most complete copy of something is.
@@ -131,7 +133,10 @@ func (p *Plan) Losses() (all []Loss) {
 }
 
 func newPlan() *Plan {
-	return &Plan{Events: []string{}, BestCopies: []Copy{}, Steps: []Step{}, Notes: []string{}, partitions: map[Loss]partitionLoss{}}
+	return &Plan{
+		Events: []string{}, BestCopies: []Copy{}, Steps: []Step{}, Notes: []string{},
+		partitions: map[Loss]partitionLoss{}, reported: map[string]backup.Loss{},
+	}
 }
 
 func (p *Plan) happened(format string, args ...any) {

@@ -184,12 +184,18 @@ func parseSite(t *testing.T, input string) (*Site, Previews) {
 
 func (f fact) report() *backup.Report {
 	r := &backup.Report{
-		ClusterID: "C", Losses: append(f.list("losses"), f.list("damage")...), Damage: f.list("damage"),
+		ClusterID: "C",
 		Undeleted: int64(f.number("undeleted")), ExpiredAgain: int64(f.number("expired")),
 		Unreadable: f.list("unreadable"), LiveWriter: f.fields["writer"], Notes: f.list("notes"), Failures: f.list("failures"),
 	}
+	for _, text := range f.list("losses") {
+		r.Lose("%s", text)
+	}
+	r.Harm(f.list("damage")...)
 	for _, partition := range f.list("harmed") {
-		r.Harm(partition + ": some records")
+		topic, digits := splitPartition(partition)
+		index, _ := strconv.Atoi(digits)
+		r.Add(backup.LossIn(topic, int32(index), "some records").AsDamage())
 	}
 	if !f.has("stateless") {
 		r.State = &backup.Entry{Taken: time.Unix(0, 0)}
@@ -244,7 +250,10 @@ func parseCluster(t *testing.T, input string) *Cluster {
 		case "stored":
 			c.Stored = f.report()
 		case "bucket":
-			c.Bucket.Unreadable, c.Bucket.Damage = f.fields["unreadable"], f.list("verified")
+			c.Bucket.Unreadable = f.fields["unreadable"]
+			for _, text := range f.list("verified") {
+				c.Bucket.Damage = append(c.Bucket.Damage, backup.OtherLoss.Loss("%s", text).AsDamage())
+			}
 		case "repair":
 			c.Bucket.Repair = f.report()
 		case "confirmation":

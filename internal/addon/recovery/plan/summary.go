@@ -51,13 +51,13 @@ func (p *Plan) LossSummary() []string {
 	byTopic := map[string][]partitionLoss{}
 	for _, loss := range p.Losses() {
 		part, noted := p.partitions[loss]
-		switch partition, what, found := backup.CutPartition(loss.Text); {
-		case found:
-			topic, index := splitPartition(partition)
-			byTopic[topic] = append(byTopic[topic], partitionLoss{topic, what, "partition " + index})
+		switch source := p.reported[loss.Text]; {
+		case source.Kind == backup.InPartition:
+			where := fmt.Sprint("partition ", source.Partition)
+			byTopic[source.Topic] = append(byTopic[source.Topic], partitionLoss{source.Topic, source.Text, where})
 		case noted:
 			byTopic[part.topic] = append(byTopic[part.topic], part)
-		case strings.HasPrefix(loss.Text, "group "):
+		case source.Kind == backup.OfGroup:
 			groups = append(groups, loss.Text)
 		default:
 			others = append(others, loss.Text)

@@ -38,9 +38,9 @@ topic __remote_log_metadata (the list of remote segments, without which tiered r
 func TestLossSummary_JoinsTheBucketsLosses(t *testing.T) {
 	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingGroups}}}
 	for index := range 50 {
-		r.Lose("orders-%d: offsets 0 to %d have expired", index, 9+index)
+		r.Add(backup.LossIn("orders", int32(index), "offsets 0 to %d have expired", 9+index))
 	}
-	r.Harm("orders-7: its copy is skipped")
+	r.Add(backup.LossIn("orders", 7, "its copy is skipped").AsDamage())
 	const want = "[topic orders: offsets 0 to 9 have expired, in partition 0, and 49 more of that kind; its copy is skipped, in partition 7]"
 	if got := fmt.Sprint(ForCluster(&Cluster{Bucket: Bucket{Repair: r}}).LossSummary()); got != want {
 		t.Error(got)
@@ -51,7 +51,7 @@ func TestLossSummary_JoinsTransactionsAndGroups(t *testing.T) {
 	r := &backup.Report{Missing: []backup.Missing{{Kind: backup.MissingGroups}}}
 	c := &Cluster{Bucket: Bucket{Repair: r}}
 	for index := range 50 {
-		r.Lose("group g%d was ahead", index)
+		r.Add(backup.OfGroup.Loss("group g%d was ahead", index))
 		c.Hanging = append(c.Hanging, Transaction{fmt.Sprint("orders-", index), 7, 5})
 	}
 	lines := ForCluster(c).LossSummary()

@@ -59,7 +59,7 @@ func (p *Plan) fitExisting(t *backup.Recoverable, promised *backup.TopicReport) 
 	}
 	for _, part := range p.Partitions[t.ID] {
 		if len(part.Head.Open) > 0 && part.keepsMarkers() {
-			p.retract(part.Head.AbortLoss())
+			p.Report.Retract(part.Head.AbortLoss()) // only the store lacks the markers
 		}
 	}
 	if p.Request.Repair { // it leaves alone what was deleted or written on purpose
@@ -78,11 +78,6 @@ func (p *Plan) fitExisting(t *backup.Recoverable, promised *backup.TopicReport) 
 	return p.checkEnds(t)
 }
 
-// retract removes a loss that the store alone suggests, and that the cluster does not have.
-func (p *Plan) retract(loss string) {
-	p.Report.Losses = slices.DeleteFunc(p.Report.Losses, func(named string) bool { return named == loss })
-}
-
 func (p *Plan) undelete(t *backup.Recoverable, promised *backup.TopicReport) {
 	r := p.Report
 	var offsets, expired int64
@@ -95,10 +90,10 @@ func (p *Plan) undelete(t *backup.Recoverable, promised *backup.TopicReport) {
 		offsets += u.OffsetsBelow(math.MaxInt64)
 		promised.Offsets += u.OffsetsBelow(h.StartOffset)
 		p.Undelete[t] = append(p.Undelete[t], h.Index)
-		p.retract(h.DeletionLoss())
+		r.Retract(h.DeletionLoss())
 		for _, span := range u.Spans {
 			if span.Segment == nil {
-				r.Lose("%s: offsets %d to %d were deleted before their upload, and consumers skip them", h.Name(), span.From, span.To-1)
+				r.Add(h.Loss("offsets %d to %d were deleted before their upload, and consumers skip them", span.From, span.To-1))
 			}
 		}
 	}

@@ -20,10 +20,10 @@ func (p *Plan) miss(m backup.Missing, format string, args ...any) {
 }
 
 func (p *Plan) narrowToLosses() {
-	part := p.findMissingMetadata()
+	scope := p.findMissingMetadata()
 	damage := p.findMissingRecords()
-	part.Needs = func(h *backup.Head) bool { return !p.Intact[h] }
-	p.Store.Narrow(part)
+	scope.Needs = func(h *backup.Head) bool { return !p.Intact[h] }
+	p.Store.Narrow(scope)
 	p.findMissingContents()
 	for _, t := range p.Live.Topics {
 		for _, partition := range p.Partitions[t.ID] {
@@ -35,14 +35,16 @@ func (p *Plan) narrowToLosses() {
 		p.miss(backup.Missing{Kind: backup.MissingOwnership}, "the last steps of an interrupted restore")
 	}
 	if p.needless() {
-		p.Report.Notes = append(p.Report.Notes, damage...) // no consent would change anything
+		for _, loss := range damage { // no consent would change anything
+			p.Report.Note("%s", loss)
+		}
 		return
 	}
-	p.Report.Harm(damage...)
+	p.Report.Add(damage...)
 }
 
 // findMissingMetadata returns the topics and the metadata records that come back.
-func (p *Plan) findMissingMetadata() backup.Part {
+func (p *Plan) findMissingMetadata() backup.RepairScope {
 	states := p.states()
 	var ids []uuid.UUID
 	for _, t := range p.Store.Topics {
@@ -80,7 +82,7 @@ func (p *Plan) findMissingMetadata() backup.Part {
 	for _, name := range security.Outdated {
 		p.Report.Lose("the last change to %s", name)
 	}
-	return backup.Part{Whole: p.Age == Fresh, Added: added, Records: security.Add}
+	return backup.RepairScope{Whole: p.Age == Fresh, Added: added, Records: security.Add}
 }
 
 // reportLostEnds names the partitions that had more records in the state than come back. The report
@@ -88,7 +90,7 @@ func (p *Plan) findMissingMetadata() backup.Part {
 func (p *Plan) reportLostEnds(t *backup.Recoverable) {
 	for index, end := range p.Store.State.Ends[t.ID] {
 		if h := cmp.Or(t.Heads[int32(index)], &backup.Head{}); t.Tiered() && h.EndOffset < end.Offset {
-			p.Report.Lose("%s-%d: offsets %d to %d and any later ones", t.Name, index, h.EndOffset, end.Offset-1)
+			p.Report.Add(backup.LossIn(t.Name, int32(index), "offsets %d to %d and any later ones", h.EndOffset, end.Offset-1))
 		}
 	}
 }
@@ -107,7 +109,7 @@ func (p *Plan) states() States {
 }
 
 // findMissingRecords sets Intact for the partitions that lack nothing, have diverged or are left to a mirror.
-func (p *Plan) findMissingRecords() (damage []string) {
+func (p *Plan) findMissingRecords() (damage []backup.Loss) {
 	var mirrored []string
 	for _, t := range p.Store.Topics {
 		unlisted := false
@@ -122,13 +124,13 @@ func (p *Plan) findMissingRecords() (damage []string) {
 				}
 			case part.Relation == logplan.Diverged && part.From < h.EndOffset:
 				p.GiveUp[logcopy.ID{Topic: t.ID, Index: h.Index}] = true
-				damage = append(damage, fmt.Sprintf("%s: offsets %d to %d stay only in the store, because the partition has been written to since it lost records",
-					h.Name(), part.From, h.EndOffset-1))
+				damage = append(damage, h.Loss("offsets %d to %d stay only in the store, because the partition has been written to since it lost records",
+					part.From, h.EndOffset-1).AsDamage())
 			case part.Relation == logplan.Behind, part.Abort:
 				p.Intact[h] = false
 				p.miss(backup.Missing{Kind: backup.MissingRecords, Topic: t.Name, Partition: h.Index}, "%s of %s", part.lack(), h.Name())
 				if len(part.Absent) > 0 {
-					damage = append(damage, fmt.Sprintf("%s: any records from offset %d on that only %s has received", h.Name(), h.EndOffset, part.Absentees()))
+					damage = append(damage, h.Loss("any records from offset %d on that only %s has received", h.EndOffset, part.Absentees()).AsDamage())
 				}
 			case part.Unlisted:
 				p.Intact[h] = false
@@ -210,6 +212,6 @@ func (p *Plan) skipLostObjects(part Partition) {
 	if u.SkipTo > 0 {
 		p.SkipTo = append(p.SkipTo, backup.Offset{Topic: h.Topic.Name, Partition: h.Index, Offset: u.SkipTo})
 		p.miss(backup.Missing{Kind: backup.MissingObjects, Topic: h.Topic.Name}, "the oldest remote segments of %s", h.Name())
-		p.Report.Harm(fmt.Sprintf("%s: offsets %d to %d, which only the store's lost segments had", h.Name(), l.StartOffset, u.SkipTo-1))
+		p.Report.Add(h.Loss("offsets %d to %d, which only the store's lost segments had", l.StartOffset, u.SkipTo-1).AsDamage())
 	}
 }

@@ -234,10 +234,10 @@ func (p *Plan) fitTopics() {
 	}
 	p.Store.Topics = kept
 	for _, factor := range slices.Sorted(maps.Keys(reduced)) {
-		p.Report.Lose(backup.FewerReplicas+" to %d, because no more brokers are running, in: %s. "+
+		p.Report.Add(backup.FewerReplicas.Loss("the replication factor falls to %d, because no more brokers are running, in: %s. "+
 			"One more failure can then leave fewer than min.insync.replicas, which stops writes with acks=all. "+
 			"Once the brokers run, raise it with `sluice cluster reassign start TOPIC... --replicas %d`",
-			p.Running, strings.Join(reduced[factor], ", "), factor)
+			p.Running, strings.Join(reduced[factor], ", "), factor))
 	}
 }
 
@@ -280,7 +280,9 @@ func (p *Plan) reportMissingDeadLetters() {
 		}
 		exists := slices.ContainsFunc(p.Live.Topics, func(t backup.Topic) bool { return t.Name == *c.Value })
 		if !exists && !slices.Contains(p.Request.Topics, *c.Value) {
-			p.Report.Lose("the dead letters of %s, and the place for new ones, %s", c.ResourceName, backup.UntilRestored(*c.Value))
+			loss := backup.UntilRestored.Loss("the dead letters of %s, and the place for new ones, until you restore the topic %s too", c.ResourceName, *c.Value)
+			loss.Topic = *c.Value
+			p.Report.Add(loss)
 		}
 	}
 }

@@ -239,6 +239,8 @@ func takeOver(args fields, lines map[string][]fields) string {
 		}
 		return all
 	}
-	text := fmt.Sprintf("continues %v, not %v\n%s", names(fork.Own), names(fork.Other), strings.Join(damage, "\n"))
+	var report backup.Report
+	report.Add(damage...)
+	text := fmt.Sprintf("continues %v, not %v\n%s", names(fork.Own), names(fork.Other), strings.Join(report.Damage, "\n"))
 	return text
 }

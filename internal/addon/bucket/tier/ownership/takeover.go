@@ -4,7 +4,6 @@ package ownership
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -172,7 +171,7 @@ func (t TakeOver) continuation() func(backup.StoredSegment) bool {
 }
 
 // Plan returns the fork after the history previous, and the damage that the take-over makes final.
-func (t TakeOver) Plan(previous string) (fork backup.Fork, damage []string) {
+func (t TakeOver) Plan(previous string) (fork backup.Fork, damage []backup.Loss) {
 	continues := t.continuation()
 	setAside := partitionSpans{}
 	for _, c := range t.Inventory {
@@ -207,18 +206,24 @@ func (t TakeOver) lost() partitionSpans {
 	return lost
 }
 
-// partitionSpans has the start offsets of some segments, by the name of their partition.
-type partitionSpans map[string][]int64
+// partitionSpans has the start offsets of some segments, by topic and partition.
+type partitionSpans map[string]map[int32][]int64
 
 func (p partitionSpans) add(topicPrefix string, index int32, startOffset int64) {
-	name := fmt.Sprintf("%s-%d", layout.TopicOf(topicPrefix), index)
-	p[name] = append(p[name], startOffset)
+	topic := layout.TopicOf(topicPrefix)
+	if p[topic] == nil {
+		p[topic] = map[int32][]int64{}
+	}
+	p[topic][index] = append(p[topic][index], startOffset)
 }
 
-// describe begins each line as backup.CutPartition expects, or the consent for one topic would cover all.
-func (p partitionSpans) describe(what string) (lines []string) {
-	for _, name := range slices.Sorted(maps.Keys(p)) {
-		lines = append(lines, fmt.Sprintf("%s: from offset %d on (segments: %d): %s", name, slices.Min(p[name]), len(p[name]), what))
+func (p partitionSpans) describe(what string) (damage []backup.Loss) {
+	for _, topic := range slices.Sorted(maps.Keys(p)) {
+		for _, index := range slices.Sorted(maps.Keys(p[topic])) {
+			starts := p[topic][index]
+			loss := backup.LossIn(topic, index, "from offset %d on (segments: %d): %s", slices.Min(starts), len(starts), what)
+			damage = append(damage, loss.AsDamage())
+		}
 	}
-	return lines
+	return damage
 }
