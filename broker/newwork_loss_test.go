@@ -3,8 +3,6 @@ package broker_test
 import (
 	"errors"
 	"fmt"
-	"path"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,13 +11,7 @@ import (
 
 	"sluice/internal/brokertest"
 	"sluice/internal/brokertest/newwork"
-	"sluice/protocol/record"
-	"sluice/storage/checkpoint"
-	"sluice/storage/vfs"
 )
-
-// settling is the time in which the leader checks the offsets. A consumer that commits sooner is not set back.
-const settling = 2 * time.Second
 
 var auditedLogs = []string{newwork.Topic, newwork.Queue, newwork.SQSQueue, "__consumer_offsets", "__transaction_state", "__share_group_state"}
 
@@ -41,11 +33,8 @@ func TestPowerFailure_OfOneLogHarmsNoNewWork(t *testing.T) {
 					c.Audit(work)
 					c.Crash(c.IDs()...)
 					c.Pass(time.Second) // or the last commit would be no older than the new leader
-					for _, id := range c.IDs() {
-						cutBatches(c.Cluster, c.Disk(id), topic, size.batches)
-					}
+					c.LoseBatches(topic+"-0", size.batches)
 					c.StartNodes()
-					c.Pass(settling)
 					c.Audit(work)
 				})
 			})
@@ -80,27 +69,8 @@ func TestUncleanElection_OfOneLogHarmsNoNewWork(t *testing.T) {
 				c.StartNodes(behind)
 				elected, err := c.Admin.ElectLeaders(c.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
 				c.Must(errors.Join(err, elected[topic][0].Err))
-				c.Pass(settling)
 				c.Audit(work)
 			})
 		})
-	}
-}
-
-// cutBatches removes up to a number of batches from the end of a topic's only segment.
-func cutBatches(c *brokertest.Cluster, disk *vfs.Mem, topic string, count int) {
-	files := brokertest.ReadDisk(c.T, disk, path.Join(brokertest.DataDir, topic+"-0"))
-	for name, content := range files {
-		if !strings.HasSuffix(name, ".log") {
-			continue
-		}
-		var starts []int
-		for at := 0; at < len(content); {
-			batch, _, err := record.Split(content[at:])
-			c.Must(err)
-			starts = append(starts, at)
-			at += len(batch)
-		}
-		c.Must(checkpoint.WriteFile(disk, name, content[:starts[max(len(starts)-count, 0)]]))
 	}
 }

@@ -166,6 +166,7 @@ type Handlers struct {
 	txns               *txnflow.Router
 	markers            txnflow.CheckedWriter
 	checks             backend.ProducerChecks // nil unless Replicas implements it
+	offsetChecks       backend.OffsetChecks   // likewise
 	queues             txnflow.ProducerQueues
 	refused            refusedBatches
 	conditionalAppends conditionalAppends
@@ -209,6 +210,7 @@ func (h *Handlers) initTransactions() {
 		}
 	}
 	h.checks, _ = h.Replicas.(backend.ProducerChecks)
+	h.offsetChecks, _ = h.Replicas.(backend.OffsetChecks)
 	h.markers.Checks = h.checks
 	h.markers.MarkerWriter = &txnflow.MarkerWriter{
 		NodeID: h.NodeID, Replicas: h.Replicas, Groups: h.Groups, Transactions: h.Transactions,

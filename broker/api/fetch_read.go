@@ -151,6 +151,10 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	var err error
 	p.ResumedAt = 0
 	part.result, part.slice, err = part.replica.Read(q)
+	if f.isWithheld(p) { // after the read, or the takeover could come between the two
+		f.fail(part, kerr.NotLeaderForPartition)
+		return
+	}
 	if err != nil {
 		err = f.readPastCleared(part, q, err)
 	}
@@ -189,6 +193,13 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	}
 	f.bytes += part.slice.Bytes
 	part.slice.Keep()
+}
+
+// isWithheld reports whether a consumer's offset may be that of a lost record. Every client retries the
+// error that it then gets, and keeps its position.
+func (f *fetchCall) isWithheld(p *fetchsession.Partition) bool {
+	checks := f.handlers.offsetChecks
+	return f.follower == partition.NoBroker && checks != nil && checks.Withholds(p.Topic, p.Key.Index, p.FetchOffset)
 }
 
 // followerAt returns the follower's part of a query, or nil for a consumer. It is valid until the next call.

@@ -318,6 +318,38 @@ func TestAfterLoss_GroupsGetTheNewRecordsOrAreReported(t *testing.T) {
 	})
 }
 
+func TestAfterLoss_NoConsumerOutrunsTheCheckOfOffsets(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const leader, coordinator = 1, 2
+		c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)}
+		c.StartNodes()
+		c.CreateAssigned("t", [][]int32{{leader}})
+		c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
+		c.sendEach("t", "a", "b")
+		c.StopNode(coordinator)
+		c.Crash(leader)
+		c.Must(c.TryStartNodes(leader))
+		c.sendEach("t", "c", "d")
+		client := c.ClientOf(leader, kgo.MaxVersions(kversion.V2_0_0()))
+		fetch := func(offset int64) error {
+			request := kmsg.NewPtrFetchRequest()
+			p := kmsg.NewFetchRequestTopicPartition()
+			p.FetchOffset = offset
+			request.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+			response, err := request.RequestWith(c.Context(), client.SeedBrokers()[0])
+			c.Must(err)
+			return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
+		}
+		c.Must(fetch(0))
+		c.Must(fetch(2))
+		c.Contains(fetch(3), "NOT_LEADER")
+		c.Contains(fetch(9), "NOT_LEADER") // OFFSET_OUT_OF_RANGE would make it reset its position
+		c.Pass(10 * time.Second)
+		c.Must(fetch(3))
+	})
+}
+
 // work takes the jobs that a new worker of a share group gets.
 func (c lossy) work(group, topic, want string) {
 	c.Helper()

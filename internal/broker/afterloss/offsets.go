@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/broker/coordinator/group"
@@ -41,12 +42,21 @@ type Offsets struct {
 	o    OffsetOptions
 	pace pace
 
+	anyDue atomic.Bool // len(due) > 0, for fetches that should take no lock
+
 	mu  sync.Mutex
 	due map[term]*takeover // nil if empty; Apply adds a takeover, and Step removes it once it is reported
 }
 
+var _ backend.OffsetChecks = (*Offsets)(nil)
+
+// longestWithholding keeps an unavailable group coordinator from stopping the consumers of other groups.
+const longestWithholding = 10 * time.Second
+
 // takeover belongs to Step once it is in Offsets.due.
 type takeover struct {
+	withheldUntil time.Duration // on the clock; constant, so any goroutine may read it
+
 	at time.Duration // on the clock, no later than the first record of the term
 	// endOffset is -1 until the replica leads. After that, the takeover is reported even if its term ends.
 	endOffset int64
@@ -70,7 +80,9 @@ func (s *Offsets) Apply(d *metadata.Delta) {
 		if s.due == nil {
 			s.due = map[term]*takeover{}
 		}
-		s.due[t] = &takeover{at: s.o.Clock.Elapsed(), endOffset: -1}
+		now := s.o.Clock.Elapsed()
+		s.due[t] = &takeover{withheldUntil: now + longestWithholding, at: now, endOffset: -1}
+		s.anyDue.Store(true)
 		s.pace.changed.Notify()
 	}
 }
@@ -84,6 +96,28 @@ func (s *Offsets) Unchecked() map[topicpartition.Name]bool {
 		unchecked[t.Name] = true
 	}
 	return unchecked
+}
+
+// Withholds implements backend.OffsetChecks. A consumer that read on from a stale offset would commit a
+// later one, and the coordinator could no longer tell that it has skipped records.
+func (s *Offsets) Withholds(name string, index int32, offset int64) bool {
+	if !s.anyDue.Load() {
+		return false
+	}
+	image := s.o.Image()
+	topic, exists := image.Topic(name)
+	if !exists || int(index) >= len(topic.Partitions) {
+		return false
+	}
+	t := termOf(topic, index)
+	s.mu.Lock()
+	taken := s.due[t]
+	s.mu.Unlock()
+	if taken == nil || s.o.Clock.Elapsed() >= taken.withheldUntil {
+		return false
+	}
+	_, start, err := t.open(image, s.o.Replicas)
+	return err == nil && offset > start
 }
 
 // Step makes one attempt to report the takeovers.
@@ -123,6 +157,7 @@ func (s *Offsets) Step(ctx context.Context) (service.Due, error) {
 	}
 	if len(s.due) == 0 {
 		s.due = nil // a map does not return the memory of deleted keys
+		s.anyDue.Store(false)
 	}
 	return s.pace.next(s.due == nil), nil
 }

@@ -31,6 +31,13 @@ type ProducerChecks interface {
 	Await(f func())
 }
 
+// OffsetChecks is implemented by Replicas whose leaders have the group coordinators check their offsets
+// after a loss; see package afterloss.
+type OffsetChecks interface {
+	// Withholds reports whether a consumer must not fetch from an offset until that check has ended.
+	Withholds(topic string, index int32, offset int64) bool
+}
+
 // DirectoryMover serves AlterReplicaLogDirs.
 type DirectoryMover interface {
 	// MoveReplica starts moving a replica to the log directory at path.

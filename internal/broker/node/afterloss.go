@@ -26,10 +26,11 @@ func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
 	})
 }
 
-// checkedReplicas makes the handlers wait for the checks of producers.
+// checkedReplicas makes the handlers wait for the checks of producers and offsets.
 type checkedReplicas struct {
 	replicaTable
 	backend.ProducerChecks
+	backend.OffsetChecks
 }
 
 func (n *Node) reportStaleOffsets() (r report.StaleOffsets) {
