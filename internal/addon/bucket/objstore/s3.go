@@ -65,7 +65,7 @@ func openS3(l bucket.Location, getenv func(string) string) (Store, error) {
 	}
 	transport.MaxIdleConnsPerHost = idleConnections
 	o := &minio.Options{
-		Creds: credentials.New(identity), Secure: secure, Transport: transport, MaxRetries: attempts,
+		Creds: credentials.New(identity), Secure: secure, Transport: checkedTransport{transport}, MaxRetries: attempts,
 		Region: cmp.Or(l.Region, getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION")),
 	}
 	if l.PathStyle != nil {

@@ -1,0 +1,82 @@
+package objstore
+
+import (
+	"bytes"
+	"context"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// stallTimeout is how long a read of a response's body may wait for the next byte.
+const stallTimeout = 30 * time.Second
+
+// errStalled counts as a broken connection, so a patient request is repeated.
+var errStalled = fmt.Errorf("the server has sent nothing for %v: %w", stallTimeout, io.ErrUnexpectedEOF)
+
+// checkedTransport turns two kinds of bad response, which the client would not notice, into failures.
+type checkedTransport struct{ http.RoundTripper }
+
+func (t checkedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(request.Context())
+	response, err := t.RoundTripper.RoundTrip(request.WithContext(ctx))
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+	body := &watchedBody{Reader: response.Body, Closer: response.Body, ctx: ctx, cancel: cancel}
+	response.Body = body
+	if response.StatusCode != http.StatusOK || !request.URL.Query().Has("list-type") {
+		return response, nil
+	}
+	// A server can fail after it has sent the status. The client takes any XML for a listing's last page.
+	var start bytes.Buffer
+	if !holdsListing(io.TeeReader(body, &start)) {
+		response.StatusCode = http.StatusInternalServerError
+		response.Status = "200 OK without a listing"
+	}
+	body.Reader = io.MultiReader(&start, body.Reader)
+	return response, nil
+}
+
+// holdsListing accepts every root element that begins like Amazon's, because other servers vary its end.
+func holdsListing(page io.Reader) bool {
+	decoder := xml.NewDecoder(page)
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return false
+		}
+		if root, found := token.(xml.StartElement); found {
+			return strings.HasPrefix(root.Name.Local, "ListBucket")
+		}
+	}
+}
+
+// watchedBody ends a read that has stalled. The requests of a restore have no deadline, because a large
+// object may take any time.
+type watchedBody struct {
+	io.Reader
+	io.Closer
+	ctx    context.Context // of the request
+	cancel context.CancelCauseFunc
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	watch := time.AfterFunc(stallTimeout, func() { b.cancel(errStalled) })
+	defer watch.Stop()
+	n, err := b.Reader.Read(p)
+	if err != nil && errors.Is(context.Cause(b.ctx), errStalled) {
+		return n, errStalled
+	}
+	return n, err
+}
+
+func (b *watchedBody) Close() error {
+	defer b.cancel(nil)
+	return b.Closer.Close()
+}
