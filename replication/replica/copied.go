@@ -155,34 +155,3 @@ func (r *Replica) EndProducers(leaderEpoch record.LeaderEpoch, nowMs int64) erro
 	}
 	return abort(producer.ResetID, 0, 0)
 }
-
-// The reasons for which a log cannot be rewound.
-var (
-	ErrGrown     = errors.New("the log has grown")
-	ErrRewritten = errors.New("the records to discard have been compacted, deleted, tiered or restored from a bucket")
-)
-
-// CheckRewind returns why the records of a log that was seen to end at end cannot be discarded from keep on.
-// ErrNotMirrored means that nothing else is in the way.
-func (r *Replica) CheckRewind(keep, end int64) error {
-	writable := r.checkCopied(true) // read first: without the mark, the log can grow after the checks
-	l := r.log()
-	switch {
-	case l.LogEndOffset() > end:
-		return ErrGrown
-	case l.LogEndOffset() > keep && (keep < l.LocalLogStartOffset() || 0 < keep && keep < max(r.cleanedTo.Load(), r.removals.compactedTo.Load())):
-		return ErrRewritten // what stays of a compacted log would lack the values that the discarded records replaced
-	}
-	return writable
-}
-
-// Rewind discards the records from keep on, as Truncate does, if CheckRewind allows it.
-func (r *Replica) Rewind(leaderEpoch record.LeaderEpoch, keep, end int64) error {
-	_, err := r.truncate(leaderEpoch, func() error {
-		if err := r.CheckRewind(keep, end); err != nil || r.LogEndOffset() <= keep {
-			return err
-		}
-		return r.keepAsideLocked(keep)
-	})
-	return err
-}

@@ -8,11 +8,13 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/retry"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/contract/kafkaerr"
@@ -20,6 +22,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 	"sluice/replication/replica"
 )
 
@@ -67,6 +70,9 @@ type cutCall struct {
 	Check       bool               `json:"check"`
 }
 
+// downloadTimeout is how long a cutCall waits for tiered storage. The download goes on for the next call.
+const downloadTimeout = 5 * time.Second
+
 // cutErrors are the responses to a cutCall that stand for a replica's errors.
 var cutErrors = map[error]*kerr.Error{
 	replica.ErrGrown:       kerr.OffsetOutOfRange,
@@ -79,7 +85,7 @@ func (c call) serve(ctx context.Context, controller backend.Controller, replicas
 	var op metadata.Op
 	switch {
 	case c.Cut != nil:
-		return c.Cut.serve(replicas)
+		return c.Cut.serve(ctx, replicas)
 	case c.Create != nil:
 		op = c.Create.operation()
 	case c.Grow != nil:
@@ -105,7 +111,7 @@ func (c *createCall) operation() metadata.Op {
 	return metadata.CreateMarkedTopic(in, c.ID, c.Mark)
 }
 
-func (c *cutCall) serve(replicas *replica.Set) error {
+func (c *cutCall) serve(ctx context.Context, replicas *replica.Set) error {
 	if replicas == nil {
 		return kerr.BrokerNotAvailable
 	}
@@ -113,11 +119,15 @@ func (c *cutCall) serve(replicas *replica.Set) error {
 	if err != nil {
 		return err
 	}
-	if c.Check {
-		err = r.CheckRewind(c.Discard.From, c.Discard.To)
-	} else {
-		err = r.Rewind(c.LeaderEpoch, c.Discard.From, c.Discard.To)
-	}
+	loading := func(err error) bool { return errors.As(err, new(*partition.Loading)) }
+	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	err = retry.Every(20*time.Millisecond).Do(ctx, loading, func() error {
+		if c.Check {
+			return r.CheckRewind(c.Discard.From, c.Discard.To)
+		}
+		return r.Rewind(c.LeaderEpoch, c.Discard.From, c.Discard.To)
+	})
 	for cause, code := range cutErrors {
 		if errors.Is(err, cause) {
 			return code

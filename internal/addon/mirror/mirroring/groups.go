@@ -219,6 +219,9 @@ func (p *pass) localLogs(ctx context.Context, topics []markedTopic) plan.Logs {
 	return logs
 }
 
+// ifMoved names the cost of its advice, which would leave a standby's group without current offsets.
+const ifMoved = "only if it has moved here for good, add it to --exclude-groups, which ends the copying of its offsets"
+
 func (p *pass) copyGroup(ctx context.Context, v plan.GroupView, logs plan.Logs) {
 	write, remove, after := v.Plan(logs)
 	err := removePositions(ctx, kadm.NewClient(p.local), v.Group, remove)
@@ -229,7 +232,7 @@ func (p *pass) copyGroup(ctx context.Context, v plan.GroupView, logs plan.Logs) 
 		p.memory.written[v.Group] = after
 	}
 	if errors.Is(err, errActive) {
-		p.note("group %s has members here, so it keeps its own offsets until they leave; if it has moved here for good, add it to --exclude-groups", v.Name)
+		p.note("group %s has members here, so it keeps its own offsets until they leave; %s", v.Name, ifMoved)
 		return
 	}
 	if !p.check("group "+v.Name, err) {
@@ -260,7 +263,7 @@ func (p *pass) noteGroups() {
 		return p.memory.seen[plan.Group{Name: name}] == nil && p.memory.seen[plan.Group{Name: name, Share: true}] == nil
 	})
 	for _, name := range slices.Sorted(maps.Keys(p.memory.setBack)) {
-		p.note("group %s was set back %s, as after a rehearsal; if it has moved here for good, add it to --exclude-groups", name, p.memory.setBack[name])
+		p.note("group %s was set back %s, as after a rehearsal; %s", name, p.memory.setBack[name], ifMoved)
 	}
 }
 

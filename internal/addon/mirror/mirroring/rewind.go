@@ -177,7 +177,13 @@ func (p *pass) planAdoption(ctx context.Context, t *metadata.Topic, original *km
 		rest := reader.records(ctx, status.Range{From: common, To: log.End})
 		v.Logs[index] = plan.AdoptedLog{End: log.End, CopiedEnd: stop.End, Markers: stop.Markers, CommonEnd: common, Rest: rest}
 	}
-	return v.Plan()
+	adoption, err := v.Plan()
+	// The source has taken over the groups' progress here. Without this, that would pass for a drill, and
+	// the groups would return to where they were before the failover.
+	if v.WasSource && !adoption.Continues {
+		p.forgetPositions(t.Name)
+	}
+	return adoption, err
 }
 
 // commonEnds returns plan.AdoptedLog.CommonEnd by partition. It works on several at a time, or a large
