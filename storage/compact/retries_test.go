@@ -239,3 +239,30 @@ func TestRetries_Model(t *testing.T) {
 		}
 	}
 }
+
+// An empty active segment has no file, so the recovery begins in the cleaner's output, whose gaps hide
+// the producers' batches.
+func TestRetries_AfterAKillThatFollowsACompaction(t *testing.T) {
+	for name, between := range map[string]func(*pair){
+		"at once":                     func(*pair) {},
+		"twice":                       func(p *pair) { p.kill(p.leader) },
+		"after a restart and a write": func(p *pair) { p.stop(p.leader); p.write(6) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t, 1, func(*partlog.Config) {}, 0)
+			p.backdate(48 * 3_600_000)
+			for _, id := range []record.ProducerID{2, 4, 2, 4} {
+				p.write(id)
+			}
+			p.leader.roll()
+			p.shrink(p.leader)
+			between(p)
+			p.kill(p.leader)
+			p.leader.log.ExpireProducers(p.leader.nowMs)
+			for id := range p.sent {
+				p.check(id)
+				p.write(id)
+			}
+		})
+	}
+}

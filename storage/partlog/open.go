@@ -294,15 +294,8 @@ func (l *Log) report(r Recovery) {
 // state. It truncates at the first bad batch or unexplained gap between segments.
 func (l *Log) recoverFrom(i int) error {
 	segments := l.list()
-	base := segments[i].BaseOffset()
-	for _, at := range slices.Clone(l.snapshots.Offsets()) {
-		if at > base || at <= l.start.Load() {
-			if err := l.snapshots.Remove(at); err != nil {
-				return err
-			}
-		}
-	}
-	if err := l.loadProducersLocked(base); err != nil {
+	resume, err := l.loadProducersBefore(segments[i].BaseOffset())
+	if err != nil {
 		return err
 	}
 	onlyActive := i == len(segments)-1
@@ -315,7 +308,10 @@ func (l *Log) recoverFrom(i int) error {
 		l.report(Recovery{SegmentBase: s.BaseOffset(), SegmentsLeft: len(segments) - i})
 		r := Recovery{SegmentBase: s.BaseOffset()}
 		cut, err := scan(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
-			return l.replayBatchLocked(header, s)
+			if err := l.replayBatchLocked(header, s); err != nil {
+				return err
+			}
+			return resume.after(header)
 		}, func(f vfs.File, position, size int64) error {
 			return l.keepTail(&r, s, f, position, size, segments[i+1:])
 		})
@@ -323,6 +319,9 @@ func (l *Log) recoverFrom(i int) error {
 			if r.KeptIn != "" { // the segment may be cut already, and the next Open would not know
 				l.report(r)
 			}
+			return err
+		}
+		if err := resume.end(); err != nil {
 			return err
 		}
 		l.producers.SetEndOffset(s.NextOffset())
