@@ -260,6 +260,22 @@ func TestFetch_SessionBehindEmptyBatches(t *testing.T) {
 	})
 }
 
+// kafka-go goes back to offset 1 if an empty batch arrives before the end of its wait.
+func TestFetch_AStoppingBrokerSendsNoEmptyBatch(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createWithLayout("t", "r..")
+		c := w.dial()
+		q := fetchRequest(10, "t", uuid.UUID{}, 1)
+		q.MaxWaitMillis = 500
+		c.send(q)
+		w.pass(100 * time.Millisecond)
+		w.handlers.Stop()
+		if got, _ := fetchedBatches(await[*kmsg.FetchResponse](c, q)); len(got) > 0 {
+			w.t.Errorf("got the batches %v", got)
+		}
+	})
+}
+
 // No bridge follows such a log's last batch, so only an empty one can move the consumer's position.
 func TestFetch_EmptyBatchesBeforeAGapAtTheEnd(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {

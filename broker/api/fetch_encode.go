@@ -50,7 +50,9 @@ func (f *fetchCall) finish() Reply {
 	body := &fetchBody{version: f.context.Version, all: f.parts}
 	for i := range f.parts.all {
 		part := &f.parts.all[i]
-		part.bridgeSkipped(f.context.Version)
+		if !f.handlers.stopping.Load() { // a stop ends the wait early; see maxWait
+			part.bridgeSkipped(f.context.Version)
+		}
 		if f.updateSession(part) {
 			f.parts.included = append(f.parts.included, part)
 		}
