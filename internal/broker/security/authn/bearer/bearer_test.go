@@ -3,6 +3,7 @@ package bearer
 import (
 	"crypto/rsa"
 	"encoding/base64"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -146,7 +147,7 @@ func TestParseKeySet_SkipsUnusableKeys(t *testing.T) {
 		t.Errorf("%d keys, %v", len(keys), err)
 	}
 	for _, want := range []string{"key 1 is malformed", "key 3 is not an RSA, EC or Ed25519", "key 4 has 1024 bits", `key 5 has the use "enc"`} {
-		if !strings.Contains(strings.Join(skipped, "\n"), want) {
+		if !strings.Contains(fmt.Sprint(skipped), want) {
 			t.Errorf("skipped %q, want %q", skipped, want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 const minRSABits = 2048 // RFC 7518, section 3.3
 
 // parseKeySet returns the public signing keys. It skips all others, as RFC 7517 asks, and says why.
-func parseKeySet(document []byte) (keys []jose.JSONWebKey, skipped []string, err error) {
+func parseKeySet(document []byte) (keys []jose.JSONWebKey, skipped []error, err error) {
 	var set struct{ Keys []json.RawMessage }
 	err = json.Unmarshal(document, &set)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
@@ -25,7 +25,7 @@ func parseKeySet(document []byte) (keys []jose.JSONWebKey, skipped []string, err
 	}
 	for i, raw := range set.Keys {
 		if key, err := parseKey(raw); err != nil {
-			skipped = append(skipped, fmt.Sprintf("key %d %v", i+1, err))
+			skipped = append(skipped, fmt.Errorf("key %d %w", i+1, err))
 		} else {
 			keys = append(keys, key)
 		}
@@ -33,11 +33,11 @@ func parseKeySet(document []byte) (keys []jose.JSONWebKey, skipped []string, err
 	return keys, skipped, nil
 }
 
-const otherUse = "has the use"
+var errOtherUse = errors.New("has the use")
 
 // isUnexpected reports whether a reason for skipping a key deserves a warning. Most providers publish
 // encryption keys too.
-func isUnexpected(reason string) bool { return !strings.Contains(reason, otherUse) }
+func isUnexpected(reason error) bool { return !errors.Is(reason, errOtherUse) }
 
 // parseKey returns the public part of a signing key.
 func parseKey(raw json.RawMessage) (jose.JSONWebKey, error) {
@@ -48,7 +48,7 @@ func parseKey(raw json.RawMessage) (jose.JSONWebKey, error) {
 	public := key.Public()
 	switch modulus, isRSA := public.Key.(*rsa.PublicKey); {
 	case key.Use != "" && key.Use != "sig":
-		return public, fmt.Errorf(`%s %.16q, not "sig"`, otherUse, key.Use)
+		return public, fmt.Errorf(`%w %.16q, not "sig"`, errOtherUse, key.Use)
 	case !public.Valid():
 		return public, errors.New("is not an RSA, EC or Ed25519 key")
 	case isRSA && modulus.N.BitLen() < minRSABits:

@@ -147,7 +147,11 @@ func (s *KeySet) load(ctx context.Context) error {
 		return err
 	}
 	s.keys.Store(&keys)
-	reasons := strings.Join(skipped[:min(len(skipped), maxReportedKeys)], "; ")
+	var texts []string
+	for _, reason := range skipped[:min(len(skipped), maxReportedKeys)] {
+		texts = append(texts, reason.Error())
+	}
+	reasons := strings.Join(texts, "; ")
 	s.whyEmpty = nil
 	switch {
 	case len(keys) == 0 && reasons == "":
