@@ -83,6 +83,7 @@ type Report struct {
 	Unfinished     []string         `json:"unfinished,omitempty" doc:"With repair: the deleted topics whose restore has begun, and has not finished."`
 	Unreadable     []string         `json:"unreadable,omitempty" doc:"With repair: the partitions with archived segments, or with lost ones after readable records."`
 	LiveWriter     string           `json:"liveWriter,omitempty" doc:"With repair: another cluster that still writes to the store. Nothing has changed."`
+	Leftovers      []string         `json:"leftovers,omitempty" doc:"The folders of earlier clusters that the store's writer neither uses nor deletes."`
 	States         []Summary        `json:"states,omitempty" doc:"With list: the stored states, the newest first."`
 }
 
@@ -153,6 +154,7 @@ func (s *Survey) Report(nowMs int64) *Report {
 func (s *Survey) Describe(r *Report, nowMs int64) {
 	r.ClusterID, r.State, r.Others, r.Schemas = s.State.ClusterID, s.Source, s.Others, len(s.Schemas)
 	r.Add(s.Losses...)
+	r.Leftovers = s.ConfirmedLeftovers()
 	r.Verified = s.verified
 	if s.verified {
 		s.noteUnfinished(r)

@@ -44,6 +44,8 @@ type Survey struct {
 	Others []Entry
 	// Losses say what cannot be brought back, apart from the records that had not been uploaded.
 	Losses []Loss
+	// Leftovers is Report.Leftovers, as it will be once the writer's restore is confirmed.
+	Leftovers []string
 	// Newest is the store's newest term before the survey.
 	Newest term.Term
 
@@ -148,7 +150,8 @@ func Take(ctx context.Context, store objstore.Store, q Query) (*Survey, error) {
 		return nil, err
 	}
 	s.leaveOutLater(segments)
-	s.chooseTopics(segments)
+	unused := s.chooseTopics(segments)
+	s.noteLeftovers(store, unused)
 	for _, name := range s.Selection.Topics {
 		if !slices.ContainsFunc(s.Topics, func(t *Recoverable) bool { return t.Name == name }) {
 			return nil, fmt.Errorf("%s has nothing of topic %s", store.URL(""), name)
@@ -333,8 +336,8 @@ func (s *Survey) ofSuccessor(c *catalog.Segment) bool {
 }
 
 // chooseTopics joins the state's topics with those that only have segments. Such a topic was created
-// after the state, or deleted before it.
-func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) {
+// after the state, or deleted before it. It returns the folders of those that earlier clusters have left.
+func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) (unused []string) {
 	byName := map[string]*Recoverable{}
 	for _, t := range s.State.Topics {
 		if s.Selection.includes(t.Name) {
@@ -359,6 +362,9 @@ func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) {
 			continue
 		case !later && (known != nil || s.Selection.Whole()):
 			s.lose("the segments under %s are left alone: the state has no such topic, so it had been deleted or belongs to another state", layout.TopicPrefix(last.Topic, id))
+			if last.StartedMs < s.Newest.SinceMs { // the writer deletes its own
+				unused = append(unused, layout.TopicPrefix(last.Topic, id))
+			}
 			continue
 		}
 		// The configs are unknown or outdated, and a default retention could delete what is restored.
@@ -378,4 +384,5 @@ func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) {
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		s.Topics = append(s.Topics, byName[name])
 	}
+	return unused
 }

@@ -207,5 +207,8 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 		return nil, err
 	}
 	report.Unconfirmed = false
+	if survey != nil {
+		report.Leftovers = survey.Leftovers
+	}
 	return report, s.amend(ctx, ownership.Confirm())
 }

@@ -108,6 +108,9 @@ func (p *clusterPlanner) fromBucket() {
 	if len(p.cluster.Only)+len(b.Repair.Missing)+len(p.cluster.Offline) == 0 { // losses come first
 		p.offerUndeletions(b.Repair, false)
 	}
+	if left := b.Repair.Leftovers; len(left) > 0 && len(p.Steps) == 0 { // the steps may need them
+		p.note("%s. `sluice restore --dry-run` lists all %d, such as %s", backup.LeftoverAdvice, len(left), left[0])
+	}
 	if b.Confirmation != nil {
 		p.confirm(b.Confirmation)
 	}

@@ -36,6 +36,9 @@ func write(w io.Writer, r *backup.Report, request backup.Request) error {
 	if !r.Refused {
 		list(w, "Not restored:", r.Failures)
 	}
+	if len(r.Leftovers) > 0 {
+		list(w, "Left in the store; "+backup.LeftoverAdvice+":", r.Leftovers)
+	}
 	if text := outcome(r, request); text != "" {
 		fmt.Fprintf(w, "\n%s\n", text)
 	}

@@ -118,6 +118,7 @@ func Make(v View, report *backup.Report) *Plan {
 			"--state %s adds those too", v.Store.Source.Key)
 	}
 	if p.needless() {
+		report.Leftovers = v.Store.ConfirmedLeftovers()
 		return p
 	}
 	report.Harm(v.Lost.Schemas.Conflicts...)
