@@ -134,7 +134,10 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	d.Partitions = r.partitions
 	d.NotStarted = r.notStarted
 	d.NoGroup = r.noGroup
-	var incomplete error
+	incomplete := r.denied
+	if r.hidden {
+		incomplete = refusal("describe the topic of queue "+name, kerr.TopicAuthorizationFailed, nil)
+	}
 	for _, p := range r.partitions {
 		d.Add(p.Counts)
 		d.LockTimeouts += p.LockTimeouts

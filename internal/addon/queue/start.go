@@ -24,6 +24,7 @@ type reading struct {
 	partitions []Partition
 	notStarted bool
 	noGroup    bool  // implies notStarted
+	hidden     bool  // the group has partitions, and the caller may describe none
 	denied     error // why the partitions that a start would give it are unknown
 }
 
@@ -36,7 +37,7 @@ func (c *Client) reading(ctx context.Context, name string, inspect *queuewire.In
 	g, err := c.describeOffsets(ctx, name, cmp.Or(inspect, &queuewire.Inspect{}))
 	why := cmp.Or(queuewire.Get[queuewire.NoTopics](&g.UnknownTags), &queuewire.NoTopics{})
 	if err != nil || len(g.Topics) > 0 || why.Hidden {
-		return reading{partitions: partitionsOf(g, true)}, err
+		return reading{partitions: partitionsOf(g, true), hidden: why.Hidden}, err
 	}
 	r.notStarted = true
 	r.noGroup = why.NoGroup

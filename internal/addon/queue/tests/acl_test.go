@@ -59,7 +59,10 @@ func TestACLs(t *testing.T) {
 		w.CreateQueue(queue.Spec{Name: "q", TTL: time.Second})
 		w.Send("q", "secret")
 		allow(kadm.NewACLs().Topics("q"), kadm.OpAlterConfigs)
-		w.Equal(w.Counts("q", "").Topics, "[]")
+		hidden, err := w.Queues.Describe(ctx, "q")
+		w.Must(err)
+		w.Equal(hidden.Topics, "[]")
+		w.Contains(hidden.Error, "cannot describe the topic of queue q")
 
 		allow(kadm.NewACLs().Topics("q"), kadm.OpDescribe)
 		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Peek(ctx, "q", 1))

@@ -118,7 +118,10 @@ func TestWork_DoesNotTakeAHiddenTopicForNone(t *testing.T) {
 		w.Send("q", "unrelated")
 		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
 		w.Deny(kadm.NewACLs().Topics("events").Operations(kadm.OpAll))
-		w.Equal(w.Counts("q", "").NotStarted, "false")
+		d, err := w.Queues.Describe(w.Context(), "q")
+		w.Must(err)
+		w.Equal(d.NotStarted, "false")
+		w.Contains(d.Error, "describe the topic of queue q") // its counts of 0 say nothing
 		wantError(w, kerr.TopicAuthorizationFailed)(nil, w.Queues.Work(w.Context(), "q", queue.WorkOptions{}))
 	}, brokertest.WithAuthorizer...)
 }
