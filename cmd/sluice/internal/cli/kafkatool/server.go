@@ -22,6 +22,7 @@ func storage(_ context.Context, in *invocation) error {
 
 func serverStart(_ context.Context, in *invocation) error {
 	overrides := in.flags.StringArray("override", nil, "a broker config, `KEY=VALUE`")
+	in.refuse("daemon", "run the broker under systemd, or use `nohup kafka-server-start FILE >server.log 2>&1 &`")
 	if err := in.parse("server.properties"); err != nil {
 		return err
 	}
