@@ -253,7 +253,7 @@ var table = [rowCount]Row{
 	partitionIsLeader: {"sluice_partition_leader", Gauge, "boolean", []string{"partition", "topic"},
 		"1 where this broker leads the partition, 0 where it follows. The sum is the leader count.", "kafka.server:type=ReplicaManager,name=LeaderCount"},
 	partitionUnderReplicated: {"sluice_partition_under_replicated", Gauge, "boolean", []string{"partition", "topic"},
-		"1 if this broker leads the partition and some replica is outside the ISR.", "kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"},
+		"1 if this broker leads the partition and the ISR is smaller than the replication factor. The replicas that a reassignment adds do not count.", "kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"},
 
 	partitionUnderMinISR: {"sluice_partition_under_min_isr", Gauge, "boolean", []string{"partition", "topic"},
 		"1 if this broker leads the partition and the ISR is smaller than min.insync.replicas.", "kafka.server:type=ReplicaManager,name=UnderMinIsrPartitionCount"},

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"sluice/internal/base/assert"
+	"sluice/internal/contract/isr"
 	"sluice/protocol/record"
 )
 
@@ -166,7 +167,7 @@ func CheckLeader(local, leader BrokerID, current, asked record.LeaderEpoch) erro
 // UnderReplicated reports whether this broker leads with an ISR smaller than the replica set,
 // excluding replicas that a reassignment is adding.
 func (s *State) UnderReplicated() bool {
-	return s.Leads() && len(s.registration.Replicas)-len(s.registration.Adding) > len(s.registration.ISR)
+	return s.Leads() && isr.UnderReplicated(s.registration.Replicas, s.registration.Adding, s.registration.ISR)
 }
 
 // UnderMinimum reports whether this broker leads with an ISR below min.insync.replicas.

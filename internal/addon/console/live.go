@@ -67,7 +67,7 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 	all, unreachable := c.reports(reportQuery{Topics: names, Activity: true})
 	f.Brokers = c.brokerStatuses(unreachable)
 	for _, t := range topics {
-		f.Topics = append(f.Topics, newTopic(t, all))
+		f.Topics = append(f.Topics, c.newTopic(t, all))
 	}
 	logs := all.logs(names)
 	for _, g := range mostNotable(<-described, groups.NewLagSums(logs)) {

@@ -43,7 +43,7 @@ func (c *call) overview(empty) (o overview, err error) {
 	}
 	o.Problems = append(health.Check(facts), stalled...)
 	for _, m := range facts.Topics {
-		t := newTopic(m, nil)
+		t := c.newTopic(m, nil)
 		o.UnderReplicated += t.UnderReplicated
 		o.Offline += t.Offline
 	}

@@ -38,6 +38,15 @@ func (c *call) reassignments(all reports) (moves []reassignment, err error) {
 	return moves, err
 }
 
+// adding returns the replicas that a reassignment adds to a partition. A Metadata response does not say.
+func (c *call) adding(topic string, index int32) []int32 {
+	t, exists := c.node.Image.Topic(topic)
+	if !exists || int(index) >= len(t.Partitions) {
+		return nil
+	}
+	return brokerIDs(t.Partitions[index].Adding)
+}
+
 func newReassignment(name topicPartition, p *metadata.Partition, all reports) reassignment {
 	best, _ := all.log(name.Topic, name.Partition)
 	m := reassignment{

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/partitions"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -107,7 +108,7 @@ func (c *call) topicMetadata(name string) (t kmsg.MetadataResponseTopic, err err
 	return topics[0], kerr.ErrorForCode(topics[0].ErrorCode)
 }
 
-func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
+func (c *call) newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
 	t := topic{topicSummary: topicSummary{Name: textOf(m.Topic), Internal: owntopic.Is(textOf(m.Topic)), PartitionCount: len(m.Partitions)}}
 	for _, mp := range m.Partitions {
 		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}
@@ -127,12 +128,13 @@ func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
 			}
 			p.Replicas = append(p.Replicas, r)
 		}
+		adding := c.adding(t.Name, mp.Partition)
 		if mp.Leader < 0 {
 			t.Offline++
-		} else if len(mp.ISR) < len(mp.Replicas) {
+		} else if isr.UnderReplicated(mp.Replicas, adding, mp.ISR) {
 			t.UnderReplicated++
 		}
-		t.ReplicationFactor = max(t.ReplicationFactor, len(mp.Replicas))
+		t.ReplicationFactor = max(t.ReplicationFactor, isr.Factor(mp.Replicas, adding))
 		t.Partitions = append(t.Partitions, p)
 	}
 	return t
@@ -147,7 +149,7 @@ func (c *call) listTopics(q topicsQuery) (list topicList, err error) {
 	all, list.Unreachable = c.reports(reportQuery{AllTopics: true})
 	var totals topicTotals
 	for _, m := range topics {
-		t := newTopic(m, all).topicSummary
+		t := c.newTopic(m, all).topicSummary
 		if t.Internal && q.HideInternal {
 			continue
 		}
@@ -172,7 +174,7 @@ func (c *call) describeTopic(q topicQuery) (topic, error) {
 		return topic{}, err
 	}
 	all, _ := c.reports(reportQuery{Topics: []string{q.Topic}})
-	t := newTopic(m, all)
+	t := c.newTopic(m, all)
 	for _, p := range t.Partitions {
 		if p.Remote != nil && q.Limit > 0 {
 			t.RemoteBytes = cmp.Or(t.RemoteBytes, new(int64))

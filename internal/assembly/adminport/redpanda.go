@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"sluice/internal/contract/isr"
 	"sluice/replication/metadata"
 )
 
@@ -60,7 +61,7 @@ func healthOf(image *metadata.Image) redpandaHealth {
 			switch p := &t.Partitions[i]; {
 			case p.Leader < 0:
 				h.LeaderlessCount++
-			case len(p.ISR) < len(p.Replicas)-len(p.Adding):
+			case isr.UnderReplicated(p.Replicas, p.Adding, p.ISR):
 				h.UnderReplicatedCount++
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/assembly"
 	"sluice/internal/broker/wire/codec"
+	"sluice/internal/contract/isr"
 	"sluice/replication/metadata"
 )
 
@@ -98,7 +99,7 @@ func (c *Controls) spreadLeadersLocked(ctx context.Context) error {
 		}
 		for t := range n.Image().Topics() {
 			for i, p := range t.Partitions {
-				if len(p.ISR) < len(p.Replicas)-len(p.Adding) {
+				if isr.UnderReplicated(p.Replicas, p.Adding, p.ISR) {
 					return fmt.Errorf("%s-%d is under-replicated", t.Name, i)
 				}
 			}

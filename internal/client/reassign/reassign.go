@@ -6,6 +6,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,8 +16,11 @@ import (
 	"sluice/internal/client/balance"
 )
 
+// Moves are the reassignments in progress, by topic and partition.
+type Moves = kadm.ListPartitionReassignmentsResponses
+
 // List returns the reassignments in progress.
-func List(ctx context.Context, cl *kgo.Client) (kadm.ListPartitionReassignmentsResponses, error) {
+func List(ctx context.Context, cl kmsg.Requestor) (Moves, error) {
 	const attempt = "list reassignments"
 	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, cl) // without topics: all
 	if err != nil {
@@ -25,7 +29,7 @@ func List(ctx context.Context, cl *kgo.Client) (kadm.ListPartitionReassignmentsR
 	if err := client.Refused(attempt, resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
-	moving := kadm.ListPartitionReassignmentsResponses{}
+	moving := Moves{}
 	for _, t := range resp.Topics {
 		moving[t.Topic] = map[int32]kadm.ListPartitionReassignmentsResponse{}
 		for _, p := range t.Partitions {
@@ -35,6 +39,18 @@ func List(ctx context.Context, cl *kgo.Client) (kadm.ListPartitionReassignmentsR
 		}
 	}
 	return moving, nil
+}
+
+// listTimeout bounds TryList, whose request waits for a controller.
+const listTimeout = 2 * time.Second
+
+// TryList is List for a description of topics, which must work without a controller or a right on the
+// cluster. It returns nil after an error.
+func TryList(ctx context.Context, cl kmsg.Requestor) Moves {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	moving, _ := List(ctx, cl)
+	return moving
 }
 
 // Alter starts or cancels any number of reassignments. After an error, the responses are those of the

@@ -353,6 +353,7 @@ func TestReassignmentsAreListed(t *testing.T) {
 		c.must(err)
 		settle()
 		c.expect(0, "GET cluster", 200, `"adding":[2],"removing":[1]`, `"copied_bytes":0`)
+		c.expect(0, "GET topic?topic=t", 200, `"under_replicated":0`, `"replication_factor":1`)
 		c.expect(0, `POST /api/v1/nodes/2/slow {"delay_ms":0}`, 200)
 		pass(30)
 		c.expect(0, "GET cluster", 200, `"reassignments":[]`)

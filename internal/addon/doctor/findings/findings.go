@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/metrics"
@@ -19,6 +20,7 @@ import (
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/service"
 	"sluice/internal/client/quorum"
+	"sluice/internal/client/reassign"
 	"sluice/replication/metadata"
 )
 
@@ -67,7 +69,7 @@ func (e *Evaluator) read(ctx context.Context) health.Cluster {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	image := e.Image()
-	c := health.Cluster{Topics: topics(image), Now: time.UnixMilli(e.Clock.NowMs())}
+	c := health.Cluster{Topics: topics(image), Moves: moves(image), Now: time.UnixMilli(e.Clock.NowMs())}
 	for b := range image.Brokers() {
 		if b.Fenced {
 			c.Fenced = append(c.Fenced, int32(b.ID))
@@ -108,15 +110,33 @@ func (b oneBroker) Request(ctx context.Context, request kmsg.Request) (kmsg.Resp
 
 var versions = map[kmsg.Key]int16{kmsg.DescribeConfigs: 4, kmsg.DescribeLogDirs: 5}
 
+func ids(brokers []metadata.BrokerID) []int32 {
+	plain := slices.Grow([]int32(nil), len(brokers))
+	for _, id := range brokers {
+		plain = append(plain, int32(id))
+	}
+	return plain
+}
+
+// moves returns the replicas that the reassignments add and remove.
+func moves(image *metadata.Image) reassign.Moves {
+	all := reassign.Moves{}
+	for t := range image.Topics() {
+		for i, p := range t.Partitions {
+			if len(p.Adding)+len(p.Removing) == 0 {
+				continue
+			}
+			if all[t.Name] == nil {
+				all[t.Name] = map[int32]kadm.ListPartitionReassignmentsResponse{}
+			}
+			all[t.Name][int32(i)] = kadm.ListPartitionReassignmentsResponse{AddingReplicas: ids(p.Adding), RemovingReplicas: ids(p.Removing)}
+		}
+	}
+	return all
+}
+
 // topics returns what a Metadata response would have.
 func topics(image *metadata.Image) (all []kmsg.MetadataResponseTopic) {
-	ids := func(brokers []metadata.BrokerID) []int32 {
-		plain := slices.Grow([]int32(nil), len(brokers))
-		for _, id := range brokers {
-			plain = append(plain, int32(id))
-		}
-		return plain
-	}
 	for t := range image.Topics() {
 		topic := kmsg.MetadataResponseTopic{Topic: &t.Name, Partitions: make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions))}
 		for i := range t.Partitions {

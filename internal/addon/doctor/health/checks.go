@@ -10,6 +10,7 @@ import (
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
 	"sluice/internal/client/balance"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/report"
 )
 
@@ -133,7 +134,7 @@ func checkPartitions(c Cluster, f *findings) {
 					change = "start the brokers that have their replicas; if those are lost, " + runRecover
 				}
 				leaderless = append(leaderless, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
-			case len(p.ISR) < len(p.Replicas):
+			case isr.UnderReplicated(p.Replicas, c.Moves[client.Text(t.Topic)][p.Partition].AddingReplicas, p.ISR):
 				behind = append(behind, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
 			}
 		}
@@ -143,6 +144,6 @@ func checkPartitions(c Cluster, f *findings) {
 	}
 	if len(behind) > 0 {
 		f.add(Warning, "out-of-sync", counted(len(behind), "is", "are")+" under-replicated: "+some(behind),
-			"start the missing brokers, or find out why they lag; the copies of a reassignment count too until they complete")
+			"start the missing brokers, or find out why they lag")
 	}
 }

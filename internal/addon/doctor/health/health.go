@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/quorum"
+	"sluice/internal/client/reassign"
 	"sluice/internal/contract/report"
 )
 
@@ -43,6 +44,7 @@ type Cluster struct {
 	Brokers       []Broker // the live ones, as Metadata lists them
 	HasController bool
 	Topics        []kmsg.MetadataResponseTopic // those that the user may describe
+	Moves         reassign.Moves               // nil if they could not be read
 	Fenced        []int32                      // the registered brokers that are not live
 	Quorum        *quorum.Quorum               // nil if it could not be read
 	Now           time.Time                    // on the front end's clock

@@ -18,6 +18,7 @@ import (
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/testhook/cleared"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/report"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -87,7 +88,7 @@ func (n *Node) partitions(yield func(metrics.Partition) bool) {
 				HighWatermark: high, LastStable: stable,
 				Leader:          leads,
 				LateTransaction: leads && stable < high && n.hasLateTransaction(r),
-				UnderReplicated: leads && len(p.ISR) < len(p.Replicas),
+				UnderReplicated: leads && isr.UnderReplicated(p.Replicas, p.Adding, p.ISR),
 				UnderMinISR:     leads && r.UnderMinimum(),
 			}) {
 				return

@@ -18,6 +18,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/probe"
 	"sluice/internal/base/units"
 	"sluice/internal/client"
+	"sluice/internal/client/reassign"
+	"sluice/internal/contract/isr"
 )
 
 // NewCommand is `sluice cluster`.
@@ -71,6 +73,7 @@ but not serving.`,
 				return c.Explain(err)
 			}
 			d := describedCluster{ClusterID: m.Cluster, Controller: m.Controller, Topics: len(m.Topics), Brokers: []describedBroker{}}
+			moves := reassign.TryList(ctx, c.Client)
 			leads, holds := map[int32]int{}, map[int32]int{}
 			for _, t := range m.Topics {
 				for _, p := range t.Partitions {
@@ -79,7 +82,7 @@ but not serving.`,
 					for _, id := range p.Replicas {
 						holds[id]++
 					}
-					if len(p.ISR) < len(p.Replicas) {
+					if isr.UnderReplicated(p.Replicas, moves[t.Topic][p.Partition].AddingReplicas, p.ISR) {
 						d.OutOfSync++
 					}
 				}

@@ -55,7 +55,7 @@ func (r *report) reportedByNode(shown *certificate) bool {
 // cluster returns the input of the checks that the console runs too.
 func (r *report) cluster() health.Cluster {
 	hasController := r.Asked.answer.controller >= 0 && !r.Asked.answer.lacksController
-	c := health.Cluster{HasController: hasController, Topics: r.Asked.answer.topics, Quorum: r.Asked.answer.quorum, Now: r.now}
+	c := health.Cluster{HasController: hasController, Topics: r.Asked.answer.topics, Moves: r.Asked.answer.moves, Quorum: r.Asked.answer.quorum, Now: r.now}
 	for _, e := range r.Brokers {
 		b := health.Broker{ID: e.Broker}
 		if e.answer != nil {

@@ -19,6 +19,7 @@ import (
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/auth/kerberos"
 	"sluice/internal/auth/oauth"
+	"sluice/internal/client/reassign"
 )
 
 // trouble names the step at which an address failed.
@@ -325,6 +326,9 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 		} else if offers(apis, kmsg.DescribeQuorum) {
 			e.answer.readFenced(ctx, seed) // first, because a lost quorum uses up the time
 			e.answer.readQuorum(ctx, seed)
+			if !e.answer.lacksController {
+				e.answer.moves = reassign.TryList(ctx, seed)
+			}
 		}
 		return
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):

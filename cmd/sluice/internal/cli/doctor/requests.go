@@ -19,6 +19,7 @@ import (
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/client"
 	"sluice/internal/client/quorum"
+	"sluice/internal/client/reassign"
 )
 
 // answer is one broker's view of its cluster.
@@ -40,6 +41,8 @@ type answer struct {
 	fenced []int32
 	// hidesFenced means that the cluster may have such brokers, and has not listed them.
 	hidesFenced bool
+	// moves are read only through a bootstrap address, and are nil if that fails.
+	moves reassign.Moves
 	// quorum is read only through a bootstrap address, and is nil if that fails.
 	quorum *quorum.Quorum
 	// lacksController means that no controller has answered for the quorum. Metadata names a broker as the controller even then.

@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
+	"sluice/internal/client/reassign"
 )
 
 type topicsTool struct {
@@ -27,6 +28,8 @@ type topicsTool struct {
 
 	ifExists, ifNotExists, excludeInternal bool
 	summaryOnly                            bool
+
+	moves reassign.Moves // set by describe; nil if they could not be read
 }
 
 func topics(ctx context.Context, in *invocation) error {

@@ -14,6 +14,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
+	"sluice/internal/client/reassign"
+	"sluice/internal/contract/isr"
 	"sluice/protocol/uuid"
 )
 
@@ -24,15 +26,17 @@ type (
 
 type partitionFilter struct {
 	flag, help string
-	selects    func(p partitionState, minISR int) bool
+	selects    func(p partitionState, adding []int32, minISR int) bool
 }
 
 // partitionFilters restrict --describe to the partitions that any given filter selects.
 var partitionFilters = []partitionFilter{
-	{"under-replicated-partitions", "with a replica outside the ISR", func(p partitionState, _ int) bool { return len(p.ISR) < len(p.Replicas) }},
-	{"unavailable-partitions", "without a leader", func(p partitionState, _ int) bool { return p.LeaderID < 0 }},
-	{"under-min-isr-partitions", "whose ISR is below min.insync.replicas", func(p partitionState, minISR int) bool { return p.LeaderID < 0 || len(p.ISR) < minISR }},
-	{"at-min-isr-partitions", "whose ISR is at min.insync.replicas", func(p partitionState, minISR int) bool { return len(p.ISR) == minISR }},
+	{"under-replicated-partitions", "whose ISR is below the replication factor", func(p partitionState, adding []int32, _ int) bool {
+		return isr.UnderReplicated(p.Replicas, adding, p.ISR)
+	}},
+	{"unavailable-partitions", "without a leader", func(p partitionState, _ []int32, _ int) bool { return p.LeaderID < 0 }},
+	{"under-min-isr-partitions", "whose ISR is below min.insync.replicas", func(p partitionState, _ []int32, minISR int) bool { return p.LeaderID < 0 || len(p.ISR) < minISR }},
+	{"at-min-isr-partitions", "whose ISR is at min.insync.replicas", func(p partitionState, _ []int32, minISR int) bool { return len(p.ISR) == minISR }},
 }
 
 func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
@@ -44,6 +48,7 @@ func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
 	if err != nil {
 		return err
 	}
+	t.moves = reassign.TryList(ctx, c.Client)
 	ahead := client.ReadAhead(c, names)
 	for batch := range slices.Chunk(names, client.NamesPerRead) {
 		topics, err := describePartitions(ctx, c, batch, t.pageSize)
@@ -68,7 +73,8 @@ func (t *topicsTool) printTopic(name string, topic topicState, configs []configE
 	}
 	minISR := minInSyncReplicas(configs)
 	for _, p := range topic.Partitions {
-		if len(filters) == 0 && !t.summaryOnly || slices.ContainsFunc(filters, func(f partitionFilter) bool { return f.selects(p, minISR) }) {
+		adding := t.moves[name][p.Partition].AddingReplicas
+		if len(filters) == 0 && !t.summaryOnly || slices.ContainsFunc(filters, func(f partitionFilter) bool { return f.selects(p, adding, minISR) }) {
 			t.printPartition(name, p)
 		}
 	}
@@ -131,7 +137,8 @@ func (t *topicsTool) printSummary(name string, topic topicState, configs []confi
 	}
 	replicas := 0
 	if len(topic.Partitions) > 0 {
-		replicas = len(topic.Partitions[0].Replicas)
+		first := topic.Partitions[0]
+		replicas = isr.Factor(first.Replicas, t.moves[name][first.Partition].AddingReplicas)
 	}
 	t.printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
 		name, uuid.UUID(topic.TopicID), len(topic.Partitions), replicas, strings.Join(overrides, ","))
