@@ -129,6 +129,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "DELETE /console/acl", writes, "Delete an ACL", (*call).deleteACL),
 		callRoute(c, "GET /console/users", describes, "List SCRAM credentials", (*call).listUsers),
 		callRoute(c, "GET /console/users/list", describes, "List SCRAM credentials in pages", (*call).pageUsers),
+		callRoute(c, "GET /console/user/change", describes, "Say what a new password or a deletion would break", (*call).previewUserChange),
 		callRoute(c, "PUT /console/user", writes, "Set a SCRAM credential", (*call).setUser),
 		callRoute(c, "DELETE /console/user", writes, "Delete a SCRAM credential", (*call).deleteUser),
 		callRoute(c, "GET /console/quotas", describes, "List quotas", (*call).listQuotas),

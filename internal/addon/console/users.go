@@ -53,6 +53,22 @@ func (c *call) setUser(q passwordChange) (empty, error) {
 	return empty{}, refusal(access.SetPassword(c, c.client, chosen, q.Password))
 }
 
+type userQuery struct {
+	User     string `query:"user" json:"-"`
+	Deletion bool   `query:"deletion" json:"-" doc:"The user is to be deleted, and not to get a new password."`
+}
+
+type userEffect struct {
+	Warning string `json:"warning,omitempty" doc:"Set if the brokers log in as this user, or if its tokens outlast its deletion."`
+}
+
+func (c *call) previewUserChange(q userQuery) (userEffect, error) {
+	if q.Deletion {
+		return userEffect{access.DeletionWarning(c, c.client, q.User)}, nil
+	}
+	return userEffect{access.NodeLoginWarning(c, c.client, q.User)}, nil
+}
+
 func (c *call) deleteUser(q credentialName) (empty, error) {
 	chosen, err := c.credentialsOf(q)
 	if err != nil {

@@ -34,6 +34,7 @@ func (n *Node) reportTable() report.Table {
 			report.OfOversizeOperations.From(n.reportOversizeOperations),
 			report.OfStaleOffsets.From(n.reportStaleOffsets),
 			report.OfMemory.From(n.reportMemory),
+			report.OfSCRAMLogins.From(func() []string { return n.sasl.SCRAMLogins() }),
 			report.OfStrays.From(n.reportStrays),
 			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),
 		)

@@ -21,6 +21,8 @@ var (
 	OfMemory             = JSON[Memory]("sluice.memory.report")
 	OfStrays             = JSON[Strays]("sluice.stray.partitions")
 	OfStaleOffsets       = LongJSON[StaleOffsets]("sluice.stale.offsets")
+	// OfSCRAMLogins has the stored users as which a broker logs in to other nodes.
+	OfSCRAMLogins = JSON[[]string]("sluice.scram.logins")
 	// OfUnderMinISR has the partitions that a broker leads, and in which it refuses acks=all.
 	OfUnderMinISR = JSON[Partitions]("sluice.under.min.isr.partitions")
 

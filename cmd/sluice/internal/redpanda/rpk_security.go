@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/auth/acl"
 	"sluice/internal/auth/scram"
 	"sluice/internal/client/access"
@@ -42,6 +43,7 @@ func userCreate(ctx context.Context, in *invocation) error {
 	ctx, cancel := client.Bound(ctx)
 	defer cancel()
 	credential := access.Credential{User: in.flags.Arg(0), Mechanism: mechanism, Iterations: scram.MinIterations}
+	output.Warn(in.Err, access.NodeLoginWarning(ctx, client.Client, credential.User))
 	if err := access.SetCredential(ctx, client.Client, credential, password); err != nil {
 		return err
 	}

@@ -57,6 +57,7 @@ export type Routes = {
   'GET /console/transactions': Transaction[]
   'GET /console/transactions/hanging': HangingTransaction[]
   'GET /console/transactions/list': TransactionList
+  'GET /console/user/change': UserEffect
   'GET /console/users': Credential[]
   'GET /console/users/list': UserList
   'GET /demo/steps/{step}': DeliveryList
@@ -779,6 +780,7 @@ export type Report = {
   expiredAgain?: number
   failures?: string[]
   groups: number
+  leftovers?: string[]
   liveWriter?: string
   lossDetails?: Loss[]
   losses: string[]
@@ -993,6 +995,10 @@ export type TransactionList = {
   page?: ListPage
   transactions: Transaction[]
   unreachable: number[]
+}
+
+export type UserEffect = {
+  warning?: string
 }
 
 export type UserList = {

@@ -46,6 +46,9 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 	step := Step{Action: "create", Kind: "user", Name: u.Name}
 	if len(existing) > 0 {
 		step.Action, step.Detail = "update", "the password for "+strings.Join(names, " and ")
+		if warning := access.NodeLoginWarning(ctx, p.Kafka, u.Name); warning != "" {
+			p.note(u.Place, "%s", warning)
+		}
 	}
 	p.add(u.Place, step, func(ctx context.Context) error {
 		for _, credential := range pending {

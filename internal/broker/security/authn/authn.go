@@ -60,6 +60,7 @@ type Options struct {
 type Authenticator struct {
 	listeners   map[string]*listener
 	logins      map[string]sasl.Mechanism            // by the listener that this node dials
+	scramUsers  []string                             // those of logins that use SCRAM; none if the node has no peers
 	mappings    map[string]username.CertificateRules // by SSL listener
 	credentials func() Credentials
 	clock       clock.Clock
@@ -128,8 +129,7 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 		}
 	}
 	if name := c.InterBrokerListenerName; c.IsBroker && a.listeners[name] != nil {
-		a.logins[name], err = o.newLogin(name, c.SASL(name).InterBrokerMechanism)
-		if err != nil {
+		if err := a.addLogin(o, name, c.SASL(name).InterBrokerMechanism); err != nil {
 			return nil, fmt.Errorf("listener %s: sasl.mechanism.inter.broker.protocol: %w", name, err)
 		}
 	}
@@ -139,13 +139,26 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 			return nil, errors.New("sasl.mechanism.controller.protocol: controllers cannot use SCRAM with each other, " +
 				"because they must elect a leader before they can read the credentials: use PLAIN, OAUTHBEARER or client certificates")
 		}
-		a.logins[name], err = o.newLogin(name, mechanism)
-		if err != nil {
+		if err := a.addLogin(o, name, mechanism); err != nil {
 			return nil, fmt.Errorf("listener %s: sasl.mechanism.controller.protocol: %w", name, err)
 		}
 	}
 	return a, nil
 }
+
+func (a *Authenticator) addLogin(o Options, listener, mechanism string) (err error) {
+	a.logins[listener], err = o.newLogin(listener, mechanism)
+	if err != nil || !scram.Named(mechanism).Valid() || !kraft.HasPeers(o.Config) {
+		return err
+	}
+	modules, err := o.loginModules(listener, mechanism)
+	user, _ := ownAccount(modules, mechanism)
+	a.scramUsers = append(a.scramUsers, user)
+	return err
+}
+
+// SCRAMLogins returns the users, of those stored in the cluster, as which the node logs in to others.
+func (a *Authenticator) SCRAMLogins() []string { return a.scramUsers }
 
 // KeySets returns the key sets that need refreshing, by the name of their listener.
 func (a *Authenticator) KeySets() map[string]*bearer.KeySet {

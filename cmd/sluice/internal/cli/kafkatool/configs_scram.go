@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/auth/scram"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
@@ -77,6 +78,7 @@ func (t *configsTool) alterScram(ctx context.Context, c *connect.Client, added m
 		mechanism, _ := access.Mechanism(name) // checked by countScram
 		passwords[access.Credential{User: user, Mechanism: mechanism, Iterations: int32(iterations)}] = m[2]
 	}
+	output.Warn(t.Err, access.NodeLoginWarning(ctx, c.Client, user))
 	for _, name := range t.remove {
 		mechanism, _ := access.Mechanism(strings.TrimSpace(name))
 		if err := access.DeleteCredential(ctx, c.Client, user, mechanism); err != nil {

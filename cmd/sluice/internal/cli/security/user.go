@@ -76,6 +76,9 @@ func newDeleteUserCommand() *cobra.Command {
 			return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
 				name := args[0]
 				credentials := credentialsOf(name, all)
+				if len(credentials) > 0 {
+					output.Warn(cmd.ErrOrStderr(), access.DeletionWarning(ctx, c.Client, name))
+				}
 				outcome := dryRun.Verb("deleted", "delete") + " user " + name
 				switch {
 				case len(credentials) == 0 && !ifExists:

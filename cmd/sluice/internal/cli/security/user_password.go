@@ -74,13 +74,17 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 		}
 		return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
 			name := args[0]
-			credentials, err := choose(name, credentialsOf(name, all))
+			existing := credentialsOf(name, all)
+			credentials, err := choose(name, existing)
 			if err != nil {
 				return err
 			}
 			if len(credentials) == 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "the user %s already exists\n", output.Clean(name))
 				return f.Print(cmd.OutOrStdout(), changedUser{User: name}, func(io.Writer) error { return nil })
+			}
+			if len(existing) > 0 {
+				output.Warn(cmd.ErrOrStderr(), access.NodeLoginWarning(ctx, c.Client, name))
 			}
 			// A generated password is printed first, so that a partial change cannot lock the user out.
 			result := changedUser{User: name, Changed: true}

@@ -1,7 +1,7 @@
 // SCRAM users.
 
 import { api } from '../lib/api.js'
-import { ask, dangerButton } from '../ui/dialog.js'
+import { ask, dangerButton, warningOf } from '../ui/dialog.js'
 import { actions, list, numeric, pageQuery } from '../ui/table.js'
 import { addButton, button, emptyState, pageHeader } from '../ui/widgets.js'
 
@@ -23,16 +23,20 @@ export default (page) => page.show({
       actions(({ user }) => page.writable && [
         button('Change password', () => setPassword(page, { user })),
         dangerButton(page, 'Delete', `Delete ${user}?`, 'The user can no longer log in with any SCRAM mechanism.',
-          () => api('DELETE /console/user', { body: { user } })),
+          () => api('DELETE /console/user', { body: { user } }), { preview: () => previewChange({ user, deletion: true }) }),
       ]),
     ],
   }),
 })
 
+/** @param {{ user: string, deletion?: boolean }} query */
+const previewChange = (query) => api('GET /console/user/change', { query }).then(warningOf)
+
 /** @param {Page} page @param {{ user: string }} [existing] */
 const setPassword = (page, existing) => ask(page, {
   title: existing ? `Change the password of ${existing.user}` : 'Create a user',
   verb: 'Save',
+  preview: existing && (() => previewChange(existing)),
   fields: () => [
     !existing && { name: 'user', label: 'Name', required: true },
     { name: 'password', label: 'Password', type: 'password', autocomplete: 'new-password', required: true },
