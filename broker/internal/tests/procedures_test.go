@@ -109,6 +109,7 @@ func TestProcedure_RotateTheNodesPassword(t *testing.T) {
 			return []access.Credential{{User: user, Mechanism: kadm.ScramSha512, Iterations: scram.MinIterations}}
 		}
 		s.Contains(warning("node"), "move the nodes to a second user")
+		s.Contains(s.Get(1, "/api/v1/console/user/change?user=node"), "as user node")
 		s.Must(access.SetPassword(s.Context(), s.Kafka, credential("node2"), "node2-secret"))
 		s.setLogins("node", "node", "node2")
 		s.restartEach()

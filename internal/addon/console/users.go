@@ -54,18 +54,14 @@ func (c *call) setUser(q passwordChange) (empty, error) {
 }
 
 type userQuery struct {
-	User     string `query:"user" json:"-"`
-	Deletion bool   `query:"deletion" json:"-" doc:"The user is to be deleted, and not to get a new password."`
+	User string `query:"user" json:"-"`
 }
 
 type userEffect struct {
-	Warning string `json:"warning,omitempty" doc:"Set if the brokers log in as this user, or if its tokens outlast its deletion."`
+	Warning string `json:"warning,omitempty" doc:"Set if the brokers log in as this user."`
 }
 
 func (c *call) previewUserChange(q userQuery) (userEffect, error) {
-	if q.Deletion {
-		return userEffect{access.DeletionWarning(c, c.client, q.User)}, nil
-	}
 	return userEffect{access.NodeLoginWarning(c, c.client, q.User)}, nil
 }
 

@@ -3,8 +3,6 @@ package tests
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"sluice/internal/brokertest"
 )
 
@@ -29,22 +27,5 @@ func TestUsers_AChangeReachesEveryMechanism(t *testing.T) {
 
 		admin.expect(1, `DELETE user {"user":"shop"}`, 200)
 		admin.expect(1, "GET users", 200, "!shop")
-	})
-}
-
-func TestUsers_ADeletionNamesTheTokensThatRemain(t *testing.T) {
-	t.Parallel()
-	withTokens := func(s *brokertest.Separate) {
-		secured(s)
-		s.Configure(map[string]string{"delegation.token.secret.key": "key"})
-	}
-	withCluster(t, withTokens, func(c consoleWorld) {
-		admin := c.as("admin")
-		_, err := kadm.NewClient(admin.kafka()).CreateDelegationToken(c.Context(), kadm.CreateDelegationToken{Owner: &kadm.Principal{Name: "shop"}})
-		c.must(err)
-		settle()
-		admin.expect(1, "GET user/change?user=shop&deletion=true", 200, "user shop has 1 delegation token")
-		admin.expect(1, "GET user/change?user=shop", 200, "{}")
-		admin.expect(1, "GET user/change?user=admin&deletion=true", 200, "{}")
 	})
 }

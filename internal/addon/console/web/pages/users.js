@@ -22,21 +22,21 @@ export default (page) => page.show({
       numeric('Iterations', (c) => c.iterations),
       actions(({ user }) => page.writable && [
         button('Change password', () => setPassword(page, { user })),
-        dangerButton(page, 'Delete', `Delete ${user}?`, 'The user can no longer log in with any SCRAM mechanism.',
-          () => api('DELETE /console/user', { body: { user } }), { preview: () => previewChange({ user, deletion: true }) }),
+        dangerButton(page, 'Delete', `Delete ${user}?`, 'The user can no longer log in with any SCRAM mechanism. Its delegation tokens still can.',
+          () => api('DELETE /console/user', { body: { user } }), { preview: () => previewChange(user) }),
       ]),
     ],
   }),
 })
 
-/** @param {{ user: string, deletion?: boolean }} query */
-const previewChange = (query) => api('GET /console/user/change', { query }).then(warningOf)
+/** @param {string} user */
+const previewChange = (user) => api('GET /console/user/change', { query: { user } }).then(warningOf)
 
 /** @param {Page} page @param {{ user: string }} [existing] */
 const setPassword = (page, existing) => ask(page, {
   title: existing ? `Change the password of ${existing.user}` : 'Create a user',
   verb: 'Save',
-  preview: existing && (() => previewChange(existing)),
+  preview: existing && (() => previewChange(existing.user)),
   fields: () => [
     !existing && { name: 'user', label: 'Name', required: true },
     { name: 'password', label: 'Password', type: 'password', autocomplete: 'new-password', required: true },
