@@ -5,7 +5,9 @@ package tests
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"net"
 	"strings"
@@ -22,6 +24,7 @@ import (
 	"sluice/broker/ssl"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/addon/queue"
+	"sluice/internal/broker/afterloss"
 	"sluice/internal/brokertest"
 )
 
@@ -316,6 +319,59 @@ func TestAfterLoss_GroupsGetTheNewRecordsOrAreReported(t *testing.T) {
 		c.readAs("by hand", "d e f")
 		c.Equal(c.logStart("t"), "4")
 	})
+}
+
+func TestAfterLoss_ALeaderRemembersItsTakeover(t *testing.T) {
+	t.Parallel()
+	const leader, coordinator = 1, 2
+	for name, then := range map[string]func(c lossy){
+		"it restarts before the coordinator is back": func(c lossy) {
+			c.StopNode(leader)
+			c.Must(c.TryStartNodes(leader))
+			c.StartNodes(coordinator)
+		},
+		"a second power failure takes the lowered offset": func(c lossy) {
+			var before int
+			c.CutLog(coordinator, groupLog, func(batches int) int { before = batches; return batches })
+			c.StartNodes(coordinator)
+			c.Pass(5 * time.Second)
+			c.Equal(c.offsetOf("g"), "1")
+			c.Crash(leader, coordinator)
+			c.CutLog(coordinator, groupLog, func(int) int { return before })
+			c.StartNodes()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)}
+				c.StartNodes()
+				c.CreateAssigned("t", [][]int32{{leader}})
+				c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
+				withoutEpochs := kgo.MaxVersions(kversion.V2_0_0())
+				c.sendEach("t", "a", "b", "c")
+				c.readAs("g", "a b c", withoutEpochs)
+				c.Pass(time.Second)
+				c.StopNode(coordinator)
+				c.Crash(leader)
+				c.LoseBatches("t-0", 2)
+				c.Must(c.TryStartNodes(leader))
+				c.sendEach("t", "d", "e", "f")
+				c.Pass(time.Second)
+				then(c)
+				c.Pass(5 * time.Second)
+				c.readAs("g", "d e f", withoutEpochs)
+
+				// A later start reports it again, which leaves the new commit alone.
+				c.StopNode(leader)
+				c.StartNodes(leader)
+				c.Pass(6 * time.Minute)
+				c.Equal(c.offsetOf("g"), "4")
+				if _, err := c.Disk(leader).Stat(brokertest.DataDir + "/" + afterloss.TakeoversFile); !errors.Is(err, fs.ErrNotExist) {
+					t.Errorf("the file stays: %v", err)
+				}
+			})
+		})
+	}
 }
 
 func TestAfterLoss_NoConsumerOutrunsTheCheckOfOffsets(t *testing.T) {

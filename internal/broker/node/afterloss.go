@@ -4,6 +4,7 @@ package node
 
 import (
 	"context"
+	"path"
 	"slices"
 	"time"
 
@@ -22,6 +23,7 @@ func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
 	})
 	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
 		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
+		FS: n.fs, File: path.Join(n.dirs[0].Path(), afterloss.TakeoversFile),
 		Crashed: slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() }),
 	})
 }
