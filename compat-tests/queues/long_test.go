@@ -34,7 +34,8 @@ func withLongJob(t *testing.T, example, oneSecond, format string) string {
 	return path
 }
 
-// Each example worker runs a long job once, and then the key's next job.
+// Each example worker runs a long job once, and then the key's next job. The jobs of other keys run once
+// too: a client that fetched them during the long job would let their locks expire.
 func TestLongJob(t *testing.T) {
 	t.Parallel()
 	franzGo := []string{t.TempDir() + "/worker"}
@@ -47,6 +48,7 @@ func TestLongJob(t *testing.T) {
 	}
 	impatient := sluicetest.Start(t, "--set", "connections.max.idle.ms=20000")
 	patient := sluicetest.Start(t, "--set", fmt.Sprint("connections.max.idle.ms=", (2**longJob).Milliseconds()))
+	jobs := []string{"k:slow", "k:next", "a:quick-a", "b:quick-b", "c:quick-c"}
 
 	// The cases run side by side, whatever -parallel says, because they only wait.
 	cases := []struct {
@@ -62,6 +64,9 @@ func TestLongJob(t *testing.T) {
 		{name: "franz-go-short-lock", command: franzGo, broker: impatient, lock: 15 * time.Second, workers: 2},
 		{name: "franz-go-long-lock", command: franzGo, broker: impatient, lock: time.Hour, workers: 2},
 		{name: "java-short-lock", command: java, broker: impatient, lock: 15 * time.Second, workers: 2},
+		// Without a second worker, the quick jobs are still waiting at each renewal.
+		{name: "franz-go-alone", command: franzGo, broker: impatient, lock: 15 * time.Second, workers: 1},
+		{name: "java-alone", command: java, broker: impatient, lock: 15 * time.Second, workers: 1},
 		{name: "librdkafka-long-lock", command: python, broker: impatient, lock: time.Hour, workers: 2},
 		// This client cannot renew a lock, so a second worker would get the job.
 		{name: "librdkafka-short-lock", command: python, broker: patient, lock: 15 * time.Second, workers: 1},
@@ -70,7 +75,7 @@ func TestLongJob(t *testing.T) {
 		c := &cases[i]
 		c.client = connect(t, c.broker.Address)
 		must(t)(queue.NewClient(c.client).Create(t.Context(), queue.Spec{Name: c.name, FIFO: true, Lock: c.lock}))
-		must(t)(c.client.ProduceSync(t.Context(), jobtext.Records(c.name, "k:slow", "k:next")...).FirstErr())
+		must(t)(c.client.ProduceSync(t.Context(), jobtext.Records(c.name, jobs...)...).FirstErr())
 		for range c.workers {
 			command := append(slices.Clone(c.command), c.broker.Address, c.name)
 			c.running = append(c.running, sluicetest.StartProgram(t, sluicetest.Program{Name: c.name, Command: command}))
@@ -79,14 +84,14 @@ func TestLongJob(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			var output string
-			sluicetest.Until(t, *longJob+2*patience, "the second run of a job", func() bool {
+			sluicetest.Until(t, *longJob+2*patience, "a run for each job", func() bool {
 				output = ""
 				for _, worker := range c.running {
 					output += worker.Output()
 				}
-				return strings.Count(output, " attempt ") >= 2
+				return strings.Count(output, " attempt ") >= len(jobs)
 			})
-			if strings.Count(output, " attempt ") != 2 || !strings.Contains(output, "next attempt 1\n") {
+			if strings.Count(output, " attempt ") != len(jobs) || strings.Count(output, " attempt 1\n") != len(jobs) {
 				t.Fatalf("the workers ran:\n%s", output)
 			}
 			awaitCounts(t, queue.NewClient(c.client), c.name, 0, 0)

@@ -44,6 +44,8 @@ public class Worker {
                         job = null;
                     } catch (TimeoutException stillRunning) {
                         consumer.acknowledge(record, AcknowledgeType.RENEW);
+                        // Sent by a poll, the renewal would fetch another job, whose lock nobody renews.
+                        consumer.commitSync();
                     }
                 }
             }
