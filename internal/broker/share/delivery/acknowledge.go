@@ -117,7 +117,7 @@ func (w *Window) apply(nowMs int64, rules Rules, s *span, ackType int8) {
 	case Reject:
 		w.fail(rules, s, Rejected)
 	case Renew:
-		s.expiresMs = nowMs + rules.LockMs
+		s.expireAt(nowMs + rules.LockMs)
 	}
 }
 
@@ -160,6 +160,7 @@ func (w *Window) Expire(nowMs int64, rules Rules) int64 {
 	if w.watched {
 		w.noteOverdue(nowMs)
 	}
+	w.beginOvertime(nowMs)
 	return w.release(rules, nowMs, func(s *span) bool { return s.expiresMs <= nowMs })
 }
 
@@ -176,5 +177,5 @@ func (w *Window) release(rules Rules, byMs int64, matches func(*span) bool) (rel
 	return released
 }
 
-// Deadline returns when the next lock times out, or false if there is no lock.
+// Deadline returns when Expire is next due, or false if there is no lock.
 func (w *Window) Deadline() (atMs int64, ok bool) { return w.total.expiresMs, w.total.locked > 0 }

@@ -34,8 +34,8 @@
 // worker could meanwhile finish one of those jobs, and start the key's next. So:
 //
 //  3. A worker that leaves the size of its polls to the broker gets only as many jobs as it has been
-//     seen to finish well within the lock. The locks of a larger poll last longer, in case the jobs
-//     turn slow (Pace).
+//     seen to finish well within the lock. Its locks last longer, in case the jobs turn slow (Pace),
+//     but hold up other keys only for the configured time (overtime.go).
 //  4. If locks time out nevertheless, a late acceptance does not finish a job that is in another
 //     worker's poll. The job waits for that worker's answer, for a bounded time (Queue.acceptLate).
 //

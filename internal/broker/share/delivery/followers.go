@@ -8,7 +8,7 @@ package delivery
 // The demand must be for a lease, or a follower's dead letter could overtake its predecessor.
 func (q *Queue) AcquireInOrder(lockNowMs int64, rules Rules, d Demand) []Grant {
 	w := q.window
-	limit := min(d.MaxRecords, rules.Window-w.total.locked)
+	limit := min(d.MaxRecords, w.freeLocks(rules))
 	d.MaxRecords = min(d.MaxRecords, 1)
 	grants := q.Acquire(lockNowMs, rules, d)
 	if len(grants) == 0 {

@@ -91,7 +91,7 @@ func (w *Window) hold(c Claim, untilMs int64) {
 		s.cohort = max(s.cohort, 1)
 		s.holder = c.Holder
 		s.leased = true
-		s.expiresMs = untilMs
+		s.expireAt(untilMs)
 	})
 }
 

@@ -3,8 +3,8 @@ package delivery
 import "cmp"
 
 const (
-	// firstPoll is how many jobs a worker gets before it has been timed. Only a poll that outlasts its
-	// locks lowers the limit further, because a worker with long jobs may have a thread for each.
+	// firstPoll is how many jobs a worker gets before it has been timed. The limit never falls below it:
+	// a worker with long jobs may have a thread for each, and then takes as long for a smaller poll.
 	firstPoll = 8
 	// maxTargetMs keeps polls short under a long lock, because a client can close a connection that has
 	// been silent for 30 s.
@@ -38,16 +38,15 @@ type Poll struct {
 
 // Allow returns the most jobs that the worker may fetch, and how long their locks last.
 //
-// Jobs can turn slow at any time, so a large poll gets the lock's time for each firstPoll jobs. It then
-// outlasts its locks only if a first poll would. A client that fetches ahead still has to run its
-// previous poll, which may be the larger one.
+// Jobs can turn slow at any time, so a poll gets the lock's time for each firstPoll jobs. It then
+// outlasts its locks only if a first poll would. The previous poll's jobs count too, because a client
+// that fetches ahead has to run them first.
 func (p *Pace) Allow(nowMs int64, rules Rules) (jobs, lockMs int64) {
 	if p.timed.Jobs > 0 && nowMs-p.timed.AtMs >= p.timed.LockMs { // its answer may never come
 		p.judge(nowMs, rules)
 	}
 	jobs = cmp.Or(p.limit, firstPoll)
-	locks := divideUp(max(jobs, p.previous), firstPoll)
-	return jobs, min(locks*rules.LockMs, rules.patienceMs())
+	return jobs, min((p.previous+jobs)*rules.LockMs/firstPoll, rules.patienceMs())
 }
 
 // Delivered notes a poll that has jobs.
@@ -63,11 +62,7 @@ func (p *Pace) Answered(nowMs int64, rules Rules, partition uint64, acks []Ack) 
 	if p.timed.Jobs == 0 || partition != p.timed.Partition {
 		return
 	}
-	switch ackType, found := typeAt(acks, p.timed.LastOffset); {
-	case !found:
-	case ackType == Renew: // the worker keeps its locks however long it takes
-		p.timed = Poll{}
-	default:
+	if ackType, found := typeAt(acks, p.timed.LastOffset); found && ackType != Renew { // a renewed job still runs
 		p.judge(nowMs, rules)
 	}
 }
@@ -79,11 +74,7 @@ func (p *Pace) judge(nowMs int64, rules Rules) {
 	fitting := jobs * min(rules.LockMs/3, maxTargetMs) / tookMs
 	// A few quick jobs say little about many. The limit follows smaller polls down, and so do the locks.
 	most := max(2*jobs, limit*3/4)
-	least := int64(firstPoll)
-	if tookMs >= p.timed.LockMs || limit < firstPoll {
-		least = min(least, divideUp(jobs*rules.LockMs, 2*tookMs))
-	}
-	p.limit = max(least, min(fitting, most))
+	p.limit = max(firstPoll, min(fitting, most))
 	p.timed = Poll{}
 }
 
@@ -98,5 +89,3 @@ func typeAt(acks []Ack, offset int64) (ackType int8, found bool) {
 	}
 	return 0, false
 }
-
-func divideUp(a, b int64) int64 { return (a + b - 1) / b }

@@ -293,7 +293,7 @@ func (q *Queue) Deliverable() bool {
 func (q *Queue) Acquire(lockNowMs int64, rules Rules, d Demand) []Grant {
 	w := q.window
 	d.Exact = true
-	d.MaxRecords = min(d.MaxRecords, rules.Window-w.total.locked)
+	d.MaxRecords = min(d.MaxRecords, w.freeLocks(rules))
 	if d.MaxRecords <= 0 || !q.Deliverable() {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"iter"
 	"math"
 	"slices"
@@ -18,8 +19,9 @@ type span struct {
 // summary describes a run of spans, so that operations can pass over the pages they do not affect.
 type summary struct {
 	locked, finished, archiving int64 // records
+	overtime                    int64 // among the locked records
 	spans, unsaved              int64
-	expiresMs                   int64 // of the first lock, if there is one
+	expiresMs                   int64 // when the first lock ends or goes into overtime, if there is one
 	// ranges bounds the number of saved ranges, whatever becomes of the records that were delivered.
 	ranges int64
 }
@@ -29,6 +31,7 @@ func (t *summary) add(o summary) {
 		t.expiresMs = o.expiresMs
 	}
 	t.locked += o.locked
+	t.overtime += o.overtime
 	t.finished += o.finished
 	t.archiving += o.archiving
 	t.spans += o.spans
@@ -44,7 +47,10 @@ func (s *span) summary() summary {
 		t.ranges = 1
 	case s.state == acquired:
 		t.locked = s.Len()
-		t.expiresMs = s.expiresMs
+		t.expiresMs = cmp.Or(s.overtimeAtMs, s.expiresMs)
+		if s.overtime {
+			t.overtime = s.Len()
+		}
 	case s.state == archiving:
 		t.archiving = s.Len()
 	case s.deliveries == 0:

@@ -50,7 +50,7 @@ func (w *Window) unfinished(r Range) (n int64) {
 func (q *Queue) Explain(status *queuewire.Status, rules Rules, pressure Pressure) {
 	w := q.window
 	status.DropsRejected = !rules.DeadLetters
-	if status.Ready > 0 && w.total.locked >= rules.Window {
+	if status.Ready > 0 && w.freeLocks(rules) <= 0 {
 		status.Report(queuewire.LockLimit, "ready records wait because workers hold all %d locks (share.partition.max.record.locks)", rules.Window)
 	}
 	if q.lacksRoom(fresh, maxDeliveryRanges) || q.lacksRoom(expired, maxSkipRanges) {

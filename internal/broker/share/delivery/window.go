@@ -48,11 +48,15 @@ type status struct {
 	// cohort is how many records it was first delivered with, for the isolation of poison records.
 	// It is 0 before that delivery and once the record cannot be delivered again.
 	cohort int64
-	// holder, leased and expiresMs are set while the record is acquired, and zero otherwise, so that
-	// equal neighbours join.
+	// The next five fields describe the lock. They are zero unless the record is acquired, so that equal
+	// neighbours join.
 	holder    string
 	expiresMs int64
-	leased    bool // the lock is a lease
+	// overtimeAtMs is when Rules.LockMs ends for a lock that lasts longer, and so lies before expiresMs.
+	// It is 0 for other locks. At that time Expire clears it and sets overtime. A renewal clears both.
+	overtimeAtMs int64
+	overtime     bool // the lock no longer counts against Rules.Window
+	leased       bool // the lock is a lease
 	// acceptedLate means that an earlier holder has done the work, so this lock is the last.
 	// Queue.acceptLate sets it on an acquired record, and unlock clears it.
 	acceptedLate bool
@@ -69,8 +73,15 @@ func (s *status) nextCount() int16 { return min(s.deliveries, maxCount-1) + 1 }
 func (s *status) unlock() {
 	s.holder = ""
 	s.leased = false
-	s.expiresMs = 0
+	s.expireAt(0)
 	s.acceptedLate = false
+}
+
+// expireAt sets the end of a lock that is not prolonged.
+func (s *status) expireAt(atMs int64) {
+	s.expiresMs = atMs
+	s.overtimeAtMs = 0
+	s.overtime = false
 }
 
 // Window is the delivery state of one share partition.

@@ -64,11 +64,11 @@ func (m *workersModel) fetch(w *worker) {
 		return
 	}
 	m.take("nobody", 0)
-	rules, jobs := m.rules, w.maxJobs
+	rules, jobs, lockMs := m.rules, w.maxJobs, int64(0)
 	if w.pace != nil {
-		jobs, rules.LockMs = w.pace.Allow(m.nowMs, rules)
+		jobs, lockMs = w.pace.Allow(m.nowMs, rules)
 	}
-	for _, g := range m.q.Acquire(m.nowMs, rules, delivery.Demand{Member: w.name, MaxRecords: min(jobs, w.maxJobs)}) {
+	for _, g := range m.q.Acquire(m.nowMs, rules, delivery.Demand{Member: w.name, MaxRecords: min(jobs, w.maxJobs), ProlongedMs: lockMs}) {
 		for offset := g.First; offset <= g.Last; offset++ {
 			w.ahead = append(w.ahead, received{offset, m.nowMs})
 			if g.Deliveries == rules.DeliveryLimit {
@@ -77,7 +77,7 @@ func (m *workersModel) fetch(w *worker) {
 		}
 	}
 	if n := len(w.ahead); n > 0 && w.pace != nil {
-		w.pace.Delivered(delivery.Poll{Jobs: int64(n), LastOffset: w.ahead[n-1].offset, AtMs: m.nowMs, LockMs: rules.LockMs})
+		w.pace.Delivered(delivery.Poll{Jobs: int64(n), LastOffset: w.ahead[n-1].offset, AtMs: m.nowMs, LockMs: lockMs})
 	}
 }
 
