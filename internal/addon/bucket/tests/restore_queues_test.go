@@ -6,9 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/queue"
 	"sluice/internal/base/retry"
+	"sluice/internal/client"
+	"sluice/internal/contract/queuewire"
 )
 
 func TestRestoredQueue_IsNotStartedByAPollingWorker(t *testing.T) {
@@ -93,5 +98,26 @@ func TestRecreatedQueue_IsNamedBeforeTheFirstStep(t *testing.T) {
 		report := w.command(backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}, State: refused.State.Key}})
 		w.Equal(append(report.Notes, report.Failures...), "[]")
 		w.Equal(w.committed("jobs", 0), "[0=a]")
+	})
+}
+
+// Only a restore's commit may create such a group, because the queue's configs return first.
+func TestRestore_AClassicGroupWithAQueuesName(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: events, configs: {" + tiered + "}, values: [a, b]}]")
+		var offsets kadm.Offsets
+		offsets.Add(kadm.Offset{Topic: "events", At: 1, LeaderEpoch: -1, Metadata: "kept"})
+		w.Must(w.Admin.CommitAllOffsets(w.Context(), "jobs", offsets))
+		w.Must(client.AlterConfigs(w.Context(), w.Kafka, kmsg.ConfigResourceTypeGroupConfig, "jobs", client.ConfigChange{Name: queuewire.Enable, Value: new("true")}))
+		w.settle()
+		w.deleteTopic("events")
+		w.settle()
+		_, _ = w.Admin.DeleteGroup(w.Context(), "jobs") // it may have gone with its only topic
+		w.Equal(w.restore("events").Failures, "[]")
+		restored, err := w.Admin.FetchOffsets(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(restored["events"][0].At, "1")
+		w.Equal(restored["events"][0].Metadata, "kept")
 	})
 }

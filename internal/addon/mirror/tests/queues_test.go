@@ -4,10 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/queue"
+	"sluice/internal/client"
 	"sluice/internal/contract/queuewire"
 )
 
@@ -60,4 +63,23 @@ func TestMirrorAudit_FinishedJobsStayFinished(t *testing.T) {
 			l.Counts("jobs", "delayed=1")
 		})
 	}
+}
+
+// A commit cannot create a classic group under a queue's name, so the copy must not get such configs.
+func TestMirror_AClassicGroupWithAQueuesName(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateQueue(queue.Spec{Name: "other", Partitions: 1})
+		sendEach(l.source, "other", "a", "b")
+		var offsets kadm.Offsets
+		offsets.AddOffset("other", 0, 1, -1)
+		l.Must(l.source.Admin.CommitAllOffsets(l.Context(), "jobs", offsets))
+		asQueue := client.ConfigChange{Name: queuewire.Enable, Value: new("true")}
+		l.Must(client.AlterConfigs(l.Context(), l.source.Kafka, kmsg.ConfigResourceTypeGroupConfig, "jobs", asQueue))
+		l.create(".*")
+		l.Pass(time.Minute)
+		copied, err := l.Admin.FetchOffsets(l.Context(), "jobs")
+		l.Must(err)
+		l.Equal(copied["other"][0].At, "1")
+	})
 }
