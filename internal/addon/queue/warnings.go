@@ -64,14 +64,21 @@ func (p progress) finishedFrom(offset int64) int64 {
 func (p progress) waitingBefore(offset int64) int64 { return max(0, min(p.waiting, offset-p.start)) }
 
 // progressOf returns nothing for a group that is not a queue, as far as the caller may know. A queue that
-// is not started has progress only with asIfStarted.
-func (c *Client) progressOf(ctx context.Context, name string, asIfStarted bool) ([]progress, error) {
+// is not started has progress only for a reset: it counts as started at the first record of each
+// partition that the reset moves.
+func (c *Client) progressOf(ctx context.Context, name string, reset []groups.Move) ([]progress, error) {
 	if _, err := c.settings(ctx, name); err != nil {
 		return nil, nil //nolint:nilerr // a warning would mislead the users of other share groups
 	}
 	r, err := c.reading(ctx, name, &queuewire.Inspect{})
 	partitions := r.partitions
-	if err != nil || len(partitions) == 0 || r.notStarted && !asIfStarted {
+	if r.notStarted { // only the group knew the topic, unless it has the queue's name
+		partitions = nil
+		for _, m := range reset {
+			partitions = append(partitions, Partition{Topic: m.Topic, Partition: m.Partition})
+		}
+	}
+	if err != nil || len(partitions) == 0 {
 		return nil, err
 	}
 	starts, startsErr := offsetsOf(c.admin.ListStartOffsets(ctx, topicsOf(partitions)...))
@@ -79,8 +86,11 @@ func (c *Client) progressOf(ctx context.Context, name string, asIfStarted bool) 
 	err = cmp.Or(startsErr, endsErr)
 	var all []progress
 	for _, p := range partitions {
-		logStart := starts[p.Topic][p.Partition].At
-		all = append(all, progress{p.Topic, p.Partition, logStart, max(logStart, p.StartOffset), ends[p.Topic][p.Partition].At, p.Total()})
+		logStart, end, waiting := starts[p.Topic][p.Partition].At, ends[p.Topic][p.Partition].At, p.Total()
+		if r.notStarted {
+			waiting = max(0, end-logStart)
+		}
+		all = append(all, progress{p.Topic, p.Partition, logStart, max(logStart, p.StartOffset), end, waiting})
 		err = cmp.Or(err, p.err)
 	}
 	return all, err
@@ -102,7 +112,7 @@ func (c *Client) resetWarning(ctx context.Context, g *groups.Group, moves []grou
 	}
 	ctx, cancel := client.WithHalfTheTime(ctx) // a silent leader must not use up the time of the reset
 	defer cancel()
-	all, err := c.progressOf(ctx, g.ID, true)
+	all, err := c.progressOf(ctx, g.ID, moves)
 	if err != nil {
 		return uncounted(g.ID, err)
 	}
@@ -143,7 +153,7 @@ func (c *Client) keptJobsWarning(ctx context.Context, d deletion) string {
 // deletionWarning says what follows from deleting a queue's offsets in some topics, or in all if there
 // are none. It is empty if those hold no record.
 func (c *Client) deletionWarning(ctx context.Context, name string, topics []string) string {
-	all, err := c.progressOf(ctx, name, false)
+	all, err := c.progressOf(ctx, name, nil)
 	if err != nil {
 		return uncounted(name, err)
 	}

@@ -92,6 +92,29 @@ func TestReset_CreatesAShareGroupOnlyForAQueue(t *testing.T) {
 	})
 }
 
+// Only the deleted group knew the queue's topic, so the count must come from the topic of the reset.
+func TestReset_CountsTheJobsOfAQueueWithoutItsGroup(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
+		w.Send("events", "a", "b", "c")
+		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		var end kadm.Offsets
+		end.AddOffset("events", 0, 3, -1)
+		w.Contains(w.Admin.CommitAllOffsets(w.Context(), "q", end), "GROUP_ID_NOT_FOUND") // as kafka-consumer-groups does
+
+		g, err := groups.Describe(w.Context(), w.Kafka, "q")
+		w.Must(err)
+		warning, err := w.Queues.PreviewReset(w.Context(), g, []groups.Move{{Topic: "events"}})
+		w.Must(err)
+		w.Equal(warning, "")
+		warning, err = w.Queues.Reset(w.Context(), g, []groups.Move{{Topic: "events", To: 2}})
+		w.Must(err)
+		w.Equal(warning, "the reset makes queue q skip up to 2 waiting jobs")
+		w.Take(w.Worker("q", "events"), "c", kgo.AckAccept)
+	})
+}
+
 func TestDeletionWarnings(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
