@@ -108,6 +108,24 @@ test('a dialog counts the jobs of a queue before the change', async (tab, sluice
   await tab.sees('No queues yet')
 })
 
+test('a queue that has lost its topic starts at the first record, unless the dialog chooses the end', async (tab, sluice) => {
+  await sluice.cli(['topic', 'create', 'signups'])
+  await sluice.cli(['queue', 'create', 'welcome', '--topic', 'signups'])
+  await sluice.cli(['topic', 'delete', 'signups'])
+  await sluice.cli(['produce', 'signups', 'a', 'b'])
+  await until(async () => !/signups/.test(await sluice.cli(['queue', 'list'])))
+  await tab.go('/queues')
+  await tab.press('Create queue')
+  await tab.fill({ Topic: 'signups', Name: 'welcome' }) // leaving Topic shows the choice
+  await tab.sees('runs the 2 records')
+  await tab.fill({ 'Start at': 'end' })
+  await tab.sees('skips the 2 records')
+  await tab.fill({ 'Start at': 'beginning' })
+  await tab.sees('runs the 2 records')
+  await tab.press('Cancel')
+  await sluice.cli(['queue', 'delete', 'welcome'])
+})
+
 test('a page goes on polling after a response that it cannot render', async (tab) => {
   await tab.go('/queues')
   await tab.page.evaluate(() => { console.error = () => {} })

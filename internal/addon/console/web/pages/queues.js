@@ -34,6 +34,8 @@ export default (page) => page.show({
 /** @type {Record<string, string>} */
 const ORDERS = { '': 'Any', fifo: 'FIFO per key' }
 /** @type {Record<string, string>} */
+const STARTS = { '': 'Default: the end, for a new queue', beginning: 'The first record', end: 'The end' }
+/** @type {Record<string, string>} */
 const FAILURES = { '': 'Become dead letters', drop: 'Are dropped' }
 
 /** @param {Page} page */
@@ -48,7 +50,7 @@ const create = (page) => ask(page, {
     { name: 'partitions', label: 'Partitions', type: 'number', min: 1, placeholder: 'Broker default', half: true },
     { name: 'replicas', label: 'Replication factor', type: 'number', min: 1, placeholder: 'Broker default', half: true },
     { name: 'deleteOnAck', label: 'Delete records once they are finished', type: 'checkbox', half: true },
-    Boolean(topic) && { name: 'fromBeginning', label: 'Include the records that the topic holds', type: 'checkbox', half: true },
+    Boolean(topic) && { name: 'start', label: 'Start at', options: STARTS, half: true },
 
     { heading: 'Delivery', name: 'order', label: 'Order', options: ORDERS, half: true },
     { name: 'lock', label: 'Time to acknowledge', ...DURATION_INPUT, placeholder: 'Broker default; 1s to 12h', half: true },
@@ -74,7 +76,7 @@ const create = (page) => ask(page, {
 /** @param {import('../ui/form.js').Values} values */
 const specOf = (values) => ({
   topic: values.topic,
-  from_beginning: Boolean(values.fromBeginning),
+  from_beginning: values.start ? values.start === 'beginning' : undefined,
   partitions: optionalNumber(values.partitions),
   replicas: optionalNumber(values.replicas),
   delete_on_ack: Boolean(values.deleteOnAck),
