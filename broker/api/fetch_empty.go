@@ -46,9 +46,8 @@ func (f *fetchCall) readPastEmpty(part *fetchPart, q partition.ReadQuery) (err e
 		if err != nil {
 			return err
 		}
-		bridgedAfterWait := part.result.Settled && f.context.Version >= firstFetchWithBridge
-		if part.slice.FirstBatchBytes == 0 && !bridgedAfterWait {
-			// Only an empty batch can move the consumer's position now.
+		if part.slice.FirstBatchBytes == 0 && !part.result.Settled {
+			// The log ends with a gap. Only an empty batch can move the position, and end a busy loop.
 			part.bridge = record.EmptyBatch(q.Offset - 1)
 			f.bytes += int64(len(part.bridge))
 		}

@@ -215,7 +215,7 @@ func TestFetch_EmptyBatches(t *testing.T) {
 		{"a mirror gets each", "r..|.r.r", 12, -1, []int64{1, 2}, 0},
 		{"a debugger gets each", "r..|.r.r", 11, -2, []int64{1, 2}, 0},
 		{"a consumer reaches the end without a busy loop", "r..|..", 5, -1, []int64{4}, maxWait + time.Millisecond},
-		{"version 4 reaches the end", "r..|..", 4, -1, []int64{4}, 0},
+		{"version 4 waits for the next record", "r..|..", 4, -1, nil, maxWait},
 		{"a consumer begins after a batch's removed records", "r__|.r", 10, -1, []int64{4}, 0},
 		{"a mirror gets that batch", "r__|.r", 12, -1, []int64{0}, 0},
 		{"a consumer at the end waits no longer than it has asked", "r", 10, -1, nil, maxWait},
