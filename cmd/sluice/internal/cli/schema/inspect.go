@@ -87,7 +87,10 @@ Each context has its own IDs. With --id, a SUBJECT or a context such as :.prod: 
 	var version versionFlag
 	cmd.Flags().Var(&version, "version", "print this version of the subject instead of the latest")
 	id := cmd.Flags().String("id", "", "print the schema with this `ID` or guid")
-	return operation[schemas.Version]{text: writeSchema, run: func(ctx context.Context, c *schemas.Client, args []string) (schemas.Version, error) {
+	text := func(w io.Writer, v schemas.Version) error {
+		return writeSchema(w, v, output.IsTerminal(cmd.OutOrStdout()))
+	}
+	return operation[schemas.Version]{text: text, run: func(ctx context.Context, c *schemas.Client, args []string) (schemas.Version, error) {
 		switch {
 		case len(args) == 1 && *id == "":
 			return c.Version(ctx, args[0], cmp.Or(int(version), schemas.Latest))
@@ -105,12 +108,15 @@ Each context has its own IDs. With --id, a SUBJECT or a context such as :.prod: 
 	}}.bind(cmd)
 }
 
-func writeSchema(w io.Writer, v schemas.Version) error {
+func writeSchema(w io.Writer, v schemas.Version, toTerminal bool) error {
 	text := v.Text
 	var indented bytes.Buffer
 	if v.Type != schema.Protobuf && json.Indent(&indented, []byte(text), "", "  ") == nil {
 		text = indented.String()
 	}
-	_, err := fmt.Fprintln(w, output.CleanLines(strings.TrimSuffix(text, "\n")))
+	if toTerminal { // in a file, the replaced characters would change the schema's strings
+		text = output.CleanLines(text)
+	}
+	_, err := fmt.Fprintln(w, strings.TrimSuffix(text, "\n"))
 	return err
 }
