@@ -62,7 +62,6 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		o := c.nodeOptions(static)
 		o.Prepared = prepared
 		hooks.Apply(&o)
-		fixture.WatchClients(ctx, &o)
 		specs[i] = host.Spec{Prebound: c.bound, Options: assembly.Options{Options: o, Setup: file, Drill: c.Drill != "", DrillAt: c.DrillAt}}
 	}
 	h := host.New(specs)
@@ -76,8 +75,8 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		c := configs[i]
 		nodes[i] = &Broker{host: h, slot: slot, controls: controls, log: log}
 		port := adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: c.demo}
-		if key := fixture.KeyOf(ctx); key != "" {
-			port.Fixture = fixture.New(fixture.Options{Key: key, Waits: nodes[i], Node: slot.FreshestNode, Log: log})
+		if hooks.FixtureKey != "" {
+			port.Fixture = fixture.New(fixture.Options{Key: hooks.FixtureKey, Waits: nodes[i], Node: slot.FreshestNode, Log: log})
 		}
 		slot.SetAdmin(adminport.New(slot, impl, port))
 	}

@@ -20,6 +20,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/assembly/fixture"
+	"sluice/internal/assembly/standin"
 	"sluice/internal/base/memory"
 )
 
@@ -115,9 +116,10 @@ func (f runFlags) run(ctx context.Context, child *exec.Cmd) error {
 		return err
 	}
 	c.LogLevel = &level
-	ctx = f.configureFixture(ctx, &c)
+	key := f.configureFixture(&c)
 	var clients fixture.Clients
-	b, err := f.start(clients.Watch(ctx), c)
+	ctx = standin.With(ctx, standin.Hooks{FixtureKey: key, Clients: &clients})
+	b, err := f.start(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -126,7 +128,7 @@ func (f runFlags) run(ctx context.Context, child *exec.Cmd) error {
 	switch {
 	case err != nil: // the command has not run
 	case !clients.Connected():
-		showUnused(b, log)
+		showUnused(b, log, len(f.listens) > 0)
 	case !child.ProcessState.Success():
 		showRefusals(ctx, b, log)
 	}
@@ -135,10 +137,13 @@ func (f runFlags) run(ctx context.Context, child *exec.Cmd) error {
 
 // showUnused explains a command that has missed its broker. Its tests may have timed out, or have passed
 // on another broker.
-func showUnused(b running, log *zap.Logger) {
+func showUnused(b running, log *zap.Logger, addressGiven bool) {
 	_ = log.Sync() // so that the queued warnings come first; fails only if the reader is gone
-	fmt.Fprintf(os.Stderr, "sluice: no client has connected to the broker at %s; give the tests' fixed address with --listen HOST:PORT, "+
-		"or the variable that they read with --env NAME\n", strings.Join(b.Addresses(), ","))
+	text := "sluice: no client has connected to the broker at " + strings.Join(b.Addresses(), ",")
+	if !addressGiven {
+		text += "; give the tests' fixed address with --listen HOST:PORT, or the variable that they read with --env NAME"
+	}
+	fmt.Fprintln(os.Stderr, text)
 }
 
 // showRefusals repeats at the end of the output what the warnings may have said long before.

@@ -26,6 +26,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/restore"
 	"sluice/cmd/sluice/internal/redpanda"
+	"sluice/internal/assembly/standin"
 	"sluice/internal/base/memory"
 	"sluice/internal/base/properties"
 	"sluice/internal/base/units"
@@ -197,7 +198,8 @@ func serve(ctx context.Context, f serveFlags) error {
 	}
 	c.LogLevel = &level
 	if f.fixture {
-		ctx = f.configureFixture(ctx, &c)
+		key := f.configureFixture(&c)
+		ctx = standin.With(ctx, standin.Hooks{FixtureKey: key})
 	}
 
 	signal.Ignore(syscall.SIGPIPE) // a closed log pipe must not kill the broker

@@ -21,6 +21,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/assembly/fixture"
+	"sluice/internal/assembly/standin"
 )
 
 const anyLocalPort = "127.0.0.1:0"
@@ -45,8 +46,8 @@ func (f *serveFlags) applyFixtureDefaults(given func(flag string) bool) {
 	}
 }
 
-// configureFixture completes a configuration, and returns the context with which to start it.
-func (f serveFlags) configureFixture(ctx context.Context, c *broker.Config) context.Context {
+// configureFixture completes a configuration, and returns the key of its fixture.
+func (f serveFlags) configureFixture(c *broker.Config) string {
 	// The variables of whoever runs the tests are meant for another broker.
 	c.Environment = slices.DeleteFunc(c.Environment, func(v string) bool { return strings.HasPrefix(v, "KAFKA_") })
 	properties := map[string]string{}
@@ -65,7 +66,7 @@ func (f serveFlags) configureFixture(ctx context.Context, c *broker.Config) cont
 		properties["super.users"] = "User:fixture-" + rand.Text()
 	}
 	c.Log = c.Log.WithOptions(zap.WrapCore(func(core zapcore.Core) zapcore.Core { return levelForAll{core} }))
-	return fixture.WithKey(ctx, rand.Text())
+	return rand.Text()
 }
 
 // levelForAll applies the log level to the audit log too, which would show a test each of its changes.
@@ -80,7 +81,7 @@ func (l levelForAll) Write(entry zapcore.Entry, fields []zap.Field) error {
 	return l.Core.Write(entry, fields)
 }
 
-// announceFixture prints the line that a fixture waits for. ctx is that of configureFixture.
+// announceFixture prints the line that a fixture waits for. ctx is that of the start.
 func announceFixture(ctx context.Context, w io.Writer, b running) error {
 	nodes := b.Nodes()
 	admin := "http://" + nodes[0].AdminAddress()
@@ -93,7 +94,7 @@ func announceFixture(ctx context.Context, w io.Writer, b running) error {
 }
 
 func ownerURL(ctx context.Context, b running) string {
-	return "http://" + b.Nodes()[0].AdminAddress() + "/" + fixture.KeyOf(ctx)
+	return "http://" + b.Nodes()[0].AdminAddress() + "/" + standin.From(ctx).FixtureKey
 }
 
 func relayFixtureCalls(ctx context.Context, b running, log *zap.Logger) {

@@ -21,7 +21,7 @@ import (
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/addon/bucket/objstore"
 	"sluice/internal/addon/queue"
-	"sluice/internal/assembly/fixture"
+	"sluice/internal/assembly/standin"
 	"sluice/internal/brokertest"
 	"sluice/internal/contract/bucket"
 	"sluice/storage/vfs"
@@ -157,7 +157,7 @@ func startSlowSite(t *testing.T) *slowSite {
 	location, err := bucket.ParseLocation(url)
 	s.check(err)
 	slowStores.Store(location.Dir, s.downloads)
-	s.node, err = broker.Start(fixture.WithKey(t.Context(), "key"), broker.Config{
+	s.node, err = broker.Start(standin.With(t.Context(), standin.Hooks{FixtureKey: "key"}), broker.Config{
 		Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", TieredStorage: url, Overrides: map[string]string{
 			"rlmm.config.remote.log.metadata.topic.num.partitions": "1", "remote.log.manager.task.interval.ms": "200",
 			"log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "0", "remote.fetch.max.wait.ms": "100",

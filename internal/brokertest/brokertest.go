@@ -38,7 +38,6 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/queue/jobtext"
 	"sluice/internal/assembly"
-	"sluice/internal/assembly/fixture"
 	"sluice/internal/assembly/standin"
 )
 
@@ -116,7 +115,7 @@ func RunAsFixture(t *testing.T, nodes int, config broker.Config, test func(*Clus
 	synctest.Test(t, func(t *testing.T) {
 		config.Network = new(memnet.Network)
 		config.Admin = "localhost:0"
-		c, err := start(fixture.WithKey(t.Context(), "key"), t, nodes, config)
+		c, err := start(standin.With(t.Context(), standin.Hooks{FixtureKey: "key"}), t, nodes, config)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,7 +154,9 @@ func start(ctx context.Context, t *testing.T, nodes int, config broker.Config) (
 		config.Log = c.observe()
 	}
 	config = withDefaults(config)
-	ctx = standin.With(ctx, standin.Hooks{Started: c.follow})
+	hooks := standin.From(ctx)
+	hooks.Started = c.follow
+	ctx = standin.With(ctx, hooks)
 	if nodes == 1 {
 		node, err := broker.Start(ctx, config)
 		if err != nil {

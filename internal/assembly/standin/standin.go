@@ -1,6 +1,6 @@
-// Package standin lets this module's tests replace a node's disk, clock and dialer. The replacements
-// travel in the context of broker.Start and of the recovery functions, so that the embedding API has no
-// name for them.
+// Package standin has the options of a start that only this module's commands and tests use, such as a
+// replacement for the disk. They travel in the context of broker.Start and of the recovery functions, so
+// that the embedding API has no name for them.
 package standin
 
 import (
@@ -8,16 +8,20 @@ import (
 
 	"sluice/broker/ssl"
 	"sluice/internal/assembly"
+	"sluice/internal/assembly/fixture"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node"
 	"sluice/storage/vfs"
 )
 
-// Hooks apply to every node that a call starts or opens. A nil field changes nothing.
+// Hooks apply to every node that a call starts or opens. A zero field changes nothing.
 type Hooks struct {
 	Disk  vfs.FS                      // replaces the system's file system
 	Clock clock.Clock                 // replaces the system clock
 	Route func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
+	// FixtureKey makes the admin ports serve a test fixture's calls, below /KEY.
+	FixtureKey string
+	Clients    *fixture.Clients // is told of the nodes' connections
 	// Started is called before a successful start returns. latest returns the last run of each node, in order of id.
 	Started func(latest func() []*assembly.Node)
 }
@@ -29,7 +33,7 @@ func With(ctx context.Context, h Hooks) context.Context {
 	return context.WithValue(ctx, hooksKey{}, h)
 }
 
-// From returns the hooks of a context. Outside tests they are zero.
+// From returns the hooks of a context, which are zero if it has none.
 func From(ctx context.Context) Hooks {
 	h, _ := ctx.Value(hooksKey{}).(Hooks)
 	return h
@@ -45,5 +49,8 @@ func (h Hooks) Apply(o *node.Options) {
 	}
 	if h.Route != nil {
 		o.Dial = h.Route(o.Dial)
+	}
+	if h.Clients != nil {
+		h.Clients.Watch(o)
 	}
 }
