@@ -5,13 +5,17 @@ import (
 	"sync/atomic"
 )
 
-// An Accountant holds the shares of one node. A nil Accountant has nil pools, which limit nothing.
+// An Accountant divides the memory of one node. Each use of that memory, a Share, has a Pool that counts its
+// bytes. A pool has no fixed limit: it asks the accountant, which derives one from what the other pools hold.
+//
+// A nil Accountant has nil pools, which limit nothing.
 type Accountant struct {
-	nodeBytes int64                               // constant; positive
-	hardBytes int64                               // constant; at least nodeBytes
-	pools     [shareCount]*Pool                   // constant
-	held      [rankCount]atomic.Int64             // the sum of the pools of each rank
-	trackers  [shareCount]atomic.Pointer[Tracker] // nil where the pool has the count
+	nodeBytes int64             // the memory that the node should keep to; constant and positive
+	hardBytes int64             // the memory beyond which it is killed; constant, and at least nodeBytes
+	pools     [shareCount]*Pool // constant
+	// held has the bytes in the pools of each rank. A rank groups the shares by how long they keep memory.
+	held     [rankCount]atomic.Int64
+	trackers [shareCount]atomic.Pointer[Tracker] // nil unless Track has replaced a pool's count
 }
 
 // A Tracker reports a share whose owner keeps the count.
@@ -62,51 +66,32 @@ func (a *Accountant) ConnectionRoom() int64 { return a.Pool(Connections).Limit()
 // method would be part of the exported API.
 func TransientBytes(a *Accountant) int64 { return a.held[working].Load() + a.held[cached].Load() }
 
-// limit applies the rule to a share that holds ownBytes.
+// limit returns the bytes that a share may hold, of which it holds ownBytes now. It gives way to the other
+// shares of its rank, and to those that keep their memory longer. So a cache never limits a request.
 func (a *Accountant) limit(s Share, ownBytes int64) int64 {
-	var others [rankCount]int64
-	for r := range shares[s].rank + 1 {
-		others[r] = a.held[r].Load()
+	own := shares[s].rank
+	var givesWayTo [rankCount]int64 // bytes by rank; 0 for the ranks after its own
+	for r := range own + 1 {
+		givesWayTo[r] = a.held[r].Load()
 	}
-	others[shares[s].rank] -= ownBytes
+	givesWayTo[own] -= ownBytes
 	nodeBytes := a.nodeBytes
-	if shares[s].rank == stored { // These shares refuse work, which a soft limit does not justify.
+	if own == stored { // These shares refuse work, which a soft limit does not justify.
 		nodeBytes = a.hardBytes
 	}
-	return s.beside(nodeBytes, others[stored], others[lasting]+others[working]+others[cached])
+	return s.beside(nodeBytes, givesWayTo[stored], givesWayTo[lasting]+givesWayTo[working]+givesWayTo[cached])
 }
 
-// count records that a share has grown by bytes, which may be negative.
+// count records that a share has grown by bytes, which may be negative. Growth lowers the caches' limits.
 func (a *Accountant) count(s Share, bytes int64) {
 	after := a.held[shares[s].rank].Add(bytes)
-	// Asking the caches at each change would slow down every request.
-	if after/mib > (after-bytes)/mib {
+	before := after - bytes
+	// Only at each full MiB, because asking the caches at each change would slow down every request.
+	if after/mib > before/mib {
 		for _, p := range a.pools {
 			p.shrinkIfDue()
 		}
 	}
-}
-
-// OnPressure names the function that brings a cache back within its pool's limit, which falls as other
-// shares grow. It runs on a goroutine of its own, because the share that grows may hold any lock.
-func (p *Pool) OnPressure(shrink func()) {
-	if p != nil {
-		p.shrink.Store(&shrink)
-	}
-}
-
-func (p *Pool) shrinkIfDue() {
-	shrink := p.shrink.Load()
-	if shrink == nil || p.Used() <= p.Limit() {
-		return
-	}
-	if running := p.shrinking.Swap(true); running {
-		return
-	}
-	go func() {
-		defer p.shrinking.Store(false)
-		(*shrink)()
-	}()
 }
 
 // Usage is the state of one share.

@@ -20,7 +20,8 @@ func checkServices(c Cluster, f *findings) {
 			if s.FailingMs < maxFailing.Milliseconds() || hasOwnCheck {
 				continue
 			}
-			// Another finding has the cause. Those cover only the partitions that the broker leads.
+			// The checks of tiered storage report a failing store, but only for the partitions that this broker
+			// leads. Report every other failure of tiering here.
 			if s.Name == report.TieringService && b.storeFails() {
 				continue
 			}
