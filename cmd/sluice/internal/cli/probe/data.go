@@ -32,7 +32,7 @@ type dataFlags struct {
 
 func (d *dataFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&d.group, "group", "g", "", "wait until the group `ID` has no lag; with --topic, in that topic")
-	cmd.Flags().BoolVar(&d.assigned, "assigned", false, "wait until a record that is sent now will reach the group, by default every\ngroup that has members")
+	cmd.Flags().BoolVar(&d.assigned, "assigned", false, "wait until a record that is sent now will reach the group, by default\nevery group that has members")
 	cmd.Flags().BoolVar(&d.idle, "idle", false, "wait until all running consumers have finished, and no transaction is open")
 	cmd.Flags().StringVar(&d.queue, "queue", "", "wait until the queue `NAME` has no unfinished record")
 	cmd.Flags().StringVarP(&d.records.Topic, "topic", "t", "", "wait until the topic `NAME` exists")

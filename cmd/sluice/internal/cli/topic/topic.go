@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -205,7 +207,8 @@ func newDeleteCommand() *cobra.Command {
 			}
 			var results []changedTopic
 			var errs []error
-			for _, t := range deleted.Sorted() {
+			for _, name := range slices.Sorted(maps.Keys(deleted)) { // Sorted orders by topic ID
+				t := deleted[name]
 				result := changedTopic{Topic: t.Topic, Changed: t.Err == nil && !bool(dryRun), exists: t.Err == nil}
 				if t.Err != nil && (!ifExists || !errors.Is(t.Err, kerr.UnknownTopicOrPartition)) {
 					err := connect.RefusedTopic(c, "delete", t.Topic, t.Err, t.ErrMessage)
