@@ -30,7 +30,7 @@ import (
 // recreated topic does not inherit the commit.
 //
 // Differences from Apache Kafka: results are in the order of the request; Kafka puts rejected
-// topics first. A commit does not create a group under a queue's name, unless a restore sends it.
+// topics first.
 
 // firstCommitByTopicID is the first version of OffsetCommit that names topics by id.
 const firstCommitByTopicID = 10

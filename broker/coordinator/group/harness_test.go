@@ -442,7 +442,6 @@ type commit struct {
 	metadata   string
 	retention  int64 // -1: the broker's
 	version    int16 // 10
-	tags       kmsg.Tags
 }
 
 func (h *harness) commitOffset(c commit) (code int16, err error) {
@@ -454,7 +453,6 @@ func (h *harness) commitOffset(c commit) (code int16, err error) {
 		req.InstanceID = &c.w.instance
 	}
 	req.RetentionTimeMillis = or(c.retention, -1)
-	req.UnknownTags = c.tags
 	topic := or(c.topic, topicA)
 	req.Topics = []kmsg.OffsetCommitRequestTopic{{
 		Topic: topic, TopicID: map[string][16]byte{topicA: idA, topicB: idB}[topic],

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/queuewire"
 	"sluice/protocol/uuid"
 )
 
@@ -21,7 +20,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 	o := m.begin(nowMs)
 	fence, err := o.validateCommit(committer{
 		group: req.Group, memberID: req.MemberID, instanceID: req.InstanceID, generation: req.Generation,
-		knowsEpochs: req.Version >= firstGroupNotFound, restores: queuewire.Get[queuewire.Restored](&req.UnknownTags) != nil,
+		knowsEpochs: req.Version >= firstGroupNotFound,
 	})
 	if err != nil {
 		return nil, o.effects, err
@@ -80,7 +79,6 @@ type committer struct {
 	generation      int32 // or member epoch
 	transactional   bool
 	knowsEpochs     bool // the request version has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH
-	restores        bool // the request has queuewire.Restored
 }
 
 // validateCommit applies the group's fencing rules. The fence it returns without an error is never nil.
@@ -88,9 +86,6 @@ func (o *op) validateCommit(c committer) (fence partitionFence, err error) {
 	switch g := o.groups[c.group]; {
 	case g != nil:
 		fence, err = g.validateCommit(o, c)
-	case c.generation < 0 && !c.restores && o.env.Share(c.group).Queue:
-		// A classic group would take the name, and no worker could join.
-		err = kerr.GroupIDNotFound
 	case c.generation < 0: // replaying the offsets creates the group
 	case c.knowsEpochs:
 		err = o.rejoinIfLost(c.generation, kerr.GroupIDNotFound)

@@ -417,24 +417,3 @@ func TestCommit_AnEmptyGroupChecksOnlyTheGeneration(t *testing.T) {
 	_, err := h.commitOffset(commit{w: ms[0], generation: 0})
 	h.wantErr(err, kerr.UnknownMemberID)
 }
-
-func TestCommit_CreatesNoClassicGroupForAQueue(t *testing.T) {
-	h := newHarness(t)
-	simple := func(group string, offset int64) commit {
-		return commit{w: who{group: group}, generation: -1, offset: offset}
-	}
-	h.mustCommit(simple("older", 1))
-	h.env.Share = func(id string) ShareConfig { return ShareConfig{Queue: id != "plain"} }
-	h.reload()
-
-	_, err := h.commitOffset(simple("queue", 2))
-	h.wantErr(err, kerr.GroupIDNotFound)
-	h.wantOffset("queue", topicA, 0, -1)
-
-	restored := simple("restored", 2)
-	queuewire.Put(&restored.tags, queuewire.Restored{})
-	for _, c := range []commit{simple("older", 2), simple("plain", 2), restored} {
-		h.mustCommit(c)
-		h.wantOffset(c.w.group, topicA, 0, 2)
-	}
-}

@@ -72,7 +72,3 @@ type NoTopics struct {
 
 // GroupType, in the types filter of ListGroups, adds the queues that have no group to the list.
 const GroupType = "sluice-queue"
-
-// Restored is set on the OffsetCommit request of a restore. The group has existed before, so the commit
-// may create it as a classic group even under a queue's name.
-type Restored struct{}

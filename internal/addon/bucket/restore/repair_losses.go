@@ -175,7 +175,7 @@ func (r *run) raise(ctx context.Context, g backup.Group, limits plan.GroupLimits
 		return err
 	}
 	g.Offsets = plan.Ahead(wanted, live.Offsets)
-	err = refuseIfActive(r.setOffsets(ctx, admin, g))
+	err = refuseIfActive(setOffsets(ctx, admin, g))
 	if errors.Is(err, errHasMembers) && len(plan.Lacking(wanted, live.Offsets)) == 0 {
 		r.Report.Note("group %s has members, and continues from earlier offsets than the store has", g.Name)
 		return nil

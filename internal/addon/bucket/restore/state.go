@@ -11,12 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/broker/topiclog"
-	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 )
@@ -140,7 +138,7 @@ func (r *run) groups(ctx context.Context) error {
 	admin := kadm.NewClient(r.kafka)
 	r.progress("restoring the offsets of groups")
 	for _, g := range r.Store.Groups() {
-		taken := r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return refuseIfActive(r.addLacking(ctx, admin, g.Group)) })
+		taken := r.attempt(ctx, "group "+g.Name, func(ctx context.Context) error { return refuseIfActive(addLacking(ctx, admin, g.Group)) })
 		if !taken {
 			r.settled.refused = append(r.settled.refused, g.Group)
 		}
@@ -181,13 +179,13 @@ func refuseIfActive(err error) error {
 	return err
 }
 
-func (r *run) addLacking(ctx context.Context, admin *kadm.Client, g backup.Group) error {
+func addLacking(ctx context.Context, admin *kadm.Client, g backup.Group) error {
 	live, err := readGroup(ctx, admin, g)
 	if err != nil {
 		return err
 	}
 	g.Offsets = plan.Lacking(g.Offsets, live.Offsets)
-	return r.setOffsets(ctx, admin, g)
+	return setOffsets(ctx, admin, g)
 }
 
 func kadmOffsets(all []backup.Offset) (offsets kadm.Offsets) {
@@ -197,42 +195,14 @@ func kadmOffsets(all []backup.Offset) (offsets kadm.Offsets) {
 	return offsets
 }
 
-func (r *run) setOffsets(ctx context.Context, admin *kadm.Client, g backup.Group) error {
+func setOffsets(ctx context.Context, admin *kadm.Client, g backup.Group) error {
+	offsets := kadmOffsets(g.Offsets)
 	switch {
-	case len(g.Offsets) == 0:
+	case len(offsets) == 0:
 		return nil
 	case g.Share:
-		altered, err := admin.AlterShareGroupOffsets(ctx, g.Name, kadmOffsets(g.Offsets))
+		altered, err := admin.AlterShareGroupOffsets(ctx, g.Name, offsets)
 		return cmp.Or(err, altered.Error())
 	}
-	return r.commit(ctx, g)
-}
-
-// commit marks its request as a restore's, or the coordinator would refuse a group that has a queue's name.
-func (r *run) commit(ctx context.Context, g backup.Group) error {
-	request := kmsg.NewPtrOffsetCommitRequest()
-	request.Group = g.Name
-	queuewire.Put(&request.UnknownTags, queuewire.Restored{})
-	for name, offsets := range kadmOffsets(g.Offsets) {
-		topic := kmsg.OffsetCommitRequestTopic{Topic: name}
-		if known, exists := r.Image().Topic(name); exists { // the broker refuses only the missing topic
-			topic.TopicID = known.ID
-		}
-		for _, o := range offsets {
-			topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{
-				Partition: o.Partition, Offset: o.At, LeaderEpoch: o.LeaderEpoch, Metadata: &o.Metadata,
-			})
-		}
-		request.Topics = append(request.Topics, topic)
-	}
-	response, err := request.RequestWith(ctx, r.kafka)
-	if err != nil {
-		return err
-	}
-	for _, topic := range response.Topics {
-		for _, p := range topic.Partitions {
-			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
-		}
-	}
-	return err
+	return admin.CommitAllOffsets(ctx, g.Name, offsets)
 }

@@ -101,7 +101,7 @@ func TestRecreatedQueue_IsNamedBeforeTheFirstStep(t *testing.T) {
 	})
 }
 
-// Only a restore's commit may create such a group, because the queue's configs return first.
+// The queue's configs return first, and must not keep the group from returning.
 func TestRestore_AClassicGroupWithAQueuesName(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})

@@ -65,7 +65,7 @@ func TestMirrorAudit_FinishedJobsStayFinished(t *testing.T) {
 	}
 }
 
-// A commit cannot create a classic group under a queue's name, so the copy must not get such configs.
+// A queue's configs under that name must not keep the mirror from copying the group.
 func TestMirror_AClassicGroupWithAQueuesName(t *testing.T) {
 	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
