@@ -28,8 +28,9 @@ type skipped struct {
 const skippedForMs = 24 * 60 * 60 * 1000
 
 // CheckOffsets finds the offsets that were committed before a takeover, and are beyond the log's end at
-// that time. It lowers those of a group's members, which have read the lost records. An operator, a mirror
-// or a restore may have set any other on purpose, so it only marks those.
+// that time. It lowers those of consumers, which have read the lost records: a member's, and one with the
+// leader epoch of such a record. An operator, a mirror or a restore may have set any other on purpose, so it
+// only marks those.
 //
 // It fails with UNSTABLE_OFFSET_COMMIT while an open transaction has such an offset, but returns the others.
 func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (found []losswire.StaleOffset, _ machine.Effects, err error) {
@@ -37,12 +38,18 @@ func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (f
 	o.effects.Splittable = true
 	unaware := map[string]bool{} // the groups whose running members cannot notice the loss
 	for _, t := range topics {
+		// A partition can have several takeovers. The lowest end counts, or a higher one would overwrite it.
+		takeovers := slices.SortedFunc(slices.Values(t.Takeovers), func(a, b losswire.Takeover) int {
+			return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.EndOffset, b.EndOffset))
+		})
 		for _, group := range sortedKeys(m.offsets.groupsOf[t.Name]) {
-			for _, takeover := range t.Takeovers {
+			var corrected *committedOffset // the last one
+			for _, takeover := range takeovers {
 				c := m.offsets.get(group, t.Name, takeover.Partition)
-				if c == nil || differs(c.topicID, t.ID) || !c.isStaleAfter(takeover) {
+				if c == nil || c == corrected || differs(c.topicID, t.ID) || !c.isStaleAfter(takeover) {
 					continue
 				}
+				corrected = c
 				next := c.corrected(nowMs, takeover.EndOffset)
 				lowered := next.offset < c.offset
 				if lowered && c.leaderEpoch == noLeaderEpoch {
@@ -83,7 +90,7 @@ func (c *committedOffset) corrected(nowMs, endOffset int64) *committedOffset {
 	next, details := *c, *c.offsetDetails
 	next.offsetDetails = &details
 	// The record that has marked an offset is no commit, even if the group had members then.
-	if c.byMember && c.skipped == (skipped{}) {
+	if byConsumer := c.byMember || c.leaderEpoch != noLeaderEpoch; byConsumer && c.skipped == (skipped{}) {
 		next.offset = endOffset
 		next.leaderEpoch = noLeaderEpoch
 		return &next
@@ -92,12 +99,12 @@ func (c *committedOffset) corrected(nowMs, endOffset int64) *committedOffset {
 	return &next
 }
 
-// keepSkipped passes the mark of the previous commit on to one that has not gone back for the records. A
-// client that commits leader epochs finds the end of the old log by itself (KIP-320).
+// keepSkipped passes the mark of the previous commit on to one that has not gone back for the records.
+// An offset among them is no proof of that, because a consumer may have reset its position to the log's end.
 func (c *committedOffset) keepSkipped(previous *committedOffset) {
 	s := previous.skipped
-	movedOn := c.skipped == (skipped{}) && c.offset >= s.to
-	if movedOn && previous.leaderEpoch == noLeaderEpoch && c.committedAtMs-s.foundMs < skippedForMs {
+	movedOn := c.skipped == (skipped{}) && c.offset > s.from
+	if movedOn && c.committedAtMs-s.foundMs < skippedForMs {
 		details := *c.offsetDetails
 		details.skipped = s
 		c.offsetDetails = &details

@@ -75,9 +75,9 @@ func TestCheckOffsets_NeedsEvidence(t *testing.T) {
 }
 
 func TestCheckOffsets_OnlyMarksAnotherOffset(t *testing.T) {
-	marked := func(t *testing.T, leaderEpoch int32) *harness {
+	marked := func(t *testing.T) *harness {
 		h := newHarness(t)
-		h.mustCommit(commit{generation: -1, offset: 20, epoch: leaderEpoch})
+		h.mustCommit(commit{generation: -1, offset: 20, epoch: noLeaderEpoch})
 		h.wantErr(h.takeOver(h.nowMs+1, idA), nil)
 		h.reload()
 		h.wantPosition(20, 10, 1)
@@ -85,7 +85,7 @@ func TestCheckOffsets_OnlyMarksAnotherOffset(t *testing.T) {
 	}
 	t.Run("also once the group has members", func(t *testing.T) {
 		h := newHarness(t)
-		h.mustCommit(commit{generation: -1, offset: 20})
+		h.mustCommit(commit{generation: -1, offset: 20, epoch: noLeaderEpoch})
 		h.stable(who{client: "a"})
 		h.wantErr(h.takeOver(h.nowMs, idA), nil)
 		_, effects, _ := h.m.CheckOffsets(h.nowMs, []losswire.TopicTakeovers{{Name: topicA, Takeovers: []losswire.Takeover{{EndOffset: 5, BeforeMs: h.nowMs}}}})
@@ -93,19 +93,19 @@ func TestCheckOffsets_OnlyMarksAnotherOffset(t *testing.T) {
 		h.wantPosition(20, 5, 1)
 	})
 	t.Run("until a reset", func(t *testing.T) {
-		h := marked(t, noLeaderEpoch)
-		h.mustCommit(commit{generation: -1, offset: 19})
-		h.wantPosition(19, 19, 0)
+		h := marked(t)
+		h.mustCommit(commit{generation: -1, offset: 10})
+		h.wantPosition(10, 10, 0)
 	})
 	t.Run("until a deletion", func(t *testing.T) {
-		h := marked(t, noLeaderEpoch)
+		h := marked(t)
 		h.wantCode(h.deleteGroup("g"), nil)
 		if marks := h.m.StaleOffsets(); marks != nil {
 			t.Errorf("%+v", marks)
 		}
 	})
 	t.Run("for a day if the group skips the records", func(t *testing.T) {
-		h := marked(t, noLeaderEpoch)
+		h := marked(t)
 		h.mustCommit(commit{generation: -1, offset: 20, epoch: noLeaderEpoch})
 		h.sleep(skippedForMs - 1)
 		h.mustCommit(commit{generation: -1, offset: 25, epoch: noLeaderEpoch})
@@ -114,11 +114,30 @@ func TestCheckOffsets_OnlyMarksAnotherOffset(t *testing.T) {
 		h.mustCommit(commit{generation: -1, offset: 26, epoch: noLeaderEpoch})
 		h.wantPosition(26, 26, 0)
 	})
-	t.Run("until the next commit of a client that checks leader epochs", func(t *testing.T) {
-		h := marked(t, 4)
-		h.mustCommit(commit{generation: -1, offset: 25, epoch: 6})
-		h.wantPosition(25, 25, 0)
+	t.Run("also if a consumer resets its position to the log's end", func(t *testing.T) {
+		h := marked(t)
+		h.mustCommit(commit{generation: -1, offset: 17, epoch: 6})
+		h.wantPosition(17, 10, 1)
 	})
+}
+
+func TestCheckOffsets_TakesTheLowestEndOfSeveralTakeovers(t *testing.T) {
+	for _, ends := range [][2]int64{{10, 15}, {15, 10}} {
+		h := newHarness(t)
+		h.mustCommit(commit{generation: -1, offset: 20, epoch: 4})
+		takeovers := []losswire.Takeover{{EndOffset: ends[0], BeforeMs: h.nowMs + 1}, {EndOffset: ends[1], BeforeMs: h.nowMs + 1}}
+		_, effects, _ := h.m.CheckOffsets(h.nowMs, []losswire.TopicTakeovers{{Name: topicA, Takeovers: takeovers}})
+		h.apply(effects)
+		h.wantPosition(10, 10, 0)
+	}
+}
+
+// A consumer that assigns its partitions is no member, and librdkafka does not check the epoch at its start.
+func TestCheckOffsets_LowersAnOffsetWithALeaderEpoch(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1, offset: 20, epoch: 4})
+	h.wantErr(h.takeOver(h.nowMs+1, idA), nil)
+	h.wantPosition(10, 10, 0)
 }
 
 // A new transaction coordinator may commit the offset at any moment, so the leader must ask again.

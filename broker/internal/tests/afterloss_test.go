@@ -321,6 +321,21 @@ func TestAfterLoss_GroupsGetTheNewRecordsOrAreReported(t *testing.T) {
 	})
 }
 
+func TestAfterLoss_AnOldOffsetThatIsCommittedLateIsLowered(t *testing.T) {
+	runLossy(t, 1, func(c lossy) {
+		c.sendEach("t", "a", "b", "c")
+		c.lose("t-0", 2)
+		c.Pass(10 * time.Minute)
+		var late kadm.Offsets
+		late.AddOffset("t", 0, 3, 0)
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "g", late))
+		c.Pass(time.Second)
+		c.sendEach("t", "d", "e", "f")
+		c.Pass(time.Second)
+		c.readAs("g", "d e f", kgo.MaxVersions(kversion.V2_0_0()))
+	})
+}
+
 func TestAfterLoss_ALeaderRemembersItsTakeover(t *testing.T) {
 	t.Parallel()
 	const leader, coordinator = 1, 2

@@ -42,8 +42,9 @@ type OffsetOptions struct {
 // A client may commit any number, so such an offset alone is no evidence. Offsets therefore reports only
 // the takeovers that can lose records: unclean elections, and those of a broker that has crashed.
 type Offsets struct {
-	o    OffsetOptions
-	pace pace
+	o     OffsetOptions
+	pace  pace
+	quiet quietTerms
 
 	// Only Step uses these two.
 	reported []*takeover // within the last rememberedFor, the oldest first
@@ -63,6 +64,9 @@ const longestWithholding = 10 * time.Second
 // takeover is a term that may have begun with a shorter log. Its times are on OffsetOptions.Clock.
 type takeover struct {
 	term
+	// repeated marks the report of BeforeAppend. It delays no consumer, because each that is waiting for
+	// the new record would get an error. Nor is it remembered.
+	repeated      bool
 	withheldUntil time.Duration // constant once the takeover is due
 	// endOffset is -1 until the replica leads. After that, the takeover is reported even if its term ends.
 	// Step sets it under Offsets.mu.
@@ -94,7 +98,13 @@ func (s *Offsets) Apply(d *metadata.Delta) {
 		mayHaveLost := p.Recovering || s.o.Crashed
 		if p.Leader == s.o.NodeID && mayHaveLost && !owntopic.Is(t.Topic) {
 			s.addLocked(&takeover{term: t, at: s.o.Clock.Elapsed(), endOffset: -1})
+			s.quiet.add(t)
+		} else {
+			s.quiet.remove(t.Name)
 		}
+	}
+	if len(d.TopicsDeleted) > 0 {
+		s.quiet.removeDeleted(d.Next)
 	}
 }
 
@@ -143,7 +153,7 @@ func (s *Offsets) dueIn(name topicpartition.Name) (unread []term, end int64) {
 	end = -1
 	for _, t := range s.due[name] {
 		switch {
-		case s.o.Clock.Elapsed() >= t.withheldUntil:
+		case t.repeated, s.o.Clock.Elapsed() >= t.withheldUntil:
 		case t.endOffset < 0:
 			unread = append(unread, t.term)
 		case end < 0 || t.endOffset < end:
@@ -216,9 +226,11 @@ func (s *Offsets) remember(due []*takeover) {
 func (s *Offsets) finish(reported []*takeover) {
 	now := s.o.Clock.Elapsed()
 	for _, t := range reported {
-		t.reportedAt = now
+		if !t.repeated {
+			t.reportedAt = now
+			s.reported = append(s.reported, t)
+		}
 	}
-	s.reported = append(s.reported, reported...)
 	s.remove(reported)
 }
 

@@ -55,12 +55,12 @@ func (s *Offsets) load() {
 	}
 }
 
-// save replaces the file by one with the takeovers whose end offset is known, or removes it.
+// save replaces the file by one with the takeovers, whose end offsets are known, or removes it.
 func (s *Offsets) save(all []*takeover) error {
 	var stored []storedTakeover
 	now, nowMs := s.o.Clock.Elapsed(), s.o.Clock.NowMs()
 	for _, t := range all {
-		if t.endOffset >= 0 {
+		if !t.repeated {
 			stored = append(stored, storedTakeover{t.Topic, t.topicID, t.Partition, t.leaderEpoch, t.endOffset, nowMs - t.ageMs(now)})
 		}
 	}

@@ -36,6 +36,8 @@ type ProducerChecks interface {
 type OffsetChecks interface {
 	// Withholds reports whether a consumer must not fetch from an offset until that check has ended.
 	Withholds(topic string, index int32, offset int64) bool
+	// BeforeAppend must precede a producer's write to a partition. It does not block.
+	BeforeAppend(topic string, index int32)
 }
 
 // DirectoryMover serves AlterReplicaLogDirs.
