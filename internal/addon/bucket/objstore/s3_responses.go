@@ -34,27 +34,28 @@ func (t checkedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 		return response, nil
 	}
 	// A server can fail after it has sent the status. The client takes any XML for a listing's last page.
-	var start bytes.Buffer
-	if !holdsListing(io.TeeReader(body, &start)) {
+	var page bytes.Buffer
+	if isBadPage(io.TeeReader(body, &page)) {
 		response.StatusCode = http.StatusInternalServerError
 		response.Status = "200 OK without a listing"
 	}
-	body.Reader = io.MultiReader(&start, body.Reader)
+	body.Reader = io.MultiReader(&page, body.Reader)
 	return response, nil
 }
 
-// holdsListing accepts every root element that begins like Amazon's, because other servers vary its end.
-func holdsListing(page io.Reader) bool {
-	decoder := xml.NewDecoder(page)
-	for {
-		token, err := decoder.Token()
-		if err != nil {
-			return false
-		}
-		if root, found := token.(xml.StartElement); found {
-			return strings.HasPrefix(root.Name.Local, "ListBucket")
-		}
+// isBadPage reads a page, and reports whether it is anything but a whole listing. It is false if the read
+// fails, because the client then meets that error itself.
+func isBadPage(page io.Reader) bool {
+	var parsed struct {
+		XMLName xml.Name
+		Error   *struct{}
 	}
+	err := xml.NewDecoder(page).Decode(&parsed)
+	if err != nil {
+		return errors.Is(err, io.EOF) || errors.As(err, new(*xml.SyntaxError))
+	}
+	// Servers other than Amazon's vary the end of the root's name.
+	return !strings.HasPrefix(parsed.XMLName.Local, "ListBucket") || parsed.Error != nil
 }
 
 // watchedBody ends a read that has stalled. The requests of a restore have no deadline, because a large

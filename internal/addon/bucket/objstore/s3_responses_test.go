@@ -52,6 +52,8 @@ func TestS3_OnlyAListingEndsAListing(t *testing.T) {
 	for name, page := range map[string]string{
 		"an error":                 "<Error><Code>InternalError</Code></Error>",
 		"an error that names one":  "<Error><Code>InternalError</Code><Resource><ListBucketResult/></Resource></Error>",
+		"an error in a listing":    "<ListBucketResult><Name>bucket</Name><Error><Code>InternalError</Code></Error></ListBucketResult>",
+		"half a listing":           "<ListBucketResult><Name>bucket</Name>",
 		"a proxy's page":           "<html><body>Sign in</body></html>",
 		"nothing but a keep-alive": "   ",
 	} {

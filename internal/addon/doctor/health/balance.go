@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"sluice/internal/client"
 	"sluice/internal/client/balance"
 	"sluice/internal/contract/report"
 )
@@ -31,24 +30,21 @@ func checkBalancer(c Cluster, f *findings) {
 	}
 }
 
-// checkDrains finds a drain that has stopped before its end. One that is moving a replica needs no operator.
+// checkDrains finds a drain that has not finished. Only its command knows whether it still runs.
 func checkDrains(c Cluster, f *findings) {
-	down := func(id int32) bool { return !c.isLive(id) }
 	for _, b := range c.Brokers {
 		if !b.cordoned() {
 			continue
 		}
-		held, leaving := 0, false
+		held := 0
 		for _, t := range c.Topics {
 			for _, p := range t.Partitions {
 				if slices.Contains(p.Replicas, b.ID) {
 					held++
-					move := c.Moves[client.Text(t.Topic)][p.Partition]
-					leaving = leaving || slices.Contains(move.RemovingReplicas, b.ID) && !slices.ContainsFunc(move.AddingReplicas, down)
 				}
 			}
 		}
-		if held > 0 && !leaving {
+		if held > 0 {
 			f.add(Warning, "drain-unfinished", fmt.Sprintf("broker %d is cordoned, but %s on it", b.ID, counted(held, "still has a replica", "still have replicas")),
 				fmt.Sprintf("unless a drain is running, repeat `sluice cluster drain %d`, which says what stops it, or add --undo", b.ID))
 		}
