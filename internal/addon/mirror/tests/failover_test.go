@@ -79,6 +79,11 @@ func TestFailover_ASecondOneRewindsNoGroup(t *testing.T) {
 		}
 		l.Counts(newwork.Queue, "")
 		l.Audit(work)
+
+		back.accept(back.rejoin()) // discards "d"
+		back.awaitCopy("t", newwork.Topic, newwork.Queue)
+		back.switchOver(mirrors.Stop{})
+		back.Audit(work)
 	})
 }
 
