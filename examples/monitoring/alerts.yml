@@ -147,11 +147,19 @@ groups:
 
       # One rule for every check of `sluice doctor`. Silence a code that you accept by its label.
       - alert: SluiceFinding
-        expr: max by (cluster, code, level) (sluice_findings{code!~".*-refused"}) > 0
+        expr: max by (cluster, code, level) (sluice_findings{code!~".*-refused|drain-unfinished"}) > 0
         for: 10m
         labels: {severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'}
         annotations:
           summary: "The cluster has the finding {{ $labels.code }}. `sluice doctor` has the details and the next step."
+
+      # A running drain has this finding too, so the wait must exceed your longest drain.
+      - alert: SluiceDrainUnfinished
+        expr: max by (cluster) (sluice_findings{code="drain-unfinished"}) > 0
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: "A cordoned broker has had replicas for a day. See `sluice cluster reassign status`."
 
       - alert: SluiceFindingsNotEvaluated
         expr: |-

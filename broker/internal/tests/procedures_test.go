@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -133,7 +134,8 @@ func (s site) alerts() string {
 			series = append(series, alerting.FindAllString(s.Get(id, "/metrics"), -1)...)
 		}
 	}
-	return strings.Join(series, "\n")
+	takesADay := func(s string) bool { return strings.Contains(s, `code="drain-unfinished"`) }
+	return strings.Join(slices.DeleteFunc(series, takesADay), "\n")
 }
 
 func TestProcedure_DrainABroker(t *testing.T) {

@@ -315,6 +315,14 @@ tests:
           - {labels: '{alertname="SluiceFinding",cluster="bad",code="two-clusters",severity="critical"}', value: 1}
   - interval: 1m
     input_series:
+      - {series: 'sluice_findings{cluster="ok",code="drain-unfinished",level="warning"}', values: _x900 1x600}
+      - {series: 'sluice_findings{cluster="bad",code="drain-unfinished",level="warning"}', values: 1x1500}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+        exp_samples: [{labels: '{alertname="SluiceDrainUnfinished",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'sluice_build_info{cluster="ok"}', values: 1+0x30}
       - {series: 'sluice_findings_evaluated_timestamp_seconds{cluster="ok"}', values: 0+60x30}
       - {series: 'sluice_build_info{cluster="bad"}', values: 1+0x30}

@@ -118,18 +118,18 @@ func ids(brokers []metadata.BrokerID) []int32 {
 	return plain
 }
 
-// moves returns the replicas that the reassignments add and remove.
+// moves returns the replicas that the reassignments add.
 func moves(image *metadata.Image) reassign.Moves {
 	all := reassign.Moves{}
 	for t := range image.Topics() {
 		for i, p := range t.Partitions {
-			if len(p.Adding)+len(p.Removing) == 0 {
+			if len(p.Adding) == 0 {
 				continue
 			}
 			if all[t.Name] == nil {
 				all[t.Name] = map[int32]kadm.ListPartitionReassignmentsResponse{}
 			}
-			all[t.Name][int32(i)] = kadm.ListPartitionReassignmentsResponse{AddingReplicas: ids(p.Adding), RemovingReplicas: ids(p.Removing)}
+			all[t.Name][int32(i)] = kadm.ListPartitionReassignmentsResponse{AddingReplicas: ids(p.Adding)}
 		}
 	}
 	return all

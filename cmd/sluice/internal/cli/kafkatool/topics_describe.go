@@ -94,8 +94,12 @@ func (t *topicsTool) printPartition(topic string, p partitionState) {
 	if p.LeaderID < 0 {
 		leader = "none"
 	}
-	t.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s\tElr: %s\tLastKnownElr: %s\n",
-		topic, p.Partition, leader, output.JoinIDs(p.Replicas), output.JoinIDs(p.ISR), output.JoinIDs(p.EligibleLeaderReplicas), output.JoinIDs(p.LastKnownELR))
+	var moving string
+	if move, found := t.moves[topic][p.Partition]; found {
+		moving = fmt.Sprintf("\tAdding Replicas: %s\tRemoving Replicas: %s", output.JoinIDs(move.AddingReplicas), output.JoinIDs(move.RemovingReplicas))
+	}
+	t.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s%s\tElr: %s\tLastKnownElr: %s\n",
+		topic, p.Partition, leader, output.JoinIDs(p.Replicas), output.JoinIDs(p.ISR), moving, output.JoinIDs(p.EligibleLeaderReplicas), output.JoinIDs(p.LastKnownELR))
 }
 
 // describePartitions collects all pages of the topics' descriptions, each with its own error code.
