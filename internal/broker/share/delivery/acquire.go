@@ -20,8 +20,8 @@ type Demand struct {
 	MaxRecords int64
 	Exact      bool  // stop at MaxRecords instead of completing the extent
 	BatchSize  int64 // unless Exact, a Grant of this size ends with its extent
-	// ProlongedMs replaces Rules.LockMs if it is longer; see overtime.go.
-	ProlongedMs int64
+
+	prolongedMs int64 // set by Prolonged
 }
 
 // Grant is a run of acquired records.
@@ -89,7 +89,7 @@ func (w *Window) lock(nowMs int64, choice *selection) []Grant {
 			s.holder = choice.Member
 			s.leased = choice.Lease
 			s.expiresMs = nowMs + choice.rules.LockMs
-			s.prolong(nowMs + choice.ProlongedMs)
+			s.prolong(nowMs + choice.prolongedMs)
 		})
 	}
 	if len(choice.grants) > 0 {

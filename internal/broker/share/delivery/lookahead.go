@@ -47,7 +47,7 @@ func (q *Queue) hasSpace(pressure Pressure) bool {
 	case Tight:
 		return q.live < LookAhead && q.counts[fresh] < headOffsets
 	default:
-		return q.live < headOffsets
+		return q.live-q.window.total.overtime < headOffsets // or frozen workers could fill the index
 	}
 }
 

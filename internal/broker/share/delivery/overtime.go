@@ -4,6 +4,12 @@ package delivery
 // job and its key, but no longer counts against Rules.Window. Otherwise a few frozen workers with large
 // polls would keep all others from the jobs of every key, for as long as five minutes.
 
+// Prolonged returns a demand whose locks last lockMs, if that is longer than Rules.LockMs.
+func Prolonged(d Demand, lockMs int64) Demand {
+	d.prolongedMs = lockMs
+	return d
+}
+
 // prolong moves the end of a new lock, unless it is later already.
 func (s *status) prolong(untilMs int64) {
 	if untilMs > s.expiresMs {

@@ -30,7 +30,7 @@ func TestOvertime(t *testing.T) {
 			}
 			m.scan(10, delivery.Relaxed)
 			m.take("nobody", 0)
-			m.q.Acquire(0, rules, delivery.Demand{Member: "slow", MaxRecords: 10, ProlongedMs: 1000})
+			m.q.Acquire(0, rules, delivery.Prolonged(delivery.Demand{Member: "slow", MaxRecords: 10}, 1000))
 			m.w.Expire(c.atMs, rules)
 			if _, err := m.q.Acknowledge(c.atMs, rules, "slow", c.answer); err != nil {
 				t.Fatal(err)
@@ -44,5 +44,23 @@ func TestOvertime(t *testing.T) {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestOvertime_LeavesRoomInAFullIndex(t *testing.T) {
+	const held = 2000 // as many as a queue indexes under that pressure
+	rules := delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: held}
+	m := newQueueModel(t, 0, config.Queue{}, rules)
+	for offset := range int64(held + 1) {
+		m.jobs = append(m.jobs, &job{present: true, Record: record.Record{Offset: offset}})
+	}
+	m.scan(held, delivery.Full)
+	m.take("nobody", 0)
+	m.q.Acquire(0, rules, delivery.Prolonged(delivery.Demand{Member: "frozen", MaxRecords: held}, 1000))
+	for _, atMs := range []int64{99, 100} {
+		m.w.Expire(atMs, rules)
+		if _, scans := m.q.NextScan(held+1, delivery.Full); scans != (atMs == 100) {
+			t.Errorf("at %d ms, the queue scans on: %t", atMs, scans)
+		}
 	}
 }

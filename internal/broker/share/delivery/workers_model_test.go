@@ -68,7 +68,7 @@ func (m *workersModel) fetch(w *worker) {
 	if w.pace != nil {
 		jobs, lockMs = w.pace.Allow(m.nowMs, rules)
 	}
-	for _, g := range m.q.Acquire(m.nowMs, rules, delivery.Demand{Member: w.name, MaxRecords: min(jobs, w.maxJobs), ProlongedMs: lockMs}) {
+	for _, g := range m.q.Acquire(m.nowMs, rules, delivery.Prolonged(delivery.Demand{Member: w.name, MaxRecords: min(jobs, w.maxJobs)}, lockMs)) {
 		for offset := g.First; offset <= g.Last; offset++ {
 			w.ahead = append(w.ahead, received{offset, m.nowMs})
 			if g.Deliveries == rules.DeliveryLimit {
