@@ -49,7 +49,9 @@ def wait():
 results = []
 # A transaction's records would otherwise share one batch for each partition, and none would follow another in flight.
 batching = {"linger.ms": 0, "batch.num.messages": 1} if TRANSACTIONAL_ID else {}
-producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "transactional.id": TRANSACTIONAL_ID, **batching})
+producer = Producer(
+    {"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "transactional.id": TRANSACTIONAL_ID, **batching}
+)
 if TRANSACTIONAL_ID:
     producer.init_transactions()
 threading.Thread(target=consume, daemon=True).start()

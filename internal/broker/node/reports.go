@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/coordinator"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/broker/security/authn"
 	"sluice/internal/contract/queuewire"
 	"sluice/internal/contract/report"
 )
@@ -34,7 +35,7 @@ func (n *Node) reportTable() report.Table {
 			report.OfOversizeOperations.From(n.reportOversizeOperations),
 			report.OfStaleOffsets.From(n.reportStaleOffsets),
 			report.OfMemory.From(n.reportMemory),
-			report.OfSCRAMLogins.From(func() []string { return n.sasl.SCRAMLogins() }),
+			report.OfSCRAMLogins.From(func() []string { return authn.SCRAMLogins(n.sasl) }),
 			report.OfStrays.From(n.reportStrays),
 			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),
 		)

@@ -38,7 +38,7 @@ func NodeLoginWarning(ctx context.Context, cl *kgo.Client, user string) string {
 		return ""
 	}
 	return fmt.Sprintf("the brokers log in to each other as user %s, and without its present password writes fail once their sessions end. "+
-		"To rotate it, move the nodes to a second user, as in docs/operate/authentication.md", user)
+		"To undo a change, set that password again. To rotate it, move the nodes to a second user, as in docs/operate/authentication.md", user)
 }
 
 // DeletionWarning returns what to tell the operator before the deletion of a user, or "".

@@ -158,7 +158,7 @@ func (a *Authenticator) addLogin(o Options, listener, mechanism string) (err err
 }
 
 // SCRAMLogins returns the users, of those stored in the cluster, as which the node logs in to others.
-func (a *Authenticator) SCRAMLogins() []string { return a.scramUsers }
+func SCRAMLogins(a *Authenticator) []string { return a.scramUsers }
 
 // KeySets returns the key sets that need refreshing, by the name of their listener.
 func (a *Authenticator) KeySets() map[string]*bearer.KeySet {
