@@ -1,0 +1,42 @@
+package partlog
+
+import (
+	"testing"
+
+	"sluice/storage/segment"
+)
+
+// Only a snapshot knows when a batch was appended. A replay counts it as appended at the recovery.
+func TestRecovery_ResumesFromTheLastFlushedSnapshot(t *testing.T) {
+	for name, test := range map[string]struct {
+		recoveryPoint int64
+		change        func(*rig)
+		wantSnapshots string
+		wantExpired   bool // a day after the append
+	}{
+		"before later records":      {recoveryPoint: 2, wantSnapshots: "[2]", wantExpired: true},
+		"the later of two":          {recoveryPoint: 3, wantSnapshots: "[3]", wantExpired: true},
+		"none of unflushed records": {recoveryPoint: 1, wantSnapshots: "[]"},
+		"none at the log's start":   {2, func(r *rig) { r.o.LogStartOffset = 2 }, "[]", false},
+		"none that is damaged":      {2, func(r *rig) { r.edit(2, segment.SnapshotSuffix, withGarbage) }, "[]", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.backfill()
+			r.restart(nil) // takes a snapshot at offset 2
+			second := readFile(t, r.mem, segmentPath(2, segment.SnapshotSuffix))
+			r.add(1)
+			r.crashed(func() {
+				writeFile(t, r.mem, segmentPath(2, segment.SnapshotSuffix), second)
+				r.o.RecoveryPoint = test.recoveryPoint
+				r.o.NowMs += dayMs / 2
+				if test.change != nil {
+					test.change(r)
+				}
+			})
+			expect(t, "the snapshots", r.snapshots.Offsets(), test.wantSnapshots)
+			expect(t, "expired", len(r.ActiveProducers(backfillNowMs+dayMs)) == 0, test.wantExpired)
+			expect(t, "the end of the producers' state", r.producers.EndOffset(), 3)
+		})
+	}
+}
