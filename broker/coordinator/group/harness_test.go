@@ -246,7 +246,9 @@ func offsetsOf(m *Machine) map[string]string {
 				own := *c
 				own.offsetDetails = nil // its address differs
 				own.byMember = false    // the log lacks the members of a classic group's first rebalance
-				all[fmt.Sprintf("%s %s-%d", group, topic, partition)] = fmt.Sprintf("%+v %+v", own, *c.offsetDetails)
+				details := *c.offsetDetails
+				details.lost = nil // it is not stored
+				all[fmt.Sprintf("%s %s-%d", group, topic, partition)] = fmt.Sprintf("%+v %+v", own, details)
 			}
 		}
 	}

@@ -43,6 +43,9 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 			if err := fence(t.TopicID, p.Partition); err != nil {
 				return nil, machine.Effects{}, err
 			}
+			if m.offsets.get(req.Group, t.Topic, p.Partition).isLoweredFrom(p.Offset, p.LeaderEpoch) {
+				continue
+			}
 			leaderEpoch, topicID := p.LeaderEpoch, t.TopicID
 			if expiresAtMs != neverExpires {
 				leaderEpoch, topicID = noLeaderEpoch, [16]byte{} // the record version with an expiry lacks both

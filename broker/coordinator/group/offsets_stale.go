@@ -73,8 +73,28 @@ func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (f
 }
 
 func (c *committedOffset) isStaleAfter(t losswire.Takeover) bool {
+	if t.MembersOnly && !c.byMember || c.isMarked() && c.skipped.from <= t.EndOffset {
+		return false
+	}
 	// A later commit is of the records that the new leader has appended.
-	return c.position() > t.EndOffset && cmp.Or(c.movedAtMs, c.committedAtMs) < t.BeforeMs
+	return c.offset > t.EndOffset && cmp.Or(c.movedAtMs, c.committedAtMs) < t.BeforeMs
+}
+
+// isMarked reports whether the offset itself is stale, and the group has not moved on from it.
+func (c *committedOffset) isMarked() bool {
+	return c.skipped != (skipped{}) && c.skipped.to == c.offset
+}
+
+// isLoweredFrom reports whether a commit repeats the one that c has replaced. librdkafka sends that when it
+// closes before it has delivered a new record. c may be nil.
+func (c *committedOffset) isLoweredFrom(offset int64, leaderEpoch int32) bool {
+	return c != nil && c.lost != nil && *c.lost == lostPosition{offset, leaderEpoch}
+}
+
+// lostPosition is an offset after a lost record, with that record's leader epoch.
+type lostPosition struct {
+	offset      int64
+	leaderEpoch int32
 }
 
 // position returns the first offset that the group is not known to have read.
@@ -90,12 +110,17 @@ func (c *committedOffset) corrected(nowMs, endOffset int64) *committedOffset {
 	next, details := *c, *c.offsetDetails
 	next.offsetDetails = &details
 	// The record that has marked an offset is no commit, even if the group had members then.
-	if byConsumer := c.byMember || c.leaderEpoch != noLeaderEpoch; byConsumer && c.skipped == (skipped{}) {
-		next.offset = endOffset
-		next.leaderEpoch = noLeaderEpoch
+	if byConsumer := c.byMember || c.leaderEpoch != noLeaderEpoch; !byConsumer || c.isMarked() {
+		details.skipped = skipped{from: endOffset, to: c.offset, foundMs: nowMs}
 		return &next
 	}
-	details.skipped = skipped{from: endOffset, to: c.offset, foundMs: nowMs}
+	next.offset = endOffset
+	next.leaderEpoch = noLeaderEpoch
+	details.skipped = skipped{} // keepSkipped passes on an earlier mark that still holds
+	// Without an epoch, the same offset can follow the new records.
+	if c.leaderEpoch != noLeaderEpoch {
+		details.lost = &lostPosition{c.offset, c.leaderEpoch}
+	}
 	return &next
 }
 

@@ -121,6 +121,41 @@ func TestCheckOffsets_OnlyMarksAnotherOffset(t *testing.T) {
 	})
 }
 
+func TestCheckOffsets_IgnoresTheLoweredCommitIfItComesAgain(t *testing.T) {
+	for name, test := range map[string]struct {
+		lostEpoch, epoch int32
+		offset, want     int64
+	}{
+		"the same commit":                {4, 4, 20, 10},
+		"that offset after new records":  {4, 5, 20, 20},
+		"a client with a constant epoch": {4, 4, 21, 21},
+		"a client without leader epochs": {noLeaderEpoch, noLeaderEpoch, 20, 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			members, generation := h.stable(who{client: "a"})
+			h.mustCommit(commit{w: members[0], generation: generation, offset: 20, epoch: test.lostEpoch})
+			h.wantErr(h.takeOver(h.nowMs+1, idA), nil)
+			again := commit{w: members[0], generation: generation, offset: test.offset, epoch: test.epoch}
+			if test.lostEpoch == noLeaderEpoch { // its member has been removed
+				again = commit{generation: -1, offset: test.offset, epoch: test.epoch}
+			}
+			h.mustCommit(again)
+			h.wantPosition(test.want, test.want, 0)
+		})
+	}
+}
+
+func TestCheckOffsets_RepairsAMarkedGroupAfterASecondLoss(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1, offset: 20, epoch: noLeaderEpoch})
+	h.wantErr(h.takeOver(h.nowMs+1, idA), nil)
+	h.mustCommit(commit{generation: -1, offset: 35, epoch: 6})
+	_, effects, _ := h.m.CheckOffsets(h.nowMs, []losswire.TopicTakeovers{{Name: topicA, Takeovers: []losswire.Takeover{{EndOffset: 25, BeforeMs: h.nowMs + 1}}}})
+	h.apply(effects)
+	h.wantPosition(25, 10, 1)
+}
+
 func TestCheckOffsets_TakesTheLowestEndOfSeveralTakeovers(t *testing.T) {
 	for _, ends := range [][2]int64{{10, 15}, {15, 10}} {
 		h := newHarness(t)

@@ -144,7 +144,9 @@ func (m *Machine) parseOffset(value []byte) (*committedOffset, error) {
 		offset:        v.Offset,
 		leaderEpoch:   v.LeaderEpoch,
 		committedAtMs: v.CommitTimestamp,
-		offsetDetails: m.offsets.share(offsetDetails{v.Metadata, v.ExpireTimestamp, v.TopicID, skippedIn(&v.UnknownTags)}),
+		offsetDetails: m.offsets.share(offsetDetails{
+			metadata: v.Metadata, expiresAtMs: v.ExpireTimestamp, topicID: v.TopicID, skipped: skippedIn(&v.UnknownTags),
+		}),
 	}, nil
 }
 

@@ -44,7 +44,7 @@ public class Worker {
                         job = null;
                     } catch (TimeoutException stillRunning) {
                         consumer.acknowledge(record, AcknowledgeType.RENEW);
-                        // Sent by a poll, the renewal would fetch another job, whose lock nobody renews.
+                        // Sent by a poll, the renewal would fetch another job, whose lock the worker does not renew.
                         consumer.commitSync();
                     }
                 }

@@ -30,8 +30,10 @@ type OffsetOptions struct {
 	Replicas backend.Replicas
 	Brokers  backend.Peers // reaches this broker too
 	Clock    clock.Clock   // one that no test control advances
-	FS       vfs.FS
-	File     string // in which the broker remembers its takeovers
+	// NowMs is the clock of this broker's commits, which a test control can advance.
+	NowMs func() int64
+	FS    vfs.FS
+	File  string // in which the broker remembers its takeovers
 	// Crashed means that the broker has started after an unclean shutdown.
 	Crashed bool
 }
@@ -72,7 +74,8 @@ type takeover struct {
 	// Step sets it under Offsets.mu.
 	endOffset int64
 
-	// Only Step uses these two.
+	// Only Step uses these three.
+	atMs       int64         // at, on OffsetOptions.NowMs; constant once endOffset is set
 	at         time.Duration // no later than the first record of the term
 	reportedAt time.Duration // set when it leaves Offsets.due
 }
@@ -199,6 +202,7 @@ func (s *Offsets) readEnds(image *metadata.Image) (ready, ended []*takeover) {
 			s.mu.Lock()
 			t.endOffset = start
 			s.mu.Unlock()
+			t.atMs = s.o.NowMs() - t.ageMs(s.o.Clock.Elapsed())
 			s.unsaved = true
 			ready = append(ready, t)
 		case errors.Is(err, errNoCheck):
@@ -266,7 +270,10 @@ func (s *Offsets) report(ctx context.Context, c coordinator, due []*takeover) er
 			position[t.topicID] = i
 			topics = append(topics, losswire.TopicTakeovers{Name: t.Topic, ID: t.topicID})
 		}
-		topics[i].Takeovers = append(topics[i].Takeovers, losswire.Takeover{Partition: t.Partition, EndOffset: t.endOffset, BeforeMs: theirNowMs - t.ageMs(now)})
+		topics[i].Takeovers = append(topics[i].Takeovers, losswire.Takeover{
+			Partition: t.Partition, EndOffset: t.endOffset, BeforeMs: theirNowMs - t.ageMs(now),
+			MembersOnly: t.repeated,
+		})
 	}
 	_, err = ask[[]losswire.TopicTakeovers, int64](ctx, c, noderpc.CheckOffsets, topics)
 	return err

@@ -44,24 +44,24 @@ func (s *Offsets) load() {
 	if err != nil || json.Unmarshal(content, &stored) != nil {
 		return
 	}
-	now, nowMs := s.o.Clock.Elapsed(), s.o.Clock.NowMs()
+	s.unsaved = true // so that a takeover which is left out below cannot return at a later start
+	now, nowMs := s.o.Clock.Elapsed(), s.o.NowMs()
 	for _, t := range stored {
 		// After the clock was set back, the commits of new records would look older than the takeover.
 		if t.AtMs > nowMs || t.EndOffset < 0 {
 			continue
 		}
 		at := now - time.Duration(nowMs-t.AtMs)*time.Millisecond
-		s.addLocked(&takeover{term: term{topicpartition.Of(t.Topic, t.Partition), t.TopicID, t.LeaderEpoch}, at: at, endOffset: t.EndOffset})
+		s.addLocked(&takeover{term: term{topicpartition.Of(t.Topic, t.Partition), t.TopicID, t.LeaderEpoch}, at: at, atMs: t.AtMs, endOffset: t.EndOffset})
 	}
 }
 
 // save replaces the file by one with the takeovers, whose end offsets are known, or removes it.
 func (s *Offsets) save(all []*takeover) error {
 	var stored []storedTakeover
-	now, nowMs := s.o.Clock.Elapsed(), s.o.Clock.NowMs()
 	for _, t := range all {
 		if !t.repeated {
-			stored = append(stored, storedTakeover{t.Topic, t.topicID, t.Partition, t.leaderEpoch, t.endOffset, nowMs - t.ageMs(now)})
+			stored = append(stored, storedTakeover{t.Topic, t.topicID, t.Partition, t.leaderEpoch, t.endOffset, t.atMs})
 		}
 	}
 	if len(stored) == 0 {

@@ -23,7 +23,7 @@ func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
 	})
 	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
 		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
-		FS: n.fs, File: path.Join(n.dirs[0].Path(), afterloss.TakeoversFile),
+		NowMs: n.expiryClock().NowMs, FS: n.fs, File: path.Join(n.dirs[0].Path(), afterloss.TakeoversFile),
 		Crashed: slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() }),
 	})
 }

@@ -123,7 +123,7 @@ func (w *Work) Check(ctx context.Context) error {
 func (w *Work) Load(ctx context.Context) {
 	var reading sync.WaitGroup
 	for _, c := range w.cluster.consumers() {
-		reading.Go(func() { _ = c.consume(ctx, newDue("a record that nobody writes")) })
+		reading.Go(func() { _ = c.consume(ctx, newDue("a record that is never written")) })
 	}
 	for ctx.Err() == nil {
 		_, _ = w.write(ctx) // the failure interrupts it

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A consumer starts anew in each round, and continues where the brokers say that it was.
+// A consumer starts again in each round, and continues where the brokers say that it was.
 type consumer struct {
 	name    string
 	due     func(round) *due

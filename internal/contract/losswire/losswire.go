@@ -65,6 +65,8 @@ type Takeover struct {
 	EndOffset int64
 	// BeforeMs is no later than the takeover, on the clock of the group coordinator.
 	BeforeMs int64
+	// MembersOnly spares the offsets that no member has committed. An operator may have set them since the loss.
+	MembersOnly bool `json:",omitempty"`
 }
 
 // TopicTakeovers are the takeovers of one topic's partitions.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"sluice/internal/broker/afterloss"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
@@ -20,7 +21,7 @@ const workers = 16
 
 var stateFiles = []string{
 	checkpoint.RecoveryPointFile, checkpoint.LogStartOffsetFile, checkpoint.HighWatermarkFile,
-	checkpoint.CleanerOffsetFile, checkpoint.CleanShutdownFile,
+	checkpoint.CleanerOffsetFile, checkpoint.CleanShutdownFile, afterloss.TakeoversFile,
 }
 
 // state lists the entries of dir that a snapshot covers: the partitions, the metadata log and the
