@@ -128,7 +128,8 @@ func (m *model) loseOnStandby() {
 		return
 	}
 	m.create(".*") // a backup has no mirrors
-	m.settle(status.Occupied)
+	// If the source has copied a topic in an earlier turn, the copy can keep what they had in common then.
+	m.settle(status.Occupied, status.Discards)
 }
 
 func (m *model) loseOnPrimary() {
