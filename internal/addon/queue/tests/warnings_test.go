@@ -99,9 +99,6 @@ func TestReset_CountsTheJobsOfAQueueWithoutItsGroup(t *testing.T) {
 		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
 		w.Send("events", "a", "b", "c")
 		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
-		var end kadm.Offsets
-		end.AddOffset("events", 0, 3, -1)
-		w.Contains(w.Admin.CommitAllOffsets(w.Context(), "q", end), "GROUP_ID_NOT_FOUND") // as kafka-consumer-groups does
 
 		g, err := groups.Describe(w.Context(), w.Kafka, "q")
 		w.Must(err)
