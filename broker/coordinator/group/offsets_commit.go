@@ -44,7 +44,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 				return nil, machine.Effects{}, err
 			}
 			if m.offsets.get(req.Group, t.Topic, p.Partition).isLoweredFrom(p.Offset, p.LeaderEpoch) {
-				continue
+				continue // if it were stored, the group would skip the records that replace the lost ones
 			}
 			leaderEpoch, topicID := p.LeaderEpoch, t.TopicID
 			if expiresAtMs != neverExpires {

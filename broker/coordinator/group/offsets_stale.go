@@ -73,7 +73,11 @@ func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (f
 }
 
 func (c *committedOffset) isStaleAfter(t losswire.Takeover) bool {
-	if t.MembersOnly && !c.byMember || c.isMarked() && c.skipped.from <= t.EndOffset {
+	if t.MembersOnly && !c.byMember {
+		return false
+	}
+	// A leader reports a takeover again after a restart, which must not renew or narrow the mark.
+	if c.isMarked() && c.skipped.from <= t.EndOffset {
 		return false
 	}
 	// A later commit is of the records that the new leader has appended.

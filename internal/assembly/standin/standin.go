@@ -21,7 +21,7 @@ type Hooks struct {
 	Route func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
 	// FixtureKey makes the admin ports serve a test fixture's calls, below /KEY.
 	FixtureKey string
-	Clients    *fixture.Clients // is told of the nodes' connections
+	Clients    *fixture.Clients // counts the nodes' connections
 	// Started is called before a successful start returns. latest returns the last run of each node, in order of id.
 	Started func(latest func() []*assembly.Node)
 }

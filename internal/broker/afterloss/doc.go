@@ -15,6 +15,7 @@
 //	a producer's batches    a block of producer IDs        package idepoch; the metadata log is flushed
 //	a record                a schema ID                    package idepoch
 //	a checkpoint            an offset of its log           replica.audit
+//	a remembered takeover   a log's end, a topic ID        Offsets.load, group.Machine.CheckOffsets
 //	an SQS receipt          a record                       package sqs, by the record's content
 //
 // The bucket and the mirror check their own references, in internal/addon:

@@ -31,7 +31,7 @@ func newOverdueWithKeys(t *testing.T, keys ...[]byte) *queueModel {
 func (m *queueModel) pass(ms int64) {
 	m.nowMs += ms
 	m.w.Expire(m.nowMs, m.rules)
-	m.take("nobody", 0)
+	m.take("idle", 0)
 }
 
 // wantTake checks the offsets and delivery counts that a member acquires.

@@ -29,7 +29,7 @@ func TestOvertime(t *testing.T) {
 				m.jobs = append(m.jobs, &job{present: true, Record: record.Record{Offset: offset}})
 			}
 			m.scan(10, delivery.Relaxed)
-			m.take("nobody", 0)
+			m.take("idle", 0)
 			m.q.Acquire(0, rules, delivery.Prolonged(delivery.Demand{Member: "slow", MaxRecords: 10}, 1000))
 			m.w.Expire(c.atMs, rules)
 			if _, err := m.q.Acknowledge(c.atMs, rules, "slow", c.answer); err != nil {
@@ -55,7 +55,7 @@ func TestOvertime_LeavesRoomInAFullIndex(t *testing.T) {
 		m.jobs = append(m.jobs, &job{present: true, Record: record.Record{Offset: offset}})
 	}
 	m.scan(held, delivery.Full)
-	m.take("nobody", 0)
+	m.take("idle", 0)
 	m.q.Acquire(0, rules, delivery.Prolonged(delivery.Demand{Member: "frozen", MaxRecords: held}, 1000))
 	for _, atMs := range []int64{99, 100} {
 		m.w.Expire(atMs, rules)

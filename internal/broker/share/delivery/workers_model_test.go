@@ -63,7 +63,7 @@ func (m *workersModel) fetch(w *worker) {
 	if len(w.ahead) > 0 {
 		return
 	}
-	m.take("nobody", 0)
+	m.take("idle", 0)
 	rules, jobs, lockMs := m.rules, w.maxJobs, int64(0)
 	if w.pace != nil {
 		jobs, lockMs = w.pace.Allow(m.nowMs, rules)
@@ -135,7 +135,7 @@ func (m *workersModel) drain() {
 			m.t.Fatalf("stalled at offset %d, after %d runs", m.w.StartOffset(), len(m.history))
 		}
 		m.w.Expire(m.nowMs, m.rules)
-		m.take("nobody", 0)
+		m.take("idle", 0)
 		m.w.Archive(m.w.DeadLetters(100))
 		busy = m.w.StartOffset() < int64(len(m.jobs))
 		for _, w := range m.workers {
