@@ -59,6 +59,8 @@ var forUsers = []string{
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
 	// A field of the JSON in sluice.queue.failures, which tells monitoring that workers lose their connections.
 	"internal/contract/queuewire.Failures.Disconnection: added",
+	// A program that hosts the coordinators needs it, or a live worker loses its jobs with an idle connection.
+	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMemberAliveForMs: added",
 	// A program that hosts the coordinators needs these, or new work goes wrong after its logs lose records.
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).CheckOffsets: added",
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).StaleOffsets: added",

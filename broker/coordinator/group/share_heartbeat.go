@@ -15,6 +15,9 @@ import (
 // eagerHeartbeatMs is the heartbeat interval of an eager group while partitions are initialized.
 const eagerHeartbeatMs = 50
 
+// heartbeatGraceMs is how late a live member's heartbeat may be.
+const heartbeatGraceMs = 5_000
+
 // ShareHeartbeatRequest is a ShareGroupHeartbeat request and its sender.
 type ShareHeartbeatRequest struct {
 	*kmsg.ShareGroupHeartbeatRequest
@@ -82,6 +85,18 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 		}
 	}
 	return resp, change, o.effects
+}
+
+// ShareMemberAliveForMs returns the time until a member's next heartbeat is overdue, which is much sooner than
+// the end of its session. It returns 0 after that, and for an unknown member.
+func (m *Machine) ShareMemberAliveForMs(nowMs int64, groupID, memberID string) int64 {
+	g := m.shareGroups[groupID]
+	if g == nil || g.timeouts[memberID] == nil {
+		return 0
+	}
+	cfg := m.env.Share(groupID)
+	lastHeartbeatMs := g.timeouts[memberID].session.AtMs() - int64(cfg.SessionTimeoutMs)
+	return max(0, lastHeartbeatMs+int64(cfg.HeartbeatIntervalMs)+heartbeatGraceMs-nowMs)
 }
 
 // admitToShare returns the group if the sender may join it or is a member at a valid epoch. A known

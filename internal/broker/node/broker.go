@@ -24,6 +24,7 @@ import (
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/refusal"
 	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/heartbeat"
 	"sluice/internal/broker/share/persister"
 	"sluice/internal/broker/share/shareadmin"
 	"sluice/internal/broker/telemetry"
@@ -260,6 +261,7 @@ func (n *Node) serveClients() error {
 	deps.SchemaValidator = n.schemaValidator()
 	deps.AppendedAt = n.appendedAt
 	deps.Calls[noderpc.Unread] = n.inspected.UnreadHandler()
+	deps.Calls[noderpc.Heartbeat] = heartbeat.Handler(n.groups)
 	maps.Copy(deps.Calls, afterloss.Server{Groups: n.groups, Transactions: n.transactions, AwaitMetadata: n.AwaitMetadata, Log: n.log}.Calls())
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
+	"sluice/internal/base/clock"
 	"sluice/replication/metadata"
 )
 
@@ -18,7 +19,7 @@ func newSessions(t *testing.T) (*Leader, func(want error, member string, epoch i
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := NewLeader(Options{Config: func() *config.Broker { return settings }, Image: metadata.NewMachine(metadata.Settings{}).Image})
+	l := NewLeader(Options{Config: func() *config.Broker { return settings }, Image: metadata.NewMachine(metadata.Settings{}).Image, Clock: clock.System()})
 	return l, func(want error, member string, epoch int32, add, forget []ID) *Session {
 		t.Helper()
 		s, _, err := l.Begin(context.Background(), SessionRequest{Group: "g", Member: member, Epoch: epoch, Add: add, Forget: forget})

@@ -29,7 +29,7 @@ func checkQueues(c Cluster, f *findings) {
 		if failures.Disconnection > 0 {
 			f.add(Warning, "queue-worker-disconnected",
 				fmt.Sprintf("a worker's connection to broker %d has closed while it had jobs of %s, so those jobs run again whatever the lock's time", b.ID, units.Count(failures.Disconnection, "queue")),
-				"unless the worker was killed, have it renew the lock during a long job, because a client can close a silent connection after 30 s; the broker's log names the queue")
+				"find out why the worker has stopped, or has lost its connection or its group coordinator; the broker's log names the queue and the member")
 		}
 		if failures.BadHeader > 0 {
 			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d has ignored a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),

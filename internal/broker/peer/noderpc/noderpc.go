@@ -76,6 +76,9 @@ const (
 	CheckOffsets Method = 16
 	// CheckShare asks whether a share group has initialized a partition.
 	CheckShare Method = 17
+	// Heartbeat asks a group coordinator whether a share group's member is alive. Package heartbeat defines
+	// the payloads, which are JSON.
+	Heartbeat Method = 18
 )
 
 const (
@@ -112,6 +115,7 @@ var methods = map[Method]struct {
 	CheckOffsets:   {"CheckOffsets", maxPayloadBytes, false},
 	CheckProducers: {"CheckProducers", maxPayloadBytes, false},
 	CheckShare:     {"CheckShare", maxQueryBytes, false},
+	Heartbeat:      {"Heartbeat", maxQueryBytes, false},
 }
 
 func (m Method) String() string {

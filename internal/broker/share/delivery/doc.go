@@ -41,5 +41,5 @@
 //
 // A queue cannot tell a slow worker from one that hangs, and does not hold a key for ever. A worker can
 // therefore still run a job beside or after the key's next one, but only once it has lost the job's
-// lock: to a timeout, with its connection, or to a new leader.
+// lock: to a timeout, with its session, or to a new leader.
 package delivery

@@ -6,8 +6,7 @@ const (
 	// firstPoll is how many jobs a worker gets before it has been timed. The limit never falls below it:
 	// a worker with long jobs may have a thread for each, and then takes as long for a smaller poll.
 	firstPoll = 8
-	// maxTargetMs keeps polls short under a long lock, because a client can close a connection that has
-	// been silent for 30 s.
+	// maxTargetMs keeps polls short under a long lock, which does not lengthen the client's own timeouts.
 	maxTargetMs = 10_000
 	// maxPatienceMs bounds how long a queue waits for a worker beyond the configured lock. It is the
 	// default max.poll.interval.ms, after which a client itself takes its application for hung.
