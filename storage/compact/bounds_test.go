@@ -11,7 +11,7 @@ import (
 )
 
 // want compares the printed forms of two values.
-func want(t *testing.T, what, got, expected any) {
+func want(t testing.TB, what, got, expected any) {
 	t.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(expected) {
 		t.Errorf("%+v: %v, want %v", what, got, expected)

@@ -1,5 +1,7 @@
 // Package compact implements Kafka's log compaction: it keeps the latest record of each key, at its
-// original offset. plan.go selects the range and clean.go rewrites it segment by segment.
+// original offset. plan.go selects the range, index.go finds the latest records, and rewrite.go
+// copies them segment by segment. A compaction rewrites the log once: if its keys do not fit the
+// offset map, spill.go finds the latest records through a temporary file.
 //
 // A Cleaner belongs to one goroutine and runs concurrently with the log's readers and writer. It
 // never rewrites the active segment.
@@ -14,7 +16,6 @@ import (
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
 	"sluice/storage/segment"
-	"sluice/storage/vfs"
 )
 
 // Cleaner compacts one log at a time. Its memory is kept from log to log; Release frees it.
@@ -66,7 +67,7 @@ func (alone) Swap(_, _ int64, swap func() error) error { return swap() }
 
 // Stats count what a compaction did.
 type Stats struct {
-	IndexedBytes   int64 // read to build the offset map
+	IndexedBytes   int64 // of segments that were read to find the latest records
 	ReadBytes      int64 // of segments that were rewritten
 	WrittenBytes   int64 // of their replacements
 	ReadRecords    int64
@@ -98,14 +99,14 @@ func (c *Cleaner) Release() {
 
 // Clean compacts a log:
 //
-//  1. Map each key in the dirty range to its latest offset, until the map is full.
-//  2. Group the segments up to that point by the size limits.
+//  1. Find the latest record of each key in the dirty range.
+//  2. Group the segments by the size limits.
 //  3. Rewrite each group as one segment and swap it in.
 //
-// It returns the exclusive end of the clean range: the first uncleanable offset, or less if the map
-// filled up or the range that counted as clean is not. Errors are *Uncleanable, *partlog.Fault, those of
-// Pace and Replicas.Swap, and partlog.ErrChanged after a concurrent truncation or deletion. Groups
-// swapped before an error stay compacted.
+// It returns the exclusive end of the clean range: the first uncleanable offset, or less if the keys
+// fit neither the map nor the disk, or the range that counted as clean is not. Errors include
+// *Uncleanable, *partlog.Fault, those of Pace and Replicas.Swap, and partlog.ErrChanged after a
+// concurrent truncation or deletion. Groups swapped before an error stay compacted.
 func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 	c.stats = Stats{}
 	if t.Candidate.FirstUncleanableOffset < t.Candidate.FirstDirtyOffset {
@@ -116,17 +117,28 @@ func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 	}
 	c.in = resize(c.in, max(c.BufferBytes, minBufferBytes))
 	run := t.Log.StartCleaning()
-	segments := run.Segments(t.Candidate.FirstUncleanableOffset)
-	m, err := c.index(run, segments, t)
-	if err != nil {
+	file := &spillFile{cleaning: run, logBytes: t.Candidate.CleanBytes + t.Candidate.CleanableBytes, pace: c.Pace}
+	cleanedTo, err = c.clean(run, file, t)
+	if err := errors.Join(err, file.remove()); err != nil {
 		return 0, c.stats, err
 	}
-	cleanedTo = m.last + 1
-	c.stats.MapUtilization = m.utilization()
-	for len(segments) > 0 && segments[len(segments)-1].BaseOffset() >= cleanedTo {
-		segments = segments[:len(segments)-1]
+	c.filter.Shrink(maxKeptBytes)
+	return cleanedTo, c.stats, nil
+}
+
+func (c *Cleaner) clean(run *partlog.Cleaning, file *spillFile, t Task) (cleanedTo int64, err error) {
+	latest, end, err := c.index(run, file, t)
+	if errors.Is(err, errNoRoom) {
+		if err := file.remove(); err != nil {
+			return 0, err
+		}
+		latest, end, err = c.index(run, nil, t)
 	}
-	w := &rewriter{cleaner: c, task: t, run: run, offsets: m, txns: newTransactions()}
+	if err != nil {
+		return 0, err
+	}
+	segments := remaining(run, end)
+	w := &rewriter{cleaner: c, task: t, run: run, latest: latest, indexedTo: end, txns: newTransactions()}
 	for _, g := range groups(describe(segments), t.Candidate.FirstUncleanableOffset, limits{int64(t.SegmentBytes), int64(t.IndexBytes)}) {
 		next := t.Candidate.FirstUncleanableOffset
 		if g.to < len(segments) {
@@ -134,14 +146,24 @@ func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 		}
 		err := w.rewrite(segments[g.from:g.to], next)
 		if dirty, ok := errors.AsType[*neverCompacted](err); ok {
-			return dirty.offset, c.stats, nil
+			return dirty.offset, nil
 		}
 		if err != nil {
-			return 0, c.stats, err
+			return 0, err
 		}
 	}
-	c.filter.Shrink(maxKeptBytes)
-	return cleanedTo, c.stats, nil
+	return end, nil
+}
+
+// remaining lists the segments that begin before an offset, without those that retention has deleted
+// since the compaction began. Indexing a large log can take longer than the interval between two
+// such deletions, so a compaction that gave up at each of them would never finish.
+func remaining(run *partlog.Cleaning, before int64) []*segment.Segment {
+	segments := run.Segments(before)
+	for len(segments) > 0 && segments[0].Deleted() && !run.Changed() {
+		segments = segments[1:]
+	}
+	return segments
 }
 
 const (
@@ -196,177 +218,6 @@ func describe(segments []*segment.Segment) []Segment {
 		}
 	}
 	return facts
-}
-
-// index builds the offset map from the dirty segments.
-func (c *Cleaner) index(run *partlog.Cleaning, segments []*segment.Segment, t Task) (*offsetMap, error) {
-	start, end := t.Candidate.FirstDirtyOffset, t.Candidate.FirstUncleanableOffset
-	wantedSlots, _ := mapSize(t.MapBytes, t.LoadFactor, end-start)
-	m := newOffsetMap(mapSize(min(t.MapBytes, makeRoom(int64(wantedSlots)*entryBytes)), t.LoadFactor, end-start))
-	first := max(len(segments)-1, 0)
-	for first > 0 && segments[first].BaseOffset() > start {
-		first--
-	}
-	txns := newTransactions()
-	aborted, err := run.Aborted(start, end)
-	if err != nil {
-		return nil, failed(run, nil, err)
-	}
-	txns.add(aborted)
-	for i := first; i < len(segments); i++ {
-		next := end
-		if i+1 < len(segments) {
-			next = segments[i+1].BaseOffset()
-		}
-		full, err := c.indexSegment(run, segments[i], start, m, txns)
-		if err != nil {
-			return nil, failed(run, segments[i], err)
-		}
-		if full {
-			break
-		}
-		m.last = next - 1
-	}
-	return m, nil
-}
-
-var errStop = errors.New("stop scanning")
-
-// indexSegment reports whether the map has become full before the end of the segment.
-func (c *Cleaner) indexSegment(run *partlog.Cleaning, s *segment.Segment, start int64, m *offsetMap, txns *transactions) (full bool, err error) {
-	position := int64(0)
-	if s.BaseOffset() < start {
-		at, ok, err := s.Find(start)
-		if corrupt := (*record.Corrupt)(nil); errors.As(err, &corrupt) {
-			return false, &badBatch{int64(corrupt.Position), err}
-		}
-		if err != nil {
-			return false, run.Fault(err)
-		}
-		if !ok {
-			return false, nil
-		}
-		position = at.Position
-	}
-	err = c.batches(run, s, position, &c.stats.IndexedBytes, func(b record.Batch) error {
-		switch {
-		case b.IsControl():
-			if _, err := txns.control(b); err != nil {
-				return &badBatch{err: err}
-			}
-		case !txns.records(b):
-			m.prefetch(b)
-			if err := c.filter.Each(b, func(v record.View) bool {
-				if v.Key == nil || v.Offset < start {
-					return true
-				}
-				full = !m.put(v.Key, v.Offset)
-				return !full
-			}); err != nil {
-				return &badBatch{err: err}
-			}
-			if full {
-				return errStop
-			}
-		}
-		if last := b.LastOffset(); last >= start {
-			m.last = last
-		}
-		return nil
-	})
-	if errors.Is(err, errStop) {
-		err = nil
-	}
-	return full, err
-}
-
-// batches calls f for each complete, checksum-verified batch of a segment from a position on. f
-// returns a *badBatch for an invalid one.
-func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position int64, read *int64, f func(record.Batch) error) error {
-	size := s.Size()
-	if position >= size {
-		return nil
-	}
-	file, err := s.AcquireLog()
-	if err != nil {
-		return run.Fault(err)
-	}
-	defer s.ReleaseLog()
-	next := s.BaseOffset()
-	for position < size {
-		chunk := c.in[:min(int64(len(c.in)), size-position)]
-		if err := vfs.ReadFull(file, chunk, position); err != nil {
-			return run.Fault(err)
-		}
-		used := 0
-		for {
-			b, _, err := record.Split(chunk[used:])
-			if corrupt, ok := errors.AsType[*record.Corrupt](err); ok && corrupt.Incomplete {
-				break
-			}
-			if err == nil {
-				err = validateBatch(b, next, s.BaseOffset())
-			}
-			if err != nil {
-				return &badBatch{position + int64(used), err}
-			}
-			next = b.NextOffset()
-			if err := f(b); err != nil {
-				if bad, ok := errors.AsType[*badBatch](err); ok {
-					bad.position = position + int64(used)
-				}
-				return err
-			}
-			used += len(b)
-		}
-		if used == 0 {
-			if err := c.grow(chunk, size-position); err != nil {
-				return &badBatch{position, err}
-			}
-			continue
-		}
-		position += int64(used)
-		*read += int64(used)
-		if err := c.Pace(used); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// badBatch is an error in the log's contents, as opposed to an I/O error.
-type badBatch struct {
-	position int64 // in the segment's file
-	err      error
-}
-
-func (b *badBatch) Error() string { return b.err.Error() }
-func (b *badBatch) Unwrap() error { return b.err }
-
-// validateBatch validates a batch before it is rewritten, so that a corrupt one never gets a new checksum.
-func validateBatch(b record.Batch, next, segmentBase int64) error {
-	switch {
-	case b.LastOffsetDelta() < 0 || b.BaseOffset() < next:
-		return &record.Corrupt{Reason: "offsets are out of order"}
-	case b.LastOffset()-segmentBase > math.MaxInt32:
-		return &record.Corrupt{Reason: "offset does not fit the segment"}
-	case !b.ValidCRC():
-		return &record.Corrupt{Reason: "checksum does not match"}
-	}
-	return nil
-}
-
-// grow enlarges the read buffer for the batch at the start of chunk. left bytes remain in the file.
-func (c *Cleaner) grow(chunk []byte, left int64) error {
-	if int64(len(chunk)) == left {
-		return &record.Corrupt{Reason: "batch is truncated"}
-	}
-	need := record.SizeOf(chunk)
-	if need > left {
-		return &record.Corrupt{Reason: "batch extends past the end of the segment"}
-	}
-	c.in = make([]byte, need)
-	return nil
 }
 
 // resize returns a buffer of that size, reusing b if it matches.

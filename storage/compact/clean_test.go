@@ -295,7 +295,7 @@ func snapshots(t *testing.T, w *world) (names []string) {
 	return names
 }
 
-// A full offset map compacts as much as fits, and loses nothing after that.
+// Without room for a spill file, a full offset map compacts as much as fits, and loses nothing after that.
 func TestClean_FullMap_ContinuesLater(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	for round := range 3 {
@@ -305,7 +305,9 @@ func TestClean_FullMap_ContinuesLater(t *testing.T) {
 		w.roll()
 	}
 	w.put("z", "1")
-	w.mapBytes = 50 * entryBytes // 45 keys
+	w.mapBytes, w.disk.free = 30*entryBytes, noRoom // 27 keys
+	w.clean()
+	want(t, "the end of the first pass", w.cleanedTo, 27)
 	for times, before := 0, int64(-1); w.cleanedTo < 120; times++ {
 		if w.cleanedTo <= before && times > 0 || times > 10 {
 			t.Fatalf("no progress at %d", w.cleanedTo)
@@ -319,7 +321,7 @@ func TestClean_FullMap_ContinuesLater(t *testing.T) {
 	}
 }
 
-// TestClean_Chaos_Model: transactions, codecs, tombstones, partial maps, restarts.
+// TestClean_Chaos_Model: transactions, codecs, tombstones, spill files, passes, restarts.
 func TestClean_Chaos_Model(t *testing.T) {
 	for seed := range uint64(30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -329,9 +331,12 @@ func TestClean_Chaos_Model(t *testing.T) {
 			w.config.IndexIntervalBytes = r.IntN(500)
 			for range 6 {
 				w.chaos(r, 40)
-				w.mapBytes = 1 << 20
-				if r.IntN(3) == 0 {
+				w.mapBytes, w.disk.free = 1<<20, nil
+				if r.IntN(3) > 0 {
 					w.mapBytes = int64(4+r.IntN(20)) * entryBytes
+				}
+				if r.IntN(2) == 0 {
+					w.disk.free = noRoom
 				}
 				w.clean()
 				w.check(w.log, w.cleanedTo)
@@ -400,18 +405,24 @@ func TestClean_DamagedBatch_IsUncleanable(t *testing.T) {
 	}
 }
 
-// A concurrent truncation or deletion aborts the compaction.
+func (w *world) deleteBelow(offset int64) error {
+	if err := w.log.AdvanceLogStartOffset(offset); err != nil {
+		return err
+	}
+	_, err := w.log.Retain(w.nowMs, w.highWatermark())
+	return err
+}
+
+// A concurrent truncation, or the deletion of a segment that is being rewritten, aborts the compaction.
 func TestClean_ConcurrentChange_Aborts(t *testing.T) {
-	for name, change := range map[string]func(*world) error{
-		"truncated":    func(w *world) error { return w.log.TruncateTo(1) },
-		"started over": func(w *world) error { return w.log.TruncateFullyAndStartAt(100) },
-		"deleted": func(w *world) error {
-			if err := w.log.AdvanceLogStartOffset(4); err != nil {
-				return err
-			}
-			_, err := w.log.Retain(w.nowMs, w.highWatermark())
-			return err
-		},
+	const indexing, rewriting = 1, 3 // each of the two closed segments takes one read
+	for name, c := range map[string]struct {
+		atPace int
+		change func(*world) error
+	}{
+		"truncated":    {indexing, func(w *world) error { return w.log.TruncateTo(1) }},
+		"started over": {indexing, func(w *world) error { return w.log.TruncateFullyAndStartAt(100) }},
+		"deleted":      {rewriting, func(w *world) error { return w.deleteBelow(4) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, vfs.NewMem())
@@ -421,13 +432,13 @@ func TestClean_ConcurrentChange_Aborts(t *testing.T) {
 			w.roll()
 			w.put("a", "4")
 			w.put("z", "1")
-			changed := false
+			paces := 0
 			cleaner := &Cleaner{Pace: func(int) error {
-				if changed {
+				paces++
+				if paces != c.atPace {
 					return nil
 				}
-				changed = true
-				return change(w)
+				return c.change(w)
 			}}
 			if _, _, err := cleaner.Clean(w.task(w.candidate())); !errors.Is(err, partlog.ErrChanged) {
 				t.Fatalf("%v", err)
@@ -447,10 +458,14 @@ func TestClean_ConcurrentChange_Aborts(t *testing.T) {
 
 // An abort from Pace, at any point, leaves the log unchanged.
 func TestClean_Stopped_LeavesTheLogAsItWas(t *testing.T) {
+	withEitherMap(t, testStopped)
+}
+
+func testStopped(t *testing.T, mapBytes int64) {
 	stop := errors.New("stop")
-	for n := range 100 {
+	for n := range 1000 {
 		w := newWorld(t, vfs.NewMem())
-		w.config.SegmentBytes = 2000
+		w.config.SegmentBytes, w.mapBytes = 2000, mapBytes
 		w.chaos(rand.New(rand.NewPCG(7, 7)), 60)
 		for id := range record.ProducerID(3) {
 			w.end(id+1, true)
@@ -465,6 +480,7 @@ func TestClean_Stopped_LeavesTheLogAsItWas(t *testing.T) {
 		}}
 		_, _, err := cleaner.Clean(w.task(w.candidate()))
 		w.check(w.log, 0)
+		w.expectNoTemporaryFile()
 		if err == nil {
 			if n < 10 {
 				t.Errorf("stopped only %d times", n)

@@ -35,6 +35,7 @@ func (w *world) checkCrashed(end int64) {
 	if start := w.log.LogStartOffset(); start != 0 {
 		w.t.Fatalf("the log starts at %d", start)
 	}
+	w.expectNoTemporaryFile()
 	w.check(w.log, w.cleanedTo)
 	w.clean()
 	w.check(w.log, w.cleanedTo)
@@ -50,7 +51,9 @@ func (w *world) checkCrashed(end int64) {
 }
 
 // Crashes by power failure and kill -9 follow every disk operation, also during recovery.
-func TestClean_CrashAnywhere_LosesNothing(t *testing.T) {
+func TestClean_CrashAnywhere_LosesNothing(t *testing.T) { withEitherMap(t, testCrashAnywhere) }
+
+func testCrashAnywhere(t *testing.T, mapBytes int64) {
 	crashes := 0
 	for seed := range uint64(2) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -58,6 +61,7 @@ func TestClean_CrashAnywhere_LosesNothing(t *testing.T) {
 		mem.SetRules(vfs.Rules{WindowsSharing: true}) // stricter, and otherwise the same
 		faults := errorfs.Wrap(mem, nil)
 		w := newWorld(t, faults)
+		w.mapBytes = mapBytes
 		w.config.SegmentBytes = 800 + r.IntN(3000)
 		w.config.FileDeleteDelayMs = int64(r.IntN(2)) * 1000
 		for range 3 {
@@ -114,13 +118,15 @@ func (w *world) crashAgain(mem *vfs.Mem, recoveryPoint, end int64, r *rand.Rand)
 
 // Each operation fails in turn with EIO and ENOSPC. Reads continue unless the swap failed, and a
 // restart finds everything.
-func TestClean_NthOperationFails_LosesNothing(t *testing.T) {
+func TestClean_NthOperationFails_LosesNothing(t *testing.T) { withEitherMap(t, testNthOperationFails) }
+
+func testNthOperationFails(t *testing.T, mapBytes int64) {
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 		for n := 1; ; n++ {
 			mem := vfs.NewMem()
 			faults := errorfs.Wrap(mem, nil)
 			w := newWorld(t, faults)
-			w.config.SegmentBytes = 1500
+			w.config.SegmentBytes, w.mapBytes = 1500, mapBytes
 			w.chaos(rand.New(rand.NewPCG(3, 4)), 60)
 			w.roll()
 			if err := w.log.Flush(); err != nil {

@@ -5,10 +5,11 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"sluice/protocol/record"
 )
 
-// entryBytes is the size of an offset map entry. Each time that the map is full, the cleaner rewrites
-// the log, so smaller entries save passes.
+// entryBytes is the size of an entry, in an offset map and in a spill file.
 const entryBytes = 16
 
 // offsetMap maps keys to their latest offsets in fixed memory. A key is identified by the first 12
@@ -22,7 +23,6 @@ type offsetMap struct {
 	limit int    // maximum number of keys
 	count int    // keys in it
 	first int64  // the offset of the first key that was put
-	last  int64  // the last offset mapped, inclusive; -1 for none
 
 	prefetched prefetched
 }
@@ -41,7 +41,7 @@ const spareSlots = 64
 
 // newOffsetMap returns a map for limit keys. slots must exceed limit.
 func newOffsetMap(slots, limit int) *offsetMap {
-	return &offsetMap{table: make([]mapEntry, slots+spareSlots), slots: uint64(slots), limit: limit, last: -1}
+	return &offsetMap{table: make([]mapEntry, slots+spareSlots), slots: uint64(slots), limit: limit}
 }
 
 // mapSize sizes a map for bufferBytes and loadFactor, but for at most offsets keys.
@@ -56,35 +56,51 @@ func mapSize(bufferBytes int64, loadFactor float64, offsets int64) (slots, limit
 	return slots, limit
 }
 
-// put records a key's offset; offsets must not decrease. A full map returns false, even for a key
-// that it already holds, as in Kafka.
+// put records a key's offset; offsets must not decrease. It returns false if the map is
+// full, which an empty one never is.
 func (m *offsetMap) put(key []byte, offset int64) bool {
 	if m.count == 0 {
 		m.first = offset
 	}
 	// A later offset would wrap around in its entry, and the key's older records would stay.
-	if m.count >= m.limit || offset-m.first >= math.MaxUint32 {
+	if offset-m.first >= math.MaxUint32 {
 		return false
 	}
 	at, e := m.find(key)
 	here := &m.table[at]
 	if !here.holds(e) {
+		if m.count >= m.limit {
+			return false
+		}
 		end := at
 		for m.table[end].next != 0 {
 			end++
 		}
 		if end == len(m.table)-1 {
-			m.limit = m.count // the spare slots are exhausted
-			return false
+			return false // the spare slots are exhausted
 		}
 		copy(m.table[at+1:end+1], m.table[at:end])
 		m.count++
 	}
 	e.next = uint32(offset-m.first) + 1
 	*here = e
-	m.last = offset
 	return true
 }
+
+// reset empties the map.
+func (m *offsetMap) reset() {
+	clear(m.table)
+	m.count = 0
+}
+
+// prepare implements index.
+func (m *offsetMap) prepare(b record.Batch) error {
+	m.prefetch(b)
+	return nil
+}
+
+// superseded implements index.
+func (m *offsetMap) superseded(v record.View) bool { return v.Offset < m.get(v.Key) }
 
 // get is the newest offset of a key, -1 if the map does not have it.
 func (m *offsetMap) get(key []byte) int64 {

@@ -20,8 +20,8 @@ func TestOffsetMap_Model(t *testing.T) {
 				break
 			}
 			model[key] = offset
-			if m.last != offset || m.count != len(model) {
-				t.Fatalf("last %d, %d keys, want %d and %d", m.last, m.count, offset, len(model))
+			if m.count != len(model) {
+				t.Fatalf("%d keys, want %d", m.count, len(model))
 			}
 		}
 		if m.count != size.limit {
@@ -44,7 +44,7 @@ func TestOffsetMap_OffsetsFarApart(t *testing.T) {
 	const first, last int64 = 1 << 40, 1<<40 + math.MaxUint32 - 1
 	m, a, b := newOffsetMap(10, 9), []byte("a"), []byte("b")
 	want(t, "put", []bool{m.put(a, first), m.put(b, last), m.put(a, last+1)}, "[true true false]")
-	want(t, "offsets", []int64{m.get(a), m.get(b), m.last}, []int64{first, last, last})
+	want(t, "offsets", []int64{m.get(a), m.get(b)}, []int64{first, last})
 }
 
 func TestMapEntry(t *testing.T) {

@@ -50,10 +50,10 @@ func TestPrefetch_ServesIndexingAndRewriting(t *testing.T) {
 	m, run, task := newOffsetMap(minPrefetchSlots, 10), w.log.StartCleaning(), w.task(w.candidate())
 	task.Replicas = alone{}
 	segments := run.Segments(4)
-	_, err := c.indexSegment(run, segments[0], 0, m, newTransactions())
+	err := (&indexer{cleaner: c, run: run, offsets: m}).scan(0, 3)
 	want(t, "indexing", []any{m.prefetched.used, err}, "[3 <nil>]")
 	m.prefetched = prefetched{}
-	err = (&rewriter{cleaner: c, task: task, run: run, offsets: m, txns: newTransactions()}).rewrite(segments, 4)
+	err = (&rewriter{cleaner: c, task: task, run: run, latest: m, indexedTo: 3, txns: newTransactions()}).rewrite(segments, 4)
 	want(t, "rewriting", []any{m.prefetched.used, err}, "[3 <nil>]")
 	w.expect("1:b=1 2:a=2 3:c=1")
 }

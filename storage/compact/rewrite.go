@@ -17,8 +17,10 @@ type rewriter struct {
 	cleaner *Cleaner
 	task    Task
 	run     *partlog.Cleaning
-	offsets *offsetMap
 	txns    *transactions
+	// latest knows the records below indexedTo. All later ones stay.
+	latest    index
+	indexedTo int64
 
 	last    map[record.ProducerID]producer.LastRecord
 	cleaned *segment.Segment // the segment being written
@@ -81,7 +83,7 @@ func (w *rewriter) fill(old []*segment.Segment, next int64) error {
 			return err
 		}
 	}
-	return w.task.Replicas.Swap(w.removedTo, w.offsets.last+1, func() error { return w.run.Replace(w.cleaned, old, w.task.NowMs) })
+	return w.task.Replicas.Swap(w.removedTo, w.indexedTo, func() error { return w.run.Replace(w.cleaned, old, w.task.NowMs) })
 }
 
 // batch buffers a batch's retained records.
@@ -113,8 +115,10 @@ func (w *rewriter) batch(b record.Batch) error {
 		stats.ReadRecords += int64(b.Count())
 		return nil
 	}
-	if b.BaseOffset() <= w.offsets.last { // later keys would be hashed for nothing
-		w.offsets.prefetch(b)
+	if b.BaseOffset() < w.indexedTo { // later keys would be hashed for nothing
+		if err := w.latest.prepare(b); err != nil {
+			return err
+		}
 	}
 	out, counts, err := w.cleaner.filter.Apply(w.cleaner.out, b, retention)
 	w.cleaner.out = out
@@ -155,12 +159,12 @@ func (w *rewriter) keep(v record.View) bool {
 	switch {
 	case w.dropAll:
 		return false
-	case v.Offset > w.offsets.last:
+	case v.Offset >= w.indexedTo:
 		return true
 	case v.Key == nil:
 		w.cleaner.stats.NoKeyRecords++
 		return false
-	case v.Offset < w.offsets.get(v.Key):
+	case w.latest.superseded(v):
 		return false
 	case v.HasValue:
 		return true

@@ -43,10 +43,10 @@ func (w *world) putWithoutKey() {
 	w.add(built(w.t, record.Unattributed(), record.Record{TimestampMs: w.nowMs, Value: []byte("v")}), record.Client)
 }
 
-// withOneKey returns a world whose offset map holds one key.
+// withOneKey returns a world whose offset map holds one key, and whose cleaner works in passes.
 func withOneKey(t *testing.T) *world {
 	w := newWorld(t, vfs.NewMem())
-	w.mapBytes = entryBytes
+	w.mapBytes, w.disk.free = entryBytes, noRoom
 	return w
 }
 

@@ -36,7 +36,7 @@ func TestIndex_MapFitsTheMemoryLimit(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.mapBytes = 64 << 20
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(16 << 20))
-	m, err := new(Cleaner).index(w.log.StartCleaning(), nil, w.task(Candidate{FirstUncleanableOffset: 1 << 30}))
+	m, _, err := new(Cleaner).index(w.log.StartCleaning(), nil, w.task(Candidate{FirstUncleanableOffset: 1 << 30}))
 	want(t, "error", err, nil)
-	want(t, "bytes", m.slots*entryBytes, minRoomBytes)
+	want(t, "bytes", m.(*offsetMap).slots*entryBytes, minRoomBytes)
 }

@@ -115,7 +115,7 @@ func TestTimestamps_UploadsFollowTheNewBytes(t *testing.T) {
 	for name, skew := range skews {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, vfs.NewMem())
-			w.fs.(*vfs.Mem).SetClock(func() int64 { return w.nowMs })
+			w.disk.FS.(*vfs.Mem).SetClock(func() int64 { return w.nowMs })
 			w.config.Compact, w.config.Tiered, w.config.LocalRetentionMs, w.config.LocalRetentionBytes = false, true, hourMs, -1
 			w.trickle(600, skew, w.offload).checkSegments(t, w.config)
 			w.nowMs += hourMs + 1

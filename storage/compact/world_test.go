@@ -26,6 +26,7 @@ type world struct {
 	policy    Policy
 	mapBytes  int64
 	stats     Stats
+	disk      *gaugedDisk // the one that newWorld has made
 
 	appended  []record.Batch                // as originally appended
 	aborted   map[int64]bool                // base offsets of batches that were aborted
@@ -36,11 +37,31 @@ type world struct {
 
 const partition = "/t-0"
 
+// gaugedDisk can report a free space other than the one that it has.
+type gaugedDisk struct {
+	vfs.FS
+	free func() int64 // nil for the real one
+}
+
+func (d *gaugedDisk) Usage(dir string) (total, free int64, err error) {
+	if d.free != nil {
+		return -1, d.free(), nil
+	}
+	return d.FS.Usage(dir)
+}
+
+// noRoom, as a disk's free space, makes the cleaner work in passes.
+func noRoom() int64 { return 0 }
+
+// tinyMapBytes is an offset map for four keys.
+const tinyMapBytes = 5 * entryBytes
+
 func newWorld(t testing.TB, fs vfs.FS) *world {
 	config := partlog.DefaultConfig()
 	config.SegmentBytes, config.Compact, config.Delete, config.FileDeleteDelayMs = 4096, true, false, 0
+	disk := &gaugedDisk{FS: fs}
 	w := &world{
-		t: t, fs: fs, config: config, nowMs: 1_000_000, cleanedTo: -1, mapBytes: 1 << 20,
+		t: t, fs: disk, disk: disk, config: config, nowMs: 1_000_000, cleanedTo: -1, mapBytes: 1 << 20,
 		policy:  Policy{MaxLagMs: math.MaxInt64, DeleteRetentionMs: 1000},
 		aborted: map[int64]bool{}, open: map[record.ProducerID][]int64{},
 		sequences: map[record.ProducerID]int32{}, epochs: map[record.ProducerID]record.ProducerEpoch{},

@@ -9,6 +9,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 	"sluice/storage/segment"
+	"sluice/storage/vfs"
 )
 
 // ErrChanged means that the log was truncated, or segments were deleted, during a compaction.
@@ -86,6 +87,13 @@ func (c *Cleaning) LastRecords() map[record.ProducerID]producer.LastRecord {
 	c.log.mu.Lock()
 	defer c.log.mu.Unlock()
 	return c.log.producers.LastRecords()
+}
+
+// TemporaryFile names a file in the log's directory that the compaction may create. If a crash
+// leaves the file, the next start removes it, also that of an earlier release or of Kafka. Its suffix
+// is not segment.CleanedSuffix, because such a file would make that start undo a committed swap.
+func (c *Cleaning) TemporaryFile() (fsys vfs.FS, name string) {
+	return c.log.fs, path.Join(c.log.dir, segment.FileName(0, ".keys"+segment.DeletedSuffix))
 }
 
 // Create creates a replacement segment at base. The caller must pass it to Replace or Discard.

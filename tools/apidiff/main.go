@@ -57,6 +57,8 @@ var forUsers = []string{
 	"storage/segment.(*module.storage/segment.Segment).NoteNoEmptyRuns: added",
 	// A program that brings back a tiered log's deleted records needs it, or it also brings back replaced ones.
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
+	// A program that compacts a log needs it, or a crash leaves that program's temporary file for good.
+	"storage/partlog.(*module.storage/partlog.Cleaning).TemporaryFile: added",
 	// A field of the JSON in sluice.queue.failures, which tells monitoring that workers lose their connections.
 	"internal/contract/queuewire.Failures.Disconnection: added",
 	// A program that hosts the coordinators needs it, or a live worker loses its jobs with an idle connection.

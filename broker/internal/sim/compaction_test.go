@@ -115,7 +115,7 @@ type compaction struct {
 func (w *world) allowCompaction() {
 	w.compaction = compaction{
 		keys: uint32(w.between(5, 200)), deleteRetentionMs: w.between(0, 300), replicaWaitMs: w.between(1, 600),
-		mapBytes: []int64{1 << 10, 1 << 16}[w.random.IntN(2)], deletes: w.chance(0.3),
+		mapBytes: []int64{1 << 7, 1 << 16}[w.random.IntN(2)], deletes: w.chance(0.3),
 	}
 	w.transactional = max(w.transactional, 1)
 	if w.chance(0.7) { // writes go on during an absence, and a backup loses nothing
