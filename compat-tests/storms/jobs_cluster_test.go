@@ -81,6 +81,12 @@ func newJobNodes(t testing.TB, broker string, layout sluicetest.Layout) (nodes [
 		}
 		return nodes
 	}
+	if broker == "release" {
+		if *release == "" {
+			t.Fatal("-release must name the binary of the last release")
+		}
+		layout.Binary = *release
+	}
 	for _, p := range sluicetest.NewCluster(t, layout).Nodes {
 		if *useCgroup {
 			confine(t, p, containerMiB)

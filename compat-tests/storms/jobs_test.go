@@ -18,9 +18,10 @@ var (
 	scale     = flag.Float64("scale", 1, "multiplies the size of each job")
 	rounds    = flag.Int("rounds", 3, "how often each job runs, except compaction")
 	useCgroup = flag.Bool("cgroup", true, "limit Sluice with a cgroup, which also limits its page cache, instead of GOMEMLIMIT")
+	release   = flag.String("release", "", "the binary of the last release; its figures are logged, and not in the table")
 )
 
-var brokers = []string{"kafka", "sluice"}
+var brokers = []string{"kafka", "release", "sluice"}
 
 func scaled(n int) int { return int(float64(n) * *scale) }
 
@@ -138,6 +139,8 @@ func (t jobTable) cell(job string, figure int) string {
 	}
 	both := slices.Concat(values["kafka"], values["sluice"])
 	switch {
+	case len(both) == 0:
+		return ""
 	case figure == diskSeconds && slices.Max(both) == 0, figure == writtenMB && slices.Max(both) < 10:
 		return ""
 	case figure == diskSeconds:
