@@ -79,11 +79,18 @@ func (c *jobCluster) compact() {
 		log.awaitDirtyRatio(0)
 	}, func() time.Duration { return disk + c.timeToCopy(c.segments(1, tableTopic)) })
 	log.check(keys + 1)
+}
+
+func (c *jobCluster) keepCompacted() {
+	keys := scaled(tableKeys)
+	log := c.newKeyedLog(keys, 100)
+	c.setConfig(tableTopic, "cleanup.policy", "compact")
+	log.awaitDirtyRatio(0)
 
 	const defaultRatio = 0.5
 	c.setConfig(tableTopic, "min.cleanable.dirty.ratio", defaultRatio)
 	updates := rand.New(rand.NewPCG(2, 2)).Perm(2 * keys)
-	c.measure("keep them compacted", func() {
+	c.measure(fmt.Sprintf("keep %g million keys compacted", float64(keys)/1e6), func() {
 		const interval = time.Second * recordsPerBatch / updatesPerSecond
 		due, tick := time.Now(), time.Tick(interval)
 		for batch := range slices.Chunk(updates, recordsPerBatch) {

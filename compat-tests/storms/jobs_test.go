@@ -40,6 +40,7 @@ func BenchmarkJobs(b *testing.B) {
 		{"read", false, (*jobCluster).readHistory},
 		{"read-tls", true, (*jobCluster).readHistory},
 		{"compact", false, (*jobCluster).compact},
+		{"update", false, (*jobCluster).keepCompacted},
 		{"load", false, (*jobCluster).loadCoordinators},
 	} {
 		b.Run(job.name, func(b *testing.B) {

@@ -2,8 +2,10 @@ package compact
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -248,6 +250,90 @@ func (w *world) damageSpill(position int64) {
 	want(w.t, "writing", err, nil)
 }
 
+// Opening the log again after a full disk removes the file under a running compaction.
+func TestSpill_Removal(t *testing.T) {
+	for cause, reported := range map[error]bool{os.ErrNotExist: false, syscall.EIO: true} {
+		faults := errorfs.Wrap(vfs.NewMem(), nil)
+		w := newWorld(t, faults)
+		w.mapBytes = tinyMapBytes
+		w.writeTwice(5)
+		faults.SetInject(func(op errorfs.Op, name string, _ int) error {
+			if name == spillName && op == errorfs.OpRemove {
+				return cause
+			}
+			return nil
+		})
+		want(t, cause, w.cleanWatched(func(int) {}) != nil, reported)
+	}
+}
+
+// spillOf returns a file with runs of so many distinct keys, and the largest I/O since the last call.
+func spillOf(t *testing.T, runs, keys int) (f *spillFile, largest func() int) {
+	most := 0
+	f = &spillFile{cleaning: newWorld(t, vfs.NewMem()).log.StartCleaning(), pace: func(bytes int) error {
+		most = max(most, bytes)
+		return nil
+	}}
+	for r := range runs {
+		m := newOffsetMap(2*keys, keys)
+		for offset := r * keys; offset < (r+1)*keys; offset++ {
+			m.put(fmt.Append(nil, offset), int64(offset))
+		}
+		want(t, "appending", f.append(m), nil)
+	}
+	return f, func() int {
+		defer func() { most = 0 }()
+		return most
+	}
+}
+
+func TestSpill_BuffersFollowTheMemory(t *testing.T) {
+	const runs = 2 // each has a buffer for reading and one for writing
+	for memoryBytes, bufferBytes := range map[int64]int{0: minSpillBufferBytes, 4 * 4096: 4096, 1 << 30: maxSpillBufferBytes} {
+		f, largest := spillOf(t, runs, 40_000)
+		want(t, "the largest write of a run", largest(), maxSpillBufferBytes)
+		want(t, "merging", merge(f, memoryBytes), nil)
+		want(t, memoryBytes, largest(), bufferBytes)
+	}
+}
+
+func TestSurvivors_LoadsOneRunAtATime(t *testing.T) {
+	f, _ := spillOf(t, 3, 10)
+	want(t, "merging", merge(f, 0), nil)
+	s := &survivors{file: f, unread: f.runs}
+	b, err := record.NewBuilder(record.Unattributed()).Add(record.Record{}).Build()
+	want(t, "building", err, nil)
+	for offset := range int64(30) {
+		b.SetBaseOffset(offset)
+		want(t, offset, []any{s.prepare(b), s.batch, len(s.loaded)}, []any{nil, []int64{offset}, 10})
+	}
+}
+
+// Another key may share the first half of a key's hash.
+func TestMerge_ComparesTheWholeHash(t *testing.T) {
+	f, _ := spillOf(t, 0, 0)
+	for first, entries := range [][]mapEntry{{{7, 1, 1}}, {{7, 2, 1}}, {{7, 1, 1}}} {
+		want(t, "appending", f.append(&offsetMap{table: entries, count: 1, first: int64(first)}), nil)
+	}
+	want(t, "merging", merge(f, 0), nil)
+	want(t, "survivors", []int{f.runs[0].count, f.runs[1].count, f.runs[2].count}, "[0 1 1]")
+}
+
+// The checksum of such a batch is right. No segment may be rewritten by an index that lacks its records.
+func TestIndex_UnreadableRecords_AreUncleanable(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	b, err := record.NewBuilder(record.Unattributed()).Add(record.Record{Key: []byte("a")}).Build()
+	want(t, "building", err, nil)
+	b[record.HeaderBytes] = 0x7e // the record's length
+	const crcAt, attributesAt = 17, 21
+	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
+	_, err = w.log.AppendAsFollower(b, w.nowMs)
+	want(t, "appending", err, nil)
+	w.roll()
+	_, _, err = (&Cleaner{Pace: unpaced, in: make([]byte, minBufferBytes)}).index(w.log.StartCleaning(), nil, w.task(w.candidate()))
+	want(t, err, errors.As(err, new(*Uncleanable)), true)
+}
+
 // With cleanup.policy=compact,delete, retention can delete the oldest segment during every compaction.
 func TestClean_RetentionDuringIndexing_GoesOn(t *testing.T) {
 	withEitherMap(t, func(t *testing.T, mapBytes int64) {
@@ -260,25 +346,4 @@ func TestClean_RetentionDuringIndexing_GoesOn(t *testing.T) {
 		err := w.cleanWatched(func(int) { want(t, "deleting", w.deleteBelow(1), nil) })
 		want(t, "error, end and records", []any{err, w.cleanedTo, len(records(t, w.batches(1)))}, "[<nil> 41 20]")
 	})
-}
-
-// BenchmarkSpill compacts keys that are written twice, with an offset map for 470,000 of them.
-func BenchmarkSpill(b *testing.B) {
-	for _, keys := range []int{400_000, 1_000_000, 10_000_000} {
-		b.Run(fmt.Sprint(keys), func(b *testing.B) {
-			for range b.N {
-				b.StopTimer()
-				w := newWorld(b, vfs.NewMem())
-				w.config.SegmentBytes, w.mapBytes = 64<<20, 8<<20
-				w.log.SetConfig(w.config)
-				w.writeTwice(keys)
-				w.appended = nil
-				b.StartTimer()
-				if _, _, err := (&Cleaner{Pace: unpaced, BufferBytes: 256 << 10}).Clean(w.task(w.candidate())); err != nil {
-					b.Fatal(err)
-				}
-			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(2*keys*b.N), "ns/record")
-		})
-	}
 }
