@@ -127,7 +127,7 @@ func (h *Handlers) explainNoTopics(c *Context, g *kmsg.DescribeShareGroupOffsets
 		return h.topicName(t.ID) != "" && !c.may(acl.Describe, acl.Topic, t.Name)
 	})
 	queuewire.Put(&g.UnknownTags, queuewire.NoTopics{
-		Hidden: hidden, NoGroup: !found.Exists, Emptied: found.Exists && !found.HasState,
+		Hidden: hidden, NoGroup: !found.Exists, Taken: found.Taken, Emptied: found.Exists && !found.HasState,
 		Startable: !hidden && h.startable(g.GroupID, found.Exists),
 	})
 }

@@ -59,8 +59,9 @@ var forUsers = []string{
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
 	// A program that compacts a log needs it, or a crash leaves that program's temporary file for good.
 	"storage/partlog.(*module.storage/partlog.Cleaning).TemporaryFile: added",
-	// A field of the JSON in sluice.queue.failures, which tells monitoring that workers lose their connections.
+	// Fields of the JSON in sluice.queue.failures, which tell monitoring that workers lose their connections or cannot join.
 	"internal/contract/queuewire.Failures.Disconnection: added",
+	"internal/contract/queuewire.Failures.NameTaken: added",
 	// A program that hosts the coordinators needs it, or a live worker loses its jobs with an idle connection.
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMemberAliveForMs: added",
 	// A program that hosts the coordinators needs these, or new work goes wrong after its logs lose records.

@@ -15,6 +15,7 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/queue/jobtext"
 	"sluice/internal/brokertest"
+	"sluice/internal/client/groups"
 	"sluice/internal/contract/queuewire"
 )
 
@@ -165,6 +166,54 @@ func TestStatus_AMalformedHeaderIsLoggedAndFound(t *testing.T) {
 			w.Problems("q", "") // a problem would keep `sluice wait` from succeeding
 			w.Pass(11 * time.Minute)
 			w.Equal(found(), "false")
+		})
+	}
+}
+
+func TestStatus_AQueueWhoseNameIsTakenIsFoundAndRepaired(t *testing.T) {
+	t.Parallel()
+	for name, take := range map[string]func(w *brokertest.Cluster, group string){
+		"by kafka-consumer-groups": func(w *brokertest.Cluster, group string) {
+			var offsets kadm.Offsets
+			offsets.AddOffset("q", 0, 1, -1)
+			w.Must(w.Admin.CommitAllOffsets(w.Context(), group, offsets))
+		},
+		"by a consumer": func(w *brokertest.Cluster, group string) {
+			consumer := w.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics("q"), kgo.ServerSideBalancer())
+			defer consumer.Close()
+			w.Must(consumer.PollFetches(w.Context()).Err())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				const finding, repair = "queue-name-taken", "run `sluice group delete q`"
+				w.CreateQueue(queue.Spec{Name: "q"})
+				w.Send("q", "finished", "waiting")
+				take(w, "other")
+				w.Equal(doctorFinds(w, finding), "false")
+				w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+				w.Equal(doctorFinds(w, finding), "false")
+				w.Equal(w.Counts("q", "unscanned=2").NameTaken, "false")
+
+				take(w, "q")
+				w.Equal(doctorFinds(w, finding), "true")
+				listed, err := w.Queues.List(w.Context())
+				w.Must(err)
+				w.Contains(listed[0].StartAdvice(), repair)
+				w.Contains(w.Queues.CheckStarted(w.Context(), "q"), repair)
+				w.Contains(w.Queues.Work(w.Context(), "q", queue.WorkOptions{}), repair)
+				_, err = w.Queues.Create(w.Context(), queue.Spec{Name: "q"})
+				w.Contains(err, repair)
+
+				deleted, err := w.Queues.DeleteGroups(w.Context(), "q")
+				w.Must(err)
+				w.Must(deleted[0].Err)
+				w.Equal(doctorFinds(w, finding), "false")
+				g, err := groups.Describe(w.Context(), w.Kafka, "q")
+				w.Must(err)
+				w.Must(w.Queues.Reset(w.Context(), g, []groups.Move{{Topic: "q", To: 1}}))
+				w.Take(w.Worker("q", "q"), "waiting", kgo.AckAccept)
+			})
 		})
 	}
 }

@@ -40,7 +40,7 @@ func newQueueStatus(d queue.Description) queueStatus {
 		s.Problems = append(s.Problems, d.Error)
 	}
 	if d.NotStarted {
-		s.Problems = append(s.Problems, "The queue is not started; "+queue.StartAdvice(d.Topics)+".")
+		s.Problems = append(s.Problems, "The queue is not started; "+d.StartAdvice()+".")
 	}
 	if d.Lost > 0 {
 		s.Problems = append(s.Problems, fmt.Sprintf("Retention, DeleteRecords or compaction removed %d of the records before they were finished.", d.Lost))

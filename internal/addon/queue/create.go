@@ -133,6 +133,9 @@ func (c *creation) checkGroup(ctx context.Context, found snapshot) (leftover boo
 		return false, err
 	case started && found.hasQueue(c.parts):
 		return false, fmt.Errorf("%w: %s", ErrExists, s.Name)
+	case g.ProtocolType != "share" && found.hasQueue(c.parts):
+		d := Description{Name: s.Name, NameTaken: true}
+		return false, fmt.Errorf("%w: %s; the queue exists, but %s", ErrOtherGroup, s.Name, d.StartAdvice())
 	case g.ProtocolType != "share":
 		return false, fmt.Errorf("%w: %s", ErrOtherGroup, s.Name)
 	case started && !found.hadQueue(c.parts):

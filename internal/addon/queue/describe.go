@@ -34,6 +34,8 @@ type Description struct {
 	// would start it then count as unscanned.
 	NotStarted bool `json:"notStarted,omitempty"`
 	NoGroup    bool `json:"-"` // implies NotStarted
+	// NameTaken means that a group of another type has the queue's name, so that it cannot start. It implies NoGroup.
+	NameTaken bool `json:"nameTaken,omitempty"`
 
 	toQueue bool // DeadLetterTopic is another queue's topic
 }
@@ -134,6 +136,7 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	d.Partitions = r.partitions
 	d.NotStarted = r.notStarted
 	d.NoGroup = r.noGroup
+	d.NameTaken = r.taken
 	incomplete := r.denied
 	if r.hidden {
 		incomplete = refusal("describe the topic of queue "+name, kerr.TopicAuthorizationFailed, nil)

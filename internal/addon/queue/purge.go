@@ -2,14 +2,11 @@ package queue
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/base/retry"
 	"sluice/internal/contract/queuewire"
@@ -53,24 +50,15 @@ func (c *Client) startedPartitions(ctx context.Context, name string) ([]Partitio
 		if err != nil || !r.notStarted || len(r.partitions) == 0 {
 			return r.partitions, err
 		}
-		err = c.TryStart(ctx, name)
-		if errors.Is(err, ErrNotFound) && c.isOtherGroup(ctx, name) {
+		if r.taken { // the queue cannot start, and has nothing to purge
 			return nil, nil
 		}
+		err = c.TryStart(ctx, name)
 		if err != nil && !kerr.IsRetriable(err) {
 			return nil, err
 		}
 	}
 	return nil, fmt.Errorf("%s: %w", name, ErrNotStarted)
-}
-
-// isOtherGroup reports whether a group of another type is known to have a queue's name. The queue then
-// cannot start, and has nothing to purge.
-func (c *Client) isOtherGroup(ctx context.Context, name string) bool {
-	groups, _, err := c.listGroups(ctx, queuewire.Using{Group: name})
-	return err == nil && slices.ContainsFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool {
-		return g.Group == name && g.ProtocolType != "share"
-	})
 }
 
 // PurgeDead discards a queue's dead letters and returns their number.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/base/shell"
 	"sluice/internal/contract/queuewire"
 )
 
@@ -24,6 +25,7 @@ type reading struct {
 	partitions []Partition
 	notStarted bool
 	noGroup    bool  // implies notStarted
+	taken      bool  // a group of another type has the name; implies noGroup
 	hidden     bool  // the group has partitions, and the caller may describe none
 	denied     error // why the partitions that a start would give it are unknown
 }
@@ -41,6 +43,7 @@ func (c *Client) reading(ctx context.Context, name string, inspect *queuewire.In
 	}
 	r.notStarted = true
 	r.noGroup = why.NoGroup
+	r.taken = why.Taken
 	if !why.Startable {
 		return r, nil
 	}
@@ -89,16 +92,21 @@ func (c *Client) CheckStarted(ctx context.Context, name string) error {
 	if err != nil || !r.notStarted {
 		return err
 	}
-	return notStarted(name, topicsOf(r.partitions))
+	return r.errNotStarted(name)
 }
 
-func notStarted(name string, topics []string) error {
-	return fmt.Errorf("%s: %w; %s", name, ErrNotStarted, StartAdvice(topics))
+func (r *reading) errNotStarted(name string) error {
+	d := Description{Name: name, Topics: topicsOf(r.partitions), NameTaken: r.taken}
+	return fmt.Errorf("%s: %w; %s", name, ErrNotStarted, d.StartAdvice())
 }
 
-// StartAdvice says what starts a queue that is not started, given its topics.
-func StartAdvice(topics []string) string {
-	if len(topics) == 0 {
+// StartAdvice says what starts a queue that is not started.
+func (d *Description) StartAdvice() string {
+	if d.NameTaken {
+		return fmt.Sprintf("a consumer group has taken its name, so stop that group's consumers, and run `sluice group delete %s`; "+
+			"then choose where the queue starts with `sluice group reset`, before a worker repeats its finished jobs", shell.Operand(d.Name))
+	}
+	if len(d.Topics) == 0 {
 		return "its topic is missing or unknown, so create the queue again; " +
 			"but if a mirror copies the topic, a worker can start the queue once the mirror has stopped"
 	}

@@ -146,8 +146,8 @@ func (c *Client) workTopics(ctx context.Context, name string, timeout time.Durat
 		return nil, err
 	case !r.notStarted:
 		return nil, refusal("work on queue "+name, kerr.TopicAuthorizationFailed, new("it has no topic that this user may read"))
-	case len(topics) == 0:
-		return nil, notStarted(name, topics)
+	case len(topics) == 0, r.taken:
+		return nil, r.errNotStarted(name)
 	}
 	return topics, retryStart(ctx, func() error { return c.TryStart(ctx, name) })
 }

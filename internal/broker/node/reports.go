@@ -10,7 +10,6 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/security/authn"
-	"sluice/internal/contract/queuewire"
 	"sluice/internal/contract/report"
 )
 
@@ -31,7 +30,7 @@ func (n *Node) reportTable() report.Table {
 		state = append(state,
 			report.OfRefusals.From(func() report.Refusals { return n.refusals.Recent().Fit() }),
 			report.OfScrubber.From(n.reportScrubber),
-			report.OfQueueFailures.From(func() queuewire.Failures { return n.shares.QueueFailures() }),
+			report.OfQueueFailures.From(n.reportQueueFailures),
 			report.OfOversizeOperations.From(n.reportOversizeOperations),
 			report.OfStaleOffsets.From(n.reportStaleOffsets),
 			report.OfMemory.From(n.reportMemory),

@@ -62,6 +62,8 @@ type Start struct {
 type NoTopics struct {
 	Hidden  bool `json:"hidden,omitempty"`  // it has some, but the caller may describe none of them
 	NoGroup bool `json:"noGroup,omitempty"` // no share group has the name
+	// Taken means that a group of another type has the name. Release 0.8 never sets it.
+	Taken bool `json:"taken,omitempty"`
 	// Emptied means that the group exists, and no start of it is unfinished. A queue's group is in that
 	// state once its topic has been deleted. Release 0.7 never sets it.
 	Emptied bool `json:"emptied,omitempty"`

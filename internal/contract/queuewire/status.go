@@ -157,6 +157,8 @@ type Failures struct {
 	BadHeader int `json:"badHeader,omitempty"`
 	// Disconnection counts those in which a worker's connection has recently closed while it had jobs.
 	Disconnection int `json:"disconnection,omitempty"`
+	// NameTaken counts those whose name a group of another type has, among the groups that it coordinates.
+	NameTaken int `json:"nameTaken,omitempty"`
 	// Memory counts those with the problem MemoryFull.
 	Memory int `json:"memory,omitempty"`
 }

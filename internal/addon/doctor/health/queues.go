@@ -8,7 +8,7 @@ import (
 )
 
 // checkQueues finds brokers on which an error or a lack of memory holds up the jobs of a queue, that
-// ignore their delays, or whose workers lose jobs with their connections.
+// ignore their delays, or whose workers lose jobs with their connections or cannot join.
 func checkQueues(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		failures := report.OfQueueFailures.In(b.Configs)
@@ -30,6 +30,11 @@ func checkQueues(c Cluster, f *findings) {
 			f.add(Warning, "queue-worker-disconnected",
 				fmt.Sprintf("a worker's connection to broker %d has closed while it had jobs of %s, so those jobs run again whatever the lock's time", b.ID, units.Count(failures.Disconnection, "queue")),
 				"find out why the worker has stopped, or has lost its connection or its group coordinator; the broker's log names the queue and the member")
+		}
+		if failures.NameTaken > 0 {
+			f.add(Warning, "queue-name-taken",
+				fmt.Sprintf("on broker %d, a consumer group has taken the name of %s, whose workers therefore fail", b.ID, units.Count(failures.NameTaken, "queue")),
+				"find the queue in `sluice queue list`, stop that group's consumers, and run `sluice group delete QUEUE`")
 		}
 		if failures.BadHeader > 0 {
 			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d has ignored a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),

@@ -200,6 +200,7 @@ func (o *Offsets) Partitions(id string) (topics []logrecord.ShareTopic, err erro
 // Found is what a coordinator knows of a share group.
 type Found struct {
 	Exists   bool
+	Taken    bool                   // a group of another type has the name
 	Topics   []logrecord.ShareTopic // those that are initialized
 	HasState bool                   // of those, or of a change that has not finished
 }
@@ -209,6 +210,7 @@ type Found struct {
 func Find(o *Offsets, id string) (found Found, err error) {
 	err = o.submit(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
 		found = Found{Exists: m.IsShareGroup(id), Topics: m.SharePartitions(id), HasState: m.HasShareState(id)}
+		found.Taken = !found.Exists && CountOtherGroups(m, func(other string) bool { return other == id }) > 0
 		return machine.Effects{}, nil
 	})
 	return found, err
@@ -238,4 +240,10 @@ func (o *Offsets) Describe(ctx context.Context, key sharestate.Key) (s sharestat
 		return s, -1, end.Err
 	}
 	return s, end.Offset - s.StartOffset - int64(s.Completed), nil
+}
+
+// CountOtherGroups counts the groups with a wanted ID that are not share groups. A queue with such a name cannot
+// start. The coordinator does not refuse that name, because a mirror may have to copy a consumer group with it.
+func CountOtherGroups(m *group.Machine, wanted func(id string) bool) int {
+	return len(m.ListSomeGroups(group.NewFilter(nil, nil), func(id string) bool { return !m.IsShareGroup(id) && wanted(id) }))
 }

@@ -68,7 +68,7 @@ func writeSummaries(w io.Writer, queues []queue.Description) error {
 	err := table.Write(w)
 	for _, d := range queues {
 		if d.NotStarted {
-			fmt.Fprintf(w, "queue %s is not started; %s\n", output.Clean(d.Name), queue.StartAdvice(d.Topics))
+			fmt.Fprintf(w, "queue %s is not started; %s\n", output.Clean(d.Name), output.Clean(d.StartAdvice()))
 		}
 	}
 	return err
