@@ -9,6 +9,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
+	"sluice/storage/vfs"
 )
 
 // CutLog leaves keep(batches) of the batches in a node's replica of a partition, such as "t-0". The log
@@ -20,17 +21,39 @@ func (s *Separate) CutLog(id int32, partition string, keep func(batches int) int
 		if !strings.HasSuffix(name, ".log") {
 			continue
 		}
-		ends := []int{0}
-		for rest := content; len(rest) > 0; {
-			var err error
-			_, rest, err = record.Split(rest)
-			s.Must(err)
-			ends = append(ends, len(content)-len(rest))
-		}
+		ends := s.batchEnds(content)
 		if kept := keep(len(ends) - 1); kept < len(ends)-1 {
 			s.Must(checkpoint.WriteFile(disk, name, content[:ends[kept]]))
 		}
 	}
+}
+
+// batchEnds returns 0, and the position after each batch of a segment.
+func (s *Separate) batchEnds(segment []byte) []int {
+	s.Helper()
+	ends := []int{0}
+	for rest := segment; len(rest) > 0; {
+		var err error
+		_, rest, err = record.Split(rest)
+		s.Must(err)
+		ends = append(ends, len(segment)-len(rest))
+	}
+	return ends
+}
+
+// FlushedBatches counts the batches in a node's replica of a partition that no power failure can take.
+func (s *Separate) FlushedBatches(id int32, partition string) (batches int) {
+	s.Helper()
+	disk, dir := s.Disk(id).CrashClone(vfs.CrashConfig{}), path.Join(DataDir, partition)
+	if _, err := disk.Stat(dir); err != nil {
+		return 0
+	}
+	for name, content := range ReadDisk(s.T, disk, dir) {
+		if strings.HasSuffix(name, ".log") {
+			batches += len(s.batchEnds(content)) - 1
+		}
+	}
+	return batches
 }
 
 // LoseBatches is CutLog for up to a number of batches at the end of each replica.

@@ -20,7 +20,8 @@ type hindsight struct {
 	// It collects the partitions that are opened to that epoch, and the next epoch clears it.
 	verified *Partitions
 	// committed and aborted identify the last transactions that have ended so, or are nil. Each is the
-	// prepared state in transaction version 2, and before that the complete one.
+	// prepared state in transaction version 2, and before that the complete one. aborted also has the
+	// markers of earlier aborts in other partitions.
 	committed, aborted *state
 }
 
@@ -44,8 +45,26 @@ func (h *hindsight) replay(from, to *state) {
 	case CompleteCommit:
 		h.committed = ended
 	case CompleteAbort:
-		h.aborted = ended
+		h.aborted = ended.withMarkersOf(h.aborted)
 	}
+}
+
+// withMarkersOf adds the markers that an earlier abort, which may be nil, has in other partitions. If a log
+// lost one of them, the producer's next commit there would include the aborted records.
+func (s *state) withMarkersOf(earlier *state) *state {
+	if earlier == nil || earlier.producerID != s.producerID || len(earlier.markers) == 0 {
+		return s
+	}
+	covered := map[losswire.Marker]bool{}
+	for _, m := range parseMarkers(s.markers) {
+		covered[losswire.Marker{Topic: m.Topic, Partition: m.Partition}] = true
+	}
+	others := slices.DeleteFunc(parseMarkers(earlier.markers), func(m losswire.Marker) bool {
+		return covered[losswire.Marker{Topic: m.Topic, Partition: m.Partition}]
+	})
+	merged := *s
+	merged.markers = appendMarkers(slices.Clip(s.markers), others)
+	return &merged
 }
 
 // opened notes that a leader may now append the current epoch's batches to some partitions.
@@ -108,6 +127,8 @@ func (t *transaction) describeProducer() losswire.Producer {
 	case t.status.prepared():
 		p.Ending = t.partitions.byName()
 	}
+	mayCommit := t.status == Ongoing || t.status == PrepareCommit
+	p.Restored = t.inherited && mayCommit && t.clientTransactionVersion < record.TransactionsV2
 	if t.verified != nil {
 		p.Verified = t.verified.byName()
 	}

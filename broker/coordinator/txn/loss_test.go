@@ -117,10 +117,28 @@ func TestCheckProducers_RemembersTheLastCommitAndAbort(t *testing.T) {
 		committed := h.endAt(p, withCommit, 30)
 		h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
 		h.reload()
-		h.wantChecked(p, losswire.Producer{Ongoing: onlyT0, Unsure: true, Ended: []losswire.End{committed, aborted}})
+		h.wantChecked(p, losswire.Producer{Ongoing: onlyT0, Unsure: true, Restored: true, Ended: []losswire.End{committed, aborted}})
 		committed = h.endAt(p, withCommit, 40)
 		h.wantChecked(p, losswire.Producer{Ended: []losswire.End{committed, aborted}})
 	})
+}
+
+func TestCheckProducers_RemembersTheLastAbortOfEachPartition(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.manual = true
+	aborts := []losswire.Marker{{Partition: 0, Offset: 10}, {Partition: 1, Offset: 20}, {Partition: 1, Offset: 30}}
+	for _, at := range aborts {
+		h.wantErr(h.add("x", p, 0, parts("t", at.Partition)), nil)
+		_, err := h.end("x", p, withAbort, clientV1)
+		h.wantErr(err, nil)
+		h.m.MarkersLocated("x", h.markers[0].Attempt, []losswire.Marker{at})
+		h.report(nil)
+	}
+	h.reload()
+	if diff := cmp.Diff([]losswire.Marker{aborts[2], aborts[0]}, h.check(p).Ended[0].Markers); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
 }
 
 func TestCheckProducers_TracksOnlyTheFirstEpochAfterALoad(t *testing.T) {

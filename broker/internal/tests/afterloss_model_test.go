@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
@@ -51,7 +50,7 @@ type powerTransaction struct {
 	values   []string // that are acknowledged
 	outcome  string   // "committed" or "aborted" once that is acknowledged
 	old      bool     // it has begun before the last failure
-	doubtful bool     // see doubtVersion1
+	doubtful bool     // it may be committed although that is not acknowledged
 }
 
 var powerLogs = []string{"pairs-0", "pairs-1", newwork.Topic + "-0", newwork.Queue + "-0", transactionLog, groupLog, shareLog}
@@ -80,70 +79,61 @@ func (m *powerModel) run() {
 	}
 }
 
-// powerPoint is the state between two steps.
-type powerPoint struct {
-	batches    map[string]int // of each log
-	unfinished []*powerApp    // those with a transaction that is ongoing for the coordinator
-}
+// powerPoint has the batches of each log between two steps.
+type powerPoint map[string]int
 
 func (m *powerModel) point() powerPoint {
 	m.Pass(10 * time.Millisecond)
-	p := powerPoint{batches: map[string]int{}}
+	p := powerPoint{}
 	for _, log := range powerLogs {
 		m.CutLog(1, log, func(batches int) int {
-			p.batches[log] = batches
+			p[log] = batches
 			return batches
 		})
-	}
-	for _, app := range m.apps {
-		if app.last != nil && app.last.outcome == "" {
-			p.unfinished = append(p.unfinished, app)
-		}
 	}
 	return p
 }
 
 // fail cuts each log after one of the steps, or in the middle of one.
 func (m *powerModel) fail(points []powerPoint) {
+	flushed := map[int32]int{} // of the transaction log, which an abort flushes
+	for _, id := range m.IDs() {
+		flushed[id] = m.FlushedBatches(id, transactionLog)
+	}
 	m.Crash(m.IDs()...)
 	inMidStep := m.rng.IntN(3) == 0
-	unfinished := points[len(points)-1].unfinished // for the application, or for a replica of the coordinator
 	for _, log := range powerLogs {
 		survives := m.rng.IntN(3) == 0
 		for _, id := range m.IDs() {
 			m.CutLog(id, log, func(batches int) int {
-				at := points[m.rng.IntN(len(points))]
-				switch {
-				case survives:
+				kept := points[m.rng.IntN(len(points))][log]
+				if survives {
 					return batches
-				case inMidStep || log != transactionLog:
-					return max(at.batches[log]-m.rng.IntN(3), points[0].batches[log])
 				}
-				unfinished = slices.Concat(unfinished, at.unfinished)
-				return at.batches[log]
+				if inMidStep || log != transactionLog {
+					kept = max(kept-m.rng.IntN(3), points[0][log])
+				}
+				if log == transactionLog {
+					kept = max(kept, flushed[id])
+				}
+				return kept
 			})
 		}
 	}
 	for _, app := range m.apps {
+		// The manual's limit: if the coordinator comes back in the middle of a commit, that commit can include
+		// the transaction that the producer had open at the failure.
+		if app.version == 1 && inMidStep && app.last != nil && app.last.outcome == "" {
+			app.last.doubtful = true
+		}
 		if m.rng.IntN(2) == 0 {
 			m.stop(app)
-		}
-		if app.version == 1 && (inMidStep || app.client != nil && slices.Contains(unfinished, app)) {
-			m.doubtVersion1(app)
 		}
 	}
 	for _, t := range m.all {
 		t.old = true
 	}
 	m.Must(m.TryStartNodes())
-}
-
-// doubtVersion1 allows for the manual's limit: if the coordinator comes back with a transaction in
-// progress, its commit can include another of the same epoch, which a partition has left open.
-func (m *powerModel) doubtVersion1(app *powerApp) {
-	for _, t := range m.all {
-		t.doubtful = t.doubtful || !t.old && t.app == app
-	}
 }
 
 func (m *powerModel) stop(app *powerApp) {

@@ -219,6 +219,42 @@ func TestAfterLoss_TheNextTransactionDoesNotCommitAnAbortedOne(t *testing.T) {
 	})
 }
 
+// Without the abort's record and its marker, the logs would be those of a live transaction.
+func TestAfterLoss_APowerFailureDoesNotUndoAnAbort(t *testing.T) {
+	runLossy(t, 1, func(c lossy) {
+		producer := c.producer("a", 1)
+		c.Must(c.transact(producer, "aborted", kgo.TryAbort))
+		flushed := c.FlushedBatches(1, transactionLog)
+		c.Crash(1)
+		c.CutLog(1, transactionLog, func(batches int) int { return max(batches-2, flushed) })
+		c.LoseBatches("t-0", 1)
+		c.StartNodes()
+		c.Must(c.transact(producer, "new", kgo.TryCommit))
+		c.wantCommitted("new")
+
+		flushed = c.FlushedBatches(1, transactionLog)
+		c.Must(c.transact(producer, "commit", kgo.TryCommit))
+		c.Must(c.transact(c.producer("b", 2), "version-2", kgo.TryAbort))
+		c.Equal(c.FlushedBatches(1, transactionLog), fmt.Sprint(flushed))
+	})
+}
+
+func TestAfterLoss_ALiveTransactionDoesNotCommitAnEarlierAbortedOne(t *testing.T) {
+	runLossy(t, 1, func(c lossy) {
+		c.CreateTopic("other", 1)
+		producer := c.producer("a", 1)
+		c.Must(c.transact(producer, "aborted", kgo.TryAbort))
+		c.Must(producer.BeginTransaction())
+		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "other"}).FirstErr())
+		c.Must(producer.EndTransaction(c.Context(), kgo.TryAbort))
+		c.Must(c.begin(producer, "lost"))
+		c.lose("t-0", 2)
+		c.Must(producer.EndTransaction(c.Context(), kgo.TryCommit))
+		c.Send("t", "new")
+		c.wantCommitted("new")
+	})
+}
+
 // The new producer has the epoch and the sequences of the old one, so its batch looks like a retry.
 func TestAfterLoss_AnEpochThatIsIssuedTwiceLosesNoNewRecord(t *testing.T) {
 	runLossy(t, 3, func(c lossy) {

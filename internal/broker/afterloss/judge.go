@@ -26,6 +26,9 @@ type verdict struct {
 	// The marker to write.
 	commit bool
 	epoch  record.ProducerEpoch
+	// unproven means that the open transaction is left to the coordinator's, although after a loss it could be
+	// a later one of the producer.
+	unproven bool
 }
 
 type action int8
@@ -59,9 +62,9 @@ func judge(e *entry, c *losswire.Producer) verdict {
 	}
 	switch {
 	case c.Ongoing.Has(e.Topic, e.Partition) && e.ProducerEpoch == c.Epoch:
-		return verdict{}
+		return verdict{unproven: c.Restored}
 	case c.Ending.Has(e.Topic, e.Partition) && e.ProducerEpoch >= c.Epoch-1: // a decision can raise the epoch
-		return verdict{action: askAgain}
+		return verdict{action: askAgain, unproven: c.Restored}
 	case c.Unsure && e.ProducerEpoch == c.Epoch:
 		return fence // or the producer could commit the rest of this transaction
 	}

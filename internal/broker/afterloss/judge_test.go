@@ -59,7 +59,7 @@ func TestJudge(t *testing.T) {
 		"the coordinator is behind, and busy": {open(closed), &P{Epoch: 4, Ending: elsewhere}, later},
 		"it is only busy":                     {open(closed), &P{Epoch: 5, Ending: elsewhere}, stays},
 
-		"version 2 has committed it":        {open(), &P{Epoch: 7, Ended: ended(losswire.End{Commit: true, Epoch: 5, Partitions: here})}, verdict{writeMarker, true, 6}},
+		"version 2 has committed it":        {open(), &P{Epoch: 7, Ended: ended(losswire.End{Commit: true, Epoch: 5, Partitions: here})}, verdict{action: writeMarker, commit: true, epoch: 6}},
 		"version 2 has committed a later":   {open(), &P{Epoch: 7, Ended: ended(losswire.End{Commit: true, Epoch: 6, Partitions: here})}, abort},
 		"version 2 has committed elsewhere": {open(), &P{Epoch: 6, Ended: ended(losswire.End{Commit: true, Epoch: 5, Partitions: elsewhere})}, abort},
 

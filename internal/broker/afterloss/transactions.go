@@ -32,6 +32,8 @@ type TransactionOptions struct {
 	Config  func() *config.Broker
 	// CatchUp returns nil once the metadata has all that the controller had committed at the call.
 	CatchUp func(context.Context) error
+	// Crashed means that the broker has started after an unclean shutdown.
+	Crashed bool
 }
 
 // Transactions compares the transactional producers of a broker's partitions with their coordinators, and
@@ -61,6 +63,9 @@ type check struct {
 	// pending is nil until the log has been read, and then has its unchecked producers. Step replaces it
 	// under Transactions.mu, and never changes it in place.
 	pending map[record.ProducerID]bool
+	// warned is nil unless a coordinator's log may have lost records. It then has the producers that Step has
+	// warned of.
+	warned map[record.ProducerID]bool
 }
 
 // NewTransactions returns the service of one broker.
@@ -73,8 +78,10 @@ func NewTransactions(o TransactionOptions) *Transactions {
 func (t *Transactions) Apply(d *metadata.Delta) {
 	self := t.o.Markers.NodeID
 	coordinatorMoved := slices.ContainsFunc(d.TopicsDeleted, func(t *metadata.Topic) bool { return t.Name == txn.Topic })
+	mayHaveLost := t.o.Crashed
 	var terms []term
 	for term, p := range newTerms(d) {
+		mayHaveLost = mayHaveLost || term.Topic == txn.Topic && p.Recovering
 		coordinatorMoved = coordinatorMoved || term.Topic == txn.Topic
 		if p.Leader == self {
 			terms = append(terms, term)
@@ -92,7 +99,11 @@ func (t *Transactions) Apply(d *metadata.Delta) {
 		t.due = make(map[topicpartition.Name]*check, len(terms))
 	}
 	for _, term := range terms {
-		t.due[term.Name] = &check{term: term}
+		c := &check{term: term}
+		if mayHaveLost {
+			c.warned = map[record.ProducerID]bool{}
+		}
+		t.due[term.Name] = c
 	}
 	t.anyDue.Store(true)
 	t.pace.changed.Notify()
@@ -169,8 +180,10 @@ func (t *Transactions) attempt(ctx context.Context) (wrote bool) {
 	checks := slices.Collect(maps.Values(t.due))
 	t.mu.Unlock()
 	remaining := map[term]map[record.ProducerID]bool{}
+	warned := map[term]map[record.ProducerID]bool{}
 	var entries []*entry
 	for _, c := range checks {
+		warned[c.term] = c.warned
 		found, err := t.read(c)
 		if err == nil || errors.Is(err, errNoCheck) {
 			remaining[c.term] = map[record.ProducerID]bool{}
@@ -183,6 +196,11 @@ func (t *Transactions) attempt(ctx context.Context) (wrote bool) {
 	for i, e := range entries {
 		if verdicts[i].action != leave {
 			remaining[e.term][e.ProducerID] = true
+		}
+		if w := warned[e.term]; verdicts[i].unproven && w != nil && !w[e.ProducerID] {
+			w[e.ProducerID] = true
+			t.logOf(e).Warn("a transaction before version 2 was in progress at a crash or an unclean election; " +
+				"if the transaction log has lost records, its commit can include the producer's next transaction, so check the records from start_offset on")
 		}
 		if verdicts[i].action == writeMarker {
 			writes.Go(func() { t.write(ctx, e, verdicts[i]) })
@@ -287,6 +305,11 @@ func (t *Transactions) askAndJudge(ctx context.Context, entries []*entry) []verd
 	return verdicts
 }
 
+func (t *Transactions) logOf(e *entry) *zap.Logger {
+	return t.o.Markers.Log.With(zap.String("topic", e.Topic), zap.Int32("partition", e.Partition), zap.Int64("producer_id", int64(e.ProducerID)),
+		zap.Int16("producer_epoch", int16(e.ProducerEpoch)), zap.Int64("start_offset", e.CurrentTxnFirstOffset))
+}
+
 // write carries out a verdict. If it fails, the next attempt finds the same entry.
 func (t *Transactions) write(ctx context.Context, e *entry, v verdict) {
 	w := t.o.Markers
@@ -299,8 +322,7 @@ func (t *Transactions) write(ctx context.Context, e *entry, v verdict) {
 	if err != nil || !slices.Contains(states, e.State) {
 		return
 	}
-	log := w.Log.With(zap.String("topic", e.Topic), zap.Int32("partition", e.Partition), zap.Int64("producer_id", int64(e.ProducerID)),
-		zap.Int16("producer_epoch", int16(e.ProducerEpoch)), zap.Int64("start_offset", e.CurrentTxnFirstOffset))
+	log := t.logOf(e)
 	marker := &txnflow.Marker{Producer: machine.Producer{ID: e.ProducerID, Epoch: v.epoch}, CoordinatorEpoch: max(e.CoordinatorEpoch, 0), Commit: v.commit}
 	done := make(chan struct{})
 	w.Write(marker, e.Topic, e.Partition, func(err error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/config"
 	"sluice/broker/coordinator/txn"
@@ -234,4 +235,26 @@ func TestTransactions_AWriteWaitsForOneAttempt(t *testing.T) {
 		write()
 		want(3)
 	})
+}
+
+func TestTransactions_WarnOnceOfACommitThatMayIncludeTheNextTransaction(t *testing.T) {
+	for name, c := range map[string]struct {
+		crashed, restored bool
+		want              int
+	}{"after a crash": {true, true, 1}, "after a clean move": {false, true, 0}, "in version 2": {true, false, 0}} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t)
+			core, logged := observer.New(zap.WarnLevel)
+			b.o.Markers.Log = zap.New(core)
+			b.o.Crashed = c.crashed
+			b.takeOver()
+			ending := losswire.Producer{ID: producerID, Epoch: 5, Ending: losswire.Partitions{"t": {0}}, Restored: c.restored}
+			b.answer = answers(result[losswire.Producer]{Found: []losswire.Producer{ending}}, nil)
+			b.step(t, "[]", true)
+			b.step(t, "[]", true)
+			if logged.Len() != c.want {
+				t.Errorf("%d warnings, want %d", logged.Len(), c.want)
+			}
+		})
+	}
 }

@@ -36,6 +36,9 @@ type Producer struct {
 	// Unsure means that a batch of Epoch outside Ongoing and Ending may be part of the transaction that
 	// the producer is running, because the coordinator may have lost that record.
 	Unsure bool `json:",omitempty"`
+	// Restored means that Ongoing or Ending may be a transaction from the coordinator's log, which can commit
+	// and shares its epoch with the producer's later ones.
+	Restored bool `json:",omitempty"`
 	// Verified is nil, unless Epoch is the first that the coordinator has issued since it loaded the
 	// producer. It then has every partition that the coordinator has opened to that epoch.
 	Verified Partitions
@@ -63,6 +66,9 @@ type Marker struct {
 type Takeover struct {
 	Partition int32
 	EndOffset int64
+	// Any lost record had a leader epoch from LastEpoch, which is the last that has survived, up to but
+	// excluding LeaderEpoch, which is the new leader's. A report with MembersOnly has neither.
+	LastEpoch, LeaderEpoch record.LeaderEpoch `json:",omitempty"`
 	// BeforeMs is no later than the takeover, on the clock of the group coordinator.
 	BeforeMs int64
 	// MembersOnly spares the offsets that no member has committed. An operator may have set them since the loss.
