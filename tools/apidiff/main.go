@@ -67,6 +67,7 @@ var forUsers = []string{
 	// A program that hosts the coordinators needs these, or new work goes wrong after its logs lose records.
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).CheckOffsets: added",
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).StaleOffsets: added",
+	"broker/coordinator/group.Environment.LostEpochEnd: added",
 	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).CheckProducers: added",
 	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).MarkersLocated: added",
 	"internal/broker/sharestate.Request.LostFrom: added",

@@ -50,7 +50,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 			if expiresAtMs != neverExpires {
 				leaderEpoch, topicID = noLeaderEpoch, [16]byte{} // the record version with an expiry lacks both
 			}
-			o.effects.Records = append(o.effects.Records, &offsetRecord{
+			r := &offsetRecord{
 				group:     req.Group,
 				topic:     t.Topic,
 				partition: p.Partition,
@@ -60,7 +60,9 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 					committedAtMs: nowMs,
 					offsetDetails: m.offsets.share(offsetDetails{metadata: metadata, expiresAtMs: expiresAtMs, topicID: topicID}),
 				},
-			})
+			}
+			o.lowerIfLost(r, req.MemberID != "")
+			o.effects.Records = append(o.effects.Records, r)
 		}
 		resp.Topics[i] = kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: partitions}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/contract/losswire"
+	"sluice/protocol/record"
 )
 
 // skipped are the records that a group would skip, or has skipped, because of a stale offset. The zero
@@ -92,13 +93,42 @@ func (c *committedOffset) isMarked() bool {
 // isLoweredFrom reports whether a commit repeats the one that c has replaced. librdkafka sends that when it
 // closes before it has delivered a new record. c may be nil.
 func (c *committedOffset) isLoweredFrom(offset int64, leaderEpoch int32) bool {
-	return c != nil && c.lost != nil && *c.lost == lostPosition{offset, leaderEpoch}
+	return c != nil && c.lost != nil && c.lost.offset == offset && c.lost.leaderEpoch == leaderEpoch
 }
 
 // lostPosition is an offset after a lost record, with that record's leader epoch.
 type lostPosition struct {
 	offset      int64
 	leaderEpoch int32
+	late        bool // it was committed after the takeover
+}
+
+// lowerIfLost lowers a member's commit that is beyond the end of its own leader epoch, and so names a lost
+// record. librdkafka keeps such a position until it delivers a new record, and can commit it at any time.
+//
+// A client that always sends the same epoch looks alike after a kill. But a lost position never moves, so
+// that client loses one commit: its next one shows that it is reading new records. An operator's tool
+// may send any epoch, so a commit that is no member's is only reported.
+func (o *op) lowerIfLost(r *offsetRecord, byMember bool) {
+	c := r.offset
+	if o.env.LostEpochEnd == nil || c.leaderEpoch < 0 {
+		return
+	}
+	endOffset, found := o.env.LostEpochEnd(c.topicID, r.partition, record.LeaderEpoch(c.leaderEpoch))
+	if !found || c.offset <= endOffset {
+		return
+	}
+	previous := o.offsets.get(r.group, r.topic, r.partition)
+	if previous != nil && (previous.offset > endOffset || previous.lost != nil && previous.lost.late) {
+		return
+	}
+	if byMember {
+		r.offset = c.corrected(o.nowMs, endOffset)
+		r.offset.lost.late = true
+	}
+	o.effects.Outside = append(o.effects.Outside, losswire.StaleOffset{
+		Group: r.group, Topic: r.topic, Partition: r.partition, Offset: c.offset, EndOffset: endOffset, Lowered: byMember,
+	})
 }
 
 // position returns the first offset that the group is not known to have read.
@@ -123,7 +153,7 @@ func (c *committedOffset) corrected(nowMs, endOffset int64) *committedOffset {
 	details.skipped = skipped{} // keepSkipped passes on an earlier mark that still holds
 	// Without an epoch, the same offset can follow the new records.
 	if c.leaderEpoch != noLeaderEpoch {
-		details.lost = &lostPosition{c.offset, c.leaderEpoch}
+		details.lost = &lostPosition{offset: c.offset, leaderEpoch: c.leaderEpoch}
 	}
 	return &next
 }

@@ -8,6 +8,8 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/contract/losswire"
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
 )
 
 // takeOver reports that partition 0 of topic a has ended at offset 10 when its leader took over, at a time.
@@ -189,4 +191,41 @@ func TestCheckOffsets_WaitsForATransactionsOffset(t *testing.T) {
 	h.wantErr(pending(topicA, 1, 20), nil)
 	h.wantErr(pending(topicA, 0, 10), nil)
 	h.wantErr(pending(topicA, 0, 20), kerr.UnstableOffsetCommit)
+}
+
+// Leader epoch 4 has ended at offset 10, with a crash.
+func TestCommit_LowersAPositionBeyondItsEpoch(t *testing.T) {
+	type step struct {
+		offset int64
+		epoch  int32
+		want   int64
+	}
+	for name, steps := range map[string][]step{
+		"the first commit of the group":  {{20, 4, 10}},
+		"until it has read a new record": {{5, 4, 5}, {20, 4, 10}, {20, 4, 10}, {11, 5, 11}},
+		"the end of the epoch":           {{10, 4, 10}, {20, 4, 10}},
+		"a client with a constant epoch": {{11, 4, 10}, {12, 4, 12}, {13, 4, 13}},
+		"another epoch":                  {{20, 5, 20}},
+		"no epoch":                       {{20, noLeaderEpoch, 20}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			h.m.env.LostEpochEnd = func(_ uuid.UUID, _ int32, epoch record.LeaderEpoch) (int64, bool) { return 10, epoch < 5 }
+			members, generation := h.stable(who{client: "a"})
+			for _, s := range steps {
+				h.mustCommit(commit{w: members[0], generation: generation, offset: s.offset, epoch: s.epoch})
+				h.wantPosition(s.want, s.want, 0)
+			}
+		})
+	}
+	t.Run("an operator", func(t *testing.T) {
+		h := newHarness(t)
+		h.m.env.LostEpochEnd = func(uuid.UUID, int32, record.LeaderEpoch) (int64, bool) { return 10, true }
+		h.mustCommit(commit{generation: -1, offset: 20, epoch: 4})
+		h.mustCommit(commit{generation: -1, offset: 21, epoch: 4})
+		h.wantPosition(21, 21, 0)
+		if want := (losswire.StaleOffset{Group: "g", Topic: topicA, Offset: 20, EndOffset: 10}); len(h.outside) != 1 || h.outside[0] != want {
+			t.Errorf("reported %+v", h.outside)
+		}
+	})
 }

@@ -31,7 +31,7 @@ type offsetDetails struct {
 	expiresAtMs int64    // neverExpires, unless OffsetCommit v2 to v4 set a retention time
 	topicID     [16]byte // at the time of the commit; zero in old record versions
 	skipped     skipped  // set by CheckOffsets, and passed on by keepSkipped
-	// lost is the commit that CheckOffsets has lowered to this one, or nil. It is not stored.
+	// lost is the commit that CheckOffsets or lowerIfLost has lowered to this one, or nil. It is not stored.
 	lost *lostPosition
 }
 

@@ -57,7 +57,7 @@ func TestAfterLoss_AnOldOffsetThatIsCommittedLateIsLowered(t *testing.T) {
 		member := c.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
 		c.Must(member.PollFetches(c.Context()).Err())
 		c.Pass(10 * time.Minute)
-		c.Must(member.CommitRecords(c.Context(), &kgo.Record{Topic: "t", Offset: 2}))
+		c.Must(member.CommitRecords(c.Context(), &kgo.Record{Topic: "t", Offset: 2, LeaderEpoch: -1}))
 		member.Close()
 		var preset kadm.Offsets // as for a migration that is about to write these records
 		preset.AddOffset("t", 0, 3, 0)
@@ -69,6 +69,43 @@ func TestAfterLoss_AnOldOffsetThatIsCommittedLateIsLowered(t *testing.T) {
 		c.Equal(c.offsetOf("by hand"), "3")
 		c.Equal(c.skipping(), "[]")
 	})
+}
+
+// librdkafka commits the position of its last delivered record, although it has noticed the loss.
+func TestAfterLoss_AnOldPositionIsLoweredWheneverItIsCommitted(t *testing.T) {
+	t.Parallel()
+	const leader, coordinator = 1, 2
+	for name, then := range map[string]func(c lossy){
+		"after the next record": func(lossy) {},
+		"after the next leader": func(c lossy) {
+			c.StopNode(leader)
+			c.StartNodes(leader)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)}
+				c.StartNodes()
+				c.CreateAssigned("t", [][]int32{{leader}})
+				c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
+				c.sendEach("t", "a", "b", "c")
+				member := c.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+				read := member.PollFetches(c.Context()).Records()
+				c.Crash(leader)
+				c.LoseBatches("t-0", 2)
+				c.StartNodes(leader)
+				c.Pass(10 * time.Minute)
+				then(c)
+				c.sendEach("t", "d", "e", "f")
+				c.Pass(time.Second)
+				c.Must(member.CommitRecords(c.Context(), read...))
+				member.Close()
+				c.Logged("lowering its offset", "group", "g")
+				c.readAs("g", "d e f", kgo.MaxVersions(kversion.V2_0_0()))
+				c.Equal(c.offsetOf("g"), "4")
+			})
+		})
+	}
 }
 
 func TestAfterLoss_TheTestControlsRewindNoGroup(t *testing.T) {

@@ -9,6 +9,7 @@
 //	a share state           the group's epoch              group.shareGroup.catchUpEpoch
 //	a share group           its partitions' states         share.sharePartition.readState
 //	a committed offset      an offset of the topic         Offsets, group.Machine.CheckOffsets
+//	a member's position     an offset and a leader epoch   LostEpochs, group.op.lowerIfLost
 //	an open transaction     the coordinator's transaction  Transactions, judge
 //	a complete transaction  its markers in the partitions  entry.findEnd
 //	a producer's batches    an epoch of the coordinator    txn.Machine.CheckProducers, entry.isReissued

@@ -18,6 +18,7 @@ import (
 	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
@@ -33,7 +34,8 @@ type OffsetOptions struct {
 	// NowMs is the clock of this broker's commits, which a test control can advance.
 	NowMs func() int64
 	FS    vfs.FS
-	File  string // in which the broker remembers its takeovers
+	File  string      // in which the broker remembers its takeovers
+	Known *LostEpochs // Apply removes the deleted topics from it
 	// Crashed means that the broker has started after an unclean shutdown.
 	Crashed bool
 }
@@ -74,10 +76,11 @@ type takeover struct {
 	// Step sets it under Offsets.mu.
 	endOffset int64
 
-	// Only Step uses these three.
-	atMs       int64         // at, on OffsetOptions.NowMs; constant once endOffset is set
-	at         time.Duration // no later than the first record of the term
-	reportedAt time.Duration // set when it leaves Offsets.due
+	// Only Step uses these four.
+	lastEpoch  record.LeaderEpoch // see losswire.Takeover; constant once endOffset is set
+	atMs       int64              // at, on OffsetOptions.NowMs; constant once endOffset is set
+	at         time.Duration      // no later than the first record of the term
+	reportedAt time.Duration      // set when it leaves Offsets.due
 }
 
 // ageMs rounds up, so that a time which is derived from it is no later than the takeover.
@@ -108,6 +111,9 @@ func (s *Offsets) Apply(d *metadata.Delta) {
 	}
 	if len(d.TopicsDeleted) > 0 {
 		s.quiet.removeDeleted(d.Next)
+	}
+	for _, t := range d.TopicsDeleted {
+		s.o.Known.forget(t.ID)
 	}
 }
 
@@ -197,8 +203,9 @@ func (s *Offsets) readEnds(image *metadata.Image) (ready, ended []*takeover) {
 			continue
 		}
 		now := s.o.Clock.Elapsed()
-		switch _, start, err := t.open(image, s.o.Replicas); {
+		switch replica, start, err := t.open(image, s.o.Replicas); {
 		case err == nil:
+			t.lastEpoch = t.epochBefore(replica)
 			s.mu.Lock()
 			t.endOffset = start
 			s.mu.Unlock()
@@ -270,10 +277,12 @@ func (s *Offsets) report(ctx context.Context, c coordinator, due []*takeover) er
 			position[t.topicID] = i
 			topics = append(topics, losswire.TopicTakeovers{Name: t.Topic, ID: t.topicID})
 		}
-		topics[i].Takeovers = append(topics[i].Takeovers, losswire.Takeover{
-			Partition: t.Partition, EndOffset: t.endOffset, BeforeMs: theirNowMs - t.ageMs(now),
-			MembersOnly: t.repeated,
-		})
+		reported := losswire.Takeover{Partition: t.Partition, EndOffset: t.endOffset, BeforeMs: theirNowMs - t.ageMs(now), MembersOnly: t.repeated}
+		if !t.repeated {
+			reported.LastEpoch = t.lastEpoch
+			reported.LeaderEpoch = t.leaderEpoch
+		}
+		topics[i].Takeovers = append(topics[i].Takeovers, reported)
 	}
 	_, err = ask[[]losswire.TopicTakeovers, int64](ctx, c, noderpc.CheckOffsets, topics)
 	return err

@@ -33,6 +33,7 @@ type storedTakeover struct {
 	TopicID     uuid.UUID          `json:"topic_id"`
 	Partition   int32              `json:"partition"`
 	LeaderEpoch record.LeaderEpoch `json:"leader_epoch"`
+	LastEpoch   record.LeaderEpoch `json:"last_epoch"`
 	EndOffset   int64              `json:"end_offset"`
 	AtMs        int64              `json:"at_ms"`
 }
@@ -52,7 +53,9 @@ func (s *Offsets) load() {
 			continue
 		}
 		at := now - time.Duration(nowMs-t.AtMs)*time.Millisecond
-		s.addLocked(&takeover{term: term{topicpartition.Of(t.Topic, t.Partition), t.TopicID, t.LeaderEpoch}, at: at, atMs: t.AtMs, endOffset: t.EndOffset})
+		s.addLocked(&takeover{
+			term: term{topicpartition.Of(t.Topic, t.Partition), t.TopicID, t.LeaderEpoch}, at: at, atMs: t.AtMs, lastEpoch: t.LastEpoch, endOffset: t.EndOffset,
+		})
 	}
 }
 
@@ -61,7 +64,7 @@ func (s *Offsets) save(all []*takeover) error {
 	var stored []storedTakeover
 	for _, t := range all {
 		if !t.repeated {
-			stored = append(stored, storedTakeover{t.Topic, t.topicID, t.Partition, t.leaderEpoch, t.endOffset, t.atMs})
+			stored = append(stored, storedTakeover{t.Topic, t.topicID, t.Partition, t.leaderEpoch, t.lastEpoch, t.endOffset, t.atMs})
 		}
 	}
 	if len(stored) == 0 {

@@ -24,6 +24,7 @@ import (
 type Server struct {
 	Groups       backend.Groups
 	Transactions backend.Transactions
+	Known        *LostEpochs // gets the takeovers that the leaders report
 	// AwaitMetadata returns once the coordinators have applied the metadata up to an offset.
 	AwaitMetadata func(context.Context, int64) error
 	Log           *zap.Logger
@@ -51,18 +52,24 @@ func (s Server) checkProducers(m *txn.Machine, _ int64, highest highestEpochs) (
 
 // checkOffsets returns the coordinator's time. A leader first asks without takeovers, to learn it.
 func (s Server) checkOffsets(m *group.Machine, nowMs int64, topics []losswire.TopicTakeovers) ([]int64, machine.Effects, error) {
+	s.Known.note(topics)
 	found, effects, err := m.CheckOffsets(nowMs, topics)
 	for _, o := range found {
-		log := s.Log.With(zap.String("group", o.Group), zap.String("topic", o.Topic), zap.Int32("partition", o.Partition),
-			zap.Int64("committed_offset", o.Offset), zap.Int64("lost_from_offset", o.EndOffset))
-		if o.Lowered {
-			log.Warn("the log has lost records that the group has read; lowering its offset, so that it gets those that replace them")
-			continue
-		}
-		log.Warn("a group's offset is beyond the records that have survived, so the group skips new ones; stop its consumers, and reset it",
-			zap.String("command", StaleOffset(o).Repair()))
+		LogStale(s.Log, o)
 	}
 	return []int64{nowMs}, effects, err
+}
+
+// LogStale tells the operator of an offset that a coordinator has lowered or marked.
+func LogStale(log *zap.Logger, o losswire.StaleOffset) {
+	log = log.With(zap.String("group", o.Group), zap.String("topic", o.Topic), zap.Int32("partition", o.Partition),
+		zap.Int64("committed_offset", o.Offset), zap.Int64("lost_from_offset", o.EndOffset))
+	if o.Lowered {
+		log.Warn("the log has lost records that the group has read; lowering its offset, so that it gets those that replace them")
+		return
+	}
+	log.Warn("a group's offset is beyond the records that have survived, so the group skips new ones; stop its consumers, and reset it",
+		zap.String("command", StaleOffset(o).Repair()))
 }
 
 // StaleOffset returns an offset as a broker reports it.

@@ -72,6 +72,15 @@ func (t term) open(image *metadata.Image, replicas backend.Replicas) (backend.Re
 	return replica, start, err
 }
 
+// epochBefore returns the last leader epoch of the log that the term has begun with, or 0 if that is unknown.
+func (t term) epochBefore(replica backend.Replica) record.LeaderEpoch {
+	end, err := replica.EndOffsetForEpoch(t.leaderEpoch, t.leaderEpoch-1)
+	if err != nil || end.EndOffset <= replica.LogStartOffset() { // an empty log returns the epoch of the question
+		return 0
+	}
+	return end.LeaderEpoch
+}
+
 // EpochStart returns where the log ended when its leader took over, or the log start offset if that is higher.
 func EpochStart(replica backend.Replica, leaderEpoch record.LeaderEpoch) (int64, error) {
 	end, err := replica.EndOffsetForEpoch(leaderEpoch, leaderEpoch-1)

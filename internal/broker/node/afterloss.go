@@ -18,13 +18,14 @@ import (
 )
 
 func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
+	crashed := slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() })
 	n.producerChecks = afterloss.NewTransactions(afterloss.TransactionOptions{
-		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp,
+		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp, Crashed: crashed,
 	})
 	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
 		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
 		NowMs: n.expiryClock().NowMs, FS: n.fs, File: path.Join(n.dirs[0].Path(), afterloss.TakeoversFile),
-		Crashed: slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() }),
+		Known: &n.lostEpochs, Crashed: crashed,
 	})
 }
 

@@ -59,6 +59,7 @@ type role struct {
 	waiting        *delayed.Purgatory
 	producerChecks *afterloss.Transactions
 	offsetChecks   *afterloss.Offsets
+	lostEpochs     afterloss.LostEpochs
 	telemetry      *telemetry.Service
 	forwarder      *telemetry.Forwarder // nil without a collector
 }
@@ -177,6 +178,7 @@ func (n *Node) newScrubber() *replica.Scrubber {
 func (n *Node) openCoordinators() {
 	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Dev: n.options.Dev}
 	forGroups := node
+	forGroups.LostEpochEnd = n.lostEpochs.End
 	forGroups.Clock = sessionClock{n.clock, node.Clock}
 	n.groups = coordhost.NewGroups(forGroups, n.rebalanced)
 	n.producerIDs = &txnflow.ProducerIDs{NodeID: n.nodeID(), Image: node.Image, Channel: n.channel, Log: n.log, Unused: n.options.Test.NextProducerID}
@@ -262,7 +264,7 @@ func (n *Node) serveClients() error {
 	deps.AppendedAt = n.appendedAt
 	deps.Calls[noderpc.Unread] = n.inspected.UnreadHandler()
 	deps.Calls[noderpc.Heartbeat] = heartbeat.Handler(n.groups)
-	maps.Copy(deps.Calls, afterloss.Server{Groups: n.groups, Transactions: n.transactions, AwaitMetadata: n.AwaitMetadata, Log: n.log}.Calls())
+	maps.Copy(deps.Calls, afterloss.Server{Groups: n.groups, Transactions: n.transactions, Known: &n.lostEpochs, AwaitMetadata: n.AwaitMetadata, Log: n.log}.Calls())
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

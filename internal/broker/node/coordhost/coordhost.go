@@ -14,6 +14,8 @@ import (
 
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node/liveconfig"
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -26,4 +28,6 @@ type Node struct {
 	Clock    clock.Clock
 	Log      *zap.Logger
 	Dev      bool // the node runs the dev profile
+	// LostEpochEnd is that of group.Environment, and may be nil.
+	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (endOffset int64, found bool)
 }

@@ -52,6 +52,7 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 	env := group.Environment{
 		Topics:           g.topics.Load,
 		RejoinLostGroups: n.Dev,
+		LostEpochEnd:     n.LostEpochEnd,
 		Streams: func(id string) group.StreamsConfig {
 			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
 			return group.StreamsConfig(n.Settings.Broker().StreamsGroup(overrides))

@@ -8,6 +8,8 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/base/assert"
+	"sluice/internal/broker/afterloss"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
 )
 
@@ -22,6 +24,8 @@ func (g *Groups) outside(partition int32, _ record.LeaderEpoch, request any) {
 	switch r := request.(type) {
 	case group.Rebalance:
 		g.reportRebalance(r)
+	case losswire.StaleOffset:
+		afterloss.LogStale(g.log, r)
 	case *group.RegexJob:
 		g.regexJobs.Go(func() { g.resolveRegexes(partition, r) })
 	default:
