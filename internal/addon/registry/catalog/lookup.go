@@ -5,6 +5,7 @@ package catalog
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"sluice/internal/addon/registry/schema"
 )
@@ -85,9 +86,17 @@ func (c *Catalog) match(parse Parser, versions []*Version, n *candidate, k contr
 	return nil, nil
 }
 
-// LookUpAmong returns which of a subject's versions, given in ascending order, holds a schema. An invalid
-// schema is reported before a subject without versions.
+// LookUpAmong returns which of a subject's versions, given in ascending order, holds a schema. As in
+// Confluent's server, an invalid schema is an error even under a subject without versions, but an
+// empty one is only not found.
 func (c *Catalog) LookUpAmong(parse Parser, subject string, p Proposal, versions []*Version) (*Version, error) {
+	notFound := schemaNotFound()
+	if len(versions) == 0 {
+		notFound = subjectNotFound(subject)
+	}
+	if strings.TrimSpace(p.Text) == "" {
+		return nil, notFound
+	}
 	p, err := c.withTags(parse, subject, p)
 	if err != nil {
 		return nil, err
@@ -96,15 +105,12 @@ func (c *Catalog) LookUpAmong(parse Parser, subject string, p Proposal, versions
 	if err != nil {
 		return matchUnparsed(versions, p, err)
 	}
-	if len(versions) == 0 {
-		return nil, subjectNotFound(subject)
-	}
 	v, err := c.match(parse, versions, n, n.given)
 	if inherited := c.inherit(subject, n.given); v == nil && err == nil && inherited != (contract{}) {
 		v, err = c.match(parse, versions, n, inherited)
 	}
 	if v == nil && err == nil {
-		err = schemaNotFound()
+		err = notFound
 	}
 	return v, err
 }
