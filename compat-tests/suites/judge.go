@@ -49,7 +49,7 @@ func judge(ours, kafka *result, entries []waiting.Entry) verdict {
 		}
 	}
 	for i, e := range entries {
-		if e.Suite == ours.suite && !needed[i] {
+		if e.Suite == ours.suite && !needed[i] && e.For != waiting.Races {
 			v.stale = append(v.stale, e)
 		}
 	}

@@ -17,21 +17,23 @@ import (
 func TestJudge(t *testing.T) {
 	kafka := &result{suite: "s", tests: map[string]string{
 		"both": passed, "regressed": passed, "gone": passed, "left out here": passed, "acl/one": passed, "acl/two": passed,
-		"fails there": failed, "fails in both": failed, "sometimes": flaky, "left out": skipped, "once": passed,
+		"fails there": failed, "fails in both": failed, "sometimes": flaky, "left out": skipped, "once": passed, "won": passed, "lost": passed,
 	}}
 	ours := &result{suite: "s", tests: map[string]string{
 		"both": passed, "regressed": failed, "left out here": skipped, "acl/one": failed, "acl/two": passed,
-		"fails there": passed, "fails in both": failed, "sometimes": failed, "left out": skipped, "new": failed, "once": flaky,
+		"fails there": passed, "fails in both": failed, "sometimes": failed, "left out": skipped, "new": failed, "once": flaky, "won": passed, "lost": failed,
 	}}
 	v := judge(ours, kafka, []waiting.Entry{
 		{For: "CreateACLs", Suite: "s", Tests: "acl/*"}, {For: "CreateACLs", Suite: "other", Tests: "regressed"}, {For: "CreateACLs", Suite: "s", Tests: "both"},
+		{For: waiting.Races, Suite: "s", Tests: "won"}, {For: waiting.Races, Suite: "s", Tests: "lost"},
 	})
 	for what, pair := range map[string][2][]string{
-		"agree":    {v.agree, {"acl/two", "both"}},
+		"agree":    {v.agree, {"acl/two", "both", "won"}},
 		"broken":   {v.broken, {"gone", "left out here", "regressed", "sometimes"}},
 		"unsteady": {v.unsteady, {"once"}},
 		"better":   {v.better, {"fails there"}},
 		"open":     {v.open, {"fails in both", "left out"}},
+		"races":    {v.waits[waiting.Races], {"lost"}},
 		"wait":     {v.waits["CreateACLs"], {"acl/one"}},
 	} {
 		if !slices.Equal(pair[0], pair[1]) {

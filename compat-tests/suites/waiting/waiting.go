@@ -25,9 +25,14 @@ var ofKafka = []string{"kafka-requests", "kafka-clients", "kafka-tools", "kafka-
 // Decided marks a test that fails because Sluice differs from Kafka by design.
 const Decided = "decided"
 
+// Races marks a test that loses a race with its own client more often against Sluice, because Sluice
+// answers sooner. Unlike the other tests of the list, it may also pass.
+const Races = "races"
+
 // Beyond are the things that tests wait for and that no API's absence shows.
 var Beyond = map[string]string{
 	Decided:     "deliberate difference",
+	Races:       "races with its own client",
 	"observers": "depends on Kafka's internals",
 }
 
