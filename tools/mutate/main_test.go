@@ -161,6 +161,7 @@ func TestRun_ChangedAddOn(t *testing.T) {
 
 	write(t, "internal/addon/a/p/p.go", unused)
 	write(t, "internal/addon/a/q/q.go", strings.Replace(unused, "package p", "package q", 1))
+	write(t, "cmd/sluice/main_test.go", "package main\n")
 	write(t, "internal/addon/a/atest/atest.go", strings.Replace(unused, "package p", "package atest", 1))
 	write(t, "internal/addon/a/tests/a_test.go", `package tests
 
@@ -197,11 +198,20 @@ func TestBoth(t *testing.T) {
 	expect(t, "-since HEAD -outer -skip Both", 1, "internal/addon/a/q: "+survives)
 }
 
+func TestWithoutPassed(t *testing.T) {
+	const failed = "=== NAME  TestAll/bad\n    a_test.go:9: wrong\n--- FAIL: TestAll (0.00s)\n"
+	const output = "=== RUN   TestAll/good\n    a_test.go:5: noise\n" + failed +
+		"    --- PASS: TestAll/good (0.00s)\n    --- SKIP: TestAll/other (0.00s)\n    --- FAIL: TestAll/bad (0.00s)\nFAIL\n"
+	if got, want := withoutPassed(output), failed+"    --- FAIL: TestAll/bad (0.00s)\nFAIL\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
 func TestOuterTestsOf(t *testing.T) {
 	for dir, want := range map[string]string{
-		"internal/addon/queue":          "internal/addon/queue/tests",
-		"internal/addon/bucket/tier":    "internal/addon/bucket/tests",
-		"internal/client/logread":       "internal/client/tests",
+		"internal/addon/queue":          "internal/addon/queue/tests cmd/sluice",
+		"internal/addon/bucket/tier":    "internal/addon/bucket/tests cmd/sluice",
+		"internal/client/logread":       "internal/client/tests cmd/sluice",
 		"internal/broker/share":         "broker/internal/tests broker",
 		"cmd/sluice/internal/cli/topic": "cmd/sluice",
 		"cmd/sluice":                    "",

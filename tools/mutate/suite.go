@@ -97,6 +97,34 @@ func (s *suite) list(ctx context.Context, o options) ([]string, error) {
 
 var subtestStart = regexp.MustCompile(`(?m)^=== RUN +([^/\s]+/[^/\s]+)`)
 
+var (
+	// testLine matches a line of verbose output that names the test which the next lines belong to.
+	testLine   = regexp.MustCompile(`^\s*(?:=== \w+ +|--- \w+: )(\S+)`)
+	passedLine = regexp.MustCompile(`--- (?:PASS|SKIP): (\S+)`)
+)
+
+// withoutPassed shortens verbose output to that of the subtests which have failed or crashed.
+func withoutPassed(output string) string {
+	passed := map[string]bool{}
+	for _, match := range passedLine.FindAllStringSubmatch(output, -1) {
+		passed[match[1]] = true
+	}
+	var kept strings.Builder
+	var current string
+	for line := range strings.Lines(output) {
+		if match := testLine.FindStringSubmatch(line); match != nil {
+			current = match[1]
+		}
+		if strings.HasPrefix(line, "panic: ") {
+			current = "" // a crash can follow the lines of any test
+		}
+		if !passed[current] {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
+
 // measure runs one test without a mutant.
 func (s *suite) measure(ctx context.Context, name string) (test, error) {
 	log := fmt.Sprintf("%s.reached-%x", s.binary, sha256.Sum256([]byte(name)))
@@ -109,7 +137,7 @@ func (s *suite) measure(ctx context.Context, name string) (test, error) {
 	text, err := cmd.CombinedOutput()
 	// A test that fails anyway would kill every mutant.
 	if err != nil {
-		return test{}, fmt.Errorf("%s fails without a mutant: %w\n%s", name, err, text)
+		return test{}, fmt.Errorf("%s fails without a mutant: %w\n%s", name, err, withoutPassed(string(text)))
 	}
 	t := test{name: name, elapsed: time.Since(start), reaches: map[int]bool{}}
 	t.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
