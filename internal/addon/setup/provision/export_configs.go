@@ -18,6 +18,8 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/setup"
 	"sluice/internal/client"
+	"sluice/internal/client/reassign"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 	"sluice/internal/contract/queuewire"
@@ -86,6 +88,7 @@ func (e *export) topics(ctx context.Context) error {
 	specs := e.queueSpecs(queues)
 	exported := slices.DeleteFunc(topics.Names(), func(name string) bool { return owntopic.Is(name) || strings.HasPrefix(name, "__") })
 	ahead := client.ReadAhead(e.Kafka, exported)
+	moves := reassign.TryList(ctx, e.Kafka) // or a file that is written during a drain would add replicas
 	for _, t := range topics.Sorted() {
 		if owntopic.Is(t.Topic) {
 			continue
@@ -98,7 +101,11 @@ func (e *export) topics(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		layout := setup.Layout{Partitions: int32(len(t.Partitions)), Replicas: int16(t.Partitions.NumReplicas())}
+		layout := setup.Layout{Partitions: int32(len(t.Partitions))}
+		for _, p := range t.Partitions {
+			factor := isr.Factor(p.Replicas, moves[t.Topic][p.Partition].AddingReplicas)
+			layout.Replicas = max(layout.Replicas, int16(factor))
+		}
 		same := specs[t.Topic]
 		if same != nil && same.Topic == "" && configs[queuewire.Owner] == t.Topic && same.AdoptTopicConfigs(configs) {
 			same.Partitions = layout.Partitions
