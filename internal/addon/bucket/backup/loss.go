@@ -10,7 +10,7 @@ import (
 type Loss struct {
 	Kind      LossKind `json:"kind"`
 	Topic     string   `json:"topic,omitempty" doc:"Only for the kinds partition and until-restored."`
-	Partition int32    `json:"partition,omitempty" doc:"Only for the kind partition."`
+	Partition int32    `json:"partition" doc:"It is 0 unless the kind is partition."`
 	Damage    bool     `json:"damage,omitempty" doc:"The loss needs acceptLoss."`
 	Text      string   `json:"text" doc:"For the kind partition, it leaves out the partition's name."`
 }

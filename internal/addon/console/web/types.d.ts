@@ -448,7 +448,7 @@ export type ListPage = {
 export type Loss = {
   damage?: boolean
   kind: string
-  partition?: number
+  partition: number
   text: string
   topic?: string
 }
