@@ -23,7 +23,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: apidiff OLD_DIRECTORY NEW_DIRECTORY")
 		os.Exit(2)
 	}
-	changes, err := unlistedChanges(os.Args[1], os.Args[2], forUsers)
+	changes, err := unlistedChanges(os.Args[1], os.Args[2], additions)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "apidiff:", err)
 		os.Exit(2)
@@ -43,37 +43,36 @@ const (
 	hiddenPrefix = "hidden·"
 )
 
-// forUsers lists the additions since the last release, each as this command prints it and with the
-// reason why users need it. Every exported name must keep working in all later releases.
-var forUsers = []string{
-	// A program that keeps a producer table needs it, or the producers of a backfill expire at once.
+// additions lists the exported names since the last release, each as this command prints it and after
+// the reason why it cannot be internal. Every one must keep working in all later releases. Users need none
+// of them: each joins two of the broker's own packages that an earlier release has exported.
+var additions = []string{
+	// The log tells its producer table when it has appended a batch.
 	"storage/producer.(*module.storage/producer.Table).Advance: added",
-	// A program that serves a log to consumers needs these, or it must read each slice to find the
-	// batches on which some of them fail.
+	// The fetch handler asks the log where it may have runs of empty batches, and the log its segments.
 	"storage/partlog.(*module.storage/partlog.Slice).MayHaveEmptyRuns: added",
 	"storage/partlog.(*module.storage/partlog.Slice).NoteNoEmptyRuns: added",
 	"storage/partlog.Slice.StartsInBatch: added",
 	"storage/segment.(*module.storage/segment.Segment).MayHaveEmptyRuns: added",
 	"storage/segment.(*module.storage/segment.Segment).NoteNoEmptyRuns: added",
-	// A program that brings back a tiered log's deleted records needs it, or it also brings back replaced ones.
+	// The bucket reads the leader epochs of a log's deleted records.
 	"storage/partlog.(*module.storage/partlog.Log).EpochHistory: added",
-	// A program that compacts a log needs it, or a crash leaves that program's temporary file for good.
+	// The cleaner gets the name of its temporary file from the log, whose next start removes it.
 	"storage/partlog.(*module.storage/partlog.Cleaning).TemporaryFile: added",
-	// Fields of the JSON in sluice.queue.failures, which tell monitoring that workers lose their connections or cannot join.
-	"internal/contract/queuewire.Failures.Disconnection: added",
-	"internal/contract/queuewire.Failures.NameTaken: added",
-	// A program that hosts the coordinators needs it, or a live worker loses its jobs with an idle connection.
+	// A partition's leader asks the coordinators about workers, offsets and producers.
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).ShareMemberAliveForMs: added",
-	// A program that hosts the coordinators needs these, or new work goes wrong after its logs lose records.
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).CheckOffsets: added",
 	"broker/coordinator/group.(*module.broker/coordinator/group.Machine).StaleOffsets: added",
 	"broker/coordinator/group.Environment.LostEpochEnd: added",
 	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).CheckProducers: added",
 	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).MarkersLocated: added",
-	"internal/broker/sharestate.Request.LostFrom: added",
-	// A stored field, which a program that reads __share_group_state needs. The request embeds it.
+	// A new field of the records in __share_group_state.
 	"protocol/logrecord.ShareState.LogEpoch: added",
+	// Fields of internal types that api.Deps reaches.
 	"internal/broker/sharestate.Request.LogEpoch: added",
+	"internal/broker/sharestate.Request.LostFrom: added",
+	"internal/contract/queuewire.Failures.Disconnection: added",
+	"internal/contract/queuewire.Failures.NameTaken: added",
 }
 
 // unlistedChanges returns the incompatible changes, and the compatible ones that are not listed.

@@ -62,8 +62,7 @@ func (a *Accountant) Track(s Share, t Tracker) {
 // Deprecated: Use the Limit of their pool.
 func (a *Accountant) ConnectionRoom() int64 { return a.Pool(Connections).Limit() }
 
-// TransientBytes returns what requests, jobs and caches hold, which the node gets back by itself. A
-// method would be part of the exported API.
+// TransientBytes returns what requests, jobs and caches hold, which the node gets back by itself.
 func TransientBytes(a *Accountant) int64 { return a.held[working].Load() + a.held[cached].Load() }
 
 // limit returns the bytes that a share may hold, of which it holds ownBytes now. It gives way to the other

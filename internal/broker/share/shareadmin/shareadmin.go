@@ -205,8 +205,7 @@ type Found struct {
 	HasState bool                   // of those, or of a change that has not finished
 }
 
-// Find returns a share group as it is now. A method would be part of the exported API, because
-// api.Deps reveals Offsets.
+// Find returns a share group as it is now.
 func Find(o *Offsets, id string) (found Found, err error) {
 	err = o.submit(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
 		found = Found{Exists: m.IsShareGroup(id), Topics: m.SharePartitions(id), HasState: m.HasShareState(id)}
