@@ -101,7 +101,9 @@ func newJobNodes(t testing.TB, broker string, layout sluicetest.Layout) (nodes [
 // await polls a condition. It fails at once if node 1 has ended, as when it runs out of memory.
 func (c *jobCluster) await(condition func(context.Context) error) {
 	c.Helper()
-	sluicetest.Eventually(c, 2*patience, func(ctx context.Context) error {
+	// Kafka's compaction takes time in proportion to the square of the size.
+	limit := time.Duration(float64(2*patience) * max(1, *scale**scale))
+	sluicetest.Eventually(c, limit, func(ctx context.Context) error {
 		if !c.nodes[0].Running() {
 			c.Fatal("node 1 has ended")
 		}
