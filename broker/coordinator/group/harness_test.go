@@ -211,7 +211,7 @@ func (h *harness) checkReplayLaw() {
 	}
 	for group, topics := range fresh.offsets.byGroup {
 		for topic, partitions := range topics {
-			for partition, c := range partitions {
+			for partition, c := range partitions.all() {
 				if c.byMember && !h.m.offsets.get(group, topic, partition).byMember {
 					h.t.Fatalf("after replay, an administrator's offset of %s for %s-%d counts as a member's", group, topic, partition)
 				}
@@ -242,7 +242,7 @@ func offsetsOf(m *Machine) map[string]string {
 	all := map[string]string{}
 	for group, topics := range m.offsets.byGroup {
 		for topic, partitions := range topics {
-			for partition, c := range partitions {
+			for partition, c := range partitions.all() {
 				own := *c
 				own.offsetDetails = nil // its address differs
 				own.byMember = false    // the log lacks the members of a classic group's first rebalance

@@ -46,12 +46,13 @@ func New(config func() *Config) *Machine { return NewWithEnvironment(config, Env
 
 // NewWithEnvironment is New for a machine that sees the cluster.
 func NewWithEnvironment(config func() *Config, env Environment) *Machine {
+	env = env.withDefaults()
 	return &Machine{
 		config:      config,
-		env:         env.withDefaults(),
+		env:         env,
 		groups:      map[string]group{},
 		shareGroups: map[string]*shareGroup{},
-		offsets:     newOffsetStore(),
+		offsets:     newOffsetStore(env.Topics),
 		retention:   timer{Value: (*op).expireOffsets},
 	}
 }

@@ -81,9 +81,8 @@ func (m *Machine) TopicsDeleted(nowMs int64, deleted []DeletedTopic) machine.Eff
 	of := func(d DeletedTopic, c *committedOffset) bool { return !differs(c.topicID, d.ID) }
 	for _, d := range deleted {
 		for _, group := range sortedKeys(m.offsets.groupsOf[d.Name]) {
-			partitions := m.offsets.byGroup[group][d.Name]
-			for _, partition := range slices.Sorted(maps.Keys(partitions)) {
-				if of(d, partitions[partition]) {
+			for partition, c := range m.offsets.byGroup[group][d.Name].all() {
+				if of(d, c) {
 					o.forgetOffset(group, d.Name, partition)
 				}
 			}
@@ -109,12 +108,12 @@ func (o *op) forgetOffset(group, topic string, partition int32) {
 func (o *op) forgetAllOffsets(group string) {
 	topics := o.offsets.byGroup[group]
 	for _, topic := range sortedKeys(topics) {
-		for _, partition := range slices.Sorted(maps.Keys(topics[topic])) {
+		for partition := range topics[topic].all() {
 			o.forgetOffset(group, topic, partition)
 		}
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(o.offsets.open[group]), comparePartitions) {
-		if topics[key.topic][key.partition] == nil {
+		if topics[key.topic].get(key.partition) == nil {
 			o.forgetOffset(group, key.topic, key.partition)
 		}
 	}

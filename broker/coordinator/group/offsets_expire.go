@@ -2,8 +2,6 @@ package group
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
 	"sluice/internal/contract/queuewire"
 )
@@ -36,8 +34,7 @@ func (o *op) expireOffsetsOf(id string, g group) (none bool) {
 			none = false
 			continue
 		}
-		for _, partition := range slices.Sorted(maps.Keys(topics[topic])) {
-			c := topics[topic][partition]
+		for partition, c := range topics[topic].all() {
 			expired := o.nowMs-since(c) >= o.cfg.OffsetsRetentionMs
 			if c.expiresAtMs != neverExpires {
 				expired = o.nowMs >= c.expiresAtMs

@@ -1,9 +1,6 @@
 package group
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -35,8 +32,9 @@ func (m *Machine) FetchOffsets(req *kmsg.OffsetFetchRequestGroup, requireStable 
 	if req.Topics == nil {
 		for _, topic := range sortedKeys(offsets) {
 			t := kmsg.OffsetFetchResponseGroupTopic{Topic: topic}
-			for _, partition := range slices.Sorted(maps.Keys(offsets[topic])) {
-				t.Partitions = append(t.Partitions, describe(topic, partition, offsets[topic][partition]))
+			t.Partitions = make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(offsets[topic].partitions))
+			for partition, c := range offsets[topic].all() {
+				t.Partitions = append(t.Partitions, describe(topic, partition, c))
 			}
 			resp.Topics = append(resp.Topics, t)
 		}
@@ -49,7 +47,7 @@ func (m *Machine) FetchOffsets(req *kmsg.OffsetFetchRequestGroup, requireStable 
 			Partitions: make([]kmsg.OffsetFetchResponseGroupTopicPartition, 0, len(asked.Partitions)),
 		}
 		for _, partition := range asked.Partitions {
-			c := offsets[asked.Topic][partition]
+			c := offsets[asked.Topic].get(partition)
 			if c != nil && differs(c.topicID, asked.TopicID) {
 				c = nil // committed for a topic of that name which was deleted
 			}

@@ -8,7 +8,7 @@ const noLeaderEpoch = -1
 // neverExpires marks an offset without an explicit expiry; offsets.retention.minutes applies.
 const neverExpires = -1
 
-// A committedOffset is what a group has committed for one partition. It does not change.
+// A committedOffset is what a group has committed for one partition.
 type committedOffset struct {
 	offset      int64 // the next one to be read
 	leaderEpoch int32 // of the last record that was read; noLeaderEpoch when not given
@@ -41,7 +41,7 @@ type partitionKey struct {
 }
 
 // byTopic are the offsets of one group.
-type byTopic map[string]map[int32]*committedOffset
+type byTopic map[string]*byPartition
 
 // An offsetStore holds committed offsets and pending transactional offsets.
 type offsetStore struct {
@@ -61,10 +61,13 @@ type offsetStore struct {
 	// open indexes pending by group and partition.
 
 	lastDetails *offsetDetails // the last result of share, or nil
+
+	topics func() *Topics // only sizes arrays
 }
 
-func newOffsetStore() offsetStore {
+func newOffsetStore(topics func() *Topics) offsetStore {
 	return offsetStore{
+		topics:   topics,
 		byGroup:  map[string]byTopic{},
 		groupsOf: map[string]map[string]struct{}{},
 		versions: map[string]uint64{},
@@ -82,12 +85,12 @@ func (s *offsetStore) share(d offsetDetails) *offsetDetails {
 	return s.lastDetails
 }
 
-// get returns a committed offset, nil when there is none.
+// get returns a committed offset, nil when there is none. It is valid until the store changes.
 func (s *offsetStore) get(group, topic string, partition int32) *committedOffset {
-	return s.byGroup[group][topic][partition]
+	return s.byGroup[group][topic].get(partition)
 }
 
-func (s *offsetStore) put(group, topic string, partition int32, c *committedOffset) {
+func (s *offsetStore) put(group, topic string, partition int32, c committedOffset) {
 	topics := s.byGroup[group]
 	if topics == nil {
 		topics = byTopic{}
@@ -95,14 +98,14 @@ func (s *offsetStore) put(group, topic string, partition int32, c *committedOffs
 	}
 	partitions := topics[topic]
 	if partitions == nil {
-		partitions = map[int32]*committedOffset{}
+		partitions = &byPartition{}
 		topics[topic] = partitions
 		if s.groupsOf[topic] == nil {
 			s.groupsOf[topic] = map[string]struct{}{}
 		}
 		s.groupsOf[topic][group] = struct{}{}
 	}
-	previous := partitions[partition]
+	previous := partitions.get(partition)
 	if previous == nil {
 		s.count++
 	} else if previous.skipped != (skipped{}) {
@@ -118,7 +121,10 @@ func (s *offsetStore) put(group, topic string, partition int32, c *committedOffs
 		c.movedAtMs = c.committedAtMs
 		s.noteChange(group)
 	}
-	partitions[partition] = c
+	partitions.put(partition, c, func() int {
+		t, _ := s.topics().ByName(topic) // an unknown one has no partitions
+		return int(t.Partitions)
+	})
 }
 
 func (s *offsetStore) noteChange(group string) {
@@ -128,11 +134,11 @@ func (s *offsetStore) noteChange(group string) {
 
 // remove deletes a partition's committed and pending offsets.
 func (s *offsetStore) remove(group, topic string, partition int32) {
-	if topics := s.byGroup[group]; topics[topic][partition] != nil {
+	if topics := s.byGroup[group]; topics[topic].get(partition) != nil {
 		s.count--
 		s.noteChange(group)
-		delete(topics[topic], partition)
-		if len(topics[topic]) == 0 {
+		topics[topic].remove(partition)
+		if len(topics[topic].partitions) == 0 {
 			delete(topics, topic)
 			delete(s.groupsOf[topic], group)
 		}
@@ -190,7 +196,7 @@ func (s *offsetStore) endTransaction(producerID record.ProducerID, commit bool) 
 			continue
 		}
 		if present := s.get(key.group, key.topic, key.partition); present == nil || present.recordOffset < c.recordOffset {
-			s.put(key.group, key.topic, key.partition, c)
+			s.put(key.group, key.topic, key.partition, *c)
 		}
 	}
 	delete(s.pending, producerID)

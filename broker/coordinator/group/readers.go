@@ -21,12 +21,12 @@ func (m *Machine) Readers(topics []string) (readers []Reader) {
 		}
 		for _, topic := range topics {
 			offsets := m.offsets.byGroup[id][topic]
-			if g := m.groups[id]; len(offsets) == 0 && (isEmpty(g) || !g.isSubscribedTo(topic)) {
+			if g := m.groups[id]; offsets == nil && (isEmpty(g) || !g.isSubscribedTo(topic)) {
 				continue
 			}
 			r := Reader{Group: []byte(id), Topic: topic, Idle: isEmpty(m.groups[id]), Committed: map[int32]int64{}}
 			current, _ := m.env.Topics().ByName(topic)
-			for partition, c := range offsets {
+			for partition, c := range offsets.all() {
 				if c.topicID == current.ID || c.topicID == [16]byte{} {
 					r.Committed[partition] = c.position()
 				}
@@ -50,7 +50,7 @@ func (m *Machine) Reads(id string, topics []string) bool {
 		}
 	}
 	return slices.ContainsFunc(topics, func(topic string) bool {
-		return len(m.offsets.byGroup[id][topic]) > 0 || hasSubscriber(m.groups[id], topic)
+		return m.offsets.byGroup[id][topic] != nil || hasSubscriber(m.groups[id], topic)
 	})
 }
 

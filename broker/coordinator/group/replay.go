@@ -48,10 +48,10 @@ func (m *Machine) replayOffset(offset int64, p machine.Producer, r *offsetRecord
 	c.recordOffset = offset
 	c.byMember = hasMembers(m.groups[r.group])
 	if p.ID < 0 {
-		m.offsets.put(r.group, r.topic, r.partition, &c)
+		m.offsets.put(r.group, r.topic, r.partition, c)
 		return
 	}
-	m.offsets.putPending(p.ID, r.group, r.topic, r.partition, &c)
+	m.offsets.putPending(p.ID, r.group, r.topic, r.partition, new(c))
 }
 
 // ReplayEndTxn commits or discards a producer's pending offsets.

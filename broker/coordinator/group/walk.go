@@ -3,7 +3,6 @@ package group
 import (
 	"iter"
 	"maps"
-	"slices"
 )
 
 // A Summary describes a group for metrics.
@@ -37,8 +36,8 @@ func (m *Machine) Commits() iter.Seq[Committed] {
 		for _, group := range sortedKeys(m.offsets.byGroup) {
 			topics := m.offsets.byGroup[group]
 			for _, topic := range sortedKeys(topics) {
-				for _, partition := range slices.Sorted(maps.Keys(topics[topic])) {
-					if !yield(Committed{Group: group, Topic: topic, Partition: partition, Offset: topics[topic][partition].offset}) {
+				for partition, c := range topics[topic].all() {
+					if !yield(Committed{Group: group, Topic: topic, Partition: partition, Offset: c.offset}) {
 						return
 					}
 				}
@@ -68,7 +67,7 @@ func (m *Machine) ProgressOf(id string) iter.Seq[Progress] {
 		g := m.groups[id]
 		hasMembers := g != nil && !isEmpty(g)
 		for topic, partitions := range m.offsets.byGroup[id] {
-			for partition, c := range partitions {
+			for partition, c := range partitions.all() {
 				if !yield(Progress{Committed{id, topic, partition, c.offset}, c.movedAtMs, hasMembers}) {
 					return
 				}

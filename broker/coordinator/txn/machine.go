@@ -49,12 +49,13 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	m.timers.Schedule(&m.expiry, nowMs+m.config().IDExpirationCheckMs)
 	m.attempt = uint64(nowMs) << 20 // distinguishes results meant for an earlier machine of this partition
 	var decided []string
-	for _, id := range m.ids() {
-		m.transactions[id].inherited = true
-		if m.transactions[id].status.prepared() {
+	for id, t := range m.transactions {
+		t.inherited = true
+		if t.status.prepared() {
 			decided = append(decided, id)
 		}
 	}
+	slices.Sort(decided)
 	if len(decided) == 0 {
 		return machine.Effects{}
 	}
