@@ -225,7 +225,9 @@ func (k *checked) save() {
 func (k *checked) reopened() {
 	k.m.start, k.m.end = k.log.LogStartOffset(), k.log.LogEndOffset()
 	k.m.partial = k.m.partial || k.m.start > 0
-	k.sequences, k.inTxn = map[record.ProducerID]int32{}, map[record.ProducerID]bool{}
+	// A producer that the log has forgotten keeps its sequence, as a client does. Otherwise it would number two
+	// batches alike, and a crash can bring back the first one by restoring an earlier log start offset.
+	k.inTxn = map[record.ProducerID]bool{}
 	for _, s := range k.log.ActiveProducers(k.now) {
 		k.sequences[s.ProducerID] = s.LastSequence + 1
 		k.inTxn[s.ProducerID] = s.CurrentTxnFirstOffset >= 0
