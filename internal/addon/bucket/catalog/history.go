@@ -56,10 +56,8 @@ func ExtendBack(history, earlier []Epoch) []Epoch {
 // history. Without them, a copy of replaced records would be as valid there as the one that replaces it.
 func (l Lineage) Completed() Lineage {
 	var copied []Epoch
-	for _, s := range l.Remote.Segments {
-		if s.State == Copied {
-			copied = append(copied, EpochsBetween(s.Epochs, s.StartOffset, min(s.EndOffset, l.LogEndOffset))...)
-		}
+	for _, s := range l.Remote.Copies {
+		copied = append(copied, EpochsBetween(s.Epochs, s.StartOffset, min(s.EndOffset, l.LogEndOffset))...)
 	}
 	slices.SortFunc(copied, func(a, b Epoch) int {
 		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.StartOffset, b.StartOffset))

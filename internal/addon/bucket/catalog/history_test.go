@@ -51,12 +51,12 @@ func TestExtendBack(t *testing.T) {
 func TestLineage_AnEmptyLogTakesItsEpochsFromTheCopies(t *testing.T) {
 	lost := &Segment{EndOffset: 30, Epochs: historyOf("1@0"), State: Copied}
 	replacement := &Segment{StartOffset: 10, EndOffset: 15, Epochs: historyOf("2@10"), State: Copying}
-	l := Lineage{Remote: &Partition{Segments: []*Segment{lost, replacement}}, History: historyOf("3@15"), LogEndOffset: 15}
+	l := Lineage{Remote: &Partition{Copies: []*Segment{lost}, Changing: []*Segment{replacement}}, History: historyOf("3@15"), LogEndOffset: 15}
 	wantHistory(t, "unfinished", l.Completed().History, "1@0 3@15")
 	if !l.ContinuedBy(lost) || l.ContinuedBy(replacement) {
 		t.Error("only the longer copy continues the log")
 	}
-	replacement.State = Copied
+	l.Remote = &Partition{Copies: []*Segment{lost, replacement}}
 	wantHistory(t, "finished", l.Completed().History, "1@0 2@10 3@15")
 	if l.ContinuedBy(lost) {
 		t.Error("a copy of replaced records continues the log")

@@ -32,7 +32,7 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 		return u, nil
 	}
 	remote := r.Tiered.Remote(key)
-	if len(remote.Segments) == 0 || remote.Segments[0].StartOffset >= l.StartOffset {
+	if all := remote.All(); len(all) == 0 || all[0].StartOffset >= l.StartOffset {
 		return u, nil
 	}
 	stored, found, err := backup.ReadGrace(ctx, r.Tiered.Store(), tier.Generation(r.Image()), key)

@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker"
 	addon "sluice/internal/addon/bucket"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/bucket/objstore"
@@ -24,6 +27,9 @@ import (
 // counters has an *atomic.Int64 for the directory of each bucket whose requests a test counts.
 var counters sync.Map
 
+// listings has an *atomic.Int64 for the directory of each bucket in which a test counts the listings of "t".
+var listings sync.Map
+
 // stalls has an *atomic.Bool for the directory of each bucket in which a test lets the uploads of states hang.
 var stalls sync.Map
 
@@ -33,6 +39,9 @@ func init() {
 		store, err := open(l, fsys, getenv)
 		if requests, counted := counters.Load(filepath.Clean(l.Dir)); counted {
 			store = countingStore{store, requests.(*atomic.Int64)}
+		}
+		if count, counted := listings.Load(filepath.Clean(l.Dir)); counted {
+			store = listingStore{store, count.(*atomic.Int64)}
 		}
 		if stalled, found := stalls.Load(filepath.Clean(l.Dir)); found {
 			store = stallingStore{store, stalled.(*atomic.Bool)}
@@ -52,6 +61,18 @@ func (s stallingStore) Put(ctx context.Context, key string, content io.ReaderAt,
 		return ctx.Err()
 	}
 	return s.Store.Put(ctx, key, content, size)
+}
+
+type listingStore struct {
+	objstore.Store
+	listings *atomic.Int64
+}
+
+func (l listingStore) List(ctx context.Context, prefix string) iter.Seq2[objstore.Object, error] {
+	if strings.HasPrefix(prefix, "t-") {
+		l.listings.Add(1)
+	}
+	return l.Store.List(ctx, prefix)
 }
 
 type countingStore struct {
@@ -105,6 +126,38 @@ topics: [{name: t, values: [a], configs: {` + tiered + `}}, {name: keys, configs
 		if heartbeats := int64(3 * 2880); perDay < heartbeats || perDay > 21_000 {
 			s.Errorf("want %d to 21,000", heartbeats)
 		}
+	})
+}
+
+// A directory reads the names of all the partition's objects for a listing, whatever its prefix.
+func TestOffload_ListsThePartitionOnlyForManySegments(t *testing.T) {
+	var listed atomic.Int64
+	count := func(c *broker.Config) {
+		l, err := bucket.ParseLocation(c.TieredStorage)
+		if err != nil {
+			t.Error(err)
+		}
+		listings.Store(filepath.Clean(l.Dir), &listed)
+	}
+	inTierLab(t, 1, count, "", func(l *tierLab) {
+		l.write(1)
+		l.awaitOffloaded()
+		l.idle() // for the first audit
+		listed.Store(0)
+		for range 10 {
+			l.write(1)
+			l.awaitOffloaded()
+		}
+		l.Want("listings for single segments", listed.Load(), "0")
+
+		l.Must(l.alter("local.retention.ms=-2"))
+		for range 60 {
+			l.Produce(l.cl, &kgo.Record{Value: make([]byte, 800)}) // fills a segment
+		}
+		l.idle()
+		l.Must(l.alter("local.retention.ms=1000"))
+		l.awaitOffloaded()
+		l.Want("listings for 60 segments", listed.Load(), "1")
 	})
 }
 

@@ -26,15 +26,25 @@ const maxConfirmed = 50
 // copies are the finished copies that continue from a replica's local log start offset.
 type copies struct {
 	end int64 // the first offset that none holds, or that a copy holds which was not found
-	// found lists the copies from the start on that were all found, in order.
-	found []*catalog.Segment
+	// foundEnd is where the copies from the start on end that were all found.
+	foundEnd int64
 	// unconfirmed lists the first of those that have not been found, in order.
 	unconfirmed []*catalog.Segment
 }
 
-// copiesLocked follows the copies from an offset on, and forgets what it knew of any others.
+// A walk is what copiesLocked last found. A topic that keeps its local records has as many local copies as
+// remote ones, so the next walk skips those that cannot have changed.
+type walk struct {
+	remote   *catalog.Partition
+	from, to int64 // the copies of these offsets were all found
+	known    int   // the size of tracked.found after the last walk that skipped nothing
+}
+
+// copiesLocked follows the copies from an offset on. Unless it skips some, it forgets what it knew of any others.
 func (p *tracked) copiesLocked(l catalog.Lineage, from int64) copies {
-	c, known := copies{end: from}, map[uuid.UUID]bool{}
+	c, known := copies{end: from, foundEnd: from}, map[uuid.UUID]bool{}
+	// Without the bound on the size, p.found would keep the copies of all offloaded records.
+	skips := l.Remote.SharesList(p.walk.remote) && from >= p.walk.from && len(p.found) <= 2*p.walk.known
 	for span, held := l.WholeAt(from); held; span, held = l.WholeAt(span.To) {
 		found, sought := p.found[span.ID]
 		if sought {
@@ -47,7 +57,10 @@ func (p *tracked) copiesLocked(l catalog.Lineage, from int64) copies {
 		}
 		switch {
 		case found && c.unconfirmed == nil:
-			c.found = append(c.found, span.Segment)
+			if skips {
+				span.To = l.SkipRun(span, p.walk.to).To
+			}
+			c.foundEnd = span.To
 		case !found && len(c.unconfirmed) < maxConfirmed:
 			c.unconfirmed = append(c.unconfirmed, span.Segment)
 		}
@@ -55,7 +68,11 @@ func (p *tracked) copiesLocked(l catalog.Lineage, from int64) copies {
 			c.end = span.To
 		}
 	}
-	p.found = known
+	p.walk = walk{remote: l.Remote, from: from, to: c.foundEnd, known: p.walk.known}
+	if !skips {
+		p.found = known
+		p.walk.known = len(known)
+	}
 	return c
 }
 
@@ -66,6 +83,9 @@ func (p *tracked) setFound(c *catalog.Segment, found bool) {
 		p.found = map[uuid.UUID]bool{}
 	}
 	p.found[c.ID] = found
+	if !found {
+		p.walk = walk{} // or the next one would skip the copy
+	}
 }
 
 // confirm is the task that looks for a partition's copies.
@@ -89,9 +109,7 @@ func (s *Service) confirm(p *tracked) (progress bool, err error) {
 
 func (s *Service) probe(p *tracked, unconfirmed []*catalog.Segment) (progress bool, err error) {
 	for _, c := range unconfirmed {
-		ctx, cancel := s.withTimeout(s.ctx)
-		err := layout.Probe(ctx, s.o.Store, c)
-		cancel()
+		err := s.probeCopy(c)
 		if layout.IsLoss(err) {
 			p.setFound(c, false)
 			return true, keeping(c, err)
@@ -105,27 +123,37 @@ func (s *Service) probe(p *tracked, unconfirmed []*catalog.Segment) (progress bo
 	return progress, nil
 }
 
+func (s *Service) probeCopy(c *catalog.Segment) error {
+	ctx, cancel := s.withTimeout(s.ctx)
+	defer cancel()
+	return layout.Probe(ctx, s.o.Store, c)
+}
+
 func keeping(c *catalog.Segment, cause error) error {
 	return fmt.Errorf("keeping the local records, because the copy that broker %d made is not in this broker's store: %w", c.BrokerID, cause)
 }
 
 // offloadable returns the copies of the local segments that are due for deletion.
-func (v *situation) offloadable() []*catalog.Segment {
-	found := v.copies.found
-	if len(found) == 0 || v.paused != nil {
+func (v *situation) offloadable() (needed []*catalog.Segment) {
+	if v.copies.foundEnd <= v.LocalLogStartOffset || v.paused != nil {
 		return nil
 	}
-	due := v.replica.OffloadDue(found[len(found)-1].EndOffset)
-	if due <= v.LocalLogStartOffset {
-		return nil
+	due := v.replica.OffloadDue(v.copies.foundEnd)
+	for span, held := v.WholeAt(v.LocalLogStartOffset); held && span.From < due; span, held = v.WholeAt(span.To) {
+		needed = append(needed, span.Segment)
 	}
-	last := slices.IndexFunc(found, func(c *catalog.Segment) bool { return c.EndOffset >= due })
-	return found[:last+1]
+	return needed
 }
 
 // offload deletes local segments, if the store still has the copies that they need.
 func (s *Service) offload(p *tracked, v *situation, needed []*catalog.Segment) (progress bool, err error) {
-	lost, err := s.missing(p, v, needed)
+	var lost []*catalog.Segment
+	// A listing may read the names of all the partition's objects, so it pays only for many copies.
+	if len(needed) > maxConfirmed {
+		lost, err = s.missing(p, v, needed)
+	} else {
+		lost, err = s.unreadable(p, needed)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -165,7 +193,7 @@ const segmentsPerTimeout = 5000
 
 // missing returns those copies that the store lacks, and stops the replica from relying on them.
 func (s *Service) missing(p *tracked, v *situation, copies []*catalog.Segment) ([]*catalog.Segment, error) {
-	timeoutMs := v.TimeoutMs * int64(1+len(v.Remote.Segments)/segmentsPerTimeout)
+	timeoutMs := v.TimeoutMs * int64(1+v.Remote.Len()/segmentsPerTimeout)
 	ctx, cancel := context.WithTimeout(s.ctx, time.Duration(timeoutMs)*time.Millisecond)
 	defer cancel()
 	lost, err := layout.Missing(ctx, s.o.Store, copies)
@@ -173,4 +201,18 @@ func (s *Service) missing(p *tracked, v *situation, copies []*catalog.Segment) (
 		p.setFound(c, false)
 	}
 	return lost, err
+}
+
+// unreadable is missing with requests for each copy, and no listing.
+func (s *Service) unreadable(p *tracked, copies []*catalog.Segment) (lost []*catalog.Segment, _ error) {
+	for _, c := range copies {
+		switch err := s.probeCopy(c); {
+		case layout.IsLoss(err):
+			p.setFound(c, false)
+			lost = append(lost, c)
+		case err != nil:
+			return nil, err
+		}
+	}
+	return lost, nil
 }

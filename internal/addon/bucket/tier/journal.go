@@ -118,7 +118,7 @@ func (j *journal) keys() map[catalog.Key]bool {
 	keys := map[catalog.Key]bool{}
 	for _, s := range j.shards {
 		for k, p := range s.partitions {
-			if len(p.Segments) > 0 {
+			if p.Len() > 0 {
 				keys[k] = true
 			}
 		}

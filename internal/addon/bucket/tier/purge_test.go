@@ -8,7 +8,7 @@ import (
 
 func TestToRetire_SparesEveryOtherRecord(t *testing.T) {
 	cut := &catalog.Segment{StartOffset: 10, EndOffset: 20, Epochs: []catalog.Epoch{{Epoch: 2}}}
-	remote := &catalog.Partition{Segments: []*catalog.Segment{
+	remote := &catalog.Partition{Changing: []*catalog.Segment{
 		{StartOffset: 9, EndOffset: 20},
 		cut,
 		{StartOffset: 10, EndOffset: 21},

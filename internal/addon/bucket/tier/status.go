@@ -115,6 +115,7 @@ func (p *tracked) recordLocked(v *situation, due bool) {
 	p.leads = v.leads && v.Log.Tiered
 	p.status = Status{Partition: p.key.Index, LocalLogStartOffset: v.LocalLogStartOffset, CopiedEnd: v.CopiedEnd, WaitedMs: v.WaitedMs, Err: v.paused}
 	p.status.CopyDisabled = v.CopyDisabled
+	p.status.Topic = v.Remote.Topic
 	if v.replica.Replica != nil {
 		p.status.Topic = v.replica.Topic()
 	}
@@ -137,14 +138,9 @@ func (p *tracked) recordLocked(v *situation, due bool) {
 		p.status.LostObject = layout.ObjectKey(p.lost[0], layout.LogSuffix)
 	}
 	mirrored := v.replica.Config != nil && v.replica.Config.Mirrored // a mirror discards records on purpose
-	for _, c := range v.Remote.Segments {
-		p.status.Topic = c.Topic
-		if c.State == catalog.Copied {
-			p.status.RemoteSegments++
-			p.status.RemoteBytes += int64(c.Bytes)
-			p.status.Restorable = p.status.Restorable || !mirrored && v.ContinuedBy(c)
-		}
-	}
+	p.status.Restorable = v.leads && !mirrored && v.Continued()
+	p.status.RemoteSegments = int64(len(v.Remote.Copies))
+	p.status.RemoteBytes = v.Remote.CopiedBytes()
 	for _, part := range v.Parts {
 		if !part.Active {
 			p.status.LagSegments++
@@ -168,7 +164,7 @@ func (s *Service) AllSegments(ctx context.Context) ([]*catalog.Segment, error) {
 func (s *Service) Segments() (all []*catalog.Segment) {
 	for _, k := range slices.SortedFunc(maps.Keys(s.journal.keys()), catalog.Key.Compare) {
 		remote, _ := s.journal.lookup(k)
-		all = append(all, remote.Segments...)
+		all = append(all, remote.All()...)
 	}
 	return all
 }

@@ -45,11 +45,7 @@ func (v *View) surplusBytes(start int64) int64 {
 	if v.Log.RetentionBytes < 0 {
 		return -1
 	}
-	total := bytesOf(v.Parts)
-	for p := range v.copies(start) {
-		total += p.Bytes
-	}
-	return total - v.Log.RetentionBytes
+	return bytesOf(v.Parts) + v.Bytes(start, v.CopiedEnd) - v.Log.RetentionBytes
 }
 
 func (v *View) expirable(start int64) iter.Seq[partlog.Part] {
@@ -67,16 +63,14 @@ func (v *View) expirable(start int64) iter.Seq[partlog.Part] {
 	}
 }
 
-// copies yields the uploaded ranges from start on. The size of a part of a segment is an estimate.
+// copies yields the uploaded ranges from start on.
 func (v *View) copies(start int64) iter.Seq[partlog.Part] {
 	return func(yield func(partlog.Part) bool) {
 		for span := range v.Spans(start, v.CopiedEnd) {
 			if span.Segment == nil {
 				continue
 			}
-			end := min(span.To, v.CopiedEnd)
-			share := float64(end-span.From) / float64(span.EndOffset-span.StartOffset)
-			p := partlog.Part{StartOffset: span.From, EndOffset: end, Bytes: int64(share * float64(span.Bytes)), NewestMs: span.NewestMs()}
+			p := partlog.Part{StartOffset: span.From, EndOffset: min(span.To, v.CopiedEnd), Bytes: span.BytesBefore(v.CopiedEnd), NewestMs: span.NewestMs()}
 			if more := yield(p); !more {
 				return
 			}
