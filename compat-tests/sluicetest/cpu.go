@@ -1,23 +1,21 @@
 package sluicetest
 
 import (
-	"fmt"
-	"os"
-	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// CPUSeconds returns the user and system time that a process has used, in steps of 10 ms.
+// CPUSeconds returns the user and system time that a process has used. /proc has it only in steps of
+// 10 ms, which is all that a small job takes.
 func CPUSeconds(t testing.TB, pid int) float64 {
 	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
+	const scheduled = 2
+	clock := ^int32(pid)<<3 | scheduled // as clock_getcpuclockid computes it on Linux
+	var used unix.Timespec
+	if err := unix.ClockGettime(clock, &used); err != nil {
 		t.Fatal(err)
 	}
-	_, stat, _ := strings.Cut(string(text), ") ")
-	var userTicks, systemTicks float64
-	if _, err := fmt.Sscan(strings.Join(strings.Fields(stat)[11:13], " "), &userTicks, &systemTicks); err != nil {
-		t.Fatal(err)
-	}
-	return (userTicks + systemTicks) / 100
+	return time.Duration(used.Nano()).Seconds()
 }

@@ -105,7 +105,7 @@ func (c *jobCluster) measure(job string, work func(), disk func() time.Duration)
 		// In a virtual machine, the first use of free memory can take ten times as long as the disk.
 		f[diskSeconds] = min(disk(), disk()).Seconds()
 	}
-	c.Logf("%s: %.2f", job, f)
+	c.Logf("%s: %.3f", job, f)
 	*c.table = append(*c.table, sample{job, c.broker, f})
 	if c.broker == "sluice" && f[residentMiB] > containerMiB {
 		c.Errorf("a node has used %v MiB", f[residentMiB])

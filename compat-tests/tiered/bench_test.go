@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -165,8 +166,6 @@ func BenchmarkReadCPU(b *testing.B) {
 // BenchmarkManySegments measures the time from the start to the first remote record of every
 // partition, and the memory then, with a tenth of the segments and with all.
 func BenchmarkManySegments(b *testing.B) {
-	// An upload takes time in proportion to the segments of its partition, so fewer partitions would
-	// make the set-up much longer.
 	const partitions, wave = 100, 20 // a wave limits the local segments of each partition
 	s := startSluice(b, "file://"+b.TempDir())
 	s.create("many", partitions, 1100)
@@ -200,4 +199,50 @@ func BenchmarkManySegments(b *testing.B) {
 	}
 	measure("tenth", *segments/10)
 	measure("all", *segments)
+}
+
+// BenchmarkUpload measures the broker's CPU time for one more segment of a partition that has 1,000 in
+// a directory, and then 10,000. It includes the segment's write, one periodic review and any offload.
+func BenchmarkUpload(b *testing.B) {
+	for _, local := range []struct {
+		name           string
+		retentionBytes int
+		done           int64 // the special timestamp whose offset shows that a segment's work has ended
+	}{{"offloaded", 1, earliestLocal}, {"kept", -2, pendingUpload}} {
+		b.Run(local.name, func(b *testing.B) {
+			const samples, wave = 100, 500
+			s := startSluice(b, "file://"+b.TempDir())
+			// A limit on the size makes each review add up the segments.
+			settings := fmt.Sprint("remote.storage.enable=true retention.ms=86400000 retention.bytes=1000000000 internal.segment.bytes=1100 ",
+				"local.retention.bytes=", local.retentionBytes)
+			_, err := s.adm.CreateTopic(b.Context(), 1, 1, configs(settings), "long")
+			must(b, err)
+			var end int64
+			add := func(segments int64) {
+				for range segments {
+					must(b, s.cl.ProduceSync(b.Context(), &kgo.Record{Topic: "long", Value: make([]byte, 1000)}).FirstErr()) // fills a segment
+				}
+				end += segments
+				for deadline := time.Now().Add(patience); ; { // frequent polls would cost more than the upload
+					time.Sleep(200 * time.Millisecond)
+					if s.listOffset("long", 0, local.done).Offset >= end-1 {
+						return
+					}
+					if time.Now().After(deadline) {
+						b.Fatalf("the uploads have not reached offset %d", end-1)
+					}
+				}
+			}
+			for _, size := range []int64{1000, 10_000} {
+				for end < size {
+					add(min(wave, size-end))
+				}
+				before := sluicetest.CPUSeconds(b, s.PID())
+				for range samples {
+					add(1)
+				}
+				b.ReportMetric(1000*(sluicetest.CPUSeconds(b, s.PID())-before)/samples, fmt.Sprint("CPU-ms/upload-at-", size))
+			}
+		})
+	}
 }
