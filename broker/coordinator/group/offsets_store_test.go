@@ -23,7 +23,7 @@ func TestOffsetStore_MemoryOfAnOffset(t *testing.T) {
 	}
 }
 
-// The time of each garbage collection grows with the objects, and their number with the bytes.
+// More objects make each garbage collection longer, and more bytes make a small node collect more often.
 func TestOffsetStore_KeepsNoObjectForAnOffset(t *testing.T) {
 	const groups, partitions = 1000, 100
 	live := func() (m runtime.MemStats) {

@@ -12,7 +12,7 @@ import (
 // Partition lists the remote segments of one partition. The zero value has none. Its lists are ordered by
 // start offset, and their segments may overlap.
 type Partition struct {
-	Topic string
+	Topic string // its name
 	// Copies are the segments that are Copied.
 	Copies []*Segment
 	// Changing are those that are Copying or Deleting, of which there are usually few.

@@ -18,7 +18,7 @@ func IsLoss(err error) bool {
 // Missing returns those of a partition's segments that lack a readable object, or whose batches have the wrong
 // size. It lists only the keys that begin like those of the segments, and probes each suspect, because a
 // listing may lag.
-func Missing(ctx context.Context, store objstore.Store, segments []*catalog.Segment) (lost []*catalog.Segment, _ error) {
+func Missing(ctx context.Context, store objstore.Store, segments []*catalog.Segment) ([]*catalog.Segment, error) {
 	if len(segments) == 0 {
 		return nil, nil
 	}
@@ -35,12 +35,21 @@ func Missing(ctx context.Context, store objstore.Store, segments []*catalog.Segm
 			sizes[o.Key] = o.Bytes
 		}
 	}
+	var suspects []*catalog.Segment
 	for _, s := range segments {
 		size, listed := sizes[ObjectKey(s, LogSuffix)]
 		mayBeCompressed := s.MetadataOffset == 0 // Kafka has uploaded it
 		if listed && (size == int64(s.Bytes) || mayBeCompressed) && sizes[ObjectKey(s, IndexesSuffix)] > 0 && sizes[ObjectKey(s, ManifestSuffix)] > 0 {
 			continue
 		}
+		suspects = append(suspects, s)
+	}
+	return Unreadable(ctx, store, suspects)
+}
+
+// Unreadable returns the segments whose Probe shows a loss.
+func Unreadable(ctx context.Context, store objstore.Store, segments []*catalog.Segment) (lost []*catalog.Segment, _ error) {
+	for _, s := range segments {
 		switch err := Probe(ctx, store, s); {
 		case IsLoss(err):
 			lost = append(lost, s)

@@ -151,13 +151,14 @@ func TestOffload_ListsThePartitionOnlyForManySegments(t *testing.T) {
 		l.Want("listings for single segments", listed.Load(), "0")
 
 		l.Must(l.alter("local.retention.ms=-2"))
-		for range 60 {
-			l.Produce(l.cl, &kgo.Record{Value: make([]byte, 800)}) // fills a segment
+		plain := l.Connect(kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		for range 30 {
+			l.Produce(plain, &kgo.Record{Value: make([]byte, 800)}) // fills a segment
 		}
 		l.idle()
 		l.Must(l.alter("local.retention.ms=1000"))
 		l.awaitOffloaded()
-		l.Want("listings for 60 segments", listed.Load(), "1")
+		l.Want("listings for 30 segments", listed.Load(), "1")
 	})
 }
 

@@ -26,7 +26,7 @@ const maxConfirmed = 50
 // copies are the finished copies that continue from a replica's local log start offset.
 type copies struct {
 	end int64 // the first offset that none holds, or that a copy holds which was not found
-	// foundEnd is where the copies from the start on end that were all found.
+	// foundEnd is the first offset that no copy holds, or whose copy has not been found yet.
 	foundEnd int64
 	// unconfirmed lists the first of those that have not been found, in order.
 	unconfirmed []*catalog.Segment
@@ -109,7 +109,9 @@ func (s *Service) confirm(p *tracked) (progress bool, err error) {
 
 func (s *Service) probe(p *tracked, unconfirmed []*catalog.Segment) (progress bool, err error) {
 	for _, c := range unconfirmed {
-		err := s.probeCopy(c)
+		ctx, cancel := s.withTimeout(s.ctx)
+		err := layout.Probe(ctx, s.o.Store, c)
+		cancel()
 		if layout.IsLoss(err) {
 			p.setFound(c, false)
 			return true, keeping(c, err)
@@ -121,12 +123,6 @@ func (s *Service) probe(p *tracked, unconfirmed []*catalog.Segment) (progress bo
 		progress = true
 	}
 	return progress, nil
-}
-
-func (s *Service) probeCopy(c *catalog.Segment) error {
-	ctx, cancel := s.withTimeout(s.ctx)
-	defer cancel()
-	return layout.Probe(ctx, s.o.Store, c)
 }
 
 func keeping(c *catalog.Segment, cause error) error {
@@ -145,15 +141,17 @@ func (v *situation) offloadable() (needed []*catalog.Segment) {
 	return needed
 }
 
+// maxProbed is the most copies that an offload probes, with three requests each and within one timeout. For
+// more it lists the objects, for which a store may read the names of all that the partition has.
+const maxProbed = 16
+
 // offload deletes local segments, if the store still has the copies that they need.
 func (s *Service) offload(p *tracked, v *situation, needed []*catalog.Segment) (progress bool, err error) {
-	var lost []*catalog.Segment
-	// A listing may read the names of all the partition's objects, so it pays only for many copies.
-	if len(needed) > maxConfirmed {
-		lost, err = s.missing(p, v, needed)
-	} else {
-		lost, err = s.unreadable(p, needed)
+	var find search = layout.Unreadable
+	if len(needed) > maxProbed {
+		find = layout.Missing
 	}
+	lost, err := s.missing(p, v, needed, find)
 	if err != nil {
 		return false, err
 	}
@@ -176,7 +174,7 @@ func (s *Service) audit(p *tracked, v *situation) (progress bool, err error) {
 			served = append(served, span.Segment)
 		}
 	}
-	lost, err := s.missing(p, v, slices.Compact(served))
+	lost, err := s.missing(p, v, slices.Compact(served), layout.Missing)
 	if err != nil {
 		return false, err
 	}
@@ -191,28 +189,17 @@ func (s *Service) audit(p *tracked, v *situation) (progress bool, err error) {
 // segmentsPerTimeout gives the listing of a long partition more time.
 const segmentsPerTimeout = 5000
 
+// A search returns those of a partition's copies that the store lacks.
+type search func(context.Context, objstore.Store, []*catalog.Segment) ([]*catalog.Segment, error)
+
 // missing returns those copies that the store lacks, and stops the replica from relying on them.
-func (s *Service) missing(p *tracked, v *situation, copies []*catalog.Segment) ([]*catalog.Segment, error) {
+func (s *Service) missing(p *tracked, v *situation, copies []*catalog.Segment, find search) ([]*catalog.Segment, error) {
 	timeoutMs := v.TimeoutMs * int64(1+v.Remote.Len()/segmentsPerTimeout)
 	ctx, cancel := context.WithTimeout(s.ctx, time.Duration(timeoutMs)*time.Millisecond)
 	defer cancel()
-	lost, err := layout.Missing(ctx, s.o.Store, copies)
+	lost, err := find(ctx, s.o.Store, copies)
 	for _, c := range lost {
 		p.setFound(c, false)
 	}
 	return lost, err
-}
-
-// unreadable is missing with requests for each copy, and no listing.
-func (s *Service) unreadable(p *tracked, copies []*catalog.Segment) (lost []*catalog.Segment, _ error) {
-	for _, c := range copies {
-		switch err := s.probeCopy(c); {
-		case layout.IsLoss(err):
-			p.setFound(c, false)
-			lost = append(lost, c)
-		case err != nil:
-			return nil, err
-		}
-	}
-	return lost, nil
 }
