@@ -13,6 +13,7 @@ import (
 
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
+	"sluice/storage/producer"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -285,6 +286,9 @@ func TestLog_Model(t *testing.T) {
 					t.Fatal(err)
 				}
 				k.inTxn[id] = false
+				if !slices.ContainsFunc(k.log.ActiveProducers(k.now), func(s producer.State) bool { return s.ProducerID == id }) {
+					k.sequences[id] = 0 // after the marker, the log knows the producer and expects its first batch
+				}
 				k.leaderAppend(t, b, Coordinator)
 			},
 			"append as follower": func(t *rapid.T) {
