@@ -202,7 +202,8 @@ func BenchmarkManySegments(b *testing.B) {
 }
 
 // BenchmarkUpload measures the broker's CPU time for one more segment of a partition that has 1,000 in
-// a directory, and then 10,000. It includes the segment's write, one periodic review and any offload.
+// a directory, and then 10,000. It includes the segment's write, a periodic review, any offload,
+// and the polls that wait for them.
 func BenchmarkUpload(b *testing.B) {
 	for _, local := range []struct {
 		name           string
@@ -223,15 +224,7 @@ func BenchmarkUpload(b *testing.B) {
 					must(b, s.cl.ProduceSync(b.Context(), &kgo.Record{Topic: "long", Value: make([]byte, 1000)}).FirstErr()) // fills a segment
 				}
 				end += segments
-				for deadline := time.Now().Add(patience); ; { // frequent polls would cost more than the upload
-					time.Sleep(200 * time.Millisecond)
-					if s.listOffset("long", 0, local.done).Offset >= end-1 {
-						return
-					}
-					if time.Now().After(deadline) {
-						b.Fatalf("the uploads have not reached offset %d", end-1)
-					}
-				}
+				s.awaitOffset("long", 0, local.done, end-1)
 			}
 			for _, size := range []int64{1000, 10_000} {
 				for end < size {
