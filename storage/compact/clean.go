@@ -140,11 +140,7 @@ func (c *Cleaner) clean(run *partlog.Cleaning, file *spillFile, t Task) (cleaned
 	segments := remaining(run, end)
 	w := &rewriter{cleaner: c, task: t, run: run, latest: latest, indexedTo: end, txns: newTransactions()}
 	for _, g := range groups(describe(segments), t.Candidate.FirstUncleanableOffset, limits{int64(t.SegmentBytes), int64(t.IndexBytes)}) {
-		next := t.Candidate.FirstUncleanableOffset
-		if g.to < len(segments) {
-			next = segments[g.to].BaseOffset()
-		}
-		err := w.rewrite(segments[g.from:g.to], next)
+		err := w.rewrite(segments[g.from:g.to], baseAfter(segments, g.to-1, t.Candidate.FirstUncleanableOffset))
 		if dirty, ok := errors.AsType[*neverCompacted](err); ok {
 			return dirty.offset, nil
 		}

@@ -5,7 +5,6 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
-	"sluice/storage/segment"
 )
 
 // An index knows which records a later one with the same key has superseded. Whether any other
@@ -72,40 +71,12 @@ func (*mapFull) Error() string { return "the offset map is full" }
 
 // scan indexes the records from start on, up to the exclusive end.
 func (x *indexer) scan(start, end int64) error {
-	aborted, err := x.run.Aborted(start, end)
-	if err != nil {
-		return failed(x.run, nil, err)
-	}
-	txns := newTransactions()
-	txns.add(aborted)
 	segments := remaining(x.run, end)
-	for len(segments) > 1 && segments[1].BaseOffset() <= start {
+	for len(segments) > 0 && baseAfter(segments, 0, end) <= start {
 		segments = segments[1:]
 	}
-	for _, s := range segments {
-		if err := x.scanSegment(s, start, end, txns); err != nil {
-			return failed(x.run, s, err)
-		}
-	}
-	return nil
-}
-
-func (x *indexer) scanSegment(s *segment.Segment, start, end int64, txns *transactions) error {
-	position := int64(0)
-	if s.BaseOffset() < start {
-		at, ok, err := s.Find(start)
-		if corrupt, ok := errors.AsType[*record.Corrupt](err); ok {
-			return &badBatch{int64(corrupt.Position), err}
-		}
-		if err != nil {
-			return x.run.Fault(err)
-		}
-		if !ok {
-			return nil
-		}
-		position = at.Position
-	}
-	return x.cleaner.batches(x.run, s, position, &x.cleaner.stats.IndexedBytes, func(b record.Batch) error {
+	txns := newTransactions()
+	visit := func(b record.Batch) error {
 		if b.IsControl() {
 			if _, err := txns.control(b); err != nil {
 				return &badBatch{err: err}
@@ -116,7 +87,14 @@ func (x *indexer) scanSegment(s *segment.Segment, start, end int64, txns *transa
 			return nil // an aborted record supersedes none
 		}
 		return x.scanBatch(b, start, end)
-	})
+	}
+	for i, s := range segments {
+		next := baseAfter(segments, i, end)
+		if err := x.cleaner.read(x.run, s, next, txns, &x.cleaner.stats.IndexedBytes, visit); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (x *indexer) scanBatch(b record.Batch, start, end int64) (err error) {

@@ -10,11 +10,34 @@ import (
 	"sluice/storage/vfs"
 )
 
-// batches calls f for each complete, checksum-verified batch of a segment from a position on. f
-// returns a *badBatch for an invalid one.
-func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position int64, read *int64, f func(record.Batch) error) error {
+// read adds the aborted transactions of a segment, which ends before next, to txns, and then calls f
+// for each batch. The indexer and the rewriter must agree on which batches were aborted, because the
+// rewriter removes a record that a spill file lacks. So both read in this way.
+func (c *Cleaner) read(run *partlog.Cleaning, s *segment.Segment, next int64, txns *transactions, bytes *int64, f func(record.Batch) error) error {
+	aborted, err := run.Aborted(s.BaseOffset(), next)
+	if err != nil {
+		return failed(run, nil, err)
+	}
+	txns.add(aborted)
+	if err := c.batches(run, s, bytes, f); err != nil {
+		return failed(run, s, err)
+	}
+	return nil
+}
+
+// baseAfter returns the base offset of the segment after the i-th, or end for the last.
+func baseAfter(segments []*segment.Segment, i int, end int64) int64 {
+	if i+1 < len(segments) {
+		return segments[i+1].BaseOffset()
+	}
+	return end
+}
+
+// batches calls f for each complete, checksum-verified batch of a segment, and adds their bytes to
+// read. f returns a *badBatch for an invalid one.
+func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, read *int64, f func(record.Batch) error) error {
 	size := s.Size()
-	if position >= size {
+	if size == 0 {
 		return nil
 	}
 	file, err := s.AcquireLog()
@@ -23,7 +46,7 @@ func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position in
 	}
 	defer s.ReleaseLog()
 	next := s.BaseOffset()
-	for position < size {
+	for position := int64(0); position < size; {
 		chunk := c.in[:min(int64(len(c.in)), size-position)]
 		if err := vfs.ReadFull(file, chunk, position); err != nil {
 			return run.Fault(err)

@@ -67,17 +67,8 @@ func (w *rewriter) rewrite(old []*segment.Segment, next int64) error {
 
 func (w *rewriter) fill(old []*segment.Segment, next int64) error {
 	for i, s := range old {
-		end := next
-		if i+1 < len(old) {
-			end = old[i+1].BaseOffset()
-		}
-		aborted, err := w.run.Aborted(s.BaseOffset(), end)
-		if err != nil {
-			return failed(w.run, nil, err)
-		}
-		w.txns.add(aborted)
-		if err := w.cleaner.batches(w.run, s, 0, &w.cleaner.stats.ReadBytes, w.batch); err != nil {
-			return failed(w.run, s, err)
+		if err := w.cleaner.read(w.run, s, baseAfter(old, i, next), w.txns, &w.cleaner.stats.ReadBytes, w.batch); err != nil {
+			return err
 		}
 		if err := w.flush(); err != nil {
 			return err

@@ -71,9 +71,10 @@ func TestClean_WhereAFullMapStops(t *testing.T) {
 	want(t, "at a segment, which stays", []any{w.cleanedTo, w.stats.SegmentsBefore}, "[1 1]")
 }
 
-func TestClean_IndexesOnlyTheDirtyRange(t *testing.T) {
+func TestClean_IndexesOnlyTheDirtySegments(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.put("a", "1")
+	w.roll()
 	w.put("b", "1", "c", "1", "d", "1")
 	w.roll()
 	w.cleanedTo = 3

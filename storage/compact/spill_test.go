@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"sluice/protocol/record"
+	"sluice/storage/partlog"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -346,4 +347,53 @@ func TestClean_RetentionDuringIndexing_GoesOn(t *testing.T) {
 		err := w.cleanWatched(func(int) { want(t, "deleting", w.deleteBelow(1), nil) })
 		want(t, "error, end and records", []any{err, w.cleanedTo, len(records(t, w.batches(1)))}, "[<nil> 41 20]")
 	})
+}
+
+// Retention renames a segment before the log stops listing it and its aborted transactions. The later
+// transactions of their producer must not count as aborted.
+func TestClean_AbortInADeletedSegment_HidesNoCommit(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	w.mapBytes = tinyMapBytes
+	w.send(7, true, 0, "a", "aborted")
+	w.end(7, false)
+	w.roll()
+	w.send(7, true, 0, "a", "committed")
+	w.end(7, true)
+	w.put("b", "1", "c", "1", "d", "1", "e", "1", "f", "1")
+	w.roll()
+	segments, _ := w.log.Closed()
+	want(t, "deleting", segments[0].MarkDeleted(), nil)
+	w.clean()
+	want(t, "records", describeRecords(records(t, w.batches(2))), "2:a=committed 4:b=1 5:c=1 6:d=1 7:e=1 8:f=1")
+}
+
+// Retention deletes a random part of the log at a random read. No record above it is lost.
+func TestSpill_RetentionAtAnyTime_Model(t *testing.T) {
+	for seed := range uint64(100) {
+		r := rand.New(rand.NewPCG(seed, 5))
+		w, whole := newWorld(t, vfs.NewMem()), newWorld(t, vfs.NewMem())
+		w.mapBytes = tinyMapBytes
+		for _, w := range []*world{w, whole} {
+			w.chaos(rand.New(rand.NewPCG(seed, 6)), 30)
+			w.clean()
+			w.chaos(rand.New(rand.NewPCG(seed, 7)), 30)
+		}
+		whole.clean()
+		below, pacesLeft := r.Int64N(w.log.LastStableOffset(w.highWatermark())+1), 1+r.IntN(100)
+		err := w.cleanWatched(func(int) {
+			pacesLeft--
+			if pacesLeft == 0 {
+				want(t, "deleting", w.deleteBelow(below), nil)
+			}
+		})
+		if err != nil && !errors.Is(err, partlog.ErrChanged) {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		left := records(t, w.batches(below))
+		for _, kept := range records(t, whole.batches(below)) {
+			if !slices.ContainsFunc(left, func(r record.Record) bool { return r.Offset == kept.Offset }) {
+				t.Fatalf("seed %d: offset %d is lost after a deletion below %d", seed, kept.Offset, below)
+			}
+		}
+	}
 }
