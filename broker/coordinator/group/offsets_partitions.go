@@ -60,7 +60,12 @@ func (b *byPartition) put(partition int32, c committedOffset, expected func() in
 }
 
 func (b *byPartition) remove(partition int32) {
-	if i, found := slices.BinarySearch(b.partitions, partition); found {
+	switch i, found := slices.BinarySearch(b.partitions, partition); {
+	case !found:
+	case i == 0: // the deletion of a group removes them in order, and would move the others each time
+		b.partitions = b.partitions[1:]
+		b.offsets = b.offsets[1:]
+	default:
 		b.partitions = slices.Delete(b.partitions, i, i+1)
 		b.offsets = slices.Delete(b.offsets, i, i+1)
 	}

@@ -72,3 +72,12 @@ func TestByPartition_Model(t *testing.T) {
 		}
 	}
 }
+
+func TestByPartition_RemovingTheFirstMovesNothing(t *testing.T) {
+	b := &byPartition{partitions: []int32{0, 1}, offsets: make([]committedOffset, 2)}
+	second := b.get(1)
+	b.remove(0)
+	if b.get(1) != second {
+		t.Error("the second offset has moved")
+	}
+}
