@@ -81,7 +81,7 @@ func (w *world) restore() {
 	if _, exists := w.metadata().Topic(topicName); n == nil || !exists {
 		return
 	}
-	b, complete := n.broker, w.stored(w.random.IntN(w.partitions)).Segments
+	b, complete := n.broker, w.stored(w.random.IntN(w.partitions)).All()
 	n.do(w.between(0, 300), func() {
 		b.spawn(func() {
 			complete = slices.DeleteFunc(complete, func(s *catalog.Segment) bool { return !w.needs(s) })
