@@ -222,3 +222,19 @@ func TestLargeOperation_BeyondTheLimitNamesTheSetting(t *testing.T) {
 		}, strings.Fields(limits)...)
 	}
 }
+
+// The smallest segment is 12 bytes smaller than the default max.message.bytes.
+func TestExpiry_BatchesFitASmallSegment(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 20)
+		for _, letter := range []string{"a", "b", "c"} { // the tombstones of each group take 600 kB
+			c.Must(c.Admin.CommitAllOffsets(c.Context(), strings.Repeat(letter, 30_000), notedOffsets(20, 1)))
+		}
+		c.Pass(3 * time.Minute)
+		groups, err := c.Admin.ListGroups(c.Context())
+		c.Must(err)
+		c.Equal(len(groups), "0")
+	}, "offsets.topic.num.partitions=1", "offsets.topic.segment.bytes=1048576", "message.max.bytes=2000000",
+		"offsets.retention.minutes=1", "offsets.retention.check.interval.ms=60000")
+}

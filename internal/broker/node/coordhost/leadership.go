@@ -63,6 +63,9 @@ func (l *leadership) follow(t *metadata.Topic, index int32) {
 	}
 	l.runtime.Load(index, p.LeaderEpoch, &coordinatorLog{
 		replica: r, epoch: p.LeaderEpoch,
-		maxBatchBytes: func() int { return l.Settings.Topic(l.topic).MaxMessageBytes },
+		maxBatchBytes: func() int {
+			settings := l.Settings.Topic(l.topic)
+			return min(settings.MaxMessageBytes, settings.SegmentBytes) // no leader appends a batch that exceeds a segment
+		},
 	})
 }
