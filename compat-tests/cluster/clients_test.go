@@ -49,7 +49,10 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 	defer cl.Close()
 	tick := time.NewTicker(h.interval)
 	defer tick.Stop()
-	var numbers [partitions]int32
+	numbers, written := make([]int32, h.width), h.lanes()
+	for partition := range h.width {
+		numbers[partition] = written[lane{writer, partition}] // A test may have filled the partition in this writer's name.
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -62,9 +65,9 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 		case <-tick.C:
 			tick.Reset(h.rush.shorten(h.interval))
 		}
-		for partition := range int32(partitions) {
+		for partition := range h.width {
 			for range burst {
-				if cl.BufferedProduceRecords() >= bufferedRecords {
+				if cl.BufferedProduceRecords() >= h.bufferedRecords() {
 					continue
 				}
 				v := value{writer, numbers[partition]}
@@ -84,8 +87,9 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 	}
 }
 
-// bufferedRecords bounds what a writer holds while it gets no answers.
-const bufferedRecords = 500
+// bufferedRecords bounds what a writer holds while it gets no answers. It has room for a burst to
+// every partition, without which the last partitions would get no records.
+func (h *history) bufferedRecords() int64 { return max(500, 2*burst*int64(h.width)) }
 
 func openWriter(t testing.TB, seeds []string) *kgo.Client {
 	return open(t, seeds, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
@@ -95,8 +99,7 @@ func openWriter(t testing.TB, seeds []string) *kgo.Client {
 // follow reads all partitions from their beginning until the context ends. It is given each offset in turn, and each only once.
 func (h *history) follow(ctx context.Context, cl *kgo.Client) {
 	defer cl.Close()
-	var next [partitions]int64
-	var all [partitions]sequence
+	next, all := make([]int64, h.width), make([]sequence, h.width)
 	for ctx.Err() == nil {
 		fetches := cl.PollFetches(ctx)
 		fetches.EachError(func(_ string, partition int32, err error) {

@@ -29,15 +29,16 @@ type place struct {
 // a violation is found in the round that made it.
 type history struct {
 	topic    string        // that its writers write to
+	width    int32         // the number of its partitions
 	interval time.Duration // between their bursts
 	rush     *rush         // shortens the interval of the Go writers
 	outages  bool          // whether a group may lose its session or a commit, as when all nodes are down
 
 	mu       sync.Mutex
-	known    [partitions][]entry          // by offset
-	acked    map[lane]int32               // how many records have been acknowledged, without a gap
-	early    map[lane]map[int32]bool      // those that were acknowledged before an earlier one
-	groups   map[string][partitions]int64 // how far consumer groups have read: the next offset
+	known    map[int32][]entry          // by partition and offset
+	acked    map[lane]int32             // how many records have been acknowledged, without a gap
+	early    map[lane]map[int32]bool    // those that were acknowledged before an earlier one
+	groups   map[string]map[int32]int64 // how far consumer groups have read: the next offset
 	records  int64
 	sentAnew int // how many times; see sequence
 	problems []string
@@ -56,7 +57,10 @@ type lane struct {
 }
 
 func newHistory() *history {
-	return &history{topic: topic, interval: interval, rush: &rush{}, acked: map[lane]int32{}, early: map[lane]map[int32]bool{}, groups: map[string][partitions]int64{}}
+	return &history{
+		topic: topic, width: partitions, interval: interval, rush: &rush{},
+		known: map[int32][]entry{}, acked: map[lane]int32{}, early: map[lane]map[int32]bool{}, groups: map[string]map[int32]int64{},
+	}
 }
 
 func (h *history) problem(format string, args ...any) {

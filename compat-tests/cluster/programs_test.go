@@ -31,7 +31,7 @@ func installWriters(t *testing.T) [][]string {
 
 // writeBy runs a writer in another language until ctx ends, or life at the latest. It does as write does, and says on its standard output what becomes of its records.
 func (h *history) writeBy(life, ctx context.Context, command, seeds []string, writer uint8) {
-	arguments := []any{strings.Join(seeds, ","), h.topic, writer, partitions, burst, h.interval.Milliseconds(), bufferedRecords}
+	arguments := []any{strings.Join(seeds, ","), h.topic, writer, h.width, burst, h.interval.Milliseconds(), h.bufferedRecords()}
 	h.runBy(life, ctx, fmt.Sprintf("writer %d", writer), command, arguments, func(line string) (known bool) {
 		at, v := place{}, value{writer: writer}
 		if _, err := fmt.Sscanf(line, "acked %d %d %d", &at.partition, &at.offset, &v.number); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -25,12 +26,14 @@ func (h *history) note(group string, at place, v value) {
 	h.read(at, v)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.groups[group] == nil {
+		h.groups[group] = map[int32]int64{}
+	}
 	next := h.groups[group]
 	if at.offset > next[at.partition] {
 		h.problemLocked("partition %d: the group %s was given offset %d, not %d", at.partition, group, at.offset, next[at.partition])
 	}
 	next[at.partition] = max(next[at.partition], at.offset+1)
-	h.groups[group] = next
 }
 
 // consumeBy runs a consumer in another language until ctx ends. It reads as a group, and commits.
@@ -74,14 +77,14 @@ func (h *history) consume(ctx context.Context, cl *kgo.Client, group string) {
 func (n *trial) awaitGroups(t *testing.T) {
 	t.Helper()
 	sluicetest.Eventually(t, progressLimit, func(context.Context) error {
-		var ends [partitions]int64
+		ends := map[int32]int64{}
 		for l, count := range n.lanes() {
 			ends[l.partition] += int64(count)
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		for group, next := range n.groups {
-			if next != ends {
+			if !maps.Equal(next, ends) {
 				return fmt.Errorf("the group %s is at %v of %v", group, next, ends)
 			}
 		}

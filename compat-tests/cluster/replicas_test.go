@@ -15,7 +15,7 @@ import (
 // all replicas of a partition are the same bytes, wherever each has begun its segments.
 func (n *trial) compareReplicas(t *testing.T) {
 	t.Helper()
-	for partition := range partitions {
+	for partition := range n.width {
 		folder := fmt.Sprintf("%s-%d", n.topic, partition)
 		var first []byte
 		var of string
@@ -75,13 +75,13 @@ func wholeLog(folder string) ([]byte, error) {
 
 // differ is the first place where two logs differ, -1 when they do not.
 func differ(a, b []byte) int {
+	if bytes.Equal(a, b) { // much faster than the loop, which matters for gigabytes
+		return -1
+	}
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
 			return i
 		}
 	}
-	if len(a) != len(b) {
-		return min(len(a), len(b))
-	}
-	return -1
+	return min(len(a), len(b))
 }

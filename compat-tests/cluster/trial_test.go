@@ -64,10 +64,16 @@ func beginPaced(t *testing.T, l sluicetest.Layout, interval time.Duration) *tria
 // startClients creates the history's topic, and returns when all its writers have made progress.
 func (n *trial) startClients(t *testing.T, configs map[string]*string) {
 	t.Helper()
-	programs := installWriters(t)
-	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), partitions, 3, configs, n.topic); err != nil {
+	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), n.width, 3, configs, n.topic); err != nil {
 		t.Fatal(err)
 	}
+	n.runClients(t)
+}
+
+// runClients is startClients for a topic that exists.
+func (n *trial) runClients(t *testing.T) {
+	t.Helper()
+	programs := installWriters(t)
 	life, end := context.WithCancel(t.Context())
 	t.Cleanup(func() { // a test that fails leaves nobody behind
 		end()
@@ -91,7 +97,7 @@ func (n *trial) startClients(t *testing.T, configs map[string]*string) {
 	}
 	// The start of a JVM takes seconds of CPU time, which must not count as a stall of the cluster.
 	sluicetest.Until(t, stepLimit, "the first records of every writer of "+n.topic, func() bool {
-		return len(n.lanes()) == writers*partitions || len(n.found()) > 0
+		return len(n.lanes()) == writers*int(n.width) || len(n.found()) > 0
 	})
 	n.awaitProgress(t)
 }
@@ -132,7 +138,7 @@ func (n *trial) awaitProgress(t *testing.T) {
 		}
 		now := n.lanes()
 		for writer := range uint8(writers) {
-			for partition := range int32(partitions) {
+			for partition := range n.width {
 				if l := (lane{writer, partition}); now[l] <= before[l] {
 					return fmt.Errorf("%s-%d: writer %d has made no progress since record %d", n.topic, partition, writer, now[l])
 				}
@@ -176,7 +182,7 @@ func (n *trial) judgeLogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	logs, left := map[int32][]written{}, map[int32]bool{}
-	for partition := range int32(partitions) {
+	for partition := range n.width {
 		if end, ok := ends.Lookup(n.topic, partition); ok && end.Offset > 0 {
 			left[partition] = true
 		}
@@ -199,7 +205,7 @@ func (n *trial) judgeLogs(t *testing.T) {
 			}
 		})
 	}
-	for partition := range int32(partitions) {
+	for partition := range n.width {
 		n.judge(partition, logs[partition])
 	}
 }

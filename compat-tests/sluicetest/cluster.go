@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // The ports of a node that has an address of its own.
@@ -190,7 +191,7 @@ func newNode(t testing.TB, l Layout, id int) *Process {
 	if err := os.WriteFile(p.Config, []byte(l.properties(id, p.DataDir)), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := runBinary(t, cmp.Or(l.Binary, Binary(t)), nil, append([]string{"format"}, l.format(id, p.Config)...)...); code != 0 {
+	if out, code := runBinary(t, time.Minute, cmp.Or(l.Binary, Binary(t)), nil, append([]string{"format"}, l.format(id, p.Config)...)...); code != 0 {
 		t.Fatalf("format node %d: exit code %d\n%s", id, code, out)
 	}
 	p.Args = []string{"--config", p.Config, "--admin", p.Admin}

@@ -232,12 +232,18 @@ func (p *Process) Output() string { return p.out.String() }
 // Run runs the program with arguments to its end, and returns what it printed and its exit code. It fails the test if that takes a minute.
 func Run(t testing.TB, env []string, args ...string) (output string, code int) {
 	t.Helper()
-	return runBinary(t, Binary(t), env, args...)
+	return RunWithin(t, time.Minute, env, args...)
 }
 
-func runBinary(t testing.TB, binary string, env []string, args ...string) (output string, code int) {
+// RunWithin is Run with another time limit.
+func RunWithin(t testing.TB, limit time.Duration, env []string, args ...string) (output string, code int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	return runBinary(t, limit, Binary(t), env, args...)
+}
+
+func runBinary(t testing.TB, limit time.Duration, binary string, env []string, args ...string) (output string, code int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env = append(Environ(), env...)
