@@ -114,7 +114,7 @@ func (f *fleet) requireRest(brokers []int32) placement {
 // has stopped it. Polling the brokers' states could miss a short fencing.
 func (f *fleet) requireNoOtherFencing() {
 	f.t.Helper()
-	log, err := wholeLog(filepath.Join(f.node(f.activeController()).DataDir, "__cluster_metadata-0"))
+	log, err := wholeLog(filepath.Join(f.hosts[f.activeController()-1].Metadata, "data", "__cluster_metadata-0"))
 	f.must(err)
 	fencings := map[int32]int{}
 	for {

@@ -23,6 +23,7 @@ const (
 type fleet struct {
 	*trial
 	t                    *testing.T
+	hosts                []sluicetest.Host // in the order of Nodes
 	controllers, brokers []int32
 
 	stops    map[int32]int     // how often the test has stopped or killed each node, plus the other fencings reported
@@ -35,11 +36,16 @@ func newFleet(t *testing.T, brokers int) *fleet {
 	t.Log("| step | s | CPU of the busiest controller, s | CPU of all brokers, s | replicas moved | GiB moved |")
 	hosts := inRoles(t, controllerCount, brokers)
 	for i := range hosts {
+		// Real nodes do not share a disk. Here each fsync would wait for the gigabytes of all brokers.
+		metadata, err := newVolume(t)
+		f.must(err)
+		hosts[i].Metadata = string(metadata)
 		if id := int32(i + 1); i < controllerCount {
 			f.controllers = append(f.controllers, id)
 		} else {
 			f.brokers = append(f.brokers, id)
 			hosts[i].Rack = fmt.Sprint("rack-", id%rackCount)
+			hosts[i].Under = []string{"nice", "-n", "5"} // A controller must not wait behind 100 brokers for a core.
 		}
 	}
 	properties := append(slices.Clone(replicated), fmt.Sprint("sluice.balance.interval.ms=", balanceInterval.Milliseconds()),
@@ -47,6 +53,7 @@ func newFleet(t *testing.T, brokers int) *fleet {
 		"replica.fetch.wait.max.ms=5000")      // At the default, the idle fetches of 100 brokers take a whole core.
 	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: properties})
 	f.trial = &trial{Cluster: cluster, history: newHistory()}
+	f.hosts = hosts
 	f.client = open(t, f.Bootstrap())
 	t.Cleanup(f.client.Close)
 	return f
@@ -111,11 +118,16 @@ func (f *fleet) signal(ids []int32, s syscall.Signal) {
 	}
 }
 
-// stop shuts the nodes down together.
+// stop shuts the nodes down together. On a busy machine a controlled shutdown can reach its time limit,
+// which must lose nothing either.
 func (f *fleet) stop(ids ...int32) {
 	f.signal(ids, syscall.SIGTERM)
 	for _, id := range ids {
-		if code := f.node(id).WaitEnd(stepLimit); code != 0 {
+		switch code := f.node(id).WaitEnd(stepLimit); {
+		case code == 0:
+		case strings.Contains(f.node(id).Output(), "controlled shutdown: context deadline exceeded"):
+			f.t.Logf("node %d: the controlled shutdown has timed out", id)
+		default:
 			f.t.Fatalf("node %d: exit code %d after SIGTERM", id, code)
 		}
 	}

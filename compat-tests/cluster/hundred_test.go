@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	brokerCount = flag.Int("brokers", 0, "run TestHundred with this many brokers, at least 9; it needs a network namespace of its own")
+	brokerCount = flag.Int("brokers", 0, "run TestHundred with this many brokers, at least 9; it needs root, and network and mount namespaces of its own")
 	largeGiB    = flag.Float64("gib", 4, "GiB of records in the large partitions of TestHundred, each of which has three replicas")
 )
 
@@ -61,10 +61,10 @@ func TestHundred(t *testing.T) {
 	f.awaitBurst()
 	f.step("kill of the active controller", func() {
 		f.kill(active)
-		f.command("topic", "create", "after-the-kill", "--partitions", "1")
+		// This needs the next controller. A new topic would give the balancer a reason to move a replica.
+		f.command("config", "set", "topic", f.topic, "retention.ms=-1")
 	})
 	f.start(active)
-	f.command("topic", "delete", "after-the-kill")
 	if moved := f.awaitSettled().addedSince(balanced); len(moved) > 0 {
 		t.Errorf("the balancer has moved %d replicas because of brokers that have returned, such as %v", len(moved), moved[0])
 	}
