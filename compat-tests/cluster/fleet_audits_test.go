@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -138,7 +139,19 @@ func (f *fleet) requireNoOtherFencing() {
 	for _, id := range f.brokers {
 		if fencings[id] != f.stops[id] {
 			f.t.Errorf("broker %d was stopped %d times, and fenced %d times", id, f.stops[id], fencings[id])
+			f.logFencings(id)
 			f.stops[id] = fencings[id] // so that later steps do not report it again
+		}
+	}
+}
+
+// logFencings shows the controllers' reasons. The output at the end of the test has only their last lines.
+func (f *fleet) logFencings(broker int32) {
+	for _, id := range f.controllers {
+		for line := range strings.Lines(f.node(id).Output()) {
+			if strings.Contains(line, "fenc") && strings.Contains(line, fmt.Sprintf(`"broker": %d,`, broker)) {
+				f.t.Logf("controller %d: %s", id, line)
+			}
 		}
 	}
 }

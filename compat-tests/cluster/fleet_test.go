@@ -45,7 +45,6 @@ func newFleet(t *testing.T, brokers int) *fleet {
 		} else {
 			f.brokers = append(f.brokers, id)
 			hosts[i].Rack = fmt.Sprint("rack-", id%rackCount)
-			hosts[i].Under = []string{"nice", "-n", "5"} // A controller must not wait behind 100 brokers for a core.
 		}
 	}
 	properties := append(slices.Clone(replicated), fmt.Sprint("sluice.balance.interval.ms=", balanceInterval.Milliseconds()),
