@@ -117,16 +117,11 @@ func (f *fleet) signal(ids []int32, s syscall.Signal) {
 	}
 }
 
-// stop shuts the nodes down together. On a busy machine a controlled shutdown can reach its time limit,
-// which must lose nothing either.
+// stop shuts the nodes down together.
 func (f *fleet) stop(ids ...int32) {
 	f.signal(ids, syscall.SIGTERM)
 	for _, id := range ids {
-		switch code := f.node(id).WaitEnd(stepLimit); {
-		case code == 0:
-		case strings.Contains(f.node(id).Output(), "controlled shutdown: context deadline exceeded"):
-			f.t.Logf("node %d: the controlled shutdown has timed out", id)
-		default:
+		if code := f.node(id).WaitEnd(stepLimit); code != 0 {
 			f.t.Fatalf("node %d: exit code %d after SIGTERM", id, code)
 		}
 	}
