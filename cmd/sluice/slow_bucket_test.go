@@ -85,7 +85,7 @@ func TestSlowBucket_HidesNoRecord(t *testing.T) {
 				if got := s.run(name, row.steps); !strings.Contains(got, row.want) {
 					t.Errorf("the output lacks %q: %s", row.want, got)
 				}
-				if _, downloaded := s.downloads.Load(topic); !downloaded {
+				if downloaded, _ := s.downloads.Load(topic); !downloaded.(bool) {
 					t.Error("nothing was read from the bucket")
 				}
 			})
@@ -104,7 +104,8 @@ func TestBrokenBucket_FailsAPeek(t *testing.T) {
 	}
 }
 
-// slowStores has, for the directory of each slow bucket, a *sync.Map of the topics that were downloaded from it.
+// slowStores has, for the directory of each slow bucket, a *sync.Map that says for each offloaded topic whether it
+// was downloaded since.
 var slowStores sync.Map
 
 func init() {
@@ -123,10 +124,11 @@ type slowStore struct {
 	downloads *sync.Map
 }
 
-// Get lets a leader respond to several fetches before it has a block. An upload reads its objects to their end.
+// Get lets a leader respond to several fetches before it has a block. It spares the reads of an upload and of an offload.
 func (s slowStore) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
-	if name, suffix, _ := layout.ParseKey(key); suffix == layout.LogSuffix && length != objstore.ToEnd {
-		topic, delay := layout.TopicOf(name.TopicPrefix), time.Second
+	name, suffix, _ := layout.ParseKey(key)
+	topic, delay := layout.TopicOf(name.TopicPrefix), time.Second
+	if _, offloaded := s.downloads.Load(topic); offloaded && suffix == layout.LogSuffix && length != objstore.ToEnd {
 		if strings.HasSuffix(topic, "-history") {
 			delay *= 8 // a leader waits 3 s for its scan when the queue is created, and again in a peek
 		}
@@ -276,4 +278,5 @@ func (s *slowSite) offload(topic string) {
 		starts, err := admin.ListLocalLogStartOffsets(ctx, topic)
 		return starts[topic][0].Offset >= 3, err
 	})
+	s.downloads.Store(topic, false)
 }
