@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -143,10 +144,15 @@ func (c Cluster) readInGroup(ctx context.Context, d *due, group string, adjust f
 	defer client.Close()
 	var lastCommit error
 	err = d.await(ctx, func() error {
+		before := maps.Clone(d.got)
 		if err := d.poll(ctx, client, func(*kgo.Record) {}); err != nil {
 			return err
 		}
 		lastCommit = client.CommitUncommittedOffsets(kgo.PreCommitFnContext(ctx, adjust))
+		// A coordinator that lowers an offset removes the members. They join again, and repeat this poll.
+		if errors.Is(lastCommit, kerr.UnknownMemberID) {
+			d.got = before
+		}
 		return nil
 	})
 	return cmp.Or(err, lastCommit)
