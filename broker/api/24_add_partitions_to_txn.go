@@ -11,6 +11,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/backend"
+	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -138,6 +139,7 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 				rejection = cmp.Or(rejection, err)
 				return backend.ErrorCode(err)
 			})
+			m.StartsLocated(asked.TransactionalID, producer, losswire.PositionsIn(&asked.UnknownTags))
 			return m.ConfirmRejection(asked.TransactionalID, producer, rejection), nil
 		}, func(err error) {
 			if err != nil {

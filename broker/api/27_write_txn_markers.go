@@ -62,8 +62,10 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 					all.done()
 					continue
 				}
-				h.markers.Write(marker, t.Topic, p, func(at *losswire.Marker, err error) {
-					txnflow.PutPosition(&result.UnknownTags, at)
+				h.markers.Write(marker, t.Topic, p, func(at *losswire.Position, err error) {
+					if at != nil {
+						losswire.PutPositions(&result.UnknownTags, *at)
+					}
 					result.ErrorCode = c.code(err)
 					all.done()
 				})

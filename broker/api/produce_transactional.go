@@ -136,7 +136,7 @@ func (p *produceCall) findUnverified() (joining txnflow.Participants) {
 		case !open && w.verification.Required:
 			w.verification.AsOf = asOf
 			w.verification.LeaderEpoch = leaderEpoch
-			w.joining = &txnflow.Participant{Topic: w.topic, Partition: w.answer.Partition}
+			w.joining = txnflow.Joining(w.topic, w.answer.Partition, w.replica, w.verification)
 			joining = append(joining, w.joining)
 		}
 	}

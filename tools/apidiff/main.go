@@ -66,6 +66,7 @@ var additions = []string{
 	"broker/coordinator/group.Environment.LostEpochEnd: added",
 	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).CheckProducers: added",
 	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).MarkersLocated: added",
+	"broker/coordinator/txn.(*module.broker/coordinator/txn.Machine).StartsLocated: added",
 	// A new field of the records in __share_group_state.
 	"protocol/logrecord.ShareState.LogEpoch: added",
 	// Fields of internal types that api.Deps reaches.

@@ -164,7 +164,7 @@ func (m *Machine) advanceCompletion(nowMs int64, t *transaction) machine.Effects
 func (m *Machine) finish(nowMs int64, t *transaction) machine.Effects {
 	m.retryLater(nowMs, t) // in case the log refuses the record; replaying it cancels the timer
 	next := t.completed(nowMs)
-	next.markers = t.completion.located
+	next.positions = t.completion.located
 	return machine.Effects{
 		Answers: t.completion.answer(t.completion.outcome), AtOnce: true,
 		Records: []machine.Record{m.record(t.id, next)},

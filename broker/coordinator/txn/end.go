@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
 )
 
@@ -58,6 +59,9 @@ func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
 		next := t.decided(nowMs, req.Commit)
 		next.clientTransactionVersion = 0
 		next.nextProducerID = record.NoProducerID
+		if req.Commit {
+			next.positions = losswire.AppendPositions(nil, t.starts...)
+		}
 		return next, nil
 	case t.status.completedAs(req.Commit):
 		// The response was lost. An error would tell the client that its transaction has failed.

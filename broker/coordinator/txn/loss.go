@@ -4,6 +4,7 @@ package txn
 // partition's leader finds that out from what this file tells it; see package afterloss.
 
 import (
+	"cmp"
 	"slices"
 
 	"sluice/broker/coordinator/machine"
@@ -23,7 +24,13 @@ type hindsight struct {
 	// prepared state in transaction version 2, and before that the complete one. aborted also has the
 	// markers of earlier aborts in other partitions.
 	committed, aborted *state
+	// starts has the latest position that each partition's leader has sent for the Ongoing transaction, and
+	// is nil in any other status. Its commit stores them.
+	starts []losswire.Position
 }
+
+// maxStarts is about as many positions as a record can store.
+const maxStarts = 1024
 
 // replay notes the change from one state to the next. from is nil for the first.
 func (h *hindsight) replay(from, to *state) {
@@ -34,8 +41,11 @@ func (h *hindsight) replay(from, to *state) {
 			h.inherited = false
 		}
 	}
+	if to.status != Ongoing {
+		h.starts = nil
+	}
 	ended := to
-	if len(to.markers) == 0 {
+	if len(to.positions) == 0 {
 		if from == nil || !from.status.prepared() || from.clientTransactionVersion < record.TransactionsV2 {
 			return
 		}
@@ -52,18 +62,18 @@ func (h *hindsight) replay(from, to *state) {
 // withMarkersOf adds the markers that an earlier abort, which may be nil, has in other partitions. If a log
 // lost one of them, the producer's next commit there would include the aborted records.
 func (s *state) withMarkersOf(earlier *state) *state {
-	if earlier == nil || earlier.producerID != s.producerID || len(earlier.markers) == 0 {
+	if earlier == nil || earlier.producerID != s.producerID || len(earlier.positions) == 0 {
 		return s
 	}
-	covered := map[losswire.Marker]bool{}
-	for _, m := range parseMarkers(s.markers) {
-		covered[losswire.Marker{Topic: m.Topic, Partition: m.Partition}] = true
+	covered := map[losswire.Position]bool{}
+	for _, m := range losswire.ParsePositions(s.positions) {
+		covered[losswire.Position{Topic: m.Topic, Partition: m.Partition}] = true
 	}
-	others := slices.DeleteFunc(parseMarkers(earlier.markers), func(m losswire.Marker) bool {
-		return covered[losswire.Marker{Topic: m.Topic, Partition: m.Partition}]
+	others := slices.DeleteFunc(losswire.ParsePositions(earlier.positions), func(m losswire.Position) bool {
+		return covered[losswire.Position{Topic: m.Topic, Partition: m.Partition}]
 	})
 	merged := *s
-	merged.markers = appendMarkers(slices.Clip(s.markers), others)
+	merged.positions = losswire.AppendPositions(slices.Clip(s.positions), others...)
 	return &merged
 }
 
@@ -74,10 +84,32 @@ func (h *hindsight) opened(partitions Partitions) {
 	}
 }
 
+// StartsLocated records where the logs ended when their leaders asked VerifyPartition about a producer.
+//
+// If this log loses the end of a commit, its next coordinator writes the markers again. They would commit
+// the producer's next transaction, unless a leader can tell that one by where the first began.
+func (m *Machine) StartsLocated(transactionalID string, p machine.Producer, starts []losswire.Position) {
+	t := m.transactions[transactionalID]
+	if t == nil || t.identity() != p || t.status != Ongoing {
+		return
+	}
+	for _, start := range starts {
+		i := slices.IndexFunc(t.starts, func(s losswire.Position) bool { return s.Partition == start.Partition && s.Topic == start.Topic })
+		switch {
+		case i < 0 && len(t.starts) < maxStarts:
+			t.starts = append(t.starts, start)
+		// A delayed request can have a position before the previous transaction, whose batches would then
+		// make this one look like its successor.
+		case i >= 0 && cmp.Or(cmp.Compare(start.LeaderEpoch, t.starts[i].LeaderEpoch), cmp.Compare(start.Offset, t.starts[i].Offset)) > 0:
+			t.starts[i] = start
+		}
+	}
+}
+
 // MarkersLocated records where an attempt has written markers. It precedes MarkersWritten.
-func (m *Machine) MarkersLocated(transactionalID string, attempt uint64, markers []losswire.Marker) {
+func (m *Machine) MarkersLocated(transactionalID string, attempt uint64, markers []losswire.Position) {
 	if t := m.transactions[transactionalID]; t != nil && t.completion != nil && t.completion.attempt == attempt {
-		t.completion.located = appendMarkers(t.completion.located, markers)
+		t.completion.located = losswire.AppendPositions(t.completion.located, markers...)
 	}
 }
 
@@ -126,6 +158,7 @@ func (t *transaction) describeProducer() losswire.Producer {
 		p.Ongoing = t.partitions.byName()
 	case t.status.prepared():
 		p.Ending = t.partitions.byName()
+		p.Starts = losswire.ParsePositions(t.positions)
 	}
 	mayCommit := t.status == Ongoing || t.status == PrepareCommit
 	p.Restored = t.inherited && mayCommit && t.clientTransactionVersion < record.TransactionsV2
@@ -134,7 +167,7 @@ func (t *transaction) describeProducer() losswire.Producer {
 	}
 	for _, s := range []*state{t.committed, t.aborted} {
 		if s != nil && s.producerID == t.producerID {
-			p.Ended = append(p.Ended, losswire.End{Commit: s == t.committed, Epoch: s.epoch - 1, Partitions: s.partitions.byName(), Markers: parseMarkers(s.markers)})
+			p.Ended = append(p.Ended, losswire.End{Commit: s == t.committed, Epoch: s.epoch - 1, Partitions: s.partitions.byName(), Markers: losswire.ParsePositions(s.positions)})
 		}
 	}
 	return p

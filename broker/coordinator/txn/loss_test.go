@@ -39,8 +39,8 @@ func (h *harness) endAt(p machine.Producer, commit bool, offset int64) losswire.
 	h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
 	_, err := h.end("x", p, commit, clientV1)
 	h.wantErr(err, nil)
-	at := []losswire.Marker{{Topic: uuid.UUID{1}, LeaderEpoch: 2, Offset: offset}}
-	h.m.MarkersLocated("x", h.markers[0].Attempt-1, []losswire.Marker{{Offset: -1}}) // the late result of an earlier attempt
+	at := []losswire.Position{{Topic: uuid.UUID{1}, LeaderEpoch: 2, Offset: offset}}
+	h.m.MarkersLocated("x", h.markers[0].Attempt-1, []losswire.Position{{Offset: -1}}) // the late result of an earlier attempt
 	h.m.MarkersLocated("x", h.markers[0].Attempt, at)
 	h.report(nil)
 	return losswire.End{Commit: commit, Epoch: p.Epoch - 1, Partitions: losswire.Partitions{}, Markers: at}
@@ -123,20 +123,64 @@ func TestCheckProducers_RemembersTheLastCommitAndAbort(t *testing.T) {
 	})
 }
 
+func TestCheckProducers_ACommitSaysWhereItsTransactionBegan(t *testing.T) {
+	type at = losswire.Position
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.manual = true
+	// starts runs a transaction, and returns what a coordinator says whose log ends with the decision.
+	starts := func(commit bool, verify func()) []at {
+		h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
+		verify()
+		_, err := h.end("x", p, commit, clientV1)
+		h.wantErr(err, nil)
+		found, _ := h.replayed().CheckProducers(map[record.ProducerID]record.ProducerEpoch{p.ID: p.Epoch})
+		h.report(nil)
+		return found[0].Starts
+	}
+	locate := func(all ...at) func() { return func() { h.m.StartsLocated("x", p, all) } }
+	want := func(got []at, want ...at) {
+		t.Helper()
+		if !slices.Equal(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+
+	first, second, third := at{LeaderEpoch: 1, Offset: 20}, at{LeaderEpoch: 1, Offset: 30}, at{LeaderEpoch: 2, Offset: 10}
+	want(starts(withCommit, locate(first, second)), second)
+	want(starts(withCommit, locate(second, first)), second)
+	want(starts(withCommit, locate(first, third, second)), third)
+	others := []at{first, {Partition: 1}, {Topic: uuid.UUID{1}}}
+	want(starts(withCommit, locate(others...)), others...)
+	want(starts(withAbort, locate(first)))
+
+	locate(first)() // between two transactions
+	want(starts(withCommit, func() {
+		h.m.StartsLocated("unknown", p, others)
+		h.m.StartsLocated("x", machine.Producer{ID: p.ID, Epoch: p.Epoch - 1}, others)
+	}))
+
+	wide := make([]at, maxStarts+1)
+	for i := range wide {
+		wide[i].Partition = int32(i)
+	}
+	want(starts(withCommit, locate(wide...)), wide[:maxStarts]...)
+}
+
 func TestCheckProducers_RemembersTheLastAbortOfEachPartition(t *testing.T) {
 	h := newHarness(t, 2)
 	p := h.mustInit("x")
 	h.manual = true
-	aborts := []losswire.Marker{{Partition: 0, Offset: 10}, {Partition: 1, Offset: 20}, {Partition: 1, Offset: 30}}
+	aborts := []losswire.Position{{Partition: 0, Offset: 10}, {Partition: 1, Offset: 20}, {Partition: 1, Offset: 30}}
 	for _, at := range aborts {
 		h.wantErr(h.add("x", p, 0, parts("t", at.Partition)), nil)
 		_, err := h.end("x", p, withAbort, clientV1)
 		h.wantErr(err, nil)
-		h.m.MarkersLocated("x", h.markers[0].Attempt, []losswire.Marker{at})
+		h.m.MarkersLocated("x", h.markers[0].Attempt, []losswire.Position{at})
 		h.report(nil)
 	}
 	h.reload()
-	if diff := cmp.Diff([]losswire.Marker{aborts[2], aborts[0]}, h.check(p).Ended[0].Markers); diff != "" {
+	if diff := cmp.Diff([]losswire.Position{aborts[2], aborts[0]}, h.check(p).Ended[0].Markers); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
@@ -156,16 +200,5 @@ func TestCheckProducers_TracksOnlyTheFirstEpochAfterALoad(t *testing.T) {
 	}
 	if got := h.check(h.mustEnd("x", p, withCommit, clientV2)).Verified; got != nil {
 		t.Errorf("verified in the next epoch: %v", got)
-	}
-}
-
-func TestMarkersField_HasALimit(t *testing.T) {
-	all := slices.Repeat([]losswire.Marker{{Partition: 1000, LeaderEpoch: 1000, Offset: 1 << 40}}, 100_000)
-	encoded := appendMarkers(nil, all)
-	if kept := parseMarkers(encoded); len(kept) < 1000 || len(encoded) > 2*maxMarkersBytes || kept[0] != all[0] {
-		t.Errorf("%d markers in %d bytes", len(kept), len(encoded))
-	}
-	if cut := parseMarkers(encoded[:len(encoded)-1]); cut != nil {
-		t.Errorf("%d markers in a malformed field", len(cut))
 	}
 }

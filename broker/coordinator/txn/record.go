@@ -8,6 +8,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/base/assert"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 )
@@ -47,8 +48,8 @@ func (r *stateRecord) AppendValue(dst []byte) ([]byte, bool) {
 		// Without it, the next coordinator fences a producer that retries InitProducerId.
 		logrecord.SetLastProducerEpoch(&v, int16(s.lastEpoch))
 	}
-	if len(s.markers) > 0 {
-		v.UnknownTags.Set(markersTag, s.markers)
+	if len(s.positions) > 0 {
+		v.UnknownTags.Set(losswire.PositionsTag, s.positions)
 	}
 	if s.status != Empty { // the list is null for Empty
 		v.Topics = make([]kmsg.TxnMetadataValueTopic, len(s.partitions))
@@ -105,8 +106,8 @@ func parseState(v *kmsg.TxnMetadataValue) (*state, error) {
 		s.lastEpoch = s.epochBeforeEnd()
 	}
 	v.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == markersTag {
-			s.markers = slices.Clone(value)
+		if tag == losswire.PositionsTag {
+			s.positions = slices.Clone(value)
 		}
 	})
 	topics := make([]TopicPartitions, len(v.Topics))

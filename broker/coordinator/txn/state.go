@@ -55,8 +55,9 @@ type state struct {
 	status                     Status
 	partitions                 Partitions // those that need a marker; they only grow until the transaction is complete
 	startMs, updatedMs         int64      // the timeout counts from startMs, and the id's expiry from updatedMs
-	// markers has their encoded positions, in the state that completes a transaction before version 2.
-	markers []byte
+	// positions is an encoded list, and nil from transaction version 2. In PrepareCommit it says where each log
+	// ended before the transaction's first batch, and in a complete state before its marker.
+	positions []byte
 }
 
 // exhausted says that the producer cannot be given another epoch.
@@ -66,7 +67,7 @@ func (s *state) exhausted() bool { return s.epoch >= lastUsableEpoch }
 func (s *state) change() *state {
 	next := *s
 	next.prevProducerID = s.producerID
-	next.markers = nil
+	next.positions = nil
 	return &next
 }
 

@@ -41,7 +41,6 @@ type powerApp struct {
 	version int
 	client  *kgo.Client       // nil until it starts, and after an error
 	open    *powerTransaction // nil between two
-	last    *powerTransaction // the one that it has begun last
 }
 
 type powerTransaction struct {
@@ -121,11 +120,6 @@ func (m *powerModel) fail(points []powerPoint) {
 		}
 	}
 	for _, app := range m.apps {
-		// The manual's limit: if the coordinator comes back in the middle of a commit, that commit can include
-		// the transaction that the producer had open at the failure.
-		if app.version == 1 && inMidStep && app.last != nil && app.last.outcome == "" {
-			app.last.doubtful = true
-		}
 		if m.rng.IntN(2) == 0 {
 			m.stop(app)
 		}
@@ -162,7 +156,6 @@ func (m *powerModel) write(app *powerApp, partition int32) (err error) {
 	}
 	if app.open == nil {
 		app.open = &powerTransaction{app: app, name: fmt.Sprint(app.id, "/", len(m.all))}
-		app.last = app.open
 		m.all = append(m.all, app.open)
 		err = app.client.BeginTransaction()
 	}

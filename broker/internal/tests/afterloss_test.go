@@ -239,6 +239,61 @@ func TestAfterLoss_APowerFailureDoesNotUndoAnAbort(t *testing.T) {
 	})
 }
 
+// The coordinator's log ends with the decision, so it writes the markers again.
+func TestAfterLoss_ARepeatedCommitLeavesOutTheNextTransaction(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		for name, test := range map[string]struct {
+			next                 bool // the producer has begun another transaction
+			lostStates, lostHere int
+		}{
+			"the next one is open":       {true, 2, 0},
+			"the marker was not written": {false, 1, 1},
+		} {
+			t.Run(fmt.Sprint(nodes, " nodes, ", name), func(t *testing.T) {
+				runLossy(t, nodes, func(c lossy) {
+					if nodes > 1 {
+						c.apart()
+					}
+					producer := c.producer("a", 1)
+					c.Must(c.transact(producer, "first", kgo.TryCommit))
+					c.Must(c.transact(producer, "second", kgo.TryCommit))
+					if test.next {
+						c.Must(c.begin(producer, "undecided"))
+					}
+					c.Pass(time.Second)
+					c.Crash(c.IDs()...)
+					c.LoseBatches(transactionLog, test.lostStates)
+					c.LoseBatches("t-0", test.lostHere)
+					c.StartNodes()
+					c.Pass(5 * time.Second)
+					c.Must(c.transact(c.producer("a", 1), "new", kgo.TryCommit))
+					c.wantCommitted("first second new")
+				})
+			})
+		}
+	}
+}
+
+// After a power failure of all nodes, the last leader is elected, and that may not be the one that has aborted.
+func TestAfterLoss_ANewCoordinatorFlushesTheAbortsThatItInherits(t *testing.T) {
+	runLossy(t, 3, func(c lossy) {
+		leader := func() int32 {
+			c.Pass(30 * time.Second)
+			topics, err := c.Admin.ListTopicsWithInternal(c.Context(), "__transaction_state")
+			c.Must(err)
+			return topics["__transaction_state"].Partitions[0].Leader
+		}
+		c.Must(c.transact(c.producer("a", 1), "aborted", kgo.TryAbort))
+		first := leader()
+		flushed := c.FlushedBatches(first, transactionLog)
+		c.Crash(first)
+		if inherited := c.FlushedBatches(leader(), transactionLog); inherited < flushed {
+			c.Fatalf("the new coordinator has flushed %d batches, and the old one %d", inherited, flushed)
+		}
+	})
+}
+
 func TestAfterLoss_ALiveTransactionDoesNotCommitAnEarlierAbortedOne(t *testing.T) {
 	runLossy(t, 1, func(c lossy) {
 		c.CreateTopic("other", 1)

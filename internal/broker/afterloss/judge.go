@@ -2,6 +2,7 @@ package afterloss
 
 import (
 	"math"
+	"slices"
 
 	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
@@ -16,6 +17,9 @@ type entry struct {
 	verifies bool
 	// epochEnd returns the offset at which a leader epoch ends in the log, or -1.
 	epochEnd func(record.LeaderEpoch) int64
+	// wroteBetween reports whether the producer has a transactional batch of its epoch from one offset up to,
+	// but excluding, another.
+	wroteBetween func(from, upTo int64) bool
 }
 
 func (e *entry) inTransaction() bool { return e.CurrentTxnFirstOffset >= 0 }
@@ -64,12 +68,26 @@ func judge(e *entry, c *losswire.Producer) verdict {
 	case c.Ongoing.Has(e.Topic, e.Partition) && e.ProducerEpoch == c.Epoch:
 		return verdict{unproven: c.Restored}
 	case c.Ending.Has(e.Topic, e.Partition) && e.ProducerEpoch >= c.Epoch-1: // a decision can raise the epoch
-		return verdict{action: askAgain, unproven: c.Restored}
+		i := slices.IndexFunc(c.Starts, e.isAt)
+		if i >= 0 && e.followsTransactionFrom(c.Starts[i]) {
+			return fence // or the coordinator's marker would commit this one too
+		}
+		return verdict{action: askAgain, unproven: c.Restored && i < 0}
 	case c.Unsure && e.ProducerEpoch == c.Epoch:
 		return fence // or the producer could commit the rest of this transaction
 	}
 	// The outcome is unknown. An abort loses only records from before the loss.
 	return abort
+}
+
+func (e *entry) isAt(p losswire.Position) bool {
+	return p.Topic == e.topicID && p.Partition == e.Partition
+}
+
+// followsTransactionFrom reports whether the open transaction is a later one than that whose first batch was
+// verified at start. Beyond the end of that leader epoch, the offsets are those of another history.
+func (e *entry) followsTransactionFrom(start losswire.Position) bool {
+	return e.wroteBetween(start.Offset, min(e.epochEnd(start.LeaderEpoch), e.CurrentTxnFirstOffset))
 }
 
 // isReissued reports whether the log has batches of an epoch from before the coordinator has issued it.
@@ -85,7 +103,7 @@ func (e *entry) findEnd(c *losswire.Producer) (v verdict, found bool) {
 			return verdict{action: writeMarker, commit: end.Commit, epoch: end.Epoch + 1}, true
 		}
 		for _, m := range end.Markers {
-			if m.Topic != e.topicID || m.Partition != e.Partition {
+			if !e.isAt(m) {
 				continue
 			}
 			survives := min(e.epochEnd(m.LeaderEpoch), m.Offset)

@@ -14,12 +14,14 @@ import (
 func TestJudge(t *testing.T) {
 	topicID := uuid.UUID{1}
 	here, elsewhere := losswire.Partitions{"t": {0, 1}}, losswire.Partitions{"t": {1}}
-	// The producer has epoch 5. Its transaction began at offset 10, and leader epoch 2 ends at offset 20.
+	// The producer has epoch 5. Its transaction began at offset 10, and its previous one at 6.
+	// Leader epoch 2 ends at offset 20.
 	open := func(change ...func(*entry)) *entry {
 		e := &entry{
 			term:  term{Name: topicpartition.Of("t", 0), topicID: topicID, leaderEpoch: 3},
 			State: producer.State{ProducerEpoch: 5, LastSequence: 3, CurrentTxnFirstOffset: 10}, verifies: true,
-			epochEnd: func(record.LeaderEpoch) int64 { return 20 },
+			epochEnd:     func(record.LeaderEpoch) int64 { return 20 },
+			wroteBetween: func(from, upTo int64) bool { return from <= 6 && 6 < upTo || from <= 10 && 10 < upTo },
 		}
 		for _, f := range change {
 			f(e)
@@ -28,9 +30,13 @@ func TestJudge(t *testing.T) {
 	}
 	closed := func(e *entry) { e.CurrentTxnFirstOffset = -1 }
 	markerAt := func(commit bool, offset int64) losswire.End {
-		return losswire.End{Commit: commit, Markers: []losswire.Marker{{Topic: topicID, LeaderEpoch: 2, Offset: offset}}}
+		return losswire.End{Commit: commit, Markers: []losswire.Position{{Topic: topicID, LeaderEpoch: 2, Offset: offset}}}
 	}
 	ended := func(ends ...losswire.End) []losswire.End { return ends }
+	committing := func(partition int32, offset int64) *losswire.Producer {
+		starts := []losswire.Position{{Topic: topicID, Partition: partition, LeaderEpoch: 2, Offset: offset}}
+		return &losswire.Producer{Epoch: 5, Ending: here, Restored: true, Starts: starts}
+	}
 	var stays verdict
 	later := verdict{action: askAgain}
 	abort, commit := verdict{action: writeMarker, epoch: 5}, verdict{action: writeMarker, commit: true, epoch: 5}
@@ -72,6 +78,11 @@ func TestJudge(t *testing.T) {
 		"a live one in the lost marker's place": {open(func(e *entry) { e.CurrentTxnFirstOffset = 20 }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 25))}, stays},
 		"a live one in a recreated topic":       {open(func(e *entry) { e.topicID = uuid.UUID{2} }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 20))}, stays},
 		"a live one in another partition":       {open(func(e *entry) { e.Partition = 1 }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 20))}, stays},
+
+		"a commit of the open transaction":  {open(), committing(0, 7), later},
+		"a commit of the one before it":     {open(), committing(0, 6), fence},
+		"a commit whose start was replaced": {open(func(e *entry) { e.epochEnd = func(record.LeaderEpoch) int64 { return 6 } }), committing(0, 6), later},
+		"a commit without a start here":     {open(), committing(1, 6), verdict{action: askAgain, unproven: true}},
 
 		"an epoch that is issued twice":   {open(), &P{Epoch: 5, Ongoing: here, Verified: elsewhere}, fence},
 		"the same after its marker":       {open(closed), &P{Epoch: 5, Verified: losswire.Partitions{}}, fence},

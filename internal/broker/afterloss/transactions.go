@@ -32,8 +32,6 @@ type TransactionOptions struct {
 	Config  func() *config.Broker
 	// CatchUp returns nil once the metadata has all that the controller had committed at the call.
 	CatchUp func(context.Context) error
-	// Crashed means that the broker has started after an unclean shutdown.
-	Crashed bool
 }
 
 // Transactions compares the transactional producers of a broker's partitions with their coordinators, and
@@ -63,7 +61,7 @@ type check struct {
 	// pending is nil until the log has been read, and then has its unchecked producers. Step replaces it
 	// under Transactions.mu, and never changes it in place.
 	pending map[record.ProducerID]bool
-	// warned is nil unless a coordinator's log may have lost records. It then has the producers that Step has
+	// warned is nil unless a coordinator's election was unclean. It then has the producers that Step has
 	// warned of.
 	warned map[record.ProducerID]bool
 }
@@ -78,7 +76,7 @@ func NewTransactions(o TransactionOptions) *Transactions {
 func (t *Transactions) Apply(d *metadata.Delta) {
 	self := t.o.Markers.NodeID
 	coordinatorMoved := slices.ContainsFunc(d.TopicsDeleted, func(t *metadata.Topic) bool { return t.Name == txn.Topic })
-	mayHaveLost := t.o.Crashed
+	mayHaveLost := false
 	var terms []term
 	for term, p := range newTerms(d) {
 		mayHaveLost = mayHaveLost || term.Topic == txn.Topic && p.Recovering
@@ -199,8 +197,8 @@ func (t *Transactions) attempt(ctx context.Context) (wrote bool) {
 		}
 		if w := warned[e.term]; verdicts[i].unproven && w != nil && !w[e.ProducerID] {
 			w[e.ProducerID] = true
-			t.logOf(e).Warn("a transaction before version 2 was in progress at a crash or an unclean election; " +
-				"if the transaction log has lost records, its commit can include the producer's next transaction, so check the records from start_offset on")
+			t.logOf(e).Warn("a transaction before version 2 was in progress at an unclean election of a coordinator; " +
+				"if the transaction log has lost records, its commit can include another transaction of the producer, so check the records from start_offset on")
 		}
 		if verdicts[i].action == writeMarker {
 			writes.Go(func() { t.write(ctx, e, verdicts[i]) })
@@ -250,7 +248,10 @@ func (t *Transactions) read(c *check) (entries []*entry, _ error) {
 			end, _ := replica.EndOffsetForEpoch(c.leaderEpoch, epoch) // it fails only if the term has ended, and so does write
 			return end.EndOffset
 		}
-		entries = append(entries, &entry{term: c.term, State: s, verifies: t.o.Config().TransactionPartitionVerification, epochEnd: epochEnd})
+		entries = append(entries, &entry{
+			term: c.term, State: s, verifies: t.o.Config().TransactionPartitionVerification, epochEnd: epochEnd,
+			wroteBetween: func(from, upTo int64) bool { return c.hasBatch(replica, s, from, upTo) },
+		})
 	}
 	return entries, err
 }

@@ -237,17 +237,22 @@ func TestTransactions_AWriteWaitsForOneAttempt(t *testing.T) {
 	})
 }
 
-func TestTransactions_WarnOnceOfACommitThatMayIncludeTheNextTransaction(t *testing.T) {
+func TestTransactions_WarnOnceOfACommitThatMayIncludeAnotherTransaction(t *testing.T) {
 	for name, c := range map[string]struct {
-		crashed, restored bool
+		unclean, restored bool
 		want              int
-	}{"after a crash": {true, true, 1}, "after a clean move": {false, true, 0}, "in version 2": {true, false, 0}} {
+	}{"after an unclean election": {true, true, 1}, "after a clean one": {false, true, 0}, "in version 2": {true, false, 0}} {
 		t.Run(name, func(t *testing.T) {
-			b := newBench(t)
+			election := logrecord.NewPartitionChangeRecord()
+			election.TopicID = uuid.UUID{2}
+			election.PartitionID = 0
+			election.Leader = 2
+			if c.unclean {
+				election.LeaderRecoveryState = 1
+			}
+			b := newBench(t, election)
 			core, logged := observer.New(zap.WarnLevel)
 			b.o.Markers.Log = zap.New(core)
-			b.o.Crashed = c.crashed
-			b.takeOver()
 			ending := losswire.Producer{ID: producerID, Epoch: 5, Ending: losswire.Partitions{"t": {0}}, Restored: c.restored}
 			b.answer = answers(result[losswire.Producer]{Found: []losswire.Producer{ending}}, nil)
 			b.step(t, "[]", true)

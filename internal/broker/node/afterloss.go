@@ -20,7 +20,7 @@ import (
 func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
 	crashed := slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() })
 	n.producerChecks = afterloss.NewTransactions(afterloss.TransactionOptions{
-		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp, Crashed: crashed,
+		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp,
 	})
 	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
 		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),

@@ -1,9 +1,6 @@
 package txnflow
 
 import (
-	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"sluice/internal/broker/backend"
 	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
@@ -16,7 +13,7 @@ type CheckedWriter struct {
 }
 
 // Write is MarkerWriter.Write, and also passes done the result of position.
-func (w CheckedWriter) Write(m *Marker, topic string, index int32, done func(at *losswire.Marker, err error)) {
+func (w CheckedWriter) Write(m *Marker, topic string, index int32, done func(at *losswire.Position, err error)) {
 	replica, err := w.Replicas.Get(topic, index)
 	if err != nil {
 		done(nil, backend.KafkaError(err))
@@ -41,11 +38,8 @@ func (w CheckedWriter) Write(m *Marker, topic string, index int32, done func(at 
 }
 
 // position returns where the log ends, if m is about to end a transaction of its own epoch there.
-//
-// Before transaction version 2, a producer's transactions share an epoch, and no batch or marker says which
-// one it belongs to. So the coordinator remembers where its markers went. A leader whose log has lost
-// one can then tell that transaction from the producer's next.
-func position(replica backend.Replica, index int32, m *Marker) *losswire.Marker {
+// A leader whose log has lost the marker can then tell that transaction from the producer's next.
+func position(replica backend.Replica, index int32, m *Marker) *losswire.Position {
 	if m.TransactionVersion >= record.TransactionsV2 {
 		return nil
 	}
@@ -53,27 +47,5 @@ func position(replica backend.Replica, index int32, m *Marker) *losswire.Marker 
 	if err != nil || !open {
 		return nil
 	}
-	return &losswire.Marker{Topic: replica.TopicID(), Partition: index, LeaderEpoch: leaderEpoch, Offset: end}
-}
-
-// positionTag is "SLM", on a partition of a WriteTxnMarkers response. Kafka and release 0.8 ignore it.
-const positionTag = 0x534c4d
-
-// PutPosition adds a marker's position, unless it is nil, to its partition of a response.
-func PutPosition(tags *kmsg.Tags, at *losswire.Marker) {
-	if at != nil {
-		tags.Set(positionTag, kbin.AppendInt64(kbin.AppendInt32(kbin.AppendUuid(nil, at.Topic), int32(at.LeaderEpoch)), at.Offset))
-	}
-}
-
-// getPosition is the inverse of PutPosition. It returns nil for a malformed field.
-func getPosition(tags *kmsg.Tags, index int32) (at *losswire.Marker) {
-	tags.Each(func(tag uint32, value []byte) {
-		r := kbin.Reader{Src: value}
-		m := losswire.Marker{Topic: r.Uuid(), Partition: index, LeaderEpoch: record.LeaderEpoch(r.Int32()), Offset: r.Int64()}
-		if tag == positionTag && r.Ok() {
-			at = &m
-		}
-	})
-	return at
+	return &losswire.Position{Topic: replica.TopicID(), Partition: index, LeaderEpoch: leaderEpoch, Offset: end}
 }

@@ -50,5 +50,5 @@ func (p *ProducerIDs) IsNew(id record.ProducerID) bool {
 //
 // Deprecated: a leader cannot repeat such a marker if its log loses it.
 func (w *MarkerWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions)) {
-	CheckedWriter{MarkerWriter: w}.CarryOut(m, coordinatorEpoch, func(retry txn.Partitions, _ []losswire.Marker) { done(retry) })
+	CheckedWriter{MarkerWriter: w}.CarryOut(m, coordinatorEpoch, func(retry txn.Partitions, _ []losswire.Position) { done(retry) })
 }

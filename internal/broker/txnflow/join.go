@@ -10,6 +10,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -49,6 +50,7 @@ func (r *Router) Join(transactionalID string, p machine.Producer, partitions Par
 				a.Err = m.VerifyPartition(transactionalID, p, a.Topic, a.Partition)
 				rejection = cmp.Or(rejection, a.Err)
 			}
+			m.StartsLocated(transactionalID, p, partitions.positions())
 			// A rejection makes the client abort, so it must not come from a deposed coordinator.
 			return m.ConfirmRejection(transactionalID, p, rejection), nil
 		}
@@ -90,6 +92,7 @@ func (r *Router) joinRemote(coordinator metadata.BrokerID, transactionalID strin
 	for _, t := range partitions.byTopic() {
 		one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
+	losswire.PutPositions(&one.UnknownTags, partitions.positions()...)
 	request.Transactions = append(request.Transactions, one)
 	response, ok := requestPeer[*kmsg.AddPartitionsToTxnResponse](r.Peers(), coordinator, request)
 	switch {

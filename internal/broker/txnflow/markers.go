@@ -55,7 +55,7 @@ type Marker struct {
 
 // CarryOut writes the markers of a transaction that this node's coordinator has prepared. done
 // receives the partitions to retry and the positions of the markers, possibly before CarryOut returns.
-func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions, located []losswire.Marker)) {
+func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions, located []losswire.Position)) {
 	marker := &Marker{Producer: m.Producer, CoordinatorEpoch: int32(coordinatorEpoch), Commit: m.Commit, TransactionVersion: m.TransactionVersion}
 	var all Participants
 	blocks := false
@@ -74,7 +74,7 @@ func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 		total := finished.Add(int64(n))
 		// A write in progress has no error yet, so an earlier report would count it as a success.
 		if total == int64(len(all)) {
-			done(w.toRetry(m, all), all.markers())
+			done(w.toRetry(m, all), all.positions())
 		}
 	}
 	local, remote := w.byLeader(all)
@@ -86,8 +86,8 @@ func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 	}
 	write := func() {
 		for _, p := range local {
-			w.Write(marker, p.Topic, p.Partition, func(at *losswire.Marker, err error) {
-				p.marker = at
+			w.Write(marker, p.Topic, p.Partition, func(at *losswire.Position, err error) {
+				p.at = at
 				p.Err = err
 				finish(1)
 			})
@@ -139,7 +139,9 @@ func (w *MarkerWriter) writeRemote(leader metadata.BrokerID, m *Marker, partitio
 	for _, t := range response.Markers[0].Topics {
 		for _, p := range t.Partitions {
 			if participant := waiting[topicpartition.Of(t.Topic, p.Partition)]; participant != nil {
-				participant.marker = getPosition(&p.UnknownTags, p.Partition)
+				if at := losswire.PositionsIn(&p.UnknownTags); len(at) == 1 {
+					participant.at = &at[0]
+				}
 				participant.Err = kerr.ErrorForCode(p.ErrorCode)
 			}
 		}

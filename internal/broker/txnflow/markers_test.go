@@ -141,21 +141,21 @@ func TestCarryOut_RetriesEveryMarkerThatIsStillNeeded(t *testing.T) {
 }
 
 func TestCarryOut_LocatesTheMarkersThatEndATransactionOfVersion1(t *testing.T) {
-	local := losswire.Marker{Topic: uuid.UUID{0: 1}, LeaderEpoch: 3, Offset: 7}
-	remote := losswire.Marker{Topic: uuid.UUID{0: 1}, Partition: 1, LeaderEpoch: 4, Offset: 9}
+	local := losswire.Position{Topic: uuid.UUID{0: 1}, LeaderEpoch: 3, Offset: 7}
+	remote := losswire.Position{Topic: uuid.UUID{0: 1}, Partition: 1, LeaderEpoch: 4, Offset: 9}
 	for name, test := range map[string]struct {
 		markers    txn.Markers
 		remoteCode int16
-		want       []losswire.Marker
+		want       []losswire.Position
 	}{
-		"both":                    {want: []losswire.Marker{local, remote}},
-		"a failed write":          {remoteCode: kerr.RequestTimedOut.Code, want: []losswire.Marker{local}},
-		"version 2":               {markers: txn.Markers{TransactionVersion: 2}, want: []losswire.Marker{remote}},
-		"no transaction was open": {markers: txn.Markers{Producer: machine.Producer{ID: 1}}, want: []losswire.Marker{remote}},
+		"both":                    {want: []losswire.Position{local, remote}},
+		"a failed write":          {remoteCode: kerr.RequestTimedOut.Code, want: []losswire.Position{local}},
+		"version 2":               {markers: txn.Markers{TransactionVersion: 2}, want: []losswire.Position{remote}},
+		"no transaction was open": {markers: txn.Markers{Producer: machine.Producer{ID: 1}}, want: []losswire.Position{remote}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			result := kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: 1, ErrorCode: test.remoteCode}
-			PutPosition(&result.UnknownTags, &remote)
+			losswire.PutPositions(&result.UnknownTags, remote)
 			response := &kmsg.WriteTxnMarkersResponse{Markers: []kmsg.WriteTxnMarkersResponseMarker{{
 				Topics: []kmsg.WriteTxnMarkersResponseMarkerTopic{{Topic: "t", Partitions: []kmsg.WriteTxnMarkersResponseMarkerTopicPartition{result}}},
 			}}}
@@ -165,8 +165,8 @@ func TestCarryOut_LocatesTheMarkersThatEndATransactionOfVersion1(t *testing.T) {
 			}
 			defer w.Waiting.Close()
 			test.markers.Partitions = txn.Partitions{{Topic: "t", Partitions: []int32{0, 1}}}
-			reports := make(chan []losswire.Marker, 1)
-			CheckedWriter{MarkerWriter: w}.CarryOut(test.markers, 0, func(_ txn.Partitions, located []losswire.Marker) { reports <- located })
+			reports := make(chan []losswire.Position, 1)
+			CheckedWriter{MarkerWriter: w}.CarryOut(test.markers, 0, func(_ txn.Partitions, located []losswire.Position) { reports <- located })
 			if got := <-reports; !slices.Equal(got, test.want) {
 				t.Errorf("got %+v, want %+v", got, test.want)
 			}
@@ -199,7 +199,7 @@ func TestWrite_OnlyACommitWaitsForTheCheck(t *testing.T) {
 			}
 			defer w.Waiting.Close()
 			results := make(chan error, 1)
-			CheckedWriter{w, check}.Write(&Marker{Commit: test.commit}, "t", 0, func(_ *losswire.Marker, err error) { results <- err })
+			CheckedWriter{w, check}.Write(&Marker{Commit: test.commit}, "t", 0, func(_ *losswire.Position, err error) { results <- err })
 			if len(check.waiting) != test.waits || test.waits > 0 && len(results) > 0 {
 				t.Fatalf("%d writes wait, and %d are done", len(check.waiting), len(results))
 			}

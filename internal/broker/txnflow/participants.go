@@ -4,8 +4,10 @@ import (
 	"cmp"
 
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/broker/backend"
 	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/record"
 )
 
 // Participant is a partition of a transaction and the result of an operation on it.
@@ -14,7 +16,16 @@ type Participant struct {
 	Partition int32
 	Err       error
 
-	marker *losswire.Marker // of a write of markers; may be nil
+	at *losswire.Position // where the log ended before the batch or the marker; nil from transaction version 2
+}
+
+// Joining returns the participant for a batch that v is to verify.
+func Joining(topic string, index int32, replica backend.Replica, v record.Verification) *Participant {
+	p := &Participant{Topic: topic, Partition: index}
+	if v.TransactionVersion < record.TransactionsV2 {
+		p.at = &losswire.Position{Topic: replica.TopicID(), Partition: index, LeaderEpoch: v.LeaderEpoch, Offset: v.AsOf}
+	}
+	return p
 }
 
 // Participants is a list in which the partitions of a topic are adjacent.
@@ -40,11 +51,11 @@ func (all Participants) takeError() (first error) {
 	return first
 }
 
-// markers returns the known positions of the markers that were written.
-func (all Participants) markers() (located []losswire.Marker) {
+// positions returns the known positions of the participants that have not failed.
+func (all Participants) positions() (located []losswire.Position) {
 	for _, p := range all {
-		if p.Err == nil && p.marker != nil {
-			located = append(located, *p.marker)
+		if p.Err == nil && p.at != nil {
+			located = append(located, *p.at)
 		}
 	}
 	return located

@@ -39,6 +39,9 @@ type Producer struct {
 	// Restored means that Ongoing or Ending may be a transaction from the coordinator's log, which can commit
 	// and shares its epoch with the producer's later ones.
 	Restored bool `json:",omitempty"`
+	// Starts says where the logs ended before the first batches of Ending, if that is a commit before
+	// transaction version 2. It lacks the partitions that an earlier coordinator has verified, or none has.
+	Starts []Position `json:",omitempty"`
 	// Verified is nil, unless Epoch is the first that the coordinator has issued since it loaded the
 	// producer. It then has every partition that the coordinator has opened to that epoch.
 	Verified Partitions
@@ -51,15 +54,7 @@ type End struct {
 	Epoch      record.ProducerEpoch
 	Partitions Partitions `json:",omitempty"`
 	// Before version 2, only the positions of its markers do.
-	Markers []Marker `json:",omitempty"`
-}
-
-// Marker says where a partition's log ended just before a marker ended a transaction there.
-type Marker struct {
-	Topic       uuid.UUID
-	Partition   int32
-	LeaderEpoch record.LeaderEpoch
-	Offset      int64
+	Markers []Position `json:",omitempty"` // where each log ended just before its marker
 }
 
 // Takeover says where a partition's log ended when a leader took it over.

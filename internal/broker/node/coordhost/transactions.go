@@ -50,12 +50,21 @@ func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow
 		Batching:       n.batching(txn.Topic, compress.None),
 		Log:            n.Log,
 	})
-	t.leadership = &leadership{Node: n, topic: txn.Topic, runtime: t.Runtime}
+	t.leadership = &leadership{Node: n, topic: txn.Topic, runtime: t}
 	return t
 }
 
 // Apply follows leadership changes.
 func (t *Transactions) Apply(d *metadata.Delta) { t.leadership.apply(d) }
+
+// Load also flushes the log, for the aborts of earlier coordinators; see writeMarkers. After a power failure
+// of all replicas, the controller elects the last leader.
+func (t *Transactions) Load(index int32, epoch record.LeaderEpoch, log coordinator.Log) {
+	t.Runtime.Load(index, epoch, log)
+	if start, end, _ := log.Offsets(); start < end {
+		go func() { _ = t.flush(index) }() // the replica reports a failed disk itself
+	}
+}
 
 // execute performs a side effect that a partition's state machine has requested.
 func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, request any) {
@@ -70,7 +79,7 @@ func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, reques
 }
 
 func (t *Transactions) writeMarkers(partition int32, epoch record.LeaderEpoch, request txn.Markers) {
-	t.markers.CarryOut(request, epoch, func(retry txn.Partitions, located []losswire.Marker) {
+	t.markers.CarryOut(request, epoch, func(retry txn.Partitions, located []losswire.Position) {
 		report := func() {
 			t.Report(partition, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
 				m.MarkersLocated(request.TransactionalID, request.Attempt, located)
