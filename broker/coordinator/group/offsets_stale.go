@@ -74,7 +74,7 @@ func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (f
 }
 
 func (c *committedOffset) isStaleAfter(t losswire.Takeover) bool {
-	if t.MembersOnly && !c.byMember {
+	if t.ConsumersOnly && !c.byMember && !t.MayHaveCut(record.LeaderEpoch(c.leaderEpoch)) {
 		return false
 	}
 	// A leader reports a takeover again after a restart, which must not renew or narrow the mark.

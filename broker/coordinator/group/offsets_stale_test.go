@@ -177,6 +177,35 @@ func TestCheckOffsets_LowersAnOffsetWithALeaderEpoch(t *testing.T) {
 	h.wantPosition(10, 10, 0)
 }
 
+func TestCheckOffsets_ARepeatedReportSparesOnlyAnOperatorsOffset(t *testing.T) {
+	for name, test := range map[string]struct {
+		byMember bool
+		epoch    int32
+		want     int64
+	}{
+		"a member":                      {true, noLeaderEpoch, 10},
+		"an epoch that the loss cut":    {false, 3, 10},
+		"no epoch":                      {false, noLeaderEpoch, 20},
+		"an epoch that had ended":       {false, 2, 20},
+		"the epoch of the first record": {false, 5, 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			c := commit{generation: -1, offset: 20, epoch: test.epoch}
+			if test.byMember {
+				members, generation := h.stable(who{client: "a"})
+				c.w = members[0]
+				c.generation = generation
+			}
+			h.mustCommit(c)
+			again := losswire.Takeover{EndOffset: 10, LastEpoch: 3, LeaderEpoch: 5, BeforeMs: h.nowMs + 1, ConsumersOnly: true}
+			_, effects, _ := h.m.CheckOffsets(h.nowMs, []losswire.TopicTakeovers{{Name: topicA, Takeovers: []losswire.Takeover{again}}})
+			h.apply(effects)
+			h.wantPosition(test.want, test.want, 0)
+		})
+	}
+}
+
 // A new transaction coordinator may commit the offset at any moment, so the leader must ask again.
 func TestCheckOffsets_WaitsForATransactionsOffset(t *testing.T) {
 	h := newHarness(t)

@@ -59,13 +59,15 @@ func TestAfterLoss_AnOldOffsetThatIsCommittedLateIsLowered(t *testing.T) {
 		c.Pass(10 * time.Minute)
 		c.Must(member.CommitRecords(c.Context(), &kgo.Record{Topic: "t", Offset: 2, LeaderEpoch: -1}))
 		member.Close()
-		var preset kadm.Offsets // as for a migration that is about to write these records
-		preset.AddOffset("t", 0, 3, 0)
-		c.Must(c.Admin.CommitAllOffsets(c.Context(), "by hand", preset))
+		var assigned kadm.Offsets // a consumer that uses assign() is no member
+		assigned.AddOffset("t", 0, 3, 0)
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "assigned", assigned))
+		c.setOffset("by hand", 3) // as for a migration that is about to write these records
 		c.Pass(time.Second)
 		c.sendEach("t", "d", "e", "f")
 		c.Pass(time.Second)
 		c.readAs("g", "d e f", kgo.MaxVersions(kversion.V2_0_0()))
+		c.Equal(c.offsetOf("assigned"), "1")
 		c.Equal(c.offsetOf("by hand"), "3")
 		c.Equal(c.skipping(), "[]")
 	})
@@ -80,6 +82,10 @@ func TestAfterLoss_AnOldPositionIsLoweredWheneverItIsCommitted(t *testing.T) {
 		"after the next leader": func(c lossy) {
 			c.StopNode(leader)
 			c.StartNodes(leader)
+		},
+		"after a restart of the coordinator": func(c lossy) {
+			c.StopNode(coordinator)
+			c.StartNodes(coordinator)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

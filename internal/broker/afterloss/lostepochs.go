@@ -54,8 +54,7 @@ func (l *LostEpochs) End(topic uuid.UUID, partition int32, epoch record.LeaderEp
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for _, t := range l.takeovers[topic][partition] {
-		// An epoch that had ended before has lost nothing. A client that still commits it does not keep epochs.
-		if t.LastEpoch <= epoch && epoch < t.LeaderEpoch {
+		if t.MayHaveCut(epoch) {
 			return t.EndOffset, true
 		}
 	}

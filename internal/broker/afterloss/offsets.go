@@ -277,12 +277,10 @@ func (s *Offsets) report(ctx context.Context, c coordinator, due []*takeover) er
 			position[t.topicID] = i
 			topics = append(topics, losswire.TopicTakeovers{Name: t.Topic, ID: t.topicID})
 		}
-		reported := losswire.Takeover{Partition: t.Partition, EndOffset: t.endOffset, BeforeMs: theirNowMs - t.ageMs(now), MembersOnly: t.repeated}
-		if !t.repeated {
-			reported.LastEpoch = t.lastEpoch
-			reported.LeaderEpoch = t.leaderEpoch
-		}
-		topics[i].Takeovers = append(topics[i].Takeovers, reported)
+		topics[i].Takeovers = append(topics[i].Takeovers, losswire.Takeover{
+			Partition: t.Partition, EndOffset: t.endOffset, LastEpoch: t.lastEpoch, LeaderEpoch: t.leaderEpoch,
+			BeforeMs: theirNowMs - t.ageMs(now), ConsumersOnly: t.repeated,
+		})
 	}
 	_, err = ask[[]losswire.TopicTakeovers, int64](ctx, c, noderpc.CheckOffsets, topics)
 	return err

@@ -95,7 +95,7 @@ func (b *offsetBench) Request(_ context.Context, _ metadata.BrokerID, request km
 	for _, topic := range q.About {
 		for _, t := range topic.Takeovers {
 			age := time.Duration(nowMs-t.BeforeMs) * time.Millisecond
-			b.reports = append(b.reports, fmt.Sprintf("end=%d epochs=%d-%d age=%v members=%v", t.EndOffset, t.LastEpoch, t.LeaderEpoch, age, t.MembersOnly))
+			b.reports = append(b.reports, fmt.Sprintf("end=%d epochs=%d-%d age=%v consumers=%v", t.EndOffset, t.LastEpoch, t.LeaderEpoch, age, t.ConsumersOnly))
 		}
 	}
 	payload, err := json.Marshal(result[int64]{Found: []int64{nowMs}})
@@ -128,7 +128,7 @@ func (b *offsetBench) wantFile(want bool) {
 	}
 }
 
-func takeoverAged(age string) string { return "end=20 epochs=1-3 age=" + age + " members=false" }
+func takeoverAged(age string) string { return "end=20 epochs=1-3 age=" + age + " consumers=false" }
 
 func TestOffsets_ACleanStartReportsNothing(t *testing.T) {
 	runOffsetBench(t, func(b *offsetBench) {
@@ -179,7 +179,7 @@ func TestOffsets_ATakeoverBeginsWhenTheReplicaLeads(t *testing.T) {
 		b.notLeading = nil
 		b.step(takeoverAged("0s"))
 		b.BeforeAppend("t", 0)
-		b.step("end=20 epochs=0-0 age=0s members=true")
+		b.step("end=20 epochs=1-3 age=0s consumers=true")
 	})
 }
 
@@ -193,7 +193,7 @@ func TestOffsets_ReportAgainOnlyBeforeTheFirstRecord(t *testing.T) {
 		b.BeforeAppend("t", 0)
 		b.logEnd++
 		b.wantWithheld(21, false)
-		b.step("end=20 epochs=0-0 age=0s members=true")
+		b.step("end=20 epochs=1-3 age=0s consumers=true")
 		b.BeforeAppend("t", 0)
 		b.step()
 		b.start(false)

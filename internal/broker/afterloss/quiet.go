@@ -1,6 +1,6 @@
 package afterloss
 
-// A member can commit the offset of a lost record after the takeover: librdkafka keeps that offset until it
+// A consumer can commit the offset of a lost record after the takeover: librdkafka keeps that offset until it
 // gets the partition's next record, and commits it when it closes. So the leader reports the log's end once
 // more, just before the first record of its term.
 
@@ -79,8 +79,9 @@ func (s *Offsets) BeforeAppend(topic string, index int32) {
 	if err != nil {
 		return
 	}
+	again := &takeover{term: t, at: now, endOffset: end.EndOffset, lastEpoch: t.epochBefore(replica), repeated: true}
 	s.quiet.remove(t.Name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.addLocked(&takeover{term: t, at: now, endOffset: end.EndOffset, repeated: true})
+	s.addLocked(again)
 }

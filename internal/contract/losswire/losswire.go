@@ -62,12 +62,19 @@ type Takeover struct {
 	Partition int32
 	EndOffset int64
 	// Any lost record had a leader epoch from LastEpoch, which is the last that has survived, up to but
-	// excluding LeaderEpoch, which is the new leader's. A report with MembersOnly has neither.
+	// excluding LeaderEpoch, which is the new leader's.
 	LastEpoch, LeaderEpoch record.LeaderEpoch `json:",omitempty"`
 	// BeforeMs is no later than the takeover, on the clock of the group coordinator.
 	BeforeMs int64
-	// MembersOnly spares the offsets that no member has committed. An operator may have set them since the loss.
-	MembersOnly bool `json:",omitempty"`
+	// ConsumersOnly spares an offset that is no member's, unless its leader epoch may have lost records. An
+	// operator may have set it since the loss.
+	ConsumersOnly bool `json:",omitempty"`
+}
+
+// MayHaveCut reports whether a leader epoch may have lost records at the takeover. One that had ended before
+// has lost none, so a client that still commits it does not keep epochs.
+func (t Takeover) MayHaveCut(epoch record.LeaderEpoch) bool {
+	return t.LastEpoch <= epoch && epoch < t.LeaderEpoch
 }
 
 // TopicTakeovers are the takeovers of one topic's partitions.
