@@ -27,6 +27,17 @@ func mustCommit(t *testing.T, c *sluicetest.Raw, version int16, req *kmsg.Offset
 	}
 }
 
+// tenRecords gives commits up to offset 10 their records. After a kill, the broker takes a consumer's offset
+// beyond the log's end for that of a lost record, and lowers it.
+func tenRecords(t *testing.T, c *sluicetest.Raw, topic string) {
+	t.Helper()
+	for range 10 {
+		if got := produce(c, topic, 0, batch(t, plain(), values(1000, "v")...)); got.ErrorCode != none {
+			t.Fatalf("Produce: error %d", got.ErrorCode)
+		}
+	}
+}
+
 // committed is what a group has committed for partition 0 of a topic.
 type committed struct {
 	offset      int64
@@ -68,6 +79,7 @@ func TestV19_CommittedLeaderEpochsOverARestart(t *testing.T) {
 	c := sluicetest.Dial(t, p.Address)
 	topic := fresh("v19")
 	id := createTopic(t, c, topic, 1)
+	tenRecords(t, c, topic)
 	check := commitEpochs(t, c, topic, id)
 	for _, restart := range []func(){p.Restart, func() { p.Kill(); p.Launch(); p.WaitReady() }} {
 		restart()
@@ -262,6 +274,7 @@ func TestV22_WhatIsForgottenStaysSo(t *testing.T) {
 			c := sluicetest.Dial(t, p.Address)
 			topic, gone := fresh("v22"), fresh("v22-gone")
 			id, goneID := createTopic(t, c, topic, 1), createTopic(t, c, gone, 1)
+			tenRecords(t, c, topic)
 			deleted, joined, kept := fresh("v22-deleted"), fresh("v22-joined"), fresh("v22-kept")
 			for _, group := range []string{deleted, kept} {
 				waitForCoordinator(t, c, group)
