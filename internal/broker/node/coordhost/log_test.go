@@ -2,6 +2,7 @@ package coordhost
 
 import (
 	"errors"
+	"os"
 	"testing"
 	"time"
 
@@ -21,9 +22,8 @@ import (
 )
 
 // newLeader returns an in-memory replica that leads its partition.
-func newLeader(t *testing.T) *replica.Replica {
+func newLeader(t *testing.T, fs vfs.FS) *replica.Replica {
 	t.Helper()
-	fs := vfs.NewMem()
 	dir, err := logdir.Open(fs, "/data", logdir.Options{ClusterID: "cluster", NodeID: 1, Create: true})
 	if err != nil {
 		t.Fatal(err)
@@ -62,20 +62,47 @@ func newLeader(t *testing.T) *replica.Replica {
 	return r
 }
 
-// Every operation fails with NOT_LEADER_OR_FOLLOWER once the partition has another leader epoch.
-func TestCoordinatorLog_OtherEpoch(t *testing.T) {
-	r := newLeader(t)
-	_, current := r.Leader()
-	nowMs := time.Now().UnixMilli()
-	plain := func() record.Batch {
-		batch, err := record.NewBuilder(record.BuilderOptions{
-			ProducerID: record.NoProducerID, ProducerEpoch: record.NoProducerEpoch, BaseSequence: record.NoSequence, LeaderEpoch: record.NoLeaderEpoch,
-		}).Add(record.Record{TimestampMs: nowMs, Value: []byte("x")}).Build()
-		if err != nil {
+func plainBatch(t *testing.T) record.Batch {
+	t.Helper()
+	batch, err := record.NewBuilder(record.Unattributed()).Add(record.Record{TimestampMs: time.Now().UnixMilli(), Value: []byte("x")}).Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return batch
+}
+
+// A load would skip every record below the wrong offset, and the coordinator would act on an old state.
+func TestCoordinatorLog_RefusesARenumberedBatch(t *testing.T) {
+	fs := vfs.NewMem()
+	r := newLeader(t, fs)
+	_, epoch := r.Leader()
+	log := &coordinatorLog{replica: r, epoch: epoch}
+	for range 3 {
+		if _, err := log.Append(plainBatch(t), record.Verification{}, 0); err != nil {
 			t.Fatal(err)
 		}
-		return batch
 	}
+	if _, err := log.Read(0, 1000); err != nil {
+		t.Fatal(err)
+	}
+	f, err := fs.OpenFile("/data/t-0/00000000000000000000.log", os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := f.WriteAt([]byte{1}, int64(len(plainBatch(t)))+6); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := log.Read(0, 1000); err == nil {
+		t.Error("the batch at offset 1 is read as that of offset 257")
+	}
+}
+
+// Every operation fails with NOT_LEADER_OR_FOLLOWER once the partition has another leader epoch.
+func TestCoordinatorLog_OtherEpoch(t *testing.T) {
+	r := newLeader(t, vfs.NewMem())
+	_, current := r.Leader()
+	nowMs := time.Now().UnixMilli()
 	marker, err := record.EndTxnBatch(7, 0, record.EndTxnMarker{Commit: true}, nowMs)
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +113,7 @@ func TestCoordinatorLog_OtherEpoch(t *testing.T) {
 		want  error
 	}{{"current", current, nil}, {"older", current - 2, kerr.NotLeaderForPartition}, {"newer", current + 1, kerr.NotLeaderForPartition}} {
 		log := &coordinatorLog{replica: r, epoch: test.epoch, maxBatchBytes: func() int { return 1 << 20 }}
-		_, appended := log.Append(plain(), record.Verification{}, nowMs)
+		_, appended := log.Append(plainBatch(t), record.Verification{}, nowMs)
 		_, marked := log.AppendMarker(marker, 0, nowMs)
 		_, read := log.Read(0, 1000)
 		for what, err := range map[string]error{"Writable": log.Writable(nowMs), "Append": appended, "AppendMarker": marked, "Read": read} {
