@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/queue"
@@ -72,6 +73,9 @@ func Begin(ctx context.Context, c Cluster, topicConfigs ...string) (*Work, error
 	return w, w.Check(ctx)
 }
 
+// Recreate creates the queues again, and Topic if that is gone too, after the loss of a cluster's metadata.
+func (w *Work) Recreate(ctx context.Context) error { return w.create(ctx, nil) }
+
 func (w *Work) create(ctx context.Context, topicConfigs map[string]string) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -85,6 +89,9 @@ func (w *Work) create(ctx context.Context, topicConfigs map[string]string) error
 		configs[key] = &value
 	}
 	_, err = kadm.NewClient(client).CreateTopic(ctx, 1, -1, configs, Topic)
+	if errors.Is(err, kerr.TopicAlreadyExists) { // see Recreate
+		err = nil
+	}
 	if err == nil && !w.cluster.ClassicOnly {
 		spec := queue.Spec{Name: Queue, Partitions: 1, NoDeadLetters: true, TopicConfigs: topicConfigs}
 		_, err = queue.NewClient(client).Create(ctx, spec)

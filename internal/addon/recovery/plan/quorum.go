@@ -265,7 +265,7 @@ func (n *nodePlanner) rebuildMetadata() error {
 		return err
 	}
 	n.happened("no node has been found with the cluster's metadata")
-	security := "all users, ACLs, quotas and cluster-wide configs"
+	security := "all users, ACLs, quotas and cluster-wide configs, and the settings of all queues and groups"
 	switch {
 	case preview.Bucket != "":
 		n.best("the configs, users and ACLs", "the bucket: "+preview.Bucket)

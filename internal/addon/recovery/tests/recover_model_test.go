@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -22,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/internal/addon/queue"
 	"sluice/internal/addon/recovery"
 	"sluice/internal/addon/recovery/plan"
 	"sluice/internal/brokertest"
@@ -59,15 +61,26 @@ func TestRecoverModel(t *testing.T) {
 					e.use()
 					e.suffer(random)
 					e.recoverAndCheck()
-					if _, exists := d.partitions()[newwork.Topic]; !exists { // no copy of the metadata has survived
-						work.Close()
-						work = d.BeginWork()
-					}
+					e.recreateIfLost(work)
 					d.Audit(work)
 				}
 			})
 		})
 	}
+}
+
+// recreateIfLost sets the audit up again if its queue has gone with the last copy of the metadata.
+func (e *estate) recreateIfLost(work *brokertest.Work) {
+	if _, exists := e.partitions()[newwork.Topic]; !exists {
+		work.Close() // its producers know the topic by its old ID
+	}
+	e.withClient(time.Minute, func(ctx context.Context, client *kgo.Client) {
+		queues := queue.NewClient(client)
+		if _, err := queues.Describe(ctx, newwork.Queue); errors.Is(err, queue.ErrNotFound) {
+			e.Must(queues.DeleteGroups(ctx, newwork.Queue)) // as `sluice queue create` asks
+			e.Must(work.Recreate(ctx))
+		}
+	})
 }
 
 // An estate is what the users of a disaster's cluster have stored.
