@@ -52,6 +52,9 @@ func (m *Machine) CheckOffsets(nowMs int64, topics []losswire.TopicTakeovers) (f
 				}
 				corrected = c
 				next := c.corrected(nowMs, takeover.EndOffset)
+				if takeover.ConsumersOnly && !c.byMember {
+					next.lost = nil // it may be an import, and the tool's retry would be ignored
+				}
 				lowered := next.offset < c.offset
 				if lowered && c.leaderEpoch == noLeaderEpoch {
 					unaware[group] = true

@@ -202,6 +202,10 @@ func TestCheckOffsets_ARepeatedReportSparesOnlyAnOperatorsOffset(t *testing.T) {
 			_, effects, _ := h.m.CheckOffsets(h.nowMs, []losswire.TopicTakeovers{{Name: topicA, Takeovers: []losswire.Takeover{again}}})
 			h.apply(effects)
 			h.wantPosition(test.want, test.want, 0)
+			if !test.byMember {
+				h.mustCommit(c)
+				h.wantPosition(20, 20, 0)
+			}
 		})
 	}
 }
