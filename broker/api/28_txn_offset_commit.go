@@ -142,7 +142,7 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 		return
 	}
 	v.AsOf, v.LeaderEpoch = asOf, in
-	joining := txnflow.Joining(group.Topic, index, replica, v)
+	joining := txnflow.Joining(group.Topic, index, replica, record.NoSequence, v)
 	h.txns.Join(request.TransactionalID, producer, txnflow.Participants{joining}, v.TransactionVersion, func(err error) {
 		if err = cmp.Or(err, joining.Err); err != nil {
 			done(nil, machine.OperationError(joinError(err, version >= firstOffsetsAbortable)))

@@ -136,7 +136,7 @@ func (p *produceCall) findUnverified() (joining txnflow.Participants) {
 		case !open && w.verification.Required:
 			w.verification.AsOf = asOf
 			w.verification.LeaderEpoch = leaderEpoch
-			w.joining = txnflow.Joining(w.topic, w.answer.Partition, w.replica, w.verification)
+			w.joining = txnflow.Joining(w.topic, w.answer.Partition, w.replica, w.batch.BaseSequence(), w.verification)
 			joining = append(joining, w.joining)
 		}
 	}

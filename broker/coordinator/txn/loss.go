@@ -4,7 +4,6 @@ package txn
 // partition's leader finds that out from what this file tells it; see package afterloss.
 
 import (
-	"cmp"
 	"slices"
 
 	"sluice/broker/coordinator/machine"
@@ -98,9 +97,9 @@ func (m *Machine) StartsLocated(transactionalID string, p machine.Producer, star
 		switch {
 		case i < 0 && len(t.starts) < maxStarts:
 			t.starts = append(t.starts, start)
-		// A delayed request can have a position before the previous transaction, whose batches would then
-		// make this one look like its successor.
-		case i >= 0 && cmp.Or(cmp.Compare(start.LeaderEpoch, t.starts[i].LeaderEpoch), cmp.Compare(start.Offset, t.starts[i].Offset)) > 0:
+		// A delayed request can have the position of the previous transaction, and this one would then look
+		// like its successor.
+		case i >= 0 && start.Follows(t.starts[i]):
 			t.starts[i] = start
 		}
 	}
@@ -160,8 +159,7 @@ func (t *transaction) describeProducer() losswire.Producer {
 		p.Ending = t.partitions.byName()
 		p.Starts = losswire.ParsePositions(t.positions)
 	}
-	mayCommit := t.status == Ongoing || t.status == PrepareCommit
-	p.Restored = t.inherited && mayCommit && t.clientTransactionVersion < record.TransactionsV2
+	p.Restored = t.inherited && t.status == PrepareCommit && t.clientTransactionVersion < record.TransactionsV2
 	if t.verified != nil {
 		p.Verified = t.verified.byName()
 	}

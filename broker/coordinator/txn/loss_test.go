@@ -117,7 +117,7 @@ func TestCheckProducers_RemembersTheLastCommitAndAbort(t *testing.T) {
 		committed := h.endAt(p, withCommit, 30)
 		h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
 		h.reload()
-		h.wantChecked(p, losswire.Producer{Ongoing: onlyT0, Unsure: true, Restored: true, Ended: []losswire.End{committed, aborted}})
+		h.wantChecked(p, losswire.Producer{Ongoing: onlyT0, Unsure: true, Ended: []losswire.End{committed, aborted}})
 		committed = h.endAt(p, withCommit, 40)
 		h.wantChecked(p, losswire.Producer{Ended: []losswire.End{committed, aborted}})
 	})
@@ -134,7 +134,12 @@ func TestCheckProducers_ACommitSaysWhereItsTransactionBegan(t *testing.T) {
 		verify()
 		_, err := h.end("x", p, commit, clientV1)
 		h.wantErr(err, nil)
-		found, _ := h.replayed().CheckProducers(map[record.ProducerID]record.ProducerEpoch{p.ID: p.Epoch})
+		next := h.replayed()
+		next.Loaded(h.nowMs)
+		found, _ := next.CheckProducers(map[record.ProducerID]record.ProducerEpoch{p.ID: p.Epoch})
+		if found[0].Restored != commit || h.check(p).Restored {
+			t.Errorf("only a commit from the log is restored: %+v", found[0])
+		}
 		h.report(nil)
 		return found[0].Starts
 	}

@@ -244,11 +244,13 @@ func TestAfterLoss_ARepeatedCommitLeavesOutTheNextTransaction(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		for name, test := range map[string]struct {
-			next                 bool // the producer has begun another transaction
-			lostStates, lostHere int
+			next, purged            bool // the producer has begun another transaction; the earlier ones are deleted
+			lostStates, lostMarkers int
+			want                    string
 		}{
-			"the next one is open":       {true, 2, 0},
-			"the marker was not written": {false, 1, 1},
+			"the next one is open":       {next: true, lostStates: 2, want: "first second new"},
+			"only the next one is left":  {next: true, purged: true, lostStates: 2, want: "new"},
+			"the marker was not written": {lostStates: 1, lostMarkers: 1, want: "first second new"},
 		} {
 			t.Run(fmt.Sprint(nodes, " nodes, ", name), func(t *testing.T) {
 				runLossy(t, nodes, func(c lossy) {
@@ -258,21 +260,50 @@ func TestAfterLoss_ARepeatedCommitLeavesOutTheNextTransaction(t *testing.T) {
 					producer := c.producer("a", 1)
 					c.Must(c.transact(producer, "first", kgo.TryCommit))
 					c.Must(c.transact(producer, "second", kgo.TryCommit))
+					if test.purged {
+						ends, err := c.Admin.ListEndOffsets(c.Context(), "t")
+						c.Must(err)
+						c.Must(c.Admin.DeleteRecords(c.Context(), ends.Offsets()))
+					}
 					if test.next {
 						c.Must(c.begin(producer, "undecided"))
 					}
-					c.Pass(time.Second)
+					c.Pass(2 * time.Minute) // for the checkpoint of the log start offset
 					c.Crash(c.IDs()...)
 					c.LoseBatches(transactionLog, test.lostStates)
-					c.LoseBatches("t-0", test.lostHere)
+					c.LoseBatches("t-0", test.lostMarkers)
 					c.StartNodes()
 					c.Pass(5 * time.Second)
 					c.Must(c.transact(c.producer("a", 1), "new", kgo.TryCommit))
-					c.wantCommitted("first second new")
+					c.wantCommitted(test.want)
 				})
 			})
 		}
 	}
+}
+
+func TestAfterLoss_ARepeatedCommitLeavesOutTheNextTransactionsOffsets(t *testing.T) {
+	runLossy(t, 1, func(c lossy) {
+		id, epoch, err := c.producer("a", 1).ProducerID(c.Context())
+		c.Must(err)
+		client := c.Client(kgo.MaxVersions(kversion.V3_7_0()))
+		add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: "a", ProducerID: id, ProducerEpoch: epoch, Group: "g"}
+		sendOffset := func(offset int64) {
+			c.Must(add.RequestWith(c.Context(), client))
+			c.Must((&kmsg.TxnOffsetCommitRequest{
+				TransactionalID: "a", ProducerID: id, ProducerEpoch: epoch, Group: "g", Generation: -1,
+				Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}},
+			}).RequestWith(c.Context(), client))
+		}
+		c.sendEach("t", "a", "b")
+		c.setOffset("g", 0)
+		sendOffset(1)
+		c.Must((&kmsg.EndTxnRequest{TransactionalID: "a", ProducerID: id, ProducerEpoch: epoch, Commit: true}).RequestWith(c.Context(), client))
+		sendOffset(2)
+		c.lose(transactionLog, 2)
+		c.Pass(5 * time.Second)
+		c.readAs("g", "b")
+	})
 }
 
 // After a power failure of all nodes, the last leader is elected, and that may not be the one that has aborted.

@@ -11,7 +11,7 @@
 //	a committed offset      an offset of the topic         Offsets, group.Machine.CheckOffsets
 //	a member's position     an offset and a leader epoch   LostEpochs, group.op.lowerIfLost
 //	an open transaction     the coordinator's transaction  Transactions, judge
-//	a decided commit        its batches in the partitions  entry.followsTransactionFrom
+//	a decided commit        its batches in the partitions  entry.follows
 //	a complete transaction  its markers in the partitions  entry.findEnd
 //	a producer's batches    an epoch of the coordinator    txn.Machine.CheckProducers, entry.isReissued
 //	a producer's batches    a block of producer IDs        package idepoch; the metadata log is flushed

@@ -17,9 +17,8 @@ type entry struct {
 	verifies bool
 	// epochEnd returns the offset at which a leader epoch ends in the log, or -1.
 	epochEnd func(record.LeaderEpoch) int64
-	// wroteBetween reports whether the producer has a transactional batch of its epoch from one offset up to,
-	// but excluding, another.
-	wroteBetween func(from, upTo int64) bool
+	// headerAt returns the header of the first batch that ends beyond an offset, or nil if it cannot be read.
+	headerAt func(offset int64) record.Batch
 }
 
 func (e *entry) inTransaction() bool { return e.CurrentTxnFirstOffset >= 0 }
@@ -66,13 +65,13 @@ func judge(e *entry, c *losswire.Producer) verdict {
 	}
 	switch {
 	case c.Ongoing.Has(e.Topic, e.Partition) && e.ProducerEpoch == c.Epoch:
-		return verdict{unproven: c.Restored}
+		return verdict{}
 	case c.Ending.Has(e.Topic, e.Partition) && e.ProducerEpoch >= c.Epoch-1: // a decision can raise the epoch
-		i := slices.IndexFunc(c.Starts, e.isAt)
-		if i >= 0 && e.followsTransactionFrom(c.Starts[i]) {
+		isLater, known := e.follows(c.Starts)
+		if isLater {
 			return fence // or the coordinator's marker would commit this one too
 		}
-		return verdict{action: askAgain, unproven: c.Restored && i < 0}
+		return verdict{action: askAgain, unproven: c.Restored && !known}
 	case c.Unsure && e.ProducerEpoch == c.Epoch:
 		return fence // or the producer could commit the rest of this transaction
 	}
@@ -84,10 +83,35 @@ func (e *entry) isAt(p losswire.Position) bool {
 	return p.Topic == e.topicID && p.Partition == e.Partition
 }
 
-// followsTransactionFrom reports whether the open transaction is a later one than that whose first batch was
-// verified at start. Beyond the end of that leader epoch, the offsets are those of another history.
-func (e *entry) followsTransactionFrom(start losswire.Position) bool {
-	return e.wroteBetween(start.Offset, min(e.epochEnd(start.LeaderEpoch), e.CurrentTxnFirstOffset))
+// follows reports whether the open transaction is a later one than that which has begun at starts.
+func (e *entry) follows(starts []losswire.Position) (isLater, known bool) {
+	i := slices.IndexFunc(starts, e.isAt)
+	if i < 0 {
+		return false, false
+	}
+	start := starts[i]
+	// A sequence needs no earlier batch, which DeleteRecords or compaction may have removed.
+	if start.Sequence != record.NoSequence {
+		first := e.headerAt(e.CurrentTxnFirstOffset)
+		if first == nil {
+			return false, false
+		}
+		return losswire.SequenceFollows(first.BaseSequence(), start.Sequence), true
+	}
+	// A group's offsets have no sequences, so the evidence is the earlier transaction's batch or marker.
+	// Beyond the end of start's leader epoch, the log has other batches than the leader had then.
+	upTo := min(e.epochEnd(start.LeaderEpoch), e.CurrentTxnFirstOffset)
+	for offset := start.Offset; offset < upTo; {
+		b := e.headerAt(offset)
+		if b == nil {
+			return false, false
+		}
+		if b.BaseOffset() < upTo && b.ProducerID() == e.ProducerID {
+			return true, true
+		}
+		offset = max(offset+1, b.NextOffset())
+	}
+	return false, true
 }
 
 // isReissued reports whether the log has batches of an epoch from before the coordinator has issued it.

@@ -11,17 +11,37 @@ import (
 	"sluice/storage/producer"
 )
 
+// logOf has the producer's batches at offsets 6 and 10, with the sequences 2 and 3, and another's at 4 and 8.
+func logOf(t *testing.T, logStart int64) func(int64) record.Batch {
+	return func(offset int64) record.Batch {
+		if offset < logStart {
+			return nil
+		}
+		o := record.Unattributed()
+		o.BaseOffset = offset + offset%2
+		if sequence, isOwn := map[int64]int32{6: 2, 10: 3}[o.BaseOffset]; isOwn {
+			o.ProducerID = producerID
+			o.ProducerEpoch = 5
+			o.BaseSequence = sequence
+		}
+		b, err := record.NewBuilder(o).Add(record.Record{}).Build()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	}
+}
+
 func TestJudge(t *testing.T) {
 	topicID := uuid.UUID{1}
 	here, elsewhere := losswire.Partitions{"t": {0, 1}}, losswire.Partitions{"t": {1}}
-	// The producer has epoch 5. Its transaction began at offset 10, and its previous one at 6.
-	// Leader epoch 2 ends at offset 20.
+	// The producer has epoch 5. Its transaction began at offset 10, and leader epoch 2 ends at offset 20.
 	open := func(change ...func(*entry)) *entry {
 		e := &entry{
 			term:  term{Name: topicpartition.Of("t", 0), topicID: topicID, leaderEpoch: 3},
-			State: producer.State{ProducerEpoch: 5, LastSequence: 3, CurrentTxnFirstOffset: 10}, verifies: true,
-			epochEnd:     func(record.LeaderEpoch) int64 { return 20 },
-			wroteBetween: func(from, upTo int64) bool { return from <= 6 && 6 < upTo || from <= 10 && 10 < upTo },
+			State: producer.State{ProducerID: producerID, ProducerEpoch: 5, LastSequence: 3, CurrentTxnFirstOffset: 10}, verifies: true,
+			epochEnd: func(record.LeaderEpoch) int64 { return 20 },
+			headerAt: logOf(t, 0),
 		}
 		for _, f := range change {
 			f(e)
@@ -33,10 +53,16 @@ func TestJudge(t *testing.T) {
 		return losswire.End{Commit: commit, Markers: []losswire.Position{{Topic: topicID, LeaderEpoch: 2, Offset: offset}}}
 	}
 	ended := func(ends ...losswire.End) []losswire.End { return ends }
-	committing := func(partition int32, offset int64) *losswire.Producer {
-		starts := []losswire.Position{{Topic: topicID, Partition: partition, LeaderEpoch: 2, Offset: offset}}
+	committing := func(partition int32, offset int64, sequence int32) *losswire.Producer {
+		starts := []losswire.Position{{Topic: topicID, Partition: partition, LeaderEpoch: 2, Offset: offset, Sequence: sequence}}
 		return &losswire.Producer{Epoch: 5, Ending: here, Restored: true, Starts: starts}
 	}
+	startsAt := func(offset int64) func(*entry) { return func(e *entry) { e.headerAt = logOf(t, offset) } }
+	epochEndsAt := func(offset int64) func(*entry) {
+		return func(e *entry) { e.epochEnd = func(record.LeaderEpoch) int64 { return offset } }
+	}
+	const none = record.NoSequence
+	unproven := verdict{action: askAgain, unproven: true}
 	var stays verdict
 	later := verdict{action: askAgain}
 	abort, commit := verdict{action: writeMarker, epoch: 5}, verdict{action: writeMarker, commit: true, epoch: 5}
@@ -79,10 +105,16 @@ func TestJudge(t *testing.T) {
 		"a live one in a recreated topic":       {open(func(e *entry) { e.topicID = uuid.UUID{2} }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 20))}, stays},
 		"a live one in another partition":       {open(func(e *entry) { e.Partition = 1 }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 20))}, stays},
 
-		"a commit of the open transaction":  {open(), committing(0, 7), later},
-		"a commit of the one before it":     {open(), committing(0, 6), fence},
-		"a commit whose start was replaced": {open(func(e *entry) { e.epochEnd = func(record.LeaderEpoch) int64 { return 6 } }), committing(0, 6), later},
-		"a commit without a start here":     {open(), committing(1, 6), verdict{action: askAgain, unproven: true}},
+		"a commit of the open transaction":        {open(), committing(0, 7, 3), later},
+		"a commit of the one before it":           {open(), committing(0, 6, 2), fence},
+		"the same after DeleteRecords":            {open(startsAt(10)), committing(0, 6, 2), fence},
+		"the open transaction is deleted too":     {open(startsAt(11)), committing(0, 6, 2), unproven},
+		"a commit without a start here":           {open(), committing(1, 6, 2), unproven},
+		"a commit of the open offsets":            {open(), committing(0, 7, none), later},
+		"the same with no batch before them":      {open(startsAt(10)), committing(0, 10, none), later},
+		"a commit of the offsets before them":     {open(), committing(0, 4, none), fence},
+		"the same with a start that was replaced": {open(epochEndsAt(6)), committing(0, 4, none), later},
+		"the same with a start that is gone":      {open(startsAt(7)), committing(0, 4, none), unproven},
 
 		"an epoch that is issued twice":   {open(), &P{Epoch: 5, Ongoing: here, Verified: elsewhere}, fence},
 		"the same after its marker":       {open(closed), &P{Epoch: 5, Verified: losswire.Partitions{}}, fence},

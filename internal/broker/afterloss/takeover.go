@@ -16,6 +16,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 // A term is one leader epoch of a partition.
@@ -79,6 +80,24 @@ func (t term) epochBefore(replica backend.Replica) record.LeaderEpoch {
 		return 0
 	}
 	return end.LeaderEpoch
+}
+
+// headerAt implements entry.headerAt.
+func (t term) headerAt(replica backend.Replica, offset int64) record.Batch {
+	_, slice, err := replica.Read(partition.ReadQuery{
+		Offset: offset, MaxBytes: record.HeaderBytes, AtLeastOne: true, Isolation: partition.ReadLogEnd,
+		LeaderEpoch: t.leaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch,
+	})
+	if err != nil || slice.Bytes == 0 {
+		return nil
+	}
+	defer slice.Close()
+	header := make(record.Batch, record.HeaderBytes)
+	if n, _ := slice.File.ReadAt(header, slice.Position); n < len(header) {
+		slice.ReadFailed()
+		return nil
+	}
+	return header
 }
 
 // EpochStart returns where the log ended when its leader took over, or the log start offset if that is higher.

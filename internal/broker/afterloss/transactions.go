@@ -61,7 +61,7 @@ type check struct {
 	// pending is nil until the log has been read, and then has its unchecked producers. Step replaces it
 	// under Transactions.mu, and never changes it in place.
 	pending map[record.ProducerID]bool
-	// warned is nil unless a coordinator's election was unclean. It then has the producers that Step has
+	// warned is nil unless a coordinator has crashed or its election was unclean. It then has the producers that Step has
 	// warned of.
 	warned map[record.ProducerID]bool
 }
@@ -197,8 +197,8 @@ func (t *Transactions) attempt(ctx context.Context) (wrote bool) {
 		}
 		if w := warned[e.term]; verdicts[i].unproven && w != nil && !w[e.ProducerID] {
 			w[e.ProducerID] = true
-			t.logOf(e).Warn("a transaction before version 2 was in progress at an unclean election of a coordinator; " +
-				"if the transaction log has lost records, its commit can include another transaction of the producer, so check the records from start_offset on")
+			t.logOf(e).Warn("cannot tell whether a repeated commit is that of the open transaction; " +
+				"if the transaction log has lost records, it can include the producer's next transaction, so check the records from start_offset on")
 		}
 		if verdicts[i].action == writeMarker {
 			writes.Go(func() { t.write(ctx, e, verdicts[i]) })
@@ -250,7 +250,7 @@ func (t *Transactions) read(c *check) (entries []*entry, _ error) {
 		}
 		entries = append(entries, &entry{
 			term: c.term, State: s, verifies: t.o.Config().TransactionPartitionVerification, epochEnd: epochEnd,
-			wroteBetween: func(from, upTo int64) bool { return c.hasBatch(replica, s, from, upTo) },
+			headerAt: func(offset int64) record.Batch { return c.headerAt(replica, offset) },
 		})
 	}
 	return entries, err

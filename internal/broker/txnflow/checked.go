@@ -47,5 +47,5 @@ func position(replica backend.Replica, index int32, m *Marker) *losswire.Positio
 	if err != nil || !open {
 		return nil
 	}
-	return &losswire.Position{Topic: replica.TopicID(), Partition: index, LeaderEpoch: leaderEpoch, Offset: end}
+	return &losswire.Position{Topic: replica.TopicID(), Partition: index, LeaderEpoch: leaderEpoch, Offset: end, Sequence: record.NoSequence}
 }

@@ -141,7 +141,7 @@ func TestCarryOut_RetriesEveryMarkerThatIsStillNeeded(t *testing.T) {
 }
 
 func TestCarryOut_LocatesTheMarkersThatEndATransactionOfVersion1(t *testing.T) {
-	local := losswire.Position{Topic: uuid.UUID{0: 1}, LeaderEpoch: 3, Offset: 7}
+	local := losswire.Position{Topic: uuid.UUID{0: 1}, LeaderEpoch: 3, Offset: 7, Sequence: record.NoSequence}
 	remote := losswire.Position{Topic: uuid.UUID{0: 1}, Partition: 1, LeaderEpoch: 4, Offset: 9}
 	for name, test := range map[string]struct {
 		markers    txn.Markers

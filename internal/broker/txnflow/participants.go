@@ -19,11 +19,11 @@ type Participant struct {
 	at *losswire.Position // where the log ended before the batch or the marker; nil from transaction version 2
 }
 
-// Joining returns the participant for a batch that v is to verify.
-func Joining(topic string, index int32, replica backend.Replica, v record.Verification) *Participant {
+// Joining returns the participant for a batch that v is to verify. sequence may be record.NoSequence.
+func Joining(topic string, index int32, replica backend.Replica, sequence int32, v record.Verification) *Participant {
 	p := &Participant{Topic: topic, Partition: index}
 	if v.TransactionVersion < record.TransactionsV2 {
-		p.at = &losswire.Position{Topic: replica.TopicID(), Partition: index, LeaderEpoch: v.LeaderEpoch, Offset: v.AsOf}
+		p.at = &losswire.Position{Topic: replica.TopicID(), Partition: index, LeaderEpoch: v.LeaderEpoch, Offset: v.AsOf, Sequence: sequence}
 	}
 	return p
 }

@@ -36,8 +36,8 @@ type Producer struct {
 	// Unsure means that a batch of Epoch outside Ongoing and Ending may be part of the transaction that
 	// the producer is running, because the coordinator may have lost that record.
 	Unsure bool `json:",omitempty"`
-	// Restored means that Ongoing or Ending may be a transaction from the coordinator's log, which can commit
-	// and shares its epoch with the producer's later ones.
+	// Restored means that Ending is a commit from the coordinator's log, which shares its epoch with the
+	// producer's later transactions.
 	Restored bool `json:",omitempty"`
 	// Starts says where the logs ended before the first batches of Ending, if that is a commit before
 	// transaction version 2. It lacks the partitions that an earlier coordinator has verified, or none has.

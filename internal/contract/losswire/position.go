@@ -1,6 +1,9 @@
 package losswire
 
 import (
+	"cmp"
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,6 +20,23 @@ type Position struct {
 	Partition   int32
 	LeaderEpoch record.LeaderEpoch
 	Offset      int64
+	// Sequence is the base sequence of the batch that was to be appended there. It is record.NoSequence for a
+	// marker and for a group's offsets.
+	Sequence int32
+}
+
+// Follows reports whether p is later in a producer's work than q, which is in the same partition.
+func (p Position) Follows(q Position) bool {
+	if p.Sequence != q.Sequence {
+		return SequenceFollows(p.Sequence, q.Sequence)
+	}
+	return cmp.Or(cmp.Compare(p.LeaderEpoch, q.LeaderEpoch), cmp.Compare(p.Offset, q.Offset)) > 0
+}
+
+// SequenceFollows reports whether a comes after b. Sequences wrap, so it takes the shorter way between them.
+func SequenceFollows(a, b int32) bool {
+	distance := (a - b) & math.MaxInt32
+	return 0 < distance && distance < 1<<30
 }
 
 // PositionsTag is "SLM", the tagged field for a list of positions in a request, a response or a
@@ -37,6 +57,7 @@ func AppendPositions(dst []byte, positions ...Position) []byte {
 		dst = kbin.AppendVarint(dst, p.Partition)
 		dst = kbin.AppendVarint(dst, int32(p.LeaderEpoch))
 		dst = kbin.AppendVarlong(dst, p.Offset)
+		dst = kbin.AppendVarint(dst, p.Sequence)
 	}
 	return dst
 }
@@ -45,7 +66,9 @@ func AppendPositions(dst []byte, positions ...Position) []byte {
 func ParsePositions(src []byte) (positions []Position) {
 	r := kbin.Reader{Src: src}
 	for r.Ok() && len(r.Src) > 0 {
-		positions = append(positions, Position{Topic: r.Uuid(), Partition: r.Varint(), LeaderEpoch: record.LeaderEpoch(r.Varint()), Offset: r.Varlong()})
+		positions = append(positions, Position{
+			Topic: r.Uuid(), Partition: r.Varint(), LeaderEpoch: record.LeaderEpoch(r.Varint()), Offset: r.Varlong(), Sequence: r.Varint(),
+		})
 	}
 	if !r.Ok() {
 		return nil
