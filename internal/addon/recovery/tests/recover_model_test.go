@@ -69,16 +69,25 @@ func TestRecoverModel(t *testing.T) {
 	}
 }
 
-// recreateIfLost sets the audit up again if its queue has gone with the last copy of the metadata.
+// recreateIfLost sets the audit up again if a rebuilt metadata log lacks its queue or one of its topics.
 func (e *estate) recreateIfLost(work *brokertest.Work) {
-	if _, exists := e.partitions()[newwork.Topic]; !exists {
-		work.Close() // its producers know the topic by its old ID
+	partitions := e.partitions()
+	hasTopics := len(partitions[newwork.Topic].Replicas) > 0 && len(partitions[newwork.Queue].Replicas) > 0
+	if !hasTopics {
+		work.Close() // its producers know a topic by its old ID
 	}
 	e.withClient(time.Minute, func(ctx context.Context, client *kgo.Client) {
 		queues := queue.NewClient(client)
-		if _, err := queues.Describe(ctx, newwork.Queue); errors.Is(err, queue.ErrNotFound) {
+		_, err := queues.Describe(ctx, newwork.Queue)
+		hasQueue := !errors.Is(err, queue.ErrNotFound)
+		if !hasQueue {
 			e.Must(queues.DeleteGroups(ctx, newwork.Queue)) // as `sluice queue create` asks
-			e.Must(work.Recreate(ctx))
+		}
+		if hasTopics && hasQueue {
+			return
+		}
+		if err := work.Recreate(ctx); !hasQueue || !errors.Is(err, queue.ErrExists) {
+			e.Must(err)
 		}
 	})
 }
