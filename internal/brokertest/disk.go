@@ -69,7 +69,8 @@ func NewReplicated(t *testing.T, disks []*vfs.Mem) *Separate {
 		"log.segment.delete.delay.ms": "0", "metadata.log.max.record.bytes.between.snapshots": "2000",
 		"metadata.max.idle.interval.ms": "0", "metadata.log.segment.ms": "30000",
 	})
-	s.ClientOptions = append(s.ClientOptions, kgo.DisableClientMetrics(), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	// Each new client writes to the list of codecs, so clients that start at once can share only an empty one.
+	s.ClientOptions = append(s.ClientOptions, kgo.DisableClientMetrics(), kgo.ProducerBatchCompression(),
 		kgo.RetryTimeout(5*time.Second), kgo.MetadataMinAge(5*time.Second))
 	return s
 }
