@@ -604,3 +604,18 @@ func TestAfterLoss_ACleanRestartDoubtsNoOffset(t *testing.T) {
 		c.Equal(c.skipping(), "[]")
 	})
 }
+
+// A new directory has no marker of a clean shutdown either.
+func TestAfterLoss_AFirstRunDoubtsNoOffset(t *testing.T) {
+	runLossy(t, 3, func(c lossy) {
+		c.CreateAssigned("moves", [][]int32{{1, 2, 3}})
+		var offsets kadm.Offsets
+		offsets.AddOffset("moves", 0, 1000, -1)
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "g", offsets))
+		c.Pass(time.Second)
+		c.StopNode(1)
+		c.StartNodes(1)
+		c.Pass(5 * time.Second)
+		c.Equal(c.skipping(), "[]")
+	})
+}

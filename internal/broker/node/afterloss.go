@@ -5,7 +5,6 @@ package node
 import (
 	"context"
 	"path"
-	"slices"
 	"time"
 
 	"sluice/broker/coordinator/group"
@@ -14,18 +13,16 @@ import (
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/report"
-	"sluice/storage/logdir"
 )
 
 func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
-	crashed := slices.ContainsFunc(n.dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() })
 	n.producerChecks = afterloss.NewTransactions(afterloss.TransactionOptions{
 		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp,
 	})
 	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
 		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
 		NowMs: n.expiryClock().NowMs, FS: n.fs, File: path.Join(n.dirs[0].Path(), afterloss.TakeoversFile),
-		Known: &n.lostEpochs, Crashed: crashed,
+		Known: &n.lostEpochs, Crashed: hasCrashed(n.dirs),
 	})
 }
 

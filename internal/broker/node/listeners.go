@@ -88,8 +88,13 @@ func (f listenerGroup) closeConnections() error {
 // clients are then served sooner from the accept queue than after a reconnect.
 func startsImmediately(c *config.Broker, dirs logdir.Dirs) bool {
 	voters, _ := kraft.Members(c)
-	return len(voters) == 1 && voters[0].ID == c.NodeID &&
-		!slices.ContainsFunc(dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() && len(d.Partitions()) > 0 })
+	return len(voters) == 1 && voters[0].ID == c.NodeID && !hasCrashed(dirs)
+}
+
+// hasCrashed reports whether the last run has left logs without a clean shutdown. A new directory has no
+// marker of one either, but nothing to recover or to have lost.
+func hasCrashed(dirs logdir.Dirs) bool {
+	return slices.ContainsFunc(dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() && len(d.Partitions()) > 0 })
 }
 
 // dispatcher lets a server bind before its handlers exist. Handlers is set before Serve is called.
