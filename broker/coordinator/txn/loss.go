@@ -61,7 +61,7 @@ func (h *hindsight) replay(from, to *state) {
 // withMarkersOf adds the markers that an earlier abort, which may be nil, has in other partitions. If a log
 // lost one of them, the producer's next commit there would include the aborted records.
 func (s *state) withMarkersOf(earlier *state) *state {
-	if earlier == nil || earlier.producerID != s.producerID || len(earlier.positions) == 0 {
+	if earlier == nil || earlier.producerID != s.producerID {
 		return s
 	}
 	covered := map[losswire.Position]bool{}

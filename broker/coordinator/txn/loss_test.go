@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/contract/losswire"
@@ -132,6 +133,7 @@ func TestCheckProducers_ACommitSaysWhereItsTransactionBegan(t *testing.T) {
 	starts := func(commit bool, verify func()) []at {
 		h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
 		verify()
+		h.wantErr(h.add("x", p, 0, parts("t", 1)), nil)
 		_, err := h.end("x", p, commit, clientV1)
 		h.wantErr(err, nil)
 		next := h.replayed()
@@ -205,5 +207,93 @@ func TestCheckProducers_TracksOnlyTheFirstEpochAfterALoad(t *testing.T) {
 	}
 	if got := h.check(h.mustEnd("x", p, withCommit, clientV2)).Verified; got != nil {
 		t.Errorf("verified in the next epoch: %v", got)
+	}
+}
+
+func TestCheckProducers_AFenceLeavesTheProducerInherited(t *testing.T) {
+	h := newHarness(t, 1)
+	p := h.mustInit("x")
+	h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
+	h.reload()
+	h.sleep(2 * 60_000) // the timeout raises the epoch, but no producer has been given it
+	h.wantChecked(p, losswire.Producer{Epoch: 1, Unsure: true})
+}
+
+func TestCheckProducers_OnlyACommitBeforeVersion2IsRestored(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.wantErr(h.add("x", p, 2, parts("t", 0)), nil)
+	h.manual = true
+	_, err := h.end("x", p, withCommit, clientV2)
+	h.wantErr(err, nil)
+	h.reload()
+	h.wantChecked(p, losswire.Producer{Epoch: 1, Ending: onlyT0, Unsure: true})
+}
+
+func TestCheckProducers_UsesUpTheEpochsOnce(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.wantErr(h.add("x", p, 2, parts("t", 0)), nil)
+	h.mustEnd("x", p, withCommit, clientV2)
+	zombie := machine.Producer{ID: p.ID, Epoch: lastUsableEpoch + 1}
+	h.check(zombie)
+	records := len(h.log)
+	h.wantChecked(zombie, losswire.Producer{Epoch: lastUsableEpoch, Unsure: true, Ended: []losswire.End{{Commit: true, Partitions: onlyT0}}})
+	if len(h.log) != records {
+		t.Error("the second check has written a record")
+	}
+}
+
+// A marker's position says nothing about a transaction of another producer ID.
+func TestCheckProducers_ANewProducerIDHasNoEarlierOutcomes(t *testing.T) {
+	h := newHarness(t, 2)
+	old := h.mustInit("x")
+	h.endAt(old, withCommit, 10)
+	h.endAt(old, withAbort, 20)
+	h.check(machine.Producer{ID: old.ID, Epoch: old.Epoch + 1})
+	p := h.mustInit("x")
+	h.wantChecked(p, losswire.Producer{})
+
+	h.wantErr(h.add("x", p, 0, parts("t", 1)), nil)
+	_, err := h.end("x", p, withAbort, clientV1)
+	h.wantErr(err, nil)
+	at := []losswire.Position{{Topic: uuid.UUID{1}, Partition: 1, Offset: 30}}
+	h.m.MarkersLocated("x", h.markers[0].Attempt, at)
+	h.report(nil)
+	if got := h.check(p).Ended[0].Markers; !slices.Equal(got, at) {
+		t.Errorf("the abort has the markers %+v", got)
+	}
+}
+
+func TestCheckProducers_KnowsNoOutcomeWithoutPositionsBeforeVersion2(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.wantErr(h.add("x", p, 0, parts("t", 0)), nil)
+	h.mustEnd("x", p, withCommit, clientV1)
+	late := []losswire.Position{{Offset: 10}}
+	h.m.MarkersLocated("x", 0, late)
+	h.m.MarkersLocated("unknown", 0, late)
+	h.wantChecked(p, losswire.Producer{})
+}
+
+func TestCheckProducers_ForgetsOutcomesAfterAWholeInterval(t *testing.T) {
+	for ageMs, want := range map[int64]int{3600_000 - 1: 1, 3600_000: 0} {
+		h := newHarness(t, 2)
+		p := h.mustInit("x")
+		h.sleep(2*h.cfg.IDExpirationCheckMs - ageMs)
+		h.endAt(p, withCommit, 10)
+		h.sleep(ageMs)
+		if ended := h.check(p).Ended; len(ended) != want {
+			t.Errorf("after %d ms: %+v", ageMs, ended)
+		}
+	}
+}
+
+func TestParse_TakesNoOtherTagForPositions(t *testing.T) {
+	v := kmsg.NewTxnMetadataValue()
+	v.State = kmsg.TransactionStateCompleteCommit
+	v.UnknownTags.Set(losswire.PositionsTag+1, []byte{1})
+	if s, err := parseState(&v); err != nil || s.positions != nil {
+		t.Errorf("got %+v, %v", s, err)
 	}
 }
