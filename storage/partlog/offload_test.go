@@ -73,7 +73,11 @@ func TestTiered_LowerLogStartOffset(t *testing.T) {
 		err := r.LowerLogStartOffset(test.offset, test.epochs)
 		expect(t, name, fmt.Sprintf("%T %d %d %v", err, r.LogStartOffset(), r.LocalLogStartOffset(), r.Epochs()), test.want)
 	}
-	r := newRig(t, 2).deleteBelow(1)
+	r := configured(t, tiered).follow(batchAt(t, 0, 1, 1), batchAt(t, 1, 2, 2))
+	r.must(r.AdvanceLogStartOffset(1))
+	r.must(r.LowerLogStartOffset(1, nil))
+	expect(t, "a start at an epoch's first record", fmt.Sprint(r.Epochs(), r.EpochHistory()), "[{2 1}] [{1 0} {2 1}]")
+	r = newRig(t, 2).deleteBelow(1)
 	expect(t, "without tiering", []any{r.LowerLogStartOffset(0, nil), r.LogStartOffset()}, []any{ErrNotTiered, 1})
 }
 

@@ -40,3 +40,14 @@ func TestRecovery_ResumesFromTheLastFlushedSnapshot(t *testing.T) {
 		})
 	}
 }
+
+// Once new records have reached its offset, the snapshot would pass for their state.
+func TestRecovery_RemovesAFlushedSnapshotOfLostRecords(t *testing.T) {
+	r := newRig(t)
+	r.backfill()
+	r.crashed(func() {
+		r.o.RecoveryPoint = 2
+		r.edit(0, segment.LogSuffix, func(b []byte) []byte { return b[:len(b)/2] })
+	})
+	expect(t, "the log's end and the snapshots", []any{r.LogEndOffset(), r.snapshots.Offsets()}, "[1 []]")
+}

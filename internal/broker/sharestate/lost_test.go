@@ -1,6 +1,7 @@
 package sharestate
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +43,12 @@ func TestWrite_AfterALoss(t *testing.T) {
 	nothing := new(int64(NothingLost))
 
 	t.Run("a read keeps the evidence", func(t *testing.T) {
-		start(t, nothing).wantState(keyA, inEpoch(before, 5, new(int32(3))))
+		h := start(t, nothing)
+		_, effects, err := h.m.Do(h.nowMs, Request{Op: Read, Key: keyA, State: State{LeaderEpoch: 5}, LostFrom: new(int64(10))})
+		if err != nil || len(effects.Records) != 0 {
+			t.Errorf("%d records, %v", len(effects.Records), err)
+		}
+		h.wantState(keyA, inEpoch(before, 5, new(int32(3))))
 	})
 	t.Run("the first write cuts the state, and a later one does not", func(t *testing.T) {
 		h := start(t, nothing)
@@ -82,6 +88,25 @@ func TestReaches(t *testing.T) {
 		if !Reaches(s, 10) || Reaches(s, 11) || Reaches(Cut(s, 10), 10) {
 			t.Errorf("%s names offset 10 and no later one, until it is cut there", name)
 		}
+	}
+}
+
+func TestCut_CountsTheFinishedRecordsThatStay(t *testing.T) {
+	kept := []Batch{deliveredOnce(0, 0, acknowledged), deliveredOnce(1, 2, archived), deliveredOnce(3, 9, available)}
+	cut := Cut(State{Batches: append(slices.Clone(kept), deliveredOnce(10, 11, acknowledged))}, 10)
+	if !slices.Equal(cut.Batches, kept) || cut.Completed != 3 {
+		t.Errorf("got %+v", cut)
+	}
+}
+
+func TestLogTag_ReadsBackAsItWasPut(t *testing.T) {
+	var none, epoch, offset kmsg.Tags
+	PutLogEpoch(&none, nil)
+	PutLostFrom(&none, nil)
+	PutLogEpoch(&epoch, new(int32(0)))
+	PutLostFrom(&offset, new(int64(7)))
+	if none.Len() != 0 || *GetLogEpoch(&epoch) != 0 || *GetLostFrom(&offset) != 7 {
+		t.Error("a value has changed")
 	}
 }
 
