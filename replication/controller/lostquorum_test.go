@@ -106,9 +106,10 @@ func TestQuorumRecovery(t *testing.T) {
 				t.Fatalf("node %d is active", active.id)
 			}
 			w.settled(kept...)
-			if b, _ := w.nodes[9].Image().Broker(1); !b.Fenced {
-				t.Error("the lost broker is not fenced")
-			}
+			w.wait("the observer has the fencing of the lost broker", func() bool {
+				b, _ := w.nodes[9].Image().Broker(1)
+				return b.Fenced
+			})
 		})
 	}
 }
