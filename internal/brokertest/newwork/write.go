@@ -66,18 +66,27 @@ func (w *Work) write(ctx context.Context) (r round, err error) {
 // produce writes one batch for each value. It ends with ctx, although a request in flight does not.
 func produce(ctx context.Context, client *kgo.Client, topic string, values ...string) error {
 	for _, value := range values {
-		result := make(chan error, 1)
-		client.Produce(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}, func(_ *kgo.Record, err error) { result <- err })
-		select {
-		case err := <-result:
-			if err != nil {
-				return err
-			}
-		case <-ctx.Done():
-			return ctx.Err()
+		err := produceOne(ctx, client, topic, value)
+		// If the end of Load has left a record in the client's buffer, the client fails those behind it too.
+		if errors.Is(err, context.Canceled) && ctx.Err() == nil {
+			err = produceOne(ctx, client, topic, value)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func produceOne(ctx context.Context, client *kgo.Client, topic, value string) error {
+	result := make(chan error, 1)
+	client.Produce(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}, func(_ *kgo.Record, err error) { result <- err })
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // A transactor is an application with a transactional ID.
