@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,11 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/broker"
 	"sluice/internal/auth/oauth"
 	"sluice/internal/brokertest"
+	"sluice/internal/client/access"
 )
 
 func startWithLogins(t *testing.T, overrides map[string]string) *brokertest.Cluster {
@@ -86,5 +89,41 @@ func TestV32_NodesAndClientsOutliveTheirTokens(t *testing.T) {
 		for _, line := range c.Logs.All() {
 			t.Errorf("%s %v", line.Message, line.ContextMap())
 		}
+	})
+}
+
+func TestDeletedUser_LosesItsConnectionsAndTokens(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithLogins(t, map[string]string{"delegation.token.secret.key": "key"})
+		ctx := t.Context()
+		// logIn returns open connections of a new user and of its token.
+		logIn := func(user string) []*kgo.Client {
+			for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
+				c.Must(access.SetCredential(ctx, c.Kafka, access.Credential{User: user, Mechanism: m, Iterations: 4096}, "secret"))
+			}
+			c.Converge()
+			own := c.BareClient(kgo.SASL(scram.Auth{User: user, Pass: "secret"}.AsSha256Mechanism()))
+			token, err := kadm.NewClient(own).CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
+			c.Must(err)
+			c.Converge()
+			holder := c.BareClient(kgo.SASL(scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism()))
+			return []*kgo.Client{own, holder}
+		}
+		expect := func(step string, clients []*kgo.Client, served bool) {
+			c.Converge()
+			for i, client := range clients {
+				if _, err := client.Broker(1).Request(ctx, kmsg.NewPtrMetadataRequest()); (err == nil) != served {
+					t.Errorf("%s, client %d: %v", step, i, err)
+				}
+			}
+		}
+		leaver, stayer := logIn("leaver"), logIn("stayer")
+		expect("at first", slices.Concat(leaver, stayer), true)
+		c.Must(access.DeleteCredential(ctx, c.Kafka, "leaver", kadm.ScramSha256))
+		expect("with another credential", leaver, true)
+		c.Must(access.DeleteCredential(ctx, c.Kafka, "leaver", kadm.ScramSha512))
+		expect("deleted", leaver, false)
+		expect("another user", stayer, true)
 	})
 }

@@ -24,7 +24,8 @@ type scramChange struct {
 }
 
 // AlterUserScramCredentials creates, replaces and deletes SCRAM credentials (KIP-554). As in Kafka,
-// a request may name each user once, even for different mechanisms.
+// a request may name each user once, even for different mechanisms. Unlike in Kafka, a user's
+// delegation tokens go with its last credential, or their holders could still act as that user.
 func AlterUserScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		var users []string
@@ -53,8 +54,31 @@ func AlterUserScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) Op {
 			}
 			resp.Results = append(resp.Results, out)
 		}
+		// The tokens come first, so that a deletion that is cut short can be repeated.
+		tokens := m.removeTokensOf(m.deletedUsers(result.Records))
+		result.Records, result.Splittable = append(tokens, result.Records...), len(tokens) > 0
 		return result, nil
 	}
+}
+
+// deletedUsers returns the principals whose last credential the records remove. Each user has at
+// most one record.
+func (m *Machine) deletedUsers(records []logrecord.ClusterRecord) map[string]bool {
+	deleted := map[string]bool{}
+	for _, record := range records {
+		r, removes := record.(*logrecord.RemoveUserScramCredentialRecord)
+		if !removes {
+			continue
+		}
+		other := scram.SHA256
+		if scram.Mechanism(r.Mechanism) == other {
+			other = scram.SHA512
+		}
+		if _, remains := btree.Get(m.next.security.scram, scramKey(r.Name, int8(other))); !remains {
+			deleted["User:"+r.Name] = true
+		}
+	}
+	return deleted
 }
 
 func (m *Machine) checkScram(user string, mechanism int8) *Error {

@@ -105,6 +105,19 @@ func RemoveExpiredDelegationTokens() Op {
 	}
 }
 
+// removeTokensOf returns the records that remove the tokens of some principals.
+func (m *Machine) removeTokensOf(owners map[string]bool) (records []logrecord.ClusterRecord) {
+	if len(owners) == 0 {
+		return nil
+	}
+	for id, token := range btree.All(m.next.security.tokens) {
+		if owners[token.Owner] {
+			records = append(records, &logrecord.RemoveDelegationTokenRecord{TokenID: id})
+		}
+	}
+	return records
+}
+
 func (m *Machine) findToken(id string) (*logrecord.DelegationTokenRecord, error) {
 	if m.MetadataVersion() < levelDelegationTokens {
 		return nil, &Error{Code: kerr.UnsupportedVersion.Code}

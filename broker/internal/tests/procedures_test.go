@@ -111,6 +111,7 @@ func TestProcedure_RotateTheNodesPassword(t *testing.T) {
 		}
 		s.Contains(warning("node"), "move the nodes to a second user")
 		s.Contains(s.Get(1, "/api/v1/console/user/change?user=node"), "as user node")
+		s.Contains(fmt.Sprint(access.CheckDeletion(s.Context(), s.Kafka, "node")), "writes would fail without it")
 		s.Must(access.SetPassword(s.Context(), s.Kafka, credential("node2"), "node2-secret"))
 		s.setLogins("node", "node", "node2")
 		s.restartEach()
@@ -120,6 +121,7 @@ func TestProcedure_RotateTheNodesPassword(t *testing.T) {
 		s.restartEach()
 		s.Contains(warning("node2"), "as user node2")
 		s.Equal(warning("node"), "")
+		s.Must(access.CheckDeletion(s.Context(), s.Kafka, "node"))
 		s.Must(access.DeleteCredentials(s.Context(), s.Kafka, credential("node")))
 	})
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/base/units"
 	"sluice/internal/client"
 	"sluice/internal/contract/report"
 )
@@ -18,9 +17,8 @@ import (
 // warningTimeout keeps a broker that hangs from using up the time of the change itself.
 const warningTimeout = 2 * time.Second
 
-// NodeLoginWarning returns what to tell the operator before a change of a user's password, or its deletion.
-// It is empty unless a live broker says that it logs in to other nodes as that user.
-func NodeLoginWarning(ctx context.Context, cl *kgo.Client, user string) string {
+// nodesLogInAs reports whether a live broker says that it logs in to other nodes as the user.
+func nodesLogInAs(ctx context.Context, cl *kgo.Client, user string) bool {
 	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	brokers, _ := kadm.NewClient(cl).ListBrokers(ctx) // the change itself then fails too
@@ -34,26 +32,26 @@ func NodeLoginWarning(ctx context.Context, cl *kgo.Client, user string) string {
 		})
 	}
 	asking.Wait()
-	if !slices.Contains(uses, true) {
-		return ""
-	}
-	return fmt.Sprintf("the brokers log in to each other as user %s, and without its present password writes fail once their sessions end. "+
-		"To undo a change, set that password again. To rotate it, move the nodes to a second user, as in docs/operate/authentication.md", user)
+	return slices.Contains(uses, true)
 }
 
-// DeletionWarning returns what to tell the operator before the deletion of a user, or "".
-func DeletionWarning(ctx context.Context, cl *kgo.Client, user string) string {
-	if warning := NodeLoginWarning(ctx, cl, user); warning != "" {
-		return warning
-	}
-	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
-	defer cancel()
-	owner := kadm.Principal{Type: "User", Name: user}
-	tokens, _ := kadm.NewClient(cl).DescribeDelegationTokens(ctx, owner) // it fails where tokens are off
-	tokens = slices.DeleteFunc(tokens, func(t kadm.DelegationToken) bool { return t.Owner != owner })
-	if len(tokens) == 0 {
+const rotationAdvice = "move the nodes to a second user, as in docs/operate/authentication.md"
+
+// NodeLoginWarning returns what to tell the operator before a change of a user's password, or its deletion.
+// It is empty unless the brokers log in as that user.
+func NodeLoginWarning(ctx context.Context, cl *kgo.Client, user string) string {
+	if !nodesLogInAs(ctx, cl, user) {
 		return ""
 	}
-	return fmt.Sprintf("user %s has %s, with which clients still act as that user. To lock them out, add a DENY ACL",
-		user, units.Count(len(tokens), "delegation token"))
+	return fmt.Sprintf("the brokers log in to each other as user %s, so writes fail at once without that user, and with another password "+
+		"once their sessions end. To undo a change, set the present password again. To rotate it, %s", user, rotationAdvice)
+}
+
+// CheckDeletion fails if the brokers log in as the user. Its deletion would end their sessions, perhaps
+// also those that are needed to create it again.
+func CheckDeletion(ctx context.Context, cl *kgo.Client, user string) error {
+	if nodesLogInAs(ctx, cl, user) {
+		return fmt.Errorf("the brokers log in to each other as user %s, and writes would fail without it: first %s", user, rotationAdvice)
+	}
+	return nil
 }

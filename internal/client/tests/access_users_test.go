@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker"
 	"sluice/internal/brokertest"
 	"sluice/internal/client/access"
 )
@@ -25,16 +24,5 @@ func TestSetListAndDelete(t *testing.T) {
 		w.Must(access.DeleteCredential(ctx, w.Kafka, "alice", kadm.ScramSha256))
 		w.Equal(fmt.Sprint(access.ListCredentials(ctx, w.Kafka, "alice", "bob")), "[{bob SCRAM-SHA-256 4096}] <nil>")
 		w.Equal(errors.Is(access.DeleteCredential(ctx, w.Kafka, "bob", kadm.ScramSha512), kerr.ResourceNotFound), "true")
-	})
-}
-
-func TestDeletionWarning_NamesTheTokensThatRemain(t *testing.T) {
-	t.Parallel()
-	config := broker.Config{Users: []broker.User{{Name: "shop", Password: "secret"}}, Overrides: map[string]string{"delegation.token.secret.key": "key"}}
-	brokertest.RunWith(t, 1, config, func(w *brokertest.Cluster) {
-		w.Must(w.Admin.CreateDelegationToken(w.Context(), kadm.CreateDelegationToken{Renewers: []kadm.Principal{{Name: "renewer"}}}))
-		w.Converge()
-		w.Contains(access.DeletionWarning(w.Context(), w.Kafka, "shop"), "user shop has 1 delegation token")
-		w.Equal(access.DeletionWarning(w.Context(), w.Kafka, "renewer"), "")
 	})
 }

@@ -10,7 +10,10 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-var errNoCredential = errors.New("the user has no credential for this mechanism")
+var (
+	errNoCredential = errors.New("the user has no credential for this mechanism")
+	errUserDeleted  = errors.New("the user has been deleted")
+)
 
 // Credentials are the accounts in the metadata log. Each method returns nil for an unknown name.
 type Credentials interface {
@@ -56,12 +59,9 @@ func (o Options) tokenAccount(m scram.Mechanism, id string) (account, error) {
 	if secret == "" {
 		return account{}, errors.New("delegation tokens are disabled: delegation.token.secret.key is not set")
 	}
-	if token == nil {
-		return account{}, errors.New("unknown delegation token")
-	}
-	leftMs := min(token.ExpirationTimestamp, token.MaxTimestamp) - o.MetadataNowMs()
-	if leftMs <= 0 {
-		return account{}, errors.New("the delegation token has expired")
+	leftMs, err := tokenLeftMs(token, o.MetadataNowMs())
+	if err != nil {
+		return account{}, err
 	}
 	owner, isUser := strings.CutPrefix(token.Owner, "User:")
 	if !isUser || owner == "" { // a token of Group:admin must not act as User:admin
@@ -77,4 +77,41 @@ func (o Options) tokenAccount(m scram.Mechanism, id string) (account, error) {
 			return storedKey, serverKey, err
 		},
 	}, nil
+}
+
+// tokenLeftMs returns how long a delegation token remains valid, or why it is not. token may be nil.
+func tokenLeftMs(token *logrecord.DelegationTokenRecord, nowMs int64) (int64, error) {
+	if token == nil {
+		return 0, errors.New("unknown delegation token")
+	}
+	leftMs := min(token.ExpirationTimestamp, token.MaxTimestamp) - nowMs
+	if leftMs <= 0 {
+		return 0, errors.New("the delegation token has expired")
+	}
+	return leftMs, nil
+}
+
+// accountName is a user, or the id of a delegation token.
+type accountName struct {
+	name    string
+	isToken bool
+}
+
+// checkExists fails if an account has been removed, and accepts the zero name. A user exists while it
+// has any credential, so that a new password or mechanism can be rolled out to running clients.
+func (a *Authenticator) checkExists(account accountName) error {
+	if account.name == "" {
+		return nil
+	}
+	credentials := a.credentials()
+	if account.isToken {
+		_, err := tokenLeftMs(credentials.DelegationToken(account.name), a.tokenNowMs())
+		return err
+	}
+	for _, m := range []scram.Mechanism{scram.SHA512, scram.SHA256} {
+		if credentials.ScramCredential(account.name, int8(m)) != nil {
+			return nil
+		}
+	}
+	return errUserDeleted
 }

@@ -63,6 +63,7 @@ type Authenticator struct {
 	scramUsers  []string                             // those of logins that use SCRAM; none if the node has no peers
 	mappings    map[string]username.CertificateRules // by SSL listener
 	credentials func() Credentials
+	tokenNowMs  func() int64 // the clock of the timestamps in delegation tokens
 	clock       clock.Clock
 	audit       *audit.Log
 }
@@ -119,7 +120,7 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.credentials = o.Credentials
+	a.credentials, a.tokenNowMs = o.Credentials, o.MetadataNowMs
 	for _, l := range c.Listeners {
 		if err = a.addMappingRules(c, l); err == nil && l.SecurityProtocol.UsesSASL() {
 			a.listeners[l.Name], err = o.newListener(ctx, l.Name)

@@ -47,6 +47,7 @@ type Session struct {
 	identity      Identity
 	userMechanism *mechanism
 	loggedInAt    time.Duration
+	account       accountName // zero unless the mechanism is SCRAM, whose accounts can be removed
 }
 
 // NewSession returns the session of a new connection, or nil if the listener does not use SASL.
@@ -85,10 +86,14 @@ func (s *Session) Lifetime() time.Duration {
 func (s *Session) Admit(key kmsg.Key) error {
 	switch {
 	case s.state == authenticated:
-		if limit := s.Lifetime(); limit > 0 && key != kmsg.SASLHandshake && s.node.clock.Elapsed()-s.loggedInAt > limit {
+		if key == kmsg.SASLHandshake { // a client may always log in again, perhaps with a new token
+			return nil
+		}
+		if limit := s.Lifetime(); limit > 0 && s.node.clock.Elapsed()-s.loggedInAt > limit {
 			return errors.New("session expired without re-authentication")
 		}
-		return nil
+		// Sessions have no end by default, so a consumer would go on reading after its removal.
+		return s.node.checkExists(s.account)
 	case s.state == awaitingHandshake && (key == kmsg.ApiVersions || key == kmsg.SASLHandshake),
 		s.state == exchanging && key == kmsg.SASLAuthenticate:
 		return s.checkMechanism()
@@ -134,6 +139,9 @@ func (s *Session) Step(ctx context.Context, token []byte) ([]byte, error) {
 	id.User = strings.Clone(id.User) // do not retain the token
 	if s.identity.User != "" && s.identity.User != id.User {
 		return nil, publicError(fmt.Sprintf("Cannot change principals during re-authentication from User.%.256s: User.%.256s", s.identity.User, id.User))
+	}
+	if e, ok := s.exchange.(*scramExchange); ok {
+		s.account = accountName{name: strings.Clone(e.user), isToken: e.isToken}
 	}
 	s.state, s.exchange = authenticated, nil
 	s.identity, s.userMechanism, s.loggedInAt = id, s.mechanism, s.node.clock.Elapsed()

@@ -161,3 +161,35 @@ func FuzzBearerExchange(f *testing.F) {
 		}
 	})
 }
+
+func TestSession_EndsWithItsAccount(t *testing.T) {
+	later := time.Now().Add(time.Hour).UnixMilli()
+	user := scramclient.Auth{User: "user", Pass: "pencil"}
+	token := scramclient.Auth{User: "id", Pass: base64.StdEncoding.EncodeToString(TokenHMAC("k", "id")), IsToken: true}
+	for name, test := range map[string]struct {
+		auth   scramclient.Auth
+		change func(store)
+		ends   bool
+	}{
+		"user deleted":       {user, func(s store) { delete(s.users, "user") }, true},
+		"other user deleted": {user, func(s store) { delete(s.users, "a,=b") }, false},
+		"password changed":   {user, func(s store) { s.users["user"] = &logrecord.UserScramCredentialRecord{Name: "user"} }, false},
+		"token removed":      {token, func(s store) { delete(s.tokens, "id") }, true},
+		"token cut short":    {token, func(s store) { s.tokens["id"].ExpirationTimestamp = 1 }, true},
+		"token renewed":      {token, func(s store) { s.tokens["id"].ExpirationTimestamp++ }, false},
+	} {
+		accounts := rfcCredentials(t)
+		accounts.tokens = map[string]*logrecord.DelegationTokenRecord{"id": {Owner: "User:alice", ExpirationTimestamp: later, MaxTimestamp: later}}
+		s := newSession(t, accounts.in(options(t, "sasl.enabled.mechanisms=SCRAM-SHA-256", "delegation.token.secret.key=k")))
+		if err := cmp.Or(logInBy(t, s, test.auth.AsSha256Mechanism()), s.Admit(kmsg.Fetch)); err != nil {
+			t.Fatal(name, err)
+		}
+		test.change(accounts)
+		if err := s.Admit(kmsg.Fetch); (err != nil) != test.ends {
+			t.Errorf("%s: %v", name, err)
+		}
+		if err := s.Admit(kmsg.SASLHandshake); err != nil {
+			t.Errorf("%s: a new login is refused: %v", name, err)
+		}
+	}
+}

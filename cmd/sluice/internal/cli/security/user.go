@@ -19,7 +19,7 @@ func NewUserCommand() *cobra.Command {
 	return exit.Parent(&cobra.Command{
 		Use:   "user",
 		Short: "Create, list and delete SCRAM users, and change their passwords",
-		Long: `Create, list and delete SCRAM users, and change their passwords. Changes apply to the next login.
+		Long: `Create, list and delete SCRAM users, and change their passwords. A password applies to the next login.
 
 Users from JAAS (PLAIN), "sluice serve --user", OAuth and certificates are not stored in the cluster,
 and do not appear here.`,
@@ -70,14 +70,17 @@ func newDeleteUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user's credentials",
-		Long:  "Delete a user's credentials. Its ACLs, delegation tokens and open connections remain.",
-		Args:  exit.Args(cobra.ExactArgs(1)),
+		Long: `Delete a user's credentials and delegation tokens. Its connections close at their next request, and
+its ACLs remain. The command refuses to delete the user as which the brokers log in to each other.`,
+		Args: exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
 				name := args[0]
 				credentials := credentialsOf(name, all)
 				if len(credentials) > 0 {
-					output.Warn(cmd.ErrOrStderr(), access.DeletionWarning(ctx, c.Client, name))
+					if err := access.CheckDeletion(ctx, c.Client, name); err != nil {
+						return err
+					}
 				}
 				outcome := dryRun.Verb("deleted", "delete") + " user " + name
 				switch {
