@@ -174,7 +174,7 @@ func (p *Port) security() guard.Security {
 	if err != nil {
 		n = p.slot.Node()
 	}
-	security := guard.Security{Started: n.Started()}
+	security := guard.Security{Started: n.Started(), BoundHosts: n.BoundHosts()}
 	security.Authenticator, security.Authorizer, security.Audit = n.Security()
 	if !n.IsBroker() {
 		// Before the start the brokers are unknown, so assume that they authenticate.

@@ -31,6 +31,7 @@ func (n *Node) bind() error {
 	clients, controllers := listener.Configs(n.static, n.options.MemoryNetwork)
 	n.tls.Secure(clients)
 	n.tls.Secure(controllers)
+	n.boundHosts = map[string][]string{}
 	var err error
 	if len(controllers) > 0 {
 		n.peers, err = n.bindGroup(controllers, memory.ControllerRequests, nil)
@@ -63,6 +64,12 @@ func (n *Node) bindGroup(listeners []server.ListenerConfig, share memory.Share, 
 		return listenerGroup{}, err
 	}
 	n.closers = append(n.closers, f.closeConnections)
+	for _, l := range listeners {
+		for _, address := range f.server.Addrs(l.Name) {
+			host, _, _ := net.SplitHostPort(address.String())
+			n.boundHosts[l.Name] = append(n.boundHosts[l.Name], host)
+		}
+	}
 	return f, nil
 }
 
@@ -111,6 +118,10 @@ func (n *Node) Address() string { return n.address(false) }
 
 // ControllerAddress returns the HOST:PORT of the first controller listener, or "" if there is none.
 func (n *Node) ControllerAddress() string { return n.address(true) }
+
+// BoundHosts returns the IP addresses of each listener, also while its ports are released. The result
+// must not be modified.
+func (n *Node) BoundHosts() map[string][]string { return n.boundHosts }
 
 func (n *Node) address(controller bool) string {
 	for _, l := range n.static.Listeners {

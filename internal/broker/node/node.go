@@ -58,6 +58,8 @@ type Node struct {
 	memory    *memory.Accountant
 	producers *partlog.ProducerBudget
 
+	boundHosts map[string][]string // by listener; set by bind, and never changed
+
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ func (g Guard) isOpen(c *config.Broker, r *http.Request) bool {
 	// Either the caller is local or nobody logs in. So the peer decides, not the caller: a proxy on
 	// this host may publish a dev broker that listens on loopback.
 	return slices.ContainsFunc(login.ClientListeners(c), func(l config.Listener) bool {
-		return acceptsAnonymous(c, l, web.PeerIsLocal(r))
+		return g.acceptsAnonymous(c, l, r, web.PeerIsLocal(r))
 	})
 }
 
@@ -31,7 +32,7 @@ func (g Guard) isOpen(c *config.Broker, r *http.Request) bool {
 func (g Guard) admitAnonymous(c *config.Broker, r *http.Request) error {
 	// An operator who names the listener has chosen its rules for the port.
 	needsLogin := g.isRemoteOnSecuredNode(c, r) && c.AdminListenerName() == ""
-	if !needsLogin && acceptsAnonymous(c, g.logins.Listener(), web.CallerIsLocal(r)) {
+	if !needsLogin && g.acceptsAnonymous(c, g.logins.Listener(), r, web.CallerIsLocal(r)) {
 		return nil
 	}
 	if methods := g.logins.Methods(); len(methods) > 0 {
@@ -58,6 +59,17 @@ func (g Guard) isRemoteOnSecuredNode(c *config.Broker, r *http.Request) bool {
 }
 
 // acceptsAnonymous reports whether a caller could connect to the listener without credentials.
-func acceptsAnonymous(c *config.Broker, l config.Listener, local bool) bool {
-	return (local || !web.IsLoopback(l.Host)) && !login.RequiredBy(c, l)
+func (g Guard) acceptsAnonymous(c *config.Broker, l config.Listener, r *http.Request, local bool) bool {
+	return (local || !web.IsLoopback(l.Host) && g.reaches(l, r)) && !login.RequiredBy(c, l)
+}
+
+// reaches reports whether the request's peer could connect to the listener. The port may be bound to
+// all interfaces, and so be on a network from which the operator has kept the listener away.
+func (g Guard) reaches(l config.Listener, r *http.Request) bool {
+	if l.Wildcard() || web.PeerIsLocal(r) {
+		return true
+	}
+	own, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	// The listener's host may be a name with an address on each network, of which only one is bound.
+	return ok && slices.Contains(g.options.Security().BoundHosts[l.Name], web.HostOf(own.String()))
 }

@@ -40,6 +40,7 @@ type Security struct {
 	// BrokersAuthenticate is set only on a controller, which has no client listener of its own, if a
 	// broker has a listener that may require a login.
 	BrokersAuthenticate bool
+	BoundHosts          map[string][]string // the IP addresses of each listener
 }
 
 // Options are the dependencies of a Guard. It calls the functions for each request.

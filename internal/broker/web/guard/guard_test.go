@@ -2,7 +2,9 @@ package guard
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -112,6 +114,36 @@ func TestGuard_Browsers(t *testing.T) {
 		p.guard.Browsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true })).ServeHTTP(httptest.NewRecorder(), r)
 		if err := p.check(r, Read); served != test.monitoring || (err == nil) != test.guarded {
 			t.Errorf("%+v: monitoring route served: %v; guarded route: %v", test, served, err)
+		}
+	}
+}
+
+func TestGuard_CountsAListenerOnlyOnItsOwnAddress(t *testing.T) {
+	for _, test := range []struct {
+		host, reached, from string
+		proxied, admitted   bool
+	}{
+		{"10.0.1.1", "10.0.1.1", "10.0.1.2", false, true},
+		{"10.0.1.1", "10.0.2.1", "10.0.2.2", false, false},
+		{"kafka", "10.0.1.1", "10.0.1.2", false, true},
+		{"kafka", "10.0.2.1", "10.0.2.2", false, false},
+		{"", "10.0.2.1", "10.0.2.2", false, true},
+		{"0.0.0.0", "10.0.2.1", "10.0.2.2", false, true},
+		{"10.0.1.1", "127.0.0.1", "127.0.0.1", false, true},
+		{"10.0.1.1", "127.0.0.1", "127.0.0.1", true, true},
+	} {
+		for _, acls := range []string{"", withACLs} {
+			p := newPort(t, acls+"listeners=PLAINTEXT://"+test.host+":9092 advertised.listeners=PLAINTEXT://kafka:9092")
+			p.node.BoundHosts = map[string][]string{"PLAINTEXT": {"10.0.1.1"}}
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(test.reached), Port: 9644})
+			r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://kafka:9644/", nil)
+			r.RemoteAddr = test.from + ":5000"
+			if test.proxied {
+				r.Header.Set("X-Forwarded-For", "192.0.2.1")
+			}
+			if err := p.check(r, Destroy); (err == nil) != test.admitted {
+				t.Errorf("%+v %s: %v", test, acls, err)
+			}
 		}
 	}
 }
