@@ -249,3 +249,27 @@ func FuzzTranslate(f *testing.F) {
 		}
 	})
 }
+
+func TestTranslate_AMountedFileWithoutADirectoryKeepsDataInTheVolume(t *testing.T) {
+	tmp := func(root, kind string) pairs {
+		return pairs{"/proc/self/mountinfo": "7 1 8:1 " + root + " /tmp rw - " + kind + " /dev/sda rw\n"}
+	}
+	for name, test := range map[string]struct {
+		files pairs
+		want  string
+	}{
+		"the image's volume":  {mount(defaultLogDir), defaultLogDir},
+		"another image's":     {mount("/tmp/kraft-combined-logs"), "/tmp/kraft-combined-logs"},
+		"Kafka's default":     {mount(kafkaDefaultLogDir), kafkaDefaultLogDir},
+		"existing data":       {pairs{kafkaDefaultLogDir + "/meta.properties": "", defaultLogDir + "/meta.properties": ""}, kafkaDefaultLogDir},
+		"a volume at /tmp":    {tmp("/volumes/kafka/_data", "ext4"), kafkaDefaultLogDir},
+		"a tmpfs at /tmp":     {tmp("/", "tmpfs"), defaultLogDir},
+		"an emptyDir at /tmp": {tmp("/pods/1/volumes/kubernetes.io~empty-dir/tmp", "ext4"), defaultLogDir},
+	} {
+		test.files[apacheConfigFile] = "node.id=1\nlisteners=PLAINTEXT://:9092\n"
+		settings, err := translate(test.files)
+		if got := config.FromEnv(settings.Environ)["log.dirs"]; err != nil || got != test.want {
+			t.Errorf("%s: log.dirs=%s: %v", name, got, err)
+		}
+	}
+}

@@ -9,8 +9,7 @@ import (
 
 // configureStorage chooses the log directory, the cluster id and how a new quorum starts.
 func (t *translation) configureStorage() error {
-	// With a file at Apache's path, Kafka's default directory applies, as in that image.
-	if t.get("log.dir") == "" && t.ConfigFile != apacheConfigFile {
+	if t.get("log.dir") == "" {
 		t.setDefault("log.dirs", t.findLogDir())
 	}
 	stored, err := t.storedClusterID()
@@ -41,6 +40,11 @@ func (t *translation) configureStorage() error {
 // findLogDir returns the log directory of the image whose volume is mounted. Data in the default
 // directory takes precedence, so that adding a mount never hides it.
 func (t *translation) findLogDir() string {
+	// With a file at its path, Apache's image has Kafka's default directory.
+	asApache := t.ConfigFile == apacheConfigFile
+	if asApache && t.exists(kafkaDefaultLogDir+"/meta.properties") {
+		return kafkaDefaultLogDir
+	}
 	if t.exists(defaultLogDir + "/meta.properties") {
 		return defaultLogDir
 	}
@@ -57,7 +61,22 @@ func (t *translation) findLogDir() string {
 			return dir
 		}
 	}
+	if asApache && t.tmpIsVolume() {
+		return kafkaDefaultLogDir
+	}
 	return defaultLogDir
+}
+
+// tmpIsVolume reports whether /tmp outlives the container. A tmpfs or an emptyDir there, as is usual
+// with a read-only root, must not attract the data.
+func (t *translation) tmpIsVolume() bool {
+	table, _ := t.readText("/proc/self/mountinfo")
+	for line := range strings.Lines(table) {
+		if fields := strings.Fields(line); len(fields) > 4 && fields[4] == "/tmp" {
+			return !strings.Contains(line, " - tmpfs ") && !strings.Contains(fields[3], "kubernetes.io~empty-dir")
+		}
+	}
+	return false
 }
 
 var errZooKeeperData = errors.New("it belongs to a ZooKeeper cluster, and the topics' metadata is in ZooKeeper: " +
