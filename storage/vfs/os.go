@@ -6,9 +6,15 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 )
 
-// OS returns the file system of the operating system.
+// others are the permissions of users outside a file's group. They get none, because the files hold
+// records, SCRAM keys and passwords. The group keeps its own, which Kubernetes' fsGroup relies on.
+const others fs.FileMode = 0o007
+
+// OS returns the file system of the operating system. What it creates is closed to other users,
+// whatever the umask.
 func OS() FS { return osFS{} }
 
 type osFS struct{}
@@ -26,7 +32,7 @@ func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	}
 	var f *os.File
 	err := whenShared(func() (err error) {
-		f, err = os.OpenFile(name, flag, perm)
+		f, err = os.OpenFile(name, flag, perm&^others)
 		return err
 	})
 	if err != nil {
@@ -47,7 +53,7 @@ func (osFS) Rename(oldName, newName string) error {
 	return whenClosed(func() error { return os.Rename(oldName, newName) })
 }
 
-func (osFS) MkdirAll(dir string, perm fs.FileMode) error { return os.MkdirAll(dir, perm) }
+func (osFS) MkdirAll(dir string, perm fs.FileMode) error { return os.MkdirAll(dir, perm&^others) }
 func (osFS) Stat(name string) (fs.FileInfo, error)       { return os.Stat(name) }
 func (osFS) ReadDir(dir string) ([]fs.DirEntry, error)   { return os.ReadDir(dir) }
 func (osFS) SyncDir(dir string) error                    { return syncDir(dir) }
@@ -61,7 +67,7 @@ func (osFS) Usage(dir string) (totalBytes, freeBytes int64, err error) {
 }
 
 func (osFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +75,22 @@ func (osFS) Lock(name string) (io.Closer, error) {
 		return nil, &fs.PathError{Op: "lock", Path: name, Err: errors.Join(err, closeAfterFailure(f))}
 	}
 	return f, nil // the kernel drops the lock with the last handle, so closing is unlocking
+}
+
+// CloseToOthers takes the permissions of other users from an existing file or directory. It looks through
+// wrappers that have an Unwrap method, and does nothing unless they end in OS.
+func CloseToOthers(fsys FS, name string) error {
+	switch fsys := fsys.(type) {
+	case interface{ Unwrap() FS }:
+		return CloseToOthers(fsys.Unwrap(), name)
+	case osFS:
+		info, err := os.Stat(name)
+		if err != nil || info.Mode()&others == 0 || runtime.GOOS == "windows" {
+			return err
+		}
+		return os.Chmod(name, info.Mode()&^others)
+	}
+	return nil
 }
 
 func closeAfterFailure(f *os.File) error {

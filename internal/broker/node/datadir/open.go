@@ -92,6 +92,11 @@ func Open(fsys *Disk, loaded *config.Broker, o Options) (opened logdir.Dirs, met
 		return nil, "", errors.Join(err, opened.Close())
 	}
 	fsys.Hold(withMetadataDir(pathsOf(opened.Live()), metadataDir))
+	for _, dir := range withMetadataDir(pathsOf(opened.Live()), metadataDir) {
+		if err := closeLogs(fsys, dir); err != nil {
+			o.Log.Warn("other users of this machine may read the logs; run chmod o-rwx on the directory", zap.String("dir", dir), zap.Error(err))
+		}
+	}
 	if id := opened[0].ClusterID(); o.ClusterID != "" && o.ClusterID != id {
 		o.Log.Warn("data directory has a different cluster id; ignoring the requested one", zap.String("cluster_id", id), zap.String("asked_for", o.ClusterID))
 	}
