@@ -41,6 +41,9 @@ func NextProducerID(highest int64) int64 {
 	return (int64(Of(highest)) + 1) * producerIDs
 }
 
+// IsBeforeSkip reports whether a schema ID is in the range in which every registry begins.
+func IsBeforeSkip(schemaID int32) bool { return schemaID <= schemaIDs }
+
 // NextSchemaID returns the ID that follows highest, which is below math.MaxInt32. last is the epoch in which
 // the registry's log has last had a new ID.
 func NextSchemaID(highest int32, last, current Epoch) int32 {

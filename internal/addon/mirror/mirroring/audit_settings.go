@@ -19,6 +19,8 @@ import (
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
 	"sluice/internal/client/access"
+	"sluice/internal/contract/idepoch"
+	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 )
 
@@ -156,7 +158,7 @@ var topicName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile
 
 func (p *pass) auditSchemas(ctx context.Context) (found []status.Finding) {
 	if p.definition.Source.Registry == nil {
-		return nil
+		return p.auditTakenSchemaIDs(ctx)
 	}
 	theirs, err := p.sourceSchemas(ctx)
 	if err != nil {
@@ -179,6 +181,24 @@ func (p *pass) auditSchemas(ctx context.Context) (found []status.Finding) {
 	}
 	found = append(found, status.LeftOut.Found("registry configs", "such as compatibility levels, default and override rules, and aliases are copied only by `sluice export`"))
 	return append(found, schemasOnlyHere(ours, theirs)...)
+}
+
+// auditTakenSchemaIDs is for a mirror that copies no schemas. It cannot skip the IDs that the registry here
+// had issued before it.
+func (p *pass) auditTakenSchemaIDs(ctx context.Context) []status.Finding {
+	if theirs := p.view.topics[owntopic.Schemas]; theirs == nil || theirs.ErrorCode != 0 || p.registry == nil {
+		return nil
+	}
+	ours, err := p.registry.Contents(ctx)
+	if err != nil {
+		return []status.Finding{uncompared("schemas", err)}
+	}
+	i := slices.IndexFunc(ours.Versions, func(v schemas.Stored) bool { return idepoch.IsBeforeSkip(v.ID) })
+	if i < 0 {
+		return nil
+	}
+	return []status.Finding{status.Missing.Found("schemas", "of the source are not copied, and IDs such as %d are taken here, so a copied record may decode "+
+		"with another schema: add --from-schema-registry with `sluice mirror alter`", ours.Versions[i].ID).Losing("taken")}
 }
 
 // schemasOnlyHere lists each version before its references, in the order in which they can be deleted.

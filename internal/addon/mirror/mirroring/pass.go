@@ -179,6 +179,9 @@ func (p *pass) follow(ctx context.Context) {
 		p.memory.quiet = plan.Quiet{}
 		return
 	}
+	if !p.check(localSubject, p.skipUncopiedSchemaIDs(ctx)) {
+		return
+	}
 	final := p.memory.quiet.Elapsed(p.scope.Goal, p.o.Clock.Elapsed())
 	last := final && p.scope.Goal == mirror.Stop
 	retry := len(p.slow.problems) > 0 || slices.ContainsFunc(p.memory.settings, status.Finding.Blocks)

@@ -42,6 +42,16 @@ func RegistryMirror(image *metadata.Image) string {
 	return ""
 }
 
+// skipUncopiedSchemaIDs keeps a new schema here from taking an ID that copied records use for another, by
+// which they would decode as something else. The mirror may not see that the source has a registry, so it
+// assumes one.
+func (p *pass) skipUncopiedSchemaIDs(ctx context.Context) error {
+	if p.definition.Source.Registry != nil {
+		return nil
+	}
+	return p.skipIDs(ctx, 0)
+}
+
 // schemaReport is the outcome of one of the supervisor's copies.
 type schemaReport struct {
 	done     chan struct{}

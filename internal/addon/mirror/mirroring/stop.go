@@ -226,8 +226,9 @@ func (p *pass) release(ctx context.Context, t markedTopic, decision status.Switc
 			return nil
 		}
 	}
-	// The source's producers may still run, and come here with their IDs.
-	if decision.Forced || decision.Accepted > 0 {
+	// The source's producers may still run, and come here with their IDs. Those also show whether it has
+	// skipped schema IDs itself, which matters if its schemas were not copied.
+	if decision.Forced || decision.Accepted > 0 || p.definition.Source.Registry == nil {
 		var highest int64
 		for _, s := range entry.Partitions {
 			highest = max(highest, cmp.Or(s.Stop, &stopPoint{}).HighestProducerID)

@@ -96,3 +96,45 @@ func TestMirrorSchemas_TheAuditNamesLostRulesAndConfigs(t *testing.T) {
 		l.stop(mirror.Stop)
 	})
 }
+
+func TestMirrorSchemas_UncopiedIDsAreNotUsedAgain(t *testing.T) {
+	t.Parallel()
+	runRegistries(t, func(l mirrorLink, theirs, ours *schemas.Client) {
+		register := func(c *schemas.Client, subject, text string) int32 {
+			v, err := c.Register(l.Context(), subject, schemas.Definition{Text: text}, false)
+			l.Must(err)
+			return v.ID
+		}
+		l.Equal(register(theirs, "payments", `"int"`), "1")
+		l.source.CreateTopic("t", 1)
+		l.create("t")
+		l.awaitCopy("t")
+		l.Equal(register(ours, "visits", `"long"`), "1000001")
+		l.Equal(l.stop(mirror.Stop).Switch.Accepted, "0")
+
+		// The old schemas can still follow, with their IDs.
+		l.Must(ours.Import(l.Context(), []schemas.Stored{storedAvro("payments", 1, `"int"`)}))
+		l.Equal(register(ours, "clicks", `"string"`), "1000002")
+	})
+}
+
+func TestMirrorSchemas_AStopWaitsIfUncopiedIDsAreTaken(t *testing.T) {
+	t.Parallel()
+	for _, sourceHasSchemas := range []bool{true, false} {
+		runRegistries(t, func(l mirrorLink, theirs, ours *schemas.Client) {
+			if sourceHasSchemas {
+				l.Must(theirs.Import(l.Context(), []schemas.Stored{storedAvro("payments", 1, `"int"`)}))
+			}
+			l.Must(ours.Import(l.Context(), []schemas.Stored{storedAvro("visits", 1, `"long"`)}))
+			l.source.CreateTopic("t", 1)
+			l.create("t")
+			l.awaitCopy("t")
+			if !sourceHasSchemas {
+				l.stop(mirror.Stop)
+				return
+			}
+			l.stopWaitsFor("IDs such as 1 are taken here")
+			l.Equal(l.acceptAndStop().Switch.Accepted, "1")
+		})
+	}
+}
