@@ -180,6 +180,45 @@ func TestConsumeLatest_PrintsNoStaleValueBehindAnOpenTransaction(t *testing.T) {
 	}
 }
 
+func TestConsume_PrintsAbortedRecordsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	b := startStallingBroker(t)
+	b.produce("", "before")
+	b.check(b.produce("a", "aborted").EndTransaction(t.Context(), kgo.TryAbort))
+	b.produce("", "after")
+	for flags, want := range map[string]string{
+		"": "before after", "--tail 2": "before after", "--group g": "before after", "--read-uncommitted": "before aborted after",
+	} {
+		var out bytes.Buffer
+		b.check(b.consume(t.Context(), &out, strings.Fields(flags)...))
+		if got := strings.Join(strings.Fields(out.String()), " "); got != want {
+			t.Errorf("%q printed %q, want %q", flags, got, want)
+		}
+	}
+}
+
+func TestConsume_SaysThatItWaitsForAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	for _, flags := range []string{"--until-end", "--from beginning --max 2"} {
+		b := startStallingBroker(t)
+		open := b.produce("slow", "open")
+		b.produce("", "after")
+		var out bytes.Buffer
+		cmd := newRootCommand()
+		cmd.SetArgs(strings.Fields("consume t --timeout 1m --max-wait 1m -b " + b.address + " " + flags))
+		cmd.SetOut(&out)
+		cmd.SetErr(writeFunc(func(p []byte) (int, error) {
+			if !strings.Contains(string(p), "waiting for the open transaction at offset 0 of t-0") {
+				return len(p), nil
+			}
+			return len(p), open.EndTransaction(t.Context(), kgo.TryCommit)
+		}))
+		if err := cmd.ExecuteContext(t.Context()); err != nil || out.String() != "open\nafter\n" {
+			t.Errorf("%s printed %q: %v", flags, &out, err)
+		}
+	}
+}
+
 func TestConsume_CommitsPastTransactionMarkers(t *testing.T) {
 	b := startStallingBroker(t)
 	c := b.produce("till", "paid")
@@ -253,7 +292,7 @@ func TestConsume_FindsATimeInRecordsOnly(t *testing.T) {
 		want string
 	}{
 		{[]string{"--from", position(2), "--to", position(4), "--read-committed"}, "2 3"},
-		{[]string{"--from", position(2)}, "9 2 3 4 5"},
+		{[]string{"--from", position(2), "--read-uncommitted"}, "9 2 3 4 5"},
 		{[]string{"--to", position(5), "--latest"}, "1 2 3 4"},
 	} {
 		var out bytes.Buffer

@@ -10,6 +10,8 @@ import (
 	"sluice/internal/addon/records/recordcsv"
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/retry"
+	"sluice/internal/broker/web"
 )
 
 const (
@@ -23,6 +25,8 @@ type exportQuery struct {
 	recordQuery
 	Format string `query:"format" json:"-" doc:"json (the default) or csv, which also has the columns."`
 	Decode bool   `query:"decode" json:"-" doc:"Write a key or a value that has a schema as JSON."`
+	// A file does not mark aborted records, so they would become data when it is read back.
+	Uncommitted bool `query:"uncommitted" json:"-" doc:"Include aborted and open transactions. Otherwise the export waits for open ones or, with committed, ends before them."`
 	// Without SkipFailures, a file would lack records and not say so.
 	SkipFailures bool `query:"skip_failures" json:"-" doc:"Omit the records on which the filter fails, or that the query needs to decode and cannot. Otherwise the first one breaks the download."`
 }
@@ -45,7 +49,12 @@ func (c *call) export(q exportQuery, w http.ResponseWriter) (err error) {
 		return badRequest("format must be json or csv")
 	}
 	q.Everywhere = true // a key's older records are in another partition once the topic has grown
+	q.Committed = q.Committed && !q.Uncommitted
 	e.search, err = c.newSearch(q.recordQuery, false)
+	if err == nil && !q.Committed && !q.Uncommitted {
+		q.Committed = true
+		err = c.awaitStable(q.recordQuery, e.search)
+	}
 	if err != nil {
 		return err
 	}
@@ -90,6 +99,24 @@ func (c *call) export(q exportQuery, w http.ResponseWriter) (err error) {
 	}
 	_, err = w.Write(pending)
 	return err
+}
+
+// awaitStable waits until no transaction is open in the ranges of a search. Once a download has begun, it
+// could only break off without a reason. committed is the search's query, for committed records.
+func (c *call) awaitStable(committed recordQuery, s search) error {
+	var open bool
+	return retry.Policy{First: emptyFetchPause, Patience: emptyFetchPatience}.Do(c, func(error) bool { return open }, func() error {
+		stable, err := c.ranges(committed, s.topic, s.storedKeys())
+		open = false
+		for i, r := range stable {
+			if r.End < s.ranges[i].End {
+				open = true
+				return web.Errorf(http.StatusConflict, "a transaction is still open in partition %d: "+
+					"export again when it has ended, or set the isolation to committed to end before it", r.Partition)
+			}
+		}
+		return err
+	})
 }
 
 // appendIfMatches takes a turn for each record, so that a stalled download holds none. A part that cannot

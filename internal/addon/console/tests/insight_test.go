@@ -286,6 +286,9 @@ func TestTransactionalRecordsAreMarked(t *testing.T) {
 			outcome(offset, want)
 		}
 		c.expect(2, "POST records/search?topic=t", 200, `"transaction":"open"`, `"transaction":"aborted"`, "!unknown")
+		c.expect(2, "GET records/export?topic=t", 409, "still open in partition 0")
+		c.expect(2, "GET records/export?topic=t&committed=true", 200, `"offset":0`, `!"abort"`, `!"offset":5`)
+		c.expect(2, "GET records/export?topic=t&uncommitted=true", 200, `"abort"`, `"open"`)
 		c.commit("g", "t", 4)
 		c.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
 		pass(10)
@@ -295,6 +298,7 @@ func TestTransactionalRecordsAreMarked(t *testing.T) {
 		c.expect(1, "DELETE transaction/hanging?topic=t&offset=4", 409)
 		c.expect(1, "DELETE transaction?id=open", 200)
 		outcome(4, "aborted")
+		c.expect(2, "GET records/export?topic=t", 200, `"offset":0`, `"offset":5`, `!"abort"`, `!"open"`)
 		c.expect(1, "DELETE transaction?id=open", 409)
 		c.expect(1, "DELETE transaction?id=missing", 404)
 	})

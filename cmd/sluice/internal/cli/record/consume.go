@@ -38,7 +38,7 @@ type consumeFlags struct {
 	layout                     string
 	jsonValues                 bool
 	filter, contains           string
-	committed                  bool
+	committed, uncommitted     bool
 	decoding                   schema.DecodeFlags
 	format                     recordFormat
 	columns                    []string
@@ -58,9 +58,11 @@ exits 0 only if it has reached the end, and 3 after --timeout without progress. 
 group counts as progress. --to, --tail and --latest imply --until-end. After --max-wait, the command
 exits 1 if it has not reached the end or the --max that it was given.
 
+Only committed records are printed, unless you give --read-uncommitted. The command waits for an open
+transaction, and says so. With --read-committed, a partition's end is before its open transactions.
+
 --tail prints the last records of all partitions together, by timestamp. --latest prints the latest
-committed record of each key, unless that is a tombstone, and --filter then sees only those. It waits
-for open transactions, unless --read-committed ends it before them.
+record of each key, unless that is a tombstone, and --filter then sees only those.
 
 POSITION is:
 ` + connect.PositionHelp + `
@@ -113,7 +115,8 @@ partition, nor from one that cannot be decoded.`,
 	flags.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer `GROUP`, and commit")
 	flags.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share `GROUP`, and accept what is printed")
 	flags.StringVarP(&o.layout, "format", "f", "", "print each record with `LAYOUT`")
-	flags.BoolVar(&o.committed, "read-committed", false, "skip records of aborted and open transactions")
+	flags.BoolVar(&o.committed, "read-committed", false, "end before open transactions, instead of waiting for them")
+	flags.BoolVar(&o.uncommitted, "read-uncommitted", false, "also print the records of aborted and open transactions")
 	flags.StringVar(&o.filter, "filter", "", "print only the records for which the jq `EXPRESSION` is true")
 	flags.StringVar(&o.contains, "contains", "", "print only the records with `TEXT` in their key, value or headers, ignoring case")
 	flags.BoolVar(&o.jsonValues, "json-values", false, "with -o json, print a value that is an object or an array as JSON, not as a string")
@@ -132,6 +135,8 @@ func (o consumeFlags) check(position connect.Position) error {
 		return exit.Usagef("--tail and --max-wait must not be negative")
 	case (o.tail > 0 || o.latest) && (o.group != "" || o.shareGroup != "" || o.max > 0):
 		return exit.Usagef("--tail and --latest exclude --max, --group and --share-group")
+	case o.uncommitted && (o.committed || o.latest):
+		return exit.Usagef("--read-uncommitted excludes --read-committed and --latest")
 	case o.spreadsheet && o.format != formatCSV:
 		return exit.Usagef("--spreadsheet needs -o csv")
 	case o.layout != "" && o.format != formatText:
@@ -140,9 +145,9 @@ func (o consumeFlags) check(position connect.Position) error {
 		return exit.Usagef("--json-values needs -o json")
 	case len(o.columns) > 0 && o.format != formatCSV:
 		return exit.Usagef("--column needs -o csv")
-	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || len(o.partitions) > 0):
-		return exit.Usagef("--share-group excludes --group, --partition, --to, --until-end, --from and --read-committed; " +
-			"for the last two, set the group's share.auto.offset.reset and share.isolation.level")
+	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || o.uncommitted || len(o.partitions) > 0):
+		return exit.Usagef("--share-group excludes --group, --partition, --to, --until-end, --from, --read-committed and --read-uncommitted; " +
+			"for the last three, set the group's share.auto.offset.reset and share.isolation.level")
 	case o.shareGroup != "" && (o.filter != "" || o.contains != ""):
 		return exit.Usagef("--contains and --filter cannot be combined with --share-group, which would accept records unseen")
 	case o.group != "" && len(o.partitions) > 0:
@@ -184,7 +189,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	}
 	remaining := &remaining{}
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchMaxWait(time.Second)}
-	if o.committed {
+	if !o.uncommitted {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if o.group != "" {

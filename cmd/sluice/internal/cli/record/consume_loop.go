@@ -35,8 +35,12 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 	uncommitted := map[topicpartition.Name]bool{} // the partitions with a record on which a step has failed
 	var buffer []byte
 	lastHeard, warned := time.Now(), false
-	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), group: o.group, committed: o.committed}
+	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), group: o.group, committed: !o.uncommitted}
 	end.progressed()
+	held := make(chan string, 1)
+	if !o.uncommitted {
+		go reportOpenTransaction(ctx, c, remaining, held)
+	}
 	pollLimit := o.max
 	if o.filter != "" {
 		pollLimit = 0 // the filter may drop any number of records, and the loop itself stops at --max
@@ -68,6 +72,10 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		} else if problem := c.Unreachable(); problem != "" && !warned && time.Since(lastHeard) > warnAfter {
 			warned = true
 			fmt.Fprintln(cmd.ErrOrStderr(), "sluice: still trying:", output.CleanLines(fmt.Sprint(problem))) //nolint:errcheck // a warning
+		}
+		if len(held) > 0 {
+			shown.clear()
+			warn(cmd.ErrOrStderr(), <-held)
 		}
 		buffer = buffer[:0]
 		var marks []*kgo.Record

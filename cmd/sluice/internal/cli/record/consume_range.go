@@ -49,12 +49,11 @@ func (o *consumeFlags) span() (offsets.Span, error) {
 	switch {
 	case o.committed:
 		s.View = offsets.Committed
-	case o.latest: // committed values may follow an open transaction
-		s.View = offsets.Decided
-	default:
+	case o.uncommitted:
 		s.View = offsets.Uncommitted
+	default: // committed records may follow an open transaction
+		s.View = offsets.Decided
 	}
-	o.committed = o.committed || o.latest // an aborted record is no key's value
 	if err == nil && s.From.After(s.To) {
 		err = errSwapped(from, o.to)
 	}

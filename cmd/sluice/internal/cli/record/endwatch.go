@@ -21,7 +21,7 @@ const (
 	probeBytes    = 1 << 20
 )
 
-var errOpenTransaction = errors.New("a transaction there is still open: see `sluice transaction list --open`, or give --read-committed to stop before it")
+var errOpenTransaction = errors.New("a transaction there is still open: see `sluice transaction list --open`, or give --read-committed to stop before it, or --read-uncommitted to read on")
 
 // endWatch decides what silence means for --until-end. Either the offsets before the end hold no
 // records (compacted, deleted or aborted), or the broker has stalled. The consumer API shows no

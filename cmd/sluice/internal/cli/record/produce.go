@@ -120,7 +120,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
   sluice produce orders --value-schema latest '{"id":42,"total":12.5}'
   sluice produce orders --sample 1000 --rate 10
   sluice produce images --key logo --input whole < logo.png
-  sluice consume orders --until-end --read-committed -o json > orders.jsonl
+  sluice consume orders --until-end -o json > orders.jsonl
   sluice produce orders --input json --keep-partition --compression zstd < orders.jsonl`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: firstTopic(&o.Flags),

@@ -3,6 +3,7 @@ package record
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -119,6 +120,22 @@ func (r *remaining) unread() []unreadRange {
 	}
 	slices.SortFunc(ranges, func(a, b unreadRange) int { return a.Compare(b.Name) })
 	return ranges
+}
+
+// limits returns the exclusive offset up to which each unfinished partition of this reader is to be read.
+func (r *remaining) limits() map[topicpartition.Name]int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	limits := map[topicpartition.Name]int64{}
+	for at, end := range r.ends {
+		if !r.untilEnd {
+			end = math.MaxInt64
+		}
+		if r.next[at] < end && (!r.group || r.mine[at]) {
+			limits[at] = end
+		}
+	}
+	return limits
 }
 
 // skip advances a partition over offsets that hold no records.

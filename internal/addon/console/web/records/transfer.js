@@ -15,16 +15,17 @@ const PARTITIONERS = { '': 'Automatic', java: 'Java, franz-go, KafkaJS', librdka
 export function exportMatches(page, search) {
   ask(page, {
     title: 'Export the matches',
-    text: 'The file has all matches, also those not loaded yet. sluice produce reads it back as the same records.',
+    text: 'The file has all committed matches, also those not loaded yet. sluice produce reads it back as the same records.',
     details: search.skips ? notice('warn', search.skips) : undefined,
     verb: 'Export',
     fields: () => [
       { name: 'format', label: 'Format', options: { json: 'JSON lines', csv: 'CSV, with the columns of the list' } },
       { name: 'decode', label: 'Decode keys and values that have a schema', type: 'checkbox', checked: true },
+      { name: 'uncommitted', label: 'Include aborted and open transactions, which the file does not mark', type: 'checkbox' },
       Boolean(search.query.filter || search.query.text || search.query.key) && { name: 'skip', label: 'Omit the records that cannot be searched, instead of failing the download', type: 'checkbox' },
     ],
-    async submit({ format, decode, skip }) {
-      const query = { ...search.query, ...(format !== 'csv' && { column: [] }), format, decode: decode && 'true', skip_failures: skip && 'true' }
+    async submit({ format, decode, uncommitted, skip }) {
+      const query = { ...search.query, ...(format !== 'csv' && { column: [] }), format, decode: decode && 'true', uncommitted: uncommitted && 'true', skip_failures: skip && 'true' }
       h('a', { href: apiURL('/console/records/export', query), download: true }).click()
     },
   })
