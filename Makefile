@@ -21,7 +21,7 @@ MAKEFLAGS += --no-print-directory
 # the brokers that they start must collect garbage as a user's do.
 build dist test fuzz lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
 
-# The last release, whose API and data every later revision must support, and those before it.
+# The last release, whose documented behaviour and data every later revision must support, and those before it.
 export RELEASE := $(lastword $(RELEASE_COMMITS))
 export EARLIER_RELEASES := $(filter-out $(RELEASE),$(RELEASE_COMMITS))
 export RELEASE_PREFIX := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/sluice/release-
@@ -116,11 +116,10 @@ fuzz: ## run each fuzz target for FUZZTIME (10s)
 	  find "$$directory" -maxdepth 1 -name '*_test.go' -exec sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' {} + | while read -r target; do \
 	    echo "$$package $$target"; go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; done || exit 1; done
 
-.PHONY: smoke diff apidiff
+.PHONY: smoke diff
 smoke: ## run the common client libraries against the broker
 diff: ## compare Sluice's responses with Kafka's, field by field
-apidiff: ## check that the exported Go API is compatible with the last release
-smoke diff apidiff:
+smoke diff:
 	@tools/parts/run $@
 
 # Parts that run at once must find the binary current, or one would replace it while another starts it.

@@ -10,7 +10,7 @@ import (
 )
 
 // nextRelease is the last row of the table in docs/reference/releases.md.
-const nextRelease = "0.9"
+const nextRelease = "0.10"
 
 // version is set by the Makefile, and is empty after a plain `go build`.
 var version string
