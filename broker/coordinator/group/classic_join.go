@@ -175,6 +175,7 @@ func (g *classicGroup) addMember(o *op, req *JoinRequest, id string, t machine.T
 		assignment:         []byte{},
 		join:               t,
 		isNew:              true,
+		joinedAtMs:         o.nowMs,
 	}
 	g.add(member, req.ProtocolType)
 	o.restartHeartbeat(member, NewMemberJoinTimeoutMs)
@@ -208,6 +209,7 @@ func (g *classicGroup) replaceStatic(o *op, old *member, req *JoinRequest, id st
 	replaced := *old
 	member := &replaced
 	member.id = id
+	member.joinedAtMs = o.nowMs
 	member.isNew = false
 	member.heartbeat = g.heartbeatTimer(member)
 	for i := range g.members {

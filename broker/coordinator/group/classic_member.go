@@ -26,6 +26,7 @@ type member struct {
 	sessionTimeoutMs   int32
 	protocols          []protocol // in the order of preference; names are unique
 	assignment         []byte     // never nil
+	joinedAtMs         int64      // when it got its ID; 0 if it is from the log or from a converted group
 
 	join, sync  machine.Token // the request that waits at the barrier; 0: none
 	pendingSync bool          // has joined this generation, and not sent SyncGroup yet

@@ -107,6 +107,7 @@ func (g *consumerGroup) resume(o *op) {
 	sessionTimeoutMs := o.env.Consumer(g.id).SessionTimeoutMs
 	for _, id := range sortedKeys(g.members) {
 		m := g.members[id]
+		o.timeoutsOf(g, id).joinedAtMs = 0
 		if m.Classic != nil {
 			o.renewSession(g, id, m.Classic.SessionTimeoutMs)
 			continue

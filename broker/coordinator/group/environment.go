@@ -3,6 +3,7 @@ package group
 import (
 	"iter"
 
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )
@@ -22,9 +23,9 @@ type Environment struct {
 	// RejoinLostGroups tells a member whose group does not exist to join again, where Kafka returns
 	// GROUP_ID_NOT_FOUND. It suits a broker that often restarts without its data.
 	RejoinLostGroups bool
-	// LostEpochEnd returns where a leader epoch ends in a partition, if a crash or an unclean election has ended
-	// it. Effects.Outside reports a commit that is beyond that end. Nil means that none has.
-	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (endOffset int64, found bool)
+	// LostEpochEnd returns the takeover that has ended a leader epoch of a partition, if that epoch may have
+	// lost records. Effects.Outside reports a commit that is beyond its end. Nil means that none has.
+	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (t losswire.Takeover, found bool)
 }
 
 // Topics is an immutable snapshot of the cluster's topics, safe for concurrent use.

@@ -30,6 +30,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 		// Clamp to what the record can hold: positive, and without overflow.
 		expiresAtMs = max(nowMs+min(req.RetentionTimeMillis, math.MaxInt64-nowMs), 1)
 	}
+	by := m.positionHolderOf(req.Group, req.MemberID)
 	resp := &kmsg.OffsetCommitResponse{Topics: make([]kmsg.OffsetCommitResponseTopic, len(req.Topics))}
 	for i, t := range req.Topics {
 		partitions := make([]kmsg.OffsetCommitResponseTopicPartition, len(t.Partitions))
@@ -43,7 +44,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 			if err := fence(t.TopicID, p.Partition); err != nil {
 				return nil, machine.Effects{}, err
 			}
-			if m.offsets.get(req.Group, t.Topic, p.Partition).isLoweredFrom(p.Offset, p.LeaderEpoch) {
+			if m.offsets.get(req.Group, t.Topic, p.Partition).isLoweredFrom(p.Offset, p.LeaderEpoch, by) {
 				continue // if it were stored, the group would skip the records that replace the lost ones
 			}
 			leaderEpoch, topicID := p.LeaderEpoch, t.TopicID
@@ -61,7 +62,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 					offsetDetails: m.offsets.share(offsetDetails{metadata: metadata, expiresAtMs: expiresAtMs, topicID: topicID}),
 				},
 			}
-			o.lowerIfLost(r, req.MemberID != "")
+			o.lowerIfLost(r, by)
 			o.effects.Records = append(o.effects.Records, r)
 		}
 		resp.Topics[i] = kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: partitions}

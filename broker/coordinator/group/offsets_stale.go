@@ -93,44 +93,78 @@ func (c *committedOffset) isMarked() bool {
 	return c.skipped != (skipped{}) && c.skipped.to == c.offset
 }
 
+// A positionHolder is the sender of a commit, as far as a loss concerns it.
+type positionHolder struct {
+	isMember bool
+	// joinedAtMs is 0 if it is unknown. A member has taken its positions after that time.
+	joinedAtMs int64
+}
+
+func (m *Machine) positionHolderOf(groupID, memberID string) positionHolder {
+	r := positionHolder{isMember: memberID != ""}
+	switch g := m.groups[groupID].(type) {
+	case *classicGroup:
+		if member := g.byID[memberID]; member != nil {
+			r.joinedAtMs = member.joinedAtMs
+		}
+	case managedGroup:
+		if t := g.common().timeouts[memberID]; t != nil {
+			r.joinedAtMs = t.joinedAtMs
+		}
+	}
+	return r
+}
+
 // isLoweredFrom reports whether a commit repeats the one that c has replaced. librdkafka sends that when it
 // closes before it has delivered a new record. c may be nil.
-func (c *committedOffset) isLoweredFrom(offset int64, leaderEpoch int32) bool {
-	return c != nil && c.lost != nil && c.lost.offset == offset && c.lost.leaderEpoch == leaderEpoch
+//
+// A client that always sends the same epoch can reach that position again, by reading new records. So
+// only a sender that may still hold the lost position counts, or every later one would lose its commit.
+func (c *committedOffset) isLoweredFrom(offset int64, leaderEpoch int32, by positionHolder) bool {
+	if c == nil || c.lost == nil || c.lost.offset != offset || c.lost.leaderEpoch != leaderEpoch {
+		return false
+	}
+	if by.isMember {
+		return by.joinedAtMs <= c.lost.untilMs
+	}
+	return !c.lost.late // only a member's late commit is lowered
 }
 
 // lostPosition is an offset after a lost record, with that record's leader epoch.
 type lostPosition struct {
 	offset      int64
 	leaderEpoch int32
-	late        bool // it was committed after the takeover
+	late        bool  // it was committed after the takeover
+	untilMs     int64 // a member that has joined later cannot have taken it
 }
 
 // lowerIfLost lowers a member's commit that is beyond the end of its own leader epoch, and so names a lost
 // record. librdkafka keeps such a position until it delivers a new record, and can commit it at any time.
 //
-// A client that always sends the same epoch looks alike after a kill. But a lost position never moves, so
-// that client loses one commit: its next one shows that it is reading new records. An operator's tool
-// may send any epoch, so a commit that is no member's is only reported.
-func (o *op) lowerIfLost(r *offsetRecord, byMember bool) {
+// A client that always sends the same epoch looks alike, unless it has joined after the takeover. But a
+// lost position never moves, so that client loses one commit: its next one shows that it is reading new
+// records. An operator's tool may send any epoch, so a commit that is no member's is only reported.
+func (o *op) lowerIfLost(r *offsetRecord, by positionHolder) {
 	c := r.offset
 	if o.env.LostEpochEnd == nil || c.leaderEpoch < 0 {
 		return
 	}
-	endOffset, found := o.env.LostEpochEnd(c.topicID, r.partition, record.LeaderEpoch(c.leaderEpoch))
-	if !found || c.offset <= endOffset {
+	takeover, found := o.env.LostEpochEnd(c.topicID, r.partition, record.LeaderEpoch(c.leaderEpoch))
+	endOffset := takeover.EndOffset
+	if !found || c.offset <= endOffset || by.joinedAtMs > takeover.BeforeMs {
 		return
 	}
 	previous := o.offsets.get(r.group, r.topic, r.partition)
 	if previous != nil && (previous.offset > endOffset || previous.lost != nil && previous.lost.late) {
 		return
 	}
-	if byMember {
+	if by.isMember {
 		r.offset = c.corrected(o.nowMs, endOffset)
 		r.offset.lost.late = true
+		r.offset.lost.untilMs = takeover.BeforeMs
 	}
 	o.effects.Outside = append(o.effects.Outside, losswire.StaleOffset{
-		Group: r.group, Topic: r.topic, Partition: r.partition, Offset: c.offset, EndOffset: endOffset, Lowered: byMember,
+		Group: r.group, Topic: r.topic, Partition: r.partition, Offset: c.offset, EndOffset: endOffset, Lowered: by.isMember,
 	})
 }
 
@@ -156,7 +190,7 @@ func (c *committedOffset) corrected(nowMs, endOffset int64) *committedOffset {
 	details.skipped = skipped{} // keepSkipped passes on an earlier mark that still holds
 	// Without an epoch, the same offset can follow the new records.
 	if c.leaderEpoch != noLeaderEpoch {
-		details.lost = &lostPosition{offset: c.offset, leaderEpoch: c.leaderEpoch}
+		details.lost = &lostPosition{offset: c.offset, leaderEpoch: c.leaderEpoch, untilMs: nowMs}
 	}
 	return &next
 }

@@ -226,7 +226,16 @@ func TestCheckOffsets_WaitsForATransactionsOffset(t *testing.T) {
 	h.wantErr(pending(topicA, 0, 20), kerr.UnstableOffsetCommit)
 }
 
-// Leader epoch 4 has ended at offset 10, with a crash.
+// endEpoch ends leader epoch 4 at offset 10, with a possible loss.
+func (h *harness) endEpoch() {
+	takeover := losswire.Takeover{EndOffset: 10, LeaderEpoch: 5, BeforeMs: h.nowMs}
+	h.env.LostEpochEnd = func(_ uuid.UUID, _ int32, epoch record.LeaderEpoch) (losswire.Takeover, bool) {
+		return takeover, takeover.MayHaveCut(epoch)
+	}
+	h.m.env.LostEpochEnd = h.env.LostEpochEnd
+	h.sleep(1)
+}
+
 func TestCommit_LowersAPositionBeyondItsEpoch(t *testing.T) {
 	type step struct {
 		offset int64
@@ -243,8 +252,8 @@ func TestCommit_LowersAPositionBeyondItsEpoch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t)
-			h.m.env.LostEpochEnd = func(_ uuid.UUID, _ int32, epoch record.LeaderEpoch) (int64, bool) { return 10, epoch < 5 }
 			members, generation := h.stable(who{client: "a"})
+			h.endEpoch()
 			for _, s := range steps {
 				h.mustCommit(commit{w: members[0], generation: generation, offset: s.offset, epoch: s.epoch})
 				h.wantPosition(s.want, s.want, 0)
@@ -253,12 +262,94 @@ func TestCommit_LowersAPositionBeyondItsEpoch(t *testing.T) {
 	}
 	t.Run("an operator", func(t *testing.T) {
 		h := newHarness(t)
-		h.m.env.LostEpochEnd = func(uuid.UUID, int32, record.LeaderEpoch) (int64, bool) { return 10, true }
+		h.endEpoch()
 		h.mustCommit(commit{generation: -1, offset: 20, epoch: 4})
 		h.mustCommit(commit{generation: -1, offset: 21, epoch: 4})
 		h.wantPosition(21, 21, 0)
 		if want := (losswire.StaleOffset{Group: "g", Topic: topicA, Offset: 20, EndOffset: 10}); len(h.outside) != 1 || h.outside[0] != want {
 			t.Errorf("reported %+v", h.outside)
 		}
+	})
+}
+
+// Some libraries commit leader epoch 0 unless the application fills it in.
+func TestCommit_OnlyAnEarlierMemberCanHoldALostPosition(t *testing.T) {
+	wantStored := func(h *harness, want int64) {
+		if got := h.m.offsets.get("g", topicA, 0).offset; got != want {
+			h.t.Errorf("the group is at %d, want %d", got, want)
+		}
+	}
+	// Each function joins a member, and returns its commit.
+	for name, begin := range map[string]func(*testing.T) (*harness, func(id string) commit){
+		"classic": func(t *testing.T) (*harness, func(string) commit) {
+			h := newHarness(t)
+			return h, func(id string) commit {
+				members, generation := h.stable(who{client: id})
+				return commit{w: members[0], generation: generation, offset: 20}
+			}
+		},
+		"consumer": func(t *testing.T) (*harness, func(string) commit) {
+			h := newConsumerHarness(t)
+			return h.harness, func(id string) commit {
+				response := h.send((&consumer{id: id, topics: []string{topicA}}).request())
+				return commit{w: who{id: id}, generation: response.MemberEpoch, offset: 20}
+			}
+		},
+		"streams": func(t *testing.T) (*harness, func(string) commit) {
+			h := newStreamsHarness(t)
+			return h.harness, func(id string) commit {
+				response := h.send((&streamThread{id: id}).request())
+				return commit{w: who{id: id}, generation: response.MemberEpoch, offset: 20}
+			}
+		},
+	} {
+		t.Run(name+", a later member", func(t *testing.T) {
+			h, join := begin(t)
+			h.endEpoch()
+			h.mustCommit(join("later"))
+			wantStored(h, 20)
+		})
+		t.Run(name+", an earlier member from the log", func(t *testing.T) {
+			h, join := begin(t)
+			earlier := join("earlier")
+			h.endEpoch()
+			h.reload()
+			h.mustCommit(earlier)
+			wantStored(h, 10)
+		})
+	}
+}
+
+func TestCommit_ASuccessorMayReachALoweredPosition(t *testing.T) {
+	for name, lower := range map[string]func(*harness, commit){
+		"a late commit": func(h *harness, c commit) {
+			h.endEpoch()
+			h.mustCommit(c)
+		},
+		"a commit before the takeover": func(h *harness, c commit) {
+			h.mustCommit(c)
+			h.endEpoch()
+			h.wantErr(h.takeOver(h.nowMs, idA), nil)
+			h.sleep(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			members, generation := h.stable(who{client: "a", instance: "static"})
+			lower(h, commit{w: members[0], generation: generation, offset: 20})
+			h.wantPosition(10, 10, 0)
+			joined := h.joined(h.join(who{client: "a", instance: "static"}))
+			h.mustCommit(commit{w: who{id: joined.MemberID, instance: "static"}, generation: joined.Generation, offset: 20})
+			h.wantPosition(20, 20, 0)
+		})
+	}
+	t.Run("an operator", func(t *testing.T) {
+		h := newHarness(t)
+		members, generation := h.stable(who{client: "a"})
+		h.endEpoch()
+		h.mustCommit(commit{w: members[0], generation: generation, offset: 20})
+		h.leave(members[0])
+		h.mustCommit(commit{generation: -1, offset: 20})
+		h.wantPosition(20, 20, 0)
 	})
 }

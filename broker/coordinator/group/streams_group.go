@@ -117,6 +117,7 @@ func (g *streamsGroup) state() groupState {
 func (g *streamsGroup) resume(o *op) {
 	sessionTimeoutMs := o.env.Streams(g.id).SessionTimeoutMs
 	for _, id := range sortedKeys(g.members) {
+		o.timeoutsOf(g, id).joinedAtMs = 0
 		o.renewSession(g, id, sessionTimeoutMs)
 		if m := g.members[id]; len(m.Revoking) > 0 {
 			o.startTimer(&o.timeoutsOf(g, id).revoke, m.RebalanceTimeoutMs)

@@ -15,6 +15,9 @@ type memberTimeouts struct {
 	session    timer
 	revoke     timer // the member has not confirmed a revocation
 	join, sync timer // a classic member has not sent JoinGroup or SyncGroup
+	// joinedAtMs is when the timers were created. The resume of a group with offsets sets it to 0,
+	// because its members have joined at some earlier time.
+	joinedAtMs int64
 }
 
 func (t *memberTimeouts) all() []*timer { return []*timer{&t.session, &t.revoke, &t.join, &t.sync} }
@@ -30,7 +33,7 @@ func (o *op) timeoutsOf(g managedGroup, id string) *memberTimeouts {
 			g.fence(o, cause{event: event, memberID: id})
 		}
 	}
-	t := &memberTimeouts{}
+	t := &memberTimeouts{joinedAtMs: o.nowMs}
 	fenceOn(&t.session, sessionTimedOut)
 	fenceOn(&t.revoke, revocationTimedOut)
 	fenceOn(&t.join, joinTimedOut)

@@ -9,7 +9,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// maxTakeoversPerPartition bounds LostEpochs for a broker that crashes in a loop.
+// maxTakeoversPerPartition bounds LostEpochs and Offsets for a broker that crashes in a loop.
 const maxTakeoversPerPartition = 8
 
 // LostEpochs has the takeovers that the leaders have reported to this broker since its start. With them, its
@@ -50,13 +50,13 @@ func (l *LostEpochs) forget(topic uuid.UUID) {
 }
 
 // End implements group.Environment.LostEpochEnd.
-func (l *LostEpochs) End(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (endOffset int64, found bool) {
+func (l *LostEpochs) End(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (_ losswire.Takeover, found bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for _, t := range l.takeovers[topic][partition] {
 		if t.MayHaveCut(epoch) {
-			return t.EndOffset, true
+			return t, true
 		}
 	}
-	return 0, false
+	return losswire.Takeover{}, false
 }

@@ -280,7 +280,8 @@ func TestLostEpochs(t *testing.T) {
 	}
 	want := func(epoch record.LeaderEpoch, want string) {
 		t.Helper()
-		if got := fmt.Sprint(known.End(uuid.UUID{}, 0, epoch)); got != want {
+		takeover, found := known.End(uuid.UUID{}, 0, epoch)
+		if got := fmt.Sprint(takeover.EndOffset, found); got != want {
 			t.Errorf("epoch %d: %s, want %s", epoch, got, want)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/node/liveconfig"
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -29,5 +30,5 @@ type Node struct {
 	Log      *zap.Logger
 	Dev      bool // the node runs the dev profile
 	// LostEpochEnd is that of group.Environment, and may be nil.
-	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (endOffset int64, found bool)
+	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (t losswire.Takeover, found bool)
 }
