@@ -181,7 +181,7 @@ type Partition struct {
 	Leader         BrokerID    // NoBroker when none
 	LeaderEpoch    record.LeaderEpoch
 	PartitionEpoch PartitionEpoch
-	Recovering     bool // the leader was elected uncleanly and has not recovered yet
+	Recovering     bool // an out-of-sync replica was elected, and no leader has reported since (KIP-704)
 }
 
 // A Broker is a broker's registration.

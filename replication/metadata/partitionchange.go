@@ -215,7 +215,10 @@ func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) (unclean boo
 	if unclean {
 		// This leader's log now defines what is committed, and no other is known to match it.
 		r.ISR = []int32{int32(leader)}
-		if !b.partition.Recovering {
+		// The last leader returns after each crash, and knows better than the controller whether its
+		// log has lost records. Kafka marks it too, but here the mark starts the repairs after a loss.
+		returns := slices.Equal(b.partition.LastKnownELR, []BrokerID{leader})
+		if !b.partition.Recovering && !returns {
 			r.LeaderRecoveryState = recovering
 		}
 	}

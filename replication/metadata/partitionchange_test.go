@@ -25,6 +25,14 @@ func TestPartitionChange(t *testing.T) {
 			p: Partition{Leader: 1, ISR: brokers(1)}, alive: brokers(2), election: electUnclean,
 			want: "ISR=[2] Leader=2 LeaderRecoveryState=1",
 		},
+		"the return of the last leader needs no recovery": {
+			p: Partition{Leader: none, LastKnownELR: brokers(2)}, alive: brokers(1, 2), election: electUnclean,
+			want: "ISR=[2] Leader=2 LastKnownELR=[]",
+		},
+		"another leader in its place does": {
+			p: Partition{Leader: none, LastKnownELR: brokers(2)}, alive: brokers(1), election: electUnclean,
+			want: "ISR=[1] Leader=1 LeaderRecoveryState=1 LastKnownELR=[]",
+		},
 		"a partition that recovers already stays so": {
 			p: Partition{Leader: 1, ISR: brokers(1), Recovering: true}, alive: brokers(2), election: electUnclean,
 			want: "ISR=[2] Leader=2",

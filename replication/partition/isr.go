@@ -14,8 +14,8 @@ type Proposal struct {
 	// LeaderEpoch and Epoch identify the registration that the proposal replaces.
 	LeaderEpoch record.LeaderEpoch
 	Epoch       Epoch
-	// Grows is true for an expansion, false for a shrink.
-	Grows bool
+	// Grows is true for an expansion, and Keeps for the same ISR. Any other proposal is a shrink.
+	Grows, Keeps bool
 
 	joins BrokerID // the added replica, if Grows
 }
@@ -56,6 +56,17 @@ func (s *State) ProposeShrink(logEndOffset, nowMs, lagTimeMaxMs int64, localEpoc
 		return nil
 	}
 	return s.propose(func(one BrokerID) bool { return s.inSync(one) && !slices.Contains(lagging, one) }, localEpoch, NoBroker)
+}
+
+// ProposeRecovered proposes the current ISR, because any proposal tells the controller that the
+// leader has recovered from an unclean election (KIP-704). It returns nil if one is pending.
+func (s *State) ProposeRecovered(localEpoch BrokerEpoch) *Proposal {
+	if s.proposal != nil {
+		return nil
+	}
+	p := s.propose(s.inSync, localEpoch, NoBroker)
+	p.Keeps = true
+	return p
 }
 
 func (s *State) propose(in func(BrokerID) bool, localEpoch BrokerEpoch, joins BrokerID) *Proposal {

@@ -174,7 +174,9 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 	}
 	if changed == partition.Leads {
 		r.log().AssignEpochStart(p.LeaderEpoch, end)
+		r.takeOverLocked(p)
 	}
+	r.reportRecoveredLocked(p)
 	r.advanceLocked(r.config.Load(), nowMs)
 	r.role.Store(&role{
 		leader: registration.Leader, leaderEpoch: p.LeaderEpoch, epochStartOffset: state.EpochStartOffset(),

@@ -238,11 +238,11 @@ func (c isrChange) decided(v partition.Verdict, response *kmsg.AlterPartitionRes
 		s.isr.failures.Add(1)
 	case c.proposal.Grows:
 		s.isr.expands.Add(1)
-	default:
+	case !c.proposal.Keeps:
 		s.isr.shrinks.Add(1)
 	}
 	if changed {
-		if v == partition.Taken {
+		if v == partition.Taken && !c.proposal.Keeps {
 			r.logger().Info("ISR updated", zap.Any("isr", isr),
 				zap.Int32("partition_epoch", response.PartitionEpoch))
 		}

@@ -37,6 +37,8 @@ type ledger struct {
 	// Foreign means that the log was written under metadata that has been discarded. MarkForeign sets
 	// it, and the next audit turns it into a loss.
 	Foreign bool `json:"foreign,omitempty"`
+	// Unreported carries Replica.writer.mayLack over a clean stop. The next audit clears it.
+	Unreported bool `json:"unreported,omitempty"`
 }
 
 // offsetRange is the offsets from From up to To, exclusive.
@@ -162,16 +164,16 @@ func replaceFile(fsys vfs.FS, name string, content []byte) error {
 	return fsys.SyncDir(path.Dir(name))
 }
 
-// saveDoubt keeps a clean shutdown from vouching for a log that is still unverified.
+// saveDoubt keeps a clean shutdown from vouching for a log that is still unverified, or whose
+// possible loss no leader has reported.
 func (r *Replica) saveDoubt() error {
 	r.writer.Lock()
 	defer r.writer.Unlock()
-	s := r.suspect.Load()
-	if s == nil {
-		return nil
-	}
 	next := r.writer.ledger
-	next.loss = *s.loss.Load()
+	if s := r.suspect.Load(); s != nil {
+		next.loss = *s.loss.Load()
+	}
+	next.Unreported = r.writer.mayLack
 	return r.saveLedgerLocked(next)
 }
 

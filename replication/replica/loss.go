@@ -125,6 +125,7 @@ func (a *audit) afterOpen(log *partlog.Log, electable, lastResort bool) (finding
 		return findings{}, err
 	}
 	l := stored
+	l.Unreported = false // the replica takes it over, and saveDoubt writes it again
 	// After an unclean stop, only the recovery point proves that records reached the disk.
 	unflushed := withhold.Damaged
 	if !a.checkpoints.clean {

@@ -110,10 +110,12 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 	r.setHighWatermark(r.writer.state.HighWatermark())
 	r.role.Store(&role{leader: partition.NoBroker, leaderEpoch: record.NoLeaderEpoch, epochStartOffset: record.NoOffset})
 	if op.set.started && !held {
+		r.writer.mayLack = r.isElected() // as after the loss of a directory
 		return r, nil
 	}
 	lacks, err := check.afterOpen(log, r.electable(), r.lastResort())
 	if err == nil {
+		r.writer.mayLack = r.mayLackAfter(lacks, check.checkpoints.clean)
 		err = r.distrust(lacks)
 	}
 	if err != nil {

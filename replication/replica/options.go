@@ -8,6 +8,8 @@ import (
 
 	"sluice/internal/base/clock"
 	"sluice/internal/base/memory"
+	"sluice/internal/contract/losswire"
+	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"
 	"sluice/storage/logdir"
@@ -102,6 +104,9 @@ type Options struct {
 	// BeforeLoss has a function for each topic whose loss needs a precaution. A replica that is known to lack
 	// records calls it until it returns true, and only then leads. It must not block. May be nil.
 	BeforeLoss map[string]func() (ready bool)
+	// AfterLoss is called when a partition continues with a log that may lack acknowledged records, before
+	// that log is read or written. It must not block or use the replica. May be nil.
+	AfterLoss func(topic string, id uuid.UUID, t losswire.Takeover)
 	// Producers bounds the producer state of all logs. May be nil.
 	Producers *partlog.ProducerBudget
 	// InOrder opens and closes logs sequentially, for deterministic tests.

@@ -45,6 +45,9 @@ type Replica struct {
 		// ledger is what the partition's ledgerFile holds. The audit reads it, saveLedgerLocked
 		// changes both together, and a move to another log directory leaves it behind.
 		ledger ledger
+		// mayLack means that the log may have lost acknowledged records. Opening the log sets it.
+		// Catching up with a leader clears it, and so does reporting it to Options.AfterLoss.
+		mayLack bool
 	}
 	// flush lets concurrent appends share one fsync.
 	flush     sync.Mutex

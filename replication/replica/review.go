@@ -59,6 +59,7 @@ func (r *Replica) reviewFollowerLocked(s *suspect, nowMs int64) error {
 	if err := r.trustLocked(s); err != nil {
 		return err
 	}
+	r.writer.mayLack = false
 	if s.loss.Load().known() {
 		r.logger().Info("log restored from the leader", zap.Int64("log_end_offset", r.LogEndOffset()))
 	}
@@ -84,6 +85,8 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 		r.logger().Warn("handing leadership to a replica with a more complete log",
 			zap.Int32("successor", int32(successor)), zap.Int64("log_end_offset", view.Log.LogEndOffset),
 			zap.Int64("successor_log_end_offset", theirs.log.LogEndOffset))
+		// The successor's election looks clean, although its log may be short too.
+		r.reportLossLocked(s.partition, theirs.log)
 		proposal := r.writer.state.ProposeSuccessor(partition.ISRMember{Broker: successor, Epoch: theirs.brokerEpoch}, r.set.brokerEpoch())
 		r.propose(proposal)
 	case withhold.StepDown:
@@ -148,6 +151,8 @@ func (r *Replica) leadLocked(s *suspect, nowMs int64) error {
 	}
 	r.writer.state.AssumeLeadership(end, nowMs)
 	r.log().AssignEpochStart(epoch, end)
+	r.takeOverLocked(s.partition)
+	r.reportRecoveredLocked(s.partition)
 	r.advanceLocked(r.config.Load(), nowMs)
 	// Readers take no lock, so the role is published after the epoch and the high watermark.
 	r.role.Store(&role{leader: r.set.nodeID(), leaderEpoch: epoch, epochStartOffset: end})

@@ -78,12 +78,18 @@ func (r *Replica) electable() bool {
 	return ok && slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), r.set.options.NodeID)
 }
 
-// lastResort reports whether the controller may elect this replica as the last leader although it has taken
-// it out of the ISR and the ELR. Other members of the ELR make no difference: they can drop out later.
-func (r *Replica) lastResort() bool {
+// isOnlyLastLeader reports whether the controller may elect this replica as the last leader although it has
+// taken it out of the ISR and the ELR. Other members of the ELR make no difference: they can drop out later.
+func (r *Replica) isOnlyLastLeader() bool {
 	p, ok := r.metadata()
 	self := r.set.options.NodeID
-	return ok && len(p.Replicas) > 1 && slices.Contains(p.LastKnownELR, self) && !slices.Contains(slices.Concat(p.ISR, p.ELR), self)
+	return ok && slices.Contains(p.LastKnownELR, self) && !slices.Contains(slices.Concat(p.ISR, p.ELR), self)
+}
+
+// lastResort is isOnlyLastLeader for a partition that has other replicas.
+func (r *Replica) lastResort() bool {
+	p, ok := r.metadata()
+	return ok && len(p.Replicas) > 1 && r.isOnlyLastLeader()
 }
 
 // distrust acts on the audit of a log that was just opened. It runs before the replica is published

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/contract/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -36,6 +37,7 @@ type world struct {
 	assign       bool // send directory assignments, through assignDirectories
 	failed       []string
 	openedLater  []string               // the replicas passed to Options.Opened
+	afterLoss    []string               // the calls of Options.AfterLoss
 	cordoned     []string               // cordoned.log.dirs
 	beforeLoss   map[string]func() bool // with it, the set has a controller that never responds
 
@@ -116,6 +118,9 @@ func (w *world) startWith(image *metadata.Image) {
 			for _, c := range opened {
 				w.openedLater = append(w.openedLater, fmt.Sprint(c.Topic.Name, c.Partitions))
 			}
+		},
+		AfterLoss: func(topic string, _ uuid.UUID, t losswire.Takeover) {
+			w.afterLoss = append(w.afterLoss, fmt.Sprintf("%s end=%d epochs=%d-%d", topic, t.EndOffset, t.LastEpoch, t.LeaderEpoch))
 		},
 		Failed: func(dir string, err error, online int) {
 			w.failed = append(w.failed, fmt.Sprintf("%s: %d left", dir, online))

@@ -227,3 +227,46 @@ func TestAfterLoss_NoConsumerOutrunsTheCheckOfOffsets(t *testing.T) {
 		c.Must(fetch(3))
 	})
 }
+
+// franz-go's EpochOffset{Offset: n} has leader epoch 0, which the crash has ended.
+func TestAfterLoss_ALaterMemberMayCommitAnOldEpoch(t *testing.T) {
+	runLossy(t, 1, func(c lossy) {
+		c.sendEach("t", "a", "b")
+		c.lose("t-0", 1)
+		c.sendEach("t", "c", "d")
+		c.Pass(time.Second)
+		member := c.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		c.Must(member.PollFetches(c.Context()).Err())
+		c.Must(member.CommitRecords(c.Context(), &kgo.Record{Topic: "t", Offset: 2}))
+		c.Equal(c.offsetOf("g"), "3")
+	})
+}
+
+// No follower joins the ISR, which would also tell the controller that the leader has recovered.
+func TestAfterLoss_AnUncleanElectionIsCheckedOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const coordinator, gone, behind = 1, 2, 3
+		c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(3), 1)}
+		c.StartNodes()
+		c.CreateAssigned("t", [][]int32{{gone, behind}}, "min.insync.replicas=1", "unclean.leader.election.enable=true")
+		c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
+		c.Send("t", "a")
+		c.StopNode(behind)
+		c.Send("t", "lost")
+		c.readAs("g", "a lost")
+		c.Pass(time.Second)
+		c.StopNode(gone)
+		c.Must(c.TryStartNodes(behind))
+		c.Pass(10 * time.Second)
+		c.Equal(c.offsetOf("g"), "1")
+
+		c.setOffset("ahead", 1000)
+		c.Pass(time.Second)
+		c.StopNode(behind)
+		c.StartNodes(behind)
+		c.Pass(5 * time.Second)
+		c.StartNodes(gone)
+		c.Equal(c.skipping(), "[]")
+	})
+}

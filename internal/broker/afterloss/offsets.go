@@ -2,18 +2,15 @@ package afterloss
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"sluice/broker/coordinator/group"
 	"sluice/internal/base/clock"
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/backend"
-	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/service"
 	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/owntopic"
@@ -26,7 +23,6 @@ import (
 
 // OffsetOptions holds the dependencies of Offsets.
 type OffsetOptions struct {
-	NodeID   metadata.BrokerID
 	Image    func() *metadata.Image
 	Replicas backend.Replicas
 	Brokers  backend.Peers // reaches this broker too
@@ -36,28 +32,26 @@ type OffsetOptions struct {
 	FS    vfs.FS
 	File  string      // in which the broker remembers its takeovers
 	Known *LostEpochs // Apply removes the deleted topics from it
-	// Crashed means that the broker has started after an unclean shutdown.
-	Crashed bool
 }
 
 // Offsets tells the group coordinators where a broker's logs ended when it took them over. A group can have
 // read no record beyond that end before that time, unless the log has lost it.
 //
-// A client may commit any number, so such an offset alone is no evidence. Offsets therefore reports only
-// the takeovers that can lose records: unclean elections, and those of a broker that has crashed.
+// A client may commit any number, so such an offset alone is no evidence. Offsets therefore gets only
+// the takeovers that can have lost records; replica.Options.AfterLoss chooses them.
 type Offsets struct {
 	o     OffsetOptions
 	pace  pace
 	quiet quietTerms
 
-	// Only Step uses these two.
-	reported []*takeover // within the last rememberedFor, the oldest first
-	unsaved  bool        // the file differs from due and reported
+	reported []*takeover // within the last rememberedFor, the oldest first; only Step uses it
 
-	anyDue atomic.Bool // len(due) > 0, for fetches that should take no lock
+	unsaved atomic.Bool // the file differs from due and reported
+	anyDue  atomic.Bool // len(due) > 0, for fetches that should take no lock
 
-	mu  sync.Mutex
-	due map[topicpartition.Name][]*takeover // nil if empty; Apply adds a takeover, and Step removes it once it is reported
+	mu sync.Mutex
+	// due is nil if empty. addLocked appends a takeover, and Step removes it once it is reported.
+	due map[topicpartition.Name][]*takeover
 }
 
 var _ backend.OffsetChecks = (*Offsets)(nil)
@@ -65,27 +59,29 @@ var _ backend.OffsetChecks = (*Offsets)(nil)
 // longestWithholding keeps an unavailable group coordinator from stopping the consumers of other groups.
 const longestWithholding = 10 * time.Second
 
-// takeover is a term that may have begun with a shorter log. Its times are on OffsetOptions.Clock.
+// takeover is a term that may have begun with a shorter log. Its times are on OffsetOptions.Clock. It is
+// constant once it is due.
 type takeover struct {
 	term
+	endOffset int64
+	lastEpoch record.LeaderEpoch // see losswire.Takeover
+	at        time.Duration      // no later than the first record of the term
+	atMs      int64              // at, on OffsetOptions.NowMs
 	// repeated marks the report of BeforeAppend. It delays no consumer, because each that is waiting for
 	// the new record would get an error. Nor is it remembered.
 	repeated      bool
-	withheldUntil time.Duration // constant once the takeover is due
-	// endOffset is -1 until the replica leads. After that, the takeover is reported even if its term ends.
-	// Step sets it under Offsets.mu.
-	endOffset int64
-
-	// Only Step uses these four.
-	lastEpoch  record.LeaderEpoch // see losswire.Takeover; constant once endOffset is set
-	atMs       int64              // at, on OffsetOptions.NowMs; constant once endOffset is set
-	at         time.Duration      // no later than the first record of the term
-	reportedAt time.Duration      // set when it leaves Offsets.due
+	withheldUntil time.Duration
+	reportedAt    time.Duration // Step sets it when the takeover leaves Offsets.due
 }
 
 // ageMs rounds up, so that a time which is derived from it is no later than the takeover.
 func (t *takeover) ageMs(now time.Duration) int64 {
 	return (now - t.at + time.Millisecond - 1).Milliseconds()
+}
+
+// covers reports whether t finds every offset that an earlier takeover of its partition finds.
+func (t *takeover) covers(earlier *takeover) bool {
+	return (!t.repeated || earlier.repeated) && t.endOffset <= earlier.endOffset && t.lastEpoch <= earlier.lastEpoch
 }
 
 // NewOffsets returns the service of one broker.
@@ -95,19 +91,23 @@ func NewOffsets(o OffsetOptions) *Offsets {
 	return s
 }
 
-// Apply notes the takeovers of a delta. It must precede the replicas' Apply, or a commit of new records
-// could be older than the takeover.
+// Add implements replica.Options.AfterLoss.
+func (s *Offsets) Add(topic string, id uuid.UUID, at losswire.Takeover) {
+	if owntopic.Is(topic) || isCopy(s.o.Image(), topic) {
+		return
+	}
+	t := &takeover{
+		term: term{topicpartition.Of(topic, at.Partition), id, at.LeaderEpoch}, endOffset: at.EndOffset, lastEpoch: at.LastEpoch,
+		at: s.o.Clock.Elapsed(), atMs: s.o.NowMs(),
+	}
+	s.add(t)
+	s.quiet.add(t)
+}
+
+// Apply forgets what a delta has ended. It must precede the replicas' Apply, which begins the next terms.
 func (s *Offsets) Apply(d *metadata.Delta) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for t, p := range newTerms(d) {
-		mayHaveLost := p.Recovering || s.o.Crashed
-		if p.Leader == s.o.NodeID && mayHaveLost && !owntopic.Is(t.Topic) {
-			s.addLocked(&takeover{term: t, at: s.o.Clock.Elapsed(), endOffset: -1})
-			s.quiet.add(t)
-		} else {
-			s.quiet.remove(t.Name)
-		}
+	for t := range newTerms(d) {
+		s.quiet.remove(t.Name)
 	}
 	if len(d.TopicsDeleted) > 0 {
 		s.quiet.removeDeleted(d.Next)
@@ -117,13 +117,21 @@ func (s *Offsets) Apply(d *metadata.Delta) {
 	}
 }
 
-func (s *Offsets) addLocked(t *takeover) {
+// add makes a takeover due. It bounds those of the partition, or a broker that crashes before it can report
+// would need more memory at each start.
+func (s *Offsets) add(t *takeover) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.due == nil {
 		s.due = map[topicpartition.Name][]*takeover{}
 	}
 	t.withheldUntil = s.o.Clock.Elapsed() + longestWithholding
-	s.due[t.Name] = append(s.due[t.Name], t)
+	due := append(slices.DeleteFunc(s.due[t.Name], t.covers), t)
+	s.due[t.Name] = due[max(0, len(due)-maxTakeoversPerPartition):]
 	s.anyDue.Store(true)
+	if !t.repeated {
+		s.unsaved.Store(true)
+	}
 	s.pace.changed.Notify()
 }
 
@@ -144,46 +152,28 @@ func (s *Offsets) Withholds(topic string, index int32, offset int64) bool {
 	if !s.anyDue.Load() {
 		return false
 	}
-	due, end := s.dueIn(topicpartition.Of(topic, index))
-	if end >= 0 && offset > end {
-		return true
-	}
-	return slices.ContainsFunc(due, func(t term) bool {
-		_, start, err := t.open(s.o.Image(), s.o.Replicas)
-		return err == nil && offset > start
-	})
-}
-
-// dueIn describes the takeovers that withhold a partition's records: the terms whose end offset Step has
-// yet to read, and the lowest end offset of the others, or -1.
-func (s *Offsets) dueIn(name topicpartition.Name) (unread []term, end int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	end = -1
-	for _, t := range s.due[name] {
-		switch {
-		case t.repeated, s.o.Clock.Elapsed() >= t.withheldUntil:
-		case t.endOffset < 0:
-			unread = append(unread, t.term)
-		case end < 0 || t.endOffset < end:
-			end = t.endOffset
-		}
-	}
-	return unread, end
+	return slices.ContainsFunc(s.due[topicpartition.Of(topic, index)], func(t *takeover) bool {
+		return offset > t.endOffset && !t.repeated && s.o.Clock.Elapsed() < t.withheldUntil
+	})
 }
 
 // Step makes one attempt to report the takeovers.
 func (s *Offsets) Step(ctx context.Context) (service.Due, error) {
-	image := s.o.Image()
-	ready, ended := s.readEnds(image)
-	s.remove(ended)
-	s.remember(ready)
-	if len(ready) > 0 {
-		err := eachCoordinator(s.o.Brokers, image, group.Topic, func(c coordinator) error { return s.report(ctx, c, ready) })
-		if !errors.Is(err, errPartial) {
-			s.finish(ready)
+	due := s.allDue()
+	image := s.o.Image() // after that, so that it has their topics
+	var live, deleted []*takeover
+	for _, t := range due {
+		if _, exists := image.TopicByID(t.topicID); exists {
+			live = append(live, t)
+		} else {
+			deleted = append(deleted, t)
 		}
 	}
+	s.remove(deleted)
+	s.remember()
+	s.finish(s.report(ctx, image, live))
 	done := !s.anyDue.Load()
 	next := s.pace.next(done)
 	if done && len(s.reported) > 0 {
@@ -192,45 +182,27 @@ func (s *Offsets) Step(ctx context.Context) (service.Due, error) {
 	return next, nil
 }
 
-// readEnds returns the due takeovers whose end offset is known, and those that will never have one.
-func (s *Offsets) readEnds(image *metadata.Image) (ready, ended []*takeover) {
+// Close saves the takeovers that no step has seen. It follows the last step.
+func (s *Offsets) Close() { s.remember() }
+
+// allDue has the takeovers of each partition side by side, the oldest first.
+func (s *Offsets) allDue() []*takeover {
 	s.mu.Lock()
-	due := slices.Concat(slices.Collect(maps.Values(s.due))...)
-	s.mu.Unlock()
-	for _, t := range due {
-		if t.endOffset >= 0 {
-			ready = append(ready, t)
-			continue
-		}
-		now := s.o.Clock.Elapsed()
-		switch replica, start, err := t.open(image, s.o.Replicas); {
-		case err == nil:
-			t.lastEpoch = t.epochBefore(replica)
-			s.mu.Lock()
-			t.endOffset = start
-			s.mu.Unlock()
-			t.atMs = s.o.NowMs() - t.ageMs(s.o.Clock.Elapsed())
-			s.unsaved = true
-			ready = append(ready, t)
-		case errors.Is(err, errNoCheck):
-			ended = append(ended, t)
-		default:
-			t.at = now
-		}
-	}
-	return ready, ended
+	defer s.mu.Unlock()
+	return slices.Concat(slices.Collect(maps.Values(s.due))...)
 }
 
 // remember forgets the takeovers that were reported long ago, and brings the file up to date.
-func (s *Offsets) remember(due []*takeover) {
+func (s *Offsets) remember() {
 	isOld := func(t *takeover) bool { return s.o.Clock.Elapsed() >= t.reportedAt+rememberedFor }
 	if len(s.reported) > 0 && isOld(s.reported[0]) {
 		s.reported = slices.DeleteFunc(s.reported, isOld)
-		s.unsaved = true
+		s.unsaved.Store(true)
 	}
-	if s.unsaved {
-		// A full or failed disk has findings of its own, and must not delay the report.
-		s.unsaved = s.save(slices.Concat(s.reported, due)) != nil
+	unsaved := s.unsaved.Swap(false)
+	// A full or failed disk has findings of its own, and must not delay the report.
+	if unsaved && s.save(slices.Concat(s.reported, s.allDue())) != nil {
+		s.unsaved.Store(true)
 	}
 }
 
@@ -249,39 +221,17 @@ func (s *Offsets) remove(finished []*takeover) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range finished {
-		s.due[t.Name] = slices.DeleteFunc(s.due[t.Name], func(other *takeover) bool { return other == t })
-		if len(s.due[t.Name]) == 0 {
+		if rest := slices.DeleteFunc(s.due[t.Name], func(other *takeover) bool { return other == t }); len(rest) > 0 {
+			s.due[t.Name] = rest
+		} else {
 			delete(s.due, t.Name)
+		}
+		if !t.repeated {
+			s.unsaved.Store(true)
 		}
 	}
 	if len(s.due) == 0 {
 		s.due = nil // a map does not return the memory of deleted keys
 		s.anyDue.Store(false)
 	}
-}
-
-// report converts the times to the coordinator's clock, which can differ from this broker's by any amount.
-func (s *Offsets) report(ctx context.Context, c coordinator, due []*takeover) error {
-	times, err := ask[[]losswire.TopicTakeovers, int64](ctx, c, noderpc.CheckOffsets, nil)
-	if len(times) == 0 {
-		return err
-	}
-	// The coordinator has read its clock before now, so each result is earlier than the takeover.
-	theirNowMs, now := slices.Min(times), s.o.Clock.Elapsed()
-	var topics []losswire.TopicTakeovers
-	position := map[uuid.UUID]int{} // in topics
-	for _, t := range due {
-		i, listed := position[t.topicID]
-		if !listed {
-			i = len(topics)
-			position[t.topicID] = i
-			topics = append(topics, losswire.TopicTakeovers{Name: t.Topic, ID: t.topicID})
-		}
-		topics[i].Takeovers = append(topics[i].Takeovers, losswire.Takeover{
-			Partition: t.Partition, EndOffset: t.endOffset, LastEpoch: t.lastEpoch, LeaderEpoch: t.leaderEpoch,
-			BeforeMs: theirNowMs - t.ageMs(now), ConsumersOnly: t.repeated,
-		})
-	}
-	_, err = ask[[]losswire.TopicTakeovers, int64](ctx, c, noderpc.CheckOffsets, topics)
-	return err
 }

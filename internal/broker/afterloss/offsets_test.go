@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/contract/losswire"
+	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -35,6 +37,7 @@ type offsetBench struct {
 	logEnd          int64
 	notLeading      error
 	coordinatorDown bool
+	refuses         func([]losswire.Takeover) bool // may be nil
 	clockSetBack    time.Duration
 	reports         []string // since the last step
 }
@@ -61,17 +64,15 @@ func runOffsetBench(t *testing.T, test func(b *offsetBench)) {
 	})
 }
 
-func (b *offsetBench) start(crashed bool) {
+func (b *offsetBench) start(afterLoss bool) {
 	b.Offsets = NewOffsets(OffsetOptions{
-		NodeID: self, Image: func() *metadata.Image { return b.image }, Replicas: replicas{only: b}, Brokers: b, Clock: clock.System(),
+		Image: func() *metadata.Image { return b.image }, Replicas: replicas{only: b}, Brokers: b, Clock: clock.System(),
 		NowMs: func() int64 { return time.Now().Add(-b.clockSetBack).UnixMilli() }, FS: b.disk, File: "/" + TakeoversFile,
-		Known: new(LostEpochs), Crashed: crashed,
+		Known: new(LostEpochs),
 	})
-	d := &metadata.Delta{Next: b.image}
-	for topic := range b.image.Topics() {
-		d.TopicsCreated = append(d.TopicsCreated, topic)
+	if afterLoss {
+		b.Add("t", uuid.UUID{1}, losswire.Takeover{EndOffset: 20, LastEpoch: 1, LeaderEpoch: 3})
 	}
-	b.Apply(d)
 }
 
 func (b *offsetBench) LogStartOffset() int64 { return 0 }
@@ -93,6 +94,9 @@ func (b *offsetBench) Request(_ context.Context, _ metadata.BrokerID, request km
 	}
 	nowMs := time.Now().Add(time.Hour).UnixMilli()
 	for _, topic := range q.About {
+		if b.refuses != nil && b.refuses(topic.Takeovers) {
+			return nil, context.DeadlineExceeded
+		}
 		for _, t := range topic.Takeovers {
 			age := time.Duration(nowMs-t.BeforeMs) * time.Millisecond
 			b.reports = append(b.reports, fmt.Sprintf("end=%d epochs=%d-%d age=%v consumers=%v", t.EndOffset, t.LastEpoch, t.LeaderEpoch, age, t.ConsumersOnly))
@@ -143,7 +147,7 @@ func TestOffsets_ACleanStartReportsNothing(t *testing.T) {
 func TestOffsets_WithholdUntilTheCoordinatorHasAnswered(t *testing.T) {
 	runOffsetBench(t, func(b *offsetBench) {
 		b.start(true)
-		b.wantWithheld(21, true) // before the first step has read the log
+		b.wantWithheld(21, true)
 		b.coordinatorDown = true
 		b.step()
 		b.wantWithheld(20, false)
@@ -169,17 +173,92 @@ func TestOffsets_WithholdOnlyForALimitedTime(t *testing.T) {
 	})
 }
 
-func TestOffsets_ATakeoverBeginsWhenTheReplicaLeads(t *testing.T) {
+func TestOffsets_AFailedWriteIsNotTheFirstRecord(t *testing.T) {
 	runOffsetBench(t, func(b *offsetBench) {
 		b.notLeading = context.Canceled
 		b.start(true)
-		time.Sleep(time.Minute)
-		b.BeforeAppend("t", 0) // that write fails
-		b.step()
-		b.notLeading = nil
+		b.BeforeAppend("t", 0)
 		b.step(takeoverAged("0s"))
+		b.notLeading = nil
 		b.BeforeAppend("t", 0)
 		b.step("end=20 epochs=1-3 age=0s consumers=true")
+	})
+}
+
+func TestOffsets_LeaveOutTheInternalTopics(t *testing.T) {
+	runOffsetBench(t, func(b *offsetBench) {
+		b.start(false)
+		b.Add(group.Topic, uuid.UUID{2}, losswire.Takeover{LeaderEpoch: 3})
+		b.step()
+	})
+}
+
+func TestOffsets_ReportInParts(t *testing.T) {
+	runOffsetBench(t, func(b *offsetBench) {
+		b.start(false)
+		for i := range int32(3 * takeoversPerCall) {
+			b.Add("t", uuid.UUID{1}, losswire.Takeover{Partition: i, LeaderEpoch: 3})
+		}
+		b.refuses = func(call []losswire.Takeover) bool {
+			return len(call) > takeoversPerCall || slices.ContainsFunc(call, func(t losswire.Takeover) bool { return t.Partition == 0 })
+		}
+		if _, err := b.Step(b.t.Context()); err != nil || len(b.Unchecked()) != takeoversPerCall {
+			t.Errorf("%d partitions are unchecked after one call has failed: %v", len(b.Unchecked()), err)
+		}
+	})
+}
+
+func TestSplit_KeepsAPartitionTogether(t *testing.T) {
+	due := make([]*takeover, takeoversPerCall+2)
+	for i := range due {
+		due[i] = &takeover{term: term{Name: topicpartition.Of("t", int32(i+1)/2)}}
+	}
+	if parts := split(due); len(parts) != 2 || len(parts[1].takeovers) != 1 {
+		t.Errorf("%d parts, the first with %d takeovers", len(parts), len(parts[0].takeovers))
+	}
+}
+
+func TestOffsets_ACrashLoopLeavesFewTakeovers(t *testing.T) {
+	for name, test := range map[string]struct{ recordsPerRun, want int }{
+		"without new records": {0, 1},
+		"with new records":    {1, maxTakeoversPerPartition},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runOffsetBench(t, func(b *offsetBench) {
+				b.coordinatorDown = true
+				for run := range 3 * maxTakeoversPerPartition {
+					b.start(false)
+					b.Add("t", uuid.UUID{1}, losswire.Takeover{EndOffset: int64(run * test.recordsPerRun), LeaderEpoch: record.LeaderEpoch(run + 1)})
+					b.step()
+				}
+				var stored []storedTakeover
+				content, _ := checkpoint.ReadFile(b.disk, "/"+TakeoversFile, maxFileBytes)
+				if err := json.Unmarshal(content, &stored); err != nil || len(stored) != test.want {
+					b.t.Errorf("the file has %s: %v", content, err)
+				}
+			})
+		})
+	}
+}
+
+func TestOffsets_AStopSavesWhatNoStepHasSeen(t *testing.T) {
+	runOffsetBench(t, func(b *offsetBench) {
+		b.start(true)
+		b.Close()
+		b.start(false)
+		b.step(takeoverAged("0s"))
+	})
+}
+
+func TestOffsets_ForgetATopicThatWasDeletedBeforeTheStart(t *testing.T) {
+	runOffsetBench(t, func(b *offsetBench) {
+		b.coordinatorDown = true
+		b.start(false)
+		b.Add("deleted", uuid.UUID{9}, losswire.Takeover{LeaderEpoch: 3})
+		b.Close()
+		b.start(false)
+		b.step()
+		b.wantFile(false)
 	})
 }
 

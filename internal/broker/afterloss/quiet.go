@@ -18,22 +18,22 @@ type quietTerms struct {
 	any atomic.Bool // len(terms) > 0, for writes that should take no lock
 
 	mu    sync.RWMutex
-	terms map[topicpartition.Name]term // nil if empty
+	terms map[topicpartition.Name]*takeover // nil if empty
 }
 
-func (q *quietTerms) add(t term) {
+func (q *quietTerms) add(t *takeover) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.terms == nil {
-		q.terms = map[topicpartition.Name]term{}
+		q.terms = map[topicpartition.Name]*takeover{}
 	}
 	q.terms[t.Name] = t
 	q.any.Store(true)
 }
 
-func (q *quietTerms) find(name topicpartition.Name) (t term, found bool) {
+func (q *quietTerms) find(name topicpartition.Name) (t *takeover, found bool) {
 	if !q.any.Load() {
-		return t, false
+		return nil, false
 	}
 	q.mu.RLock()
 	defer q.mu.RUnlock()
@@ -47,7 +47,7 @@ func (q *quietTerms) remove(name topicpartition.Name) {
 
 func (q *quietTerms) removeDeleted(image *metadata.Image) {
 	q.change(func() {
-		maps.DeleteFunc(q.terms, func(_ topicpartition.Name, t term) bool {
+		maps.DeleteFunc(q.terms, func(_ topicpartition.Name, t *takeover) bool {
 			_, exists := image.TopicByID(t.topicID)
 			return !exists
 		})
@@ -71,7 +71,7 @@ func (s *Offsets) BeforeAppend(topic string, index int32) {
 		return
 	}
 	now := s.o.Clock.Elapsed() // first, so that no record is older than it and beyond the end
-	replica, _, err := t.open(s.o.Image(), s.o.Replicas)
+	replica, err := t.open(s.o.Image(), s.o.Replicas)
 	if err != nil { // the write fails too
 		return
 	}
@@ -79,9 +79,7 @@ func (s *Offsets) BeforeAppend(topic string, index int32) {
 	if err != nil {
 		return
 	}
-	again := &takeover{term: t, at: now, endOffset: end.EndOffset, lastEpoch: t.epochBefore(replica), repeated: true}
+	again := &takeover{term: t.term, at: now, endOffset: end.EndOffset, lastEpoch: t.lastEpoch, repeated: true}
 	s.quiet.remove(t.Name)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.addLocked(again)
+	s.add(again)
 }

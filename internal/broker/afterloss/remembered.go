@@ -45,7 +45,7 @@ func (s *Offsets) load() {
 	if err != nil || json.Unmarshal(content, &stored) != nil {
 		return
 	}
-	s.unsaved = true // so that a takeover which is left out below cannot return at a later start
+	s.unsaved.Store(true) // so that a takeover which is left out below cannot return at a later start
 	now, nowMs := s.o.Clock.Elapsed(), s.o.NowMs()
 	for _, t := range stored {
 		// After the clock was set back, the commits of new records would look older than the takeover.
@@ -53,13 +53,13 @@ func (s *Offsets) load() {
 			continue
 		}
 		at := now - time.Duration(nowMs-t.AtMs)*time.Millisecond
-		s.addLocked(&takeover{
+		s.add(&takeover{
 			term: term{topicpartition.Of(t.Topic, t.Partition), t.TopicID, t.LeaderEpoch}, at: at, atMs: t.AtMs, lastEpoch: t.LastEpoch, endOffset: t.EndOffset,
 		})
 	}
 }
 
-// save replaces the file by one with the takeovers, whose end offsets are known, or removes it.
+// save replaces the file by one with the takeovers, or removes it.
 func (s *Offsets) save(all []*takeover) error {
 	var stored []storedTakeover
 	for _, t := range all {

@@ -25,6 +25,8 @@ type Server struct {
 	Groups       backend.Groups
 	Transactions backend.Transactions
 	Known        *LostEpochs // gets the takeovers that the leaders report
+	// LostTransactions reports whether this broker has taken over a transaction log that may lack records.
+	LostTransactions func() bool
 	// AwaitMetadata returns once the coordinators have applied the metadata up to an offset.
 	AwaitMetadata func(context.Context, int64) error
 	Log           *zap.Logger
@@ -44,6 +46,11 @@ type highestEpochs = map[record.ProducerID]record.ProducerEpoch
 
 func (s Server) checkProducers(m *txn.Machine, _ int64, highest highestEpochs) ([]losswire.Producer, machine.Effects, error) {
 	found, effects := m.CheckProducers(highest)
+	if !s.LostTransactions() {
+		for i := range found {
+			found[i].Restored = false // or every restart would warn of the commits that it has interrupted
+		}
+	}
 	if fenced := len(effects.Records); fenced > 0 {
 		s.Log.Warn("the transaction log has lost producer epochs; fencing those producers, which get new IDs when they initialize again", zap.Int("producers", fenced))
 	}

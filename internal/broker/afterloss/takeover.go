@@ -54,32 +54,27 @@ func newTerms(d *metadata.Delta) iter.Seq2[term, *metadata.Partition] {
 	}
 }
 
-// errNoCheck means that a term has ended, or that its log is a mirror's copy. The markers and offsets of
-// a copy arrive on their own schedule, and no coordinator here knows its producers.
+// isCopy reports whether a topic is a mirror's copy. Its markers and offsets arrive on their own schedule,
+// and no coordinator here knows its producers.
+func isCopy(image *metadata.Image, topic string) bool {
+	return image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})[mirror.MarkKey] != ""
+}
+
+// errNoCheck means that a term has ended, or that its log is a mirror's copy.
 var errNoCheck = errors.New("the partition needs no check")
 
-// open returns the replica, and the offset at which the term has begun. It fails until the replica leads.
-func (t term) open(image *metadata.Image, replicas backend.Replicas) (backend.Replica, int64, error) {
+// open returns the replica. It fails until the replica leads.
+func (t term) open(image *metadata.Image, replicas backend.Replicas) (backend.Replica, error) {
 	topic, exists := image.TopicByID(t.topicID)
-	configs := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Topic})
-	if !exists || int(t.Partition) >= len(topic.Partitions) || termOf(topic, t.Partition) != t || configs[mirror.MarkKey] != "" {
-		return nil, 0, errNoCheck
+	if !exists || int(t.Partition) >= len(topic.Partitions) || termOf(topic, t.Partition) != t || isCopy(image, t.Topic) {
+		return nil, errNoCheck
 	}
 	replica, err := replicas.Get(t.Topic, t.Partition)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	start, err := EpochStart(replica, t.leaderEpoch)
-	return replica, start, err
-}
-
-// epochBefore returns the last leader epoch of the log that the term has begun with, or 0 if that is unknown.
-func (t term) epochBefore(replica backend.Replica) record.LeaderEpoch {
-	end, err := replica.EndOffsetForEpoch(t.leaderEpoch, t.leaderEpoch-1)
-	if err != nil || end.EndOffset <= replica.LogStartOffset() { // an empty log returns the epoch of the question
-		return 0
-	}
-	return end.LeaderEpoch
+	_, err = EpochStart(replica, t.leaderEpoch)
+	return replica, err
 }
 
 // headerAt implements entry.headerAt.

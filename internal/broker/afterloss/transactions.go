@@ -61,9 +61,7 @@ type check struct {
 	// pending is nil until the log has been read, and then has its unchecked producers. Step replaces it
 	// under Transactions.mu, and never changes it in place.
 	pending map[record.ProducerID]bool
-	// warned is nil unless a coordinator has crashed or its election was unclean. It then has the producers that Step has
-	// warned of.
-	warned map[record.ProducerID]bool
+	warned  []record.ProducerID // those that Step has warned of
 }
 
 // NewTransactions returns the service of one broker.
@@ -76,10 +74,8 @@ func NewTransactions(o TransactionOptions) *Transactions {
 func (t *Transactions) Apply(d *metadata.Delta) {
 	self := t.o.Markers.NodeID
 	coordinatorMoved := slices.ContainsFunc(d.TopicsDeleted, func(t *metadata.Topic) bool { return t.Name == txn.Topic })
-	mayHaveLost := false
 	var terms []term
 	for term, p := range newTerms(d) {
-		mayHaveLost = mayHaveLost || term.Topic == txn.Topic && p.Recovering
 		coordinatorMoved = coordinatorMoved || term.Topic == txn.Topic
 		if p.Leader == self {
 			terms = append(terms, term)
@@ -97,11 +93,7 @@ func (t *Transactions) Apply(d *metadata.Delta) {
 		t.due = make(map[topicpartition.Name]*check, len(terms))
 	}
 	for _, term := range terms {
-		c := &check{term: term}
-		if mayHaveLost {
-			c.warned = map[record.ProducerID]bool{}
-		}
-		t.due[term.Name] = c
+		t.due[term.Name] = &check{term: term}
 	}
 	t.anyDue.Store(true)
 	t.pace.changed.Notify()
@@ -178,10 +170,10 @@ func (t *Transactions) attempt(ctx context.Context) (wrote bool) {
 	checks := slices.Collect(maps.Values(t.due))
 	t.mu.Unlock()
 	remaining := map[term]map[record.ProducerID]bool{}
-	warned := map[term]map[record.ProducerID]bool{}
+	checkOf := map[term]*check{}
 	var entries []*entry
 	for _, c := range checks {
-		warned[c.term] = c.warned
+		checkOf[c.term] = c
 		found, err := t.read(c)
 		if err == nil || errors.Is(err, errNoCheck) {
 			remaining[c.term] = map[record.ProducerID]bool{}
@@ -195,8 +187,8 @@ func (t *Transactions) attempt(ctx context.Context) (wrote bool) {
 		if verdicts[i].action != leave {
 			remaining[e.term][e.ProducerID] = true
 		}
-		if w := warned[e.term]; verdicts[i].unproven && w != nil && !w[e.ProducerID] {
-			w[e.ProducerID] = true
+		if c := checkOf[e.term]; verdicts[i].unproven && !slices.Contains(c.warned, e.ProducerID) {
+			c.warned = append(c.warned, e.ProducerID)
 			t.logOf(e).Warn("cannot tell whether a repeated commit is that of the open transaction; " +
 				"if the transaction log has lost records, it can include the producer's next transaction, so check the records from start_offset on")
 		}
@@ -233,7 +225,7 @@ func (t *Transactions) update(checks []*check, remaining map[term]map[record.Pro
 // read returns the entries of a partition that are still to be checked.
 func (t *Transactions) read(c *check) (entries []*entry, _ error) {
 	w := t.o.Markers
-	replica, _, err := c.open(w.Image(), w.Replicas)
+	replica, err := c.open(w.Image(), w.Replicas)
 	if err != nil {
 		return nil, err
 	}
@@ -314,7 +306,7 @@ func (t *Transactions) logOf(e *entry) *zap.Logger {
 // write carries out a verdict. If it fails, the next attempt finds the same entry.
 func (t *Transactions) write(ctx context.Context, e *entry, v verdict) {
 	w := t.o.Markers
-	replica, _, err := e.open(w.Image(), w.Replicas)
+	replica, err := e.open(w.Image(), w.Replicas)
 	var states []producer.State
 	if err == nil {
 		states, err = replica.ActiveProducers(w.NowMs())

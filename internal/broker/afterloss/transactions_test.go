@@ -239,18 +239,11 @@ func TestTransactions_AWriteWaitsForOneAttempt(t *testing.T) {
 
 func TestTransactions_WarnOnceOfACommitThatMayIncludeAnotherTransaction(t *testing.T) {
 	for name, c := range map[string]struct {
-		unclean, restored bool
-		want              int
-	}{"after an unclean election": {true, true, 1}, "after a clean one": {false, true, 0}, "in version 2": {true, false, 0}} {
+		restored bool
+		want     int
+	}{"after a loss": {true, 1}, "otherwise": {false, 0}} {
 		t.Run(name, func(t *testing.T) {
-			election := logrecord.NewPartitionChangeRecord()
-			election.TopicID = uuid.UUID{2}
-			election.PartitionID = 0
-			election.Leader = 2
-			if c.unclean {
-				election.LeaderRecoveryState = 1
-			}
-			b := newBench(t, election)
+			b := newBench(t)
 			core, logged := observer.New(zap.WarnLevel)
 			b.o.Markers.Log = zap.New(core)
 			ending := losswire.Producer{ID: producerID, Epoch: 5, Ending: losswire.Partitions{"t": {0}}, Restored: c.restored}

@@ -8,11 +8,15 @@ import (
 	"time"
 
 	"sluice/broker/coordinator/group"
+	"sluice/broker/coordinator/txn"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/afterloss"
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/txnflow"
+	"sluice/internal/contract/losswire"
 	"sluice/internal/contract/report"
+	"sluice/protocol/uuid"
 )
 
 func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
@@ -20,10 +24,29 @@ func (n *Node) openLossChecks(markers *txnflow.MarkerWriter) {
 		Markers: markers, Brokers: n.newBrokers("transaction-checks"), Config: n.settings.Broker, CatchUp: n.catchUp,
 	})
 	n.offsetChecks = afterloss.NewOffsets(afterloss.OffsetOptions{
-		NodeID: n.nodeID(), Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
+		Image: n.controller.Image, Replicas: markers.Replicas, Brokers: n.newBrokers("offset-checks"), Clock: clock.System(),
 		NowMs: n.expiryClock().NowMs, FS: n.fs, File: path.Join(n.dirs[0].Path(), afterloss.TakeoversFile),
-		Known: &n.lostEpochs, Crashed: hasCrashed(n.dirs),
+		Known: &n.lostEpochs,
 	})
+	n.closers = append(n.closers, func() error {
+		n.offsetChecks.Close()
+		return nil
+	})
+}
+
+// afterLoss implements replica.Options.AfterLoss.
+func (n *Node) afterLoss(topic string, id uuid.UUID, t losswire.Takeover) {
+	if topic == txn.Topic {
+		n.lostTransactions.Store(true)
+	}
+	n.offsetChecks.Add(topic, id, t)
+}
+
+func (n *Node) lossCalls() noderpc.Table {
+	return afterloss.Server{
+		Groups: n.groups, Transactions: n.transactions, Known: &n.lostEpochs, LostTransactions: n.lostTransactions.Load,
+		AwaitMetadata: n.AwaitMetadata, Log: n.log,
+	}.Calls()
 }
 
 // checkedReplicas makes the handlers wait for the checks of producers and offsets.

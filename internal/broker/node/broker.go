@@ -6,6 +6,7 @@ import (
 	cryptorand "crypto/rand"
 	"maps"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"sluice/broker/api"
@@ -60,8 +61,10 @@ type role struct {
 	producerChecks *afterloss.Transactions
 	offsetChecks   *afterloss.Offsets
 	lostEpochs     afterloss.LostEpochs
-	telemetry      *telemetry.Service
-	forwarder      *telemetry.Forwarder // nil without a collector
+	// lostTransactions is set for good when the broker takes over a transaction log that may lack records.
+	lostTransactions atomic.Bool
+	telemetry        *telemetry.Service
+	forwarder        *telemetry.Forwarder // nil without a collector
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -151,6 +154,7 @@ func (n *Node) openPartitions() {
 		Internal:          usesReserve,
 		Producers:         n.producers,
 		BeforeLoss:        n.beforeLoss(),
+		AfterLoss:         n.afterLoss,
 	})
 	n.closers = append(n.closers, n.replicas.Close)
 	n.scrubber = n.newScrubber()
@@ -264,7 +268,7 @@ func (n *Node) serveClients() error {
 	deps.AppendedAt = n.appendedAt
 	deps.Calls[noderpc.Unread] = n.inspected.UnreadHandler()
 	deps.Calls[noderpc.Heartbeat] = heartbeat.Handler(n.groups)
-	maps.Copy(deps.Calls, afterloss.Server{Groups: n.groups, Transactions: n.transactions, Known: &n.lostEpochs, AwaitMetadata: n.AwaitMetadata, Log: n.log}.Calls())
+	maps.Copy(deps.Calls, n.lossCalls())
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

@@ -37,7 +37,7 @@ type Producer struct {
 	// the producer is running, because the coordinator may have lost that record.
 	Unsure bool `json:",omitempty"`
 	// Restored means that Ending is a commit from the coordinator's log, which shares its epoch with the
-	// producer's later transactions.
+	// producer's later transactions, and that this log may have lost those.
 	Restored bool `json:",omitempty"`
 	// Starts says where the logs ended before the first batches of Ending, if that is a commit before
 	// transaction version 2. It lacks the partitions that an earlier coordinator has verified, or none has.
