@@ -220,6 +220,8 @@ func startSessionCluster(t *testing.T, nodes int) sessionCluster {
 	}
 	if nodes == 1 {
 		properties = append(properties, "log.dirs="+dir+"/a,"+dir+"/b", "metadata.log.dir="+dir+"/metadata")
+	} else {
+		properties = append(properties, "default.replication.factor=1", "min.insync.replicas=1") // Kafka's defaults
 	}
 	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: sluicetest.LoopbackHosts(t, nodes), Dynamic: true, Properties: properties})
 	cluster.Launch()

@@ -20,6 +20,7 @@ var clusterProperties = []string{
 	"offsets.topic.replication.factor=3", "transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2", "inter.broker.listener.name=PLAINTEXT",
 	"group.initial.rebalance.delay.ms=0", "auto.leader.rebalance.enable=false", "replica.lag.time.max.ms=10000",
 	"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector", keepEmptyGroups,
+	"default.replication.factor=1", "min.insync.replicas=1", // Kafka's defaults; Sluice's follow the size of the cluster
 	// With the default of 2 s, a busy Kafka node can start an election, and forwarded requests then fail.
 	"controller.quorum.fetch.timeout.ms=6000",
 }

@@ -43,7 +43,15 @@ func (s *suite) properties(node int, dir string) string {
 		fmt.Sprintf("share.coordinator.state.topic.replication.factor=%d", replicas),
 		fmt.Sprintf("share.coordinator.state.topic.min.isr=%d", inSync),
 		"group.initial.rebalance.delay.ms=0",
-	}, slices.Concat(s.settings, brokerOnly(node))...), "\n") + "\n"
+	}, slices.Concat(kafkaDefaults(s.brokers), s.settings, brokerOnly(node))...), "\n") + "\n"
+}
+
+// kafkaDefaults are the values that the suites assume, where Sluice's defaults follow the size of the cluster.
+func kafkaDefaults(brokers int) []string {
+	if brokers == 1 {
+		return nil
+	}
+	return []string{"default.replication.factor=1", "min.insync.replicas=1"}
 }
 
 // The first node is the controller of all. Apache Kafka cannot begin a quorum of several with an authorizer for which the controllers are nobody in
