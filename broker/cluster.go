@@ -121,7 +121,7 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 		}
 		node.Log = c.Log.With(zap.Int("node", i+1))
 		node.profile = map[string]string{
-			"default.replication.factor": replicas, "offsets.topic.replication.factor": replicas,
+			"offsets.topic.replication.factor":         replicas,
 			"transaction.state.log.replication.factor": replicas, "transaction.state.log.min.isr": inSync,
 			"share.coordinator.state.topic.replication.factor": replicas, "share.coordinator.state.topic.min.isr": inSync,
 			"listeners": "CONTROLLER://" + address,

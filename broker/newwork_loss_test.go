@@ -52,6 +52,7 @@ func TestUncleanElection_OfOneLogHarmsNoNewWork(t *testing.T) {
 				c := brokertest.NewOnDisks(t, brokertest.NewDisks(3), 1)
 				c.Configure(map[string]string{
 					"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
+					"offsets.topic.replication.factor": "1", "transaction.state.log.replication.factor": "1", "share.coordinator.state.topic.replication.factor": "1",
 				})
 				c.Config(1).Properties["sluice.sqs.address"] = "node1:9324"
 				c.StartNodes(1)

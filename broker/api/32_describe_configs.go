@@ -107,18 +107,19 @@ func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestR
 		if rejected := metadata.ValidateTopicName(name); rejected != nil {
 			return nil, rejected
 		}
-		if _, exists := image.Topic(name); !exists {
+		t, exists := image.Topic(name)
+		if !exists {
 			return nil, &metadata.Error{Code: kerr.UnknownTopicOrPartition.Code}
 		}
-		return snapshot.DescribeTopic(snapshot.Shield(name, own), wanted), nil
+		return snapshot.ShowTopicDefaults(snapshot.DescribeTopic(snapshot.Shield(name, own), wanted), t.ReplicationFactor()), nil
 	case metadata.BrokerResource:
 		if name == "" {
-			return snapshot.DescribeClusterDefault(wanted), nil
+			return snapshot.HideUnsetMinISR(snapshot.DescribeClusterDefault(wanted), len(slices.Collect(image.Brokers()))), nil
 		}
 		if rejected := h.checkBrokerName(name, "Unexpected broker id, expected %d or empty string, but received %s"); rejected != nil {
 			return nil, rejected
 		}
-		return append(snapshot.DescribeBroker(wanted), h.describeReports(wanted)...), nil
+		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.DefaultReplicas()), h.describeReports(wanted)...), nil
 	case metadata.BrokerLoggerResource:
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")

@@ -147,6 +147,8 @@ type Deps struct {
 	AppendedAt func(topic string)
 	// Uptime is how long the node has been serving clients. May be nil.
 	Uptime func() time.Duration
+	// NewCluster reports whether no topic existed when the node began to serve clients. May be nil.
+	NewCluster func() bool
 
 	// These serve the methods of the same names if Calls does not, and Restore also noderpc.Claim. They are
 	// released names, which a node leaves unset.
@@ -230,7 +232,7 @@ func (h *Handlers) initTransactions() {
 func (h *Handlers) topicCreator() autocreate.Creator {
 	return autocreate.Creator{
 		Config: h.Config, Controller: h.Controller, Channel: backend.ChannelFunc(h.channel),
-		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.creationLog, Uptime: h.Uptime,
+		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.creationLog, Uptime: h.Uptime, NewCluster: h.NewCluster,
 	}
 }
 

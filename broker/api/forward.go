@@ -105,6 +105,9 @@ func forwardContext(client context.Context) (context.Context, context.CancelFunc
 func (h *Handlers) inEnvelope(c *Context, request kmsg.Request, body []byte) (kmsg.Response, error) {
 	ctx, cancel := forwardContext(c)
 	defer cancel()
+	if create, ok := request.(*kmsg.CreateTopicsRequest); ok {
+		h.topicCreator().AwaitBrokersFor(ctx, create.Topics)
+	}
 	untyped, err := h.Channel.Request(ctx, c.envelope(body))
 	if err != nil {
 		return nil, mapTimeout(err)

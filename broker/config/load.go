@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"sluice/internal/contract/isr"
 )
 
 // Sources are the inputs of Load, in order of precedence: Overrides, Env, File, Profile. A higher
@@ -64,6 +66,8 @@ type layers struct {
 	set     map[string]string // the effective values: static, cluster and own, merged
 	runtime Runtime
 	release release // from static
+
+	clusterChoseMinISR bool // cluster has a min.insync.replicas other than isr.StoredDefault
 }
 
 // Load merges the sources, validates each value and the rules between them, and returns the
@@ -168,6 +172,8 @@ func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, []Warning
 	l := b.layers
 	var warnings []Warning
 	l.cluster = b.usable(l.shownClusterDefaults(cluster), false, &warnings)
+	minISR, stored := cluster[minISRKey]
+	l.clusterChoseMinISR = stored && minISR != isr.StoredDefault
 	l.own = b.usable(own, true, &warnings)
 	for {
 		l.set = maps.Clone(l.static)

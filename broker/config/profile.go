@@ -100,12 +100,12 @@ Unless their replication factor is set, internal topics get one replica per regi
 With three replicas the transaction log requires two in the ISR. For the first 15 s after it is ready, a node with
 both roles waits for as many brokers as there are static voters before it creates them.
 
-Topics do not grow with the cluster. In any profile, a broker logs a warning for an internal topic that has fewer
-than three replicas and could have more. The fix is `+"`sluice cluster reassign start TOPIC --replicas 3`"+`.
+In every profile, they then [grow with the cluster](durability.md#default-replicas).
 
 ## Differences from Kafka in every profile
 
 - Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../guides/addresses.md).
+- Unless they are set, a new topic gets up to three replicas, and three need two in sync: [Default replicas](durability.md#default-replicas).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)
 	return out.Flush()

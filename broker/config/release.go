@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/kafkaversion"
 )
 
@@ -20,7 +21,6 @@ const (
 	// LenientKey selects the lenient values of the last release with ZooKeeper, and hides nothing.
 	LenientKey = "sluice.lenient.configs"
 
-	minISRKey        = "min.insync.replicas"
 	maxDifferenceKey = "message.timestamp.difference.max.ms"
 )
 
@@ -187,11 +187,18 @@ func lenientNames() (names []string) {
 
 // shownClusterDefaults leaves out the default that eligible leader replicas store, in a release whose new
 // clusters lack them. Tools would take it for drift. A value that differs from the static one stays,
-// because it changes the broker's behaviour.
+// because it changes the broker's behaviour. A 1 that somebody has set gets its usual spelling.
 func (l layers) shownClusterDefaults(stored map[string]string) map[string]string {
 	static, set := l.static[minISRKey]
 	if !set {
 		static = brokerTable.byName[minISRKey].Default
+	}
+	if stored[minISRKey] == isr.StoredChoice {
+		stored = maps.Clone(stored)
+		stored[minISRKey] = "1"
+		if !set {
+			return stored
+		}
 	}
 	if l.release.version == 0 || stored[minISRKey] != strings.TrimSpace(static) {
 		return stored

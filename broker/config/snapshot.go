@@ -204,7 +204,7 @@ type Topic struct {
 	MessageTimestampLogAppendTime             bool // message.timestamp.type=LogAppendTime
 	MinCleanableDirtyRatio                    float64
 	MinCompactionLagMs                        int64
-	MinInsyncReplicas                         int
+	MinInsyncReplicas                         int               // or isr.Unset
 	Mirrored                                  bool              // a mirror copies the topic
 	SchemaValidation                          *SchemaValidation // nil if the topic has none
 	RetentionBytes                            int64             // -1: unlimited

@@ -19,8 +19,8 @@ var nodeRows = []Row{
 		Doc: "Default partition count of a new topic. The controller's value applies, except that auto-created " +
 			"topics use the broker's if it is set."},
 	{Name: "default.replication.factor", Type: Int, Default: "1",
-		Doc: "Default replication factor of a new topic. The controller's value applies, except that auto-created " +
-			"topics use the broker's if it is set."},
+		Doc: "Default replication factor of a new topic. If unset, the number of brokers, up to 3. The controller's value " +
+			"applies, except that auto-created topics use the broker's if it is set."},
 	{Name: "controlled.shutdown.enable", Type: Boolean, Default: "true",
 		Doc: "Whether a broker transfers its leaderships before shutting down. Otherwise its partitions are " +
 			"unavailable until the controller fences it."},

@@ -3,7 +3,7 @@ package config
 // replicationRows: replicas and their leaders.
 var replicationRows = []Row{
 	{Name: "min.insync.replicas", Type: Int, Default: "1", Valid: AtLeast(1), Update: ClusterWide,
-		Doc: "Minimum ISR size, including the leader, for a write with acks=all."},
+		Doc: "Minimum ISR size, including the leader, for a write with acks=all. If unset, 2 for a partition with three or more replicas."},
 	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Update: ClusterWide,
 		Doc: "Whether a replica outside the ISR may be elected as a last resort, which can lose acknowledged records."},
 	{Name: "unclean.leader.election.interval.ms", Type: Long, Default: "300000", Valid: AtLeast(1), Internal: true,

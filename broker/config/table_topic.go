@@ -52,7 +52,7 @@ var topicRows = []Row{
 	{Name: "min.compaction.lag.ms", Type: Long, Default: "0", Valid: AtLeast(0), Synonyms: same("log.cleaner.min.compaction.lag.ms"),
 		Doc: "Minimum age in milliseconds before a record can be compacted."},
 	{Name: "min.insync.replicas", Type: Int, Default: "1", Valid: AtLeast(1), Synonyms: same("min.insync.replicas"),
-		Doc: "Minimum ISR size, including the leader, for a write with acks=all."},
+		Doc: "Minimum ISR size, including the leader, for a write with acks=all. If unset, 2 for a partition with three or more replicas."},
 	{Name: "preallocate", Type: Boolean, Default: "false", Synonyms: same("log.preallocate"),
 		Ignored: filesGrow,
 		Doc:     "Whether new segment files are preallocated."},

@@ -35,7 +35,7 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		MessageTimestampLogAppendTime: v.text("message.timestamp.type") == "LogAppendTime",
 		MinCleanableDirtyRatio:        v.double("min.cleanable.dirty.ratio"),
 		MinCompactionLagMs:            v.int64("min.compaction.lag.ms"),
-		MinInsyncReplicas:             v.int("min.insync.replicas"),
+		MinInsyncReplicas:             b.topicMinISR(v, overrides),
 		RetentionBytes:                v.int64("retention.bytes"),
 		RetentionMs:                   v.int64("retention.ms"),
 		SchemaValidation:              schemaValidation(v),

@@ -119,6 +119,7 @@ func (c *Controller) registration() *logrecord.RegisterControllerRecord {
 	for _, f := range metadata.Served(c.options.Machine.Features) {
 		r.Features = append(r.Features, logrecord.FeatureRange{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
+	r.Features = append(r.Features, metadata.ControllerMarks(c.options.Machine.Combined, c.options.Machine.DefaultReplicationFactor)...)
 	return r
 }
 

@@ -1,10 +1,6 @@
 package metadata
 
-import (
-	"strconv"
-
-	"sluice/protocol/logrecord"
-)
+import "sluice/protocol/logrecord"
 
 // OpenTransaction returns the start offset of the unfinished metadata transaction, or -1.
 func (m *Machine) OpenTransaction() int64 {
@@ -41,7 +37,7 @@ func ActivationRecords(bootstrap []logrecord.ClusterRecord) Op {
 		}
 		records = append(records, bootstrap...)
 		if levels[FeatureELR] > 0 {
-			value := strconv.Itoa(int(m.settings.MinInSyncReplicas))
+			value := m.initialMinimum()
 			records = append(records, &logrecord.ConfigRecord{ResourceType: int8(BrokerResource), Name: configMinInSyncReplicas, Value: &value})
 		}
 		if transactional {

@@ -163,8 +163,8 @@ func (b *Broker) Online(directory uuid.UUID) bool {
 	return found
 }
 
-// hasUncordonedDirectory reports whether the broker has a directory that is not cordoned.
-func (b *Broker) hasUncordonedDirectory() bool {
+// HasUncordonedDirectory reports whether the broker has a directory that is not cordoned.
+func (b *Broker) HasUncordonedDirectory() bool {
 	if len(b.Directories) == 0 || b.CordonedDirectories == nil {
 		return true
 	}
@@ -187,7 +187,7 @@ func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) b
 func (m *Machine) usableBrokers() []usableBroker {
 	var usable []usableBroker
 	for id, b := range btree.All(m.next.brokers) {
-		if b.hasUncordonedDirectory() {
+		if b.HasUncordonedDirectory() {
 			usable = append(usable, usableBroker{id, b.Rack, !m.next.active(id)})
 		}
 	}

@@ -100,6 +100,9 @@ func (h *harness) registerController(d *datadriven.TestData) string {
 		}
 		req.Features = append(req.Features, feature)
 	}
+	if d.HasArg("combined") {
+		req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: FeatureCombined})
+	}
 	return h.run(ControllerRegistration(&req))
 }
 

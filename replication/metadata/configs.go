@@ -73,15 +73,6 @@ func (m *Machine) topicConfig(topic, name string) (string, bool) {
 	return "", false
 }
 
-func (m *Machine) minInSyncReplicas(topic string) int32 {
-	if value, set := m.topicConfig(topic, configMinInSyncReplicas); set {
-		if n, err := strconv.ParseInt(value, 10, 32); err == nil {
-			return int32(n)
-		}
-	}
-	return m.settings.MinInSyncReplicas
-}
-
 func (m *Machine) uncleanElection(topic string) bool {
 	if value, set := m.topicConfig(topic, configUncleanElection); set {
 		return strings.EqualFold(value, "true")
@@ -105,6 +96,16 @@ func (m *Machine) alterConfigs(r ConfigResource, edits []configEdit, created boo
 	}
 	var records []logrecord.ClusterRecord
 	for _, e := range edits {
+		if e.name == configMinInSyncReplicas && !created {
+			stored, rejected := m.storedMinimum(r, e)
+			if rejected != nil {
+				return nil, rejected
+			}
+			if e.value == nil && stored.value != nil && *stored.value == before[e.name] {
+				continue // it is unset already, and a record would clear the ELRs
+			}
+			e = stored
+		}
 		if rejected := m.checkEdit(r, e); rejected != nil {
 			return nil, rejected
 		}
@@ -128,14 +129,6 @@ func (m *Machine) alterConfigs(r ConfigResource, edits []configEdit, created boo
 
 // checkEdit rejects edits that are invalid in the cluster's current state.
 func (m *Machine) checkEdit(r ConfigResource, e configEdit) *Error {
-	if r.Type == BrokerResource && e.name == configMinInSyncReplicas && m.next.elrEnabled() {
-		if r.Name != "" {
-			return reject(kerr.InvalidConfig, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.")
-		}
-		if e.value == nil {
-			return reject(kerr.InvalidConfig, "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
-		}
-	}
 	if r.Type == BrokerResource && e.name == configCordonedLogDirs && m.next.metadataVersion() < levelCordoned {
 		return reject(kerr.InvalidConfig, "The cordoned.log.dirs configuration value cannot be set because it requires metadata.version >= 4.3-IV0")
 	}

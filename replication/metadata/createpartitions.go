@@ -114,7 +114,7 @@ func (m *Machine) createPartitions(in *kmsg.CreatePartitionsRequestTopic, quota 
 		}
 	} else {
 		var rejected *Error
-		replicas, rejected = m.place(int(additional), factor)
+		replicas, rejected = m.place(m.withAwaited(factor), int(additional), factor)
 		if rejected != nil {
 			return nil, rejected
 		}

@@ -140,7 +140,9 @@ func (m *Machine) createTopic(in *kmsg.CreateTopicsRequestTopic, out *kmsg.Creat
 		records = append(records, m.newPartition(id, int32(i), r, m.next.activeOf(r)))
 	}
 	out.TopicID, out.NumPartitions, out.ReplicationFactor = id, int32(len(replicas)), int16(len(replicas[0]))
-	for _, c := range m.settings.Configs.EffectiveTopicConfigs(configs, m.nodeConfigs(), m.clusterConfigs()) {
+	effective := m.settings.Configs.EffectiveTopicConfigs(configs, m.nodeConfigs(), m.clusterConfigs())
+	m.showDefaultMinimum(effective, in.Topic, configs, replicas[0])
+	for _, c := range effective {
 		answer := kmsg.NewCreateTopicsResponseTopicConfig()
 		answer.Name, answer.ReadOnly, answer.Source, answer.IsSensitive = c.Name, c.ReadOnly, c.Source, c.Sensitive
 		if !c.Sensitive {
@@ -255,7 +257,12 @@ func (m *Machine) placedReplicas(in *kmsg.CreateTopicsRequestTopic) ([][]BrokerI
 	if factor == -1 {
 		factor = m.settings.DefaultReplicationFactor
 	}
-	all, rejected := m.place(int(partitions), int(factor))
+	brokers := m.usableBrokers()
+	if factor == 0 {
+		factor = int16(m.next.defaultReplicas(len(m.awaitedBrokers())))
+		brokers = m.withAwaited(int(factor))
+	}
+	all, rejected := m.place(brokers, int(partitions), int(factor))
 	if rejected != nil && rejected.Code == kerr.InvalidReplicationFactor.Code {
 		rejected.Message = fmt.Sprintf("Unable to replicate the partition %d time(s): %s", factor, rejected.Message)
 	}
@@ -263,8 +270,8 @@ func (m *Machine) placedReplicas(in *kmsg.CreateTopicsRequestTopic) ([][]BrokerI
 }
 
 // place returns the assignments of new partitions, each with an active first replica.
-func (m *Machine) place(partitions, factor int) ([][]BrokerID, *Error) {
-	p := newPlacer(m.random, m.usableBrokers())
+func (m *Machine) place(brokers []usableBroker, partitions, factor int) ([][]BrokerID, *Error) {
+	p := newPlacer(m.random, brokers)
 	if rejected := p.check(factor); rejected != nil {
 		return nil, rejected
 	}
@@ -287,7 +294,7 @@ func (m *Machine) checkAssignment(replicas []BrokerID, factor int) *Error {
 		switch {
 		case !known:
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
-		case !b.hasUncordonedDirectory():
+		case !b.HasUncordonedDirectory():
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
 		case i > 0 && id == last:
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)

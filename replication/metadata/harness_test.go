@@ -71,6 +71,7 @@ func (h *harness) init(d *datadriven.TestData) string {
 		}
 	}
 	s.MinInSyncReplicas = int32(intArg(d, "min-isr", 1))
+	s.MinInSyncReplicasSet = d.HasArg("min-isr")
 	s.DefaultReplicationFactor = int16(intArg(d, "rf", 1))
 	s.UncleanLeaderElection = d.HasArg("unclean")
 	s.LeaderBalanceIntervalMs, s.UncleanElectionIntervalMs = intArg(d, "balance", 0), intArg(d, "unclean-interval", 0)

@@ -76,11 +76,11 @@ func TestPlace_StoppingBrokerCountsAsFenced(t *testing.T) {
 	m := withBroker(t, levelCordoned)
 	replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 2, InControlledShutdown: true})
 	for factor, want := range map[int]string{1: "[[1] [1]]", 2: "[[1 2] [1 2]]"} {
-		replicas, _ := m.place(2, factor)
+		replicas, _ := m.place(m.usableBrokers(), 2, factor)
 		expect(t, factor, replicas, want)
 	}
 	replay(t, m, &logrecord.BrokerRegistrationChangeRecord{BrokerID: 1, InControlledShutdown: inControlledShutdown})
-	_, rejected := m.place(1, 1)
+	_, rejected := m.place(m.usableBrokers(), 1, 1)
 	expect(t, "every broker stops", code(rejected.Code), "INVALID_REPLICATION_FACTOR")
 }
 
@@ -113,7 +113,7 @@ func TestBroker_WithoutDirectories(t *testing.T) {
 	b, _ := m.next.broker(1)
 	expect(t, "the default directory", m.next.defaultDirectory(1), DirectoryMigrating)
 	expect(t, "any directory is online", b.Online(testID('d', 1)), true)
-	expect(t, "it takes new replicas", b.hasUncordonedDirectory(), true)
+	expect(t, "it takes new replicas", b.HasUncordonedDirectory(), true)
 }
 
 func TestMayLead(t *testing.T) {

@@ -25,9 +25,11 @@ type Settings struct {
 	ClusterID                 string
 	NodeID                    BrokerID
 	Voters                    []BrokerID // controller.quorum.voters; see CurrentVoters
-	DefaultReplicationFactor  int16      // default.replication.factor
+	DefaultReplicationFactor  int16      // default.replication.factor; 0 if nobody has set it
 	DefaultPartitions         int32      // num.partitions
 	MinInSyncReplicas         int32      // min.insync.replicas, as configured on the node
+	MinInSyncReplicasSet      bool       // by the operator
+	Combined                  bool       // the node is also a broker
 	UncleanLeaderElection     bool       // unclean.leader.election.enable, as configured on the node
 	SessionTimeoutMs          int64      // broker.session.timeout.ms
 	LeaderBalanceIntervalMs   int64      // between preferred leader elections; 0 disables them

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/contract/isr"
 	"sluice/protocol/uuid"
 )
 
@@ -139,6 +140,12 @@ func (h *harness) register(d *datadriven.TestData) string {
 			req.Features = append(req.Features, feature)
 		}
 	}
+	if d.HasArg("safe") {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: isr.MinimumFeature})
+	}
+	if d.HasArg("rf") {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: FeatureDefaultReplicas, MaxSupportedVersion: int16(intArg(d, "rf", 0))})
+	}
 	return h.run(RegisterBroker(&req))
 }
 
@@ -173,7 +180,7 @@ func (h *harness) printSilent(forMs int64) string {
 	return out.String()
 }
 
-// join registers and unfences brokers quietly: join ids=(1,2,3) [racks]
+// join registers and unfences brokers quietly: join ids=(1,2,3) [racks] [safe]
 func (h *harness) join(d *datadriven.TestData) string {
 	for _, a := range d.CmdArgs {
 		if a.Key != "ids" {
@@ -184,6 +191,9 @@ func (h *harness) join(d *datadriven.TestData) string {
 			reg.CmdArgs = []datadriven.CmdArg{{Key: "id", Vals: []string{id}}}
 			if d.HasArg("racks") {
 				reg.CmdArgs = append(reg.CmdArgs, datadriven.CmdArg{Key: "rack", Vals: []string{"r" + strconv.Itoa(i%2)}})
+			}
+			if d.HasArg("safe") {
+				reg.CmdArgs = append(reg.CmdArgs, datadriven.CmdArg{Key: "safe"})
 			}
 			h.register(&reg)
 			h.heartbeat(&reg)

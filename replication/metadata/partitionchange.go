@@ -3,6 +3,7 @@ package metadata
 import (
 	"slices"
 
+	"sluice/internal/contract/isr"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -38,7 +39,7 @@ type partitionChange struct {
 	// mayLead reports whether a broker is alive and has the directory of its replica online.
 	mayLead         func(BrokerID) bool
 	defaultDir      func(BrokerID) uuid.UUID
-	minISR          int // min.insync.replicas, which may exceed the replica count
+	minISR          int // min.insync.replicas, which may exceed the replica count, or isr.Unset
 	elrEnabled      bool
 	hasDirectoryIDs bool // older levels of metadata.version lack them
 	election        election
@@ -59,7 +60,7 @@ func (m *Machine) newPartitionChange(t *Topic, index int32, mayLead func(Partiti
 		partition: p, topicID: t.ID, index: index,
 		mayLead:         func(id BrokerID) bool { return mayLead(p, id) },
 		defaultDir:      m.next.defaultDirectory,
-		minISR:          int(m.minInSyncReplicas(t.Name)),
+		minISR:          m.configuredMinimum(t.Name, p.Replicas),
 		elrEnabled:      m.next.elrEnabled(),
 		hasDirectoryIDs: m.next.metadataVersion() >= levelDirectories,
 		isr:             p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing,
@@ -159,7 +160,7 @@ func (b *partitionChange) chooseELR() {
 	}
 	// The leader caps the minimum in the same way. With a lower one here, the partition would forget
 	// replicas that have every committed record.
-	if len(b.isr) >= min(b.minISR, len(b.replicas)) {
+	if len(b.isr) >= isr.Minimum(b.minISR, b.replicas, b.adding, b.removing) {
 		b.elr = nil // the leader commits again, without these replicas
 		return
 	}
@@ -210,6 +211,9 @@ func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) (unclean boo
 	}
 	if slices.Contains(b.elr, leader) {
 		b.isr, b.elr = []BrokerID{leader}, without(b.elr, leader)
+		if isr.Minimum(b.minISR, b.replicas, b.adding, b.removing) == 1 {
+			b.elr = nil // the minimum has fallen since they left, and this leader commits without them
+		}
 	}
 	r.Leader = int32(leader)
 	if unclean {

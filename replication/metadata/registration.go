@@ -139,7 +139,7 @@ func (m *Machine) endIncarnation(id BrokerID, clean bool) []logrecord.ClusterRec
 // RegisterController registers the node's controller; it has no response.
 func RegisterController(record *logrecord.RegisterControllerRecord) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		return Result{Records: []logrecord.ClusterRecord{record}}, nil
+		return Result{Records: m.registerController(record), Splittable: true}, nil
 	}
 }
 
@@ -159,7 +159,7 @@ func ControllerRegistration(req *kmsg.ControllerRegistrationRequest) Op {
 		}
 		resp := req.ResponseKind().(*kmsg.ControllerRegistrationResponse)
 		resp.ErrorMessage = new(string) // Kafka sends "", not null
-		return Result{Records: []logrecord.ClusterRecord{record}, Response: resp}, nil
+		return Result{Records: m.registerController(record), Response: resp, Splittable: true}, nil
 	}
 }
 
@@ -198,6 +198,7 @@ func UnregisterBroker(req *kmsg.UnregisterBrokerRequest) Op {
 			return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
 		})
 		resp.ErrorMessage = new(string) // Kafka sends "", not null
+		records = append(records, m.stopAwaiting(id)...)
 		records = append(records, &logrecord.UnregisterBrokerRecord{BrokerID: req.BrokerID, BrokerEpoch: int64(b.Epoch)})
 		return Result{Records: records, Response: resp, Splittable: true}, nil
 	}

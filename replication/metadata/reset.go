@@ -3,7 +3,6 @@ package metadata
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/logrecord"
@@ -35,7 +34,7 @@ func (m *Machine) resetConfigs(r ConfigResource, configs map[string]string) (rec
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		record := &logrecord.ConfigRecord{ResourceType: int8(r.Type), ResourceName: r.Name, Name: name}
 		if r.Type == BrokerResource && r.Name == "" && name == configMinInSyncReplicas && m.next.elrEnabled() {
-			initial := strconv.Itoa(int(m.settings.MinInSyncReplicas))
+			initial := m.initialMinimum()
 			if configs[name] == initial {
 				continue
 			}

@@ -134,7 +134,7 @@ func RecreateLost(topic uuid.UUID, index int32, brokers []BrokerID) Op {
 			// A directory that has returned since the caller looked keeps its replica.
 			if registered && slices.Contains(brokers, b.ID) && !b.Online(directory) && len(b.Directories) > 0 {
 				choices := slices.Clone(b.Directories)
-				if b.hasUncordonedDirectory() {
+				if b.HasUncordonedDirectory() {
 					choices = slices.DeleteFunc(choices, b.isCordoned)
 				}
 				directories[i] = choices[int(index)%len(choices)]

@@ -70,9 +70,13 @@ func (i *Image) nodeRecords(each func(logrecord.ClusterRecord)) {
 		each(r)
 	}
 	for c := range i.Controllers() {
-		each(&logrecord.RegisterControllerRecord{
-			ControllerID: int32(c.ID), IncarnationID: c.IncarnationID, EndPoints: endpointRecords(c.Endpoints), Features: featureRecords(c.Features),
-		})
+		each(controllerRecord(c))
+	}
+}
+
+func controllerRecord(c *Controller) *logrecord.RegisterControllerRecord {
+	return &logrecord.RegisterControllerRecord{
+		ControllerID: int32(c.ID), IncarnationID: c.IncarnationID, EndPoints: endpointRecords(c.Endpoints), Features: featureRecords(c.Features),
 	}
 }
 

@@ -221,7 +221,7 @@ func (m *Machine) reasonNotSupported(feature string, level int16) string {
 func (m *Machine) elrSafetyRecords() []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
 	if _, set := m.next.configsOf(ConfigResource{Type: BrokerResource})[configMinInSyncReplicas]; !set {
-		value := strconv.Itoa(int(m.settings.MinInSyncReplicas))
+		value := m.initialMinimum()
 		records = append(records, &logrecord.ConfigRecord{ResourceType: int8(BrokerResource), Name: configMinInSyncReplicas, Value: &value})
 	}
 	for key, configs := range btree.All(m.next.configs) {

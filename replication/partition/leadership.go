@@ -136,9 +136,10 @@ func (s *State) CheckCommitted(appendedIn record.LeaderEpoch, minimum int) error
 	return nil
 }
 
-// effectiveMinimum caps min.insync.replicas at the replication factor, so that a topic with one
-// replica stays writable under a setting meant for three.
-func (s *State) effectiveMinimum(minimum int) int { return min(minimum, len(s.registration.Replicas)) }
+// effectiveMinimum returns what the topic's min.insync.replicas, or isr.Unset, means for this partition.
+func (s *State) effectiveMinimum(minimum int) int {
+	return isr.Minimum(minimum, s.registration.Replicas, s.registration.Adding, s.registration.Removing)
+}
 
 // CheckEpoch compares a request's leader epoch with the current one. record.NoLeaderEpoch matches
 // any.

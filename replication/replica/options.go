@@ -47,7 +47,7 @@ type BrokerConfig struct {
 // TopicConfig holds the topic settings that replicas use. It is immutable once passed to a Set.
 type TopicConfig struct {
 	Log               partlog.Config
-	MinInSyncReplicas int // min.insync.replicas
+	MinInSyncReplicas int // min.insync.replicas, or isr.Unset
 	Compaction        compact.Policy
 	Remote            RemoteConfig // applies if Log.Tiered is set
 	// ThrottledLeaders are the replicas that send at a limited rate to followers outside the ISR.

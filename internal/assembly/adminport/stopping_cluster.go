@@ -11,6 +11,7 @@ import (
 	"sluice/internal/addon/doctor/stopcheck"
 	"sluice/internal/broker/node"
 	"sluice/internal/client/quorum"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
 )
@@ -50,7 +51,8 @@ func (c clusterOfNode) Partitions(_ context.Context, nodes []int32) (partitions 
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; slices.ContainsFunc(p.Replicas, stops) {
 				partitions = append(partitions, stopcheck.Partition{
-					Topic: t.Name, Partition: int32(i), Replicas: plainIDs(p.Replicas), ISR: plainIDs(p.ISR), MinISR: minISR,
+					Topic: t.Name, Partition: int32(i), Replicas: plainIDs(p.Replicas), ISR: plainIDs(p.ISR),
+					MinISR: isr.Minimum(minISR, p.Replicas, p.Adding, p.Removing),
 				})
 			}
 		}

@@ -117,6 +117,8 @@ type Broker struct {
 	// EnsureTopic creates an internal topic unless it exists, and Partition returns the log in one.
 	EnsureTopic func(ctx context.Context, topic string) error
 	Partition   func(topic, use string) topiclog.Partition
+	// AwaitBrokers precedes the creation of a topic with the default replication factor.
+	AwaitBrokers func(context.Context)
 	// State has the progress of services. StateChanged is notified when this broker, as its leader, has
 	// updated it; only one add-on may wait for that.
 	State        *topiclog.Table

@@ -40,6 +40,7 @@ type Creator struct {
 	Deleted    *DeletedTopics
 	Log        Log
 	Uptime     func() time.Duration // since the node began to serve clients; may be nil
+	NewCluster func() bool          // whether no topic existed then; nil if Uptime is
 }
 
 // ShouldCreate reports whether a request for the topic should go through Create. That includes a
@@ -115,6 +116,7 @@ func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopi
 
 // send sends one CreateTopics request.
 func (c Creator) send(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic, validateOnly bool) ([]kmsg.CreateTopicsResponseTopic, error) {
+	c.AwaitBrokersFor(ctx, topics)
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Version, request.Topics, request.ValidateOnly = request.MaxVersion(), topics, validateOnly
 	timeout := time.Duration(c.Config().RequestTimeoutMs) * time.Millisecond

@@ -9,6 +9,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/owntopic"
 )
 
@@ -21,7 +22,7 @@ func followedTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic 
 	return kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: replicas, Configs: []kmsg.CreateTopicsRequestTopicConfig{
 		{Name: "cleanup.policy", Value: new("compact")},
 		{Name: "flush.messages", Value: new("1")}, // a power failure must not undo a write, such as that of a schema ID
-		{Name: "min.insync.replicas", Value: new(strconv.Itoa(int(replicas+1) / 2))},
+		{Name: minISRKey, Value: new(strconv.Itoa(int(replicas+1) / 2))},
 		{Name: "unclean.leader.election.enable", Value: new("false")},
 	}}
 }
@@ -61,14 +62,14 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		t.NumPartitions, t.ReplicationFactor = b.TransactionStateLogNumPartitions, b.TransactionStateLogReplicationFactor
 		set("compression.type", "uncompressed")
 		set("cleanup.policy", "compact")
-		set("min.insync.replicas", strconv.Itoa(b.TransactionStateLogMinISR))
+		set(minISRKey, strconv.Itoa(b.TransactionStateLogMinISR))
 		set("segment.bytes", strconv.Itoa(b.TransactionStateLogSegmentBytes))
 		set("unclean.leader.election.enable", "false")
 	case name == owntopic.ShareState:
 		t.NumPartitions, t.ReplicationFactor = b.ShareCoordinatorStateTopicNumPartitions, b.ShareCoordinatorStateTopicReplicationFactor
 		set("compression.type", "producer")
 		set("cleanup.policy", "delete")
-		set("min.insync.replicas", strconv.Itoa(b.ShareCoordinatorStateTopicMinISR))
+		set(minISRKey, strconv.Itoa(b.ShareCoordinatorStateTopicMinISR))
 		set("segment.bytes", strconv.Itoa(b.ShareCoordinatorStateTopicSegmentBytes))
 		set("retention.ms", "-1")
 	case name == owntopic.Catalog:
@@ -78,7 +79,7 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		set("cleanup.policy", "delete")
 		set("retention.ms", "-1")
 		set("retention.bytes", "-1")
-		set("min.insync.replicas", strconv.Itoa(int(cmp.Or(remote.MetadataMinISR, min(max(t.ReplicationFactor-1, 1), fullMinISR)))))
+		set(minISRKey, strconv.Itoa(int(cmp.Or(remote.MetadataMinISR, min(max(t.ReplicationFactor-1, 1), isr.SafeMinimum)))))
 		set("unclean.leader.election.enable", "false")
 		set("flush.messages", "1") // replicas delete local segments on the word of these records
 	default:

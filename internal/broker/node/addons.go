@@ -76,7 +76,8 @@ func (n *Node) offer(background context.Context) *addon.Broker {
 		AppliedImage: n.appliedImage, CatchUp: n.catchUp,
 		Channel: n.channel, Connect: func(use string) backend.Peers { return n.newBrokers(use) }, Clients: n.localClients,
 		Replicas: n.replicas, EnsureTopic: n.topicCreator().Ensure, Partition: n.newPartition,
-		State: n.state, StateChanged: n.stateChanged,
+		AwaitBrokers: n.topicCreator().AwaitBrokers,
+		State:        n.state, StateChanged: n.stateChanged,
 		Web: addon.Web{
 			Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit, MaxConnections: maxEndpointConnections(),
 			TLS: func(listener string) *tls.Config { return n.tls.Admin(n.static, listener) },

@@ -259,6 +259,8 @@ func (n *Node) serveClients() error {
 	deps.Shares, deps.ShareStates, deps.ShareOffsets = n.shares, n.shareStates, n.shareOffsets
 	started := n.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
+	empty := n.controller.Image().TopicCount() == 0
+	deps.NewCluster = func() bool { return empty }
 	deps.Activity = &n.activity
 	deps.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
 	deps.DisconnectGraceMs = n.static.GroupDisconnectGraceMs(n.options.Dev)

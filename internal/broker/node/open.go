@@ -156,7 +156,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 	if n.peers.server != nil {
 		n.peers.handlers.Handlers = handlers
 		n.peers.server.Serve()
-		r, err := lifecycle.NewController(n.nodeID(), endpoints, n.channel, n.log, cryptorand.Reader)
+		r, err := lifecycle.NewController(n.static, endpoints, n.channel, n.log, cryptorand.Reader)
 		if err != nil {
 			return err
 		}

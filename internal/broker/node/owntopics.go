@@ -13,7 +13,8 @@ import (
 func (n *Node) topicCreator() autocreate.Creator {
 	return autocreate.Creator{
 		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
-		Uptime: func() time.Duration { return n.clients.handlers.Uptime() },
+		Uptime:     func() time.Duration { return n.clients.handlers.Uptime() },
+		NewCluster: func() bool { return n.clients.handlers.NewCluster() },
 	}
 }
 

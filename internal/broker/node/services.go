@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/metrics"
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/autocreate"
 	"sluice/internal/broker/node/lifecycle"
 	"sluice/internal/broker/service"
 	"sluice/internal/broker/share"
@@ -44,6 +45,7 @@ func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
 	sweeper.Unchecked = n.offsetChecks.Unchecked
 	sweeper.Lull = n.newLull()
+	growth := &autocreate.Growth{Creator: n.topicCreator()}
 	return []serviceRow{
 		{true, service.Service{Name: "transaction-checks", Clock: system, Step: n.producerChecks.Step, End: n.producerChecks.End}},
 		{true, service.Service{Name: "offset-checks", Clock: system, Step: n.offsetChecks.Step}},
@@ -51,6 +53,7 @@ func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 		// The scrubber's rate limit protects a real disk.
 		{true, service.Service{Name: "scrubber", Clock: system, Step: n.scrub, End: n.scrubber.SaveCursor}},
 		{true, service.Service{Name: "queue-sweep", Clock: n.shares.Clock, Step: sweeper.Step}},
+		{true, service.Service{Name: "internal-replicas", Where: service.OneBroker, If: growth.HasWork, Clock: system, Step: growth.Step}},
 		{n.forwarder != nil, service.Service{Name: "client-telemetry", Step: n.forwarder.Step, End: n.forwarder.Close}},
 	}
 }

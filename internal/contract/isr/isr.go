@@ -1,4 +1,5 @@
-// Package isr has the rule by which the metrics, the commands and the console call a partition under-replicated.
+// Package isr has the rules for how many replicas a partition needs, on which the controller, the leaders, the
+// metrics, the commands and the console must agree.
 package isr
 
 // Factor returns a partition's replication factor. As in Kafka (KIP-352), it leaves out the replicas that a

@@ -43,7 +43,7 @@ func (n *onNode) open(b *addon.Broker) error {
 	env := n.host.Environment()
 	n.mirrors = New(Options{
 		Self: env.ID, Image: b.AppliedImage, CatchUp: b.CatchUp, Replicas: b.Replicas, State: b.State,
-		Controller: b.Channel.Request, Brokers: b.Connect("mirror"), Clients: n.clients, Retire: n.retire,
+		Controller: b.Channel.Request, Brokers: b.Connect("mirror"), Clients: n.clients, Retire: n.retire, AwaitBrokers: b.AwaitBrokers,
 		Dial: env.Dial, Environ: env.Environ, LoginDir: env.Static.MirrorLoginDir, AllowIfNoACL: env.Static.ACLPolicy().AllowIfNoACL,
 		Random: cryptorand.Reader, Clock: clock.System(), NowMs: env.Clock.NowMs, Log: env.Log.Named("mirror"),
 	})

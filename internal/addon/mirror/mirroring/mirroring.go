@@ -39,6 +39,8 @@ type Options struct {
 	Replicas *replica.Set
 	State    *topiclog.Table
 	Retire   Retire
+	// AwaitBrokers is that of addon.Broker.
+	AwaitBrokers func(context.Context)
 	// Controller and Brokers take the calls in call.go.
 	Controller noderpc.Sender
 	Brokers    backend.Peers

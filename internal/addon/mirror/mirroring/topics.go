@@ -136,6 +136,7 @@ func (p *pass) create(ctx context.Context, original *kmsg.MetadataResponseTopic,
 			Name: *original.Topic, ID: id, Partitions: plan.NextPartitions(0, len(original.Partitions)), Configs: configs, Mark: p.markFor(original, mirror.Copying),
 		}})
 	}
+	p.o.AwaitBrokers(ctx)
 	p.forgetPositions(*original.Topic)
 	err = create()
 	if errors.Is(err, kerr.InvalidConfig) {

@@ -53,9 +53,11 @@ func Options(c *config.Broker, clusterID string, endpoints []config.Listener) co
 		Machine: metadata.Settings{
 			ClusterID:                 clusterID,
 			NodeID:                    metadata.BrokerID(c.NodeID),
-			DefaultReplicationFactor:  c.DefaultReplicationFactor,
+			Combined:                  c.IsBroker,
+			DefaultReplicationFactor:  c.ChosenReplicas(),
 			DefaultPartitions:         c.NumPartitions,
 			MinInSyncReplicas:         int32(c.MinInsyncReplicas),
+			MinInSyncReplicasSet:      c.IsChosen("min.insync.replicas"),
 			UncleanLeaderElection:     c.UncleanLeaderElectionEnable,
 			SessionTimeoutMs:          c.BrokerSessionTimeoutMs,
 			LeaderBalanceIntervalMs:   leaderBalanceInterval(c),

@@ -25,6 +25,7 @@ import (
 	"sluice/internal/broker/node/feature"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/contract/bucket"
+	"sluice/internal/contract/isr"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
@@ -130,6 +131,12 @@ func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterI
 	}
 	for _, name := range []string{noderpc.ProofFeature, owntopic.SealFeature, mirror.Feature} {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name})
+	}
+	if !c.CommitsAlone() {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: isr.MinimumFeature})
+	}
+	if replicas := c.ChosenReplicas(); replicas > 0 {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metadata.FeatureDefaultReplicas, MaxSupportedVersion: replicas})
 	}
 	writer := kmsg.BrokerRegistrationRequestFeature{Name: bucket.WriterFeature}
 	if remote := c.Remote(); remote != nil && remote.Store != nil && !remote.ReadOnly {

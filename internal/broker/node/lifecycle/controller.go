@@ -14,6 +14,7 @@ import (
 	"sluice/internal/base/retry"
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/node/feature"
+	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -22,6 +23,7 @@ import (
 // tools read controller endpoints and supported features from that registration.
 type Controller struct {
 	nodeID      metadata.BrokerID
+	marks       []logrecord.FeatureRange
 	incarnation uuid.UUID
 	endpoints   []config.Listener
 	controller  Requester
@@ -32,12 +34,15 @@ type Controller struct {
 }
 
 // NewController returns an unregistered controller with a new incarnation id.
-func NewController(id metadata.BrokerID, endpoints []config.Listener, controller Requester, log *zap.Logger, random io.Reader) (*Controller, error) {
+func NewController(c *config.Broker, endpoints []config.Listener, controller Requester, log *zap.Logger, random io.Reader) (*Controller, error) {
 	incarnation, err := uuid.New(random)
 	if err != nil {
 		return nil, err
 	}
-	return &Controller{nodeID: id, incarnation: incarnation, endpoints: endpoints, controller: controller, log: log, changed: wake.NewSignal()}, nil
+	return &Controller{
+		nodeID: metadata.BrokerID(c.NodeID), marks: metadata.ControllerMarks(c.IsBroker, c.ChosenReplicas()), incarnation: incarnation,
+		endpoints: endpoints, controller: controller, log: log, changed: wake.NewSignal(),
+	}, nil
 }
 
 // Apply triggers a registration if the new metadata lacks this incarnation.
@@ -85,6 +90,9 @@ func (r *Controller) register(ctx context.Context) error {
 	}
 	for _, f := range feature.Served() {
 		req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
+	}
+	for _, f := range r.marks {
+		req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.MaxSupportedVersion})
 	}
 	reply, err := r.controller.Request(ctx, req)
 	if err != nil {

@@ -162,8 +162,8 @@ var nodeAPIs = map[kmsg.Key]int16{
 	kmsg.DescribeQuorum:            2, // whether this node can stop, and whether its metadata is current
 	kmsg.UpdateFeatures:            2, // the upgrade of a dev broker
 	kmsg.ElectLeaders:              2, // the test controls and the balancer
-	kmsg.AlterPartitionAssignments: 1, // the test controls and the balancer
-	kmsg.IncrementalAlterConfigs:   1, // the balancer's journal
+	kmsg.AlterPartitionAssignments: 1, // the test controls, the balancer and the growth of internal topics
+	kmsg.IncrementalAlterConfigs:   1, // the balancer's journal and the growth of internal topics
 	kmsg.DescribeLogDirs:           5, // the balancer
 	kmsg.AlterReplicaLogDirs:       2, // the balancer
 }
