@@ -19,6 +19,7 @@ import (
 	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 )
 
@@ -137,12 +138,17 @@ var consentStep = regexp.MustCompile(`create the empty file (\S+)`)
 
 // check starts the cluster and returns the violation of the rule, or "".
 func (f *damageFixture) check(c damageCluster, node int, file string) string {
-	single, before := len(c.Disks) == 1, brokertest.ReadDisk(c.T, c.Disks[node], brokertest.DataDir)
+	files := func() map[string][]byte { // but for the journal, which even a failed start replays
+		all := brokertest.ReadDisk(c.T, c.Disks[node], brokertest.DataDir)
+		maps.DeleteFunc(all, func(name string, _ []byte) bool { return strings.Contains(name, journal.Folder) })
+		return all
+	}
+	single, before := len(c.Disks) == 1, files()
 	if err := c.TryStartNodes(); err != nil {
 		switch {
 		case !namesFile(err.Error(), file):
 			return "the start fails without naming the file: " + err.Error()
-		case strings.Contains(file, "__cluster_metadata") && !maps.EqualFunc(before, brokertest.ReadDisk(c.T, c.Disks[node], brokertest.DataDir), bytes.Equal):
+		case strings.Contains(file, "__cluster_metadata") && !maps.EqualFunc(before, files(), bytes.Equal):
 			return "the failed start changed files: " + err.Error()
 		}
 		if step := consentStep.FindStringSubmatch(err.Error()); step != nil {

@@ -240,17 +240,35 @@ func TestLostReplica_AllShort_LongestLeads(t *testing.T) {
 	}
 }
 
-// The high watermark checkpoints are ahead of what any replica had flushed.
+func TestPowerFailureOfAll_LosesNothing(t *testing.T) {
+	t.Parallel()
+	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
+		c.cutPower()
+		c.expectRecords(30)
+		c.writeSegment()
+		if logged := c.logs.All(); len(logged) > 0 {
+			c.Errorf("the start logs errors: %v", logged)
+		}
+	})
+}
+
+func (c *lossCluster) cutPower() {
+	time.Sleep(10 * time.Second)
+	synctest.Wait() // as in Crash
+	for i := range c.Disks {
+		c.Disks[i] = c.Disks[i].CrashClone(vfs.CrashConfig{})
+	}
+	c.Halt(1, 2, 3)
+	c.startApart(1, 2, 3)
+}
+
+// The high watermark checkpoints are ahead of what any replica of a topic that does not sync had flushed.
 func TestLostReplica_PowerFailureOfAll(t *testing.T) {
 	t.Parallel()
 	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
-		time.Sleep(10 * time.Second)
-		synctest.Wait() // as in Crash
-		for i := range c.Disks {
-			c.Disks[i] = c.Disks[i].CrashClone(vfs.CrashConfig{})
-		}
-		c.Halt(1, 2, 3)
-		c.startApart(1, 2, 3)
+		c.Must(c.Admin.AlterTopicConfigs(c.Context(), []kadm.AlterConfig{{Name: "sluice.sync.enable", Value: new("false")}}, "t"))
+		c.writeSegment()
+		c.cutPower()
 		c.expectError("leading with an incomplete log")
 		c.writeSegment()
 	})

@@ -29,10 +29,9 @@ import (
 //	13  topic ids instead of names
 //
 // Each batch is validated on the connection's goroutine and appended under the partition's write
-// lock. Pipelined requests share their writes (produce_gather.go). With acks=all the response waits
-// for the high watermark, without blocking the connection's next request (produce_wait.go). With
-// acks=0 there is no response, and an error closes the connection so that the client refreshes its
-// metadata.
+// lock. Pipelined requests share their writes (produce_gather.go). The response waits for the disk
+// and the followers, without blocking the connection's next request (produce_wait.go). With acks=0
+// there is no response, and an error closes the connection so that the client refreshes its metadata.
 //
 // An error or a lost response does not mean that the batch is not in the log. The client retries, and
 // the log recognizes an idempotent producer's retry by its sequence; see package storage/producer.
@@ -41,6 +40,7 @@ import (
 // end it; see produce_transactional.go.
 //
 // Differences from Apache Kafka:
+//   - A batch is synced before it is acknowledged, and acks=1 waits for followers that keep up.
 //   - Null records get INVALID_RECORD, like empty ones; Kafka never responds.
 //   - A rejected write to an internal topic does not add the partition to the transaction.
 //   - If the coordinator does not know a new partition yet, the error is retriable; Kafka may
@@ -86,6 +86,7 @@ type produceCall struct {
 	request       *kmsg.ProduceRequest
 	response      *kmsg.ProduceResponse
 	failed        bool           // some partition has an error
+	needsRound    bool           // a batch was appended to a topic that syncs
 	gathers       bool           // the batches are appended when the burst ends; held and due stay empty
 	held          []produceWrite // transactional batches, appended after all others
 	heldCopyBytes int            // the memory of the copied batches in held
@@ -168,25 +169,21 @@ func (p *produceCall) topic(i int) {
 
 // write appends a batch and fills in its partition's result.
 func (p *produceCall) write(w *produceWrite) {
-	appendBatch := w.replica.Append
-	flusher := p.flusher(w.replica)
-	if flusher != nil {
-		appendBatch = flusher.AppendUnflushed
-	}
 	query := p.query(w)
 	query.Start = p.start(w)
-	result, err := appendBatch(w.batch, query, record.Client, p.context.NowMs)
-	p.written(w, flusher, result, err)
+	result, err := w.replica.Append(w.batch, query, record.Client, p.context.NowMs)
+	p.written(w, result, err)
 }
 
 func (p *produceCall) query(w *produceWrite) partition.AppendQuery {
 	return partition.AppendQuery{
 		RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification, Quiet: w.quiet, Oversize: w.oversize,
+		SyncLater: true,
 	}
 }
 
-// written records the outcome of an append. flusher is nil unless the batch still needs its flush.
-func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result partition.AppendResult, err error) {
+// written records the outcome of an append.
+func (p *produceCall) written(w *produceWrite, result partition.AppendResult, err error) {
 	if err != nil {
 		err = p.explainGap(w, err)
 		p.fail(w.topic, w.answer, w.replica, err)
@@ -195,23 +192,23 @@ func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result p
 		return
 	}
 	p.noteAppend(w)
+	p.needsRound = p.needsRound || !result.Unsynced
 	w.answer.BaseOffset = result.BaseOffset
 	w.answer.LogAppendTime = result.LogAppendTimeMs
 	w.answer.LogStartOffset = result.LogStartOffset
-	// The next leader is sure to have only the records below the high watermark. A duplicate waits
-	// too: its original may have timed out, and still not be replicated.
-	awaitsCommit := p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset
-	if flusher != nil || awaitsCommit {
-		p.waiting = append(p.waiting, committing{topic: w.topic, replica: w.replica, flusher: flusher, appended: result, answer: w.answer, traffic: w.traffic})
+	// Only the records below the high watermark are sure to be synced, and on the next leader. A
+	// duplicate waits too: its original may have timed out, and still not be committed.
+	if acks := p.request.Acks; result.HighWatermark <= result.LastOffset && (acks == partition.AcksAll || acks == 1 && !result.Unsynced) {
+		p.waiting = append(p.waiting, committing{topic: w.topic, replica: w.replica, appended: result, answer: w.answer, traffic: w.traffic})
 	}
 	w.traffic.Produced(int(w.batch.Count()), len(w.batch))
 }
 
-// wakeAfterBurst wakes the parked fetches once the pipelined requests are appended too. Waking them
-// after each batch would cost every follower and consumer a round trip for the first one alone.
+// wakeAfterBurst calls wake once the pipelined requests are appended too. After each batch, it would
+// cost a sync, and a round trip of every follower and consumer, for the first one alone.
 func (p *produceCall) wakeAfterBurst() {
 	switch {
-	case len(p.due) == 0:
+	case len(p.due) == 0 && !p.needsRound:
 	case p.context.inBurst():
 		p.context.Request.Defer(p.wake)
 	default:
@@ -219,7 +216,11 @@ func (p *produceCall) wakeAfterBurst() {
 	}
 }
 
-func (p *produceCall) wake() { p.handlers.Waiting.Wake(p.due) }
+// wake hands the appended batches on, to the disk and to the parked fetches.
+func (p *produceCall) wake() {
+	p.handlers.Replicas.StartSyncs()
+	p.handlers.Waiting.Wake(p.due)
+}
 
 // beforeBlocking appends the gathered batches, and lets the fetches have all that is appended so far.
 func (p *produceCall) beforeBlocking() {

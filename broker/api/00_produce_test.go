@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -324,6 +325,7 @@ func TestProduce_Acks(t *testing.T) {
 		}
 		// acks=0 has no response, but the next request does.
 		c.send(produceRequest(9, 0, "t", newBatch(w.t, "v")))
+		synctest.Wait() // for its sync
 		if end := c.latest("t", 0); end != 1 {
 			w.t.Errorf("the log ends at %d, want 1", end)
 		}

@@ -437,6 +437,7 @@ func TestFetch_Transactions(t *testing.T) {
 		end(1, withAbort)
 		end(2, withCommit)
 		write(3, "open")
+		synctest.Wait() // for the sync
 		c := w.dial()
 		for _, version := range []int16{4, 11, 12, 18} {
 			q := fetchRequest(version, "t", id, 0)
@@ -490,6 +491,7 @@ func TestFetch_ManyAbortedTransactions(t *testing.T) {
 				w.t.Fatal(err)
 			}
 		}
+		synctest.Wait() // for the sync
 		c := w.dial()
 		q := fetchRequest(12, "t", id, 0)
 		q.IsolationLevel, q.Topics[0].Partitions[0].PartitionMaxBytes = 1, 1000

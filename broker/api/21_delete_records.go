@@ -20,8 +20,8 @@ import (
 // replicas and returns the low watermark, their smallest log start offset. Offsets above the high
 // watermark, internal topics and compact-only topics (POLICY_VIOLATION) are rejected.
 //
-// Differences from Apache Kafka: the log start offset is on disk before the response. Kafka
-// checkpoints it once a minute, so deleted records can reappear after a crash. _schemas and
+// Differences from Apache Kafka: the log start offset is on every live replica's disk before the response.
+// Kafka checkpoints it once a minute, so deleted records can reappear after a crash. _schemas and
 // __remote_log_metadata are protected (POLICY_VIOLATION).
 //
 // KIPs: 107.
@@ -43,8 +43,8 @@ func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest)
 			}
 		}
 	}
-	if d.moved {
-		h.Replicas.SaveLogStartOffsets() // once for all partitions of the request
+	if d.moved && !h.Replicas.SaveLogStartOffsets() { // once for all partitions of the request
+		d.failAll(kerr.KafkaStorageError) // a crash could bring the records back
 	}
 	if len(d.waiting) == 0 {
 		return Respond(d.response)
@@ -119,6 +119,18 @@ type deletion struct {
 	moved    bool // a log start offset advanced
 	waiting  []deleting
 	complete func(kmsg.Response)
+}
+
+// failAll fails the partitions that have no error yet.
+func (d *deletion) failAll(err *kerr.Error) {
+	d.waiting = nil
+	for _, t := range d.response.Topics {
+		for i := range t.Partitions {
+			if a := &t.Partitions[i]; a.ErrorCode == 0 {
+				a.ErrorCode, a.LowWatermark = err.Code, record.NoOffset
+			}
+		}
+	}
 }
 
 type deleting struct {

@@ -175,8 +175,7 @@ type Handlers struct {
 	controllerLogins   controllerLogins
 	streamsTopics      autocreate.StreamsTopics
 	creationLog        autocreate.Log
-	groupConnections   sync.Map     // has each groupConnection as a key, from watchMember until it closes
-	flushing           atomic.Int32 // Produce requests whose batches are being flushed in the background
+	groupConnections   sync.Map // has each groupConnection as a key, from watchMember until it closes
 	stopping           atomic.Bool
 	stopped            chan struct{} // closed when stopping is set
 }

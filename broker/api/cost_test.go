@@ -54,15 +54,15 @@ func TestCost(t *testing.T) {
 		limit   cost
 		prepare func(w *partitionsWorld) (round func())
 	}{
-		{"Produce", cost{9, 2, 1, 0}, func(w *partitionsWorld) func() {
+		{"Produce", cost{28, 2, 4, 2}, func(w *partitionsWorld) func() {
 			w.create("t", 1)
 			return produce(w, -1, 1, 1).exchange
 		}},
-		{"Produce to 20 partitions", cost{9, 2, 20, 0}, func(w *partitionsWorld) func() {
+		{"Produce to 20 partitions", cost{39, 2, 42, 2}, func(w *partitionsWorld) func() {
 			w.create("t", 20)
 			return produce(w, -1, 20, 1).exchange
 		}},
-		{"5 pipelined Produces", cost{45, 2, 1, 0}, func(w *partitionsWorld) func() {
+		{"5 pipelined Produces", cost{103, 2, 4, 2}, func(w *partitionsWorld) func() {
 			w.create("t", 1)
 			return produce(w, -1, 1, 5).exchange
 		}},
@@ -71,7 +71,7 @@ func TestCost(t *testing.T) {
 			produce(w, 1, 1, 1).exchange()
 			return w.dial().script(1, func(int) kmsg.Request { return fetchRequest(12, "t", uuid.UUID{}, 0) }).exchange
 		}},
-		{"replication of 3 pipelined Produces to 2 partitions", cost{87, 4, 4, 2}, func(w *partitionsWorld) func() {
+		{"replication of 3 pipelined Produces to 2 partitions", cost{116, 4, 8, 3}, func(w *partitionsWorld) func() {
 			w.createFollowed(2)
 			producer, session := produce(w, -1, 2, 3), w.openSession(2, 2)
 			follower := follow(session, 3, 0, 1)
@@ -84,7 +84,7 @@ func TestCost(t *testing.T) {
 			}
 		}},
 		// Each reader sends one Fetch for a batch. The high watermark needs no round of its own.
-		{"a batch for a follower and a consumer, beside 99 idle partitions", cost{74, 6, 3, 3}, func(w *partitionsWorld) func() {
+		{"a batch for a follower and a consumer, beside 99 idle partitions", cost{87, 6, 6, 4}, func(w *partitionsWorld) func() {
 			w.createFollowed(100)
 			producer := produce(w, -1, 1, 1)
 			follower := follow(w.openSession(2, 100), 1, 0)

@@ -167,7 +167,7 @@ func replicaConfig(t *config.Topic) *replica.TopicConfig {
 	c := &replica.TopicConfig{MinInSyncReplicas: t.MinInsyncReplicas, Log: *partlog.DefaultConfig()}
 	c.Log.MaxMessageBytes, c.Log.SegmentBytes, c.Log.LogAppendTime = t.MaxMessageBytes, t.SegmentBytes, t.MessageTimestampLogAppendTime
 	c.Log.Delete, c.Log.Compact, c.Log.RetentionMs = t.CleanupPolicyDelete, t.CleanupPolicyCompact, t.RetentionMs
-	c.Log.FlushMessages = t.FlushMessages
+	c.Log.FlushMessages, c.Unsynced = t.FlushMessages, !t.Syncs
 	c.ThrottledLeaders = replica.ParseThrottled(t.LeaderReplicationThrottledReplicas)
 	return c
 }
@@ -225,6 +225,7 @@ func (w *partitionsWorld) elect(name string, index int32) {
 	change := logrecord.NewPartitionChangeRecord()
 	change.PartitionID, change.TopicID, change.Leader = index, w.topicIDs[name], 1
 	w.apply(change)
+	synctest.Wait() // for the sync of what a test has appended to the log itself
 }
 
 // worldReplicas adapts a replica.Set to the handlers' interface, as package broker does.

@@ -73,10 +73,10 @@ func (p *produceCall) stopGathering() {
 }
 
 // gatherOrWrite takes a valid batch outside a transaction. It does not gather a copy, which the memory
-// budget does not cover, or a batch whose flush would block the whole burst.
+// budget does not cover.
 func (p *produceCall) gatherOrWrite(w produceWrite) {
 	w.quiet = true
-	if p.gathers && (w.copied || p.flushBlocks(w.replica)) {
+	if p.gathers && w.copied {
 		p.stopGathering()
 	}
 	if p.gathers {
@@ -85,11 +85,6 @@ func (p *produceCall) gatherOrWrite(w produceWrite) {
 	}
 	p.write(&w)
 	p.due = p.handlers.Waiting.Mark(delayed.Key(w.replica.Serial()), p.due)
-}
-
-// flushBlocks reports whether an append to the replica flushes on the connection's goroutine.
-func (p *produceCall) flushBlocks(replica backend.Replica) bool {
-	return replica.FlushesFirst() && p.flusher(replica) == nil
 }
 
 // gathering returns the burst's gathering, and begins one if needed. The caller must not keep it,
@@ -122,8 +117,8 @@ func (g *gathering) replyLater(p *produceCall) Reply {
 	return pendingReply
 }
 
-// Finish implements server.JointWork. It wakes the fetches only after the last append, so that one
-// response carries all the batches.
+// Finish implements server.JointWork. It starts the sync and wakes the fetches only after the last
+// append, so that one round and one response carry all the batches.
 func (g *gathering) Finish() {
 	for _, writes := range g.partitions {
 		for rest := writes; len(rest) > 0; {
@@ -133,6 +128,7 @@ func (g *gathering) Finish() {
 		}
 		g.due = g.handlers.Waiting.Mark(delayed.Key(writes[0].replica.Serial()), g.due)
 	}
+	g.handlers.Replicas.StartSyncs()
 	g.handlers.Waiting.Wake(g.due)
 	for _, p := range g.calls {
 		p.context.Request.Pending().Release()
@@ -163,15 +159,14 @@ func (g *gathering) write(writes []gatheredWrite) {
 			continue
 		}
 		result.BaseOffset, result.LastOffset = w.batch.BaseOffset(), w.batch.LastOffset()
-		p.written(w, nil, result, err)
+		p.written(w, result, err)
 	}
 }
 
-// appendTogether declines a replica that flushes first, because that flush would block the connection.
 func (g *gathering) appendTogether(writes []gatheredWrite) (partition.AppendResult, error) {
 	last := &writes[len(writes)-1]
 	replica, able := last.replica.(backend.JointAppender)
-	if !able || len(writes) == 1 || last.replica.FlushesFirst() {
+	if !able || len(writes) == 1 {
 		return partition.AppendResult{}, partlog.ErrNotTogether
 	}
 	if writes[0].call.start(&writes[0].produceWrite) != record.StartAnywhere { // the others must continue the first

@@ -224,7 +224,7 @@ func TestGathering_OutlivesItsConnection(t *testing.T) {
 func TestGathering_ServesNothingAfterAHangup(t *testing.T) {
 	for _, cause := range []string{"fault", "acks=0"} {
 		world(t, nil, func(w *partitionsWorld) {
-			w.create("t", 1)
+			w.create("t", 1, "sluice.sync.enable", "false") // so that the response is due at once
 			w.handlers.Faults = new(fault.Set)
 			last := produceRequest(9, 0, "t", newBatch(t, "last"), newBatch(t, "no such partition"))
 			if cause == "fault" {
@@ -240,23 +240,6 @@ func TestGathering_ServesNothingAfterAHangup(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestGathering_ABlockingFlushIsNotPostponed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newPartitionsWorld(t, onSegmentSync(func() error {
-			time.Sleep(10 * time.Millisecond) // the time is virtual
-			return nil
-		}), map[string]string{"log.flush.interval.messages": "1"})
-		defer w.stop()
-		w.createFollowed(1)
-		follower, q := w.openSession(2, 1), produceRequest(9, 0, "t", newBatch(t, "a"))
-		follower.round(follower.next(500), func() { w.dial().sendAll(q, q, q) })
-		if follower.offsets[0] != 1 {
-			t.Errorf("the follower is at %v, want the first request after its own flush", follower.offsets)
-		}
-		w.pass(time.Second)
-	})
 }
 
 // inflating returns a tiny batch for each partition, which takes nearly 1 MiB to recompress.

@@ -77,21 +77,20 @@ func (p *produceCall) transactional() Reply {
 	h := p.handlers
 	id := p.held[0].batch.ProducerID()
 	joining := p.findUnverified()
-	blocks, unchecked := false, false
+	unchecked := false
 	for i := range p.held {
 		w := &p.held[i]
-		blocks = blocks || w.replica.FlushesFirst()
 		unchecked = unchecked || w.txnErr == nil && h.isUnchecked(w.topic, w.answer.Partition, id)
 	}
 	if unchecked {
-		slot := h.queues.Reserve(id, blocks)
+		slot := h.queues.Reserve(id)
 		h.checks.Await(func() { p.joinAndWrite(p.findUnverified(), slot) })
 		return pendingReply
 	}
 	// A batch that needs no verification still waits behind those that do, or it would overtake them
 	// and be out of sequence.
 	if len(joining) > 0 || h.queues.Busy(id) {
-		p.joinAndWrite(joining, h.queues.Reserve(id, blocks))
+		p.joinAndWrite(joining, h.queues.Reserve(id))
 		return pendingReply
 	}
 	p.writeHeld()
@@ -191,6 +190,7 @@ func (p *produceCall) writeHeld() {
 			p.write(w)
 		}
 	}
+	p.handlers.Replicas.StartSyncs()
 }
 
 // joinError maps a coordinator error for Produce. Transient errors become NOT_ENOUGH_REPLICAS,

@@ -1,26 +1,37 @@
 package api
 
 import (
-	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/backend"
 	"sluice/internal/contract/commitkey"
-	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
 
-// committing is a batch that is appended, but not yet flushed (flush.messages=1) or committed (acks=all).
+// A request waits in two steps, each for at most its timeout:
+//
+//  1. For the rounds that sync its batches. That takes one key, whatever its partitions, and
+//     settles those that have no followers.
+//  2. For the followers of the other partitions, which have been fetching meanwhile.
+
+const (
+	// minSyncWait keeps a short timeout from failing a write on a healthy disk. In Kafka the timeout
+	// bounds only the wait for followers, so clients of a single broker may send any value.
+	minSyncWait = time.Second
+	// With acks=1, a slow follower may delay a write by half of its timeout, within these bounds.
+	minAcksOneWait, maxAcksOneWait = 100 * time.Millisecond, time.Second
+)
+
+// committing is a batch that is appended, but not yet synced or committed.
 type committing struct {
 	topic    string
 	replica  backend.Replica
-	flusher  backend.Flusher // nil if the batch needs no flush
 	appended partition.AppendResult
 	answer   *kmsg.ProduceResponseTopicPartition
 	traffic  *metrics.Topic
@@ -29,14 +40,13 @@ type committing struct {
 
 func (w *committing) key() delayed.Key { return delayed.Key(commitkey.Of(w.replica.Serial())) }
 
-// flusher returns the replica if its flush is to run off the connection's goroutine, or nil. A
-// producer with acks=0 awaits no response, so only a blocking flush slows it down.
-func (p *produceCall) flusher(replica backend.Replica) backend.Flusher {
-	if p.request.Acks == 0 || !replica.FlushesFirst() || p.handlers.flushing.Load() >= maxFlushingRequests {
-		return nil
+// committed asks the replica. Its high watermark alone is no proof: another leader may have put other
+// records at these offsets.
+func (w *committing) committed(acks int16) (bool, error) {
+	if acks == 1 {
+		return w.replica.CommittedOrAlone(w.appended)
 	}
-	flusher, _ := replica.(backend.Flusher)
-	return flusher
+	return w.replica.Committed(w.appended)
 }
 
 func (p *produceCall) waits() bool { return len(p.waiting) > 0 }
@@ -56,7 +66,7 @@ func (p *produceCall) completeOrWait() {
 	p.context.complete(p.reply())
 }
 
-// wait completes the request once its records are flushed and committed. It drops the request's
+// wait completes the request once its records are synced and committed. It drops the request's
 // batches, which no longer count against the memory budget.
 func (p *produceCall) wait() {
 	p.request.Topics, p.held = nil, nil
@@ -66,60 +76,58 @@ func (p *produceCall) wait() {
 		pool.Release(waitingBytes(len(p.waiting)))
 		p.context.complete(p.reply())
 	}
-	if !slices.ContainsFunc(p.waiting, func(w committing) bool { return w.flusher != nil }) {
+	syncing := &syncWait{call: p}
+	if syncing.Ready(delayed.AnyKey) {
 		p.awaitCommit()
 		return
 	}
-	// Meanwhile the followers fetch, and the connection appends its next requests, which then share
-	// one flush.
-	p.handlers.flushing.Add(1)
-	go func() {
-		p.flush()
-		p.handlers.flushing.Add(-1)
-		p.awaitCommit()
-	}()
+	p.handlers.Waiting.Park(p.context, syncing, syncedKey, max(milliseconds(p.request.TimeoutMillis), minSyncWait))
 }
 
-const (
-	// maxParallelFlushes limits the partitions that one request flushes at a time.
-	maxParallelFlushes = 8
-	// maxFlushingRequests is the number of background flushes at which further requests flush on their
-	// connections. A flush blocks a thread and outlives its connection, so without a limit, clients that
-	// reconnect would pile them up on a stalled disk.
-	maxFlushingRequests = 512
-)
+var syncedKey = []delayed.Key{delayed.Key(commitkey.Synced)}
 
-// flush flushes the appended batches, and settles the partitions that need no commit.
-func (p *produceCall) flush() {
-	errs := make([]error, len(p.waiting))
-	var flushes errgroup.Group
-	flushes.SetLimit(maxParallelFlushes)
-	for i, w := range p.waiting {
-		if w.flusher != nil {
-			flushes.Go(func() error {
-				errs[i] = w.flusher.FlushAppended(w.appended, p.context.NowMs)
-				return nil
-			})
+// syncWait is the first step of a wait.
+type syncWait struct {
+	call   *produceCall
+	synced int // of call.waiting, from the start
+}
+
+// Ready implements delayed.Operation.
+func (s *syncWait) Ready(delayed.Key) bool {
+	for ; s.synced < len(s.call.waiting); s.synced++ {
+		if w := &s.call.waiting[s.synced]; w.replica.AwaitsSync(w.appended) {
+			return false
 		}
 	}
-	_ = flushes.Wait()
-	for i, err := range errs {
-		w := &p.waiting[i]
-		w.settled = err != nil || p.request.Acks != partition.AcksAll
-		if err != nil {
-			w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = record.NoOffset, record.NoTimestamp, record.NoOffset
-			p.fail(w.topic, w.answer, w.replica, err)
-			w.traffic.ProduceFailed()
-		}
+	return true
+}
+
+// Finish implements delayed.Operation.
+func (s *syncWait) Finish(outcome delayed.Outcome) {
+	if outcome == delayed.Satisfied {
+		s.call.awaitCommit()
+		return
 	}
+	s.call.Ready(delayed.AnyKey) // the partitions on other disks may have succeeded
+	s.call.finish()
 }
 
 func (p *produceCall) awaitCommit() {
-	keys := make([]delayed.Key, len(p.waiting))
-	for i := range p.waiting {
-		keys[i] = p.waiting[i].key()
+	if p.Ready(delayed.AnyKey) {
+		p.complete()
+		return
 	}
-	p.handlers.Waiting.Park(p.context, p, keys, milliseconds(p.request.TimeoutMillis))
+	keys := make([]delayed.Key, 0, len(p.waiting))
+	for i := range p.waiting {
+		if w := &p.waiting[i]; !w.settled {
+			keys = append(keys, w.key())
+		}
+	}
+	wait := milliseconds(p.request.TimeoutMillis)
+	if p.request.Acks == 1 {
+		wait = min(max(wait/2, minAcksOneWait), maxAcksOneWait)
+	}
+	p.handlers.Waiting.Park(p.context, p, keys, wait)
 }
 
 // Ready implements delayed.Operation.
@@ -134,11 +142,11 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 			open++
 			continue
 		}
-		// The high watermark alone is no proof: another leader may have put other records at these offsets.
-		done, err := w.replica.Committed(w.appended)
+		done, err := w.committed(p.request.Acks)
 		switch {
 		case err != nil:
 			p.fail(w.topic, w.answer, nil, err)
+			w.traffic.ProduceFailed()
 			w.settled = true
 		case done:
 			w.settled = true
@@ -149,9 +157,22 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 	return open == 0
 }
 
-// Finish implements delayed.Operation. An unsettled answer still reads as a success, so it must be
-// failed here. Its records may yet be committed.
-func (p *produceCall) Finish(delayed.Outcome) {
+// Finish implements delayed.Operation.
+func (p *produceCall) Finish(outcome delayed.Outcome) {
+	if outcome == delayed.Expired && p.request.Acks == 1 {
+		for i := range p.waiting {
+			if w := &p.waiting[i]; !w.settled {
+				w.replica.AnswerAlone()
+			}
+		}
+		p.Ready(delayed.AnyKey)
+	}
+	p.finish()
+}
+
+// finish completes the request. An unsettled answer still reads as a success, so it must be failed
+// here. Its records may yet be committed.
+func (p *produceCall) finish() {
 	for i := range p.waiting {
 		if w := &p.waiting[i]; !w.settled {
 			p.fail(w.topic, w.answer, nil, kerr.RequestTimedOut)

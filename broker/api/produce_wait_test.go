@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker/metrics"
 	"sluice/internal/broker/testhook/fault"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -49,29 +50,29 @@ func TestProduce_ADelayedRequestEndsTheBurst(t *testing.T) {
 	})
 }
 
-// onSegmentSync returns a disk that calls f before each sync of a segment.
-func onSegmentSync(f func() error) vfs.FS {
+// onRound returns a disk that calls f before the sync of each round's frame.
+func onRound(f func() error) vfs.FS {
+	var created atomic.Bool
 	return errorfs.Wrap(vfs.NewMem(), func(op errorfs.Op, path string, _ int) error {
-		if op == errorfs.OpSync && strings.HasSuffix(path, ".log") {
+		if op == errorfs.OpSync && strings.Contains(path, journal.Folder) && created.Swap(true) {
 			return f()
 		}
 		return nil
 	})
 }
 
-// With flush.messages=1 the partitions flush at the same time and the follower fetches meanwhile,
-// but the response waits for the outcome.
-func TestProduce_RespondsAfterTheFlush(t *testing.T) {
+// The partitions share one sync and the follower fetches meanwhile, but the response waits for the outcome.
+func TestProduce_RespondsAfterTheSync(t *testing.T) {
 	for _, acks := range []int16{1, -1} {
 		for outcome, want := range map[error]int16{nil: 0, syscall.ENOSPC: kerr.KafkaStorageError.Code, syscall.EIO: kerr.KafkaStorageError.Code} {
 			synctest.Test(t, func(t *testing.T) {
 				var syncs atomic.Int32
 				release := make(chan struct{})
-				w := newPartitionsWorld(t, onSegmentSync(func() error {
+				w := newPartitionsWorld(t, onRound(func() error {
 					syncs.Add(1)
 					<-release
 					return outcome
-				}), map[string]string{"log.flush.interval.messages": "1"})
+				}), nil)
 				defer func() { _ = w.shutDown() }() // a failed log cannot close cleanly
 				w.handlers.Metrics = metrics.New("")
 				w.createFollowed(2)
@@ -82,12 +83,12 @@ func TestProduce_RespondsAfterTheFlush(t *testing.T) {
 					go func() { responses <- ask[*kmsg.ProduceResponse](producer, q) }()
 				})
 				follower.round(follower.next(0), func() {})
-				if len(responses) > 0 || syncs.Load() != 2 || !slices.Equal(follower.offsets, []int64{1, 1}) {
+				if len(responses) > 0 || syncs.Load() != 1 || !slices.Equal(follower.offsets, []int64{1, 1}) {
 					t.Errorf("acks=%d: %d responses during %d syncs; follower at %v", acks, len(responses), syncs.Load(), follower.offsets)
 				}
 				close(release)
 				for _, p := range (<-responses).Topics[0].Partitions {
-					if p.ErrorCode != want || (p.BaseOffset == 0) != (want == 0) {
+					if p.ErrorCode != want {
 						t.Errorf("acks=%d, sync returns %v: error %d at offset %d", acks, outcome, p.ErrorCode, p.BaseOffset)
 					}
 				}
@@ -101,18 +102,18 @@ func TestProduce_RespondsAfterTheFlush(t *testing.T) {
 	}
 }
 
-func TestProduce_PipelinedRequestsShareAFlush(t *testing.T) {
+func TestProduce_PipelinedRequestsShareASync(t *testing.T) {
 	const requests = 10
 	var syncs atomic.Int32
 	var appended sync.WaitGroup
 	appended.Add(1)
-	w := newPartitionsWorld(t, onSegmentSync(func() error {
+	w := newPartitionsWorld(t, onRound(func() error {
 		syncs.Add(1)
 		appended.Wait()
 		return nil
 	}), nil)
 	defer w.stop()
-	w.create("t", 1, "flush.messages", "1")
+	w.create("t", 1)
 	c, q := w.dial(), produceRequest(9, 1, "t", newBatch(t, "a"))
 	for range requests {
 		c.send(q) // the pipe is unbuffered, so the earlier requests are appended when this returns
@@ -124,38 +125,62 @@ func TestProduce_PipelinedRequestsShareAFlush(t *testing.T) {
 			t.Errorf("request %d: error %d at offset %d", i, p.ErrorCode, p.BaseOffset)
 		}
 	}
-	if syncs.Load() > 3 { // for the first request, the last one, and all between
+	if syncs.Load() > 4 { // two that overlap, one for all that come meanwhile, and one for the last request
 		t.Errorf("%d syncs for %d requests", syncs.Load(), requests)
 	}
 }
 
-// Once 512 requests wait for a stalled disk, a connection appends nothing beyond its first request.
-func TestProduce_AbandonedFlushesAreLimited(t *testing.T) {
-	const limit = 512
+// A stalled disk fails a request at its timeout, and blocks no further threads.
+func TestProduce_TimesOutOnAStalledDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var syncs atomic.Int32
 		release := make(chan struct{})
-		w := newPartitionsWorld(t, onSegmentSync(func() error {
+		w := newPartitionsWorld(t, onRound(func() error {
 			syncs.Add(1)
 			<-release
 			return nil
 		}), nil)
 		defer w.stop()
 		defer close(release)
-		w.create("t", limit+2, "flush.messages", "1")
-		produceTo := func(partition int32) kmsg.Request {
-			q := produceRequest(9, 1, "t", newBatch(t, "a"))
-			q.Topics[0].Partitions[0].Partition = partition
-			return q
+		w.create("t", 1)
+		if got := w.dial().produce("t", newBatch(t, "a")); got.ErrorCode != kerr.RequestTimedOut.Code || syncs.Load() != 1 {
+			t.Errorf("error %d during %d syncs", got.ErrorCode, syncs.Load())
 		}
-		for i := int32(0); i < limit+2; i += 2 {
-			c := w.dial()
-			c.sendAll(produceTo(i), produceTo(i+1))
-			synctest.Wait()
-			c.conn.Close()
+	})
+}
+
+// In Kafka the timeout bounds only the wait for followers, so clients of one broker send any value.
+func TestProduce_AShortTimeoutAllowsASync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newPartitionsWorld(t, onRound(func() error {
+			time.Sleep(50 * time.Millisecond) // the time is virtual
+			return nil
+		}), nil)
+		defer w.stop()
+		w.create("t", 1)
+		q := produceRequest(9, -1, "t", newBatch(t, "a"))
+		q.TimeoutMillis = 0
+		if p := ask[*kmsg.ProduceResponse](w.dial(), q).Topics[0].Partitions[0]; p.ErrorCode != 0 {
+			t.Errorf("error %d", p.ErrorCode)
 		}
-		if syncs.Load() != limit+1 {
-			t.Errorf("%d flushes are running, want %d", syncs.Load(), limit+1)
+	})
+}
+
+func TestProduce_AcksOneWaitsOnceForASlowFollower(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createFollowed(1)
+		c := w.dial()
+		waits := func() bool {
+			began := time.Now() // the time is virtual
+			if p := ask[*kmsg.ProduceResponse](c, produceRequest(9, 1, "t", newBatch(t, "a"))).Topics[0].Partitions[0]; p.ErrorCode != 0 {
+				t.Errorf("error %d", p.ErrorCode)
+			}
+			return time.Since(began) > 0
+		}
+		first, second := waits(), waits()
+		c.follow(2, 2, 0)
+		if third := waits(); !first || second || !third {
+			t.Errorf("the first request waits: %t; the second: %t; one after the follower has caught up: %t", first, second, third)
 		}
 	})
 }

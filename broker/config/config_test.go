@@ -27,7 +27,7 @@ func TestTable_IsKafkas(t *testing.T) {
 	tables := map[string]*table{"broker": brokerTable, "topic": topicTable, "group": groupTable, "client-metrics": clientMetricsTable}
 	seen := map[string]int{
 		"broker": len(sluiceRows) + len(authorizerRows) + len(queueBrokerRows) + len(sqsBrokerRows) + len(tieredBrokerRows) + len(schemaBrokerRows),
-		"topic":  len(queueTopicRows) + len(sqsTopicRows) + len(tieredTopicRows) + len(schemaTopicRows) + len(ownTopicRows) + len(mirrorTopicRows), "group": len(queueGroupRows) + len(sqsGroupRows),
+		"topic":  len(queueTopicRows) + len(sqsTopicRows) + len(tieredTopicRows) + len(schemaTopicRows) + len(ownTopicRows) + len(syncTopicRows) + len(mirrorTopicRows), "group": len(queueGroupRows) + len(sqsGroupRows),
 	}
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "#") {

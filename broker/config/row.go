@@ -161,7 +161,7 @@ func newTable(sections ...section) *table {
 
 var (
 	brokerTable        = newTable(brokerSections...)
-	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: tieredTopicRows}, section{rows: schemaTopicRows}, section{rows: ownTopicRows}, section{rows: mirrorTopicRows})
+	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: tieredTopicRows}, section{rows: schemaTopicRows}, section{rows: ownTopicRows}, section{rows: syncTopicRows}, section{rows: mirrorTopicRows})
 	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows}, section{rows: sqsGroupRows})
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )

@@ -191,6 +191,7 @@ type Topic struct {
 	CompressionZstdLevel                      int
 	DeleteRetentionMs                         int64
 	FileDeleteDelayMs                         int64
+	Syncs                                     bool // sluice.sync.enable, or flush.messages=1
 	FlushMessages                             int64
 	FollowerReplicationThrottledReplicas      []string // PARTITION:BROKER, or one "*" for all
 	LeaderReplicationThrottledReplicas        []string // PARTITION:BROKER, or one "*" for all

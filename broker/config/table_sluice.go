@@ -55,6 +55,8 @@ var sluiceRows = []Row{
 		Doc: "Milliseconds after which a broker that is silent towards a majority of the voters is fenced; 0 turns that off. If unset, 2000, or 0 if broker.session.timeout.ms is set."},
 	{Name: "sluice.producer.state.max.bytes", Type: Long, Default: "268435456", Valid: AtLeast(1000), Internal: true,
 		Doc: "The memory for the state of idempotent producers, at 200 bytes for each producer and partition. If unset, a sixteenth of the node's memory."},
+	{Name: syncKey, Type: Boolean, Default: "true", Update: ClusterWide, Internal: true,
+		Doc: "Whether topics sync each record to disk before it is acknowledged; the default of the topic config of this name."},
 	{Name: "sluice.truncated.retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Internal: true,
 		Doc: "How long a replica keeps the records that it truncated below its high watermark; -1 means no limit."},
 	{Name: "sluice.zookeeper.brokers", Type: Int, Default: "0", Valid: AtLeast(0), Internal: true,

@@ -43,6 +43,7 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		SegmentIndexBytes:             v.int("segment.index.bytes"),
 		SegmentJitterMs:               v.int64("segment.jitter.ms"),
 		SegmentMs:                     v.int64("segment.ms"),
+		Syncs:                         v.bool(syncKey) || v.int64("flush.messages") == 1,
 		Mirrored:                      overrides[mirror.MarkKey] != "",
 		UncleanLeaderElectionEnable:   v.bool("unclean.leader.election.enable"),
 

@@ -9,14 +9,17 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 )
 
 // CutLog leaves keep(batches) of the batches in a node's replica of a partition, such as "t-0". The log
-// must have one segment, and the lost batches must be from after the node's start.
+// must have one segment, and the lost batches must be from after the node's start. The journal goes
+// too, as on a disk that ignores syncs; it would bring the batches back.
 func (s *Separate) CutLog(id int32, partition string, keep func(batches int) int) {
 	s.Helper()
 	disk := s.Disk(id)
+	s.Must(journal.Remove(disk, DataDir))
 	for name, content := range ReadDisk(s.T, disk, path.Join(DataDir, partition)) {
 		if !strings.HasSuffix(name, ".log") {
 			continue
@@ -45,6 +48,7 @@ func (s *Separate) batchEnds(segment []byte) []int {
 func (s *Separate) FlushedBatches(id int32, partition string) (batches int) {
 	s.Helper()
 	disk, dir := s.Disk(id).CrashClone(vfs.CrashConfig{}), path.Join(DataDir, partition)
+	s.Must(journal.Replay(disk, DataDir, true))
 	if _, err := disk.Stat(dir); err != nil {
 		return 0
 	}

@@ -144,7 +144,7 @@ var systemTime = []string{
 	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
 	"internal/addon/registry/schemas", "internal/addon/setup/provision",
 	// Other systems keep real time.
-	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "broker/ssl",
+	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/base/memory", "internal/broker/web",
 	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/peer/outage", "internal/broker/topiclog",

@@ -15,7 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
-	"golang.org/x/sync/errgroup"
 
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -102,30 +101,8 @@ func (s *Set) planSettings(leader metadata.BrokerID) pull.Settings {
 	return pull.Settings{
 		Replica: partition.BrokerID(s.options.NodeID), BrokerEpoch: s.options.BrokerEpoch,
 		Limits:   func() pull.Limits { return s.options.Settings().Limits },
-		Throttle: s.options.Throttle, Tell: func(e pull.Event) { s.logEvent(leader, e) }, Parallel: s.parallel,
+		Throttle: s.options.Throttle, Tell: func(e pull.Event) { s.logEvent(leader, e) },
 	}
-}
-
-// maxParallelFlushes limits the partitions that one loop flushes at a time. Each blocks a thread.
-const maxParallelFlushes = 8
-
-// parallel implements pull.Settings.Parallel. An externally driven set starts no goroutines.
-func (s *Set) parallel(n int, f func(i int)) {
-	if n == 1 || s.options.Dial == nil {
-		for i := range n {
-			f(i)
-		}
-		return
-	}
-	var calls errgroup.Group
-	calls.SetLimit(maxParallelFlushes)
-	for i := range n {
-		calls.Go(func() error {
-			f(i)
-			return nil
-		})
-	}
-	_ = calls.Wait()
 }
 
 // logEvent logs a plan's event and counts failed partitions.

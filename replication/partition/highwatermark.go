@@ -37,6 +37,7 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 		return false
 	}
 	s.highWatermark = committed
+	s.timeFollowers(logEndOffset, nowMs)
 	return true
 }
 

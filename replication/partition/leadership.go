@@ -31,6 +31,7 @@ type State struct {
 	highWatermark int64
 	proposal      *Proposal  // pending until Decided or a newer registration clears it
 	followers     []follower // the other replicas, in the order of the assignment; kept by the leader only
+	slowness      slowness   // set by FollowersAreSlow; cleared when they catch up, or with the leadership
 }
 
 // Change is the effect of a new registration on this broker.
@@ -78,7 +79,7 @@ func (s *State) Register(r Registration, logEndOffset, nowMs int64) Change {
 	if leads {
 		s.assignFollowers(newEpoch, ledBefore && !skippedEpoch, logEndOffset, nowMs)
 	} else {
-		s.followers, s.epochStartOffset = nil, -1
+		s.followers, s.epochStartOffset, s.slowness = nil, -1, slowness{}
 	}
 	switch {
 	case leads && newEpoch:

@@ -41,6 +41,8 @@ type AppendQuery struct {
 	// Quiet leaves it to the caller to notify the delayed fetches, also after an error, so that one
 	// fetch response can carry several appends.
 	Quiet bool
+	// SyncLater leaves it to the caller to start the sync, so that one round takes a whole request.
+	SyncLater bool
 	// Copied is set for the batches of a mirror. A mirrored topic takes no others, and no other topic takes them.
 	Copied bool
 }
@@ -59,6 +61,8 @@ type AppendResult struct {
 	HighWatermark int64
 	// Duplicate is set for a retried batch; the offsets are the original's.
 	Duplicate bool
+	// Unsynced is set if the topic has opted out of syncing. With acks=1, the append then waits for nothing.
+	Unsynced bool
 }
 
 // OffsetQuery is a ListOffsets request for one partition.

@@ -8,64 +8,45 @@ import (
 	"sluice/replication/partition"
 )
 
-// logAppend is the append of one partition of a Fetch response.
-type logAppend struct {
-	part    *part
-	fetched partition.Fetched
-	at      partition.Position // this and err are set by run
-	err     error
-}
-
-// run touches only the log, and not the plan.
-func (a *logAppend) run(nowMs int64) { a.at, a.err = a.part.Log.AppendFetched(a.fetched, nowMs) }
-
-// append appends the fetched batches to the log, or leaves that to runSlowAppends.
+// append appends the fetched batches of one partition to its log.
 func (p *Plan) append(one *part, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
-	a := logAppend{part: one, fetched: partition.Fetched{
+	fetched := partition.Fetched{
 		LeaderEpoch: one.LeaderEpoch, FetchOffset: one.fetchOffset, Batches: answer.RecordBatches,
 		HighWatermark: answer.HighWatermark, LogStartOffset: answer.LogStartOffset,
-	}}
+	}
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == partition.RestoredToTag && len(value) == 8 {
-			a.fetched.RestoredTo = int64(binary.BigEndian.Uint64(value))
+			fetched.RestoredTo = int64(binary.BigEndian.Uint64(value))
 		}
 	})
-	if log, ok := one.Log.(flushingLog); ok && log.FlushesFirst() && len(answer.RecordBatches) > 0 && p.settings.Parallel != nil {
-		p.slow = append(p.slow, a)
-		return
-	}
-	a.run(nowMs)
-	p.appended(&a, nowMs)
-}
-
-// runSlowAppends overlaps the flushes of a response. It applies their results in the response's order,
-// so the plan stays deterministic.
-func (p *Plan) runSlowAppends(nowMs int64) {
-	slow := p.slow
-	if len(slow) == 0 {
-		return
-	}
-	p.slow = nil
-	p.settings.Parallel(len(slow), func(i int) { slow[i].run(nowMs) })
-	for i := range slow {
-		if a := &slow[i]; p.parts[a.part.Key] == a.part { // a repeated entry may have removed it
-			p.appended(a, nowMs)
-		}
-	}
-}
-
-// appended applies the result of an append to the plan.
-func (p *Plan) appended(a *logAppend, nowMs int64) {
-	one := a.part
-	if a.err != nil {
-		p.handleLogError(one, "append", a.err, nowMs)
+	at, err := one.Log.AppendFetched(fetched, nowMs)
+	if err != nil {
+		p.handleLogError(one, "append", err, nowMs)
 		return
 	}
 	if one.Throttled && p.settings.Throttle != nil {
-		p.settings.Throttle.Took(len(a.fetched.Batches), nowMs)
+		p.settings.Throttle.Took(len(fetched.Batches), nowMs)
 	}
 	one.failures = 0
-	one.lag = max(0, a.fetched.HighWatermark-a.at.LogEndOffset)
-	one.moved(a.at)
+	one.lag = max(0, fetched.HighWatermark-at.LogEndOffset)
+	one.moved(at)
 	p.change(one)
+}
+
+// persist precedes each fetch, whose offsets tell the leader what this replica has on its disk. It
+// follows all appends of the last response, so the first log's sync covers the others.
+func (p *Plan) persist(nowMs int64) {
+	for _, one := range p.changed {
+		if !p.fetches(one) {
+			continue
+		}
+		if err := one.Log.Persist(); err != nil {
+			p.handleLogError(one, "sync", err, nowMs)
+		}
+	}
+}
+
+// fetches reports whether the next fetch may ask for a partition.
+func (p *Plan) fetches(one *part) bool {
+	return p.parts[one.Key] == one && one.state == fetching && one.heldUntilMs == 0
 }

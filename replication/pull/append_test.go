@@ -11,41 +11,38 @@ import (
 	"sluice/replication/partition"
 )
 
-type syncedLog struct{ *epochLog }
+// diskLog records its appends and syncs in a list that all logs share.
+type diskLog struct {
+	*epochLog
+	calls   *[]string
+	syncErr error
+}
 
-func (syncedLog) FlushesFirst() bool { return true }
+func (l diskLog) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
+	*l.calls = append(*l.calls, "append")
+	return l.epochLog.AppendFetched(f, nowMs)
+}
 
-// The next Fetch acknowledges the flushed partitions, and not the one whose append failed.
-func TestAppend_FlushesOverlap(t *testing.T) {
-	h := &harness{t: t}
-	var overlapped []int
-	plan := New(Settings{
-		BrokerEpoch: func() partition.BrokerEpoch { return 1 }, Limits: func() Limits { return limits },
-		Parallel: func(n int, f func(int)) {
-			overlapped = append(overlapped, n)
-			for i := range n {
-				f(n - 1 - i)
-			}
-		},
-	})
-	var topic kmsg.FetchResponseTopic
-	for i, log := range []Log{
-		syncedLog{&epochLog{h: h}}, &epochLog{h: h}, syncedLog{&epochLog{h: h, err: errors.New("I/O error")}}, syncedLog{&epochLog{h: h}},
-	} {
-		plan.Assign(Assignment{Key: Key{Index: int32(i)}, Log: log})
-		fetched := kmsg.NewFetchResponseTopicPartition()
-		fetched.Partition, fetched.RecordBatches = int32(i), make([]byte, i+1)
-		topic.Partitions = append(topic.Partitions, fetched)
-	}
-	request, _ := plan.Next(1)
-	plan.Answered(request, &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{topic}}, nil, 1)
-	request, _ = plan.Next(2)
+func (l diskLog) Persist() error {
+	*l.calls = append(*l.calls, "sync")
+	return l.syncErr
+}
+
+// A fetch offset confirms the records below it, so each Fetch follows the syncs, the first one too.
+// All appends of a response come first, so that they share a round.
+func TestFetch_ConfirmsOnlyWhatIsSynced(t *testing.T) {
+	var calls []string
+	failing := &diskLog{epochLog: &epochLog{h: &harness{t: t}}, calls: &calls}
+	plan := following(Settings{}, diskLog{epochLog: &epochLog{h: &harness{t: t}}, calls: &calls}, failing)
+	round(plan, entry(0, 1, 0), entry(1, 2, 0))
+	failing.syncErr = errors.New("I/O error")
+	request, _ := plan.Next(2)
 	offsets := map[int32]int64{}
 	for _, p := range request.(*kmsg.FetchRequest).Topics[0].Partitions {
 		offsets[p.Partition] = p.FetchOffset
 	}
-	if !slices.Equal(overlapped, []int{3}) || !maps.Equal(offsets, map[int32]int64{0: 1, 1: 2, 3: 4}) {
-		t.Errorf("%v appends overlapped, and the next Fetch is at %v", overlapped, offsets)
+	if want := []string{"sync", "sync", "append", "append", "sync", "sync"}; !slices.Equal(calls, want) || !maps.Equal(offsets, map[int32]int64{0: 1}) {
+		t.Errorf("after %v, the next Fetch is at %v", calls, offsets)
 	}
 }
 

@@ -27,6 +27,8 @@ type Log interface {
 	// there is space.
 	Ready(nowMs int64) error
 	AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error)
+	// Persist blocks until the records and the log start offset are durable.
+	Persist() error
 	Truncate(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error)
 	StartAt(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error)
 	// LocalEpochEnd is the largest epoch of the log that is not above epoch, and where it ends.
@@ -41,11 +43,6 @@ type shrinkingLog interface {
 // compactedLog is a Log that tells removal.StartOver from a truncation, which reports lost records.
 type compactedLog interface {
 	StartOver(leaderEpoch record.LeaderEpoch) (partition.Position, error)
-}
-
-// flushingLog is a Log whose appends may wait for the disk.
-type flushingLog interface {
-	FlushesFirst() bool
 }
 
 // Throttle is the replication quota for throttled replicas outside the ISR (leader and
@@ -68,9 +65,6 @@ type Settings struct {
 	Throttle Throttle
 	// Tell receives events to log. May be nil.
 	Tell func(Event)
-	// Parallel calls f(0) to f(n-1), possibly at the same time, and returns when all have returned. It
-	// runs the appends that wait for the disk. If it is nil, they run one by one.
-	Parallel func(n int, f func(i int))
 }
 
 // Limits are settings that can change at any time.
@@ -185,8 +179,6 @@ type Plan struct {
 
 	out      []Key // partitions of the in-flight ListOffsets request
 	awaiting bool  // a request is in flight
-
-	slow []logAppend // left to runSlowAppends; empty outside Answered
 }
 
 // New returns a plan without partitions.
@@ -315,6 +307,7 @@ func (p *Plan) Next(nowMs int64) (request kmsg.Request, waitMs int64) {
 	if exceeded {
 		p.holdThrottled(nowMs)
 	}
+	p.persist(nowMs)
 	fetch, until := p.fetch(), p.untilRelease(nowMs)
 	if fetch == nil {
 		return nil, until

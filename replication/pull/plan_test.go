@@ -54,6 +54,8 @@ func (l *epochLog) Position() partition.Position {
 	return at
 }
 
+func (*epochLog) Persist() error { return nil }
+
 func (l *epochLog) Ready(int64) error {
 	if l.stopped {
 		return &partition.StorageFull{Dir: "/d", Err: errors.New("full")}

@@ -66,7 +66,6 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 			p.fetchedPartition(Key{TopicID: uuid.UUID(t.TopicID), Index: t.Partitions[j].Partition}, &t.Partitions[j], nowMs)
 		}
 	}
-	p.runSlowAppends(nowMs)
 }
 
 func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {

@@ -1,7 +1,6 @@
 package pull
 
 import (
-	"errors"
 	"math"
 	"testing"
 
@@ -36,43 +35,12 @@ func round(p *Plan, entries ...kmsg.FetchResponseTopicPartition) {
 	p.Answered(request.(*kmsg.FetchRequest), &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{{Partitions: entries}}}, nil, 1)
 }
 
-func inOrder(n int, f func(int)) {
-	for i := range n {
-		f(i)
-	}
-}
-
-type bufferedLog struct{ *epochLog }
-
-func (bufferedLog) FlushesFirst() bool { return false }
-
-func TestAppend_OverlapsOnlyFlushes(t *testing.T) {
-	h := &harness{t: t}
-	s := Settings{Parallel: func(n int, _ func(int)) { t.Errorf("%d appends overlap", n) }}
-	round(following(s, syncedLog{&epochLog{h: h}}, bufferedLog{&epochLog{h: h}}), entry(0, 0, 0), entry(1, 1, 0))
-}
-
 func TestPlan_NeedsNoOptionalSetting(t *testing.T) {
 	h := &harness{t: t}
-	p := following(Settings{}, syncedLog{&epochLog{h: h}}, &epochLog{h: h})
+	p := following(Settings{}, &epochLog{h: h}, &epochLog{h: h})
 	round(p, entry(0, 3, 0), entry(1, 9, 0))
 	if lag := p.MaxLag(); lag != 7 {
 		t.Errorf("the largest lag is %d, want 7", lag)
-	}
-}
-
-// A response's second entry for a partition is handled before the first one's slow append.
-func TestAppend_SlowAndRepeated(t *testing.T) {
-	h := &harness{t: t}
-	s := Settings{Parallel: inOrder, Tell: func(e Event) {
-		if e.Failed {
-			t.Errorf("a removed partition fails: %+v", e)
-		}
-	}}
-	p := following(s, syncedLog{&epochLog{h: h, err: errors.New("I/O error")}}, syncedLog{&epochLog{h: h, err: &partition.StorageFull{}}})
-	round(p, entry(0, 1, 0), entry(0, 0, kerr.FencedLeaderEpoch.Code), entry(1, 1, 0), entry(1, 0, kerr.OffsetOutOfRange.Code))
-	if request, _ := p.Next(1); request.Key() != kmsg.Fetch.Int16() {
-		t.Errorf("a partition sends %T during its backoff", request)
 	}
 }
 

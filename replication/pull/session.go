@@ -19,7 +19,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 	}
 	for _, one := range p.changed {
 		one.queued = false
-		if p.parts[one.Key] != one || one.state != fetching || one.heldUntilMs > 0 {
+		if !p.fetches(one) {
 			continue
 		}
 		next := asked{fetchOffset: one.fetchOffset, logStartOffset: one.logStartOffset, leaderEpoch: one.LeaderEpoch, lastEpoch: one.lastEpoch, maxBytes: limits.PartitionMaxBytes}

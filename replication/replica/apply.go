@@ -41,18 +41,23 @@ func (s *Set) Apply(d *metadata.Delta) {
 
 // publishPlan publishes a plan's topics once their replicas are open.
 func (s *Set) publishPlan(p *plan) {
-	nowMs := s.lagClockMs(s.options.NowMs())
 	for _, c := range p.changes {
 		s.table.put(c.topic)
 	}
+	var opened []*Replica
 	for _, j := range p.jobs {
 		if r := j.topic.replicas[j.index]; r != nil { // checkpoints now take their offsets from the replica
+			opened = append(opened, r)
 			j.dir.forget(r.partition())
-			if err := s.checkpointer.lower(r); err != nil {
-				s.report(r, "lower checkpoints", err)
-			}
 		}
 	}
+	s.configureSyncing(opened) // after a kill, a leader would otherwise begin with an old high watermark
+	for _, r := range opened {
+		if err := s.checkpointer.lower(r); err != nil {
+			s.report(r, "lower checkpoints", err)
+		}
+	}
+	nowMs := s.lagClockMs(s.options.NowMs())
 	for _, c := range p.changes {
 		for _, i := range c.partitions {
 			if r := c.topic.replicas[i]; r != nil {
@@ -60,6 +65,7 @@ func (s *Set) publishPlan(p *plan) {
 			}
 		}
 	}
+	s.StartSyncs() // a new leader may have fetched records that no round has covered yet
 }
 
 // plan holds the topics after a delta, and the replicas still to open.
@@ -139,20 +145,8 @@ func (s *Set) planTopic(p *plan, t *metadata.Topic, changed []int32) {
 	p.changes = append(p.changes, change{topic: next, registered: t, partitions: changed})
 }
 
-// flushIfRequired flushes the log if only flushed records can be committed. There may be no later
-// append to trigger that flush.
-func (r *Replica) flushIfRequired() {
-	if !flushesFirst(r.config.Load()) {
-		return
-	}
-	if err := r.flushTo(r.LogEndOffset()); err != nil {
-		r.set.report(r, "flush", err)
-	}
-}
-
 // register applies the partition's registration from the metadata.
 func (r *Replica) register(p *metadata.Partition, nowMs int64) {
-	r.flushIfRequired() // a crash may have left unflushed records
 	r.writer.Lock()
 	if r.role.Load().gone != nil {
 		r.writer.Unlock()
@@ -181,6 +175,7 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 	r.role.Store(&role{
 		leader: registration.Leader, leaderEpoch: p.LeaderEpoch, epochStartOffset: state.EpochStartOffset(),
 	})
+	r.advanceLocked(r.config.Load(), nowMs) // again: a round that has ended meanwhile has seen the old role
 	r.writer.Unlock()
 	r.review(nowMs)
 	r.changed()
@@ -223,6 +218,11 @@ func (s *Set) deleteTopic(t *metadata.Topic) {
 	}
 	for i := range known.replicas {
 		s.deletePartition(known, int32(i))
+	}
+	for _, d := range s.dirs {
+		if d.syncer != nil {
+			d.syncer.Unmark(t.ID)
+		}
 	}
 }
 
@@ -281,6 +281,7 @@ func (s *Set) retire(d *directory, tp logdir.TopicPartition) {
 
 // configure hands changed configs to the logs.
 func (s *Set) configure(d *metadata.Delta) {
+	var topics []*topic
 	for _, resource := range d.ConfigsChanged {
 		switch resource.Type {
 		case metadata.TopicResource:
@@ -288,13 +289,14 @@ func (s *Set) configure(d *metadata.Delta) {
 			t := s.table.topics[resource.Name]
 			s.table.RUnlock()
 			if t != nil {
-				s.configureTopic(t)
+				topics = append(topics, t)
 			}
 		case metadata.BrokerResource:
 			s.Reconfigure()
 			return
 		}
 	}
+	s.configureTopics(topics)
 }
 
 // Reconfigure reloads the broker settings and those of every topic, which inherit from them.
@@ -306,24 +308,29 @@ func (s *Set) Reconfigure() {
 		topics = append(topics, t)
 	}
 	s.table.RUnlock()
-	for _, t := range topics {
-		s.configureTopic(t)
-	}
+	s.configureTopics(topics)
 }
 
-func (s *Set) configureTopic(t *topic) {
-	config := s.options.Topic(t.name)
-	for _, r := range t.replicas {
-		if r != nil && r.Gone() == nil {
+func (s *Set) configureTopics(topics []*topic) {
+	var replicas []*Replica
+	for _, t := range topics {
+		config := s.options.Topic(t.name)
+		for _, r := range t.replicas {
+			if r == nil || r.Gone() != nil {
+				continue
+			}
 			r.config.Store(config)
 			r.log().SetConfig(&config.Log)
 			if m := r.move.Load(); m != nil {
 				m.log.SetConfig(&config.Log)
 			}
 			r.createBoundsFile()
-			r.flushIfRequired()
-			r.advance(config, s.options.NowMs()) // min.insync.replicas may have held the high watermark back
-			r.changed()
+			replicas = append(replicas, r)
 		}
+	}
+	s.configureSyncing(replicas)
+	for _, r := range replicas {
+		r.advance(r.config.Load(), s.options.NowMs()) // min.insync.replicas or a sync may have held the high watermark back
+		r.changed()
 	}
 }

@@ -31,8 +31,14 @@ var checkpointed = map[string]struct {
 	recoveryPoints: {func(_ *Replica, l *partlog.Log) (int64, bool) { return l.RecoveryPoint(), true }, (*logdir.Dir).RecoveryPoints, (*logdir.Dir).WriteRecoveryPoints},
 	// Logs that start at 0 are omitted, since that is the default.
 	logStartOffsets: {checkpointedStart, (*logdir.Dir).LogStartOffsets, (*logdir.Dir).WriteLogStartOffsets},
-	highWatermarks:  {func(r *Replica, _ *partlog.Log) (int64, bool) { return r.HighWatermark(), true }, (*logdir.Dir).HighWatermarks, (*logdir.Dir).WriteHighWatermarks},
+	highWatermarks:  {checkpointedHighWatermark, (*logdir.Dir).HighWatermarks, (*logdir.Dir).WriteHighWatermarks},
 	cleanedOffsets:  {func(r *Replica, _ *partlog.Log) (int64, bool) { at := r.cleanedTo.Load(); return at, at >= 0 }, (*logdir.Dir).CleanerOffsets, (*logdir.Dir).WriteCleanerOffsets},
+}
+
+// checkpointedHighWatermark does not pass the synced records. A follower adopts the leader's high
+// watermark before its own round, and a start takes a log that ends below the checkpoint for damaged.
+func checkpointedHighWatermark(r *Replica, _ *partlog.Log) (int64, bool) {
+	return min(r.HighWatermark(), r.log().Synced()), true
 }
 
 // checkpointedStart does not pass a missing first segment, which a backup may still bring back.
@@ -113,9 +119,35 @@ func (c *checkpointer) highWatermarkJob() func() {
 	}
 }
 
-// SaveLogStartOffsets checkpoints the log start offsets. If there is no space for that, a
-// background job does so later.
-func (s *Set) SaveLogStartOffsets() { s.checkpointer.writeAll(logStartOffsets) }
+// SaveLogStartOffsets checkpoints the log start offsets, and reports whether it has succeeded. If
+// there is no space for that, a background job does so later.
+func (s *Set) SaveLogStartOffsets() bool { return s.checkpointer.writeAll(logStartOffsets) }
+
+// saveStart checkpoints r's log start offset, unless the file has it. One write covers the directory.
+func (c *checkpointer) saveStart(r *Replica) error {
+	start, _ := checkpointedStart(r, r.log())
+	if start == r.savedStart.Load() { // without mu, which is held while any checkpoint is written
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d := r.directory()
+	if c.storedLocked(logStartOffsets, d)[r.partition()] < start {
+		if err := c.writeLocked(logStartOffsets, d); err != nil {
+			return &partlog.Fault{Op: "write the " + logStartOffsets, Path: d.Path(), Err: err}
+		}
+	}
+	r.savedStart.Store(start)
+	return nil
+}
+
+// storedLocked returns the content of a checkpoint file.
+func (c *checkpointer) storedLocked(name string, d *directory) offsets {
+	if written, known := d.written[name]; known {
+		return written
+	}
+	return checkpointed[name].found(d.dir)
+}
 
 // write writes one checkpoint of one directory.
 func (c *checkpointer) write(name string, d *directory) error {
@@ -176,12 +208,8 @@ func (c *checkpointer) remembered(r *Replica) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	d := r.directory()
-	for name, checkpoint := range checkpointed {
-		found, ok := d.written[name]
-		if !ok {
-			found = checkpoint.found(d.dir)
-		}
-		if found[logdir.TopicPartition{Topic: r.topic, Partition: r.index}] > 0 {
+	for name := range checkpointed {
+		if c.storedLocked(name, d)[r.partition()] > 0 {
 			return true
 		}
 	}
@@ -194,11 +222,7 @@ func (c *checkpointer) lower(r *Replica) error {
 	defer c.mu.Unlock()
 	d, tp := r.directory(), r.partition()
 	for _, name := range []string{recoveryPoints, cleanedOffsets, highWatermarks, logStartOffsets} {
-		written, known := d.written[name]
-		if !known {
-			written = checkpointed[name].found(d.dir)
-		}
-		if at, _ := checkpointed[name].offset(r, r.log()); written[tp] <= max(at, 0) {
+		if at, _ := checkpointed[name].offset(r, r.log()); c.storedLocked(name, d)[tp] <= max(at, 0) {
 			continue
 		}
 		if err := c.writeLocked(name, d); err != nil {

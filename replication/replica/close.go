@@ -109,8 +109,12 @@ func (s *Set) closeByVolume(replicas []*Replica) map[*partlog.Log]error {
 // closeDirectory writes the checkpoints, and the clean shutdown marker if every log was opened and
 // closed. Before the first Apply it preserves the state of the previous shutdown.
 func (s *Set) closeDirectory(d *directory, replicas []*Replica, clean bool) error {
+	synced := d.closeSyncer()
 	if d.offlineError() != nil {
 		return d.dir.Close()
+	}
+	if synced != nil { // the next start needs the journal, which a clean shutdown would remove
+		return errors.Join(synced, d.dir.Close())
 	}
 	epoch := metadata.NoBrokerEpoch
 	if s.options.BrokerEpoch != nil {

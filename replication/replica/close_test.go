@@ -96,7 +96,7 @@ func TestClose_ManyPartitions_ShareTheirSyncs(t *testing.T) {
 	if err := w.set.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if disk.syncs > 4 || fileSyncs.Load() > 20 {
+	if disk.syncs > 5 || fileSyncs.Load() > 25 {
 		t.Errorf("%d syncs of the volume and %d of files", disk.syncs, fileSyncs.Load())
 	}
 	crashed := disk.mem.CrashClone(vfs.CrashConfig{})
@@ -133,17 +133,17 @@ func TestClose_ManyPartitions_PowerFailure(t *testing.T) {
 		t.Fatalf("%d crash points: %v", len(crashes), err)
 	}
 	for _, crashed := range crashes {
-		w.startOn(crashed, 1, "a", "b")
+		w.startOn(crashed, 2, "a", "b")
 	}
 }
 
 func TestClose_ManyPartitions_FailedVolumeSync(t *testing.T) {
 	// The first and the last sync can fall back to syncing each file.
-	for failFrom, wantClean := range map[int]bool{1: true, 2: false, 3: false, 4: true} {
+	for failFrom, wantClean := range map[int]bool{1: true, 2: false, 3: false, 4: false, 5: true} {
 		w, disk := newWrittenWorld(t)
 		disk.failFrom = failFrom
 		err := w.set.Close()
-		if clean := w.startOn(disk.mem.CrashClone(vfs.CrashConfig{}), 0, "a"); clean != wantClean || clean != (err == nil) {
+		if clean := w.startOn(disk.mem.CrashClone(vfs.CrashConfig{}), 1, "a"); clean != wantClean || clean != (err == nil) {
 			t.Errorf("sync %d fails: clean shutdown %v, failed %v", failFrom, clean, err != nil)
 		}
 	}

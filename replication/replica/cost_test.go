@@ -22,6 +22,7 @@ import (
 // appends three batches to each of two partitions. Package api guards the leader's half.
 func TestCost(t *testing.T) {
 	const partitions, batches, rounds, maxAllocations = 2, 3, 200, 13
+	const maxFileCalls = 2*partitions + 2 // a write and a read of each, and the journal's write and sync
 	disk := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, disk)
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)},
@@ -55,8 +56,8 @@ func TestCost(t *testing.T) {
 	round() // creates the files
 	before := disk.Count()
 	allocations := testing.AllocsPerRun(rounds-1, round) // it adds one run
-	if fileCalls := (disk.Count() - before) / rounds; fileCalls > partitions || allocations > maxAllocations {
-		t.Errorf("a round costs %d file calls and %v allocations, limits %d and %d", fileCalls, allocations, partitions, maxAllocations)
+	if fileCalls := (disk.Count() - before) / rounds; fileCalls > maxFileCalls || allocations > maxAllocations {
+		t.Errorf("a round costs %d file calls and %v allocations, limits %d and %d", fileCalls, allocations, maxFileCalls, maxAllocations)
 	}
 	if got := w.get("t", 1).LogEndOffset(); got != end {
 		t.Errorf("the follower has %d of %d records", got, end)

@@ -11,6 +11,7 @@ import (
 
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
+	"sluice/storage/journal"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
 )
@@ -20,9 +21,15 @@ type offsets = map[logdir.TopicPartition]int64
 
 // directory is the set's state for one log directory.
 type directory struct {
-	dir     *logdir.Dir
-	planned int // replica count, for placement; guarded by Set.applying
-	offline atomic.Pointer[partition.StorageOffline]
+	dir    *logdir.Dir
+	syncer *journal.Syncer // nil if the directory is in memory, or has been offline from the start
+	synced syncedReplicas
+	// At the start, hadLogs tells whether it had any partition, and wasUnsynced the topics that
+	// did not sync when the last run crashed.
+	hadLogs     bool
+	wasUnsynced map[uuid.UUID]bool
+	planned     int // replica count, for placement; guarded by Set.applying
+	offline     atomic.Pointer[partition.StorageOffline]
 	// unopened maps the logs found at start-up and not yet opened to their topic ids (zero if
 	// unknown). Their checkpoint entries are preserved.
 	unopened struct {
@@ -49,6 +56,10 @@ func newDirectory(dir *logdir.Dir) *directory {
 			d.unopened.logs[p.TopicPartition] = p.TopicID
 		}
 	}
+	d.hadLogs, d.wasUnsynced = len(d.unopened.logs) > 0, map[uuid.UUID]bool{}
+	for _, id := range dir.Journal().Unsynced {
+		d.wasUnsynced[id] = true
+	}
 	if err := dir.Failure(); err != nil {
 		d.goOffline(err)
 	}
@@ -72,6 +83,9 @@ func (d *directory) goOffline(err error) bool {
 		return false
 	}
 	d.dir.Fail(err)
+	if d.syncer != nil {
+		d.syncer.Fail(err)
+	}
 	return true
 }
 

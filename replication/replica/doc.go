@@ -20,5 +20,6 @@
 //   - Otherwise the follower truncates to where the logs diverge, which package pull works out. Its
 //     own high watermark would be the wrong place: that trails the leader's, so acknowledged
 //     records can lie above it (KIP-101).
-//   - With flush.messages=1, neither a leader nor a follower counts a record before it is flushed.
+//   - Neither a leader nor a follower counts a record before it is synced (sync.go), unless the topic
+//     has opted out.
 package replica

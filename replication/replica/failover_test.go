@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"runtime"
-	"slices"
 	"testing"
 
 	"sluice/protocol/logrecord"
@@ -131,66 +129,4 @@ func TestFollower_RefusesAResponseFromBeforeATruncation(t *testing.T) {
 	_, err := p.r.Truncate(0, 1)
 	must(t, err)
 	wantErr[*partition.Diverged](t, p.receive(partition.Fetched{FetchOffset: 2}, "c"))
-}
-
-// flushingWorld sets flush.messages=1 for topic t.
-func flushingWorld(t *testing.T, fs vfs.FS) *world {
-	w := newWorld(t, fs)
-	w.configs["t"] = w.config("t")
-	w.configs["t"].Log.FlushMessages = 1
-	return w
-}
-
-func TestLeader_CommitsOnlyWhatItHasFlushed(t *testing.T) {
-	p := newPair(flushingWorld(t, vfs.NewMem()), int32(self))
-	appended, err := p.r.AppendUnflushed(batch(t, "a"), anyone, record.Client, p.nowMs)
-	must(t, err)
-	p.serve(partition.Position{LogEndOffset: 1})
-	if got := p.r.HighWatermark(); got != 0 {
-		t.Errorf("high watermark %d before the flush", got)
-	}
-	must(t, p.r.FlushAppended(appended, p.nowMs))
-	if got := p.r.HighWatermark(); got != 1 {
-		t.Errorf("high watermark %d after the flush, want 1", got)
-	}
-}
-
-// Callers acknowledge a batch at once if the result's high watermark has passed it.
-func TestAppend_ReplacedBeforeItsFlushIsNotCommitted(t *testing.T) {
-	for name, leadsAgain := range map[string]bool{"the broker follows": false, "the broker leads again": true} {
-		t.Run(name, func(t *testing.T) {
-			p := newPair(flushingWorld(t, vfs.NewMem()), int32(self))
-			p.r.flush.Lock() // pauses the append between its write and its flush
-			lost, acknowledged := batch(t, "lost"), make(chan bool)
-			go func() {
-				result, err := p.r.Append(lost, anyone, record.Client, p.nowMs)
-				acknowledged <- err == nil && result.HighWatermark > result.LastOffset
-			}()
-			for p.r.LogEndOffset() == 0 {
-				runtime.Gosched()
-			}
-			delete(p.configs, "t") // so that the same lock does not pause the next steps
-			p.set.Reconfigure()
-			epoch := p.elect(otherBroker)
-			_, err := p.r.Truncate(epoch, 0)
-			must(t, err)
-			must(t, p.receive(partition.Fetched{LeaderEpoch: epoch, FetchOffset: 0}, "replacement"))
-			if leadsAgain {
-				p.elect(int32(self))
-			}
-			p.r.flush.Unlock()
-			if <-acknowledged {
-				t.Error("a truncated batch is acknowledged")
-			}
-		})
-	}
-}
-
-func TestFollower_FlushesBeforeItsNextFetch(t *testing.T) {
-	mem := vfs.NewMem()
-	p := newPair(flushingWorld(t, mem), otherBroker)
-	must(t, p.receive(partition.Fetched{FetchOffset: 0}, "a"))
-	if got := storedOffsets(t, mem.CrashClone(vfs.CrashConfig{}), "t-0"); !slices.Equal(got, []int64{0}) {
-		t.Errorf("offsets %v survive a power failure, want [0]", got)
-	}
 }

@@ -60,13 +60,9 @@ func (r *Replica) followingLocked(leaderEpoch record.LeaderEpoch) error {
 
 // AppendFetched appends the leader's batches and adopts its high watermark and log start offset. It
 // does not retain f.Batches. It returns *partition.Diverged if the log changed after the fetch was
-// sent, and *record.Corrupt for invalid batches.
+// sent, and *record.Corrupt for invalid batches. Persist must precede the next fetch.
 func (r *Replica) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
-	config := r.config.Load()
 	moved, err := r.appendFetched(f, nowMs)
-	if err == nil && flushesFirst(config) && len(f.Batches) > 0 {
-		err = r.flushTo(r.LogEndOffset()) // the next fetch acknowledges these records
-	}
 	if moved || err != nil { // a failure may follow a partial change
 		r.changed()
 	}

@@ -99,7 +99,9 @@ func TestFollower_TruncationFails(t *testing.T) {
 			if err := r.flushTo(3); err != nil || !w.set.checkpointer.writeAll(recoveryPoints) {
 				t.Fatal(err)
 			}
-			fs.SetInject(errorfs.FailWhen(func(op errorfs.Op, path string) bool { return op.Mutates() && strings.Contains(path, test.fails) }, syscall.ENOSPC))
+			fs.SetInject(errorfs.FailWhen(func(op errorfs.Op, path string) bool {
+				return op.Mutates() && op != errorfs.OpSync && op != errorfs.OpSyncDir && strings.Contains(path, test.fails)
+			}, syscall.ENOSPC))
 			if _, err := test.truncate(r); err == nil {
 				t.Error("truncated on a full disk")
 			}

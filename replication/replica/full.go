@@ -109,16 +109,20 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	}
 	r.writer.reopenedMs = nowMs
 	before := r.log()
+	err = before.LeaveJournal() // recovery may change its files
 	before.CloseIdleFiles()
-	err = r.set.checkpointer.lower(r) // the failed write may have been a truncation's checkpoint
+	if err == nil {
+		err = r.set.checkpointer.lower(r) // the failed write may have been a truncation's checkpoint
+	}
 	var after *partlog.Log
 	if err == nil {
 		after, err = r.set.opener.openLog(d, r.topic, r.topicID, r.index, r.config.Load(), checkpoints{
 			logStartOffset: before.LogStartOffset(), recoveryPoint: before.RecoveryPoint(), cleanedTo: r.cleanedTo.Load(),
 		})
 	}
-	if err == nil && flushesFirst(r.config.Load()) { // a follower's next fetch acknowledges the whole log as flushed
-		if err = errors.Join(r.syncPartitionDir(), after.Flush()); err != nil {
+	if err == nil {
+		after.SetSyncing(before.Syncing())
+		if err = after.LeaveJournal(); err != nil { // or Synced would fall until the next append's round
 			after.Discard()
 		}
 	}
@@ -129,7 +133,7 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	r.logger().Info("reopened log after a transient storage error",
 		zap.Int64("log_end_offset", after.LogEndOffset()))
 	r.restoreEpochLocked(after)
-	r.current.Store(&stored{log: after, dir: d})
+	r.setLog(after, d)
 	if m := r.move.Load(); m != nil {
 		m.truncateLocked(after.LogEndOffset())
 	}

@@ -317,20 +317,17 @@ func TestFullDisk_AppendsOnce(t *testing.T) {
 func TestFailedSync_TakesTheDirectoryOffline(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
-	config := w.config("t")
-	config.Log.FlushMessages = 1
-	w.configs["t"] = config
 	w.apply(topicRecords("t", topicID(1), 1)...)
 	r := w.get("t", 0)
 	fs.SetInject(errorfs.FailWhen(func(op errorfs.Op, path string) bool {
-		return op == errorfs.OpSync && strings.HasSuffix(path, segment.LogSuffix)
+		return op == errorfs.OpSync
 	}, syscall.ENOSPC))
-	for range 2 {
-		_, err := r.Append(batch(t, "a"), anyone, record.Client, w.nowMs)
-		wantErr[*partition.StorageOffline](t, err)
-		fs.SetInject(nil)
-		w.nowMs += 2 * reopenIntervalMs
-	}
+	_, err := r.Committed(w.append(r, "a"))
+	wantErr[*partition.StorageOffline](t, err)
+	fs.SetInject(nil)
+	w.nowMs += 2 * reopenIntervalMs
+	_, err = r.Append(batch(t, "a"), anyone, record.Client, w.nowMs)
+	wantErr[*partition.StorageOffline](t, err)
 }
 
 // A batch that failed with a full disk may be in the log anyway. The next batch is not mistaken for it.
@@ -385,13 +382,13 @@ func TestFullDisk_KeepsTheEpoch(t *testing.T) {
 	}
 }
 
-// With flush.messages=1, a follower's next fetch acknowledges all earlier records as flushed. That
+// A follower's next fetch acknowledges all earlier records as synced. That
 // must hold for a batch written just before the disk filled.
 func TestFullDisk_FlushesOnReopen(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
 	config := w.config("t")
-	config.Log.FlushMessages, config.Log.IndexIntervalBytes = 1, 1
+	config.Log.IndexIntervalBytes = 1
 	w.configs["t"] = config
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 2, 1))
 	r := w.get("t", 0)
@@ -405,7 +402,7 @@ func TestFullDisk_FlushesOnReopen(t *testing.T) {
 	wantErr[*partition.StorageFull](t, err)
 	fs.SetInject(nil)
 	w.nowMs += 2 * reopenIntervalMs
-	if err, flushed := r.Ready(w.nowMs), r.log().RecoveryPoint(); err != nil || flushed == 0 || flushed < r.LogEndOffset() {
+	if err, flushed := r.Ready(w.nowMs), r.log().Synced(); err != nil || flushed == 0 || flushed < r.LogEndOffset() {
 		t.Errorf("ready: %v; flushed up to %d, asks for %d", err, flushed, r.LogEndOffset())
 	}
 }

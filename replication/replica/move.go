@@ -132,7 +132,7 @@ func (mv *mover) startLocked(r *Replica, d *directory) error {
 		return d.offlineError()
 	}
 	fresh := checkpoints{logStartOffset: r.LogStartOffset(), recoveryPoint: r.LogStartOffset(), cleanedTo: r.cleanedTo.Load()}
-	log, err := mv.set.opener.openLogAt(path, r.topicID, r.index, r.config.Load(), fresh)
+	log, err := mv.set.opener.openLogAt(path, nil, r.topicID, r.index, r.config.Load(), fresh)
 	if err != nil {
 		mv.set.fail(d, err)
 		return d.offlineError()
@@ -199,7 +199,7 @@ func (mv *mover) openCopy(r *Replica, d *directory, copied logdir.Partition) (*p
 	}
 	found := d.found(r.partition())
 	found.cleanedTo = r.cleanedTo.Load()
-	log, err := mv.set.opener.openLogAt(copied.Path, r.topicID, r.index, r.config.Load(), found)
+	log, err := mv.set.opener.openLogAt(copied.Path, nil, r.topicID, r.index, r.config.Load(), found)
 	if err != nil {
 		return nil, err
 	}

@@ -50,7 +50,7 @@ func newMoveWorld(t *testing.T, fs vfs.FS, assign bool) *moveWorld {
 // moving returns a topic config with small segments that are flushed before acknowledgement.
 func moving() *TopicConfig {
 	c := &TopicConfig{Log: *partlog.DefaultConfig(), MinInSyncReplicas: 1}
-	c.Log.SegmentBytes, c.Log.IndexIntervalBytes, c.Log.FlushMessages = 500, 100, 1
+	c.Log.SegmentBytes, c.Log.IndexIntervalBytes = 500, 100
 	return c
 }
 

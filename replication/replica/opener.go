@@ -13,6 +13,7 @@ import (
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
+	"sluice/storage/journal"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
 	"sluice/storage/vfs"
@@ -33,7 +34,11 @@ func (op *opener) takeCleanShutdowns() {
 		if d.offlineError() != nil {
 			continue
 		}
-		if err := d.dir.TakeCleanShutdown(); err != nil {
+		err := d.dir.TakeCleanShutdown()
+		if err == nil {
+			err = d.beginSyncing()
+		}
+		if err != nil {
 			op.set.fail(d, err)
 		}
 	}
@@ -92,7 +97,8 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		return nil, op.openFailed(j, tp, err)
 	}
 	r := &Replica{set: op.set, serial: op.set.serials.Add(1), topic: j.topic.name, topicID: j.topic.id, index: j.index}
-	r.current.Store(&stored{log: log, dir: j.dir})
+	r.mayHaveLost = (held || !op.set.started) && op.set.lostUnsynced(j.topic.id)
+	r.setLog(log, j.dir)
 	r.cleanedTo.Store(min(found.cleanedTo, log.LogEndOffset())) // a crash may have come between a truncation and its checkpoints
 	r.config.Store(config)
 	highWatermark := found.highWatermark
@@ -145,6 +151,7 @@ func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, 
 		return nil, err
 	}
 	o := op.logOptions(path, id, index, config, found)
+	o.Syncer = d.syncer
 	cut := false
 	o.KeepDir = func() string {
 		cut = true
@@ -157,14 +164,17 @@ func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, 
 	return log, err
 }
 
-// openLogAt opens the log in a partition directory.
-func (op *opener) openLogAt(path string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
-	return partlog.Open(op.logOptions(path, id, index, config, found))
+// openLogAt opens the log in a partition directory. syncer is nil for a future log, on which no
+// acknowledgement depends.
+func (op *opener) openLogAt(path string, syncer *journal.Syncer, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
+	o := op.logOptions(path, id, index, config, found)
+	o.Syncer = syncer
+	return partlog.Open(o)
 }
 
 func (op *opener) logOptions(path string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) partlog.Options {
 	return partlog.Options{
-		FS: op.set.options.FS, Dir: path, Config: &config.Log,
+		FS: op.set.options.FS, Dir: path, TopicID: id, Config: &config.Log,
 		LogStartOffset: found.logStartOffset, RecoveryPoint: found.recoveryPoint, CleanedTo: max(found.cleanedTo, 0), CleanShutdown: found.clean,
 		ProducerIDExpirationMs: op.set.options.Broker().ProducerIDExpirationMs,
 		NowMs:                  op.set.options.NowMs(),

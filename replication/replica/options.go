@@ -53,6 +53,8 @@ type TopicConfig struct {
 	// ThrottledLeaders are the replicas that send at a limited rate to followers outside the ISR.
 	// ThrottledFollowers are those that fetch at a limited rate.
 	ThrottledLeaders, ThrottledFollowers Throttled
+	// Unsynced gives Kafka's acknowledgements: none waits for the disk, and acks=1 for no follower.
+	Unsynced bool
 	// Mirrored reserves the log for AppendCopied.
 	Mirrored bool
 }
@@ -86,11 +88,18 @@ type Options struct {
 	// of the replica with that Serial changes, or the replica is gone. A change that can settle a
 	// waiting write causes a second call, with commitkey.Of that serial. It must not block.
 	Changed func(serial uint64)
+	// ChangedTogether is Changed for several replicas, all of which a waiting fetch then sees. Nil
+	// calls Changed for each.
+	ChangedTogether func(serials []uint64)
 	// Progress is called concurrently at start-up for each log opened and each segment scanned. May
 	// be nil.
 	Progress func(Opening)
 	// Background runs work that must not block an append. Nil starts a goroutine.
 	Background func(work func())
+	// Rounds is Background for the rounds of syncs. Nil means Background. With either set, no rounds overlap.
+	Rounds func(work func())
+	// InMemory means that FS does not outlast the process, so that nothing is synced.
+	InMemory bool
 	// Opened receives replicas that became usable after Apply returned: those created once there was
 	// free space, and elected ones that first compared logs with their peers. It may wait for an
 	// Apply. May be nil.

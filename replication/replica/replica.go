@@ -26,12 +26,15 @@ type Replica struct {
 	topic   string
 	topicID uuid.UUID
 	index   int32
+	// mayHaveLost is the result of Set.MayHaveLost.
+	mayHaveLost bool
 
 	current         atomic.Pointer[stored] // replaced when the log is reopened or moved
 	move            atomic.Pointer[move]   // log directory move in progress, or nil
 	config          atomic.Pointer[TopicConfig]
 	role            atomic.Pointer[role]
 	highWatermark   atomic.Int64 // copy of the state's, for readers
+	savedStart      atomic.Int64 // a log start offset that Persist has found in the checkpoint
 	cleanedTo       cleaner.Offset
 	removals        removals
 	corruptLogLimit logLimiter
@@ -49,7 +52,7 @@ type Replica struct {
 		// Catching up with a leader clears it, and so does reporting it to Options.AfterLoss.
 		mayLack bool
 	}
-	// flush lets concurrent appends share one fsync.
+	// flush lets concurrent callers share one flush.
 	flush     sync.Mutex
 	listeners listeners
 	woken     woken
@@ -116,7 +119,7 @@ func (r *Replica) LogEndOffset() int64 { return r.log().LogEndOffset() }
 // SizeBytes is the size of the log on the disk.
 func (r *Replica) SizeBytes() int64 { return r.log().SizeBytes() }
 
-// Append appends one validated batch as the leader, and flushes it if FlushesFirst is true. The
+// Append appends one validated batch as the leader, and does not wait for the disk. The
 // result's high watermark shows whether it is committed. b is modified in place and not retained.
 func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
 	return r.write(q, appendBatch(b, q, origin, nowMs), nowMs)
@@ -129,29 +132,6 @@ func (r *Replica) AppendTogether(batches []record.Batch, q partition.AppendQuery
 		return l.AppendTogether(batches, epoch, nowMs)
 	}
 	return r.write(q, appendTo, nowMs)
-}
-
-// AppendUnflushed is Append without the flush. The caller must pass a successful result to
-// FlushAppended: until then the batch is neither durable nor committed, but followers can fetch it.
-func (r *Replica) AppendUnflushed(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
-	end := r.LogEndOffset()
-	result, err := r.append(q, appendBatch(b, q, origin, nowMs), r.config.Load(), nowMs)
-	if err != nil {
-		defer r.changedSince(end)
-		return result, r.check(err)
-	}
-	r.appended(q)
-	return result, nil
-}
-
-// FlushAppended makes a batch durable and advances the high watermark.
-func (r *Replica) FlushAppended(appended partition.AppendResult, nowMs int64) error {
-	defer r.changed()
-	if err := r.flushTo(appended.LastOffset + 1); err != nil {
-		return r.check(err)
-	}
-	r.advance(r.config.Load(), nowMs)
-	return nil
 }
 
 func appendBatch(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) appendFunc {
@@ -196,9 +176,6 @@ func (r *Replica) OpenTransaction(id record.ProducerID, epoch record.ProducerEpo
 	return open, asOf, now.leaderEpoch, err
 }
 
-// FlushesFirst reports whether an append waits for fsync.
-func (r *Replica) FlushesFirst() bool { return flushesFirst(r.config.Load()) }
-
 // Writable returns the error that an append for q is known to fail with, or nil.
 func (r *Replica) Writable(q partition.AppendQuery, nowMs int64) error {
 	defer r.changedSince(r.LogEndOffset())
@@ -231,23 +208,14 @@ func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int6
 		defer r.changedSince(end)
 		return result, r.check(err)
 	}
-	defer r.appended(q)       // the log has grown even if the flush fails
-	if flushesFirst(config) { // for a duplicate, the original may still be unflushed
-		if err := r.flushTo(result.LastOffset + 1); err != nil {
-			return result, r.check(err)
-		}
-		r.writer.Lock()
-		r.advanceLocked(config, nowMs)
-		// Leadership may have moved during the flush, and the high watermark may then cover another
-		// leader's records. With the earlier value, the caller goes on to ask Committed.
-		if r.writer.state.CheckCommitted(result.LeaderEpoch, config.MinInSyncReplicas) == nil {
-			result.HighWatermark = r.highWatermark.Load()
-		}
-		r.writer.Unlock()
-	} else if flushesPeriodically(config) {
+	r.appended(q)
+	switch {
+	case !r.log().Syncing() && config.Log.FlushMessages < math.MaxInt64:
 		if err := r.syncPartitionDir(); err != nil { // the log's own flushes need a durable directory entry
 			return result, r.check(err)
 		}
+	case !q.SyncLater:
+		r.directory().startSync()
 	}
 	return result, nil
 }
@@ -277,36 +245,14 @@ func (r *Replica) append(q partition.AppendQuery, appendTo appendFunc, config *T
 	if err != nil {
 		return partition.AppendResult{}, err
 	}
-	if !flushesFirst(config) {
+	if r.log().Synced() > info.LastOffset { // otherwise its round does so
 		r.advanceLocked(config, nowMs)
 	}
 	return partition.AppendResult{
 		BaseOffset: info.BaseOffset, LastOffset: info.LastOffset,
 		LogAppendTimeMs: info.LogAppendTimeMs, LogStartOffset: info.LogStartOffset,
-		LeaderEpoch: epoch, HighWatermark: state.HighWatermark(), Duplicate: info.Duplicate,
+		LeaderEpoch: epoch, HighWatermark: state.HighWatermark(), Duplicate: info.Duplicate, Unsynced: config.Unsynced,
 	}, nil
-}
-
-// Committed reports whether an acks=all append is committed. It fails if this broker has lost
-// leadership since the append, or the committing ISR is below min.insync.replicas.
-func (r *Replica) Committed(appended partition.AppendResult) (bool, error) {
-	now := r.role.Load()
-	if now.gone != nil {
-		return false, now.gone
-	}
-	// A former leader's high watermark may never reach the batch, and the producer would wait for
-	// its timeout instead of retrying at the new leader.
-	if err := partition.CheckLeader(r.set.nodeID(), now.leader, now.leaderEpoch, record.NoLeaderEpoch); err != nil {
-		return false, err
-	}
-	if r.highWatermark.Load() <= appended.LastOffset {
-		return false, nil
-	}
-	// The offsets are committed, but leadership may have left and returned since the append, and
-	// they may now hold another leader's records.
-	r.writer.Lock()
-	defer r.writer.Unlock()
-	return true, r.writer.state.CheckCommitted(appended.LeaderEpoch, r.config.Load().MinInSyncReplicas)
 }
 
 // UnderMinimum reports whether this broker leads with an ISR below min.insync.replicas.
@@ -314,15 +260,6 @@ func (r *Replica) UnderMinimum() bool {
 	r.writer.Lock()
 	defer r.writer.Unlock()
 	return r.writer.state.UnderMinimum(r.config.Load().MinInSyncReplicas)
-}
-
-// flushesFirst reports whether records are flushed before they are acknowledged (flush.messages=1).
-// Larger intervals leave records unflushed anyway, so the log handles them.
-func flushesFirst(c *TopicConfig) bool { return c.Log.FlushMessages <= 1 }
-
-// flushesPeriodically reports whether the log flushes itself every flush.messages records.
-func flushesPeriodically(c *TopicConfig) bool {
-	return !flushesFirst(c) && c.Log.FlushMessages < math.MaxInt64
 }
 
 // syncPartitionDir makes a newly created partition directory durable.
@@ -354,13 +291,10 @@ func (r *Replica) advance(config *TopicConfig, nowMs int64) {
 	r.advanceLocked(config, nowMs)
 }
 
-// advanceLocked advances the high watermark, at most to the log end offset or, with
-// flush.messages=1, the recovery point.
+// advanceLocked advances the high watermark, at most to the synced offset. Otherwise a power failure
+// could lose a committed record.
 func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
-	end := r.log().LogEndOffset()
-	if flushesFirst(config) {
-		end = r.log().RecoveryPoint() // or a power failure could lose a committed record
-	}
+	end := r.log().Synced()
 	moved := r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, r.set.lagClockMs(nowMs), r.set.lagTimeMaxMs.Load(), r.awaitedMember)
 	if moved {
 		r.setHighWatermark(r.writer.state.HighWatermark())

@@ -30,8 +30,8 @@ func TestAppend_SingleReplicaCommitsImmediately(t *testing.T) {
 	if !slices.Equal(committed, []int64{2, 3}) {
 		t.Errorf("told commits at %v, want 2 and 3", committed)
 	}
-	if got := w.changed.of(r) - before; got != 3 {
-		t.Errorf("%d changes told for 3 appends", got)
+	if got := w.changed.of(r) - before; got != 6 {
+		t.Errorf("%d changes told for 3 appends and their rounds", got)
 	}
 	if got := w.read(r, 1); !slices.Equal(got, []string{"b", "c", "d"}) {
 		t.Errorf("read %v", got)
@@ -187,28 +187,5 @@ func TestDeleteRecords(t *testing.T) {
 	w.restart()
 	if got, err := w.get("t", 0).ListOffset(partition.OffsetQuery{TimestampMs: -2, Isolation: partition.ReadUncommitted, LeaderEpoch: -1}); err != nil || got.Offset != 4 {
 		t.Errorf("earliest after a restart %+v %v, want 4", got, err)
-	}
-}
-
-// Switching to flush.messages=1 flushes the uncommitted records, because no later append may do so.
-func TestReconfigure_FlushesWhatIsThere(t *testing.T) {
-	w := newWorld(t, vfs.NewMem())
-	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 1, 2))
-	r := w.get("t", 0)
-	w.append(r, "a")
-	config := w.config("t")
-	config.Log.FlushMessages = 1
-	w.configs["t"] = config
-	w.set.Reconfigure()
-	_, slice, err := r.Read(partition.ReadQuery{
-		Offset: 1, LeaderEpoch: record.NoLeaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch, Isolation: partition.ReadLogEnd,
-		Follower: &partition.FollowerFetch{Broker: 2, BrokerEpoch: partition.AnyBrokerEpoch, FetchOffset: 1, NowMs: w.nowMs},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	slice.Close()
-	if got := r.HighWatermark(); got != 1 {
-		t.Errorf("both replicas have the record, and the high watermark is %d", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"sluice/internal/base/clock"
 	"sluice/internal/base/wake"
+	"sluice/internal/contract/commitkey"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"
@@ -51,8 +52,19 @@ type Set struct {
 
 // NewSet makes a set without replicas. Apply with the first delta opens those on disk.
 func NewSet(o Options) *Set {
+	inline := o.InOrder || o.Background != nil || o.Rounds != nil
 	if o.Background == nil {
 		o.Background = func(work func()) { go work() }
+	}
+	if o.Rounds == nil {
+		o.Rounds = o.Background
+	}
+	if o.ChangedTogether == nil {
+		o.ChangedTogether = func(serials []uint64) {
+			for _, serial := range serials {
+				o.Changed(serial)
+			}
+		}
 	}
 	o.Clock = clock.OrSystem(o.Clock)
 	s := &Set{options: o}
@@ -64,7 +76,9 @@ func NewSet(o Options) *Set {
 	s.cleaner = newCleaner(s)
 	s.readSettings()
 	for _, dir := range o.Dirs {
-		s.dirs = append(s.dirs, newDirectory(dir))
+		d := newDirectory(dir)
+		s.openSyncer(d, inline)
+		s.dirs = append(s.dirs, d)
 	}
 	s.table.topics = make(map[string]*topic)
 	s.table.ids = make(map[uuid.UUID]*topic)
@@ -143,7 +157,8 @@ func (s *Set) fail(d *directory, err error) {
 			r.leave(d.offlineError())
 		}
 	}
-	s.assigner.wake.Notify() // the metadata may name another directory for one of them
+	s.options.Changed(commitkey.Synced) // a round may hang on the failed disk
+	s.assigner.wake.Notify()            // the metadata may name another directory for one of them
 	if s.options.Failed != nil {
 		s.options.Failed(d.Path(), err, online)
 	}
@@ -154,6 +169,7 @@ func (s *Set) fail(d *directory, err error) {
 			current.log.Discard()
 		}
 	}
+	_ = d.closeSyncer() // it has the same failure
 }
 
 // LogDirs describes the log directories and their replicas, in configuration order.

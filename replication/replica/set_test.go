@@ -16,6 +16,7 @@ import (
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -29,7 +30,7 @@ func (w *world) dirNames(dir string) (names []string) {
 		w.t.Fatal(err)
 	}
 	for _, e := range entries {
-		if e.IsDir() {
+		if e.IsDir() && !strings.HasPrefix(e.Name(), journal.Folder) {
 			name := e.Name()
 			if dot := strings.IndexByte(name, '.'); dot >= 0 {
 				name = name[:dot] + name[strings.LastIndexByte(name, '-'):]
@@ -428,24 +429,13 @@ func TestMinInSyncReplicas(t *testing.T) {
 	}
 }
 
-// Concurrent appends to one partition do not interfere, with or without flushing.
+// Concurrent appends to one partition do not interfere, with or without syncing.
 func TestAppend_Concurrent(t *testing.T) {
-	for _, flushMessages := range []int64{1, 1 << 62} {
-		fs := errorfs.Wrap(vfs.NewMem(), nil)
-		syncs := 0
-		var mu sync.Mutex
-		fs.SetInject(func(op errorfs.Op, path string, _ int) error {
-			if op == errorfs.OpSync && strings.HasSuffix(path, ".log") {
-				mu.Lock()
-				syncs++
-				mu.Unlock()
-			}
-			return nil
-		})
-		w := newWorld(t, fs)
-		config := w.config("t")
-		config.Log.FlushMessages = flushMessages
-		w.configs["t"] = config
+	for _, syncs := range []bool{true, false} {
+		w := newWorld(t, vfs.NewMem())
+		if !syncs {
+			w.optOut("t")
+		}
 		w.set.options.Changed = func(uint64) {}
 		w.apply(topicRecords("t", topicID(1), 1)...)
 		r := w.get("t", 0)
@@ -458,8 +448,8 @@ func TestAppend_Concurrent(t *testing.T) {
 			wait.Go(func() {
 				for range each {
 					result, err := r.Append(batch(t, "v"), anyone, record.Client, w.nowMs)
-					if err != nil || result.HighWatermark <= result.LastOffset {
-						t.Errorf("%+v %v", result, err)
+					if err != nil {
+						t.Error(err)
 						return
 					}
 					offsets[n] = append(offsets[n], result.BaseOffset)
@@ -476,12 +466,6 @@ func TestAppend_Concurrent(t *testing.T) {
 		}
 		if !slices.IsSorted(told) || told[len(told)-1] != writers*each {
 			t.Errorf("commits told out of order, or not to the end: %d", told[len(told)-1])
-		}
-		if flushMessages == 1 && syncs > writers*each {
-			t.Errorf("%d syncs for %d appends", syncs, writers*each)
-		}
-		if flushMessages > 1 && syncs > 0 {
-			t.Errorf("%d syncs that nobody asked for", syncs)
 		}
 	}
 }

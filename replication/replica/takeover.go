@@ -18,9 +18,16 @@ func (mv *mover) takeOver(m *move, buffer *[]byte) (pauseMs int64, ended bool) {
 	if err := m.log.Flush(); err != nil { // shortens the flush under the write lock
 		return mv.failed(m, err)
 	}
+	if err := m.replica.log().LeaveJournal(); err != nil { // likewise for its Discard
+		return mv.failed(m, err)
+	}
 	mv.set.applying.Lock()
 	r, from := m.replica, m.replica.directory()
 	done, err := mv.replaceLog(m, buffer)
+	if done {
+		mv.set.configureSyncing([]*Replica{r})
+		r.advance(r.config.Load(), mv.set.options.NowMs()) // the copy is flushed, so it may cover more than the old log's last round
+	}
 	mv.set.applying.Unlock()
 	if err != nil {
 		return mv.failed(m, err)
@@ -79,7 +86,7 @@ func (mv *mover) replaceLog(m *move, buffer *[]byte) (done bool, err error) {
 	r.removals.hasFile = true
 	old := r.current.Load()
 	r.restoreEpochLocked(next)
-	r.current.Store(&stored{log: next, dir: m.dir})
+	r.setLog(next, m.dir)
 	r.writer.ledger = ledger{} // the copy's segments are contiguous, so it has no gaps to accept
 	next.SetConfig(&r.config.Load().Log)
 	old.dir.planned--
@@ -120,7 +127,7 @@ func (mv *mover) promoteLocked(m *move, bounds removal.Bounds) (*partlog.Log, er
 	if err != nil {
 		return nil, &partlog.Fault{Op: "rename", Path: m.dir.Path(), Err: err}
 	}
-	next, err := mv.set.opener.openLogAt(path, r.topicID, r.index, r.config.Load(), checkpoints{
+	next, err := mv.set.opener.openLogAt(path, m.dir.syncer, r.topicID, r.index, r.config.Load(), checkpoints{
 		logStartOffset: m.log.LogStartOffset(), recoveryPoint: m.log.RecoveryPoint(), cleanedTo: r.cleanedTo.Load(), clean: true,
 	})
 	if err == nil && next.LogEndOffset() == m.log.LogEndOffset() {

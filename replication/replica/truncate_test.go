@@ -9,6 +9,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -84,7 +85,10 @@ func TestTruncate_BelowHighWatermark_CrashAnywhere(t *testing.T) {
 	fs := errorfs.Wrap(mem, nil)
 	_, r := formerLeader(t, fs)
 	fs.SetInject(func(op errorfs.Op, path string, _ int) error {
-		if left := storedOffsets(t, mem.CrashClone(vfs.CrashConfig{}), ""); len(left) != 20 {
+		crashed := mem.CrashClone(powerFailure)
+		_, err := journal.Replay(crashed, "/d1", true)
+		must(t, err)
+		if left := storedOffsets(t, crashed, ""); len(left) != 20 {
 			t.Errorf("a power failure before %v of %s leaves %v", op, path, left)
 		}
 		return nil
@@ -96,7 +100,8 @@ func TestTruncate_BelowHighWatermark_CrashAnywhere(t *testing.T) {
 
 func TestOpen_RecoveryBelowHighWatermark_IsCounted(t *testing.T) {
 	mem := vfs.NewMem()
-	w, _ := formerLeader(t, mem)
+	w, r := formerLeader(t, mem)
+	must(t, r.log().LeaveJournal()) // or the replay would mend the damage
 	w.set.checkpointer.writeAll(highWatermarks)
 	w.fs = mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
 	const name = "/d1/t-0/00000000000000000000.log"

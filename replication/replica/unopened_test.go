@@ -101,6 +101,7 @@ func TestFullDisk_TopicIsDeletedUnopened(t *testing.T) {
 			if crashed {
 				w.apply(topicRecords("t", topicID(1), 1)...)
 				w.append(w.get("t", 0), "old")
+				must(t, w.get("t", 0).log().LeaveJournal()) // a replay would meet the error first
 				fs = errorfs.Wrap(disk.CrashClone(vfs.CrashConfig{ProcessOnly: true}), withoutSpace("/d1/t-0"))
 				w.fs = fs
 				w.start()

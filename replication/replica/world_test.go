@@ -40,6 +40,8 @@ type world struct {
 	afterLoss    []string               // the calls of Options.AfterLoss
 	cordoned     []string               // cordoned.log.dirs
 	beforeLoss   map[string]func() bool // with it, the set has a controller that never responds
+	holdsRounds  bool                   // rounds wait for runRounds, instead of running inside an append
+	rounds       []func()
 
 	opening struct {
 		sync.Mutex
@@ -136,8 +138,40 @@ func (w *world) startWith(image *metadata.Image) {
 		o.Controller = silentController{}
 	}
 	o.Background = func(work func()) { work() } // inline, to keep tests deterministic
+	o.Rounds = func(round func()) {
+		if w.holdsRounds {
+			w.rounds = append(w.rounds, round)
+		} else {
+			round()
+		}
+	}
 	w.set = NewSet(o)
 	w.set.Apply(metadata.DeltaBetween(metadata.NewMachine(metadata.Settings{}).Image(), image))
+}
+
+// runRounds ends holdsRounds.
+func (w *world) runRounds() {
+	held := w.rounds
+	w.holdsRounds, w.rounds = false, nil
+	for _, round := range held {
+		round()
+	}
+}
+
+// optOut sets sluice.sync.enable=false for a topic.
+func (w *world) optOut(topic string) *TopicConfig {
+	config := *w.config(topic)
+	config.Unsynced = true
+	w.configs[topic] = &config
+	return &config
+}
+
+// afterCrash starts a world on what a crash leaves of mem.
+func (w *world) afterCrash(mem *vfs.Mem, crash vfs.CrashConfig) *world {
+	w.t.Helper()
+	after := &world{t: w.t, fs: mem.CrashClone(crash), dirs: w.dirs, machine: w.machine, configs: w.configs, nowMs: w.nowMs}
+	after.start()
+	return after
 }
 
 // restart closes the set, cleanly, and starts again.
@@ -225,6 +259,7 @@ func (w *world) append(r *Replica, values ...string) partition.AppendResult {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	result.HighWatermark = r.HighWatermark() // after the round
 	return result
 }
 

@@ -63,3 +63,12 @@ func ReadPartitionMetadata(fsys vfs.FS, dir string) (topicID uuid.UUID, err erro
 	}
 	return ParsePartitionMetadata(name, content)
 }
+
+// SyncPartition makes the file and all names in a partition's directory durable. The directory's own
+// name needs a sync of its parent.
+func SyncPartition(fsys vfs.FS, dir string) error {
+	if err := vfs.SyncFile(fsys, dir+"/"+PartitionMetadataFile); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}

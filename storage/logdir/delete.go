@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"sluice/storage/checkpoint"
@@ -75,12 +76,14 @@ func (d *Dir) depart(dep departure) (name string, err error) {
 		return "", err
 	}
 	err = d.rename(dep)
-	if err != nil && d.usable() == nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
+	postponed := err != nil && d.usable() == nil
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if postponed {
 		d.mu.leaving = append(d.mu.leaving, dep)
 		return dep.to, nil
 	}
+	d.mu.departed[folded(dep.TopicPartition)] = true
 	return dep.to, err
 }
 
@@ -92,6 +95,33 @@ func (d *Dir) rename(dep departure) error {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.mu.deleted = append(d.mu.deleted, deletion{dep.to, dep.sinceMs})
+	}
+	return nil
+}
+
+// maxDeparted bounds Dir.mu.departed, from which on any creation syncs.
+const maxDeparted = 10_000
+
+// syncDeparture precedes the reuse of a partition's name. The journal can hold the new log's records
+// before its directory is durable. If a power failure brought the old directory back, a replay would
+// have no place for them.
+func (d *Dir) syncDeparture(tp TopicPartition) error {
+	d.mu.Lock()
+	var covered []TopicPartition
+	if d.mu.departed[folded(tp)] || len(d.mu.departed) >= maxDeparted {
+		covered = slices.Collect(maps.Keys(d.mu.departed))
+	}
+	d.mu.Unlock()
+	if covered == nil {
+		return nil
+	}
+	if err := d.fs.SyncDir(d.path); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, name := range covered {
+		delete(d.mu.departed, name)
 	}
 	return nil
 }
@@ -118,6 +148,7 @@ func (d *Dir) vacate(selected func(TopicPartition) bool) error {
 		}
 		d.mu.Lock()
 		d.mu.leaving = slices.DeleteFunc(d.mu.leaving, func(other departure) bool { return other == dep })
+		d.mu.departed[folded(dep.TopicPartition)] = true
 		d.mu.Unlock()
 	}
 	return refused

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sluice/protocol/uuid"
+	"sluice/storage/checkpoint"
 )
 
 // A partition moves here through a future directory, which is filled from the current log and then
@@ -67,7 +68,7 @@ func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error)
 			err = d.writeTopicID(dir, topicID)
 		}
 		if err == nil {
-			err = d.syncPartition(dir)
+			err = checkpoint.SyncPartition(d.fs, dir)
 		}
 		if err == nil {
 			err = d.fs.SyncDir(d.path)

@@ -1,11 +1,12 @@
 // Package logdir manages a log directory: its lock, owner, partition directories, checkpoints and
 // health. A failure takes only that one of log.dirs offline. A Dir is safe for concurrent use.
-// The layout is Kafka's:
+// After a clean shutdown, the layout is Kafka's:
 //
 //	.lock                              held while a process uses the directory
 //	meta.properties                    cluster, node and directory id
 //	.kafka_cleanshutdown               present after a clean shutdown
 //	recovery-point-offset-checkpoint   and the other offset checkpoints, see package checkpoint
+//	sluice-journal/                    present until a clean shutdown, see package journal
 //	topic-0/                           a partition; see Kind for the other names
 //	__cluster_metadata-0/              the controller's log, which this package leaves alone
 //
@@ -27,6 +28,7 @@ import (
 
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 )
 
@@ -82,11 +84,14 @@ type Dir struct {
 	foldsCase     bool // names that differ only in case are the same name
 	clean         bool
 	previousEpoch int64
+	journal       journal.Found
 	checkpoints   map[string]map[TopicPartition]int64 // as read when opened, by file name
 
 	// vacating is held while a departure is retried, so that a name is not reused before its old
 	// directory has gone. It is taken before mu.
 	vacating sync.Mutex
+	// syncingCreated keeps a second SyncCreated from returning while the first still syncs.
+	syncingCreated sync.Mutex
 
 	mu struct {
 		sync.Mutex
@@ -100,7 +105,9 @@ type Dir struct {
 		owners map[TopicPartition]TopicPartition
 		// leaving holds the directories that are in neither current nor future, but still have their
 		// name because the system refused the rename.
-		leaving  []departure
+		leaving []departure
+		// departed has the lower-cased partitions whose directories have left their names, perhaps not durably.
+		departed map[TopicPartition]bool
 		deleted  []deletion // renamed and awaiting removal, oldest first
 		warnings []error
 	}
@@ -120,7 +127,7 @@ func (e *ioFault) Unwrap() error { return e.err }
 
 func (d *Dir) fault(what string, err error) error { return &ioFault{d.path, what, err} }
 
-// Open locks the directory, checks its owner and reads its checkpoints. It creates a missing
+// Open locks the directory, checks its owner, replays its journal and reads its checkpoints. It creates a missing
 // directory if Create is set. Errors are worded for operators. They wrap vfs.ErrLocked if another
 // process holds the lock, and ErrNotFormatted if meta.properties is missing without Create.
 func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
@@ -190,6 +197,11 @@ func (d *Dir) load() error {
 	if err := d.loadMeta(); err != nil {
 		return err
 	}
+	var err error
+	d.journal, err = journal.Replay(d.fs, d.path, d.o.InOrder) // first, because it can create partitions
+	if err != nil {
+		return d.fault("has a journal that cannot be replayed", err)
+	}
 	if err := d.scan(); err != nil {
 		return d.fault("cannot be read", err)
 	}
@@ -212,6 +224,11 @@ func (d *Dir) load() error {
 		return d.fault("has an unreadable clean shutdown marker", err)
 	}
 	d.clean, d.previousEpoch = clean, epoch
+	if !clean { // after a kill, a new partition may still be only in the page cache
+		for tp := range d.mu.current {
+			d.mu.created[tp] = true
+		}
+	}
 	return nil
 }
 
@@ -292,6 +309,9 @@ func (d *Dir) NodeID() int32 { return d.meta.NodeID }
 // CleanShutdown reports whether the directory was left by a clean shutdown, so that its logs need no recovery.
 func (d *Dir) CleanShutdown() bool { return d.clean }
 
+// Journal returns what Open has found of the last run's journal, which it has replayed.
+func (d *Dir) Journal() journal.Found { return d.journal }
+
 // PreviousBrokerEpoch returns the epoch in the clean shutdown marker, or -1.
 func (d *Dir) PreviousBrokerEpoch() int64 {
 	if !d.clean {
@@ -356,12 +376,18 @@ func (d *Dir) TakeCleanShutdown() error {
 	return d.do(func() error { return checkpoint.RemoveCleanShutdown(d.fs, d.path) })
 }
 
-// MarkCleanShutdown records that every log is flushed and closed. It must be the last write.
+// MarkCleanShutdown records that every log is flushed and closed, and removes the journal, with which
+// Kafka would refuse the directory. It must be the last write.
 func (d *Dir) MarkCleanShutdown(brokerEpoch int64) error {
 	if err := d.SyncCreated(); err != nil {
 		return err
 	}
-	return d.attempt(func() error { return checkpoint.WriteCleanShutdown(d.fs, d.path, brokerEpoch) })
+	return d.attempt(func() error {
+		if err := journal.Remove(d.fs, d.path); err != nil {
+			return err
+		}
+		return checkpoint.WriteCleanShutdown(d.fs, d.path, brokerEpoch)
+	})
 }
 
 // Usage returns the size of the volume and the bytes that may still be written; -1 where unknown.

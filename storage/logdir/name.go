@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 )
 
 // TopicPartition names one partition.
@@ -62,6 +63,9 @@ func markedName(tp TopicPartition, kind Kind, random io.Reader) (string, error) 
 func ParseDirName(name string) (TopicPartition, Kind, error) {
 	fail := func(reason string) (TopicPartition, Kind, error) {
 		return TopicPartition{}, 0, fmt.Errorf("%.300q is not the name of a partition directory: %s", name, reason)
+	}
+	if name == journal.Witness {
+		return fail("it belongs to the journal")
 	}
 	kind, stem := Current, name
 	for k, suffix := range suffixes {

@@ -38,6 +38,7 @@ func (e *InconsistentTopicID) Error() string {
 func (d *Dir) scan() error {
 	d.mu.current, d.mu.future, d.mu.created = map[TopicPartition]uuid.UUID{}, map[TopicPartition]future{}, map[TopicPartition]bool{}
 	d.mu.owners = map[TopicPartition]TopicPartition{}
+	d.mu.departed = map[TopicPartition]bool{}
 	if err := d.probeCase(); err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (d *Dir) PartitionPath(tp TopicPartition) string { return d.file(DirName(tp
 // CreatePartition creates a partition directory and returns its path. An existing one is kept if
 // its topic id matches; otherwise the error is *InconsistentTopicID. The error is *UnusableName if
 // the file system cannot give the partition a directory of its own. A new directory survives power
-// loss only after SyncCreated.
+// loss only after SyncCreated, or through the journal.
 func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, error) {
 	if !validTopic(tp.Topic) || tp.Partition < 0 {
 		return "", fmt.Errorf("create %q partition %d: invalid topic or partition", tp.Topic, tp.Partition)
@@ -147,6 +148,9 @@ func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, err
 		}
 	}
 	err := d.attempt(func() error {
+		if err := d.syncDeparture(tp); err != nil {
+			return err
+		}
 		if err := d.fs.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
@@ -178,6 +182,8 @@ func (d *Dir) writeTopicID(dir string, topicID uuid.UUID) error {
 // none. Call it before reporting records as flushed, as WriteRecoveryPoints and MarkCleanShutdown
 // do.
 func (d *Dir) SyncCreated() error {
+	d.syncingCreated.Lock()
+	defer d.syncingCreated.Unlock()
 	d.mu.Lock()
 	created := d.mu.created
 	if len(created) > 0 {
@@ -218,7 +224,7 @@ func (d *Dir) syncPartitions(all []TopicPartition) error {
 	for worker := range errs {
 		wait.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(all) && errs[worker] == nil; i = int(next.Add(1)) - 1 {
-				if err := d.syncPartition(d.PartitionPath(all[i])); !errors.Is(err, fs.ErrNotExist) { // else deleted meanwhile
+				if err := checkpoint.SyncPartition(d.fs, d.PartitionPath(all[i])); !errors.Is(err, fs.ErrNotExist) { // else deleted meanwhile
 					errs[worker] = err
 				}
 			}
@@ -226,15 +232,4 @@ func (d *Dir) syncPartitions(all []TopicPartition) error {
 	}
 	wait.Wait()
 	return errors.Join(errs...)
-}
-
-func (d *Dir) syncPartition(dir string) error {
-	f, err := d.fs.OpenFile(dir+"/"+checkpoint.PartitionMetadataFile, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return d.fs.SyncDir(dir)
 }

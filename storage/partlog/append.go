@@ -130,7 +130,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appe
 	if err := l.applyLocked(b, active); err != nil {
 		return info, l.failed("append to the transaction index", err)
 	}
-	l.appendedLocked(info.LastOffset + 1)
+	l.appendedLocked(len(b), info.LastOffset+1)
 	if !historyKnown {
 		// Refusing the batch would stop a producer that has only been idle, so the operator is told.
 		l.reportPossibleDuplicateLocked(b)
@@ -167,12 +167,16 @@ func (l *Log) applyLocked(b record.Batch, s *segment.Segment) error {
 	return nil
 }
 
-// appendedLocked publishes the active segment's batches below end. Readers take no lock, so the
-// batches must have been written and applied.
-func (l *Log) appendedLocked(end int64) {
+// appendedLocked publishes the last bytes of the active segment, whose batches end at the offset end.
+// Readers take no lock, so the batches must have been written and applied.
+func (l *Log) appendedLocked(bytes int, end int64) {
 	l.countProducersLocked()
 	l.busy = true
 	l.end.Store(end)
+	if l.syncing.Load() {
+		active := l.last()
+		l.journal.Appended(active, active.Size()-int64(bytes), active.Size(), end)
+	}
 	if len(l.removals) > 0 && l.removals[0].atMs <= l.nowMs {
 		if err := l.removePendingLocked(l.nowMs); err != nil {
 			_ = l.failed("remove deleted segments", err) // fails the next append; this one succeeded
@@ -192,7 +196,7 @@ func (l *Log) afterAppend(rolled, prepare bool) error {
 		}
 	}
 	every := l.config.Load().FlushMessages
-	if end := l.end.Load(); every > 1 && end-l.recoveryPoint.Load() >= every {
+	if end := l.end.Load(); every > 1 && !l.syncing.Load() && end-l.recoveryPoint.Load() >= every {
 		return l.flushTo(end)
 	}
 	return nil

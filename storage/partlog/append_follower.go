@@ -49,7 +49,7 @@ func (l *Log) appendBatchesLocked(batches []byte, leaderEpoch record.LeaderEpoch
 		if err := l.appendRunLocked(batches[:r.bytes], c); err != nil {
 			return AppendInfo{}, l.failed("append", err)
 		}
-		l.appendedLocked(r.last + 1)
+		l.appendedLocked(r.bytes, r.last+1)
 		if first {
 			info.BaseOffset = r.first
 		}

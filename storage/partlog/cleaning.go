@@ -152,6 +152,9 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	if c.Changed() || at < 0 || at+len(old) >= len(segments) || !slices.Equal(segments[at:at+len(old)], old) {
 		return ErrChanged
 	}
+	if err := l.releaseLocked(old[len(old)-1].BaseOffset()); err != nil {
+		return err
+	}
 	// Make readers retry if their files disappear.
 	l.truncations.Add(1)
 	defer func() { c.truncations = l.truncations.Add(1) }()

@@ -11,9 +11,8 @@ type Config struct {
 	RetentionMs        int64 // retention.ms; negative = forever
 	RetentionBytes     int64 // retention.bytes; negative = without limit
 	FileDeleteDelayMs  int64 // file.delete.delay.ms: files of a deleted segment are removed that much later
-	// FlushMessages is flush.messages: an append flushes once that many records are unflushed
-	// (MaxInt64 for never). With 1, the caller must call Flush before acknowledging, so that
-	// appends can share an fsync.
+	// FlushMessages is flush.messages: in a log that does not sync, an append flushes once that many
+	// records are unflushed (MaxInt64 for never). For 1, the caller lets the log sync instead.
 	FlushMessages   int64
 	FlushMs         int64 // flush.ms: the interval for FlushDue; MaxInt64 = never
 	MaxMessageBytes int   // max.message.bytes of one batch, for AppendAsLeader

@@ -11,9 +11,10 @@ import (
 // Flush makes everything durable that was appended before the call, and raises the recovery point.
 func (l *Log) Flush() error { return l.flushTo(l.end.Load()) }
 
-// FlushDue reports whether the log has unflushed records and FlushMs have passed since the last flush.
+// FlushDue reports whether the log has unflushed records and FlushMs have passed since the last
+// flush. A log that syncs has no need of that bound.
 func (l *Log) FlushDue(nowMs int64) bool {
-	return l.end.Load() > l.recoveryPoint.Load() && nowMs-l.lastFlushMs.Load() >= l.config.Load().FlushMs
+	return !l.syncing.Load() && l.end.Load() > l.recoveryPoint.Load() && nowMs-l.lastFlushMs.Load() >= l.config.Load().FlushMs
 }
 
 // flushRolled flushes the rolled segments, in the background if possible.

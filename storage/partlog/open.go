@@ -61,6 +61,7 @@ func Open(o Options) (*Log, error) {
 	if l.manifestSum != 0 || len(l.list()) > 1 || o.CleanShutdown {
 		l.saveManifestLocked()
 	}
+	l.join(o)
 	l.budget.join(l)
 	return l, nil
 }

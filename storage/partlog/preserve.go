@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"sluice/protocol/record"
+	"sluice/storage/journal"
 	"sluice/storage/segment"
 )
 
@@ -34,7 +35,10 @@ func (l *Log) TruncateInto(offset int64, dir string) error {
 	if err != nil {
 		return l.failed("truncate", err)
 	}
-	err = l.moveOutLocked(later, dir)
+	err = l.releaseLocked(journal.All)
+	if err == nil {
+		err = l.moveOutLocked(later, dir)
+	}
 	if err == nil {
 		err = l.truncateToLocked(offset)
 	}

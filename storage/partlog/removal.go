@@ -34,6 +34,9 @@ func (l *Log) discardLocked(s *segment.Segment) error {
 
 func (l *Log) discardSegmentLocked(s *segment.Segment) error {
 	if s.Created() {
+		if err := l.releaseLocked(s.BaseOffset()); err != nil {
+			return err
+		}
 		if err := s.MarkDeleted(); err != nil {
 			return err
 		}

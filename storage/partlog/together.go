@@ -61,7 +61,7 @@ func (l *Log) appendTogetherLocked(batches []record.Batch, epoch record.LeaderEp
 		_ = l.last().DropFailedWrite()
 		return info, l.failed("append", err)
 	}
-	l.appendedLocked(r.last + 1)
+	l.appendedLocked(r.bytes, r.last+1)
 	return info, nil
 }
 

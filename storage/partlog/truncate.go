@@ -49,7 +49,9 @@ func (l *Log) truncateToLocked(offset int64) error {
 			return err
 		}
 	}
-	l.end.Store(offset)
+	if err := l.resetEndLocked(offset); err != nil {
+		return err
+	}
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), offset))
 	l.start.Store(min(l.start.Load(), offset))
 	l.logStart.Store(min(l.logStart.Load(), offset))
@@ -149,7 +151,9 @@ func (l *Log) emptyLocked(at starts) error {
 		return err
 	}
 	old := l.list()
-	l.end.Store(at.Local)
+	if err := l.resetEndLocked(at.Local); err != nil {
+		return err
+	}
 	l.logStart.Store(at.Log)
 	l.start.Store(at.Local)
 	l.recoveryPoint.Store(at.Local)

@@ -124,5 +124,5 @@ func (s *Segment) Seal(offset int64) error {
 	if err := f.Truncate(position); err != nil {
 		return err
 	}
-	return f.Sync()
+	return s.syncing.Sync(f)
 }

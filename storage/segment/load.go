@@ -307,7 +307,7 @@ func (s *Segment) cut(offset, size int64, indexIntervalBytes int) error {
 	if err := f.Truncate(size); err != nil {
 		return err
 	}
-	if err := f.Sync(); err != nil {
+	if err := s.syncing.Sync(f); err != nil {
 		return err
 	}
 	relative := offset - s.baseOffset

@@ -90,7 +90,7 @@ func (s *Segment) RecoverActive(indexIntervalBytes int, visit func(header record
 		if err := f.Truncate(r.position); err != nil {
 			return 0, err
 		}
-		if err := f.Sync(); err != nil {
+		if err := s.syncing.Sync(f); err != nil {
 			return 0, err
 		}
 	}

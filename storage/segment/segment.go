@@ -50,6 +50,7 @@ type Segment struct {
 
 	quarantined atomic.Pointer[[]Damage]
 	emptyRuns   emptyRuns
+	syncing     vfs.SyncGuard // for every sync of the log file
 
 	// The largest timestamp, and the last offset of the first batch that has it. A loaded segment
 	// reads them lazily from the time index.
@@ -424,14 +425,24 @@ func (s *Segment) LogNameUnsynced() bool { return s.names > 0 && s.namesSynced =
 func (s *Segment) NamesSynced(names int) { s.namesSynced = max(s.namesSynced, names) }
 
 // SyncLog makes the batches appended so far durable. It may run concurrently with the writer. The
-// file must exist.
+// file must exist. After one failed sync, all fail.
 func (s *Segment) SyncLog() error {
 	f, err := s.log.acquire()
 	if err != nil {
 		return err
 	}
 	defer s.log.release()
-	return f.Sync()
+	return s.syncing.Sync(f)
+}
+
+// ReadLog fills b from a position of the log file. It may run concurrently with the writer.
+func (s *Segment) ReadLog(b []byte, position int64) error {
+	f, err := s.log.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.log.release()
+	return vfs.ReadFull(f, b, position)
 }
 
 // SyncIndexes makes the indexes durable after Finish; the writer must not append meanwhile.

@@ -27,7 +27,7 @@ var ErrLocked = errors.New("locked by another process")
 type FS interface {
 	// Open opens a file for reading.
 	Open(name string) (File, error)
-	// OpenFile opens a file with the os.O_* flags; O_APPEND is refused, as files are written at offsets.
+	// OpenFile opens a file with the os.O_* flags and WriteThrough; O_APPEND is refused, as files are written at offsets.
 	OpenFile(name string, flag int, perm fs.FileMode) (File, error)
 	// MkdirAll creates a directory and its missing parents; an existing directory is not an error.
 	MkdirAll(dir string, perm fs.FileMode) error

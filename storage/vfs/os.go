@@ -22,6 +22,11 @@ type osFS struct{}
 // osFile adds Size and a cheaper Sync to an *os.File, whose SyscallConn it keeps.
 type osFile struct{ *os.File }
 
+// directFile is a file whose writes are durable when they return.
+type directFile struct{ osFile }
+
+func (directFile) Sync() error { return nil }
+
 var errAppendFlag = errors.New("O_APPEND is not supported")
 
 func (o osFS) Open(name string) (File, error) { return o.OpenFile(name, os.O_RDONLY, 0) }
@@ -29,6 +34,12 @@ func (o osFS) Open(name string) (File, error) { return o.OpenFile(name, os.O_RDO
 func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	if flag&os.O_APPEND != 0 {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: errAppendFlag}
+	}
+	if flag&WriteThrough != 0 {
+		flag &^= WriteThrough
+		if f := openDirect(name, flag, perm&^others); f != nil {
+			return directFile{osFile{f}}, nil
+		}
 	}
 	var f *os.File
 	err := whenShared(func() (err error) {

@@ -12,6 +12,9 @@ import (
 // syncFile calls Sync, which on darwin is F_FULLFSYNC, the only call that flushes the drive's cache.
 func syncFile(f *os.File) error { return f.Sync() }
 
+// openDirect returns nil: on darwin, a write with O_DSYNC stays in the drive's cache.
+func openDirect(string, int, os.FileMode) *os.File { return nil }
+
 func reserve(*os.File, int64, int64) bool { return false }
 
 // lockFile uses flock, which on these systems conflicts with the record locks of Java's FileChannel.

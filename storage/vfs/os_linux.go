@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,9 +13,27 @@ import (
 func syncFile(f *os.File) error {
 	err := control(f, func(fd int) error { return unix.Fdatasync(fd) })
 	if err != nil {
+		// The kernel keeps the pages that it could not write, and marks them as clean. The next start
+		// would read them from the cache, and take their records for durable.
+		_ = control(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 		return &fs.PathError{Op: "sync", Path: f.Name(), Err: err}
 	}
 	return nil
+}
+
+// openDirect opens a file whose writes bypass the page cache and are durable when they return. That
+// takes one system call and, on a disk with forced unit access, no flush of its cache. It returns nil
+// on other file systems than ext4 and XFS, which differ in the alignment that they need, or ignore the flags.
+func openDirect(name string, flag int, perm fs.FileMode) *os.File {
+	var mount unix.Statfs_t
+	if unix.Statfs(path.Dir(name), &mount) != nil {
+		return nil
+	}
+	if kind := uint32(mount.Type); kind != unix.EXT4_SUPER_MAGIC && kind != unix.XFS_SUPER_MAGIC {
+		return nil
+	}
+	f, _ := os.OpenFile(name, flag|unix.O_DIRECT|unix.O_DSYNC, perm) // the caller's own attempt reports a lasting error
+	return f
 }
 
 // reserve allocates blocks without changing the size. It fails if that is unsupported or the disk

@@ -37,7 +37,12 @@ func removeAll(name string) error {
 	return nil
 }
 
+// syncFile calls Sync, which is FlushFileBuffers. That writes the file's metadata too, and flushes the
+// drive's cache.
 func syncFile(f *os.File) error { return f.Sync() }
+
+// openDirect returns nil: not all drives honour FILE_FLAG_WRITE_THROUGH.
+func openDirect(string, int, os.FileMode) *os.File { return nil }
 
 // syncDir does nothing: Windows has no such call for a directory; NTFS journals names by itself.
 func syncDir(string) error { return nil }

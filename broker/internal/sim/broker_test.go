@@ -98,6 +98,7 @@ func (n *node) newBroker() *broker {
 		Broker: func() *replica.BrokerConfig { return settings }, Topic: topic,
 		Opened:  func(late []metadata.TopicChange) { b.fetchers.Apply(&metadata.Delta{TopicsChanged: late}) },
 		Changed: func(serial uint64) { b.waiting.Changed(delayed.Key(serial)) }, Background: func(work func()) { work() }, InOrder: true,
+		Rounds: func(round func()) { n.do(n.between(0, 5), round) }, // so that fetches and crashes come between an append and its sync
 		Failed: func(dir string, err error, online int) {
 			if !n.up || n.life != life {
 				return
@@ -130,9 +131,7 @@ func (n *node) newBroker() *broker {
 func (b *broker) topicConfig() *replica.TopicConfig {
 	c := &replica.TopicConfig{Log: *partlog.DefaultConfig(), MinInSyncReplicas: b.minInSync}
 	c.Log.SegmentBytes, c.Log.IndexIntervalBytes = 1500, 200
-	if b.flushed {
-		c.Log.FlushMessages = 1
-	}
+	c.Unsynced = !b.flushed
 	if b.harm.compacted {
 		b.compaction.configure(c)
 	}
@@ -331,15 +330,10 @@ func (r replicas) Get(topic string, index int32) (api.Replica, error) {
 		return nil, err
 	}
 	if r.harm != nil {
-		return r.harm(inTurn{found}), nil
+		return r.harm(found), nil
 	}
-	return inTurn{found}, nil
+	return found, nil
 }
-
-// inTurn is a replica that handlers must append to inline.
-type inTurn struct{ api.Replica }
-
-func (inTurn) FlushesFirst() bool { return false }
 
 func (b *broker) answer(request kmsg.Request, answered func([]byte, error)) {
 	life := b.life

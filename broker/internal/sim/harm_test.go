@@ -11,6 +11,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/replication/pull"
+	"sluice/storage/journal"
 	"sluice/storage/partlog"
 	"sluice/storage/vfs"
 )
@@ -78,7 +79,7 @@ func (volatileFile) Sync() error { return nil }
 
 func (v volatile) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
 	f, err := v.FS.OpenFile(name, flag, perm)
-	if err != nil || !strings.HasSuffix(name, ".log") {
+	if err != nil || !strings.HasSuffix(name, ".log") && !strings.Contains(name, journal.Folder) {
 		return f, err
 	}
 	return volatileFile{f}, nil

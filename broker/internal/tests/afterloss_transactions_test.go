@@ -127,11 +127,6 @@ func TestAfterLoss_APowerFailureDoesNotUndoAnAbort(t *testing.T) {
 		c.StartNodes()
 		c.Must(c.transact(producer, "new", kgo.TryCommit))
 		c.wantCommitted("new")
-
-		flushed = c.FlushedBatches(1, transactionLog)
-		c.Must(c.transact(producer, "commit", kgo.TryCommit))
-		c.Must(c.transact(c.producer("b", 2), "version-2", kgo.TryAbort))
-		c.Equal(c.FlushedBatches(1, transactionLog), fmt.Sprint(flushed))
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/logdir"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -80,6 +81,11 @@ func Verify(fsys vfs.FS, dir string, o VerifyOptions) (found Verified, err error
 			return Verified{}, fmt.Errorf("%s is not a log directory: it has neither %s nor partition directories", dir, checkpoint.MetaPropertiesFile)
 		}
 		v.fault(checkpoint.MetaPropertiesFile, "is missing")
+	}
+	if needed, err := journal.Needed(fsys, dir); err != nil {
+		v.fault(journal.Folder, "cannot be read: %v", err)
+	} else if needed {
+		v.fault(journal.Folder, "has records that the segments lack; the next start writes them back")
 	}
 	for _, e := range entries {
 		if f, known := formatOf(e.Name()); known && !e.IsDir() {

@@ -17,8 +17,10 @@ type Replicas interface {
 	LogDirs() []partition.LogDir
 	DirectoryMover
 	// SaveLogStartOffsets checkpoints the log start offsets, so that deleted records do not reappear
-	// after a crash.
-	SaveLogStartOffsets()
+	// after a crash. It reports whether it has succeeded.
+	SaveLogStartOffsets() bool
+	// StartSyncs begins the rounds for the appends that had partition.AppendQuery.SyncLater.
+	StartSyncs()
 }
 
 // ProducerChecks is implemented by Replicas whose leaders compare their producers with the transaction
@@ -63,18 +65,17 @@ type Replica interface {
 // ReplicaWriter serves Produce.
 type ReplicaWriter interface {
 	Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
+	// AwaitsSync reports whether the append needs a further round; see commitkey.Synced.
+	AwaitsSync(appended partition.AppendResult) bool
+	// Committed reports whether acks=all may be acknowledged, and CommittedOrAlone whether acks=1 may.
 	Committed(appended partition.AppendResult) (bool, error)
+	CommittedOrAlone(appended partition.AppendResult) (bool, error)
+	// AnswerAlone ends the wait of acks=1 for the followers until they have caught up.
+	AnswerAlone()
 	// OpenTransaction reports whether the producer has an open transaction at this epoch. If not,
 	// asOf and in belong in a record.Verification, and no batch above sequence (which may be
 	// record.NoSequence) can start the transaction first. A stale epoch is an error.
 	OpenTransaction(id record.ProducerID, epoch record.ProducerEpoch, sequence int32) (open bool, asOf int64, in record.LeaderEpoch, err error)
-}
-
-// A Flusher is a Replica whose Append can be split in two, so that the caller need not block on the
-// disk if FlushesFirst is true.
-type Flusher interface {
-	AppendUnflushed(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
-	FlushAppended(appended partition.AppendResult, nowMs int64) error
 }
 
 // A JointAppender is a Replica that can append several batches in one write, or returns
@@ -93,8 +94,6 @@ type Candidate interface {
 type MarkerAppender interface {
 	// AppendMarker appends a commit or abort marker.
 	AppendMarker(b record.Batch, q partition.AppendQuery, transactionVersion int16, nowMs int64) (partition.AppendResult, error)
-	// FlushesFirst reports whether an append blocks on a disk flush.
-	FlushesFirst() bool
 }
 
 // ReplicaReader serves Fetch.

@@ -180,7 +180,6 @@ var _ backend.Replicas = replicaTable{}
 
 var (
 	_ backend.Candidate     = (*replica.Replica)(nil)
-	_ backend.Flusher       = (*replica.Replica)(nil)
 	_ backend.JointAppender = (*replica.Replica)(nil)
 )
 

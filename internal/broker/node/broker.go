@@ -148,6 +148,8 @@ func (n *Node) openPartitions() {
 		Broker:            n.settings.ReplicaBroker,
 		Topic:             n.settings.ReplicaTopic,
 		Changed:           func(serial uint64) { n.waiting.Changed(delayed.Key(serial)) },
+		ChangedTogether:   n.changedTogether,
+		InMemory:          n.options.Ephemeral,
 		Progress:          n.recoveryProgress(),
 		Opened:            n.followOpened,
 		Failed:            n.directoryFailed,
@@ -164,6 +166,15 @@ func (n *Node) openPartitions() {
 		return nil
 	})
 	n.openCoordinators()
+}
+
+// changedTogether wakes the fetches only after it has marked all replicas.
+func (n *Node) changedTogether(serials []uint64) {
+	var due []delayed.Key
+	for _, serial := range serials {
+		due = n.waiting.Mark(delayed.Key(serial), due)
+	}
+	n.waiting.Wake(due)
 }
 
 func (n *Node) newScrubber() *replica.Scrubber {

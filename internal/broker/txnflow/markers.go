@@ -58,12 +58,10 @@ type Marker struct {
 func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpoch, done func(retry txn.Partitions, located []losswire.Position)) {
 	marker := &Marker{Producer: m.Producer, CoordinatorEpoch: int32(coordinatorEpoch), Commit: m.Commit, TransactionVersion: m.TransactionVersion}
 	var all Participants
-	blocks := false
 	for _, t := range m.Partitions {
 		for _, p := range t.Partitions {
 			all = append(all, &Participant{Topic: t.Topic, Partition: p})
 		}
-		blocks = blocks || w.blocksOnDisk(t)
 	}
 	if len(all) == 0 {
 		done(nil, nil)
@@ -93,7 +91,7 @@ func (w CheckedWriter) CarryOut(m txn.Markers, coordinatorEpoch record.LeaderEpo
 			})
 		}
 	}
-	if blocks || len(local) > maxInlineMarkers {
+	if len(local) > maxInlineMarkers {
 		go write()
 	} else {
 		write()
@@ -146,19 +144,6 @@ func (w *MarkerWriter) writeRemote(leader metadata.BrokerID, m *Marker, partitio
 			}
 		}
 	}
-}
-
-// blocksOnDisk reports whether an append to any of the partitions waits for a flush.
-func (w *MarkerWriter) blocksOnDisk(t txn.TopicPartitions) bool {
-	if t.Topic == group.Topic {
-		return false // the group coordinator appends on its own goroutine
-	}
-	for _, p := range t.Partitions {
-		if r, err := w.Replicas.Get(t.Topic, p); err == nil && r.FlushesFirst() {
-			return true
-		}
-	}
-	return false
 }
 
 // toRetry returns the partitions that still need the marker.

@@ -68,9 +68,7 @@ type localLeader struct {
 	leadErr   error
 }
 
-func (localLeader) Serial() uint64     { return 1 }
-func (localLeader) FlushesFirst() bool { return false }
-
+func (localLeader) Serial() uint64 { return 1 }
 func (localLeader) AppendMarker(record.Batch, partition.AppendQuery, int16, int64) (partition.AppendResult, error) {
 	return partition.AppendResult{LastOffset: 7, HighWatermark: 7}, nil
 }

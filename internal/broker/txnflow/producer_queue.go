@@ -23,9 +23,8 @@ type queue struct {
 
 // Slot is the position of one write in its producer's queue.
 type Slot struct {
-	queue  *queue
-	write  func() // nil while it waits for the coordinator
-	blocks bool   // the write may wait for the disk
+	queue *queue
+	write func() // nil while it waits for the coordinator
 }
 
 // Busy reports whether the producer has unfinished writes.
@@ -36,8 +35,8 @@ func (qs *ProducerQueues) Busy(producerID record.ProducerID) bool {
 }
 
 // Reserve appends a slot to the producer's queue. The caller must pass it to Run, or the queue
-// stalls. blocks marks a write that may wait for the disk.
-func (qs *ProducerQueues) Reserve(producerID record.ProducerID, blocks bool) *Slot {
+// stalls.
+func (qs *ProducerQueues) Reserve(producerID record.ProducerID) *Slot {
 	qs.mu.Lock()
 	defer qs.mu.Unlock()
 	if qs.byProducer == nil {
@@ -48,7 +47,7 @@ func (qs *ProducerQueues) Reserve(producerID record.ProducerID, blocks bool) *Sl
 		q = &queue{producerID: producerID}
 		qs.byProducer[producerID] = q
 	}
-	slot := &Slot{queue: q, blocks: blocks}
+	slot := &Slot{queue: q}
 	q.slots = append(q.slots, slot)
 	return slot
 }
@@ -59,11 +58,10 @@ func (qs *ProducerQueues) After(producerID record.ProducerID, f func()) {
 		f()
 		return
 	}
-	qs.Run(qs.Reserve(producerID, false), f)
+	qs.Run(qs.Reserve(producerID), f)
 }
 
-// Run calls write once its slot is first in the queue. If it already is, write runs inline, unless
-// the slot blocks.
+// Run calls write once its slot is first in the queue. If it already is, write runs inline.
 func (qs *ProducerQueues) Run(slot *Slot, write func()) {
 	q := slot.queue
 	qs.mu.Lock()
@@ -74,17 +72,13 @@ func (qs *ProducerQueues) Run(slot *Slot, write func()) {
 	}
 	qs.mu.Unlock()
 	if start {
-		qs.drain(q, false)
+		qs.drain(q)
 	}
 }
 
 // drain runs the ready writes at the head of the queue, in order.
-func (qs *ProducerQueues) drain(q *queue, mayBlock bool) {
+func (qs *ProducerQueues) drain(q *queue) {
 	for slot := qs.head(q, 0); slot != nil; slot = qs.head(q, 1) {
-		if slot.blocks && !mayBlock {
-			go qs.drain(q, true)
-			return
-		}
 		slot.write()
 	}
 }

@@ -11,36 +11,32 @@ import (
 // Writes run one at a time in arrival order, in whatever order they become ready.
 func TestProducerQueues(t *testing.T) {
 	const writes = 1000
-	for _, blocks := range []func(i int) bool{
-		func(int) bool { return false }, func(int) bool { return true }, func(i int) bool { return i%3 == 0 },
-	} {
-		var qs ProducerQueues
-		var mu sync.Mutex
-		var order []int
-		var done sync.WaitGroup
-		slots := make([]*Slot, writes)
-		for i := range slots {
-			slots[i] = qs.Reserve(7, blocks(i))
-		}
-		if !qs.Busy(7) || qs.Busy(8) {
-			t.Fatal("Busy")
-		}
-		done.Add(writes)
-		for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(writes) {
-			go qs.Run(slots[i], func() {
-				defer done.Done()
-				if !mu.TryLock() {
-					t.Error("two writes at a time")
-					return
-				}
-				defer mu.Unlock()
-				order = append(order, i)
-			})
-		}
-		done.Wait()
-		if !slices.IsSorted(order) || len(order) != writes {
-			t.Errorf("order %v", order)
-		}
+	var qs ProducerQueues
+	var mu sync.Mutex
+	var order []int
+	var done sync.WaitGroup
+	slots := make([]*Slot, writes)
+	for i := range slots {
+		slots[i] = qs.Reserve(7)
+	}
+	if !qs.Busy(7) || qs.Busy(8) {
+		t.Fatal("Busy")
+	}
+	done.Add(writes)
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(writes) {
+		go qs.Run(slots[i], func() {
+			defer done.Done()
+			if !mu.TryLock() {
+				t.Error("two writes at a time")
+				return
+			}
+			defer mu.Unlock()
+			order = append(order, i)
+		})
+	}
+	done.Wait()
+	if !slices.IsSorted(order) || len(order) != writes {
+		t.Errorf("order %v", order)
 	}
 }
 
@@ -49,8 +45,7 @@ func TestProducerQueues_NoOvertaking(t *testing.T) {
 	var qs ProducerQueues
 	var order []string
 	write := func(name string) func() { return func() { order = append(order, name) } }
-	const blocks = false
-	first, second, third := qs.Reserve(1, blocks), qs.Reserve(1, blocks), qs.Reserve(1, blocks)
+	first, second, third := qs.Reserve(1), qs.Reserve(1), qs.Reserve(1)
 	qs.Run(second, write("second"))
 	if len(order) != 0 {
 		t.Fatalf("%v has overtaken", order)

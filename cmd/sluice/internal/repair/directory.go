@@ -7,12 +7,13 @@ import (
 	"path"
 
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 )
 
-// Open locks a log directory and lists its logs. Given a partition directory, it locks the parent
-// and lists only that log. The caller closes the lock.
+// Open locks a log directory, replays its journal and lists its logs. Given a partition directory, it
+// lists only that log. The caller closes the lock.
 func Open(fsys vfs.FS, dir string) (logs []Log, lock io.Closer, err error) {
 	if _, err := fsys.ReadDir(dir); err != nil {
 		return nil, nil, err
@@ -31,7 +32,10 @@ func Open(fsys vfs.FS, dir string) (logs []Log, lock io.Closer, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	logs, err = list(fsys, dir, only)
+	// The next start would otherwise replay it over the repaired files.
+	if _, err = journal.Replay(fsys, dir, false); err == nil {
+		logs, err = list(fsys, dir, only)
+	}
 	if err != nil {
 		return nil, nil, errors.Join(err, lock.Close())
 	}

@@ -57,6 +57,9 @@ func (n Node) RecoverQuorum(ctx context.Context, q Request) (r Result, err error
 		return r, errors.New("this node is no controller: recover on a surviving controller or, if there is none, " +
 			"format a new one with the id of a lost one, and give it a copy of this node's metadata log")
 	}
+	if err := datadir.ReplayJournals(n.FS, n.Config); err != nil {
+		return r, err
+	}
 	if q.Apply {
 		unlock, lockErr := datadir.Lock(n.FS, n.Config)
 		if lockErr != nil {

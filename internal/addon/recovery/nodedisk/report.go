@@ -24,6 +24,7 @@ import (
 	"sluice/broker/ssl"
 	"sluice/internal/broker/addon"
 	"sluice/internal/broker/node/advertise"
+	"sluice/internal/broker/node/datadir"
 	"sluice/internal/broker/node/kraft"
 	"sluice/internal/contract/idepoch"
 	"sluice/internal/contract/kafkaerr"
@@ -100,6 +101,9 @@ type Report struct {
 // ReportForFile returns the report that stands in for the node. It asks the node first, because only a
 // running one can say that it still leads. With the log, it has the SCRAM keys.
 func (n Node) ReportForFile(ctx context.Context, withLog bool) (*Report, error) {
+	if err := datadir.ReplayJournals(n.FS, n.Config); err != nil {
+		return nil, err
+	}
 	stored, err := n.report(withLog)
 	if err != nil {
 		return nil, err

@@ -101,6 +101,9 @@ func (s *Survey) readDirectories() {
 // hear reads the own disks before it asks the others, so that a leader's log is never the shorter one.
 func (s *Survey) hear(ctx context.Context, files []*Report) (err error) {
 	n := s.node
+	if err := datadir.ReplayJournals(n.FS, n.Config); err != nil {
+		return err
+	}
 	s.own, err = n.report(false)
 	if err != nil {
 		return err

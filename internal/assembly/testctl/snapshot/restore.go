@@ -7,6 +7,8 @@ import (
 	"io/fs"
 
 	"golang.org/x/sync/errgroup"
+
+	"sluice/storage/journal"
 )
 
 // Restore replaces the current state with a snapshot:
@@ -83,6 +85,9 @@ func (d Dir) removeOld() error {
 	}
 	old, err := d.state(d.Path)
 	if err := cmp.Or(staged, err); err != nil {
+		return err
+	}
+	if err := journal.Remove(d.FS, d.Path); err != nil { // a replay would bring later records back
 		return err
 	}
 	var removals errgroup.Group

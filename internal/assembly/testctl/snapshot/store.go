@@ -16,6 +16,7 @@ import (
 	"slices"
 
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 )
 
@@ -152,6 +153,9 @@ func (s Store) Save(snapshot Snapshot) (_ Snapshot, err error) {
 	e := entry{Snapshot: snapshot, ID: rand.Text(), Dirs: len(s)}
 	err = s.locked(func() error {
 		for _, d := range s {
+			if _, err := journal.Replay(d.FS, d.Path, false); err != nil { // the node may not have stopped cleanly
+				return err
+			}
 			bytes, err := d.copyState(d.Path, d.join(savedDir, e.ID))
 			if err != nil {
 				return err

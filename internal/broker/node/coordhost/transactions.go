@@ -13,7 +13,6 @@ import (
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
-	"sluice/replication/partition"
 )
 
 // Transactions is the transaction coordinator of this node.
@@ -57,15 +56,6 @@ func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow
 // Apply follows leadership changes.
 func (t *Transactions) Apply(d *metadata.Delta) { t.leadership.apply(d) }
 
-// Load also flushes the log, for the aborts of earlier coordinators; see writeMarkers. After a power failure
-// of all replicas, the controller elects the last leader.
-func (t *Transactions) Load(index int32, epoch record.LeaderEpoch, log coordinator.Log) {
-	t.Runtime.Load(index, epoch, log)
-	if start, end, _ := log.Offsets(); start < end {
-		go func() { _ = t.flush(index) }() // the replica reports a failed disk itself
-	}
-}
-
 // execute performs a side effect that a partition's state machine has requested.
 func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, request any) {
 	switch request := request.(type) {
@@ -80,32 +70,11 @@ func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, reques
 
 func (t *Transactions) writeMarkers(partition int32, epoch record.LeaderEpoch, request txn.Markers) {
 	t.markers.CarryOut(request, epoch, func(retry txn.Partitions, located []losswire.Position) {
-		report := func() {
-			t.Report(partition, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
-				m.MarkersLocated(request.TransactionalID, request.Attempt, located)
-				return m.MarkersWritten(nowMs, request.TransactionalID, request.Attempt, retry), nil
-			}, t.logFailure("failed to complete transaction; retrying", request.TransactionalID, partition))
-		}
-		if request.Commit || request.TransactionVersion >= record.TransactionsV2 {
-			report()
-			return
-		}
-		// Before version 2, an abort leaves the epoch as it is. If a power failure took both the decision and a
-		// marker, the logs would be those of a live transaction, and the producer's next commit would include it.
-		go func() {
-			t.logFailure("failed to flush an abort; completing it all the same", request.TransactionalID, partition)(t.flush(partition))
-			report()
-		}()
+		t.Report(partition, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+			m.MarkersLocated(request.TransactionalID, request.Attempt, located)
+			return m.MarkersWritten(nowMs, request.TransactionalID, request.Attempt, retry), nil
+		}, t.logFailure("failed to complete transaction; retrying", request.TransactionalID, partition))
 	})
-}
-
-// flush makes this broker's replica of a coordinator's log durable.
-func (t *Transactions) flush(index int32) error {
-	r, err := t.leadership.Replicas.Get(txn.Topic, index)
-	if err != nil {
-		return err
-	}
-	return r.FlushAppended(partition.AppendResult{LastOffset: r.LogEndOffset() - 1}, t.markers.NowMs())
 }
 
 // fetchProducerID obtains the new producer ID needed to abort a timed-out transaction whose

@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/base/wake"
 	"sluice/internal/broker/service"
+	"sluice/storage/journal"
 	"sluice/storage/logdir"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -23,7 +24,7 @@ import (
 // directory therefore has a ReserveFile. When such a write fails for lack of space, Disk shortens
 // that file by a step and repeats the write.
 //
-//   - The records of ordinary topics never use the reserve. Their files are not wrapped.
+//   - The records of ordinary topics and the journal never use the reserve. Their files are not wrapped.
 //   - The records of the coordinators' topics leave half, so that the logs can still be recovered.
 //   - The other files of partitions leave a quarter, so that the node can still start.
 //   - The metadata log and the checkpoints may use all of it.
@@ -97,6 +98,9 @@ func (d *Disk) reserveOf(name string) (found *reserve) {
 // floor returns how much of r a write to name must leave.
 func (d *Disk) floor(r *reserve, name string) int64 {
 	dir := path.Dir(name)
+	if dir == path.Join(r.dir, journal.Folder) { // without space, the rounds sync in place
+		return r.target
+	}
 	tp, kind, err := logdir.ParseDirName(path.Base(dir))
 	if err != nil || dir == r.dir || name == r.dir || tp.Topic == logdir.MetadataTopic {
 		return 0

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"sluice/broker/config"
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 )
 
@@ -56,4 +57,27 @@ func InUse(fsys vfs.FS, c *config.Broker) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// ReplayJournals completes the logs of a stopped node after a power failure, as its start would. Until
+// then they lack acknowledged records, and a tool would take them for shorter than they are. It changes
+// nothing if the logs are complete, or the node is running.
+func ReplayJournals(fsys vfs.FS, c *config.Broker) error {
+	if running, _ := InUse(fsys, c); running {
+		return nil
+	}
+	for _, dir := range c.LogDirs {
+		if needed, _ := journal.Needed(fsys, dir); !needed { // a failed disk must not prevent a recovery
+			continue
+		}
+		lock, err := fsys.Lock(dir + lockFile)
+		if err != nil {
+			return err
+		}
+		_, err = journal.Replay(fsys, dir, false)
+		if err := errors.Join(err, lock.Close()); err != nil {
+			return fmt.Errorf("replay the journal of %s: %w", dir, err)
+		}
+	}
+	return nil
 }

@@ -10,7 +10,8 @@ import (
 	"sluice/storage/partlog"
 )
 
-func newTopicSettings(t *config.Topic, balanced []string) *topicSettings {
+// newTopicSettings derives the settings of a topic. internal is set for one of package owntopic.
+func newTopicSettings(t *config.Topic, balanced []string, internal bool) *topicSettings {
 	segmentMs := t.SegmentMs
 	if t.CleanupPolicyCompact { // the active segment is never compacted
 		segmentMs = min(segmentMs, t.MaxCompactionLagMs)
@@ -19,6 +20,7 @@ func newTopicSettings(t *config.Topic, balanced []string) *topicSettings {
 		MinInSyncReplicas:  t.MinInsyncReplicas,
 		ThrottledLeaders:   throttled(t.LeaderReplicationThrottledReplicas, balanced),
 		ThrottledFollowers: throttled(t.FollowerReplicationThrottledReplicas, balanced),
+		Unsynced:           !t.Syncs && !internal,
 		Mirrored:           t.Mirrored,
 		Compaction: compact.Policy{
 			MinCleanableRatio: t.MinCleanableDirtyRatio,

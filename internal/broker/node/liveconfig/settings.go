@@ -89,7 +89,7 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 
 func (s *Settings) use(b *config.Broker) {
 	s.broker.Store(b)
-	s.defaults.Store(newTopicSettings(b.Topic(nil), nil))
+	s.defaults.Store(newTopicSettings(b.Topic(nil), nil, false))
 	s.topics.Clear()
 }
 
@@ -103,10 +103,10 @@ func (s *Settings) topic(name string) *topicSettings {
 	}
 	overrides := broker.Shield(name, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name}))
 	balanced := s.balancedReplicas(name)
-	if len(overrides) == 0 && len(balanced) == 0 {
+	if len(overrides) == 0 && len(balanced) == 0 && !owntopic.Is(name) {
 		return s.defaults.Load()
 	}
-	built := newTopicSettings(broker.Topic(overrides), balanced)
+	built := newTopicSettings(broker.Topic(overrides), balanced, owntopic.Is(name))
 	// Apply may have run concurrently. Do not cache a value derived from stale inputs.
 	if s.topics.Store(name, built); s.image.Load() != image || s.broker.Load() != broker {
 		s.topics.Delete(name)
@@ -119,7 +119,7 @@ func (s *Settings) Durability(ephemeral bool) string {
 	switch t := s.defaults.Load().api; {
 	case ephemeral:
 		return "in memory: nothing survives the end of the process"
-	case t.FlushMessages <= 1:
+	case t.Syncs:
 		return "fsync before acknowledgement: survives a power failure"
 	case t.FlushMs < math.MaxInt64:
 		return "page cache, fsync every " + strconv.FormatInt(t.FlushMs, 10) + " ms: survives a kill; a power failure may cost what was not flushed"

@@ -1,0 +1,213 @@
+package replica
+
+import (
+	"slices"
+	"sync"
+
+	"go.uber.org/zap"
+
+	"sluice/internal/contract/commitkey"
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
+	"sluice/replication/partition"
+	"sluice/storage/journal"
+	"sluice/storage/partlog"
+	"sluice/storage/vfs"
+)
+
+// An append does not wait for the disk. Each directory has a journal.Syncer, whose rounds raise the
+// logs' synced offsets. Nothing counts above that offset:
+//
+//   - A leader's high watermark stays at or below it, and every acknowledgement and every consumer
+//     waits for one of the two. Followers fetch unsynced records, so that their syncs overlap the leader's.
+//   - A follower calls Persist before it sends a fetch offset.
+
+// syncedReplicas collects the leaders whose high watermarks the rounds of a directory have advanced.
+type syncedReplicas struct {
+	sync.Mutex
+	all []*Replica
+}
+
+// openSyncer gives a directory its Syncer. inOrder is journal.Options.InOrder.
+func (s *Set) openSyncer(d *directory, inOrder bool) {
+	if s.options.InMemory || d.offlineError() != nil {
+		return
+	}
+	found, log := d.dir.Journal(), s.options.Log.With(zap.String("dir", d.Path()))
+	switch {
+	case found.Damaged:
+		log.Error("journal is damaged; acknowledged records may be missing from the end of some logs")
+	case found.Stale:
+		log.Warn("another program has run on the log directory since the journal was written; discarded the journal")
+	case found.Bytes > 0:
+		log.Info("replayed the journal", zap.Int64("bytes", found.Bytes))
+	}
+	d.syncer = journal.NewSyncer(journal.Options{
+		FS: s.options.FS, Dir: d.Path(), Limits: journal.DefaultLimits, Background: s.options.Rounds, InOrder: inOrder,
+		SyncVolume: d.dir.SyncVolumeFor, Ended: func(err error) { s.roundEnded(d, err) },
+	}, found)
+}
+
+// beginSyncing tells the next start that this run syncs. After a crash that may have lost records, it
+// leaves that to the first frame: a second crash right now must not hide the first one's loss.
+func (d *directory) beginSyncing() error {
+	if d.syncer == nil || d.crashedUnsynced() {
+		return nil
+	}
+	if err := d.syncer.Begin(); !vfs.Passing(err) || vfs.SyncFailed(err) {
+		return err
+	}
+	return nil
+}
+
+// crashedUnsynced reports whether the last run has crashed, and did not sync or has lost its journal.
+func (d *directory) crashedUnsynced() bool {
+	return d.hadLogs && !d.dir.CleanShutdown() && !d.dir.Journal().Synced
+}
+
+// MayHaveLost reports whether this start follows a crash in which a log held acknowledged records
+// that were not synced: its topic had opted out, or the last run was release 0.9 or Kafka.
+func (s *Set) MayHaveLost(topic string, index int32) bool {
+	r, err := s.Get(topic, index)
+	return err == nil && r.mayHaveLost
+}
+
+// lostUnsynced is MayHaveLost for a topic at the start. It asks every directory, because the crash
+// may have taken a partition's directory too.
+func (s *Set) lostUnsynced(id uuid.UUID) bool {
+	return slices.ContainsFunc(s.dirs, func(d *directory) bool {
+		return d.syncer != nil && (d.crashedUnsynced() || d.wasUnsynced[id])
+	})
+}
+
+// StartSyncs begins the rounds for the appends that had AppendQuery.SyncLater. It does not wait.
+func (s *Set) StartSyncs() {
+	for _, d := range s.dirs {
+		d.startSync()
+	}
+}
+
+func (d *directory) startSync() {
+	if d.syncer != nil {
+		d.syncer.Start()
+	}
+}
+
+func (d *directory) closeSyncer() error {
+	if d.syncer == nil {
+		return nil
+	}
+	return d.syncer.Close()
+}
+
+// setLog publishes the replica's log.
+func (r *Replica) setLog(log *partlog.Log, d *directory) {
+	log.OnSynced(func() { r.synced(d) })
+	r.current.Store(&stored{log: log, dir: d})
+}
+
+// synced advances a leader's high watermark after a round, and leaves the announcement to roundEnded.
+func (r *Replica) synced(d *directory) {
+	if now := r.role.Load(); now == nil || now.leader != r.set.nodeID() {
+		return
+	}
+	before := r.highWatermark.Load()
+	r.advance(r.config.Load(), r.set.options.NowMs())
+	if r.highWatermark.Load() != before {
+		d.synced.Lock()
+		d.synced.all = append(d.synced.all, r)
+		d.synced.Unlock()
+	}
+}
+
+// roundEnded is Replica.changed for all replicas of a round at once. One by one, the first would
+// complete a waiting fetch, and the others would cost its consumer another round trip.
+func (s *Set) roundEnded(d *directory, err error) {
+	if err != nil {
+		s.fail(d, err)
+	}
+	d.synced.Lock()
+	replicas := d.synced.all
+	d.synced.all = nil
+	d.synced.Unlock()
+	serials := make([]uint64, len(replicas))
+	for i, r := range replicas {
+		r.notifyCommitted()
+		serials[i] = r.serial
+	}
+	s.options.ChangedTogether(serials)
+	for _, r := range replicas {
+		r.wakeWrites()
+	}
+	s.options.Changed(commitkey.Synced)
+}
+
+// AwaitsSync reports whether a round has yet to cover an append. Options.Changed gets commitkey.Synced
+// after each round.
+func (r *Replica) AwaitsSync(appended partition.AppendResult) bool {
+	log := r.log()
+	truncated := log.LogEndOffset() <= appended.LastOffset // no round would come, and Committed has the error
+	return log.Synced() <= appended.LastOffset && !truncated && r.Gone() == nil
+}
+
+// Persist makes a follower's records and its log start offset durable. Its next fetch confirms both:
+// the leader then acknowledges those records, and the deletion of the earlier ones.
+func (r *Replica) Persist() error {
+	err := r.log().AwaitSynced()
+	if err == nil {
+		err = r.set.checkpointer.saveStart(r)
+	}
+	if err != nil {
+		return r.check(err)
+	}
+	return nil
+}
+
+// configureSyncing makes the logs of replicas follow TopicConfig.Unsynced, and waits for the
+// earlier records of those that begin to sync. The caller holds no write lock.
+func (s *Set) configureSyncing(replicas []*Replica) {
+	for _, d := range s.dirs {
+		if d.syncer != nil {
+			s.configureSyncingIn(d, slices.DeleteFunc(slices.Clone(replicas), func(r *Replica) bool {
+				return r == nil || r.directory() != d || r.Gone() != nil
+			}))
+		}
+	}
+}
+
+func (s *Set) configureSyncingIn(d *directory, replicas []*Replica) {
+	var optedOut []uuid.UUID
+	for _, r := range replicas {
+		if r.config.Load().Unsynced {
+			optedOut = append(optedOut, r.topicID)
+		}
+	}
+	// Without its mark, a topic would lose records in a crash, and the next start would check nothing.
+	markErr := d.syncer.Mark(slices.Compact(optedOut))
+	if vfs.SyncFailed(markErr) {
+		s.fail(d, markErr)
+		return
+	}
+	if markErr != nil {
+		s.options.Log.Warn("failed to record that topics do not sync; they go on syncing", zap.String("dir", d.Path()), zap.Error(markErr))
+	}
+	var optedIn []*Replica // all are switched before the first wait, so that they share its round
+	for _, r := range replicas {
+		wanted, justOpened := !r.config.Load().Unsynced, r.role.Load().leaderEpoch == record.NoLeaderEpoch
+		if wanted && (justOpened || !r.log().Syncing()) {
+			optedIn = append(optedIn, r)
+		}
+		if wanted || markErr == nil {
+			r.log().SetSyncing(wanted)
+		}
+	}
+	for _, r := range optedIn {
+		if err := r.log().AwaitSynced(); err != nil {
+			s.report(r, "sync", err)
+			return
+		}
+	}
+	for _, r := range optedIn {
+		d.syncer.Unmark(r.topicID)
+	}
+}

@@ -1,0 +1,138 @@
+package journal
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"sluice/protocol/uuid"
+	"sluice/storage/vfs"
+)
+
+// Folder is in a log directory from a broker's start to its clean stop. It has the journal's files,
+// and a mark for each topic that does not sync. Kafka refuses a log directory that has a folder of
+// such a name, so it cannot open one that needs a replay.
+const Folder = "sluice-journal"
+
+// Witness is a directory beside Folder. Release 0.9 ignores the folder, and a replay would
+// undo what it has done since. But it takes the witness for the future log of an unknown partition,
+// and durably renames that before it opens any log.
+const Witness = witnessPartition + ".witness-future"
+
+const (
+	witnessPartition = "sluice-journal-2147483647"
+	markPrefix       = "unsynced-"
+)
+
+// Begin creates the folder, whose presence tells the next start that this run has synced. The first
+// frame calls it too, so a failure for lack of space needs no retry.
+func (s *Syncer) Begin() error {
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	if s.folded {
+		return nil
+	}
+	if err := s.o.FS.MkdirAll(path.Join(s.o.Dir, Folder), 0o755); err != nil {
+		return err
+	}
+	// The witness makes the folder count, so the marks come first.
+	if err := s.writeMarks(slices.SortedFunc(maps.Keys(s.unsynced), uuid.UUID.Compare)); err != nil {
+		return err
+	}
+	if err := s.o.FS.MkdirAll(path.Join(s.o.Dir, Witness), 0o755); err != nil {
+		return err
+	}
+	if err := s.touch(path.Join(s.o.Dir, Witness, "keep")); err != nil { // many copy tools leave out an empty directory
+		return err
+	}
+	if err := s.o.FS.SyncDir(s.o.Dir); err != nil {
+		return err
+	}
+	s.folded = true
+	return nil
+}
+
+// Mark durably records that topics acknowledge records before they are synced. After a crash, Replay
+// returns them.
+func (s *Syncer) Mark(topics []uuid.UUID) error {
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	added := slices.DeleteFunc(slices.Clone(topics), func(id uuid.UUID) bool { return s.unsynced[id] })
+	if s.folded { // without the folder, every topic counts as marked
+		if err := s.writeMarks(added); err != nil {
+			return err
+		}
+	}
+	for _, id := range added {
+		s.unsynced[id] = true
+	}
+	return nil
+}
+
+// Unmark removes the mark of a topic that is synced or deleted. A mark that stays costs only a
+// needless check after a crash, so the removal is neither checked nor synced.
+func (s *Syncer) Unmark(topic uuid.UUID) {
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	if s.unsynced[topic] {
+		delete(s.unsynced, topic)
+		_ = s.o.FS.Remove(s.markName(topic))
+	}
+}
+
+func (s *Syncer) markName(topic uuid.UUID) string {
+	return path.Join(s.o.Dir, Folder, markPrefix+topic.String())
+}
+
+func (s *Syncer) writeMarks(topics []uuid.UUID) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	for _, id := range topics {
+		if err := s.touch(s.markName(id)); err != nil {
+			return err
+		}
+	}
+	return s.o.FS.SyncDir(path.Join(s.o.Dir, Folder))
+}
+
+func (s *Syncer) touch(name string) error {
+	f, err := s.o.FS.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+// marksIn returns the topics that the folder's entries mark.
+func marksIn(entries []fs.DirEntry) (topics []uuid.UUID) {
+	for _, e := range entries {
+		if text, isMark := strings.CutPrefix(e.Name(), markPrefix); isMark {
+			if id, err := uuid.Parse(text); err == nil {
+				topics = append(topics, id)
+			}
+		}
+	}
+	return topics
+}
+
+// Remove removes a journal that has no frame to replay. The next sync of the log directory, as for
+// the clean shutdown marker, makes that durable.
+func Remove(fsys vfs.FS, dir string) error {
+	witness := path.Join(dir, Witness)
+	_, err := fsys.Stat(witness)
+	if err == nil {
+		err = fsys.RemoveAll(witness)
+	}
+	if err == nil { // or a crash could leave the witness, and a folder that has lost some marks
+		err = fsys.SyncDir(dir)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return fsys.RemoveAll(path.Join(dir, Folder))
+}

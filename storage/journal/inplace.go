@@ -1,0 +1,98 @@
+package journal
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/storage/checkpoint"
+	"sluice/storage/vfs"
+)
+
+// maxParallelSyncs limits the threads that one round or retirement blocks. A disk syncs many files
+// together nearly as fast as one.
+const maxParallelSyncs = 32
+
+// syncInPlace makes the shares' segments durable, with every name that leads to them.
+func (s *Syncer) syncInPlace(all []share) error {
+	if len(all) == 0 {
+		return nil
+	}
+	left := all
+	if volume := s.o.SyncVolume(len(all)); volume != nil {
+		left = slices.DeleteFunc(slices.Clone(all), func(one share) bool { return volume.Holds(one.log.dir) })
+	}
+	// Decided first: a concurrent call may set placed for a log whose names this call has skipped.
+	unplaced := slices.ContainsFunc(left, func(one share) bool { return !one.log.placed.Load() })
+	err := each(len(left), s.o.InOrder, func(i int) error { return s.syncShare(left[i]) })
+	if err == nil && unplaced {
+		err = s.o.FS.SyncDir(s.o.Dir)
+	}
+	if err != nil {
+		return err
+	}
+	for _, one := range all {
+		one.log.placed.Store(true)
+		one.log.namedBelow.Store(max(one.log.namedBelow.Load(), one.lastBaseOffset()+1))
+	}
+	return nil
+}
+
+func (one share) lastBaseOffset() int64 { return one.extents[len(one.extents)-1].segment.BaseOffset() }
+
+func (s *Syncer) syncShare(one share) error {
+	for _, e := range one.extents {
+		if err := e.segment.SyncLog(); err != nil {
+			return err
+		}
+	}
+	switch l := one.log; {
+	case !l.placed.Load():
+		return checkpoint.SyncPartition(s.o.FS, l.dir)
+	case one.lastBaseOffset() >= l.namedBelow.Load():
+		return s.o.FS.SyncDir(l.dir)
+	}
+	return nil
+}
+
+// each calls do for 0 to n-1, in parallel unless inOrder, and stops at the first errors.
+func each(n int, inOrder bool, do func(i int) error) error {
+	errs := make([]error, min(n, maxParallelSyncs))
+	if inOrder {
+		errs = errs[:min(n, 1)]
+	}
+	var next atomic.Int64
+	work := func(worker int) {
+		for i := int(next.Add(1)) - 1; i < n && errs[worker] == nil; i = int(next.Add(1)) - 1 {
+			errs[worker] = do(i)
+		}
+	}
+	var others sync.WaitGroup
+	for worker := 1; worker < len(errs); worker++ {
+		others.Go(func() { work(worker) })
+	}
+	work(0)
+	others.Wait()
+	return errors.Join(errs...)
+}
+
+const (
+	openRetry    = 10 * time.Millisecond
+	openAttempts = 3000
+)
+
+// passing reports whether an operation may be repeated, as when the process was out of descriptors.
+// No sync has failed then, and giving up would take the directory offline.
+func passing(err error) bool { return vfs.Passing(err) && !vfs.SyncFailed(err) }
+
+// patiently repeats work that has no caller to try again later.
+func patiently(work func() error) error {
+	err := work()
+	for attempt := 1; attempt < openAttempts && passing(err); attempt++ {
+		time.Sleep(openRetry)
+		err = work()
+	}
+	return err
+}

@@ -1,0 +1,262 @@
+package journal_test
+
+import (
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
+	"sluice/storage/vfs"
+	"sluice/storage/vfs/errorfs"
+)
+
+const (
+	firstFile = dataDir + "/" + journal.Folder + "/0"
+	segmentA  = dataDir + "/a-0/00000000000000000000.log"
+	block     = 4096
+)
+
+var powerFailure = vfs.CrashConfig{}
+
+func defaultLimits(o *journal.Options) { o.Limits = journal.DefaultLimits }
+
+// written returns a node on which each value has been acknowledged in a frame of its own, in the topic
+// that its first letter names.
+func written(values ...string) (*node, *vfs.Mem, *errorfs.FS) {
+	mem := vfs.NewMem()
+	disk := errorfs.Wrap(mem, nil)
+	n := start(disk, defaultLimits)
+	for i, topic := range topics {
+		n.create(topic, i)
+	}
+	for _, value := range values {
+		n.acknowledge(value[:1], value)
+	}
+	return n, mem, disk
+}
+
+func expectLog(t *testing.T, n *node, topic, want string) {
+	t.Helper()
+	var got []stored
+	if n.logs[topic] != nil {
+		got = n.read(topic)
+	}
+	if fmt.Sprint(got) != want {
+		t.Errorf("%s holds %v, want %s", topic, got, want)
+	}
+}
+
+func edit(mem *vfs.Mem, name string, change func(b []byte)) {
+	content, err := checkpoint.ReadFile(mem, name, 1<<30)
+	must(err)
+	change(content)
+	must(checkpoint.WriteFile(mem, name, content))
+}
+
+func TestReplay_CreatesWhatWasNeverSynced(t *testing.T) {
+	_, mem, _ := written("a1", "b1", "a2")
+	crashed := mem.CrashClone(powerFailure)
+	if needed, err := journal.Needed(crashed, dataDir); !needed || err != nil {
+		t.Errorf("after a power failure, a replay is needed: %t, %v", needed, err)
+	}
+	if needed, err := journal.Needed(mem.CrashClone(vfs.CrashConfig{ProcessOnly: true}), dataDir); needed || err != nil {
+		t.Errorf("after a kill, a replay is needed: %t, %v", needed, err)
+	}
+	n := start(crashed)
+	n.acknowledge("a", "a3")
+	n = start(crashed.CrashClone(powerFailure))
+	expectLog(t, n, "a", "[0=a1 1=a2 2=a3]")
+	expectLog(t, n, "b", "[0=b1]")
+}
+
+func TestReplay_Damage(t *testing.T) {
+	for name, test := range map[string]struct {
+		at      []int
+		damaged bool
+		a, b    string
+	}{
+		"one copy of the header":  {[]int{5}, false, "[0=a1 1=a2]", "[0=b1 1=b2]"},
+		"both copies":             {[]int{5, block + 5}, true, "[]", "[]"},
+		"a frame before others":   {[]int{4*block + 50}, true, "[0=a1]", "[0=b1 1=b2]"},
+		"the last frame, as torn": {[]int{5*block + 50}, false, "[0=a1 1=a2]", "[0=b1]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, mem, _ := written("a1", "b1", "a2", "b2")
+			crashed := mem.CrashClone(powerFailure)
+			edit(crashed, firstFile, func(b []byte) {
+				for _, at := range test.at {
+					b[at] ^= 1
+				}
+			})
+			n := start(crashed)
+			if found := n.dir.Journal(); found.Damaged != test.damaged || found.Synced == test.damaged {
+				t.Errorf("found %+v", found)
+			}
+			expectLog(t, n, "a", test.a)
+			expectLog(t, n, "b", test.b)
+			if again := start(crashed.CrashClone(powerFailure)).dir.Journal(); again.Synced == test.damaged {
+				t.Errorf("after a second power failure, found %+v", again)
+			}
+		})
+	}
+}
+
+// Another program may have truncated the logs, and appended other records.
+func TestReplay_NeverOfAStaleJournal(t *testing.T) {
+	for name, run := range map[string]func(*vfs.Mem) error{
+		"release 0.9 has started": func(mem *vfs.Mem) error {
+			return mem.Rename(dataDir+"/"+journal.Witness, dataDir+"/sluice-journal-2147483647.witness-stray")
+		},
+		"a clean backup was unpacked over it": func(mem *vfs.Mem) error { return checkpoint.WriteCleanShutdown(mem, dataDir, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, mem, _ := written("a1")
+			crashed := mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+			must(run(crashed))
+			must(checkpoint.WriteFile(crashed, segmentA, batchOf(0, "other")))
+			n := start(crashed)
+			if found := n.dir.Journal(); !found.Stale || found.Synced {
+				t.Errorf("found %+v", found)
+			}
+			n.acknowledge("a", "new")
+			expectLog(t, start(crashed.CrashClone(powerFailure)), "a", "[0=other 1=new]")
+		})
+	}
+}
+
+// After a kill the segments are complete, so a replay needs no space.
+func TestReplay_OnAFullDisk(t *testing.T) {
+	_, mem, _ := written("a1")
+	full := errorfs.FailWhen(func(op errorfs.Op, _ string) bool { return op == errorfs.OpWrite }, syscall.ENOSPC)
+	if _, err := journal.Replay(errorfs.Wrap(mem.CrashClone(vfs.CrashConfig{ProcessOnly: true}), full), dataDir, true); err != nil {
+		t.Errorf("after a kill: %v", err)
+	}
+	crashed := mem.CrashClone(powerFailure)
+	if _, err := journal.Replay(errorfs.Wrap(crashed, full), dataDir, true); !vfs.OutOfSpace(err) {
+		t.Errorf("after a power failure: %v", err)
+	}
+	expectLog(t, start(crashed), "a", "[0=a1]")
+}
+
+func TestStop_LeavesKafkasLayout(t *testing.T) {
+	n, mem, _ := written("a1")
+	n.stop(topics...)
+	entries, err := mem.CrashClone(powerFailure).ReadDir(dataDir)
+	must(err)
+	if i := slices.IndexFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), journal.Folder) }); i >= 0 {
+		t.Errorf("%s is left", entries[i].Name())
+	}
+}
+
+// The kernel drops the pages of a failed sync, and lets the next one succeed.
+func TestFailedSync_IsFinal(t *testing.T) {
+	for name, value := range map[string]string{"of a frame": "short", "in place": strings.Repeat("x", 1<<20/2)} {
+		t.Run(name, func(t *testing.T) {
+			n, mem, disk := written("a1")
+			n.config.SegmentBytes = 1 << 30
+			disk.SetInject(errorfs.FailWhen(func(op errorfs.Op, _ string) bool { return op == errorfs.OpSync }, syscall.ENOSPC))
+			n.append("a", value)
+			first := n.logs["a"].AwaitSynced()
+			disk.SetInject(nil)
+			n.append("b", "b1")
+			second := n.logs["b"].AwaitSynced()
+			if !vfs.SyncFailed(first) || !vfs.SyncFailed(second) || n.logs["a"].Synced() != 1 || n.logs["b"].Synced() != 0 {
+				t.Errorf("the rounds end with %v and %v", first, second)
+			}
+			if n.logs["a"].Discard(); n.syncer.Close() == nil {
+				t.Error("Close allows a clean shutdown, which would remove the journal")
+			}
+			expectLog(t, start(mem.CrashClone(powerFailure)), "a", "[0=a1]")
+		})
+	}
+}
+
+func TestRound_SyncsInPlaceIfItCannotWriteAFrame(t *testing.T) {
+	for name, harm := range map[string]func(*vfs.Mem, *errorfs.FS){
+		"little space": func(mem *vfs.Mem, _ *errorfs.FS) { mem.SetFreeBytes(100 << 10) },
+		"a failed read": func(_ *vfs.Mem, disk *errorfs.FS) {
+			disk.SetInject(errorfs.FailWhen(func(op errorfs.Op, _ string) bool { return op == errorfs.OpRead }, syscall.EIO))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, mem, disk := written()
+			harm(mem, disk)
+			n.acknowledge("a", "a1")
+			crashed := mem.CrashClone(powerFailure)
+			must(journal.Remove(crashed, dataDir))
+			expectLog(t, start(crashed), "a", "[0=a1]")
+		})
+	}
+}
+
+func TestRound_WritesALargeAppendOnce(t *testing.T) {
+	n, mem, _ := written()
+	n.config.SegmentBytes = 1 << 30
+	n.acknowledge("a", strings.Repeat("x", journal.DefaultLimits.InPlaceBytes))
+	if _, err := mem.Stat(firstFile); err == nil {
+		t.Error("the journal has a file")
+	}
+}
+
+func TestRound_OutlastsALackOfDescriptors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, mem, disk := written()
+		n.append("a", "a1")
+		until := time.Now().Add(5 * time.Second) // the time is virtual
+		disk.SetInject(errorfs.FailWhen(func(op errorfs.Op, _ string) bool {
+			return (op == errorfs.OpOpen || op == errorfs.OpCreate) && time.Now().Before(until)
+		}, syscall.EMFILE))
+		if err := n.logs["a"].LeaveJournal(); !vfs.OutOfDescriptors(err) || vfs.SyncFailed(err) {
+			t.Errorf("a caller that can try again gets %v", err)
+		}
+		must(n.logs["a"].AwaitSynced())
+		expectLog(t, start(mem.CrashClone(powerFailure)), "a", "[0=a1]")
+	})
+}
+
+// Rounds and retirements overlap here, as in a broker.
+func TestConcurrentWriters(t *testing.T) {
+	mem := vfs.NewMem()
+	var background sync.WaitGroup
+	n := start(mem, func(o *journal.Options) { o.InOrder, o.Background = false, background.Go })
+	var writers sync.WaitGroup
+	for i, topic := range topics {
+		n.create(topic, i)
+	}
+	for i, topic := range topics {
+		writers.Go(func() {
+			random, l := rand.New(rand.NewPCG(uint64(i), 0)), n.logs[topic]
+			for step := range 150 {
+				n.append(topic, fmt.Sprintf("%-*d", random.IntN(2)*random.IntN(7000), step))
+				n.syncer.Start()
+				if random.IntN(20) == 0 {
+					must(l.TruncateTo(l.LogEndOffset() - 1))
+				}
+				if random.IntN(2) == 0 {
+					must(l.AwaitSynced())
+				}
+				if step%15 != 0 {
+					continue
+				}
+				want := n.read(topic)[:l.Synced()]
+				if len(want) == 0 {
+					continue
+				}
+				if got := start(mem.CrashClone(vfs.CrashConfig{Rand: random})).read(topic); len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
+					t.Errorf("%s holds %v after a power failure, want %v", topic, got, want)
+				}
+			}
+		})
+	}
+	writers.Wait()
+	background.Wait()
+	n.stop(topics...)
+}

@@ -1,0 +1,171 @@
+package journal
+
+import (
+	"math"
+	"path"
+	"sync/atomic"
+
+	"sluice/protocol/uuid"
+)
+
+// A Segment is a log file. Its methods may run concurrently with appends.
+type Segment interface {
+	BaseOffset() int64
+	// ReadLog fills b from a position of the file.
+	ReadLog(b []byte, position int64) error
+	// SyncLog makes the file's bytes durable. Once it has failed, it always fails.
+	SyncLog() error
+}
+
+// extent is the bytes [from, to) of a segment.
+type extent struct {
+	segment  Segment
+	from, to int64
+}
+
+// A Log is one partition's part in a Syncer. The partition serializes its calls of Appended,
+// Unsynced, Release and Truncated.
+type Log struct {
+	syncer  *Syncer
+	dir     string
+	name    string // the last element of dir
+	topicID uuid.UUID
+
+	synced atomic.Int64 // written under Syncer.mu
+	// placed is set once the partition's directory and its topic ID are durable.
+	placed atomic.Bool
+	// namedBelow is an offset below which the segments have durable names.
+	namedBelow atomic.Int64
+
+	// Syncer.mu guards the rest.
+	onSynced func()
+	pending  []extent // what no round has taken yet, oldest first
+	end      int64    // the log end offset after the latest of them
+	inPlace  bool     // pending does not have all unsynced bytes, so no frame can stand in for a sync
+	empty    bool     // the log had no bytes when it joined, and no round has taken any
+	queued   bool     // in Syncer.queue
+	rounds   int      // the rounds that have taken it and not ended
+}
+
+// Joining describes a log that has just been opened.
+type Joining struct {
+	Dir     string // the partition's directory, which is in the Syncer's
+	TopicID uuid.UUID
+	Synced  int64 // the records below this offset are durable
+	Empty   bool  // it has no bytes
+	Placed  bool  // Dir and its topic ID are known to be durable
+}
+
+// Join adds a log. It stays until Leave.
+func (s *Syncer) Join(j Joining) *Log {
+	l := &Log{syncer: s, dir: j.Dir, name: path.Base(j.Dir), topicID: j.TopicID, end: j.Synced, empty: j.Empty}
+	l.synced.Store(j.Synced)
+	l.placed.Store(j.Placed)
+	return l
+}
+
+// Synced returns the exclusive end of the records that would survive a power failure.
+func (l *Log) Synced() int64 { return l.synced.Load() }
+
+// OnSynced sets the function that is called, without any lock, after Synced has risen.
+func (l *Log) OnSynced(f func()) {
+	l.syncer.mu.Lock()
+	defer l.syncer.mu.Unlock()
+	l.onSynced = f
+}
+
+// Appended puts the bytes [from, to) of a segment, after which the log ends at the offset end, in
+// the next round. It does not start that round.
+func (l *Log) Appended(segment Segment, from, to, end int64) {
+	l.syncer.mu.Lock()
+	defer l.syncer.mu.Unlock()
+	if n := len(l.pending); n > 0 && l.pending[n-1].segment == segment {
+		l.pending[n-1].to = to
+	} else {
+		l.pending = append(l.pending, extent{segment, from, to})
+	}
+	l.enqueueLocked(end)
+}
+
+// Unsynced is Appended for segments of which any byte may be only in the page cache, as after a kill.
+// The records below the offset synced are durable.
+func (l *Log) Unsynced(segments []Segment, synced, end int64) {
+	l.syncer.mu.Lock()
+	defer l.syncer.mu.Unlock()
+	l.synced.Store(synced)
+	for _, segment := range segments {
+		l.pending = append(l.pending, extent{segment: segment})
+	}
+	l.inPlace = true
+	l.enqueueLocked(end)
+}
+
+func (l *Log) enqueueLocked(end int64) {
+	l.end = end
+	if !l.queued {
+		l.queued = true
+		l.syncer.queue = append(l.syncer.queue, l)
+	}
+}
+
+// Await blocks until all that was appended before is durable. It may call the OnSynced of any log,
+// so the caller must hold no lock that those take.
+func (l *Log) Await() error {
+	s := l.syncer
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for end := l.end; s.err == nil && l.Synced() < min(end, l.end); {
+		s.wanted = s.wanted || l.queued
+		if l.queued && s.mayBeginLocked() {
+			s.roundLocked()
+		} else {
+			s.changed.Wait()
+		}
+	}
+	return s.err
+}
+
+// All is the argument of Release for the whole log.
+const All = math.MaxInt64
+
+// Release must precede any change other than an append to the segments whose base offset is at most
+// baseOffset, because a replay would undo that change. It makes the whole log durable, and takes
+// those segments out of the journal. It calls no OnSynced; the next round does. An error that
+// is vfs.Passing is not final, and the change must then wait.
+func (l *Log) Release(baseOffset int64) error {
+	s := l.syncer
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(l.pending) > 0 && s.err == nil {
+		own := []share{{log: l, extents: append([]extent(nil), l.pending...)}}
+		if err := s.attemptLocked(func() error { return s.syncInPlace(own) }); err != nil {
+			return err
+		}
+	}
+	// A round that has taken the log may still read its bytes, or raise Synced to their end.
+	for l.rounds > 0 && s.err == nil {
+		s.changed.Wait()
+	}
+	if s.err != nil {
+		return s.err
+	}
+	l.pending, l.inPlace = nil, false
+	l.synced.Store(l.end)
+	s.changed.Broadcast()
+	return s.evictLocked(l, baseOffset)
+}
+
+// Leave is a Release of the whole log for a caller that goes on in any case. If the log cannot be
+// released, the Syncer fails, and reports that.
+func (l *Log) Leave() {
+	l.syncer.Fail(patiently(func() error { return l.Release(All) }))
+}
+
+// Truncated follows Release and a truncation, after which the log ends at the offset end.
+func (l *Log) Truncated(end int64) {
+	l.syncer.mu.Lock()
+	defer l.syncer.mu.Unlock()
+	l.end = end
+	l.synced.Store(end)
+	l.namedBelow.Store(0) // a new segment may get the base offset of a removed one
+}

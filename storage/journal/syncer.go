@@ -1,0 +1,163 @@
+package journal
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"sync"
+
+	"sluice/protocol/uuid"
+	"sluice/storage/vfs"
+)
+
+// Options set up a Syncer.
+type Options struct {
+	FS  vfs.FS
+	Dir string // the log directory, whose journal Replay has emptied
+	// Background runs a function once, usually on another goroutine.
+	Background func(func())
+	// SyncVolume may sync and return the volume, if that is faster than syncing that many logs.
+	SyncVolume func(logs int) vfs.Volume
+	// Ended is called without any lock after each round, and after the OnSynced of its logs. It is
+	// also called if a retirement in the background fails. After an error, all rounds have that error.
+	Ended func(err error)
+	// InOrder lets no rounds and no syncs overlap, for tests. Only then may Background run inline.
+	InOrder bool
+	// Limits are DefaultLimits, except in tests.
+	Limits Limits
+}
+
+// Limits decide what is synced in place, and when.
+type Limits struct {
+	// InPlaceBytes is the number of new bytes from which a round syncs a log in place. For fewer, the
+	// sync and its update of the file system's metadata cost more than writing them twice.
+	InPlaceBytes int
+	// FrameBytes bounds a frame. The logs that do not fit wait for the next round.
+	FrameBytes int
+	// A file is retired at FileBytes plus BytesPerLog for each of its logs, and at most at MaxFileBytes.
+	// A retirement syncs each log, so with a fixed size it would take over the disk under a wide load.
+	FileBytes, BytesPerLog, MaxFileBytes int64
+}
+
+// DefaultLimits are those of a broker.
+var DefaultLimits = Limits{InPlaceBytes: 128 << 10, FrameBytes: maxFrameBytes, FileBytes: 16 << 20, BytesPerLog: 256 << 10, MaxFileBytes: 128 << 20}
+
+// maxRounds is the number of rounds that may overlap. With one, an append that just misses a round
+// would wait for two syncs.
+const maxRounds = 2
+
+// A Syncer makes the appends to the logs of one directory durable. It is safe for concurrent use.
+type Syncer struct {
+	o Options
+
+	// folding is held while the folder or its marks change. It is taken without mu.
+	folding  sync.Mutex
+	folded   bool               // the folder and its witness are durable
+	unsynced map[uuid.UUID]bool // the topics that have a mark, or get one with the folder
+
+	mu      sync.Mutex
+	changed sync.Cond // on mu; signalled by every change that a goroutine may wait for
+	err     error     // the first failure; final
+
+	queue     []*Log // for the next round, oldest first
+	wanted    bool   // Start or Await has asked for a round that has not begun
+	scheduled bool   // Background is about to call run
+	// Rounds are numbered from 0, and those from ended to begun-1 are running.
+	begun, ended uint64
+	// placing is set while one goroutine, without holding mu all the time, may grow the current file
+	// or turn to the other one. No round begins meanwhile, so frames lie in the order of their rounds.
+	placing bool
+	files   [2]file
+	current *file
+}
+
+// NewSyncer returns an idle Syncer. found is what Replay has returned.
+func NewSyncer(o Options, found Found) *Syncer {
+	s := &Syncer{o: o, folded: found.Synced, unsynced: map[uuid.UUID]bool{}}
+	for _, id := range found.Unsynced {
+		s.unsynced[id] = true
+	}
+	s.changed.L = &s.mu
+	for i := range s.files {
+		s.files[i].name = fileName(o.Dir, i)
+	}
+	s.current = &s.files[0]
+	return s
+}
+
+// Start begins a round for all that has been appended, as soon as one may begin. It does not wait.
+func (s *Syncer) Start() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wanted = len(s.queue) > 0
+	s.scheduleLocked()
+}
+
+func (s *Syncer) mayBeginLocked() bool {
+	running := s.begun - s.ended
+	return s.wanted && !s.placing && (running == 0 || running < maxRounds && !s.o.InOrder)
+}
+
+func (s *Syncer) scheduleLocked() {
+	if s.scheduled || !s.mayBeginLocked() {
+		return
+	}
+	s.scheduled = true
+	s.unlocked(func() { s.o.Background(s.run) })
+}
+
+func (s *Syncer) run() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.scheduled = false
+	if s.mayBeginLocked() {
+		s.roundLocked()
+	}
+}
+
+// unlocked calls f without mu, which the caller holds.
+func (s *Syncer) unlocked(f func()) {
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	f()
+}
+
+// attemptLocked calls f without mu. It fails the Syncer if f fails, unless the error is passing.
+func (s *Syncer) attemptLocked(f func() error) error {
+	var err error
+	s.unlocked(func() { err = f() })
+	if !passing(err) {
+		s.failLocked(err)
+	}
+	return cmp.Or(s.err, err)
+}
+
+// failLocked keeps the first error. It names the operation "sync", so that no caller takes a cause
+// such as a full disk for transient.
+func (s *Syncer) failLocked(err error) {
+	if err != nil && s.err == nil {
+		s.err = &fs.PathError{Op: "sync", Path: s.o.Dir, Err: err}
+		s.changed.Broadcast()
+	}
+}
+
+// Fail makes all further rounds fail, and keeps the journal for the next start.
+func (s *Syncer) Fail(reason error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failLocked(reason)
+}
+
+// Close waits for the running work, closes the files, and returns the failure, if any. Without one,
+// and if every log has left, the journal has no frame, and Remove may follow.
+func (s *Syncer) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.begun != s.ended || s.placing || s.files[0].state == retiring || s.files[1].state == retiring {
+		s.changed.Wait()
+	}
+	err := s.err
+	s.failLocked(fs.ErrClosed)
+	s.queue, s.wanted = nil, false // a round that is scheduled would report that error
+	return errors.Join(err, s.files[0].close(), s.files[1].close())
+}

@@ -1,0 +1,38 @@
+package vfs
+
+import (
+	"errors"
+	"os"
+	"sync"
+)
+
+// WriteThrough is a flag of OpenFile for a file in which a Sync follows each write. Where that is
+// faster, the write then goes straight to the disk, and Sync has nothing left to do. The address,
+// position and length of each write must be multiples of 4096 bytes.
+const WriteThrough = 1 << 30
+
+// A SyncGuard syncs one file for several goroutines. Linux reports a lost write to only one of the
+// syncs that overlap, and to no later one, so an unguarded success would prove nothing.
+type SyncGuard struct {
+	mu  sync.Mutex
+	err error
+}
+
+// Sync syncs f, unless an earlier sync has failed. It returns the first failure.
+func (g *SyncGuard) Sync(f File) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.err == nil {
+		g.err = f.Sync()
+	}
+	return g.err
+}
+
+// SyncFile syncs a file by its name.
+func SyncFile(fsys FS, name string) error {
+	f, err := fsys.OpenFile(name, os.O_RDWR, 0) // Windows syncs only a file that is open for writing
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
