@@ -212,7 +212,7 @@ func TestTransactions(t *testing.T) {
 		producer.EndTransaction(c.Context(), kgo.TryAbort)
 		settle()
 		c.expect(2, "GET transactions", 200, "!tx")
-		c.expect(2, "GET records/export?topic=t", 200, "undone")
+		c.expect(2, "GET records/export?topic=t&uncommitted=true", 200, "undone")
 		c.expect(2, "GET records/export?topic=t&committed=true", 200, "hello", "!undone")
 	})
 }
