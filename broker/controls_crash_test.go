@@ -31,10 +31,7 @@ func TestControls_PowerFailureDuringRestore(t *testing.T) {
 			}
 			start := func(disk vfs.FS) (*Broker, func(context.Context) error) {
 				ctx := standin.With(ctx, standin.Hooks{Disk: disk})
-				c := Config{
-					Dev: true, DataDir: "/data", ClusterID: "MkU3OEVBNTcwNTJENDM2Qg", Network: new(memnet.Network),
-					Overrides: map[string]string{"log.flush.interval.messages": "1"},
-				}
+				c := Config{Dev: true, DataDir: "/data", ClusterID: "MkU3OEVBNTcwNTJENDM2Qg", Network: new(memnet.Network)}
 				if nodes == 1 {
 					b, err := Start(ctx, c)
 					check(err)

@@ -23,7 +23,7 @@ type counter struct {
 	name     string
 	options  []kgo.Opt
 	perRound int64 // a cut waits for a random count of new numbers, up to this one
-	flushed  bool  // the brokers flush this data at any setting
+	synced   bool  // the brokers sync this data at any setting
 	store    func(ctx context.Context, client *kgo.Client, n int64) error
 	// find returns the first number that is missing.
 	find func(ctx context.Context, client *kgo.Client) (int64, error)
@@ -51,7 +51,7 @@ func newCounters(t *testing.T, bootstrap []string) []*counter {
 		{name: "compacted keys", perRound: 1000, store: storeIn("table"), find: findKeys},
 		{name: "transactions", perRound: 50, store: storePair, find: findPairs, options: transactional},
 		{name: "offset commits", perRound: 50, store: storeOffset, find: findOffset},
-		{name: "topics", perRound: 2, store: storeTopic, find: findTopics, flushed: true},
+		{name: "topics", perRound: 2, store: storeTopic, find: findTopics, synced: true},
 	}
 }
 
@@ -78,13 +78,13 @@ func (c *counter) count(ctx context.Context, t *testing.T, bootstrap []string) {
 	}
 }
 
-func (c *counter) verify(t *testing.T, bootstrap []string, flush bool) {
+func (c *counter) verify(t *testing.T, bootstrap []string, syncs bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	client := c.client(t, bootstrap)
 	defer client.Close()
 	promised := c.durable
-	if flush || c.flushed {
+	if syncs || c.synced {
 		promised = c.acknowledged.Load()
 	}
 	found, err := c.find(ctx, client)

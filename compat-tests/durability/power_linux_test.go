@@ -18,8 +18,8 @@ import (
 var power = flag.Bool("power", false, "run TestPowerFailure, which needs root, loop devices, mkfs.ext4 and mkfs.xfs")
 
 // TestPowerFailure cuts the power of all nodes at once, under load and on real file systems. The nodes must
-// return by themselves and deliver new work. What was on disk before the load must survive, and with
-// log.flush.interval.messages=1 so must everything that was acknowledged.
+// return by themselves and deliver new work. Everything that was acknowledged must survive. With
+// sluice.sync.enable=false, that holds for what was on disk before the load.
 func TestPowerFailure(t *testing.T) {
 	if !*power {
 		t.Skip("run make test-full PART=power")
@@ -31,10 +31,10 @@ func TestPowerFailure(t *testing.T) {
 	variant := uint64(0)
 	for _, fsType := range []string{"ext4", "xfs"} {
 		for _, nodes := range []int{1, 3} {
-			for _, flush := range []bool{false, true} {
+			for _, syncs := range []bool{true, false} {
 				variant++
-				t.Run(fmt.Sprintf("%s/nodes=%d/flush=%t", fsType, nodes, flush), func(t *testing.T) {
-					s := startOnImages(t, fsType, nodes, flush)
+				t.Run(fmt.Sprintf("%s/nodes=%d/sync=%t", fsType, nodes, syncs), func(t *testing.T) {
+					s := startOnImages(t, fsType, nodes, syncs)
 					s.play(rand.New(rand.NewPCG(*seed, variant)))
 				})
 			}
@@ -47,12 +47,12 @@ type poweredSite struct {
 	*sluicetest.Cluster
 	t      *testing.T
 	images []*image
-	flush  bool
+	syncs  bool
 	sqs    string // the first node's endpoint
 }
 
-func startOnImages(t *testing.T, fsType string, nodes int, flush bool) *poweredSite {
-	s := &poweredSite{t: t, flush: flush}
+func startOnImages(t *testing.T, fsType string, nodes int, syncs bool) *poweredSite {
+	s := &poweredSite{t: t, syncs: syncs}
 	layout := sluicetest.Layout{Hosts: sluicetest.LoopbackHosts(t, nodes), Properties: []string{
 		"log.cleaner.backoff.ms=100", "log.segment.delete.delay.ms=0",
 		"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
@@ -62,14 +62,14 @@ func startOnImages(t *testing.T, fsType string, nodes int, flush bool) *poweredS
 		"group.consumer.min.session.timeout.ms=6000", "group.consumer.session.timeout.ms=6000",
 		"group.share.min.heartbeat.interval.ms=500", "group.share.heartbeat.interval.ms=500",
 	}}
-	for _, key := range []string{"default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
+	for _, key := range []string{"offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		layout.Properties = append(layout.Properties, fmt.Sprintf("%s.replication.factor=%d", key, nodes))
 	}
-	for _, key := range []string{"min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"} {
+	for _, key := range []string{"transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"} {
 		layout.Properties = append(layout.Properties, fmt.Sprintf("%s=%d", key, nodes/2+1))
 	}
-	if flush {
-		layout.Properties = append(layout.Properties, "log.flush.interval.messages=1")
+	if !syncs {
+		layout.Properties = append(layout.Properties, "sluice.sync.enable=false")
 	}
 	for i := range layout.Hosts {
 		s.images = append(s.images, newImage(t, fsType))
@@ -103,7 +103,7 @@ func (s *poweredSite) play(random *rand.Rand) {
 		s.cutUnderLoad(random, work.Work, counters)
 		work.Audit()
 		for _, c := range counters {
-			c.verify(s.t, s.Bootstrap(), s.flush)
+			c.verify(s.t, s.Bootstrap(), s.syncs)
 		}
 		if s.t.Failed() {
 			s.t.Fatalf("after round %d, -seed %d", round+1, *seed)

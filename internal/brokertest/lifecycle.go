@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -219,7 +220,15 @@ func (s *Separate) haltAll(context.Context) error {
 
 // Crash kills the given nodes at the same instant: what they write or send from then on is lost. Their
 // disks keep the writes that were not flushed. It needs NewOnDisks.
-func (s *Separate) Crash(ids ...int32) {
+func (s *Separate) Crash(ids ...int32) { s.crash(vfs.CrashConfig{ProcessOnly: true}, ids) }
+
+// CutPower is Crash for disks that keep only what is synced, and what random chooses of the rest. With
+// nil, they keep none of that.
+func (s *Separate) CutPower(random *rand.Rand, ids ...int32) {
+	s.crash(vfs.CrashConfig{Rand: random}, ids)
+}
+
+func (s *Separate) crash(survivors vfs.CrashConfig, ids []int32) {
 	// A record that is committed between two clones would be on the later disk alone, as if a majority
 	// had lost it. That node would then rightly refuse to start.
 	s.Quiesce()
@@ -229,7 +238,7 @@ func (s *Separate) Crash(ids ...int32) {
 		s.SetIsolated(id, true)
 	}
 	for _, id := range ids {
-		s.Disks[s.index(id)] = s.Disk(id).CrashClone(vfs.CrashConfig{ProcessOnly: true})
+		s.Disks[s.index(id)] = s.Disk(id).CrashClone(survivors)
 	}
 	s.Halt(ids...) // the nodes still write to the originals
 	for _, id := range ids {

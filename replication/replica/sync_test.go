@@ -3,6 +3,8 @@ package replica
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"sluice/protocol/record"
@@ -146,9 +148,17 @@ func TestKill_SyncsBeforeItLeads(t *testing.T) {
 	w.apply(topicRecords("t", topicID(1), 1)...)
 	w.holdsRounds = true
 	w.append(w.get("t", 0), "a")
-	killed := w.afterCrash(mem, kill)
-	if at := killed.get("t", 0).HighWatermark(); at != 1 {
-		t.Errorf("high watermark %d after a kill, want 1", at)
+	var synced atomic.Bool
+	left := errorfs.Wrap(mem.CrashClone(kill), func(op errorfs.Op, name string, _ int) error {
+		if op == errorfs.OpSync && strings.HasSuffix(name, ".log") {
+			synced.Store(true)
+		}
+		return nil
+	})
+	killed := &world{t: t, fs: left, dirs: w.dirs, machine: w.machine, configs: w.configs, nowMs: w.nowMs}
+	killed.start()
+	if at := killed.get("t", 0).HighWatermark(); at != 1 || !synced.Load() {
+		t.Errorf("high watermark %d after a kill, want 1; the segment is synced: %t", at, synced.Load())
 	}
 }
 

@@ -12,16 +12,21 @@ import (
 	"sluice/internal/brokertest/newwork"
 )
 
-var powerSeeds = flag.Uint64("power-seeds", 8, "runs of TestPowerFailures_Model")
+var powerSeeds = flag.Uint64("power-seeds", 6, "runs of each TestPowerFailures_Model")
 
-// Whole brokers lose power three times, and each replica of each log is cut at its own point. After each
-// start, new work must be right. Package sim cannot show that, because it has no groups and no queues.
-func TestPowerFailures_Model(t *testing.T) {
+// Whole brokers lose power three times. Every acknowledged transaction must survive, and new work must
+// be right. Package sim cannot show that, because it has no groups and no queues.
+func TestPowerFailures_Model(t *testing.T) { playPowerModel(t, false) }
+
+// The disks have ignored the syncs, so each replica of each log is cut at its own point.
+func TestPowerFailures_ModelOfCutLogs(t *testing.T) { playPowerModel(t, true) }
+
+func playPowerModel(t *testing.T, cutsLogs bool) {
 	t.Parallel()
 	for seed := range *powerSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runLossy(t, 1+2*int(seed%2), func(c lossy) {
-				m := &powerModel{lossy: c, rng: rand.New(rand.NewPCG(seed, 0))}
+				m := &powerModel{lossy: c, rng: rand.New(rand.NewPCG(seed, 0)), cutsLogs: cutsLogs}
 				m.run()
 			})
 		})
@@ -31,9 +36,10 @@ func TestPowerFailures_Model(t *testing.T) {
 // powerModel adds to the audit of new work the transactions that a failure meets in every state.
 type powerModel struct {
 	lossy
-	rng  *rand.Rand
-	apps []*powerApp
-	all  []*powerTransaction
+	rng      *rand.Rand
+	cutsLogs bool
+	apps     []*powerApp
+	all      []*powerTransaction
 }
 
 type powerApp struct {
@@ -48,7 +54,7 @@ type powerTransaction struct {
 	name     string
 	values   []string // that are acknowledged
 	outcome  string   // "committed" or "aborted" once that is acknowledged
-	old      bool     // it has begun before the last failure
+	old      bool     // it has begun before logs were last cut
 	doubtful bool     // it may be committed although that is not acknowledged
 }
 
@@ -83,6 +89,9 @@ type powerPoint map[string]int
 
 func (m *powerModel) point() powerPoint {
 	m.Pass(10 * time.Millisecond)
+	if !m.cutsLogs {
+		return nil
+	}
 	p := powerPoint{}
 	for _, log := range powerLogs {
 		m.CutLog(1, log, func(batches int) int {
@@ -93,9 +102,23 @@ func (m *powerModel) point() powerPoint {
 	return p
 }
 
-// fail cuts each log after one of the steps, or in the middle of one.
 func (m *powerModel) fail(points []powerPoint) {
-	flushed := map[int32]int{} // of the transaction log, which an abort flushes
+	if m.cutsLogs {
+		m.cutLogs(points)
+	} else {
+		m.CutPower(m.rng, m.IDs()...)
+	}
+	for _, app := range m.apps {
+		if m.rng.IntN(2) == 0 {
+			m.stop(app)
+		}
+	}
+	m.Must(m.TryStartNodes())
+}
+
+// cutLogs cuts each log after one of the steps, or in the middle of one.
+func (m *powerModel) cutLogs(points []powerPoint) {
+	flushed := map[int32]int{} // of the transaction log: a lost abort can leave no trace to repair it by
 	for _, id := range m.IDs() {
 		flushed[id] = m.FlushedBatches(id, transactionLog)
 	}
@@ -119,15 +142,9 @@ func (m *powerModel) fail(points []powerPoint) {
 			})
 		}
 	}
-	for _, app := range m.apps {
-		if m.rng.IntN(2) == 0 {
-			m.stop(app)
-		}
-	}
 	for _, t := range m.all {
 		t.old = true
 	}
-	m.Must(m.TryStartNodes())
 }
 
 func (m *powerModel) stop(app *powerApp) {
@@ -217,7 +234,7 @@ func (m *powerModel) check() {
 			case count > 1:
 				m.Fatalf("%s is read %d times", value, count)
 			case count == 0 && t.outcome == "committed" && !t.old:
-				m.Fatalf("%s is committed after the failure, and is not read\n%s", value, m.Warnings())
+				m.Fatalf("%s is committed, and is not read\n%s", value, m.Warnings())
 			case count == 1 && t.outcome != "committed" && !t.doubtful:
 				m.Fatalf("%s of version %d is read, but its transaction is not committed\n%s", value, t.app.version, m.Warnings())
 			}

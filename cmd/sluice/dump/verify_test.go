@@ -14,6 +14,8 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
+	"sluice/storage/journal/journaltest"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
 	"sluice/storage/segment"
@@ -433,5 +435,18 @@ func TestVerify_TellsHowFarItIs(t *testing.T) {
 	found, err := Verify(fsys, dataDir, VerifyOptions{Fault: func(string, []string, int) {}, Progress: func(p Progress) { last = p }})
 	if err != nil || !found.Clean || found.Batches != 40 || found.Count < 70 || last != (Progress{1, 1, found.Bytes, found.Bytes}) {
 		t.Fatalf("%+v %+v %v", found, last, err)
+	}
+}
+
+func TestVerify_NamesAJournalThatNeedsAReplay(t *testing.T) {
+	disk, _ := journaltest.PowerFailure(t)
+	if faults := verified(t, disk); len(faults) != 1 || !strings.HasPrefix(faults[0], "sluice-journal: has records") {
+		t.Errorf("before the replay: %q", faults)
+	}
+	if _, err := journal.Replay(disk, dataDir, true); err != nil {
+		t.Fatal(err)
+	}
+	if faults := verified(t, disk); len(faults) > 0 {
+		t.Errorf("after the replay: %q", faults)
 	}
 }

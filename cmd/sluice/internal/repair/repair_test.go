@@ -12,6 +12,8 @@ import (
 	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
+	"sluice/storage/journal/journaltest"
 	"sluice/storage/partlog"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -192,5 +194,20 @@ func TestApply_CanBeRepeatedAfterACrash(t *testing.T) {
 				t.Fatalf("seed %d: visible %v, committed %v", seed, got, h.committed)
 			}
 		}
+	}
+}
+
+// A repair must see the acknowledged records, and no later replay may undo it.
+func TestOpen_ReplaysTheJournal(t *testing.T) {
+	disk, batch := journaltest.PowerFailure(t)
+	logs, lock, err := Open(disk, journaltest.Dir)
+	must(t, err)
+	must(t, lock.Close())
+	if got, _ := checkpoint.ReadFile(disk, journaltest.Segment, 1<<20); len(logs) != 1 || !bytes.Equal(got, batch) {
+		t.Fatalf("got %d logs, and a segment of %d bytes", len(logs), len(got))
+	}
+	must(t, checkpoint.WriteFile(disk, journaltest.Segment, nil))
+	if needed, err := journal.Needed(disk, journaltest.Dir); needed || err != nil {
+		t.Errorf("the journal still has the batch: %v", err)
 	}
 }

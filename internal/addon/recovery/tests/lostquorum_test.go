@@ -172,7 +172,7 @@ func TestRecoverQuorum_PrefersTheLongerLogToTheISR(t *testing.T) {
 		s.SetIsolated(1, false)
 		s.await("a smaller ISR", func() bool { return len(s.partitions()["t"].ISR) == 2 })
 		s.mustSend("t", "late")
-		s.Crash(2, 3, 4)
+		s.CutPower(nil, 2, 3, 4) // so only the journal has the record
 		s.lose(2, 3)
 		s.Must(s.copyMetadataLog(1, 4))
 		report, err := broker.SurvivorReport(s.ContextOf(4), s.Config(4))

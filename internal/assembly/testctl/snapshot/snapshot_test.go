@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"sluice/storage/checkpoint"
+	"sluice/storage/journal"
+	"sluice/storage/journal/journaltest"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -149,5 +151,31 @@ func TestDelete_FreesAFullDisk(t *testing.T) {
 	list, err := twoNodes(disk).List()
 	if _, free, _ := disk.Usage("/"); err != nil || len(list) != 0 || free == 0 || contents(disk, "/") != current {
 		t.Errorf("snapshots %v, %v; %d bytes are free", list, err, free)
+	}
+}
+
+func TestSave_HasTheRecordsOfTheJournal(t *testing.T) {
+	disk, batch := journaltest.PowerFailure(t)
+	store := Store{{disk, journaltest.Dir}}
+	_, err := store.Save(Snapshot{Name: "s"})
+	check(t, err)
+	check(t, disk.RemoveAll(path.Dir(journaltest.Segment)))
+	check(t, store.Restore("s"))
+	if got, _ := checkpoint.ReadFile(disk, journaltest.Segment, 1<<20); string(got) != string(batch) {
+		t.Errorf("the segment has %d bytes, want %d", len(got), len(batch))
+	}
+}
+
+func TestRestore_LeavesNoJournalOfLaterRecords(t *testing.T) {
+	disk, _ := journaltest.PowerFailure(t)
+	store, aside := Store{{disk, journaltest.Dir}}, "/aside"
+	check(t, disk.Rename(path.Join(journaltest.Dir, journal.Folder), aside))
+	_, err := store.Save(Snapshot{Name: "s"})
+	check(t, err)
+	check(t, disk.Rename(aside, path.Join(journaltest.Dir, journal.Folder)))
+	check(t, disk.MkdirAll(path.Join(journaltest.Dir, journal.Witness), 0o755))
+	check(t, store.Restore("s"))
+	if needed, err := journal.Needed(disk, journaltest.Dir); needed || err != nil {
+		t.Errorf("a start would bring a later record back: %v", err)
 	}
 }
