@@ -10,11 +10,12 @@ import (
 	"sluice/replication/partition"
 )
 
-// mayLackAfter reports whether a log that was just audited may have lost acknowledged records.
+// mayLackAfter reports whether a log that was just audited may have lost acknowledged records. A crash
+// alone loses none that were synced.
 func (r *Replica) mayLackAfter(f findings, cleanShutdown bool) bool {
 	// The audit lets a single replica from a cold backup pass, since no other can have more.
 	fromBackup := cleanShutdown && r.isOnlyLastLeader()
-	return !cleanShutdown || f.current.known() || f.stored.Unreported || fromBackup
+	return r.set.lostUnsynced(r.topicID) || f.current.known() || f.stored.Unreported || fromBackup
 }
 
 // isElected reports whether the metadata names this broker as the leader.

@@ -43,6 +43,11 @@ func (w *world) restartWithout(files ...string) {
 	w.start()
 }
 
+func (w *world) crash(how vfs.CrashConfig) {
+	w.fs = w.fs.(*vfs.Mem).CrashClone(how)
+	w.start()
+}
+
 func (w *world) restartWithoutRecords() {
 	w.restartWithout(checkpoint.CleanShutdownFile, checkpoint.RecoveryPointFile, "t-0/00000000000000000000.log")
 }
@@ -61,8 +66,23 @@ func TestAfterLoss_OnlyTheFirstEpochAfterAPossibleLossIsReported(t *testing.T) {
 		want  []string
 	}{
 		"a clean restart": {(*world).restart, nil},
-		"a crash":         {func(w *world) { w.restartWithout(checkpoint.CleanShutdownFile) }, []string{"t end=2 epochs=0-2"}},
-		"a shorter log":   {(*world).restartWithoutRecords, []string{"t end=0 epochs=0-2"}},
+		"a kill":          {func(w *world) { w.crash(kill) }, nil},
+		"a power failure": {func(w *world) { w.crash(powerFailure) }, nil},
+		"a kill of a topic that does not sync": {func(w *world) {
+			w.optOut("t")
+			w.set.Reconfigure()
+			w.crash(kill)
+		}, []string{"t end=2 epochs=0-2"}},
+		"a crash without a journal": {func(w *world) { w.restartWithout(checkpoint.CleanShutdownFile) }, []string{"t end=2 epochs=0-2"}},
+		"a kill, and damage": {func(w *world) {
+			w.restart() // writes the checkpoints, and empties the journal
+			left := w.fs.(*vfs.Mem).CrashClone(kill)
+			must(w.t, checkpoint.WriteFile(left, "/d1/t-0/00000000000000000000.log", nil))
+			must(w.t, left.RemoveAll("/d1/"+checkpoint.RecoveryPointFile))
+			w.fs = left
+			w.start()
+		}, []string{"t end=0 epochs=0-2"}},
+		"a shorter log": {(*world).restartWithoutRecords, []string{"t end=0 epochs=0-2"}},
 		"a cold backup": {func(w *world) {
 			crashed := election(-1) // the controller has seen a later run than the backup's
 			crashed.ISR, crashed.LastKnownELR = []int32{}, []int32{1}
@@ -141,5 +161,17 @@ func TestAfterLoss_AFollowerThatHasCaughtUpLacksNothing(t *testing.T) {
 	must(t, err)
 	w.set.suspects.review()
 	w.apply(election(1))
+	w.wantAfterLoss()
+}
+
+// The stop stores that the log is unverified, which is no evidence of a loss.
+func TestAfterLoss_AStopAfterAKillAddsNoLoss(t *testing.T) {
+	w := newLeaderless(t, 1, 2)
+	w.crash(kill)
+	w.restart()
+	w.apply(election(1))
+	w.nowMs += maxUnverifiedWaitMs
+	w.set.suspects.review()
+	w.append(w.get("t", 0), "c")
 	w.wantAfterLoss()
 }

@@ -97,7 +97,6 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		return nil, op.openFailed(j, tp, err)
 	}
 	r := &Replica{set: op.set, serial: op.set.serials.Add(1), topic: j.topic.name, topicID: j.topic.id, index: j.index}
-	r.mayHaveLost = (held || !op.set.started) && op.set.lostUnsynced(j.topic.id)
 	r.setLog(log, j.dir)
 	r.cleanedTo.Store(min(found.cleanedTo, log.LogEndOffset())) // a crash may have come between a truncation and its checkpoints
 	r.config.Store(config)

@@ -26,8 +26,6 @@ type Replica struct {
 	topic   string
 	topicID uuid.UUID
 	index   int32
-	// mayHaveLost is the result of Set.MayHaveLost.
-	mayHaveLost bool
 
 	current         atomic.Pointer[stored] // replaced when the log is reopened or moved
 	move            atomic.Pointer[move]   // log directory move in progress, or nil

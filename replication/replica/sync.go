@@ -65,15 +65,9 @@ func (d *directory) crashedUnsynced() bool {
 	return d.hadLogs && !d.dir.CleanShutdown() && !d.dir.Journal().Synced
 }
 
-// MayHaveLost reports whether this start follows a crash in which a log held acknowledged records
-// that were not synced: its topic had opted out, or the last run was release 0.9 or Kafka.
-func (s *Set) MayHaveLost(topic string, index int32) bool {
-	r, err := s.Get(topic, index)
-	return err == nil && r.mayHaveLost
-}
-
-// lostUnsynced is MayHaveLost for a topic at the start. It asks every directory, because the crash
-// may have taken a partition's directory too.
+// lostUnsynced reports whether this start follows a crash in which a topic had acknowledged records
+// that were not synced: it had opted out, or the last run was release 0.9 or Kafka. It asks every
+// directory, because the crash may have taken a partition's directory too.
 func (s *Set) lostUnsynced(id uuid.UUID) bool {
 	return slices.ContainsFunc(s.dirs, func(d *directory) bool {
 		return d.syncer != nil && (d.crashedUnsynced() || d.wasUnsynced[id])

@@ -174,7 +174,7 @@ func TestOptOut(t *testing.T) {
 	}
 	w.runRounds()
 	after := w.afterCrash(mem, powerFailure)
-	if fast, safe := after.set.MayHaveLost("fast", 0), after.set.MayHaveLost("safe", 0); !fast || safe {
+	if fast, safe := after.set.lostUnsynced(topicID(1)), after.set.lostUnsynced(topicID(2)); !fast || safe {
 		t.Errorf("a crash may have lost records of the topic that has opted out: %t; of the other: %t", fast, safe)
 	}
 
@@ -183,13 +183,13 @@ func TestOptOut(t *testing.T) {
 	if end := w.afterCrash(mem, powerFailure).get("fast", 0).LogEndOffset(); end != 1 {
 		t.Errorf("a power failure after opting in leaves %d records, want 1", end)
 	}
-	if w.afterCrash(mem, kill).set.MayHaveLost("fast", 0) {
+	if w.afterCrash(mem, kill).set.lostUnsynced(topicID(1)) {
 		t.Error("the topic counts as unsynced after it has opted in")
 	}
 }
 
 // Release 0.9 and Kafka leave no journal, and do not sync.
-func TestMayHaveLost_AfterACrashWithoutAJournal(t *testing.T) {
+func TestLostUnsynced_AfterACrashWithoutAJournal(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
 	w.apply(topicRecords("t", topicID(1), 1)...)
@@ -197,14 +197,14 @@ func TestMayHaveLost_AfterACrashWithoutAJournal(t *testing.T) {
 	left := mem.CrashClone(kill)
 	must(t, journal.Remove(left, "/d1"))
 	after := w.afterCrash(left, kill)
-	if !after.set.MayHaveLost("t", 0) {
+	if !after.set.lostUnsynced(topicID(1)) {
 		t.Error("the first start expects no loss")
 	}
-	if !after.afterCrash(after.fs.(*vfs.Mem), kill).set.MayHaveLost("t", 0) {
+	if !after.afterCrash(after.fs.(*vfs.Mem), kill).set.lostUnsynced(topicID(1)) {
 		t.Error("a crash right after that start hides the loss")
 	}
 	after.restart()
-	if after.set.MayHaveLost("t", 0) {
+	if after.set.lostUnsynced(topicID(1)) {
 		t.Error("a start after a clean stop expects a loss")
 	}
 }

@@ -4,6 +4,7 @@ package tests
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"testing"
 	"testing/synctest"
@@ -18,6 +19,7 @@ import (
 	"sluice/broker"
 	"sluice/internal/broker/afterloss"
 	"sluice/internal/brokertest"
+	"sluice/storage/vfs"
 )
 
 func TestAfterLoss_GroupsGetTheNewRecordsOrAreReported(t *testing.T) {
@@ -146,54 +148,30 @@ func TestAfterLoss_TheTestControlsRewindNoGroup(t *testing.T) {
 func TestAfterLoss_ALeaderRemembersItsTakeover(t *testing.T) {
 	t.Parallel()
 	const leader, coordinator = 1, 2
-	for name, then := range map[string]func(c lossy){
-		"it restarts before the coordinator is back": func(c lossy) {
-			c.StopNode(leader)
-			c.Must(c.TryStartNodes(leader))
-			c.StartNodes(coordinator)
-		},
-		"a second power failure takes the lowered offset": func(c lossy) {
-			var before int
-			c.CutLog(coordinator, groupLog, func(batches int) int { before = batches; return batches })
-			c.StartNodes(coordinator)
-			c.Pass(5 * time.Second)
-			c.Equal(c.offsetOf("g"), "1")
-			c.Crash(leader, coordinator)
-			c.CutLog(coordinator, groupLog, func(int) int { return before })
-			c.StartNodes()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)}
-				c.StartNodes()
-				c.CreateAssigned("t", [][]int32{{leader}})
-				c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
-				withoutEpochs := kgo.MaxVersions(kversion.V2_0_0())
-				c.sendEach("t", "a", "b", "c")
-				c.readAs("g", "a b c", withoutEpochs)
-				c.Pass(time.Second)
-				c.StopNode(coordinator)
-				c.Crash(leader)
-				c.LoseBatches("t-0", 2)
-				c.Must(c.TryStartNodes(leader))
-				c.sendEach("t", "d", "e", "f")
-				c.Pass(time.Second)
-				then(c)
-				c.Pass(5 * time.Second)
-				c.readAs("g", "d e f", withoutEpochs)
-
-				// A later start reports it again, which leaves the new commit alone.
-				c.StopNode(leader)
-				c.StartNodes(leader)
-				c.Pass(6 * time.Minute)
-				c.Equal(c.offsetOf("g"), "4")
-				if _, err := c.Disk(leader).Stat(brokertest.DataDir + "/" + afterloss.TakeoversFile); !errors.Is(err, fs.ErrNotExist) {
-					t.Errorf("the file stays: %v", err)
-				}
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)}
+		c.StartNodes()
+		c.CreateAssigned("t", [][]int32{{leader}})
+		c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
+		withoutEpochs := kgo.MaxVersions(kversion.V2_0_0())
+		c.sendEach("t", "a", "b", "c")
+		c.readAs("g", "a b c", withoutEpochs)
+		c.Pass(time.Second)
+		c.StopNode(coordinator)
+		c.Crash(leader)
+		c.LoseBatches("t-0", 2)
+		c.Must(c.TryStartNodes(leader))
+		c.sendEach("t", "d", "e", "f")
+		c.Pass(time.Second)
+		c.StopNode(leader)
+		c.Must(c.TryStartNodes(leader))
+		c.StartNodes(coordinator)
+		c.Pass(5 * time.Second)
+		c.readAs("g", "d e f", withoutEpochs)
+		if _, err := c.Disk(leader).Stat(brokertest.DataDir + "/" + afterloss.TakeoversFile); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the file stays: %v", err)
+		}
+	})
 }
 
 func TestAfterLoss_NoConsumerOutrunsTheCheckOfOffsets(t *testing.T) {
@@ -202,7 +180,7 @@ func TestAfterLoss_NoConsumerOutrunsTheCheckOfOffsets(t *testing.T) {
 		const leader, coordinator = 1, 2
 		c := lossy{brokertest.NewOnDisks(t, brokertest.NewDisks(2), 1)}
 		c.StartNodes()
-		c.CreateAssigned("t", [][]int32{{leader}})
+		c.CreateAssigned("t", [][]int32{{leader}}, "sluice.sync.enable=false")
 		c.CreateAssigned("__consumer_offsets", [][]int32{{coordinator}})
 		c.sendEach("t", "a", "b")
 		c.StopNode(coordinator)
@@ -267,6 +245,58 @@ func TestAfterLoss_AnUncleanElectionIsCheckedOnce(t *testing.T) {
 		c.StartNodes(behind)
 		c.Pass(5 * time.Second)
 		c.StartNodes(gone)
+		c.Equal(c.skipping(), "[]")
+	})
+}
+
+// crashAll kills all nodes or cuts their power, and starts them again.
+func (c lossy) crashAll(how vfs.CrashConfig) {
+	c.Crash(c.IDs()...)
+	for i, disk := range c.Disks {
+		c.Disks[i] = disk.CrashClone(how)
+	}
+	c.StartNodes()
+}
+
+func TestAfterLoss_ACrashOfSyncedLogsDoubtsNoOffset(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		for name, how := range map[string]vfs.CrashConfig{"kill": {ProcessOnly: true}, "power failure": {}} {
+			t.Run(fmt.Sprint(name, " of ", nodes), func(t *testing.T) {
+				runLossy(t, nodes, func(c lossy) {
+					c.sendEach("t", "a", "b")
+					c.setOffset("ahead", 1000)
+					member := c.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+					c.Must(member.PollFetches(c.Context()).Err())
+					c.Pass(time.Second)
+					c.crashAll(how)
+					c.sendEach("t", "c", "d")
+					c.Pass(time.Second)
+					c.Must(member.CommitRecords(c.Context(), &kgo.Record{Topic: "t", Offset: 3})) // with leader epoch 0
+					c.Equal(c.offsetOf("g"), "4")
+					c.Equal(c.skipping(), "[]")
+					c.wantCommitted("a b c d")
+				})
+			})
+		}
+	}
+}
+
+func TestAfterLoss_APowerFailureIsCheckedInATopicThatDoesNotSync(t *testing.T) {
+	runLossy(t, 1, func(c lossy) {
+		c.CreateTopic("synced", 1)
+		var offsets kadm.Offsets
+		offsets.AddOffset("synced", 0, 1000, -1)
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "ahead", offsets))
+		c.Send("t", "a")
+		c.Set(kmsg.ConfigResourceTypeTopic, "t", "sluice.sync.enable", "false")
+		c.sendEach("t", "b", "c")
+		c.readAs("g", "a b c")
+		c.Pass(time.Second)
+		c.crashAll(vfs.CrashConfig{})
+		c.sendEach("t", "d", "e", "f")
+		c.Pass(time.Second)
+		c.readAs("g", "d e f", kgo.MaxVersions(kversion.V2_0_0()))
 		c.Equal(c.skipping(), "[]")
 	})
 }

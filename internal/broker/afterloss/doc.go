@@ -1,8 +1,8 @@
 // Package afterloss keeps new work right after a log has lost its newest records.
 //
-// A power failure or an unclean election cuts each log at its own point. Other logs still refer to the
-// part that is gone, and new records reuse its offsets and epochs. This table has every such reference.
-// Add a row, with its check, when a log begins to store another.
+// An unclean election, damage, or a crash of a topic that does not sync cuts a log. Other logs still refer
+// to the part that is gone, and new records reuse its offsets and epochs. This table has every such
+// reference. Add a row, with its check, when a log begins to store another.
 //
 //	stored in               refers to                      checked by
 //	a share state           offsets of the topic           share.LostFrom

@@ -30,7 +30,7 @@ type OffsetOptions struct {
 	// NowMs is the clock of this broker's commits, which a test control can advance.
 	NowMs func() int64
 	FS    vfs.FS
-	File  string      // in which the broker remembers its takeovers
+	File  string      // in which the broker remembers the takeovers that it has yet to report
 	Known *LostEpochs // Apply removes the deleted topics from it
 }
 
@@ -44,9 +44,7 @@ type Offsets struct {
 	pace  pace
 	quiet quietTerms
 
-	reported []*takeover // within the last rememberedFor, the oldest first; only Step uses it
-
-	unsaved atomic.Bool // the file differs from due and reported
+	unsaved atomic.Bool // the file differs from due
 	anyDue  atomic.Bool // len(due) > 0, for fetches that should take no lock
 
 	mu sync.Mutex
@@ -71,7 +69,6 @@ type takeover struct {
 	// the new record would get an error. Nor is it remembered.
 	repeated      bool
 	withheldUntil time.Duration
-	reportedAt    time.Duration // Step sets it when the takeover leaves Offsets.due
 }
 
 // ageMs rounds up, so that a time which is derived from it is no later than the takeover.
@@ -173,13 +170,9 @@ func (s *Offsets) Step(ctx context.Context) (service.Due, error) {
 	}
 	s.remove(deleted)
 	s.remember()
-	s.finish(s.report(ctx, image, live))
-	done := !s.anyDue.Load()
-	next := s.pace.next(done)
-	if done && len(s.reported) > 0 {
-		next = service.After(s.reported[0].reportedAt + rememberedFor - s.o.Clock.Elapsed()).OrOn(s.pace.changed)
-	}
-	return next, nil
+	s.remove(s.report(ctx, image, live))
+	s.remember()
+	return s.pace.next(!s.anyDue.Load()), nil
 }
 
 // Close saves the takeovers that no step has seen. It follows the last step.
@@ -190,31 +183,6 @@ func (s *Offsets) allDue() []*takeover {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Concat(slices.Collect(maps.Values(s.due))...)
-}
-
-// remember forgets the takeovers that were reported long ago, and brings the file up to date.
-func (s *Offsets) remember() {
-	isOld := func(t *takeover) bool { return s.o.Clock.Elapsed() >= t.reportedAt+rememberedFor }
-	if len(s.reported) > 0 && isOld(s.reported[0]) {
-		s.reported = slices.DeleteFunc(s.reported, isOld)
-		s.unsaved.Store(true)
-	}
-	unsaved := s.unsaved.Swap(false)
-	// A full or failed disk has findings of its own, and must not delay the report.
-	if unsaved && s.save(slices.Concat(s.reported, s.allDue())) != nil {
-		s.unsaved.Store(true)
-	}
-}
-
-func (s *Offsets) finish(reported []*takeover) {
-	now := s.o.Clock.Elapsed()
-	for _, t := range reported {
-		if !t.repeated {
-			t.reportedAt = now
-			s.reported = append(s.reported, t)
-		}
-	}
-	s.remove(reported)
 }
 
 func (s *Offsets) remove(finished []*takeover) {

@@ -275,8 +275,6 @@ func TestOffsets_ReportAgainOnlyBeforeTheFirstRecord(t *testing.T) {
 		b.step("end=20 epochs=1-3 age=0s consumers=true")
 		b.BeforeAppend("t", 0)
 		b.step()
-		b.start(false)
-		b.step(takeoverAged("1m0s")) // the file lacks the second report
 	})
 }
 
@@ -294,7 +292,7 @@ func TestOffsets_ForgetADeletedTopic(t *testing.T) {
 	})
 }
 
-func TestOffsets_RememberATakeoverForALimitedTime(t *testing.T) {
+func TestOffsets_RememberATakeoverUntilItIsReported(t *testing.T) {
 	runOffsetBench(t, func(b *offsetBench) {
 		b.coordinatorDown = true
 		b.start(true)
@@ -303,11 +301,7 @@ func TestOffsets_RememberATakeoverForALimitedTime(t *testing.T) {
 		b.coordinatorDown = false
 		b.start(false)
 		b.step(takeoverAged("1h0m0s"))
-		time.Sleep(rememberedFor - time.Second)
-		b.step()
-		b.wantFile(true)
-		time.Sleep(time.Second)
-		b.step()
+		b.disk = b.disk.CrashClone(vfs.CrashConfig{})
 		b.wantFile(false)
 	})
 }
@@ -316,7 +310,7 @@ func TestOffsets_RememberATakeoverForALimitedTime(t *testing.T) {
 func TestOffsets_DropATakeoverAfterTheClockWasSetBack(t *testing.T) {
 	runOffsetBench(t, func(b *offsetBench) {
 		b.start(true)
-		b.step(takeoverAged("0s"))
+		b.Close()
 		b.clockSetBack = time.Minute
 		b.start(false)
 		b.step()
@@ -345,6 +339,9 @@ func TestOffsets_AFullDiskDoesNotDelayTheReport(t *testing.T) {
 		b.disk.SetFreeBytes(0)
 		b.start(true)
 		b.step(takeoverAged("0s"))
+		b.coordinatorDown = true
+		b.start(true)
+		b.step()
 		b.wantFile(false)
 		b.disk.SetFreeBytes(1 << 20)
 		b.step()

@@ -1,14 +1,14 @@
 package afterloss
 
-// A takeover is the only evidence that an offset is stale, and new records hide it from the next one. So a
-// broker remembers its takeovers across restarts: it may stop before a coordinator has answered, and a
-// second power failure may cost the coordinator the offsets that it has just lowered.
+// A takeover is the only evidence that an offset is stale, and new records hide it from the next one. A
+// broker may stop before the coordinators have answered, so it remembers its takeovers until then.
 
 import (
 	"cmp"
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"path"
 	"slices"
 	"time"
 
@@ -21,11 +21,7 @@ import (
 // TakeoversFile is the name of OffsetOptions.File in a log directory. See docs/reference/formats.
 const TakeoversFile = "sluice-takeovers"
 
-const (
-	// rememberedFor is how long a reported takeover stays. An operating system writes its cache much sooner.
-	rememberedFor = 5 * time.Minute
-	maxFileBytes  = 256 << 20
-)
+const maxFileBytes = 256 << 20
 
 // storedTakeover is an element of the file's JSON list.
 type storedTakeover struct {
@@ -59,6 +55,14 @@ func (s *Offsets) load() {
 	}
 }
 
+// remember brings the file up to date. A full or failed disk has findings of its own, and must not delay
+// the report.
+func (s *Offsets) remember() {
+	if s.unsaved.Swap(false) && s.save(s.allDue()) != nil {
+		s.unsaved.Store(true)
+	}
+}
+
 // save replaces the file by one with the takeovers, or removes it.
 func (s *Offsets) save(all []*takeover) error {
 	var stored []storedTakeover
@@ -68,10 +72,12 @@ func (s *Offsets) save(all []*takeover) error {
 		}
 	}
 	if len(stored) == 0 {
-		if err := s.o.FS.Remove(s.o.File); !errors.Is(err, fs.ErrNotExist) {
-			return err
+		err := s.o.FS.Remove(s.o.File)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
 		}
-		return nil
+		// A file that a power failure brought back would start the check again.
+		return cmp.Or(err, s.o.FS.SyncDir(path.Dir(s.o.File)))
 	}
 	slices.SortFunc(stored, func(a, b storedTakeover) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.LeaderEpoch, b.LeaderEpoch))
