@@ -99,6 +99,18 @@ func (l *Log) FirstGap(offset int64) (*Gap, error) {
 	return &gaps[0], nil
 }
 
+// GapEnd returns the offset at which the batches continue after a gap that begins at from. That is from
+// itself if no batch follows, or if the log cannot be read there.
+func (l *Log) GapEnd(from int64) int64 {
+	segments := l.list()
+	for _, s := range segments[max(floor(segments, from), 0):] {
+		if at, found, err := s.Find(from); found || err != nil {
+			return max(from, at.BaseOffset)
+		}
+	}
+	return from
+}
+
 // endBefore returns the offset after the last batch of s, or next if s reaches it.
 func endBefore(s *segment.Segment, next int64) (int64, error) {
 	if _, reaches, err := s.Find(next - 1); reaches || err != nil {

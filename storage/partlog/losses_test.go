@@ -191,3 +191,14 @@ func TestOpen_SegmentShortAgainAfterARefetch_IsALoss(t *testing.T) {
 		}
 	}
 }
+
+// Recovery truncates the damage of the last segment itself, so no later truncation reaches it.
+func TestOpen_SegmentShortAgainAfterItsRecovery_IsALoss(t *testing.T) {
+	r := newRig(t, 3)
+	batch := len(batchAt(t, 0, 0, 1))
+	shorten := func() { r.edit(0, segment.LogSuffix, func(b []byte) []byte { return b[:batch+70] }) }
+	r.restart(shorten).add(2)
+	r.roll()
+	r.add(1)
+	expect(t, "losses", r.restart(shorten).Losses(), []Gap{{segmentPath(0, segment.LogSuffix), 1, 3}})
+}

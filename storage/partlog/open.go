@@ -322,6 +322,7 @@ func (l *Log) recoverFrom(i int) error {
 			}
 			return err
 		}
+		delete(l.unverified, s) // or the manifest would omit it, and a later loss of its end go unnoticed
 		if err := resume.end(); err != nil {
 			return err
 		}
