@@ -101,11 +101,8 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 
 func (r *Replica) viewLocked(s *suspect, nowMs int64) withhold.View {
 	v := withhold.View{
-		Doubt: s.loss.Load().Doubt, Log: r.Position(), CommittedEnd: r.HighWatermark(),
+		Doubt: s.loss.Load().Doubt, Log: r.Position(), CommittedEnd: r.committedEnd(),
 		WaitedMs: nowMs - s.electedMs, TimeoutMs: r.set.lagTimeMaxMs.Load(),
-	}
-	if r.holdsDiscarded() {
-		v.CommittedEnd = v.Log.HighWatermark
 	}
 	if v.Doubt == withhold.Unverified {
 		v.TimeoutMs = min(v.TimeoutMs, maxUnverifiedWaitMs)
@@ -125,6 +122,17 @@ func (r *Replica) viewLocked(s *suspect, nowMs int64) withhold.View {
 		})
 	}
 	return v
+}
+
+// committedEnd returns the end of the committed records that the log has. The high watermark can lie in
+// a gap, and a start raises it over missing first segments. It would then rule out a peer that has
+// committed records of the gap, in favor of records that were never committed.
+func (r *Replica) committedEnd() int64 {
+	highWatermark := r.HighWatermark()
+	if gap, ok := r.gapOffset(); ok && (r.holdsDiscarded() || highWatermark <= r.log().GapEnd(gap)) {
+		return min(highWatermark, gap)
+	}
+	return highWatermark
 }
 
 // leadLocked accepts the log as it is and starts to lead in the current epoch.

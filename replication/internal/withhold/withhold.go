@@ -47,7 +47,7 @@ type View struct {
 	Doubt Doubt
 	// Log is the local log up to the first gap that it has not accepted.
 	Log partition.Position
-	// CommittedEnd is the local high watermark. It exceeds Log.LogEndOffset if committed records
+	// CommittedEnd is the end of the local committed records. It exceeds Log.LogEndOffset if some
 	// follow a gap. A peer that ends before it is not complete either, and is not preferred.
 	CommittedEnd int64
 	// Peers holds all other assigned replicas, whether or not they have reported.
