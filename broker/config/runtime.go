@@ -99,6 +99,12 @@ func (b *Broker) ProducerStateMaxBytes() int64 {
 	return memory.Assume(b.MemoryBytes()) / 16
 }
 
+// KeepsIdleOffsets reports whether nobody has chosen the offsets' retention, so that age alone expires none.
+func (b *Broker) KeepsIdleOffsets() bool { return !b.IsSet("offsets.retention.minutes") }
+
+// IdleOffsetsMaxBytes returns the memory for those offsets: a sixteenth, and at most 64 MiB.
+func (b *Broker) IdleOffsetsMaxBytes() int64 { return min(memory.Assume(b.MemoryBytes())/16, 64<<20) }
+
 // MetricsMaxSeries returns sluice.metrics.max.series. If that is not set, it rises with the memory.
 func (b *Broker) MetricsMaxSeries() int {
 	const key = "sluice.metrics.max.series"

@@ -32,7 +32,7 @@ var groupRows = []Row{
 	{Name: "offsets.load.buffer.size", Type: Int, Default: "5242880", Valid: AtLeast(1),
 		Doc: "Read buffer size in bytes when a coordinator loads its partition of the offsets topic."},
 	{Name: "offsets.retention.minutes", Type: Int, Default: "10080", Valid: AtLeast(1),
-		Doc: "Minutes that offsets are retained after a group becomes empty or unsubscribes from the topic."},
+		Doc: "Minutes that offsets are retained after a group becomes empty or unsubscribes from the topic. Unless this is set, an offset also stays until its record is deleted."},
 	{Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", Valid: AtLeast(1),
 		Doc: "Milliseconds between checks for expired offsets."},
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Valid: AtLeast(1),

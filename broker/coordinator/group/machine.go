@@ -25,6 +25,8 @@ type Config struct {
 	OffsetsRetentionMs      int64 // offsets.retention.minutes, in ms
 	OffsetsRetentionCheckMs int64 // offsets.retention.check.interval.ms
 	MaxBatchBytes           int   // limits the records of one atomic operation, before compression
+	// KeepsIdleOffsets leaves the offsets beyond OffsetsRetentionMs to ExpireIdle.
+	KeepsIdleOffsets bool
 }
 
 // Machine holds the groups and offsets of one partition of __consumer_offsets.

@@ -2,51 +2,105 @@ package group
 
 import (
 	"cmp"
+	"iter"
 
+	"sluice/broker/coordinator/machine"
 	"sluice/internal/contract/queuewire"
 )
 
-// expireOffsets deletes expired offsets, and groups that have neither members nor offsets.
+// An IdleOffset has been unused for Config.OffsetsRetentionMs.
+type IdleOffset struct {
+	Committed
+	SinceMs       int64 // when it was last in use
+	MetadataBytes int
+}
+
+// IdleOffsets yields the offsets that stay only because of Config.KeepsIdleOffsets, in no order.
+func (m *Machine) IdleOffsets(nowMs int64) iter.Seq[IdleOffset] {
+	return func(yield func(IdleOffset) bool) {
+		o := m.begin(nowMs)
+		for id := range m.offsets.byGroup {
+			for idle, c := range o.outlived(id) {
+				if c.expiresAtMs == neverExpires && !yield(idle) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// IsIdle reports whether a group has no members, and no offset that has been in use within the retention.
+func (m *Machine) IsIdle(nowMs int64, id string) bool {
+	if g := m.groups[id]; g == nil || !isEmpty(g) {
+		return false
+	}
+	inUse := m.offsets.countOf(id)
+	for range m.begin(nowMs).outlived(id) {
+		inUse--
+	}
+	return inUse == 0
+}
+
+// ExpireIdle is the periodic check, and also deletes the idle offsets for which expires is true.
+func (m *Machine) ExpireIdle(nowMs int64, expires func(IdleOffset) bool) machine.Effects {
+	o := m.begin(nowMs)
+	o.expireOffsetsIf(expires)
+	return o.effects
+}
+
+// expireOffsets is the periodic check.
 func (o *op) expireOffsets() {
 	o.timers.Schedule(&o.retention, o.nowMs+o.cfg.OffsetsRetentionCheckMs)
+	o.expireOffsetsIf(func(IdleOffset) bool { return !o.cfg.KeepsIdleOffsets })
+}
+
+// expireOffsetsIf deletes the offsets whose committer has asked for that, the idle ones for which expires
+// is true, and groups that have neither members nor offsets.
+func (o *op) expireOffsetsIf(expires func(IdleOffset) bool) {
 	o.effects.Splittable = true
 	for _, id := range sortedKeys(o.groups) {
-		g := o.groups[id]
-		if o.expireOffsetsOf(id, g) && isEmpty(g) && !o.IsShareGroup(id) { // share groups never expire
+		left := o.offsets.countOf(id) + len(o.offsets.open[id])
+		for idle, c := range o.outlived(id) {
+			if c.expiresAtMs != neverExpires || expires(idle) {
+				o.forgetOffset(id, idle.Topic, idle.Partition)
+				left--
+			}
+		}
+		if g := o.groups[id]; left == 0 && isEmpty(g) && !o.IsShareGroup(id) { // share groups never expire
 			o.effects.Records = append(o.effects.Records, g.tombstones()...)
 		}
 	}
 }
 
-// expireOffsetsOf forgets expired offsets of one group, and reports whether none is left.
-func (o *op) expireOffsetsOf(id string, g group) (none bool) {
-	none = len(o.offsets.open[id]) == 0
-	topics := o.offsets.byGroup[id]
-	if len(topics) == 0 {
-		return none
-	}
-	since, expires := g.expiry()
-	if !expires {
-		return false
-	}
-	for _, topic := range sortedKeys(topics) {
-		if g.isSubscribedTo(topic) {
-			none = false
-			continue
+// outlived yields a group's unused offsets that are beyond their own expiry time or the retention.
+func (o *op) outlived(id string) iter.Seq2[IdleOffset, *committedOffset] {
+	return func(yield func(IdleOffset, *committedOffset) bool) {
+		g, topics := o.groups[id], o.offsets.byGroup[id]
+		if g == nil || len(topics) == 0 {
+			return
 		}
-		for partition, c := range topics[topic].all() {
-			expired := o.nowMs-since(c) >= o.cfg.OffsetsRetentionMs
-			if c.expiresAtMs != neverExpires {
-				expired = o.nowMs >= c.expiresAtMs
+		since, expires := g.expiry()
+		if !expires {
+			return
+		}
+		for _, topic := range sortedKeys(topics) {
+			if g.isSubscribedTo(topic) {
+				continue
 			}
-			if expired && !o.offsets.isOpen(id, topic, partition) && !o.listsDeadLetters(id, topic, c.metadata) {
-				o.forgetOffset(id, topic, partition)
-			} else {
-				none = false
+			for partition, c := range topics[topic].all() {
+				old := o.nowMs-since(c) >= o.cfg.OffsetsRetentionMs
+				if c.expiresAtMs != neverExpires {
+					old = o.nowMs >= c.expiresAtMs
+				}
+				if !old || o.offsets.isOpen(id, topic, partition) || o.listsDeadLetters(id, topic, c.metadata) {
+					continue
+				}
+				if !yield(IdleOffset{Committed{id, topic, partition, c.offset}, since(c), len(c.metadata)}, c) {
+					return
+				}
 			}
 		}
 	}
-	return none
 }
 
 // listsDeadLetters reports whether an offset says which of a queue's dead letters are gone.

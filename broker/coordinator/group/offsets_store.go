@@ -90,6 +90,14 @@ func (s *offsetStore) get(group, topic string, partition int32) *committedOffset
 	return s.byGroup[group][topic].get(partition)
 }
 
+// countOf returns the number of a group's committed offsets.
+func (s *offsetStore) countOf(group string) (n int) {
+	for _, partitions := range s.byGroup[group] {
+		n += len(partitions.partitions)
+	}
+	return n
+}
+
 func (s *offsetStore) put(group, topic string, partition int32, c committedOffset) {
 	topics := s.byGroup[group]
 	if topics == nil {

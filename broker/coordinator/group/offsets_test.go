@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -416,4 +417,31 @@ func TestCommit_AnEmptyGroupChecksOnlyTheGeneration(t *testing.T) {
 	h.mustCommit(commit{w: ms[0], generation: -1})
 	_, err := h.commitOffset(commit{w: ms[0], generation: 0})
 	h.wantErr(err, kerr.UnknownMemberID)
+}
+
+func TestExpire_LeavesIdleOffsetsToTheDriver(t *testing.T) {
+	h := newHarness(t)
+	h.cfg.KeepsIdleOffsets = true
+	h.mustCommit(commit{generation: -1, partition: 0})
+	h.mustCommit(commit{generation: -1, partition: 1, retention: 1000, version: 4})
+	h.sleep(h.cfg.OffsetsRetentionCheckMs)
+	h.mustCommit(commit{generation: -1, partition: 2})
+	h.wantOffset("g", topicA, 1, -1)
+	for _, step := range []struct {
+		afterMs int64
+		idle    int
+	}{{0, 0}, {h.cfg.OffsetsRetentionMs - 1, 1}, {1, 2}} {
+		h.sleep(step.afterMs)
+		if idle := slices.Collect(h.m.IdleOffsets(h.nowMs)); len(idle) != step.idle || h.m.IsIdle(h.nowMs, "g") != (step.idle == 2) {
+			t.Errorf("idle: %v; want %d", idle, step.idle)
+		}
+	}
+	h.wantOffset("g", topicA, 0, 0)
+	if e := h.m.ExpireIdle(h.nowMs, func(o IdleOffset) bool { return o.Partition == 2 }); len(e.Records) != 1 {
+		t.Errorf("%d tombstones; want that of one offset", len(e.Records))
+	}
+	h.stable(who{})
+	if h.m.IsIdle(h.nowMs, "g") {
+		t.Error("a group with a member is idle")
+	}
 }

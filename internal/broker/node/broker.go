@@ -194,6 +194,7 @@ func (n *Node) openCoordinators() {
 	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Dev: n.options.Dev}
 	forGroups := node
 	forGroups.LostEpochEnd = n.lostEpochs.End
+	forGroups.Peers = n.newPeers("idle-offsets")
 	forGroups.Clock = sessionClock{n.clock, node.Clock}
 	n.groups = coordhost.NewGroups(forGroups, n.rebalanced)
 	n.producerIDs = &txnflow.ProducerIDs{NodeID: n.nodeID(), Image: node.Image, Channel: n.channel, Log: n.log, Unused: n.options.Test.NextProducerID}

@@ -54,6 +54,7 @@ func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 		{true, service.Service{Name: "scrubber", Clock: system, Step: n.scrub, End: n.scrubber.SaveCursor}},
 		{true, service.Service{Name: "queue-sweep", Clock: n.shares.Clock, Step: sweeper.Step}},
 		{true, service.Service{Name: "internal-replicas", Where: service.OneBroker, If: growth.HasWork, Clock: system, Step: growth.Step}},
+		{n.static.KeepsIdleOffsets(), service.Service{Name: "idle-offsets", Clock: system, Step: n.groups.IdleOffsetsStep}},
 		{n.forwarder != nil, service.Service{Name: "client-telemetry", Step: n.forwarder.Step, End: n.forwarder.Close}},
 	}
 }

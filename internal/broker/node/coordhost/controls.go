@@ -24,8 +24,12 @@ func (g *Groups) ForceRebalance(ctx context.Context, id string) error {
 
 // ExpireOffsets removes the expired offsets without waiting for the periodic check.
 func (g *Groups) ExpireOffsets(ctx context.Context) error {
-	return run(ctx, g.Runtime, g.Partitions(),
+	err := run(ctx, g.Runtime, g.Partitions(),
 		func(m *group.Machine, nowMs int64) (machine.Effects, error) { return m.ExpireOffsets(nowMs), nil })
+	if err != nil {
+		return err
+	}
+	return g.expireIdle(ctx)
 }
 
 // CheckTimeouts returns an error while a transaction that has timed out is not completely aborted.

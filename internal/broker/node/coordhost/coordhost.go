@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/backend"
 	"sluice/internal/broker/node/liveconfig"
 	"sluice/internal/contract/losswire"
 	"sluice/protocol/record"
@@ -28,7 +29,8 @@ type Node struct {
 	Image    func() *metadata.Image
 	Clock    clock.Clock
 	Log      *zap.Logger
-	Dev      bool // the node runs the dev profile
+	Dev      bool          // the node runs the dev profile
+	Peers    backend.Peers // only the group coordinator needs it
 	// LostEpochEnd is that of group.Environment, and may be nil.
 	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (t losswire.Takeover, found bool)
 }

@@ -41,6 +41,7 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 			OffsetMetadataMaxSize:   b.OffsetMetadataMaxBytes,
 			OffsetsRetentionMs:      b.OffsetsRetentionMinutes * 60_000,
 			OffsetsRetentionCheckMs: b.OffsetsRetentionCheckIntervalMs,
+			KeepsIdleOffsets:        b.KeepsIdleOffsets(),
 			MaxBatchBytes:           batching().MaxOperationBytes,
 		}
 	}

@@ -49,7 +49,8 @@ func (n *Node) visitOffsets(partition int32, ids []string, visit func(id string,
 	return nil
 }
 
-// allOffsets yields the committed offsets of the groups that this broker coordinates.
+// allOffsets yields the committed offsets of the groups that this broker coordinates. It leaves out
+// abandoned groups, whose lag would keep alerts firing and crowd out the series of the others.
 func (n *Node) allOffsets(yield func(group.Progress) bool) {
 	more := true
 	visit := func(_ string, offsets []group.Progress) bool {
@@ -62,7 +63,9 @@ func (n *Node) allOffsets(yield func(group.Progress) bool) {
 		var ids []string
 		err := n.lookAtGroups(partition, func(m *group.Machine) {
 			for id := range m.OffsetVersions() {
-				ids = append(ids, id)
+				if !m.IsIdle(n.Clock.NowMs(), id) {
+					ids = append(ids, id)
+				}
 			}
 		})
 		if err == nil {
