@@ -210,6 +210,7 @@ type Topic struct {
 	SchemaValidation                          *SchemaValidation // nil if the topic has none
 	RetentionBytes                            int64             // -1: unlimited
 	RetentionMs                               int64             // -1: unlimited
+	RetentionIsBuiltIn                        bool              // neither the topic nor the broker sets RetentionMs
 	SegmentBytes                              int
 	SegmentIndexBytes                         int
 	SegmentJitterMs                           int64

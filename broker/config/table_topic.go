@@ -70,7 +70,7 @@ var topicRows = []Row{
 	{Name: "retention.bytes", Type: Long, Default: "-1", Synonyms: same("log.retention.bytes"),
 		Doc: "Partition size in bytes above which the oldest segments are deleted; -1 means no limit."},
 	{Name: "retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Synonyms: logRetentionSynonyms,
-		Doc: "Retention time in milliseconds under the delete policy; -1 means no limit."},
+		Doc: "Retention time in milliseconds under the delete policy; -1 means no limit. Unless it or a broker default is set, a record also stays that long after its write."},
 	{Name: "segment.bytes", Type: Int, Default: "1073741824", Valid: AtLeast(1048576), Synonyms: same("log.segment.bytes"),
 		Doc: "The size in bytes at which a log segment is rolled."},
 	{Name: "segment.index.bytes", Type: Int, Default: "10485760", Valid: AtLeast(4), Synonyms: same("log.index.size.max.bytes"),

@@ -50,6 +50,8 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		FollowerReplicationThrottledReplicas: v.list("follower.replication.throttled.replicas"),
 		LeaderReplicationThrottledReplicas:   v.list("leader.replication.throttled.replicas"),
 	}
+	_, ownRetention := overrides["retention.ms"]
+	t.RetentionIsBuiltIn = !ownRetention && !slices.ContainsFunc(logRetentionSynonyms, func(s Synonym) bool { return b.IsSet(s.Name) })
 	if internal := v.get("internal.segment.bytes", Int); !internal.null {
 		t.SegmentBytes = int(internal.number)
 	}

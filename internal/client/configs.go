@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,7 +15,8 @@ import (
 )
 
 // VisibleConfigs returns a topic's effective configs, for a caller that can do without them. It returns
-// none if the topic is missing, the user may not see them, or a request fails.
+// none if the topic is missing, the user may not see them, or a request fails. It leaves out a
+// retention.ms that nobody has set, because setting it to the same value has another meaning.
 func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]string {
 	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
 	// before Kafka 2.3 report no operations.
@@ -28,10 +30,17 @@ func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[strin
 	configs := map[string]string{}
 	for _, resource := range described {
 		for _, config := range resource.Configs {
-			configs[config.Key] = config.MaybeValue()
+			if !IsBuiltInRetention(config) {
+				configs[config.Key] = config.MaybeValue()
+			}
 		}
 	}
 	return configs
+}
+
+// IsBuiltInRetention reports whether a topic's config is a retention.ms that nobody has set.
+func IsBuiltInRetention(c kadm.Config) bool {
+	return c.Key == "retention.ms" && c.Source == kmsg.ConfigSourceDefaultConfig
 }
 
 // IsCompacted reports whether a topic with these configs is compacted.
@@ -42,10 +51,14 @@ func IsCompacted(configs map[string]string) bool {
 // ExpiryWarning says that a topic with these configs will soon delete a new record whose timestamp has
 // that age, or returns "".
 func ExpiryWarning(topic string, configs map[string]string, age time.Duration) string {
-	retentionMs, err := strconv.ParseInt(configs["retention.ms"], 10, 64)
+	const builtInMs = "604800000"
+	retentionMs, err := strconv.ParseInt(cmp.Or(configs["retention.ms"], builtInMs), 10, 64)
 	if err != nil || retentionMs < 0 || age.Milliseconds() <= retentionMs ||
 		!strings.Contains(configs["cleanup.policy"], "delete") || configs["message.timestamp.type"] == "LogAppendTime" {
 		return ""
+	}
+	if configs["retention.ms"] == "" {
+		return fmt.Sprintf("some timestamps are older than the default retention of %s: Sluice keeps those records for a week from now, and Kafka for minutes", topic)
 	}
 	return fmt.Sprintf("some timestamps are older than the retention.ms of %s (%d), so it may delete those records within minutes", topic, retentionMs)
 }

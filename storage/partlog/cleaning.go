@@ -155,6 +155,9 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	if err := l.releaseLocked(old[len(old)-1].BaseOffset()); err != nil {
 		return err
 	}
+	// Retention may count from the last write, and each compaction would start it again. A failure only
+	// keeps the records for longer.
+	_ = cleaned.InheritModified(old[len(old)-1])
 	// Make readers retry if their files disappear.
 	l.truncations.Add(1)
 	defer func() { c.truncations = l.truncations.Add(1) }()

@@ -9,6 +9,7 @@ type Config struct {
 	SegmentIndexBytes  int   // segment.index.bytes: a segment is closed when an index is that large
 	IndexIntervalBytes int   // index.interval.bytes: bytes between index entries
 	RetentionMs        int64 // retention.ms; negative = forever
+	RetainsFromWrite   bool  // RetentionMs counts from a segment's last write, if its timestamps are older
 	RetentionBytes     int64 // retention.bytes; negative = without limit
 	FileDeleteDelayMs  int64 // file.delete.delay.ms: files of a deleted segment are removed that much later
 	// FlushMessages is flush.messages: in a log that does not sync, an append flushes once that many

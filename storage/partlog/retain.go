@@ -135,7 +135,11 @@ func (l *Log) beyondTimeLocked(c *Config) deletable {
 		if err == nil && c.Tiered && newest > l.nowMs {
 			newest, err = s.Modified()
 		}
-		return l.nowMs-newest+l.AgedMs(next-1) > c.RetentionMs, err
+		expired := func(sinceMs int64) bool { return l.nowMs-sinceMs+l.AgedMs(next-1) > c.RetentionMs }
+		if err == nil && c.RetainsFromWrite && expired(newest) { // a backfill would vanish on arrival
+			newest, err = s.Modified()
+		}
+		return expired(newest), err
 	}
 }
 

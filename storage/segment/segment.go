@@ -164,6 +164,15 @@ func (s *Segment) Modified() (int64, error) {
 	return stat.ModTime().UnixMilli(), nil
 }
 
+// InheritModified gives the segment another one's time of the last write.
+func (s *Segment) InheritModified(from *Segment) error {
+	atMs, err := from.Modified()
+	if err != nil {
+		return err
+	}
+	return s.fs.SetModified(s.path(logFile), atMs)
+}
+
 // fits reports whether an offset can be written relative to the base offset.
 func (s *Segment) fits(offset int64) bool {
 	return offset >= s.baseOffset && offset-s.baseOffset <= math.MaxInt32

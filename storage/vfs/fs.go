@@ -39,6 +39,8 @@ type FS interface {
 	Rename(oldName, newName string) error
 	// Stat describes a file or a directory.
 	Stat(name string) (fs.FileInfo, error)
+	// SetModified sets a file's modification time, in Unix milliseconds. A crash may undo it.
+	SetModified(name string, atMs int64) error
 	// ReadDir lists a directory, sorted by name.
 	ReadDir(dir string) ([]fs.DirEntry, error)
 	// SyncDir makes the names in dir durable. It does nothing where the system cannot do that.

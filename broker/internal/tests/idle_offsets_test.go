@@ -28,7 +28,6 @@ func groupsAfter(c *brokertest.Cluster, d time.Duration) []string {
 
 func TestIdleOffsets_StayUntilTheirRecordsAreGone(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
 	for setting, want := range map[string]string{
 		"offsets.topic.num.partitions=3":  "[caught-up monthly]",
 		"offsets.retention.minutes=10080": "[]",

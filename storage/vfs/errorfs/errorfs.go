@@ -183,6 +183,9 @@ func (f *FS) Rename(oldName, newName string) error {
 	return f.inner.Rename(oldName, newName)
 }
 
+// SetModified implements vfs.FS. It injects no failure, because callers go on without it.
+func (f *FS) SetModified(name string, atMs int64) error { return f.inner.SetModified(name, atMs) }
+
 // Stat implements vfs.FS.
 func (f *FS) Stat(name string) (fs.FileInfo, error) {
 	if err := f.check(OpStat, name); err != nil {

@@ -47,7 +47,7 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 	if !undoable {
 		return u, nil
 	}
-	keep := logplan.Retention{Ms: -1, Bytes: -1, NowMs: r.Clock.NowMs()}
+	keep := logplan.Retention{Ms: -1, Bytes: -1, NowMs: r.Clock.NowMs(), FromWrite: topic.Log.RetainsFromWrite}
 	if topic.Log.Delete {
 		keep.Ms, keep.Bytes = topic.Log.RetentionMs, topic.Log.RetentionBytes
 	}

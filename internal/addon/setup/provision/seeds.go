@@ -181,7 +181,9 @@ func (s *seeding) noteExpiry(ctx context.Context, t setup.Topic, exists bool) {
 	} else {
 		defaults, _ := s.admin.ValidateCreateTopics(ctx, -1, cmp.Or(t.Replicas, -1), nil, t.Name) // a warning can do without
 		for key, config := range defaults[t.Name].Configs {
-			configs[key] = config.MaybeValue()
+			if !client.IsBuiltInRetention(config) {
+				configs[key] = config.MaybeValue()
+			}
 		}
 	}
 	for _, b := range s.file.Brokers {

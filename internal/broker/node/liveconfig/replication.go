@@ -36,6 +36,7 @@ func newTopicSettings(t *config.Topic, balanced []string, internal bool) *topicS
 			SegmentIndexBytes:  t.SegmentIndexBytes,
 			IndexIntervalBytes: t.IndexIntervalBytes,
 			RetentionMs:        t.RetentionMs,
+			RetainsFromWrite:   t.RetentionIsBuiltIn,
 			RetentionBytes:     t.RetentionBytes,
 			FileDeleteDelayMs:  t.FileDeleteDelayMs,
 			FlushMessages:      t.FlushMessages,

@@ -9,7 +9,10 @@ import (
 )
 
 // Retention is a topic's total retention. A negative limit is none.
-type Retention struct{ Ms, Bytes, NowMs int64 }
+type Retention struct {
+	Ms, Bytes, NowMs int64
+	FromWrite        bool // as partlog.Config.RetainsFromWrite
+}
 
 // Undeletion is how a log's start moves back.
 type Undeletion struct {
@@ -65,7 +68,7 @@ func Undelete(l *Log, remote *catalog.Partition, deleted grace.Record, from int6
 			continue
 		}
 		bytes -= int64(first.Bytes)
-		tooOld := keep.Ms >= 0 && keep.NowMs-first.NewestMs() > keep.Ms
+		tooOld := keep.Ms >= 0 && keep.NowMs-first.RetainedFromMs(keep.FromWrite) > keep.Ms
 		tooLarge := keep.Bytes >= 0 && bytes >= keep.Bytes
 		if !tooOld && !tooLarge {
 			break

@@ -70,7 +70,10 @@ func (v *View) copies(start int64) iter.Seq[partlog.Part] {
 			if span.Segment == nil {
 				continue
 			}
-			p := partlog.Part{StartOffset: span.From, EndOffset: min(span.To, v.CopiedEnd), Bytes: span.BytesBefore(v.CopiedEnd), NewestMs: span.NewestMs()}
+			p := partlog.Part{
+				StartOffset: span.From, EndOffset: min(span.To, v.CopiedEnd), Bytes: span.BytesBefore(v.CopiedEnd),
+				NewestMs: span.RetainedFromMs(v.Log.RetainsFromWrite),
+			}
 			if more := yield(p); !more {
 				return
 			}
