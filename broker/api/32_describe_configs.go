@@ -111,7 +111,7 @@ func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestR
 		if !exists {
 			return nil, &metadata.Error{Code: kerr.UnknownTopicOrPartition.Code}
 		}
-		return snapshot.ShowTopicDefaults(snapshot.DescribeTopic(snapshot.Shield(name, own), wanted), t.ReplicationFactor()), nil
+		return snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, wanted), t.ReplicationFactor()), nil
 	case metadata.BrokerResource:
 		if name == "" {
 			return snapshot.HideUnsetMinISR(snapshot.DescribeClusterDefault(wanted), len(slices.Collect(image.Brokers()))), nil

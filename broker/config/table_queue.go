@@ -20,6 +20,8 @@ var queueTopicRows = []Row{
 		Doc: "Deletes records once every share group and consumer group of the topic has finished them."},
 	{Name: queuewire.KeepFinishedMs, Type: Long, Default: "-1", Valid: AtLeast(-1), Internal: true,
 		Doc: "Deletes records of this age, like `retention.ms`, but not before every queue of the topic has finished them; -1 means never."},
+	{Name: queuewire.KeepUnfinished, Type: Boolean, Default: "false", Internal: true,
+		Doc: "Whether `retention.ms` spares the records that a queue has not finished. If unset, it does in a topic that has a queue's name and no `retention.ms` of its own."},
 	{Name: queuewire.Owner, Type: String, Internal: true,
 		Doc: "The queue that the topic was created for. `sluice queue delete` deletes only the topics that a queue owns."},
 }

@@ -284,7 +284,7 @@ func (s *Set) configure(d *metadata.Delta) {
 	var topics []*topic
 	for _, resource := range d.ConfigsChanged {
 		switch resource.Type {
-		case metadata.TopicResource:
+		case metadata.TopicResource, metadata.GroupResource: // a queue changes the retention of the topic of its name
 			s.table.RLock()
 			t := s.table.topics[resource.Name]
 			s.table.RUnlock()

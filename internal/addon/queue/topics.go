@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -55,7 +56,40 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 			return err
 		}
 	}
-	return c.spec.checkRetention(source)
+	return c.planRetention(found.source)
+}
+
+// planRetention keeps the retention of an existing topic from deleting the queue's unfinished jobs.
+func (c *creation) planRetention(topic foundTopic) error {
+	waits, decided := topic.configs[queuewire.KeepUnfinished]
+	deletes := strings.Contains(topic.configs[cleanupPolicyKey], "delete")
+	ttlMs, _ := strconv.ParseInt(c.spec.groupConfigs()[queuewire.TTLMs], 10, 64)
+	retentionMs, _ := strconv.ParseInt(topic.configs[retentionKey], 10, 64)
+	switch {
+	case strings.EqualFold(waits, "true"):
+		return nil
+	case decided, !deletes, topic.retention == kmsg.ConfigSourceDynamicTopicConfig:
+	case c.parts.Topic == c.parts.Name:
+		return nil // the brokers see to it
+	case topic.retention == kmsg.ConfigSourceDefaultConfig && (ttlMs == 0 || ttlMs > retentionMs):
+		c.holdsTopic = true
+		return nil
+	}
+	return c.spec.checkRetention(topic.configs)
+}
+
+// holdTopic makes the retention of a shared topic, which nobody has chosen, wait for its queues.
+func (c *creation) holdTopic(ctx context.Context) error {
+	topic := c.parts.Topic
+	altered, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: queuewire.KeepUnfinished, Value: new("true")}}, topic)
+	for _, t := range altered {
+		err = cmp.Or(err, refusal("alter the configs of "+topic, t.Err, &t.ErrMessage))
+	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return fmt.Errorf("topic %s would delete unfinished jobs after a week; give the queue a TTL of at most that, or have %s set on the topic: %w",
+			topic, queuewire.KeepUnfinished, err)
+	}
+	return err
 }
 
 // planSource is planTopics if the queue's topic is missing. The validation tells it the broker's
@@ -147,6 +181,6 @@ func (s *Spec) checkRetention(source map[string]string) error {
 	if retentionMs < 0 || retentionMs >= longestMs || source[cleanupPolicyKey] == "compact" {
 		return nil
 	}
-	return fmt.Errorf("topic %s has %s=%d, which would delete records before their TTL or delay of %d ms ends; raise it, or set it to -1 and set %s",
-		s.parts().Topic, retentionKey, retentionMs, longestMs, queuewire.KeepFinishedMs)
+	return fmt.Errorf("topic %s has %s=%d, which would delete records before their TTL or delay of %d ms ends; raise it, or set %s=true",
+		s.parts().Topic, retentionKey, retentionMs, longestMs, queuewire.KeepUnfinished)
 }

@@ -255,10 +255,11 @@ func (l *Leader) reconfigure(d *metadata.Delta) {
 		switch {
 		case r.Type == metadata.BrokerResource:
 			all = true
+			l.queuesConfigured.Notify() // a topic may now inherit a retention that waits for queues
 		case r.Type == metadata.GroupResource:
 			affected = append(affected, l.loadedOf(r.Name)...)
 			l.queuesConfigured.Notify()
-		case l.Config().DeletesFinished(d.Next.Configs(r)):
+		case l.Config().DeletesFinished(l.Config().TopicOverrides(d.Next, r.Name)):
 			l.queuesConfigured.Notify()
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"sluice/broker/config"
 	"sluice/internal/broker/share/delivery"
 	"sluice/internal/contract/queuewire"
-	"sluice/replication/metadata"
 )
 
 // longTransaction is how long an open transaction may hold a queue up before that is a problem.
@@ -154,7 +153,7 @@ func (p *sharePartition) checkRetentionLocked(status *queuewire.Status) {
 // configs only after a change, because every sample of the metrics asks for every queue.
 func (p *sharePartition) retentionMsLocked() int64 {
 	broker := p.leader.Config()
-	overrides := p.leader.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.topic})
+	overrides := broker.TopicOverrides(p.leader.Image(), p.topic)
 	if r := &p.retention; r.broker != broker || !maps.Equal(r.overrides, overrides) {
 		topic := broker.Topic(overrides)
 		*r = retention{broker, overrides, topic.RetentionMs}

@@ -28,6 +28,7 @@ var off = map[string]string{
 	"remote.log.delete.on.disable": "false",
 	queuewire.DeleteOnAck:          "false",
 	queuewire.KeepFinishedMs:       "-1",
+	queuewire.KeepUnfinished:       "false",
 }
 
 // CheckConfigs returns the reason why a topic's overrides must not go from before to after, or nil.

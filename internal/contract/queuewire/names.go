@@ -41,6 +41,7 @@ const DeadLetterTopic = "errors.deadletterqueue.topic.name"
 const (
 	DeleteOnAck    = "sluice.delete.on.ack.enable"
 	KeepFinishedMs = "sluice.finished.retention.ms"
+	KeepUnfinished = "sluice.retention.waits.for.queues"
 	Owner          = "sluice.queue.owner"
 )
 

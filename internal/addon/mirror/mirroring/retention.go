@@ -54,7 +54,10 @@ func (f *fetcher) retentions(ctx context.Context, copies []*partitionCopy) map[s
 	for _, ofTopic := range byTopic(copies) {
 		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: ofTopic[0].name,
-			ConfigNames: []string{"cleanup.policy", "retention.ms", "retention.bytes", queuewire.DeleteOnAck, queuewire.Owner, plan.AcceptsDeadLetters},
+			ConfigNames: []string{
+				"cleanup.policy", "retention.ms", "retention.bytes", queuewire.DeleteOnAck, queuewire.KeepUnfinished, queuewire.Owner,
+				plan.AcceptsDeadLetters,
+			},
 		})
 	}
 	response, err := request.RequestWith(ctx, f.source.Broker(int(f.connection.broker)))
@@ -73,6 +76,9 @@ func (f *fetcher) retentions(ctx context.Context, copies []*partitionCopy) map[s
 		bytes, badBytes := strconv.ParseInt(configs["retention.bytes"], 10, 64)
 		if badMs != nil || badBytes != nil {
 			continue
+		}
+		if strings.EqualFold(configs[queuewire.KeepUnfinished], "true") {
+			ms = -1 // as in the log of the copy, which would otherwise seem meant to keep more
 		}
 		all[resource.ResourceName] = cursor.Retention{
 			Delete: strings.Contains(configs["cleanup.policy"], "delete"), Compact: strings.Contains(configs["cleanup.policy"], "compact"), Ms: ms, Bytes: bytes,

@@ -75,7 +75,7 @@ const AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
 // are each cluster's own. The ones marked true are copied even where they have Kafka's default, so that no
 // default of this cluster deletes what the source keeps.
 var copiedConfigs = map[string]bool{
-	"cleanup.policy": true, "retention.ms": true, "retention.bytes": true,
+	"cleanup.policy": true, "retention.ms": true, "retention.bytes": true, queuewire.KeepUnfinished: true,
 
 	"compression.type": false, "delete.retention.ms": false, "max.compaction.lag.ms": false, "max.message.bytes": false,
 	"message.timestamp.after.max.ms": false, "message.timestamp.before.max.ms": false, "message.timestamp.type": false,

@@ -70,6 +70,8 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 			for _, w := range s.static.TopicWithoutEffect(d.Next.Configs(r)) {
 				s.log.Warn("a topic's stored config has no effect", zap.String("topic", r.Name), zap.String("key", w.Key), zap.String("problem", w.Message))
 			}
+		case metadata.GroupResource: // a queue changes the retention of the topic of its name
+			s.topics.Delete(r.Name)
 		case metadata.BrokerResource:
 			brokerChanged = true
 		}
@@ -101,7 +103,7 @@ func (s *Settings) topic(name string) *topicSettings {
 	if image == nil {
 		return s.defaults.Load()
 	}
-	overrides := broker.Shield(name, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name}))
+	overrides := broker.Shield(name, broker.TopicOverrides(image, name))
 	balanced := s.balancedReplicas(name)
 	if len(overrides) == 0 && len(balanced) == 0 && !owntopic.Is(name) {
 		return s.defaults.Load()

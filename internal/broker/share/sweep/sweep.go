@@ -80,15 +80,19 @@ func (s *Sweeper) Step(ctx context.Context) (service.Due, error) {
 
 // configured returns the sorted topics that delete finished records, and whether any group is a queue.
 func (s *Sweeper) configured() (trimmed []string, queues bool) {
-	broker := s.leader.Config()
-	for r, configs := range s.leader.Image().ConfigResources() {
-		if r.Type == metadata.TopicResource && broker.DeletesFinished(configs) && !owntopic.Is(r.Name) {
+	broker, image := s.leader.Config(), s.leader.Image()
+	for r, configs := range image.ConfigResources() {
+		isQueue := r.Type == metadata.GroupResource && broker.Queue(configs) != nil
+		queues = queues || isQueue
+		if _, exists := image.Topic(r.Name); !exists || owntopic.Is(r.Name) || !isQueue && r.Type != metadata.TopicResource {
+			continue
+		}
+		if broker.DeletesFinished(broker.TopicOverrides(image, r.Name)) {
 			trimmed = append(trimmed, r.Name)
 		}
-		queues = queues || r.Type == metadata.GroupResource && broker.Queue(configs) != nil
 	}
 	slices.Sort(trimmed)
-	return trimmed, queues
+	return slices.Compact(trimmed), queues
 }
 
 // led is a partition that this broker leads, with the groups that read its topic.
@@ -96,7 +100,6 @@ type led struct {
 	share.ID
 	*metadata.Partition
 	name    string
-	configs map[string]string // of the topic
 	readers []group.Reader
 	// unchecked is from Sweeper.Unchecked, as it was before the readers were listed.
 	unchecked bool
@@ -124,7 +127,8 @@ func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
 		}
 		if _, found := slices.BinarySearch(trimmed, p.name); found {
 			p.unchecked = unchecked[topicpartition.Of(p.name, p.Index)]
-			p.onAck, p.keepMs = l.Config().DeletesOnAck(p.configs), l.Config().KeepFinishedMs(p.configs)
+			configs := l.Config().TopicOverrides(image, p.name)
+			p.onAck, p.keepMs = l.Config().DeletesOnAck(configs), l.Config().KeepFinishedMs(configs)
 			due = append(due, p)
 		}
 	}
@@ -157,14 +161,13 @@ func ledPartitions(image *metadata.Image, self metadata.BrokerID, topics []strin
 	}
 	for name, readers := range byTopic {
 		t, ok := image.Topic(name)
-		configs := topicConfigs(image, name)
 		// A mirror's copy follows the source's deletions. A rehearsal here finishes jobs that are still due there.
-		if !ok || configs[mirror.MarkKey] != "" {
+		if !ok || topicConfigs(image, name)[mirror.MarkKey] != "" {
 			continue
 		}
 		for index := range t.Partitions {
 			if p := &t.Partitions[index]; p.Leader == self {
-				all = append(all, led{ID: share.ID{Topic: t.ID, Index: int32(index)}, Partition: p, name: name, configs: configs, readers: readers})
+				all = append(all, led{ID: share.ID{Topic: t.ID, Index: int32(index)}, Partition: p, name: name, readers: readers})
 			}
 		}
 	}
