@@ -129,3 +129,6 @@ func (b *Broker) shareUnlessSet(share memory.Share, key string) int64 {
 	}
 	return share.Of(b.MemoryBytes())
 }
+
+// MetricsPublic returns sluice.metrics.public.
+func (b *Broker) MetricsPublic() bool { return b.values.bool("sluice.metrics.public") }

@@ -31,6 +31,8 @@ var sluiceRows = []Row{
 		Doc: "For development: a new topic gets as many replicas as there are registered brokers if its creator asks for more. Set it on the controllers."},
 	{Name: "sluice.metrics.max.series", Type: Int, Default: "100000", Valid: AtLeast(1), Update: ClusterWide, Internal: true,
 		Doc: "The series of one subject, such as partitions or committed offsets, above which /metrics sums them by topic, by group or for the node. If unset, 65,536 for each GiB of the node's memory, and at least 100,000."},
+	{Name: "sluice.metrics.public", Type: Boolean, Default: "false", Update: ClusterWide, Internal: true,
+		Doc: "Whether /metrics and the checks name topics, groups and users to callers that have not logged in, on a node with logins or ACLs."},
 	{Name: "sluice.telemetry.otlp.url", Type: Password, NoDefault: true, Valid: httpURL, Internal: true,
 		Doc: "The URL to which the broker forwards the metrics that clients push, such as http://collector:4318/v1/metrics; if unset, it does not."},
 	{Name: "sluice.console.access", Type: String, NoDefault: true, Valid: OneOf("off", "metadata", "read", "write"), Internal: true,

@@ -17,7 +17,8 @@ import (
 type page struct {
 	encoder
 	maxSeries int
-	mostHeld  int // the highest number of series that a subject has had
+	mostHeld  int  // the highest number of series that a subject has had
+	hasHidden bool // a series has lost a label to hideNames
 
 	families [rowCount]family
 	tallies  [len(subjects)]tally
@@ -29,6 +30,7 @@ type family struct {
 	column     int                   // in sheet
 	histograms map[string]*histogram // by the sheet's key, instead of the column's values
 	tally      *tally                // nil unless the metric belongs to a subject
+	hidesNames bool                  // set by hideNames
 }
 
 // A tally is the state of a subject.
@@ -78,6 +80,7 @@ func newPage(w io.Writer, format expfmt.Format, maxSeries int) *page {
 // send adds a counter or gauge series. labels are the values of the row's labels, in order.
 func (p *page) send(row int, value float64, labels ...string) {
 	f := &p.families[row]
+	p.hasHidden = p.hasHidden || f.hidesNames
 	isNew := f.sheet.add(f.sheet.lineOf(labels), f.column, value)
 	t := f.tally
 	if !isNew || t == nil {
@@ -107,6 +110,7 @@ func (p *page) collectSummed() {
 	for _, t := range p.tallies {
 		p.send(summedLabels, float64(t.dropped), t.name)
 	}
+	p.send(namesHidden, boolean(p.hasHidden))
 }
 
 // flush writes the metrics that have series. None of those may get another one afterwards.

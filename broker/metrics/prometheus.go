@@ -62,7 +62,11 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer release()
-	h.neededBytes.Store(scrapeBytes + memory.SeriesBytes*int64(h.writePage(w, r)))
+	bytes := scrapeBytes + memory.SeriesBytes*int64(h.writePage(w, r))
+	if hidesNames(r) { // such a page is small, and the next may be a whole one
+		bytes = max(bytes, h.neededBytes.Load())
+	}
+	h.neededBytes.Store(bytes)
 }
 
 func (h *handler) reserve(ctx context.Context) (release func(), err error) {
@@ -85,6 +89,9 @@ func (h *handler) writePage(w http.ResponseWriter, r *http.Request) (mostHeld in
 		body = compressed
 	}
 	p := newPage(body, format, h.broker.seriesLimit())
+	if hidesNames(r) {
+		p.hideNames()
+	}
 	standard, _ := h.runtime.Gather() // a collector that fails leaves out only its own metrics
 	for _, family := range standard {
 		p.writeFamily(family)

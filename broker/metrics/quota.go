@@ -15,7 +15,7 @@ func (b *Broker) SetQuotas(quotas iter.Seq[Quota]) { b.quotas.Store(&quotas) }
 
 func (b *Broker) collectQuotas(emit *page) {
 	quotas := b.quotas.Load()
-	if quotas == nil {
+	if quotas == nil || emit.isSummed(quotaLimit) { // a sum of limits means nothing
 		return
 	}
 	for q := range *quotas {

@@ -164,6 +164,7 @@ const (
 	groupCount
 	groupRebalances
 	summedLabels
+	namesHidden
 	buildInfo
 	rowCount
 )
@@ -459,6 +460,8 @@ var table = [rowCount]Row{
 
 	summedLabels: {"sluice_metrics_summed_labels", Gauge, "labels", []string{"subject"},
 		"Labels that the metrics of a subject lack, because they would have more series than sluice.metrics.max.series.", ""},
+	namesHidden: {"sluice_metrics_names_hidden", Gauge, "boolean", nil,
+		"1 if metrics are summed for the node because the scraper may not learn the names of topics and groups.", ""},
 	buildInfo: {"sluice_build_info", Gauge, "constant", []string{"version"},
 		"Always 1. The label holds the version.", "kafka.server:type=app-info"},
 }

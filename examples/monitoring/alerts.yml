@@ -9,6 +9,13 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
 
+      - alert: SluiceMetricsLackNames
+        expr: max by (cluster) (sluice_metrics_names_hidden) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus gets only sums for each node, so alerts on topics and groups cannot fire. Give it a login with DESCRIBE on the cluster."
+
       - alert: SluiceNodeNotReady
         expr: sluice_ready == 0
         for: 5m

@@ -8,7 +8,7 @@ external: {type: NodePort}
 racks: {enabled: true}
 schemaRegistry: {enabled: true}
 tieredStorage: {url: "file:///tier"}
-monitoring: {podMonitor: true, alerts: true, dashboard: true}
+monitoring: {podMonitor: true, secretName: sluice-scraper, alerts: true, dashboard: true}
 config:
   offsets.topic.num.partitions: 3
   log.retention.bytes: 10000000000

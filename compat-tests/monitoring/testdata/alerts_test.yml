@@ -346,3 +346,11 @@ tests:
         exp_samples:
           - {labels: '{alertname="SluiceRecordsRefused",cluster="bad"}', value: 1}
           - {labels: '{alertname="SluiceRequestsRefused",cluster="bad"}', value: 1}
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_metrics_names_hidden{cluster="ok"}', values: 1 0x29}
+      - {series: 'sluice_metrics_names_hidden{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceMetricsLackNames",cluster="bad"}', value: 1}]

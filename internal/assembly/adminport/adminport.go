@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -52,8 +53,10 @@ type Port struct {
 	controls *testctl.Controls
 
 	// Both are set by Open, and stay nil if the port is off.
-	server *admin.Server
-	api    *route.API
+	server        *admin.Server
+	api           *route.API
+	guard         guard.Guard // set by Open
+	warnOfScraper sync.Once
 	// scrape caches the metrics handler of the node's latest run.
 	scrape atomic.Pointer[scrapeHandler]
 	// checkingStop has an element while /can-stop runs. The route needs no login, so its callers take
@@ -88,6 +91,7 @@ func (p *Port) Open(first *assembly.Node) error {
 	if err != nil {
 		return err
 	}
+	p.guard = g
 	p.api = route.New(Dialect, g, p.Routes())
 	p.api.Memory = func() *memory.Pool { return p.slot.Node().Memory().Pool(memory.HTTP) }
 	p.server = admin.New(admin.Options{

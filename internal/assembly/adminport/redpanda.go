@@ -1,7 +1,7 @@
 package adminport
 
-// The routes of Redpanda's Admin API that health checks use. Like the metrics, they need no login, so
-// they name no topic and no address.
+// The routes of Redpanda's Admin API that health checks use. They need no login, so they
+// name no topic and no address.
 
 import (
 	"encoding/json"

@@ -5,6 +5,9 @@ import (
 	"net/http"
 	"slices"
 
+	"go.uber.org/zap"
+
+	"sluice/broker/metrics"
 	"sluice/internal/assembly"
 	"sluice/internal/broker/web/diagnostics"
 	"sluice/internal/broker/web/guard"
@@ -27,7 +30,7 @@ func (p *Port) Routes() []route.Route {
 // mountRoutes adds the routes outside /api/v1 to those that package admin serves itself.
 func (p *Port) mountRoutes(g guard.Guard) {
 	p.server.Handle("GET /instance", http.HandlerFunc(p.serveInstance)) // a random id: no cluster data
-	// These two name partitions, as the metrics do.
+	// These two and the metrics need no login, and so ask Guard.CheckNames.
 	p.server.Handle("GET /can-stop", http.HandlerFunc(p.serveCanStop))
 	p.server.Handle("GET /in-sync", http.HandlerFunc(p.serveInSync))
 	p.server.Handle("GET /v1/brokers", http.HandlerFunc(p.serveRedpandaBrokers))
@@ -50,6 +53,16 @@ func (p *Port) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	if handler == nil || handler.node != n {
 		handler = &scrapeHandler{n, n.Metrics().Handler()}
 		p.scrape.Store(handler)
+	}
+	if err := p.guard.CheckNames(r); err != nil {
+		// A node that is starting cannot check logins yet, and a controller has no names that alerts need.
+		if n.Settings().IsBroker && n.Serving() == nil {
+			p.warnOfScraper.Do(func() {
+				p.slot.Options().Log.Warn("a scraper gets only sums for the node, so alerts on topics and groups cannot fire; "+
+					"give it a login, or set sluice.metrics.public=true", zap.String("scraper", r.RemoteAddr), zap.Error(err))
+			})
+		}
+		r = metrics.WithoutNames(r)
 	}
 	handler.ServeHTTP(w, r)
 }

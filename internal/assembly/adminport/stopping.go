@@ -29,10 +29,14 @@ func (p *Port) serveCanStop(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), stopCheckTimeout)
 	defer cancel()
 	v, err := p.checkStop(ctx, query)
-	if err == nil && !v.Safe {
-		err = errors.New(v.String())
+	text := v.String()
+	if p.guard.CheckNames(r) != nil {
+		text = v.Summary()
 	}
-	respondToProbe(w, v.String(), err)
+	if err == nil && !v.Safe {
+		err = errors.New(text)
+	}
+	respondToProbe(w, text, err)
 }
 
 func (p *Port) checkStop(ctx context.Context, query stopcheck.Query) (stopcheck.Verdict, error) {
@@ -51,11 +55,14 @@ func (p *Port) checkStop(ctx context.Context, query stopcheck.Query) (stopcheck.
 }
 
 // serveInSync responds 200 once the node serves and has rejoined its ISRs.
-func (p *Port) serveInSync(w http.ResponseWriter, _ *http.Request) {
+func (p *Port) serveInSync(w http.ResponseWriter, r *http.Request) {
 	n := p.slot.Node()
 	err := n.Serving()
 	if err == nil {
 		err = inspect.InSync(n.Image(), metadata.BrokerID(n.ID()))
+		if err != nil && p.guard.CheckNames(r) != nil {
+			err = errors.New("the broker is outside the ISR of some of its partitions")
+		}
 	}
 	respondToProbe(w, "in sync", err)
 }

@@ -69,6 +69,8 @@ monitoring:
   # A PodMonitor and a PrometheusRule, for the Prometheus Operator.
   podMonitor: false
   alerts: false
+  # A Secret with the username and password of the PodMonitor. With sasl, metrics have no names without it.
+  secretName: ""
   # A ConfigMap for Grafana's dashboard sidecar.
   dashboard: false
   # For these three objects, such as the label by which Prometheus selects them.

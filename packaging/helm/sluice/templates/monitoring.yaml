@@ -13,6 +13,17 @@ spec:
     matchLabels: {{- include "sluice.selector" . | nindent 6 }}
   podMetricsEndpoints:
     - port: admin
+      {{- with $monitoring.secretName }}
+      basicAuth:
+        username: {name: {{ quote . }}, key: username}
+        password: {name: {{ quote . }}, key: password}
+      {{- end }}
+      {{- if and $monitoring.secretName .Values.tls.secretName }}
+      scheme: https # a node accepts no login over HTTP
+      tlsConfig:
+        ca: {secret: {name: {{ quote .Values.tls.secretName }}, key: ca.crt}}
+        serverName: {{ $name }}-0.{{ include "sluice.podsDomain" . }} # all pods have one certificate
+      {{- end }}
       relabelings: # the labels that the alerts and the dashboard expect
         - {action: replace, targetLabel: job, replacement: sluice}
         - {action: replace, targetLabel: cluster, replacement: "{{ .Release.Namespace }}/{{ $name }}"}
