@@ -46,6 +46,24 @@ type Use struct {
 	Brokers  bool   // the inter-broker listener, whose trust store must accept its own certificate
 }
 
+// load is Load, except that a client's certificate never counts without a trust store. Anybody can get
+// one from the system's authorities.
+func (u Use) load(settings config.SSLSettings) (*Context, error) {
+	c, err := Load(settings)
+	if err != nil || !u.Served || c.trusted != nil {
+		return c, err
+	}
+	switch c.server.ClientAuth {
+	case tls.RequireAndVerifyClientCert:
+		return nil, errors.New("ssl.client.auth=required needs a trust store: set ssl.truststore.location to the CAs of your clients")
+	case tls.VerifyClientCertIfGiven:
+		c.server.ClientAuth = tls.NoClientCert
+		c.warnings = append(c.warnings, errors.New("ssl.client.auth=requested has no effect without ssl.truststore.location"))
+	default:
+	}
+	return c, nil
+}
+
 // origin identifies the inputs of a Context without reading the files.
 type origin struct {
 	settings config.SSLSettings
@@ -60,7 +78,7 @@ const pollIntervalMs = 10_000
 func NewSource(use Use, settings func() config.SSLSettings, nowMs func() int64, log *zap.Logger) (*Source, error) {
 	s := &Source{use: use, settings: settings, nowMs: nowMs, log: log, seen: settings(), polledMs: nowMs()}
 	s.loaded = originOf(s.seen)
-	first, err := Load(s.seen)
+	first, err := use.load(s.seen)
 	switch {
 	case err != nil:
 	case use.Served && len(first.certificates) == 0:
@@ -127,7 +145,7 @@ func (s *Source) reloadLocked() {
 		s.lastError = "" // the change has been undone
 		return
 	}
-	next, err := Load(settings)
+	next, err := s.use.load(settings)
 	if err == nil && reflect.DeepEqual(settings, s.loaded.settings) { // Check has validated changed settings
 		err = s.checkReplaces(next)
 	}
@@ -151,7 +169,7 @@ func (s *Source) Check(settings config.SSLSettings) error {
 		return nil
 	}
 	s.context() // apply any pending change first
-	next, err := Load(settings)
+	next, err := s.use.load(settings)
 	if err != nil {
 		return err
 	}
