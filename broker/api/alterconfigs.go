@@ -171,6 +171,12 @@ func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incrementa
 			return rejected
 		}
 	}
+	stored := h.Controller.Image().Configs(r.ConfigResource)
+	for key, value := range configs {
+		if err := h.Config().CheckStaticOnly(key); err != nil && value != stored[key] {
+			return invalidRequest("%s", err)
+		}
+	}
 	next, err := h.Config().CheckDynamic(configs, perBroker)
 	if err == nil && h.CheckSSL != nil {
 		err = h.CheckSSL(next)

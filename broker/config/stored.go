@@ -50,6 +50,20 @@ func removal(t *table, ofTopic bool, key string) string {
 	return fmt.Sprintf("Kafka %v removed it: %s", in, removed.Advice)
 }
 
+// CheckStaticOnly refuses to set a dynamic SASL config that a listener of this node seems to use. The
+// operator would believe that a password has changed, while the old one stays valid.
+func (b *Broker) CheckStaticOnly(key string) error {
+	why := staticOnly(key)
+	_, _, forListener := splitListenerKey(key)
+	uses := func(l Listener) bool {
+		return l.SecurityProtocol.UsesSASL() && (!forListener || strings.HasPrefix(key, listenerPrefix+strings.ToLower(l.Name)+"."))
+	}
+	if why == "" || !slices.ContainsFunc(b.Listeners, uses) {
+		return nil
+	}
+	return &Invalid{Key: key, Message: key + " cannot be set dynamically: " + why}
+}
+
 // staticOnly says why a broker config that Kafka accepts as dynamic is not applied, or returns "".
 func staticOnly(key string) string {
 	if row := brokerRow(key); row == nil || !strings.HasPrefix(row.Name, "sasl.") {
