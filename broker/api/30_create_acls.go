@@ -28,7 +28,7 @@ func (h *Handlers) createACLs(c *Context, request *kmsg.CreateACLsRequest) Reply
 			b.Operation == acl.AnyOperation || b.Permission == acl.AnyPermission
 	}
 	switch {
-	case h.Authorizer == nil:
+	case c.authorizer() == nil:
 		return Respond(c.failed(request, errNoAuthorizer))
 	case filterOnly:
 		return Respond(createACLsFailed(request, kerr.UnknownServerError.Code, nil))

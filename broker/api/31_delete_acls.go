@@ -19,7 +19,7 @@ func (h *Handlers) deleteACLs(c *Context, request *kmsg.DeleteACLsRequest) Reply
 			return unknownACLElement(c)
 		}
 	}
-	if h.Authorizer == nil {
+	if c.authorizer() == nil {
 		return Respond(c.failed(request, errNoAuthorizer))
 	}
 	return h.change(c, request, defaultTimeoutMs, metadata.DeleteACLs(request))

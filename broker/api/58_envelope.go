@@ -7,12 +7,15 @@ package api
 // NOT_CONTROLLER anywhere inside becomes the envelope's error, so that the broker retries.
 //
 // As in Kafka, an inner request that is malformed or has an unsupported version gets
-// UNSUPPORTED_VERSION, and one that may not be forwarded gets INVALID_REQUEST.
+// UNSUPPORTED_VERSION, and one that may not be forwarded gets INVALID_REQUEST. Unlike Kafka, a
+// controller without an authorizer applies the ACLs with the forwarding broker's settings.
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/auth/acl"
+	"sluice/internal/broker/security/authz"
 	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/frame"
 )
@@ -22,6 +25,11 @@ func (h *Handlers) envelope(c *Context, request *kmsg.EnvelopeRequest) Reply {
 	body, code := inner.open(request)
 	if code != nil {
 		return Respond(failed(request, code.Code, nil))
+	}
+	// Brokers leave these checks to the controller. One without an authorizer would allow everything.
+	if policy, found := acl.PolicyIn(request); found && h.Authorizer == nil {
+		inner.forwardersAuthorizer = authz.New(policy, h.Audit)
+		inner.forwardersAuthorizer.Load(func() *acl.Index { return h.Controller.Image().ACLIndex() })
 	}
 	return c.invokeNested(inner, body, inner.seal)
 }

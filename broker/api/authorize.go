@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"iter"
 	"net"
 	"net/netip"
@@ -9,22 +10,23 @@ import (
 
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/security/audit"
+	"sluice/internal/broker/security/authz"
 	"sluice/replication/metadata"
 )
 
 // unrestricted reports whether ACLs do not apply to the request.
 func (c *Context) unrestricted() bool {
-	return c.handlers.Authorizer == nil || c.origin&ownOrigins != 0
+	return c.authorizer() == nil || c.origin&ownOrigins != 0
 }
 
 // authorize checks an operation that the client requested, and audits a denial.
 func (c *Context) authorize(op acl.Operation, t acl.ResourceType, name string) bool {
-	return c.unrestricted() || c.handlers.Authorizer.Authorize(c.actor(), op.On(t, name)).Allowed
+	return c.unrestricted() || c.authorizer().Authorize(c.actor(), op.On(t, name)).Allowed
 }
 
 // may is authorize without auditing. It suits listings, and checks that have an alternative.
 func (c *Context) may(op acl.Operation, t acl.ResourceType, name string) bool {
-	return c.unrestricted() || c.handlers.Authorizer.Decide(c.subject(), op.On(t, name)).Allowed
+	return c.unrestricted() || c.authorizer().Decide(c.subject(), op.On(t, name)).Allowed
 }
 
 func (c *Context) mayCluster(op acl.Operation) bool { return c.may(op, acl.Cluster, acl.ClusterName) }
@@ -135,4 +137,9 @@ func hostAddress(a net.Addr) netip.Addr {
 		return netip.IPv4Unspecified()
 	}
 	return at.Addr().Unmap()
+}
+
+// authorizer returns the authorizer of the request, or nil.
+func (c *Context) authorizer() *authz.Authorizer {
+	return cmp.Or(c.handlers.Authorizer, c.forwardersAuthorizer)
 }

@@ -10,6 +10,7 @@ import (
 
 	"sluice/broker/server"
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/security/authz"
 	"sluice/internal/broker/testhook/trace"
 )
 
@@ -42,6 +43,9 @@ type Context struct {
 
 	unattended unattended  // set before the handler runs
 	reported   atomic.Bool // reportRefusal has been called
+
+	// forwardersAuthorizer is set for a forwarded request, if only the forwarding broker has an authorizer.
+	forwardersAuthorizer *authz.Authorizer
 
 	amend func(kmsg.Response) // see accessRule.screen
 }

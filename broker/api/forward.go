@@ -108,7 +108,11 @@ func (h *Handlers) inEnvelope(c *Context, request kmsg.Request, body []byte) (km
 	if create, ok := request.(*kmsg.CreateTopicsRequest); ok {
 		h.topicCreator().AwaitBrokersFor(ctx, create.Topics)
 	}
-	untyped, err := h.Channel.Request(ctx, c.envelope(body))
+	outer := c.envelope(body)
+	if h.Authorizer != nil {
+		h.Authorizer.Policy().AddTo(outer)
+	}
+	untyped, err := h.Channel.Request(ctx, outer)
 	if err != nil {
 		return nil, mapTimeout(err)
 	}

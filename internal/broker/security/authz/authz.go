@@ -34,6 +34,9 @@ func (a *Authorizer) Load(current func() *acl.Index) {
 	}
 }
 
+// Policy returns the settings of an Authorizer that is not nil.
+func (a *Authorizer) Policy() acl.Policy { return a.policy }
+
 // Loaded reports whether Load has been called.
 func (a *Authorizer) Loaded() bool { return a == nil || a.acls.Load() != nil }
 
