@@ -94,7 +94,7 @@ controller.quorum.bootstrap.servers shows that the cluster already has a quorum.
 	flags.BoolVarP(&f.Standalone, "standalone", "s", false, "make this controller the only initial voter")
 	flags.StringVarP(&f.InitialControllers, "initial-controllers", "I", "", "the initial `VOTERS`: ID@HOST:PORT:DIRECTORY-ID, comma-separated")
 	flags.BoolVarP(&f.NoInitialControllers, "no-initial-controllers", "N", false, "this controller joins an existing quorum")
-	flags.StringArrayVarP(&f.SCRAM, "add-scram", "S", nil, "create a `CREDENTIAL` such as SCRAM-SHA-256=[name=alice,password=secret]; may be given several times")
+	flags.StringArrayVarP(&f.SCRAM, "add-scram", "S", nil, "create a `CREDENTIAL` such as SCRAM-SHA-256=[name=alice,passwordfile=FILE], or with password=SECRET; may be given several times")
 	addImageFlag(flags, &image)
 	return cmd
 }

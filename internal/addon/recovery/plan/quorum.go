@@ -284,7 +284,7 @@ func (n *nodePlanner) rebuildMetadata() error {
 	}
 	// Only a user who can log in could add users later.
 	if preview.LocksOut {
-		n.add(n.site.Self.step(Fix, "no user has survived: add --add-scram 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]' to this command, "+
+		n.add(n.site.Self.step(Fix, "no user has survived: add --add-scram 'SCRAM-SHA-512=[name=NAME,passwordfile=FILE]' to this command, "+
 			"for the brokers' user and for a super user, with the mechanism that each logs in by"))
 	}
 	text := fmt.Sprintf("begin a new cluster on %s", n.site.Self)

@@ -11,16 +11,20 @@ import (
 	"strings"
 
 	"sluice/internal/auth/scram"
+	"sluice/internal/base/textfile"
 	"sluice/protocol/logrecord"
 )
 
+const maxPasswordFileBytes = 64 << 10
+
 var (
 	credentialSpec  = regexp.MustCompile(`^([\w-]+)=\[(.*)\]$`)
-	credentialField = regexp.MustCompile(`^\s*(name|password|saltedpassword|salt|iterations)=(?:"([^"]*)"|([^,]*))(?:,|$)`)
+	credentialField = regexp.MustCompile(`^\s*(name|password|passwordfile|saltedpassword|salt|iterations)=(?:"([^"]*)"|([^,]*))(?:,|$)`)
 )
 
 // ParseCredential parses an argument of --add-scram, such as
-// SCRAM-SHA-256=[name=alice,password=secret].
+// SCRAM-SHA-256=[name=alice,password=secret]. passwordfile=FILE keeps the password out of the list of
+// processes.
 func ParseCredential(spec string) (*logrecord.UserScramCredentialRecord, error) {
 	m := credentialSpec.FindStringSubmatch(spec)
 	if m == nil || !scram.Named(m[1]).Valid() {
@@ -30,9 +34,20 @@ func ParseCredential(spec string) (*logrecord.UserScramCredentialRecord, error) 
 	for rest := m[2]; rest != ""; {
 		field := credentialField.FindStringSubmatch(rest)
 		if field == nil {
-			return nil, errors.New("the fields are name, password, iterations, salt and saltedpassword; quote a value that has a comma")
+			return nil, errors.New("the fields are name, password, passwordfile, iterations, salt and saltedpassword; quote a value that has a comma")
 		}
 		fields[field[1]], rest = field[2]+field[3], strings.TrimPrefix(rest, field[0])
+	}
+	if file, given := fields["passwordfile"]; given {
+		if fields["password"] != "" {
+			return nil, errors.New("want either password or passwordfile")
+		}
+		content, err := textfile.ReadFile(file, maxPasswordFileBytes)
+		if err != nil {
+			return nil, fmt.Errorf("passwordfile: %w", err)
+		}
+		line, _, _ := strings.Cut(string(content), "\n")
+		fields["password"] = strings.TrimSuffix(line, "\r")
 	}
 	iterations, err := strconv.Atoi(cmp.Or(fields["iterations"], strconv.Itoa(scram.MinIterations)))
 	if err != nil || iterations < scram.MinIterations || iterations > scram.MaxIterations {

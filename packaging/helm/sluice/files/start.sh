@@ -73,11 +73,11 @@ read_password() {
 credentials=()
 if [ -d /etc/sluice-sasl ]; then
   node=$(read_password node-password)
-  admin=$(read_password admin-password)
+  read_password admin-password > /dev/null
   jaas="org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" password=\"$node\" user_node=\"$node\";"
   set_config listener.name.internal.plain.sasl.jaas.config "$jaas"
   set_config listener.name.controller.plain.sasl.jaas.config "$jaas"
-  credentials=(--add-scram "SCRAM-SHA-512=[name=admin,password=\"$admin\"]")
+  credentials=(--add-scram "SCRAM-SHA-512=[name=admin,passwordfile=/etc/sluice-sasl/admin-password]")
 fi
 
 sluice format --config $config --cluster-id="$CLUSTER_ID" --ignore-formatted "${credentials[@]}"
