@@ -4,10 +4,10 @@ services:
   kafka:
     build: ..
     ports:
-      - "9092:9092" # on the host: kcat -L -b localhost:9092
-      - "9644:9644" # metrics, readiness and reset: curl localhost:9644/ready
+      - "127.0.0.1:9092:9092" # on the host: kcat -L -b localhost:9092
+      - "127.0.0.1:9644:9644" # metrics, readiness and reset: curl localhost:9644/ready
     # Under another port of the host, say 29092, the broker must be told, as it cannot see it:
-    #   ports: ["29092:9092"]
+    #   ports: ["127.0.0.1:29092:9092"]
     #   environment: {SLUICE_PUBLISHED_PORT: 29092}
     volumes:
       - data:/var/lib/kafka/data

@@ -124,7 +124,7 @@ var steps = []step{
 	{line: "sluice dump --verify data"},
 
 	{line: "docker build -t sluice .", elsewhere: "compat-tests/containers"},
-	{line: "docker run -p 9092:9092 sluice", elsewhere: "compat-tests/containers"},
+	{line: "docker run -p 127.0.0.1:9092:9092 sluice", elsewhere: "compat-tests/containers"},
 }
 
 // kafkaProperties is the server.properties of a single node that comes with Apache Kafka, without its comments.

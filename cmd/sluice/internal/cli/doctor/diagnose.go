@@ -107,7 +107,7 @@ func (d *diagnosis) asked(e *endpoint) {
 		d.add(failure, "bootstrap-unresolvable", fmt.Sprintf("the host name of %s cannot be resolved on this machine%s", e.Address, containerName(e.Address)), "correct the name, or add it to DNS or the hosts file")
 	case refused:
 		d.add(failure, "bootstrap-refused", fmt.Sprintf("nothing listens on %s (%s refuses the connection)", e.Address, strings.Join(e.IPs, ", ")),
-			"start the broker (`sluice`), correct the port, or publish the port of its container (docker run -p "+port+":"+port+")")
+			"start the broker (`sluice`), correct the port, or publish the port of its container (docker run -p 127.0.0.1:"+port+":"+port+")")
 	case silentHost:
 		d.add(failure, "bootstrap-silent", e.Address+" does not respond: the host is down, or a firewall drops the packets", "open the port "+port+" towards this machine, or correct the address")
 	case unconnectable:
