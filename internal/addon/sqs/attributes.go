@@ -152,9 +152,9 @@ func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
 	return none{}, err
 }
 
-// with applies a client's attributes. Only a development broker pretends to encrypt.
+// with applies a client's attributes. Only a development broker pretends to encrypt or to deny.
 func (c *call) with(settings attribute.Settings, values map[string]string) (attribute.Settings, error) {
-	if err := attribute.RefuseEncryption(values); err != nil && !c.Dev {
+	if err := cmp.Or(attribute.RefuseEncryption(values), attribute.RefuseDenial(values)); err != nil && !c.Dev {
 		return settings, err
 	}
 	settings, err := settings.With(values)

@@ -152,6 +152,19 @@ func RefuseEncryption(values map[string]string) error {
 	return sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter %s. Reason: the broker does not encrypt messages; encrypt its disks instead.", name)
 }
 
+// RefuseDenial fails if a client sets a policy that denies something, which the broker would still allow.
+func RefuseDenial(values map[string]string) error {
+	type statement struct{ Effect string }
+	var several struct{ Statement []statement }
+	var one struct{ Statement statement }
+	_ = json.Unmarshal([]byte(values["Policy"]), &several) // a policy has either form
+	_ = json.Unmarshal([]byte(values["Policy"]), &one)
+	if !slices.ContainsFunc(append(several.Statement, one.Statement), func(s statement) bool { return strings.EqualFold(s.Effect, "Deny") }) {
+		return nil
+	}
+	return sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter Policy. Reason: the broker does not enforce a Deny; use ACLs instead.")
+}
+
 // RefuseFIFOFlags fails if a client gives a standard queue the flags of a FIFO queue. With accepts them
 // if they are false, but Amazon does not.
 func (s Settings) RefuseFIFOFlags(values map[string]string) error {
