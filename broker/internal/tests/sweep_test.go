@@ -64,7 +64,7 @@ func TestDeleteOnAck_DistrustsAPositionBeyondTheLog(t *testing.T) {
 func TestDeleteOnAck_KeepsTheDeduplicationWindow(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "t", FIFO: true, DeleteOnAck: true}, "sluice.share.dedup.window.ms=20000")
+		w.CreateQueue(queue.Spec{Name: "t", FIFO: true, DeleteOnAck: true}, "sluice.share.dedup.window.ms=10000")
 		w.Send("t", "0 dedup-id=1")
 		w.Take(w.Worker("t", "t"), "0", kgo.AckAccept)
 		wantLogStart(w, "0")

@@ -26,12 +26,13 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	buffer := itemBuffers.Get().(*[delivery.MaxScan]delivery.Item)
 	defer itemBuffers.Put(buffer)
 	var items []delivery.Item
+	var sinceMs int64
 	var err error
 	logStart := p.replica.LogStartOffset()
 	offset := max(scan.From, logStart)
 	switch {
 	case scan.Recall:
-		offset, err = l.DedupStart(p.replica, p.leaderEpoch, offset, q.Policy.DedupWindowMs)
+		offset, sinceMs, err = l.DedupStart(p.replica, p.leaderEpoch, offset, delivery.RecallMs(q.Policy.DedupWindowMs))
 	case offset == scan.From:
 		items, offset, err = p.classify(q.Policy, offset, committed, buffer[:0])
 	}
@@ -47,7 +48,7 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 			q.Trim(logStart)                                      // before Index takes the deleted offsets for unwanted ones
 			q.Index(l.Clock.NowMs(), items, offset, p.pressure()) // also those before an error
 		case err == nil:
-			q.Rewind(offset)
+			q.Rewind(offset, sinceMs)
 		}
 	})
 	if err == nil {
@@ -99,20 +100,21 @@ func (p *sharePartition) classify(policy *delivery.Policy, next int64, committed
 	return items, next, nil
 }
 
-// DedupStart returns the first offset that is needed to deduplicate the records from start on.
-func (l *Leader) DedupStart(replica backend.Replica, epoch record.LeaderEpoch, start, windowMs int64) (int64, error) {
-	log, sinceMs := newLogReader(replica, readQuery(epoch, 0, readAheadBytes, false)), l.logNowMs()
+// DedupStart returns the time that is spanMs before the record at start, and the first offset from then on.
+func (l *Leader) DedupStart(replica backend.Replica, epoch record.LeaderEpoch, start, spanMs int64) (offset, sinceMs int64, err error) {
+	log, startMs := newLogReader(replica, readQuery(epoch, 0, readAheadBytes, false)), l.logNowMs()
 	defer log.close()
-	err := log.records([]delivery.Range{{First: start, Last: math.MaxInt64}}, func(_ int, r record.Record) bool {
-		sinceMs = min(sinceMs, r.TimestampMs)
+	err = log.records([]delivery.Range{{First: start, Last: math.MaxInt64}}, func(_ int, r record.Record) bool {
+		startMs = min(startMs, r.TimestampMs)
 		return false
 	})
 	if err != nil && !errors.Is(err, kerr.OffsetNotAvailable) {
-		return 0, err
+		return 0, 0, err
 	}
-	found, err := replica.ListOffset(partition.OffsetQuery{TimestampMs: max(0, sinceMs-windowMs), Isolation: partition.ReadUncommitted, LeaderEpoch: epoch})
+	sinceMs = startMs - spanMs
+	found, err := replica.ListOffset(partition.OffsetQuery{TimestampMs: max(0, sinceMs), Isolation: partition.ReadUncommitted, LeaderEpoch: epoch})
 	if err != nil || found.Offset == record.NoOffset {
-		return start, replicaError(err)
+		return start, sinceMs, replicaError(err)
 	}
-	return min(start, max(found.Offset, start-delivery.DedupHorizon)), nil
+	return min(start, max(found.Offset, start-delivery.DedupHorizon)), sinceMs, nil
 }

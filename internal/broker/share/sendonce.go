@@ -15,9 +15,9 @@ import (
 	"sluice/protocol/record"
 )
 
-// A queue drops duplicates at delivery, where each one restarts its ID's window. SendOnce keeps them
-// out of the log, so that the window stays fixed and the sender learns of the original. Whatever it
-// misses, such as the retry of an append that timed out, is still dropped at delivery.
+// A queue drops duplicates at delivery. SendOnce keeps them out of the log, so that the sender learns of
+// the original. Whatever it misses, such as the retry of an append that timed out, is still dropped at
+// delivery.
 
 const (
 	// defaultSendWindowMs applies to a queue that does not deduplicate at delivery.
@@ -115,7 +115,7 @@ func (p *sharePartition) readSendsLocked(header string, windowMs int64) error {
 		return replicaError(err)
 	}
 	if s.header != header {
-		start, err := l.DedupStart(p.replica, p.leaderEpoch, end, windowMs)
+		start, _, err := l.DedupStart(p.replica, p.leaderEpoch, end, windowMs)
 		if err != nil {
 			return err
 		}

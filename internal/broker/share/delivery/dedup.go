@@ -15,13 +15,15 @@ type dedupSlot struct {
 	id          digest
 	timestampMs int64
 	older       uint32 // the next serial in the bucket
+	delivered   bool   // false if that is unknown
 }
 
 // dedupIndex remembers recent IDs in a ring, chained into hash buckets from newest to oldest. A chain
 // ends at the first serial that has left the ring, so forgetting an ID touches no bucket.
 //
-// A duplicate restarts its ID's window. The verdict on a record therefore depends on one window of
-// the log and not on earlier verdicts, and a new leader reaches the same one.
+// An ID's window begins at the record that was delivered, so a verdict depends on earlier ones, which are
+// not saved. A new leader derives them from two windows of the log. For an ID that has been repeated
+// throughout, it cannot, and delivers the next record instead of risking its loss.
 type dedupIndex struct {
 	ring    []dedupSlot // its length is a power of two, or 0 before the first makeRoom
 	buckets []uint32    // the newest serial of each chain; as many as ring has slots
@@ -57,23 +59,30 @@ func (s *dedupIndex) resize(size int) {
 	old := *s
 	*s = dedupIndex{ring: make([]dedupSlot, size), buckets: make([]uint32, size), first: 1, next: 1}
 	for serial := old.first; serial < old.next; serial++ {
-		s.add(old.at(serial).id, old.at(serial).timestampMs)
+		s.add(*old.at(serial))
 	}
 }
 
-// add records an ID in a free slot and returns the time of its previous occurrence.
-func (s *dedupIndex) add(id digest, timestampMs int64) (previousMs int64, seen bool) {
-	bucket := &s.buckets[id[0]&uint64(len(s.buckets)-1)]
-	for link := bucket; *link >= s.first; link = &s.at(*link).older {
-		if previous := s.at(*link); previous.id == id {
-			previousMs = previous.timestampMs
-			seen = true
-			*link = previous.older // unlink it, so that a repeated ID does not lengthen the chain
-			break
+func (s *dedupIndex) bucket(id digest) *uint32 { return &s.buckets[id[0]&uint64(len(s.buckets)-1)] }
+
+// find returns the link to an ID's last occurrence, or nil.
+func (s *dedupIndex) find(id digest) *uint32 {
+	for link := s.bucket(id); *link >= s.first; link = &s.at(*link).older {
+		if s.at(*link).id == id {
+			return link
 		}
 	}
-	*s.at(s.next) = dedupSlot{id, timestampMs, *bucket}
+	return nil
+}
+
+// add puts an occurrence into a free slot.
+func (s *dedupIndex) add(o dedupSlot) {
+	if link := s.find(o.id); link != nil {
+		*link = s.at(*link).older // unlink it, so that a repeated ID does not lengthen the chain
+	}
+	bucket := s.bucket(o.id)
+	o.older = *bucket
+	*s.at(s.next) = o
 	*bucket = s.next
 	s.next++
-	return previousMs, seen
 }

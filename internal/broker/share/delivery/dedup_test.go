@@ -20,7 +20,12 @@ func TestDedupIndex(t *testing.T) {
 	for i, nowMs := 0, int64(1); i < 200_000; i, nowMs = i+1, nowMs+int64(1+i/20_000%2*50) {
 		id := digest{rng.Uint64N(3000), rng.Uint64N(3)}
 		lost := s.makeRoom(nowMs-5000, true)
-		if at, seen := s.add(id, nowMs); lost || seen != (last[id] > max(0, nowMs-5000)) || seen && at != last[id] {
+		at, link := int64(0), s.find(id)
+		if link != nil {
+			at = s.at(*link).timestampMs
+		}
+		s.add(dedupSlot{id: id, timestampMs: nowMs})
+		if seen := link != nil; lost || seen != (last[id] > max(0, nowMs-5000)) || seen && at != last[id] {
 			t.Fatalf("at %d: seen %v at %d, want %d; lost %v", nowMs, seen, at, last[id], lost)
 		}
 		last[id] = nowMs
@@ -34,7 +39,7 @@ func TestDedupIndex_AreBounded(t *testing.T) {
 			if lost := s.makeRoom(-1, mayGrow); lost != (i >= size) {
 				t.Fatalf("ID %d of %d: lost %v", i, size, lost)
 			}
-			s.add(digest{i}, 0)
+			s.add(dedupSlot{id: digest{i}})
 		}
 	}
 	if unsafe.Sizeof(block{})+8 > blockBytes || unsafe.Sizeof(entry{}) > entryBytes || unsafe.Sizeof(dedupSlot{})+4 > dedupSlotBytes {

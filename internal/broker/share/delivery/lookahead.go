@@ -76,9 +76,13 @@ func (q *Queue) leapFinished() {
 	}
 }
 
-// Rewind moves the scan back to the offset one deduplication window before Scan.From, but not into
-// what it has read.
-func (q *Queue) Rewind(offset int64) {
+// RecallMs returns how far before a record the log is needed to deduplicate it.
+func RecallMs(windowMs int64) int64 { return 2 * windowMs }
+
+// Rewind moves the scan back to the first offset at sinceMs, which is RecallMs before Scan.From, but not
+// into what it has read.
+func (q *Queue) Rewind(offset, sinceMs int64) {
+	q.knownFromMs = sinceMs + q.Policy.DedupWindowMs
 	q.recall.Last = q.next - 1
 	q.next = max(q.recall.First, min(q.next, offset))
 	q.recalled = true
@@ -116,8 +120,20 @@ func (q *Queue) remember(nowMs int64, item *Item, pressure Pressure) (duplicate 
 	if lost {
 		q.events.ForgottenIDs++
 	}
-	previousMs, seen := q.ids.add(item.id, item.timestampMs)
-	return seen && max(item.timestampMs-previousMs, previousMs-item.timestampMs) < window
+	var previous dedupSlot
+	repeats := false
+	if link := q.ids.find(item.id); link != nil {
+		previous = *q.ids.at(*link)
+		repeats = max(item.timestampMs-previous.timestampMs, previous.timestampMs-item.timestampMs) < window
+	}
+	current := q.window.at(item.offset)
+	finished := item.offset < current.First || current.finished()
+	if repeats && previous.delivered && (finished || current.deliveries == 0) {
+		return true
+	}
+	delivered := !finished || !repeats && item.timestampMs >= q.knownFromMs
+	q.ids.add(dedupSlot{id: item.id, timestampMs: item.timestampMs, delivered: delivered})
+	return false
 }
 
 func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
@@ -125,7 +141,7 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 	if item.offset < current.First || current.finished() {
 		return
 	}
-	if duplicate && current.deliveries == 0 {
+	if duplicate {
 		q.events.Duplicates++
 		return
 	}

@@ -58,7 +58,8 @@ func (b *backlog) record(offset int64) *record.Record {
 func (b *backlog) scan() bool {
 	scan, ok := b.q.NextScan(b.size, b.pressure)
 	if ok && scan.Recall {
-		b.q.Rewind(max(0, scan.From-b.features.DedupWindowMs))
+		since := scan.From - delivery.RecallMs(b.features.DedupWindowMs)
+		b.q.Rewind(max(0, since), since)
 	} else if ok {
 		var items []delivery.Item
 		end := min(scan.From+delivery.MaxScan, b.size)

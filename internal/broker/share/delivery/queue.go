@@ -52,9 +52,11 @@ type Queue struct {
 	// sets it.
 	recalled bool
 	// recall holds the finished offsets before the last leap that the scan may read for their IDs.
-	recall    Range
-	scannedMs int64  // the time of the last Index
-	events    Events // since the last Advance
+	recall Range
+	// knownFromMs is the timestamp before which a recalled record may repeat one that the scan has not read.
+	knownFromMs int64
+	scannedMs   int64  // the time of the last Index
+	events      Events // since the last Advance
 }
 
 // Events counts what a queue has done with records other than deliver them.

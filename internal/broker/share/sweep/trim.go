@@ -9,6 +9,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/share"
+	"sluice/internal/broker/share/delivery"
 	"sluice/internal/broker/share/persister"
 	"sluice/internal/broker/sharestate"
 	"sluice/replication/partition"
@@ -117,7 +118,7 @@ func (s *Sweeper) locate(ctx context.Context, p led, replica backend.Replica, r 
 	features := l.QueueSettings(string(r.Group))
 	at.isQueue = r.Share && features != nil
 	if err == nil && at.isQueue && features.DedupWindowMs > 0 && at.start > logStart {
-		at.needed, err = l.DedupStart(replica, p.LeaderEpoch, at.start, features.DedupWindowMs)
+		at.needed, _, err = l.DedupStart(replica, p.LeaderEpoch, at.start, delivery.RecallMs(features.DedupWindowMs))
 	}
 	return at, err
 }
