@@ -46,7 +46,7 @@ func TestQueue_DelayAndExpiryWithoutConsumers(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Delay: 10 * time.Second, TTL: time.Minute}, queuewire.TTLHeader+"=ttl")
-		w.Send("q", "1", "2 delay-ms=0", "3 delay-ms=30000", "4 delay-ms=soon ttl=15000")
+		w.Send("q", "1", "2 delay-ms=0", "3 delay-ms=30000", "4 ttl=15000")
 		w.Counts("q", "ready=1 delayed=3")
 		w.Pass(20 * time.Second)
 		w.Equal(w.Counts("q", "ready=2 delayed=1 dead=1").OldestAgeMs, "20000")

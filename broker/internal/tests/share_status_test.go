@@ -152,7 +152,7 @@ func TestStatus_AMalformedHeaderIsLoggedAndFound(t *testing.T) {
 	for _, header := range []string{"delay-ms=5s", "delay-ms=60000.0", "ttl-ms=1h"} {
 		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 			found := func() bool { return doctorFinds(w, "queue-header-ignored") }
-			w.CreateQueue(queue.Spec{Name: "q"}, queuewire.TTLHeader+"=ttl-ms")
+			w.CreateQueue(queue.Spec{Name: "q", NoDeadLetters: true}, queuewire.TTLHeader+"=ttl-ms")
 			w.Send("q", "plain", "overdue delay-ms=-20", "now delay-ms=0", "never delay-ms=99999999999999999999")
 			w.Counts("q", "ready=3 delayed=1")
 			w.Equal(found(), "false")
@@ -162,12 +162,28 @@ func TestStatus_AMalformedHeaderIsLoggedAndFound(t *testing.T) {
 			w.Send("q", "second "+header)
 			w.Counts("q", "ready=5 delayed=1")
 			w.Equal(found(), "true")
-			w.Logged("ignoring the header", "offset", "4")
+			w.Logged("not a whole number", "offset", "4")
 			w.Problems("q", "") // a problem would keep `sluice wait` from succeeding
 			w.Pass(11 * time.Minute)
 			w.Equal(found(), "false")
 		})
 	}
+}
+
+func TestMalformedDelay_MakesADeadLetterThatARedriveRuns(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		w.Send("q", "reminder delay-ms=1h", "plain")
+		worker := w.Worker("q", "q")
+		w.Take(worker, "plain", kgo.AckAccept)
+		w.Pass(time.Second)
+		letters := w.CommittedRecords("dlq.q")
+		w.Equal(len(letters), "1")
+		w.Contains(string(letters[0].Headers[len(letters[0].Headers)-1].Value), "delay-ms is not a whole number")
+		w.Must(w.Queues.Redrive(w.Context(), "q", queue.RedriveOptions{}))
+		w.Take(worker, "reminder", kgo.AckAccept)
+	})
 }
 
 func TestStatus_AQueueWhoseNameIsTakenIsFoundAndRepaired(t *testing.T) {

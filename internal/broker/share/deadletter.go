@@ -61,7 +61,7 @@ func (p *sharePartition) scheduleDeadLettersLocked(w *delivery.Window) {
 func (p *sharePartition) writeDeadLetters(from *delivery.Window, due []delivery.Dead) {
 	l := p.leader
 	settings, features := l.Settings(p.key.Group), l.QueueSettings(p.key.Group)
-	out := &letterWriter{source: p, topic: settings.DeadLetterTopic}
+	out := &letterWriter{source: p, topic: settings.DeadLetterTopic, features: features}
 	out.lossless = features != nil && features.Lossless && out.topic != ""
 	out.err = out.retry(out.prepare)
 	if out.err == nil {
@@ -121,6 +121,7 @@ type letterWriter struct {
 	source   *sharePartition
 	topic    string
 	lossless bool
+	features *config.Queue // not nil if lossless
 
 	maxBytes int             // of a batch in the target; prepare sets it
 	batch    *record.Builder // nil while empty; add fills it and flush takes it
@@ -255,7 +256,11 @@ func (w *letterWriter) addCopies(due []delivery.Dead) error {
 func (w *letterWriter) add(d delivery.Dead, r record.Record) {
 	p, options := w.source, record.Unattributed()
 	var headers []record.Header
+	message := causes[d.Cause]
 	if w.lossless {
+		if name := delivery.BadHeader(w.features, &r); name != "" && d.Deliveries == 0 {
+			message = "The header " + name + " is not a whole number of milliseconds."
+		}
 		headers = append(slices.Clip(r.Headers), record.Header{Key: queuewire.TimestampHeader, Value: fmt.Append(nil, r.TimestampMs)})
 	}
 	size := letterOverhead + len(p.key.Group) + len(r.Key) + len(r.Value)
@@ -278,7 +283,7 @@ func (w *letterWriter) add(d delivery.Dead, r record.Record) {
 	}
 	w.batch.Add(record.Record{TimestampMs: p.leader.logNowMs(), Key: r.Key, Value: r.Value, Headers: append(headers,
 		header("topic", p.topic), header("partition", p.key.Partition), header("offset", r.Offset),
-		header("group", p.key.Group), header("delivery.count", d.Deliveries), header("message", causes[d.Cause]),
+		header("group", p.key.Group), header("delivery.count", d.Deliveries), header("message", message),
 	)})
 	w.added = r.Offset + 1
 }

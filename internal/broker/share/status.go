@@ -52,14 +52,15 @@ func (l *Leader) currentHolds() map[ID]Hold {
 	return nil
 }
 
-// reportBadHeader warns of a record whose delay or TTL has no effect.
+// reportBadHeader warns of a record whose delay or TTL cannot be read.
 func (p *sharePartition) reportBadHeader(items []delivery.Item) {
 	offset, found := delivery.FirstBadHeader(items)
 	if !found {
 		return
 	}
 	if begun := p.badHeader.begin(p.leader.nowMs()); begun {
-		p.logger().Warn("a job's delay or TTL is not a whole number of milliseconds; ignoring the header", zap.Int64("offset", offset))
+		p.logger().Warn("a job's delay or TTL is not a whole number of milliseconds; it becomes a dead letter or, in a queue without those, runs without the header",
+			zap.Int64("offset", offset))
 	}
 }
 

@@ -153,7 +153,7 @@ type Failures struct {
 	DeadLetter int `json:"deadLetter"`
 	Scan       int `json:"scan"`
 	Save       int `json:"save"`
-	// BadHeader counts those in which it has recently ignored a malformed delay or TTL header.
+	// BadHeader counts those in which it has recently found a malformed delay or TTL header.
 	BadHeader int `json:"badHeader,omitempty"`
 	// Disconnection counts those in which a worker's connection has recently closed while it had jobs.
 	Disconnection int `json:"disconnection,omitempty"`

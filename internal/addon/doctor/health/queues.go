@@ -37,7 +37,7 @@ func checkQueues(c Cluster, f *findings) {
 				"find the queue in `sluice queue list`, stop that group's consumers, and run `sluice group delete QUEUE`")
 		}
 		if failures.BadHeader > 0 {
-			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d has ignored a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),
+			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d could not read a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),
 				"write whole milliseconds as text, such as delay-ms=5000; the broker's log names the queue and the offset")
 		}
 	}

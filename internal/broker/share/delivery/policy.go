@@ -40,7 +40,7 @@ type Item struct {
 	traits
 	offset int64
 	id     digest // zero if the record is not deduplicated
-	// badHeader means that the record's delay or TTL header is not an integer, and has no effect.
+	// badHeader means that the record's delay or TTL header is not an integer.
 	badHeader bool
 }
 
@@ -64,7 +64,11 @@ func (p *Policy) Classify(nowMs int64, r *record.Record) (Item, bool) {
 		return Item{}, false
 	}
 	item := Item{offset: r.Offset, traits: p.times(nowMs, r)}
-	item.badHeader = malformed(header(r, p.DelayHeader)) || malformed(header(r, p.TTLHeader))
+	// A redrive is the operator's decision to run the job as it is.
+	item.badHeader = !redriven && BadHeader(&p.Queue, r) != ""
+	if item.badHeader && p.Lossless && !p.DropExpired { // any other queue would lose the job
+		item.expiresMs = 0 // it becomes a dead letter, instead of running at the wrong time
+	}
 	if p.KeyOrder && r.Key != nil {
 		item.key = maphash.Bytes(p.seeds[0], r.Key) | 1
 	}
@@ -152,6 +156,16 @@ func header(r *record.Record, name string) []byte {
 		}
 	}
 	return nil
+}
+
+// BadHeader returns the name of a record's delay or TTL header if that is not an integer, or "".
+func BadHeader(q *config.Queue, r *record.Record) string {
+	for _, name := range [...]string{q.DelayHeader, q.TTLHeader} {
+		if malformed(header(r, name)) && !isDeadLetter(r) {
+			return name
+		}
+	}
+	return ""
 }
 
 // malformed accepts a negative number, which is what a producer computes for a job that is overdue.
