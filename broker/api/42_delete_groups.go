@@ -3,11 +3,13 @@ package api
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
+	"sluice/internal/contract/queuewire"
 )
 
 // DeleteGroups, versions 0 to 3.
@@ -17,11 +19,11 @@ import (
 // A group without members is deleted with its offsets. Duplicate groups get one result.
 //
 // Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by
-// partition.
+// partition. The group of a queue needs queuewire.DeletesProgress.
 
 func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) Reply {
 	reply, complete := c.Pending()
-	ids := distinct(request.Groups)
+	ids, deliberate := distinct(request.Groups), queuewire.Get[queuewire.DeletesProgress](&request.UnknownTags) != nil
 	results := make([]kmsg.DeleteGroupsResponseGroup, len(ids))
 	all := newCountdown(len(ids), func() {
 		response := request.ResponseKind().(*kmsg.DeleteGroupsResponse)
@@ -39,9 +41,15 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 			all.done()
 			continue
 		}
-		hasShareState := false
+		hasShareState, isQueue := false, h.Shares != nil && h.Shares.QueueSettings(id) != nil
 		h.submitGroup(id, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
 			hasShareState = m.HasShareState(id)
+			// Such a group is empty between jobs, and with SQS always, so a clean-up would delete it.
+			if hasShareState && isQueue && !deliberate {
+				hasShareState = false
+				results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: kerr.NonEmptyGroup.Code, ErrorMessage: new(queuewire.GroupIsNeeded)}
+				return machine.Effects{}, nil
+			}
 			deleted, effects := m.DeleteGroups(nowMs, ids[i:i+1])
 			results[i] = deleted[0]
 			return effects, nil

@@ -207,7 +207,7 @@ func TestStatus_AQueueWhoseNameIsTakenIsFoundAndRepaired(t *testing.T) {
 				w.Send("q", "finished", "waiting")
 				take(w, "other")
 				w.Equal(doctorFinds(w, finding), "false")
-				w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+				w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 				w.Equal(doctorFinds(w, finding), "false")
 				w.Equal(w.Counts("q", "unscanned=2").NameTaken, "false")
 
@@ -221,7 +221,7 @@ func TestStatus_AQueueWhoseNameIsTakenIsFoundAndRepaired(t *testing.T) {
 				_, err = w.Queues.Create(w.Context(), queue.Spec{Name: "q"})
 				w.Contains(err, repair)
 
-				deleted, err := w.Queues.DeleteGroups(w.Context(), "q")
+				deleted, err := w.Queues.DeleteNamedGroups(w.Context(), "q")
 				w.Must(err)
 				w.Must(deleted[0].Err)
 				w.Equal(doctorFinds(w, finding), "false")

@@ -227,7 +227,7 @@ func (g *group) keepPage(q groupQuery) {
 }
 
 func (c *call) deleteGroup(q groupName) (queueEffect, error) {
-	deleted, err := c.queues().DeleteGroups(c, q.Group)
+	deleted, err := c.queues().DeleteNamedGroups(c, q.Group)
 	if err != nil || len(deleted) == 0 {
 		return queueEffect{}, cmp.Or(err, errors.New("the DeleteGroups response lacks the group"))
 	}

@@ -149,8 +149,7 @@ func errHasConsumers(group string) error {
 
 func (c *Client) deleteGroups(ctx context.Context, groups []string) error {
 	for _, group := range groups {
-		deleted, err := c.admin.DeleteGroup(ctx, group)
-		err = ignore(cmp.Or(err, deleted.Err), kerr.GroupIDNotFound)
+		err := ignore(c.DeleteProgress(ctx, group), kerr.GroupIDNotFound) // the coordinator may still see the queue
 		if errors.Is(err, kerr.NonEmptyGroup) {
 			return errHasConsumers(group)
 		}

@@ -6,12 +6,16 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
+	"sluice/internal/contract/queuewire"
 )
 
 // Reset commits the moves that Group.PlanReset has returned. If the group does not exist, it creates a
@@ -59,7 +63,7 @@ type DeletedGroup struct {
 	Warning string
 }
 
-// DeleteGroups deletes groups, and returns their results sorted by name.
+// DeleteGroups deletes groups, and returns their results sorted by name. Brokers refuse those of queues.
 func (c *Client) DeleteGroups(ctx context.Context, names ...string) ([]DeletedGroup, error) {
 	warnings := c.PreviewDeleteGroups(ctx, names)
 	responses, err := client.DeleteGroups(ctx, c.admin, names...)
@@ -72,6 +76,45 @@ func (c *Client) DeleteGroups(ctx context.Context, names ...string) ([]DeletedGr
 		results = append(results, result)
 	}
 	return results, err
+}
+
+// DeleteNamedGroups is DeleteGroups for the names that a user has given. One name alone is no clean-up, so
+// it may be a queue's, unless SQS has created that queue and so promised that a deleted message stays deleted.
+func (c *Client) DeleteNamedGroups(ctx context.Context, names ...string) ([]DeletedGroup, error) {
+	results, err := c.DeleteGroups(ctx, names...)
+	if err != nil || len(results) != 1 || !errors.Is(results[0].Err, kerr.NonEmptyGroup) {
+		return results, err
+	}
+	name := results[0].Group
+	if configs, _ := c.settings(ctx, name); queuewire.CreatedBySQS(configs) {
+		return results, nil
+	}
+	result := DeletedGroup{DeleteGroupResponse: kadm.DeleteGroupResponse{Group: name}, Warning: c.PreviewDeleteGroups(ctx, names)[name]}
+	if result.Err = c.DeleteProgress(ctx, name); result.Err != nil {
+		result.Warning = ""
+	}
+	return []DeletedGroup{result}, nil
+}
+
+// DeleteProgress deletes a group, even that of a queue.
+func (c *Client) DeleteProgress(ctx context.Context, name string) error {
+	return retryStep(ctx, func() error {
+		// franz-go drops the tagged fields of a request that it routes itself.
+		coordinator := c.admin.FindGroupCoordinators(ctx, name)[name]
+		if coordinator.Err != nil {
+			return coordinator.Err
+		}
+		request := kmsg.DeleteGroupsRequest{Groups: []string{name}}
+		queuewire.Put(&request.UnknownTags, queuewire.DeletesProgress{})
+		response, err := request.RequestWith(ctx, c.kafka.Broker(int(coordinator.NodeID)))
+		if err != nil {
+			return err
+		}
+		if len(response.Groups) != 1 {
+			return errors.New("the DeleteGroups response lacks the group")
+		}
+		return kerr.ErrorForCode(response.Groups[0].ErrorCode)
+	})
 }
 
 // DeleteShareOffsets deletes a share group's offsets in some topics, and returns each topic's result.

@@ -74,3 +74,9 @@ type NoTopics struct {
 
 // GroupType, in the types filter of ListGroups, adds the queues that have no group to the list.
 const GroupType = "sluice-queue"
+
+// DeletesProgress is set on a DeleteGroups request whose sender means to delete the group of a queue.
+type DeletesProgress struct{}
+
+// GroupIsNeeded is the message of the NON_EMPTY_GROUP that such a request gets without DeletesProgress.
+const GroupIsNeeded = "The group has the progress of a queue, which would repeat its finished jobs without it."

@@ -26,7 +26,7 @@ func TestRestoredQueue_GetsItsOffsetsFromARepeatedRestore(t *testing.T) {
 		defer interrupt()
 		w.ask(ctx, "admin", backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}}, "")
 		w.sleep(time.Minute)
-		w.Must(w.Admin.DeleteGroup(w.Context(), "jobs"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "jobs"))
 		topics, err := w.Admin.ListTopics(w.Context(), "jobs")
 		w.Must(err)
 		w.Equal(topics["jobs"].Partitions[0].Leader, "-1")
@@ -113,7 +113,7 @@ func TestRestore_AClassicGroupWithAQueuesName(t *testing.T) {
 		w.settle()
 		w.deleteTopic("events")
 		w.settle()
-		_, _ = w.Admin.DeleteGroup(w.Context(), "jobs") // it may have gone with its only topic
+		_ = w.Queues.DeleteProgress(w.Context(), "jobs") // it may have gone with its only topic
 		w.Equal(w.restore("events").Failures, "[]")
 		restored, err := w.Admin.FetchOffsets(w.Context(), "jobs")
 		w.Must(err)

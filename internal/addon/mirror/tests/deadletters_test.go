@@ -51,7 +51,7 @@ func TestMirror_NoWorkerStartsAQueueOnACopy(t *testing.T) {
 	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
-		l.Must(l.source.Admin.DeleteGroup(l.Context(), "jobs"))
+		l.Must(l.source.Queues.DeleteProgress(l.Context(), "jobs"))
 		l.create(".*")
 		l.awaitCopy("jobs")
 		l.Must(l.Queues.Update(l.Context(), "jobs", map[string]string{queuewire.Enable: "true"}))
@@ -68,7 +68,7 @@ func TestMirror_CopiesAQueueThatIsNotStarted(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		for _, name := range []string{"jobs", "excluded", "unselected"} {
 			l.source.CreateQueue(queue.Spec{Name: name, Partitions: 1})
-			l.Must(l.source.Admin.DeleteGroup(l.Context(), name))
+			l.Must(l.source.Queues.DeleteProgress(l.Context(), name))
 		}
 		l.source.Send("jobs", "a")
 		l.createWith(definition.Source{}, mirror.Spec{Topics: []string{".*jobs", "excluded"}, ExcludeGroups: []string{"excluded"}})

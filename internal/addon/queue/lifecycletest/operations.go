@@ -70,7 +70,7 @@ var operations = []operation{
 		return a.queues().TryStart(a.ctx, r.name)
 	}},
 	{"SendMessage", sends, func(r *round, a *actor) error { return r.send(a.endpoint, fmt.Sprint(a.id)) }},
-	{"group delete", deletesGroup, func(r *round, a *actor) error { return errorOf(kadm.NewClient(a.kafka).DeleteGroup(a.ctx, r.name)) }},
+	{"group delete", deletesGroup, func(r *round, a *actor) error { return queue.NewClient(a.kafka).DeleteProgress(a.ctx, r.name) }},
 	{"topic delete and create", deletesTopic, func(r *round, a *actor) error {
 		admin := kadm.NewClient(a.kafka)
 		if _, err := admin.DeleteTopic(a.ctx, r.name); err != nil {

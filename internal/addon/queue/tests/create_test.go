@@ -49,7 +49,7 @@ func TestCreateDropsTheConfigsOfAnEarlierQueue(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Bind: []string{"eu"}, Delay: time.Hour})
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 		w.CreateQueue(queue.Spec{Name: "q", TTL: time.Minute})
 		w.Send("q", "us:job")
 		w.Counts("q", "ready=1")
@@ -111,7 +111,7 @@ func TestCreate_NamesTheRepairIfWorkersCameFirst(t *testing.T) {
 		_, err := w.Queues.Create(w.Context(), queue.Spec{Name: "q"})
 		w.Contains(err, "stop them, and run `sluice group delete q`")
 		worker.Close()
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Counts("q", "ready=1")
 	})

@@ -89,7 +89,7 @@ func TestLifecycle_NeedsOnlyTheDocumentedACLs(t *testing.T) {
 		w.Must(creator.Create(ctx, queue.Spec{Name: "q"}))
 		w.Send("q", "a")
 
-		w.Must(w.Admin.DeleteGroup(ctx, "q"))
+		w.Must(w.Queues.DeleteProgress(ctx, "q"))
 		listed, err := as("list", ops{describe, configs}, ops{describe}, ops{describe}, ops{describe}).List(ctx)
 		w.Must(err)
 		w.Equal(fmt.Sprint(listed[0].NotStarted, listed[0].Total(), listed[0].Error), "true 1")
@@ -100,7 +100,7 @@ func TestLifecycle_NeedsOnlyTheDocumentedACLs(t *testing.T) {
 		wantError(w, kerr.TopicAuthorizationFailed)(nil, as("work", ops{read}, ops{describe}).Work(ctx, "q", options))
 		w.Must(as("work", ops{read}, ops{read}).Work(ctx, "q", options))
 
-		w.Must(w.Admin.DeleteGroup(ctx, "q"))
+		w.Must(w.Queues.DeleteProgress(ctx, "q"))
 		w.Equal(fmt.Sprint(as("purge", ops{read, configs}, ops{read}).Purge(ctx, "q")), "1 <nil>")
 		w.Counts("q", "")
 
@@ -134,7 +134,7 @@ func TestWork_DoesNotStartOnAnUnrelatedTopic(t *testing.T) {
 		spec := queue.Spec{Name: "q", Topic: "events", FromBeginning: true}
 		w.CreateQueue(spec)
 		w.Send("events", "a", "b")
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 		w.Must(w.Queues.TryStart(w.Context(), "q"))
 		w.Equal(w.Counts("q", "").NotStarted, "true")
 		wantError(w, queue.ErrNotStarted)(nil, w.Queues.Work(w.Context(), "q", queue.WorkOptions{}))

@@ -73,8 +73,8 @@ func TestRedrive_ResumesAndReachesOnlyItsQueue(t *testing.T) {
 		w.Counts("q", "ready=1 dead=3")
 		started := time.Now()
 		w.Equal(fmt.Sprint(w.Queues.Redrive(w.Context(), "q", queue.RedriveOptions{PerSecond: 1})), "{3 0 0} <nil>")
-		w.Equal(time.Since(started).Truncate(time.Second), "2s") // the bubble's time
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q.redrive"))    // as when its offsets expire
+		w.Equal(time.Since(started).Truncate(time.Second), "2s")  // the bubble's time
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q.redrive")) // as when its offsets expire
 		w.Counts("q", "ready=4")
 		w.Counts("other", "ready=4")
 

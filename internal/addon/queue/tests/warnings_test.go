@@ -36,7 +36,7 @@ func TestCreate_CountsTheRecordsOfAnExistingTopic(t *testing.T) {
 		wantCreated(w, queue.Spec{Name: "ttl", Topic: "events", FromBeginning: true, TTL: time.Hour},
 			"takes the 3 records that topic events already holds: those older than its TTL expire, and it runs the others, even if an earlier worker has finished some", "ready=3")
 
-		w.Must(w.Admin.DeleteGroup(w.Context(), "first"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "first"))
 		wantCreated(w, queue.Spec{Name: "first", Topic: "events"}, "starts at the end, and skips the 3 records that topic events already holds", "")
 	})
 }
@@ -78,7 +78,7 @@ func TestReset_CreatesAShareGroupOnlyForAQueue(t *testing.T) {
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "finished", "waiting")
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 		for name, want := range map[string]string{"q": "share the reset makes queue q skip up to 1 waiting job", "other": "classic "} {
 			g, err := groups.Describe(w.Context(), w.Kafka, name)
 			w.Must(err)
@@ -98,7 +98,7 @@ func TestReset_CountsTheJobsOfAQueueWithoutItsGroup(t *testing.T) {
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
 		w.Send("events", "a", "b", "c")
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 
 		g, err := groups.Describe(w.Context(), w.Kafka, "q")
 		w.Must(err)
@@ -134,7 +134,7 @@ func TestDeletionWarnings(t *testing.T) {
 
 		worker := w.Worker("q", "events")
 		w.Take(worker, "4 5", kgo.AckRelease)
-		refused, err := w.Queues.DeleteGroups(w.Context(), "q")
+		refused, err := w.Queues.DeleteNamedGroups(w.Context(), "q")
 		w.Must(err)
 		w.Contains(refused[0].Err, "NON_EMPTY_GROUP")
 		w.Equal(refused[0].Warning, "")

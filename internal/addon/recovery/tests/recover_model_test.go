@@ -81,7 +81,7 @@ func (e *estate) recreateIfLost(work *brokertest.Work) {
 		_, err := queues.Describe(ctx, newwork.Queue)
 		hasQueue := !errors.Is(err, queue.ErrNotFound)
 		if !hasQueue {
-			e.Must(queues.DeleteGroups(ctx, newwork.Queue)) // as `sluice queue create` asks
+			e.Must(queues.DeleteNamedGroups(ctx, newwork.Queue)) // as `sluice queue create` asks
 		}
 		if hasTopics && hasQueue {
 			return

@@ -168,7 +168,7 @@ func TestCreate_GivesWayToAFasterCreatorButNotToAProducer(t *testing.T) {
 
 		slower := pausedAt(w, kmsg.CreateTopics, func() {
 			c.create("won")
-			w.Must(w.Admin.DeleteGroup(w.Context(), "won")) // as if it had yet to be started
+			w.Must(w.Queues.DeleteProgress(w.Context(), "won")) // as if it had yet to be started
 		})
 		_, err := slower.Create(w.Context(), queue.Spec{Name: "won"})
 		w.Contains(err, queue.ErrExists.Error())
@@ -179,7 +179,7 @@ func TestStart_RefusesADeletedTopicOrQueue(t *testing.T) {
 	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 		c.create("q")
-		w.Must(w.Admin.DeleteGroup(w.Context(), "q"))
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
 		w.Contains(pausedAt(w, kmsg.AlterShareGroupOffsets, func() { replaceTopic(w, "q") }).TryStart(w.Context(), "q"), "UNKNOWN_TOPIC_ID")
 		w.Equal(pausedAt(w, kmsg.AlterShareGroupOffsets, func() { c.do("DeleteQueue", "q", nil) }).TryStart(w.Context(), "q"), "no such queue: q")
 	})

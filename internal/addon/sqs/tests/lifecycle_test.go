@@ -44,7 +44,7 @@ func replaceTopic(w *brokertest.Cluster, name string) {
 func TestADamagedQueueDeliversAgain(t *testing.T) {
 	t.Parallel()
 	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
-		deleteGroup := func(name string) { w.Must(w.Admin.DeleteGroup(w.Context(), name)) }
+		deleteGroup := func(name string) { w.Must(w.Queues.DeleteProgress(w.Context(), name)) }
 		for name, damage := range map[string]func(string){
 			"group": deleteGroup, "group.fifo": deleteGroup,
 			"topic": func(name string) { replaceTopic(w, name) },
@@ -114,5 +114,31 @@ func TestDeleteQueue_UnderLongPollsLeavesNoGroup(t *testing.T) {
 			polls.Wait()
 		}
 		w.Equal(fmt.Sprint(w.Admin.ListGroups(w.Context())), "map[] <nil>")
+	})
+}
+
+func TestCleanUpOfEmptyGroups_SparesQueues(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "own"})
+		w.CreateQueue(queue.Spec{Name: "sqs"}, queuewire.SQSAttributes+`={"created":1}`)
+		w.CreateTopic("t", 1)
+		var offsets kadm.Offsets
+		offsets.AddOffset("t", 0, 0, -1)
+		w.Must(w.Admin.CommitAllOffsets(w.Context(), "readers", offsets))
+		for _, test := range []struct {
+			names []string
+			want  string
+		}{{[]string{"own", "readers", "sqs"}, "[readers]"}, {[]string{"sqs"}, "[]"}, {[]string{"own"}, "[own]"}} {
+			results, err := w.Queues.DeleteNamedGroups(w.Context(), test.names...)
+			w.Must(err)
+			deleted := []string{}
+			for _, r := range results {
+				if r.Err == nil {
+					deleted = append(deleted, r.Group)
+				}
+			}
+			w.Equal(deleted, test.want)
+		}
 	})
 }

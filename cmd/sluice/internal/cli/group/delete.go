@@ -76,7 +76,7 @@ func newDeleteCommand() *cobra.Command {
 					report(group, warnings[group], checkDeletable(ctx, c, group))
 				}
 			default:
-				deleted, err := queues.DeleteGroups(ctx, names...)
+				deleted, err := queues.DeleteNamedGroups(ctx, names...)
 				if err != nil {
 					return c.Explain(err)
 				}

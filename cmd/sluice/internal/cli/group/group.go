@@ -19,6 +19,7 @@ import (
 	"sluice/internal/base/shell"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
+	"sluice/internal/contract/queuewire"
 )
 
 // NewCommand is `sluice group`.
@@ -95,6 +96,8 @@ func refusedGroup(c *connect.Client, verb, group string, err error, message stri
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist; `sluice group list` shows those that do", group))
+	case errors.Is(err, kerr.NonEmptyGroup) && message == queuewire.GroupIsNeeded:
+		return fmt.Errorf("cannot %s the group %s, because its queue would repeat finished jobs: `sluice queue delete %s` deletes both", verb, group, shell.Operand(group))
 	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.UnknownMemberID):
 		return fmt.Errorf("cannot %s the group %s while it has members: stop its consumers first; `sluice group describe %s` shows them", verb, group, shell.Operand(group))
 	}
