@@ -140,7 +140,7 @@ type copying struct {
 
 	lists [][]*kgo.Record // the records of the current step, by target partition
 
-	notedExpiry, notedWait, notedHashing, notedOtherClient bool // each is set with its Note
+	notedExpiry, notedWait, notedHashing bool // each is set with its Note
 }
 
 func (c *copying) noteWait(reason error) {
@@ -252,10 +252,8 @@ func (c *copying) place(r *kgo.Record, storedKey []byte) (int32, error) {
 		c.notedHashing = true
 		c.Note("the topics have different numbers of partitions, so keys are hashed as by the Java client")
 	}
-	if err == nil && !c.notedOtherClient && c.router.doubtsJava() {
-		c.notedOtherClient = true
-		c.Note("the source's keys are not where the Java client puts them, but the copy hashes them as it does: " +
-			"if another client will write to the target, make the copy with that client's partitioner")
+	if err == nil && c.router.doubtsJava() {
+		err = ErrNotJavas
 	}
 	return partition, err
 }

@@ -3,7 +3,8 @@ package replay
 // A key's records must stay in order, and in the partition where its producer writes next: otherwise a
 // later update or tombstone misses them. Keeping each record's partition does both, whatever has placed
 // the keys. If keys must be hashed instead, the router stops before the first record whose order it
-// cannot promise. Only the user knows who will write to the target, so a doubtful partition gets a Note.
+// cannot promise. Only the user knows who will write to the target, so a copy also stops at a key that
+// another client has placed, unless the user has named a partitioner.
 
 import (
 	"bytes"
@@ -27,6 +28,7 @@ const severalHomes = -1
 // The reasons for which a copy cannot place a key.
 var (
 	ErrKeyOrder         = errors.New("an older record of its key could land behind a newer one")
+	ErrNotJavas         = errors.New("its key is not where the Java client puts it, so later updates and tombstones could miss a copy that is hashed that way")
 	ErrOtherPartitioner = errors.New("the copy has begun to place keys in another way")
 )
 

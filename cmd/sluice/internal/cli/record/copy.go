@@ -59,7 +59,7 @@ meanwhile, a copy to its end may go on once, to the new end. POSITION is:
 ` + connect.PositionHelp + `
 
 If the topics have equally many partitions, each record keeps its own. Otherwise keys are hashed as by
-the Java client, and the copy warns if another client has placed them: give --partitioner or
+the Java client, and the copy stops if another client has placed them: give --partitioner or
 --keep-partition then. It stops before it mixes the records that a key has in two partitions, as
 after SOURCE has grown, unless you give --any-order. --dry-run finds both.
 
@@ -320,6 +320,7 @@ func (c *copyRun) explain(err error) error {
 		{client.ErrRecreated, "start again without the --resume file"},
 		{replay.ErrTooFewPartitions, "add partitions, or leave out --keep-partition"},
 		{replay.ErrKeyOrder, "give --keep-partition or --any-order, or copy the times before and after the source grew one after the other"},
+		{replay.ErrNotJavas, "give the --partitioner of the client that will write to the target, or --keep-partition"},
 		{replay.ErrOtherPartitioner, "leave out --partitioner, or start again with an empty target"},
 		{kerr.InvalidTimestamp, "--new-timestamps replaces it"},
 		{kerr.MessageTooLarge, "`sluice config set topic` can raise the target's max.message.bytes"},
