@@ -59,6 +59,7 @@ func (a *activity) committed(c *Controller) {
 		s := a.steps[0]
 		a.steps = a.steps[1:]
 		c.snapshots.lastTimestampMs = max(c.snapshots.lastTimestampMs, s.timestampMs)
+		c.downtime.noteChange(s.timestampMs)
 		c.published(s.delta, s.savepoint)
 	}
 	for len(a.waiting) > 0 && a.waiting[0].end <= hw {
@@ -84,6 +85,9 @@ func (c *Controller) activate() error {
 	ops := []metadata.Op{metadata.ActivationRecords(c.bootstrap)}
 	if len(c.options.Endpoints) > 0 {
 		ops = append(ops, metadata.RegisterController(c.registration()))
+	}
+	if downMs := c.downtime.lengthMs(c.options.NowMs()); downMs > 0 {
+		ops = append(ops, metadata.SkipProducerIDsOfDowntime(downMs))
 	}
 	for _, op := range ops {
 		if err := c.runInternal(op); err != nil {

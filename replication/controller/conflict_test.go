@@ -87,14 +87,15 @@ func restoredController(t *testing.T, restarts int) (w *world, voter, broker *no
 
 func TestConflict_BrokerStopsAndCanRejoin(t *testing.T) {
 	for name, test := range map[string]struct {
-		restarts, topics int // of the restored controller
+		restarts, topics int  // of the restored controller
+		skipsNoOp        bool // the restart's skip of producer IDs takes its place
 		prepare          func(voter, broker *node)
 		evidence         string
 	}{
 		"shorter log in the same epoch": {restarts: 1, evidence: "diverges from this log"},
 		"longer log in the same epoch":  {restarts: 1, topics: 40, evidence: "has another record"},
 		"longer log in a later epoch":   {restarts: 2, topics: 40, evidence: "diverges from this log"},
-		"no committed mark": {restarts: 1, topics: 2, evidence: "inside a batch", prepare: func(_, broker *node) {
+		"no committed mark": {restarts: 1, topics: 2, skipsNoOp: true, evidence: "inside a batch", prepare: func(_, broker *node) {
 			_ = checkpoint.WriteFile(broker.disk, metadataDir+"/"+committedFile, encodeCommitted(0)) // a failure shows in the evidence
 		}},
 		"snapshot": {restarts: 3, topics: 2, evidence: "names a snapshot", prepare: func(voter, _ *node) {
@@ -115,8 +116,10 @@ func TestConflict_BrokerStopsAndCanRejoin(t *testing.T) {
 				}
 				kept := w.createTopics("kept", test.topics)
 				// A topic takes a batch of two records, so one more record puts the end inside a lost batch.
-				if _, err := w.active().Do(t.Context(), noOp); err != nil {
-					t.Fatal(err)
+				if !test.skipsNoOp {
+					if _, err := w.active().Do(t.Context(), noOp); err != nil {
+						t.Fatal(err)
+					}
 				}
 				time.Sleep(2 * cleanIntervalMs * time.Millisecond)
 				before := broker.logFiles(t)

@@ -74,6 +74,7 @@ type Controller struct {
 	active     *activity // nil while this node is not the active controller
 	bootstrap  []logrecord.ClusterRecord
 	snapshots  snapshots
+	downtime   downtime
 	requests   map[quorum.Token]func(quorum.Message) // callbacks for the core's replies
 	lastToken  quorum.Token
 	lastAppend int64 // time of this node's last append as leader, in ms

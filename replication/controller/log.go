@@ -146,5 +146,8 @@ func (c *Controller) replayBatch(b record.Batch) error {
 	}
 	c.machine.SkipTo(b.LastOffset())
 	c.snapshots.lastTimestampMs = max(c.snapshots.lastTimestampMs, b.MaxTimestamp())
+	if !b.IsControl() { // an election is no change
+		c.downtime.noteChange(b.MaxTimestamp())
+	}
 	return nil
 }

@@ -72,6 +72,7 @@ func (c *Controller) open() error {
 	if err != nil {
 		return err
 	}
+	c.downtime.openedMs = c.options.NowMs()
 	c.options.Machine.CurrentVoters = c.currentVoters
 	c.options.Machine.KRaft = kraft{c}
 	c.machine = metadata.NewMachine(c.options.Machine)
@@ -277,6 +278,7 @@ func (c *Controller) loadSnapshots() (state quorum.LogState, err error) {
 		if id.EndOffset > 0 {
 			c.snapshots.stored = append(c.snapshots.stored, storedSnapshot{id, loaded.bytes, loaded.lastTimestampMs})
 			c.snapshots.lastTimestampMs = loaded.lastTimestampMs
+			c.downtime.noteChange(loaded.lastTimestampMs)
 		}
 	}
 	newest := c.snapshots.latestEnd()

@@ -47,3 +47,21 @@ func (c *Controller) skipLostIDs() error {
 	}
 	return c.commit([]*task{{op: metadata.SkipLostProducerIDs(), respond: committed}})
 }
+
+// downtime tells whether the whole cluster has been down, and for how long. Nothing distinguishes that from a
+// restore of all disks, after which the producers of the lost time may still run with their IDs.
+type downtime struct {
+	openedMs  int64 // when this controller started
+	changedMs int64 // the time of the last committed change of the metadata; 0 in a new cluster
+}
+
+func (d *downtime) noteChange(timestampMs int64) { d.changedMs = max(d.changedMs, timestampMs) }
+
+// lengthMs returns 0 if the metadata has changed since this controller started. The skip of IDs is such a
+// change, so no other controller repeats it.
+func (d *downtime) lengthMs(nowMs int64) int64 {
+	if d.changedMs == 0 || d.changedMs >= d.openedMs {
+		return 0
+	}
+	return nowMs - d.changedMs
+}

@@ -241,6 +241,7 @@ func (s *snapshots) install(c *Controller, id quorum.SnapshotID, part string) er
 		return err
 	}
 	s.newBytes, s.changedMs, s.lastMs, s.lastTimestampMs = 0, 0, c.options.MonotonicMs(), loaded.lastTimestampMs
+	c.downtime.noteChange(loaded.lastTimestampMs)
 	c.machine = machine
 	c.log.Info("installed metadata snapshot from the leader", zap.Int64("end_offset", id.EndOffset), zap.Int32("epoch", int32(id.Epoch)))
 	c.core.SnapshotInstalled(id, loaded.state.Voters, loaded.state.Versions)

@@ -19,11 +19,23 @@ func SkipLostProducerIDs() Op {
 	}
 }
 
+// SkipProducerIDsOfDowntime passes the producer IDs that the cluster may have issued in the last downMs, if
+// its disks are from a backup. It has no response.
+func SkipProducerIDsOfDowntime(downMs int64) Op {
+	return func(m *Machine, _ int64) (Result, error) {
+		return Result{Records: m.continueIDsAt(idepoch.AfterDowntime(m.next.nextProducerID, downMs))}, nil
+	}
+}
+
 // skipIDs returns the record that begins the epoch after that of a producer ID, unless it has begun.
 func (m *Machine) skipIDs(highest int64) []logrecord.ClusterRecord {
+	return m.continueIDsAt(idepoch.NextProducerID(highest))
+}
+
+func (m *Machine) continueIDsAt(nextProducerID int64) []logrecord.ClusterRecord {
 	record := logrecord.NewProducerIDsRecord()
 	record.BrokerID = int32(m.settings.NodeID)
-	record.NextProducerID = idepoch.NextProducerID(highest)
+	record.NextProducerID = nextProducerID
 	if record.NextProducerID <= m.next.nextProducerID {
 		return nil
 	}

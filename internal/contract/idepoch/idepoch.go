@@ -41,6 +41,13 @@ func NextProducerID(highest int64) int64 {
 	return (int64(Of(highest)) + 1) * producerIDs
 }
 
+// AfterDowntime returns the next producer ID of a cluster whose metadata is downMs old. It passes one ID for
+// each millisecond, as far as that begins no epoch.
+func AfterDowntime(next, downMs int64) int64 {
+	next = max(next, 0)
+	return next + min(max(downMs, 0), (NextProducerID(next)-next)/2)
+}
+
 // IsBeforeSkip reports whether a schema ID is in the range in which every registry begins.
 func IsBeforeSkip(schemaID int32) bool { return schemaID <= schemaIDs }
 
