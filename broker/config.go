@@ -149,6 +149,9 @@ func (c Config) load() (*config.Broker, error) {
 		sources.Profile = config.KafkaProfile()
 		if c.Dev {
 			sources.Profile = config.DevProfile()
+		} else if setting(sources, "advertised.listeners") == "" {
+			// Leaving the dev profile, which is meant to be safer, must not open the broker to the network.
+			sources.Profile["listeners"] = config.DevProfile()["listeners"]
 		}
 		maps.Copy(sources.Profile, c.profile)
 		if c.DefaultDataDir != "" {

@@ -73,7 +73,8 @@ A profile is a set of defaults. This page is generated from `+"`broker/config`"+
 Flags and `+"`KAFKA_*`"+` variables override single settings and leave the others alone. Without a file, the data
 directory defaults to the one that `+"`sluice serve --help`"+` names, and the node is node 1 with both roles.
 
-Kafka's defaults listen on all interfaces and need three brokers for groups and transactions.
+Kafka's defaults need three brokers for groups and transactions. With a file they listen on all interfaces; without one, only on
+localhost, until you set the listeners or their advertised addresses.
 [examples/sluice.service](../../examples/sluice.service) has the settings for a single node. A node that runs the
 dev profile with controllers in other processes logs a warning at start.
 
