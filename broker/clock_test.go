@@ -26,7 +26,9 @@ func TestClock_DrivesDataTimers(t *testing.T) {
 			}
 		}
 		ctx, network, adjustable := t.Context(), new(memnet.Network), clock.NewAdjustable()
-		b, err := Start(standin.With(ctx, standin.Hooks{Clock: adjustable}), Config{Dev: true, Ephemeral: true, Network: network})
+		b, err := Start(standin.With(ctx, standin.Hooks{Clock: adjustable}), Config{
+			Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{"offsets.retention.minutes": "10080"},
+		})
 		check(err)
 		defer b.Stop(context.Background())
 		client, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.Dialer(network.DialContext),

@@ -10,7 +10,7 @@ func TestKafkaProfile_ListensOnLocalhostUntilAskedForMore(t *testing.T) {
 	for variable, want := range map[string]string{
 		"KAFKA_NUM_PARTITIONS=2":                                    "localhost",
 		"KAFKA_LISTENERS=PLAINTEXT://:9092":                         "",
-		"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka.example:9092": "",
+		"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://kafka.example:9092": "0.0.0.0",
 	} {
 		loaded, err := Config{AutoFormat: true, Ephemeral: true, Environment: []string{variable}, Log: zap.NewNop()}.load()
 		if err != nil {

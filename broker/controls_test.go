@@ -201,8 +201,8 @@ func TestControls_Clock(t *testing.T) {
 			l.Want("compaction", after(5*day), `[old] ["" "2"] stable=2 offsets=1`)
 			// The client's clock is slow, so this record's timestamp precedes the advances.
 			l.Produce(producer, &kgo.Record{Value: []byte("new"), Timestamp: time.Now().Add(-time.Hour)}, row("k", []byte("3")))
-			l.Want("retention and expiry", after(6*day), `[new] ["3"] stable=2 offsets=0`)
-			l.Want("retention of the later record", after(day), `[] ["3"] stable=2 offsets=0`)
+			l.Want("retention", after(6*day), `[new] ["3"] stable=2 offsets=1`)
+			l.Want("retention of the later record, and then expiry", after(day+time.Minute), `[] ["3"] stable=2 offsets=0`)
 			l.Want("leader epoch", l.Partition().LeaderEpoch, fmt.Sprint(epoch))
 		})
 	}

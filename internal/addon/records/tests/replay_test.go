@@ -187,7 +187,7 @@ func TestCopyKeepsAnyTimestamp(t *testing.T) {
 		var notes []string
 		job.Note = func(text string) { notes = append(notes, text) }
 		w.Must(job.Run(w.Context(), state))
-		w.Contains(notes, "older than the retention.ms of u")
+		w.Contains(notes, "older than the default retention of u")
 
 		for i, ms := range timestamps {
 			listed, err := w.Admin.ListOffsetsAfterMilli(w.Context(), ms, "u")

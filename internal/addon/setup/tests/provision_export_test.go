@@ -28,6 +28,7 @@ import (
 	"sluice/internal/brokertest"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
+	"sluice/internal/contract/queuewire"
 )
 
 var exportSeeds = flag.Uint64("export-seeds", 3, "how many random clusters to export and apply")
@@ -171,6 +172,9 @@ func (w *provisioned) observe() string {
 		described, err := request.RequestWith(ctx, w.Kafka)
 		w.Must(err)
 		for _, c := range described.Resources[0].Configs {
+			if c.Name == queuewire.KeepUnfinished { // a new queue sets it, where the source's has lost its topic's retention.ms
+				continue
+			}
 			if !strings.HasPrefix(resource.Name, "_") && c.Source != kmsg.ConfigSourceDefaultConfig && c.Source != kmsg.ConfigSourceStaticBrokerConfig {
 				lines = append(lines, fmt.Sprintln(resource.Type, resource.Name, c.Name, client.Text(c.Value), c.Source))
 			}
@@ -350,7 +354,7 @@ func TestSeeds_WarnIfRetentionWouldDeleteThem(t *testing.T) {
 			"topics: [{name: b, configs: {retention.ms: -1}, " + old + "}]": false,
 			"queues: [{name: q, " + old + "}]":                              false,
 		} {
-			if done := w.apply(file); strings.Contains(done, "older than the retention.ms") != warns {
+			if done := w.apply(file); strings.Contains(done, "some timestamps are older") != warns {
 				t.Errorf("%s: %s", file, done)
 			}
 		}

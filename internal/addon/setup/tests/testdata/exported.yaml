@@ -12,6 +12,8 @@ topics:
   - name: events
     partitions: 1
     replicas: 3
+    configs:
+      sluice.retention.waits.for.queues: "true"
   - name: orders
     partitions: 3
     replicas: 3
