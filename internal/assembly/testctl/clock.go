@@ -55,7 +55,10 @@ func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
 		}
 		err = errors.Join(err, c.settleTiered(ctx))
 		for _, n := range nodes {
-			err = errors.Join(err, pollUntil(ctx, func() error { return n.Groups().ExpireOffsets(ctx) }), n.Replicas().CleanNow(ctx))
+			err = errors.Join(err, n.Replicas().CleanNow(ctx))
+		}
+		for _, n := range nodes { // last, because an idle offset stays as long as its record
+			err = errors.Join(err, pollUntil(ctx, func() error { return n.Groups().ExpireOffsets(ctx) }))
 		}
 		if err != nil {
 			return fmt.Errorf("the clock has advanced, but not every effect is complete: %w", err)
