@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -48,19 +49,40 @@ func IsCompacted(configs map[string]string) bool {
 	return strings.Contains(configs["cleanup.policy"], "compact")
 }
 
+// Outlives reports whether a record of that age is beyond the retention time of a topic with these configs.
+func Outlives(configs map[string]string, age time.Duration) bool {
+	const builtInMs = "604800000"
+	retentionMs, err := strconv.ParseInt(cmp.Or(configs["retention.ms"], builtInMs), 10, 64)
+	return err == nil && retentionMs >= 0 && age.Milliseconds() > retentionMs && strings.Contains(configs["cleanup.policy"], "delete")
+}
+
+func expiresOnArrival(configs map[string]string, age time.Duration) bool {
+	return Outlives(configs, age) && configs["message.timestamp.type"] != "LogAppendTime"
+}
+
+// ErrExpired is the error of CheckExpiry.
+var ErrExpired = errors.New("the topic would delete it within minutes")
+
+// CheckExpiry fails if a retention that somebody has set would delete a new record whose timestamp has that age.
+func CheckExpiry(topic string, configs map[string]string, age time.Duration) error {
+	// A range that starts exactly one retention ago is a little older by the time that it is read.
+	const slack = time.Minute
+	if configs["retention.ms"] == "" || !expiresOnArrival(configs, max(age, 0)-slack) {
+		return nil
+	}
+	return fmt.Errorf("its timestamp is older than the retention.ms of %s (%s), so %w", topic, configs["retention.ms"], ErrExpired)
+}
+
 // ExpiryWarning says that a topic with these configs will soon delete a new record whose timestamp has
 // that age, or returns "".
 func ExpiryWarning(topic string, configs map[string]string, age time.Duration) string {
-	const builtInMs = "604800000"
-	retentionMs, err := strconv.ParseInt(cmp.Or(configs["retention.ms"], builtInMs), 10, 64)
-	if err != nil || retentionMs < 0 || age.Milliseconds() <= retentionMs ||
-		!strings.Contains(configs["cleanup.policy"], "delete") || configs["message.timestamp.type"] == "LogAppendTime" {
+	if !expiresOnArrival(configs, age) {
 		return ""
 	}
 	if configs["retention.ms"] == "" {
 		return fmt.Sprintf("some timestamps are older than the default retention of %s: Sluice keeps those records for a week from now, and Kafka for minutes", topic)
 	}
-	return fmt.Sprintf("some timestamps are older than the retention.ms of %s (%d), so it may delete those records within minutes", topic, retentionMs)
+	return fmt.Sprintf("some timestamps are older than the retention.ms of %s (%s), so it may delete those records within minutes", topic, configs["retention.ms"])
 }
 
 // BrokerConfigs returns the named configs of one broker, which may be reports (package report). attempt

@@ -11,6 +11,7 @@ import (
 	"sluice/internal/addon/console/scan"
 	"sluice/internal/addon/records/pipeline"
 	"sluice/internal/addon/records/replay"
+	kafkaclient "sluice/internal/client"
 )
 
 // A copy runs in steps, each a request of its own, and the page holds its state. So it has progress,
@@ -91,6 +92,8 @@ func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
 		return step, err
 	case errors.Is(err, replay.ErrKeyOrder):
 		step.Problem = err.Error() + "; keep the partitions, or allow any order"
+	case errors.Is(err, kafkaclient.ErrExpired):
+		step.Problem = err.Error() + "; raise the retention, or give the copies new timestamps"
 	default:
 		step.Problem = err.Error()
 	}

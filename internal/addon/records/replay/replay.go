@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -50,6 +51,8 @@ type Job struct {
 	DryRun bool
 	// NewTimestamps stamps records with the time of their copy.
 	NewTimestamps bool
+	// AllowExpired also writes the records that the target will delete at once, although the source keeps them.
+	AllowExpired bool
 	// Rate limits the records written per second. 0 is no limit.
 	Rate float64
 	// Patience limits each wait: for a leader, a response or the end of a transaction.
@@ -83,6 +86,12 @@ func (j Job) Run(ctx context.Context, s *State) error {
 	}
 	c := &copying{Job: j, state: s, writer: w, lists: make([][]*kgo.Record, len(w.sequences))}
 	c.schemas = j.schemasToFit(ctx, w.configs)
+	c.began = time.Now()
+	c.sourceConfigs = sync.OnceValue(func() map[string]string {
+		ctx, cancel := context.WithTimeout(ctx, j.Patience)
+		defer cancel()
+		return client.VisibleConfigs(ctx, j.Source.Kafka, j.Source.Name)
+	})
 	passed := s.passed()
 	c.router, err = newRouter(j, s, source.Partitions(), len(c.lists), func(visit func(*kgo.Record)) error {
 		return readAll(ctx, source, passed, visit)
@@ -137,6 +146,9 @@ type copying struct {
 	limiter *rate.Limiter // nil without a Rate
 	router  *router
 	schemas []attachedSchema // nil after their Note
+
+	began         time.Time // a record that expires during a long run must not end it
+	sourceConfigs func() map[string]string
 
 	lists [][]*kgo.Record // the records of the current step, by target partition
 
@@ -230,8 +242,13 @@ func (c *copying) gather(records []*kgo.Record, from *Range) (taken, selected, s
 		if c.NewTimestamps || r.Timestamp.IsZero() { // message format v0 has none
 			r.Timestamp = now
 		}
-		if r.Timestamp.Before(oldest) && r.Timestamp.UnixMilli() >= 0 {
-			oldest = r.Timestamp
+		if r.Timestamp.UnixMilli() >= 0 && r.Timestamp.Before(now) {
+			if err := c.checkExpiry(r.Timestamp); err != nil {
+				return 0, 0, 0, fmt.Errorf("%s: %w", describe(r), err)
+			}
+			if r.Timestamp.Before(oldest) {
+				oldest = r.Timestamp
+			}
 		}
 		partition, err := c.place(r, storedKey)
 		if err != nil {
@@ -244,6 +261,16 @@ func (c *copying) gather(records []*kgo.Record, from *Range) (taken, selected, s
 		c.Note(warning)
 	}
 	return taken, selected, skipped, nil
+}
+
+// checkExpiry fails if the target would delete at once a record that the source keeps. A topic has expired
+// records until their whole segment has expired, so a copy to a topic like it must accept those.
+func (c *copying) checkExpiry(timestamp time.Time) error {
+	age := c.began.Sub(timestamp)
+	if err := client.CheckExpiry(c.Target.Name, c.writer.configs, age); err != nil && !c.AllowExpired && !client.Outlives(c.sourceConfigs(), age) {
+		return err
+	}
+	return nil
 }
 
 func (c *copying) place(r *kgo.Record, storedKey []byte) (int32, error) {

@@ -167,6 +167,40 @@ func TestCopyReportsWhatItCannotCopy(t *testing.T) {
 	})
 }
 
+func TestCopyRefusesRecordsThatOnlyTheTargetWouldDelete(t *testing.T) {
+	t.Parallel()
+	const hour, day = "retention.ms=3600000", "retention.ms=86400000"
+	for name, test := range map[string]struct {
+		source, target string
+		age            time.Duration
+		change         func(*replay.Job)
+		refused        bool
+	}{
+		"a shorter retention":       {source: day, target: hour, age: 2 * time.Hour, refused: true},
+		"a dry run":                 {source: day, target: hour, age: 2 * time.Hour, refused: true, change: func(j *replay.Job) { j.DryRun = true }},
+		"allowed":                   {source: day, target: hour, age: 2 * time.Hour, change: func(j *replay.Job) { j.AllowExpired = true }},
+		"new timestamps":            {source: day, target: hour, age: 2 * time.Hour, change: func(j *replay.Job) { j.NewTimestamps = true }},
+		"from one retention ago":    {source: day, target: hour, age: time.Hour},
+		"expired in the source too": {source: hour, target: hour, age: 2 * time.Hour},
+		"the default retention":     {source: "retention.ms=-1", target: "cleanup.policy=delete", age: 200 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateTopic("t", 1, test.source)
+				w.CreateTopic("u", 1, test.target)
+				w.Must(w.Kafka.ProduceSync(w.Context(), &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-test.age)}).FirstErr())
+				job, state := copyJob(w)
+				if test.change != nil {
+					test.change(&job)
+				}
+				if err := job.Run(w.Context(), state); errors.Is(err, client.ErrExpired) != test.refused || (state.Copied == 0) != test.refused {
+					t.Errorf("copied %d: %v", state.Copied, err)
+				}
+			})
+		})
+	}
+}
+
 func TestCopyKeepsAnyTimestamp(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {

@@ -31,6 +31,7 @@ type copyFlags struct {
 	filter, resume          string
 	newTimestamps, anyOrder bool
 	ignoreSchema            bool
+	allowExpired            bool
 	dryRun                  output.DryRun
 	max                     int64
 	partitioner             pipeline.Partitioner
@@ -95,6 +96,7 @@ After a crash or a lost response it may repeat the last second's records.`,
 	flags.Int64VarP(&o.max, "max", "n", 0, "stop after `N` records; 0 is no limit")
 	o.dryRun.AddFlag(cmd)
 	flags.BoolVar(&o.newTimestamps, "new-timestamps", false, "give each record the time of its copy")
+	flags.BoolVar(&o.allowExpired, "allow-expired", false, allowExpiredUsage)
 	flags.Float64Var(&o.rate, "rate", 0, rateUsage)
 	flags.StringVar(&o.resume, "resume", "", "keep the progress in `FILE`, and continue from it if it exists")
 	flags.StringSliceVar(&o.targetBootstrap, "target-bootstrap-server", nil, "the `HOST:PORT` list of TARGET's cluster")
@@ -241,7 +243,7 @@ func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
 	err := replay.Job{
 		Source: replay.Topic{Kafka: c.source.Client, Name: c.Source}, Target: replay.Topic{Kafka: c.target.Client, Name: c.Target},
 		KeepPartition: c.KeepPartition, NewTimestamps: c.newTimestamps, Rate: c.rate, Patience: c.Timeout, CatchUp: c.toEnd,
-		Partitioner: c.partitioner, AnyOrder: c.anyOrder, IgnoreSchema: c.ignoreSchema, Max: c.max, DryRun: bool(c.dryRun),
+		Partitioner: c.partitioner, AnyOrder: c.anyOrder, IgnoreSchema: c.ignoreSchema, AllowExpired: c.allowExpired, Max: c.max, DryRun: bool(c.dryRun),
 		Select: func(r *kgo.Record) (bool, error) { return c.choose(steady, r, saved) },
 		Note:   func(text string) { warn(c.stderr, text) },
 		Progress: func() error {
@@ -322,6 +324,7 @@ func (c *copyRun) explain(err error) error {
 		{replay.ErrKeyOrder, "give --keep-partition or --any-order, or copy the times before and after the source grew one after the other"},
 		{replay.ErrNotJavas, "give the --partitioner of the client that will write to the target, or --keep-partition"},
 		{replay.ErrOtherPartitioner, "leave out --partitioner, or start again with an empty target"},
+		{client.ErrExpired, "raise the retention, or give a later --from, --new-timestamps or --allow-expired"},
 		{kerr.InvalidTimestamp, "--new-timestamps replaces it"},
 		{kerr.MessageTooLarge, "`sluice config set topic` can raise the target's max.message.bytes"},
 	} {

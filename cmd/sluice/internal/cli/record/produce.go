@@ -81,6 +81,8 @@ type produceFlags struct {
 	partition int32
 	keys      pipeline.Partitioner
 	rate      float64
+
+	allowExpired bool
 }
 
 // NewProduceCommand is `sluice produce`.
@@ -142,6 +144,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 	flags.StringVar(&o.delimiter, "delimiter", "", "the `CHARACTER` between the CSV's cells, or tab")
 	flags.StringVar((*string)(&o.in.table.Rows), "rows", "", "the `FORM` of the CSV's rows: records, or objects to write each as JSON")
 	flags.Float64Var(&o.rate, "rate", 0, rateUsage)
+	flags.BoolVar(&o.allowExpired, "allow-expired", false, allowExpiredUsage)
 	o.samples.add(cmd)
 	o.producing.add(cmd)
 	o.AddTo(cmd)
@@ -224,7 +227,7 @@ func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	encoder.UseConfigs(configs)
 	number := 0 // of the record being prepared
 	encoder.Warn = func(text string) { warn(cmd.ErrOrStderr(), fmt.Sprintf("record %d: %s", number, text)) }
-	keyed, timestamps := cmd.Flags().Changed("key"), &timestampCheck{cmd.ErrOrStderr(), configs}
+	keyed, timestamps := cmd.Flags().Changed("key"), &timestampCheck{warnings: cmd.ErrOrStderr(), configs: configs, allowExpired: o.allowExpired, began: time.Now()}
 	placed := o.keys != "" || o.partition >= 0 // or the user has been warned
 	prepare := func(record recordjson.Decoded) error {
 		number++
@@ -252,21 +255,35 @@ func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	return err
 }
 
+const allowExpiredUsage = "also write the records that are older than the topic's retention, which it soon deletes"
+
 // timestampCheck looks at the timestamps that the input gives its records.
 type timestampCheck struct {
-	warnings io.Writer
-	configs  map[string]string // of the topic; nil after the warning
+	warnings     io.Writer
+	configs      map[string]string // of the topic
+	allowExpired bool
+	began        time.Time // a record that expires during a long run must not end it
+	warned       bool
 }
 
 func (t *timestampCheck) check(r *kgo.Record) error {
 	if r.Timestamp.IsZero() {
 		return nil
 	}
+	if err := client.CheckTimestamp(r.Timestamp); err != nil {
+		return err
+	}
+	if err := client.CheckExpiry(r.Topic, t.configs, t.began.Sub(r.Timestamp)); err != nil && !t.allowExpired {
+		return fmt.Errorf("%w; raise the retention, remove the timestamps, or give --allow-expired", err)
+	}
+	if t.warned {
+		return nil
+	}
 	if warning := client.ExpiryWarning(r.Topic, t.configs, time.Since(r.Timestamp)); warning != "" {
-		t.configs = nil
+		t.warned = true
 		warn(t.warnings, warning)
 	}
-	return client.CheckTimestamp(r.Timestamp)
+	return nil
 }
 
 // writtenRecord is the JSON output for one produced record.
