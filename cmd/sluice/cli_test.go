@@ -140,13 +140,19 @@ func startNodes(e *testscript.Env, nodes int) (first *broker.Broker, stop func(c
 	return cluster.Nodes()[0], cluster.Stop, nil
 }
 
-// secondBrokerScript starts another cluster, and sets variables to its addresses: secondbroker BOOTSTRAP REGISTRY.
+// secondBrokerScript starts another cluster, and sets variables to its addresses: secondbroker BOOTSTRAP [REGISTRY].
 func secondBrokerScript(ts *testscript.TestScript, _ bool, args []string) {
-	b, err := broker.Start(context.Background(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", SchemaRegistry: "127.0.0.1:0"})
+	c := broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"}
+	if len(args) > 1 {
+		c.SchemaRegistry = "127.0.0.1:0"
+	}
+	b, err := broker.Start(context.Background(), c)
 	ts.Check(err)
 	ts.Defer(func() { _ = b.Stop(context.Background()) })
 	ts.Setenv(args[0], b.Address())
-	ts.Setenv(args[1], b.SchemaRegistryURL())
+	if len(args) > 1 {
+		ts.Setenv(args[1], b.SchemaRegistryURL())
+	}
 }
 
 // produceAtScript writes a record with a timestamp that kgo's producer would change: produceat TOPIC MS.

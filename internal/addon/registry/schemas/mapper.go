@@ -68,6 +68,14 @@ func NamesSchema(r *kgo.Record) bool {
 	return key || value
 }
 
+// LikelyNamesSchema is NamesSchema, except that it takes 8 bytes for a number, such as a timestamp in a key.
+func LikelyNamesSchema(r *kgo.Record) bool {
+	return slices.ContainsFunc([]Part{Key, Value}, func(p Part) bool {
+		ref, payload, framed := p.split(r)
+		return framed && !ref.HasGUID && (len(payload) != longPayloadBytes || p.header(r) != nil) // a GUID means one schema everywhere
+	})
+}
+
 func (p Part) split(r *kgo.Record) (ref schemawire.Ref, payload []byte, framed bool) {
 	data := *p.Of(r)
 	ref, payload, err := schemawire.Split(data, p.header(r))

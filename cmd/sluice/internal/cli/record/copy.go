@@ -40,6 +40,7 @@ type copyFlags struct {
 
 	targetBootstrap               []string
 	targetContext, targetRegistry string
+	keepSchemaIDs                 bool
 }
 
 func (o *copyFlags) namesTargetCluster(cmd *cobra.Command) bool {
@@ -70,6 +71,7 @@ bytes. If either fails on a record, the command exits 1 at the end, or with --re
 The connection flags apply to SOURCE. TARGET is in the same cluster unless a --target flag names
 another, whose TLS settings and login come from --target-context. If that names a schema registry,
 or --target-schema-registry does, the records' schemas are registered there and their IDs replaced.
+Otherwise the copy stops at a schema ID if that cluster has a registry, unless you give --keep-schema-ids.
 
 With --resume, the same command continues after a signal or a refused record, and repeats nothing.
 After a crash or a lost response it may repeat the last second's records.`,
@@ -102,6 +104,7 @@ After a crash or a lost response it may repeat the last second's records.`,
 	flags.StringSliceVar(&o.targetBootstrap, "target-bootstrap-server", nil, "the `HOST:PORT` list of TARGET's cluster")
 	flags.StringVar(&o.targetContext, "target-context", "", "reach TARGET's cluster and registry by the context `NAME`")
 	flags.StringVar(&o.targetRegistry, "target-schema-registry", "", "map schema IDs to the registry at `URL`")
+	flags.BoolVar(&o.keepSchemaIDs, "keep-schema-ids", false, "leave schema IDs as they are, because they mean the same in TARGET's cluster")
 	o.AddTo(cmd)
 	o.decoding.Add(cmd)
 	return cmd
@@ -127,6 +130,7 @@ type copyRun struct {
 	mapper                 *schemas.Mapper // nil without a registry of the target
 	fromRegistry, registry *schema.Registry
 	readContexts           sync.Once // at the first record, when the target exists
+	mayKeepIDs             bool      // set once checkKeptIDs has accepted a schema ID
 	notedIDs               bool      // set by the first record that takes its schema ID to another cluster
 }
 
@@ -147,6 +151,8 @@ func runCopy(cmd *cobra.Command, o *copyFlags) error {
 		return exit.Usagef("--max %d: want 0 or more", o.max)
 	case o.KeepPartition && o.partitioner != "":
 		return exit.Usagef("give either --keep-partition or --partitioner")
+	case o.keepSchemaIDs && o.targetRegistry != "":
+		return exit.Usagef("give either --keep-schema-ids or --target-schema-registry")
 	case o.Source == o.Target && !o.namesTargetCluster(cmd):
 		return exit.Usagef("this would append the records of %s to the same topic: give --target-context or --target-bootstrap-server, "+
 			"which may also name the source's cluster", o.Source)
@@ -206,7 +212,7 @@ func (c *copyRun) open(ctx context.Context, cmd *cobra.Command) (err error) {
 	if c.targetRegistry != "" && c.targetRegistry != other.Registry.URL {
 		other.Registry = connect.Registry{URL: c.targetRegistry} // a context's login applies only to its own URL
 	}
-	if other.Registry.URL != "" {
+	if other.Registry.URL != "" && !c.keepSchemaIDs {
 		var fromErr error
 		c.fromRegistry, fromErr = c.decoding.Registry(&c.Flags)
 		c.registry, err = schema.OpenOther(other.Registry, "the --target flags", c.Timeout)
@@ -283,6 +289,9 @@ func (c *copyRun) choose(ctx context.Context, r *kgo.Record, saved *resumeFile) 
 			return false, err
 		}
 	}
+	if err := c.checkKeptIDs(ctx, r); err != nil {
+		return false, err
+	}
 	if c.resume != "" && schemas.NamesSchema(r) {
 		saved.MapsIDs = new(c.mapper != nil)
 	}
@@ -302,10 +311,6 @@ func (c *copyRun) choose(ctx context.Context, r *kgo.Record, saved *resumeFile) 
 		}
 		return true, c.fromRegistry.Explain(err)
 	}
-	if c.target != c.source && !c.notedIDs && schemas.NamesSchema(r) {
-		c.notedIDs = true
-		warn(c.stderr, "records seem to have schema IDs, which stay as they are: if the target has its own registry, give --target-schema-registry")
-	}
 	return true, nil
 }
 
@@ -324,6 +329,7 @@ func (c *copyRun) explain(err error) error {
 		{replay.ErrKeyOrder, "give --keep-partition or --any-order, or copy the times before and after the source grew one after the other"},
 		{replay.ErrNotJavas, "give the --partitioner of the client that will write to the target, or --keep-partition"},
 		{replay.ErrOtherPartitioner, "leave out --partitioner, or start again with an empty target"},
+		{errOtherRegistry, "give --target-schema-registry, or --keep-schema-ids if both clusters have the same IDs"},
 		{client.ErrExpired, "raise the retention, or give a later --from, --new-timestamps or --allow-expired"},
 		{kerr.InvalidTimestamp, "--new-timestamps replaces it"},
 		{kerr.MessageTooLarge, "`sluice config set topic` can raise the target's max.message.bytes"},
