@@ -83,6 +83,8 @@ type Controller struct {
 	// watchedVoters are the voters that Options.Watcher was last given.
 	watchedVoters []transport.Node
 
+	deleted deletedTopics
+
 	queue   chan *task
 	calls   chan func() // network and snapshot callbacks for Run
 	closing chan struct{}

@@ -142,6 +142,9 @@ func (c *Controller) replayBatch(b record.Batch) error {
 			if err := c.machine.Replay(r.Offset, value); err != nil {
 				return err
 			}
+			if removal, is := value.(*logrecord.RemoveTopicRecord); is {
+				c.deleted.add(removal.TopicID)
+			}
 		}
 	}
 	c.machine.SkipTo(b.LastOffset())

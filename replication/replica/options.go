@@ -116,6 +116,9 @@ type Options struct {
 	// AfterLoss is called when a partition continues with a log that may lack acknowledged records, before
 	// that log is read or written. It must not block or use the replica. May be nil.
 	AfterLoss func(topic string, id uuid.UUID, t losswire.Takeover)
+	// DeletedTopics is called by the first Apply, and returns IDs of topics that are known to be deleted. Their
+	// logs are removed instead of kept as strays. May be nil.
+	DeletedTopics func() map[uuid.UUID]bool
 	// Producers bounds the producer state of all logs. May be nil.
 	Producers *partlog.ProducerBudget
 	// InOrder opens and closes logs sequentially, for deterministic tests.

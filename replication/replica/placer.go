@@ -151,8 +151,12 @@ func (pl *placer) promoteAssigned(tp logdir.TopicPartition, id, assigned uuid.UU
 }
 
 // markStrays renames the partitions on disk that the metadata does not assign to this broker. The
-// operator decides whether to delete them.
+// operator decides whether to delete them, unless somebody has deleted their topic.
 func (pl *placer) markStrays(image *metadata.Image) {
+	var deleted map[uuid.UUID]bool
+	if known := pl.set.options.DeletedTopics; known != nil {
+		deleted = known()
+	}
 	for _, d := range pl.set.dirs {
 		if d.offlineError() != nil {
 			continue
@@ -171,6 +175,15 @@ func (pl *placer) markStrays(image *metadata.Image) {
 					break
 				}
 				pl.set.options.Log.Warn("partition is not assigned to this broker; marked its future log as stray", zap.Stringer("partition", p.TopicPartition), zap.String("dir", d.Path()))
+				continue
+			}
+			// A restore can bring a topic back with its ID.
+			if _, restored := image.TopicByID(p.TopicID); deleted[p.TopicID] && !restored {
+				if err := d.dir.DeletePartition(p.TopicPartition, pl.set.options.NowMs()); err != nil {
+					pl.set.fail(d, err)
+					break
+				}
+				d.forget(p.TopicPartition)
 				continue
 			}
 			path, err := d.dir.MarkStray(p.TopicPartition)

@@ -157,6 +157,7 @@ func (n *Node) openPartitions() {
 		Producers:         n.producers,
 		BeforeLoss:        n.beforeLoss(),
 		AfterLoss:         n.afterLoss,
+		DeletedTopics:     n.controller.TakeDeletedTopics,
 	})
 	n.closers = append(n.closers, n.replicas.Close)
 	n.scrubber = n.newScrubber()

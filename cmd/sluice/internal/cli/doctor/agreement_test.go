@@ -89,7 +89,7 @@ var states = []struct {
 			s.Cleanup(func() { s.Disks[id-1].SetFreeBytes(-1) }) // for a clean stop
 		}
 	}, codes: "disk-full"},
-	{name: "stray data", nodes: 3, enter: site.deleteTopicDuringOutage, codes: "stray-data", mentions: "/data/clicks-0."},
+	{name: "stray data", nodes: 3, enter: site.moveTopicDuringOutage, codes: "stray-data", mentions: "/data/clicks-0."},
 	{name: "memory near its limit", nodes: 3, enter: site.limitMemory, codes: "memory-near-limit", mentions: "2 partitions, 1 group and 0 transactional IDs"},
 	{name: "a full registry", nodes: 3, enter: site.fillRegistry, codes: "registry-full"},
 	{name: "a full index of queues", nodes: 3, configs: map[string]string{"sluice.queue.index.max.bytes": "1048576"}, enter: site.delayManyJobs, codes: "queue-memory-full"},
@@ -305,11 +305,11 @@ func (s site) startLoad() {
 	})
 }
 
-func (s site) deleteTopicDuringOutage() {
-	s.CreateTopic("clicks", 1)
+func (s site) moveTopicDuringOutage() {
+	s.CreateAssigned("clicks", [][]int32{{1, 2, 3}})
 	s.Send("clicks", "click")
 	s.StopNode(3)
-	s.Must(s.Admin.DeleteTopic(s.Context(), "clicks"))
+	s.Must(s.Admin.AlterPartitionAssignments(s.Context(), kadm.AlterPartitionAssignmentsReq{"clicks": {0: {1, 2}}}))
 	s.StartNodes(3)
 }
 
