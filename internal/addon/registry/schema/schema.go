@@ -81,7 +81,8 @@ type Schema interface {
 
 // Rules are the options of a comparison.
 type Rules struct {
-	// Lenient lets a JSON Schema object gain and lose properties, and be closed (compatibilityPolicy LENIENT).
+	// Lenient lets a JSON Schema object gain and lose properties, and be closed, and an Avro decimal change its
+	// scale (compatibilityPolicy LENIENT).
 	Lenient bool
 	// ReaderIsOld makes descriptions call the reader the old schema and the writer the new one, as
 	// in a forward check. It does not change the verdict.

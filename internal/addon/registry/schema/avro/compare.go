@@ -9,18 +9,21 @@ import (
 )
 
 // Reads implements schema.Schema with the specification's rules of schema resolution. As in Java,
-// logical types play no part, and names are compared without their namespaces.
+// names are compared without their namespaces, and logical types play no part, except for a decimal's scale.
 func (s *Schema) Reads(writer schema.Schema, rules schema.Rules) ([]schema.Difference, error) {
 	other, ok := writer.(*Schema)
 	if !ok {
 		return nil, fmt.Errorf("cannot compare an Avro schema with one of type %s", writer.Type())
 	}
-	c := comparer{schema.NewWalk[*node](rules)}
+	c := comparer{schema.NewWalk[*node](rules), rules.Lenient}
 	c.compare(s.root, other.root)
 	return c.Result()
 }
 
-type comparer struct{ *schema.Walk[*node] }
+type comparer struct {
+	*schema.Walk[*node]
+	lenient bool
+}
 
 func (c comparer) compare(reader, writer *node) {
 	c.Visit(reader, writer, func() {
@@ -88,6 +91,11 @@ func (c comparer) compareSameKind(reader, writer *node) {
 	if reader.kind.isNamed() && !reader.answersTo(writer.name) {
 		c.ReportInfo("NAME_MISMATCH", "expected: "+writer.label(),
 			"%s in {reader} has neither the name of %s in {writer} nor an alias for it", reader, writer)
+	}
+	// A decimal is stored without its scale, so a reader with another one is off by a power of ten.
+	if ours, theirs := reader.logical, writer.logical; ours.precision > 0 && theirs.precision > 0 && ours.scale != theirs.scale && !c.lenient {
+		c.ReportInfo("TYPE_MISMATCH", fmt.Sprintf("expected scale: %d, found: %d", theirs.scale, ours.scale),
+			"the decimal has the scale %d in {reader} and %d in {writer}, which only the compatibilityPolicy LENIENT accepts", ours.scale, theirs.scale)
 	}
 	switch reader.kind {
 	case kindArray, kindMap:

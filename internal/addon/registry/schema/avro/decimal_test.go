@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"sluice/internal/addon/registry/schema"
 )
 
 const (
@@ -151,5 +154,17 @@ func TestPrintedDecimalsEncodeToTheSameBytes(t *testing.T) {
 				t.Fatalf("%s: %x is printed as %s, which gives %x, %v", typ, payload, document, again, err)
 			}
 		})
+	}
+}
+
+func TestReads_AnotherScaleOnlyIfLenient(t *testing.T) {
+	for _, old := range []string{price, fixedPrice, "['null'," + price + "]"} {
+		reader, writer := mustParse(t, strings.Replace(old, "'scale':2", "'scale':4", 1)), mustParse(t, old)
+		if differences, err := reader.Reads(writer, schema.Rules{}); err != nil || !strings.Contains(fmt.Sprint(differences), "the scale 4 in the new schema and 2") {
+			t.Errorf("%s: %v, %v", old, differences, err)
+		}
+		if differences, err := reader.Reads(writer, schema.Rules{Lenient: true}); err != nil || len(differences) > 0 {
+			t.Errorf("%s, lenient: %v, %v", old, differences, err)
+		}
 	}
 }
