@@ -158,6 +158,7 @@ func (p *pass) advanceCheckpoints(ctx context.Context, positions map[plan.Group]
 	if released.Positions == nil { // the groups still have the offsets to which the stored list belongs
 		return logs, nil
 	}
+	p.memory.fallback.Advance(released, logs)
 	behind := released.Behind(logs)
 	if len(behind) > 0 {
 		p.note("group offsets are ahead of the records or the open transactions in %s, which may hold the groups' output", units.Some(behind, 10))
@@ -270,6 +271,7 @@ func (p *pass) noteGroups() {
 // forgetPositions precedes the copy of other records to a topic's offsets, which must not pass for finished.
 func (p *pass) forgetPositions(topic string) {
 	p.memory.checkpoints.Forget(topic)
+	p.memory.fallback.Forget(topic)
 	for _, last := range p.memory.written {
 		maps.DeleteFunc(last.Positions, func(at topicpartition.Name, _ plan.Position) bool { return at.Topic == topic })
 	}
@@ -290,6 +292,7 @@ func (p *pass) readersOf(ctx context.Context, topic string) (map[plan.Group]plan
 // lowerGroups moves this cluster's groups back to the last stable offsets of a rewound topic.
 func (p *pass) lowerGroups(ctx context.Context, topic string, unsettled map[int32]status.Range) error {
 	p.memory.checkpoints.Forget(topic)
+	p.memory.fallback.Forget(topic)
 	for g, last := range p.memory.written { // the groups of a drill return to these
 		maps.Copy(last.Positions, plan.Lowered(g, last.Positions, topic, unsettled))
 	}

@@ -16,19 +16,20 @@ import (
 
 // settleGroups precedes a forced stop of the topics, whose names are sorted. Such a stop must not wait for a
 // coordinator, so it only returns findings for the groups that are ahead of the source's or behind them.
-func (p *pass) settleGroups(ctx context.Context, topics []string) (found []status.Finding) {
+// restored means that they will write the output again which the copies lack.
+func (p *pass) settleGroups(ctx context.Context, topics []string) (found []status.Finding, restored bool) {
 	ctx, cancel := context.WithTimeout(ctx, storePatience)
 	defer cancel()
 	here, err := readGroups(ctx, p.local)
 	found = p.undoRehearsals(ctx, here, topics)
 	if err != nil { // a group that has failed would pass for one without offsets
-		return append(found, status.Different.Found("groups", "may lack the source's offsets, or keep the progress that they have made in the copies: %v", err))
+		return append(found, status.Different.Found("groups", "may lack the source's offsets, or keep the progress that they have made in the copies: %v", err)), false
 	}
-	return append(found, p.groupsBehind(here, topics)...)
+	return append(found, p.groupsBehind(here, topics)...), p.scope.Topics == nil && p.memory.fallback.Restores(here.positions)
 }
 
-// undoRehearsals sets the groups back, since the source may have been out of reach since a rehearsal. It
-// updates here, and returns findings for the groups that keep their progress.
+// undoRehearsals sets the groups back, since the source may have been out of reach since a rehearsal, or
+// the copies may lack their output. It updates here, and returns findings for the groups that keep their progress.
 func (p *pass) undoRehearsals(ctx context.Context, here clusterGroups, topics []string) (found []status.Finding) {
 	moved := p.stored.movedGroups()
 	for _, g := range here.sorted() {
@@ -36,6 +37,9 @@ func (p *pass) undoRehearsals(ctx context.Context, here clusterGroups, topics []
 		switch at, ahead := plan.Ahead(local, last.Positions); {
 		case p.excludes(g.Name):
 		case !moved[g.Name]:
+			if p.scope.Topics == nil { // after a stage, the mirror goes on copying the output
+				last = p.memory.fallback.Lower(g, last)
+			}
 			write, remove := plan.Unrehearsed(g, local, last)
 			err := removePositions(ctx, kadm.NewClient(p.local), g, remove)
 			if err := errors.Join(err, p.writeGroup(ctx, g, write)); err != nil {

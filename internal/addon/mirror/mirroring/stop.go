@@ -71,12 +71,21 @@ func (p *pass) decide(ctx context.Context) error {
 	if err := p.protectACLs(ctx, names); err != nil {
 		return err
 	}
-	behind, err := p.leftBehind(ctx)
+	var ofGroups []status.Finding
+	passed := p.stored.Behind
+	if decision.Forced {
+		var restored bool
+		ofGroups, restored = p.settleGroups(ctx, names)
+		if restored {
+			passed = nil
+		}
+	}
+	behind, err := p.leftBehind(ctx, passed)
 	if err != nil {
 		return err
 	}
 	if decision.Forced { // a planned stop has its audit
-		if found := slices.Concat(p.leftEmptied(ctx, names), behind, p.settleGroups(ctx, names)); len(found) > 0 {
+		if found := slices.Concat(p.leftEmptied(ctx, names), behind, ofGroups); len(found) > 0 {
 			p.audit = new(status.Audit{AtMs: decision.AtMs}.With(found...).Limited(keptFindings))
 			p.o.Log.Warn("a forced stop goes on despite findings", zap.String("mirror", p.name), zap.Stringers("findings", p.audit.Findings))
 		}
@@ -108,9 +117,10 @@ func (p *pass) decide(ctx context.Context) error {
 	return nil
 }
 
-// leftBehind returns a finding for each topic of the scope that is behind. Where that follows a
-// rejoin, it forgets the source's ends of the earlier stop, which would pass for those of this one.
-func (p *pass) leftBehind(ctx context.Context) ([]status.Finding, error) {
+// leftBehind returns a finding for each topic of the scope that is not copied, or that the groups' offsets
+// have passed. Where that follows a rejoin, it forgets the source's ends of the earlier stop, which would
+// pass for those of this one.
+func (p *pass) leftBehind(ctx context.Context, passed []string) ([]status.Finding, error) {
 	stops := func(name string) bool { return p.scope.Has(name) && !p.stored.hasMoved(name) }
 	due := func(name string) bool { return p.selects(name) && stops(name) }
 	names := slices.Clone(p.memory.uncopied)
@@ -133,7 +143,7 @@ func (p *pass) leftBehind(ctx context.Context) ([]status.Finding, error) {
 	}
 	// A copy that the patterns no longer select goes on, so it can be behind too.
 	isCopy := sortedSet(namesOf(p.topics))
-	return plan.LeftBehind(names, p.stored.Behind, func(name string) bool { return due(name) || isCopy(name) && stops(name) }), nil
+	return plan.LeftBehind(names, passed, func(name string) bool { return due(name) || isCopy(name) && stops(name) }), nil
 }
 
 // movedWith returns the topics of a stage, with the groups that read them and have stopped on the source.

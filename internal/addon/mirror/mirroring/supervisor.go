@@ -70,6 +70,8 @@ type lasting struct {
 	seenTopics []string
 	// written has the positions that the mirror has last given each group.
 	written map[plan.Group]plan.LastCopy
+	// fallback has the positions to which a forced stop sets the groups back.
+	fallback plan.Fallback
 	// uncopied are the selected topics of the source that had no copy in the last pass that has reached it.
 	uncopied []string
 	logged   map[status.Problem]bool // the last pass's problems, without their details

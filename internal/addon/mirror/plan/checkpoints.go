@@ -57,8 +57,6 @@ func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) {
 // Forget drops the positions in a topic whose offsets other records will take.
 func (c *Checkpoints) Forget(topic string) {
 	for _, one := range append([]Checkpoint{c.Released}, c.held...) {
-		for _, positions := range one.Positions {
-			maps.DeleteFunc(positions, func(at topicpartition.Name, _ Position) bool { return at.Topic == topic })
-		}
+		one.forget(topic)
 	}
 }

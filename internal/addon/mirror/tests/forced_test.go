@@ -5,6 +5,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,6 +37,54 @@ func TestMirrorForced_NamesGroupsWhoseOffsetsWait(t *testing.T) {
 		}
 		l.Equal(m.Audit.Findings, "[group g is at offset 0 of in-0 here, and had reached 2 on the source, so it may repeat records]")
 	})
+}
+
+func TestMirrorForced_SetsGroupsBackToTheirCopiedOutput(t *testing.T) {
+	t.Parallel()
+	const repeats, passed = "group g is at offset 1 of in-0 here, and had reached 2 on the source", "topic out is behind the groups' offsets"
+	for name, test := range map[string]struct {
+		lag              time.Duration
+		copied, newGroup bool
+		offset           string
+		findings         []string
+	}{
+		"output is missing": {lag: time.Minute, offset: "1", findings: []string{repeats}},
+		"output has come":   {lag: time.Minute, copied: true, offset: "2"},
+		"a new group":       {lag: time.Minute, newGroup: true, offset: "1", findings: []string{repeats, passed}},
+		"beyond the limit":  {lag: plan.MaxSetBack + time.Minute, offset: "2", findings: []string{passed}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				l.source.CreateTopic("in", 1)
+				l.source.CreateTopic("out", 1)
+				sendEach(l.source, "in", "a", "b")
+				commitOffset(l.source, "g", "in", 1)
+				l.create(".*")
+				l.Pass(offsetsFollow)
+				l.Must(l.source.Controls.AddFault(broker.Fault{API: "Fetch", Error: "UNKNOWN_SERVER_ERROR"}))
+				l.Pass(offsetsFollow)
+				l.source.Send("out", "result of b")
+				commitOffset(l.source, "g", "in", 2)
+				if test.newGroup {
+					commitOffset(l.source, "new", "in", 2)
+				}
+				l.Pass(test.lag)
+				l.Equal(committedOffset(l.Cluster, "g", "in"), "2")
+				if test.copied {
+					l.source.Controls.ClearFaults()
+					l.awaitCopy("out")
+					l.Pass(offsetsFollow)
+				}
+				audit := fmt.Sprint(l.switchOver(mirrors.Stop{Force: true}).Audit)
+				l.Equal(committedOffset(l.Cluster, "g", "in"), test.offset)
+				for _, finding := range []string{repeats, passed} {
+					if strings.Contains(audit, finding) != slices.Contains(test.findings, finding) {
+						l.Errorf("the audit is %s, want %q", audit, test.findings)
+					}
+				}
+			})
+		})
+	}
 }
 
 func TestMirrorForced_AHaltedTopicFreezesNoOffsetsAndIsNamed(t *testing.T) {
@@ -92,6 +141,7 @@ func TestMirrorForced_AResumedTopicIsNamedUntilItHasCaughtUp(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.commitBesideHalted(status.Gap, skipARecord)
 		openTransaction(l.source, "tx", "other", "x")
+		commitOffset(l.source, "later", "in", 2) // the stop cannot set it back
 		l.accept(l.awaitState(status.Gap))
 		l.Pass(20 * time.Second)
 		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "topic other is behind the groups' offsets")
