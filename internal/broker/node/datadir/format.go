@@ -47,6 +47,8 @@ func Format(fsys vfs.FS, loaded *config.Broker, f Formatting) ([]string, error) 
 		switch {
 		case err != nil:
 			return nil, err
+		case !formatted && dir == dirs[0] && !loaded.IsSet("log.dirs") && !loaded.IsSet("log.dir"):
+			return nil, fmt.Errorf("log.dirs is not set, and the system may empty its default, %s: set log.dirs in the file", dir)
 		case !formatted:
 			unformatted = append(unformatted, dir)
 		case !f.IgnoreFormatted:
