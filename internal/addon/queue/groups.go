@@ -90,7 +90,8 @@ func (c *Client) DeleteNamedGroups(ctx context.Context, names ...string) ([]Dele
 		return results, nil
 	}
 	result := DeletedGroup{DeleteGroupResponse: kadm.DeleteGroupResponse{Group: name}, Warning: c.PreviewDeleteGroups(ctx, names)[name]}
-	if result.Err = c.DeleteProgress(ctx, name); result.Err != nil {
+	result.Err = c.DeleteProgress(ctx, name)
+	if result.Err != nil {
 		result.Warning = ""
 	}
 	return []DeletedGroup{result}, nil
