@@ -199,6 +199,9 @@ func (p *produceCall) written(w *produceWrite, result partition.AppendResult, er
 	// Only the records below the high watermark are sure to be synced, and on the next leader. A
 	// duplicate waits too: its original may have timed out, and still not be committed.
 	if acks := p.request.Acks; result.HighWatermark <= result.LastOffset && (acks == partition.AcksAll || acks == 1 && !result.Unsynced) {
+		if p.waiting == nil {
+			p.waiting = make([]committing, 0, p.batches())
+		}
 		p.waiting = append(p.waiting, committing{topic: w.topic, replica: w.replica, appended: result, answer: w.answer, traffic: w.traffic})
 	}
 	w.traffic.Produced(int(w.batch.Count()), len(w.batch))
@@ -227,4 +230,12 @@ func (p *produceCall) beforeBlocking() {
 	p.wake()
 	p.due = nil
 	p.context.endBurst()
+}
+
+// batches counts the request's partitions.
+func (p *produceCall) batches() (n int) {
+	for i := range p.request.Topics {
+		n += len(p.request.Topics[i].Partitions)
+	}
+	return n
 }

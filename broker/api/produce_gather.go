@@ -56,11 +56,7 @@ func (p *produceCall) decideGathering() {
 // are charged for the time of their dispatch; and an injected fault, which may stop the next request.
 func (p *produceCall) suitsGathering() bool {
 	c := p.context
-	batches := 0
-	for i := range p.request.Topics {
-		batches += len(p.request.Topics[i].Partitions)
-	}
-	return p.request.TransactionID == nil && !c.usage.timed && c.injection == nil && c.Request.Size() <= batches*maxGatheredBatch
+	return p.request.TransactionID == nil && !c.usage.timed && c.injection == nil && c.Request.Size() <= p.batches()*maxGatheredBatch
 }
 
 // stopGathering serves the rest of the request directly. The gathered batches are appended first, so

@@ -9,6 +9,7 @@ package delayed
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,10 +49,11 @@ type Operation interface {
 
 const shardCount = 64 // a power of two
 
-// maxInlineFinishes limits the operations that one change completes on the caller's goroutine, so
+// finishesPerGoroutine limits the operations that one change completes on the caller's goroutine, so
 // that a producer does not wait for many fetch responses. It exceeds the five requests that a producer
-// has in flight, which one commit often completes.
-const maxInlineFinishes = 8
+// has in flight, which one commit often completes. The others finish in groups of that size, because
+// growing the stack of a new goroutine costs a third as much as a small response.
+const finishesPerGoroutine = 8
 
 // A Timer is a pending timeout. It may still fire after Stop.
 type Timer interface{ Stop() bool }
@@ -166,35 +168,61 @@ func (p *Purgatory) Mark(key Key, due []Key) []Key {
 
 // Wake completes the ready operations that watch the keys from Mark.
 func (p *Purgatory) Wake(due []Key) {
-	finished := 0
+	f := finisher{purgatory: p}
 	for _, changed := range due {
 		if s := p.shard(changed); s.waiting.Load() > 0 {
 			var room [8]*ticket
-			finished = p.try(s.tickets(changed, room[:0]), changed, finished)
+			f.try(s.tickets(changed, room[:0]), changed)
+		}
+	}
+	f.startGroup()
+}
+
+// A finisher finishes the operations that one change has made ready.
+type finisher struct {
+	purgatory *Purgatory
+	inline    int
+	group     []finishing // for the next goroutine
+}
+
+type finishing struct {
+	ticket  *ticket
+	outcome Outcome
+}
+
+func (f *finisher) try(tickets []*ticket, key Key) {
+	for _, t := range tickets {
+		switch o, over := t.try(key); {
+		case !over:
+		case f.inline < finishesPerGoroutine:
+			f.inline++
+			t.leave(o)
+		default:
+			f.group = append(slices.Grow(f.group, finishesPerGoroutine-len(f.group)), finishing{t, o})
+			if len(f.group) == finishesPerGoroutine {
+				f.startGroup()
+			}
 		}
 	}
 }
 
-// try finishes the operations that are ready, and adds their number to finished.
-func (p *Purgatory) try(tickets []*ticket, key Key, finished int) int {
-	for _, t := range tickets {
-		o, over := t.try(key)
-		if !over {
-			continue
-		}
-		if finished++; finished > maxInlineFinishes {
-			p.start(func() { t.leave(o) })
-		} else {
-			t.leave(o)
-		}
+func (f *finisher) startGroup() {
+	if group := f.group; len(group) > 0 {
+		f.group = nil
+		f.purgatory.start(func() {
+			for _, one := range group {
+				one.ticket.leave(one.outcome)
+			}
+		})
 	}
-	return finished
 }
 
 // Recheck calls Ready on every parked operation, after a change that has no key.
 func (p *Purgatory) Recheck() {
 	for i := range p.shards {
-		p.try(p.shards[i].all(), AnyKey, 0)
+		f := finisher{purgatory: p}
+		f.try(p.shards[i].all(), AnyKey)
+		f.startGroup()
 	}
 }
 

@@ -203,7 +203,7 @@ func TestChanged_DoesNotFinishManyItself(t *testing.T) {
 	for i := range 100 {
 		over.Add(1)
 		h := held{over: over.Done}
-		if i >= maxInlineFinishes {
+		if i >= finishesPerGoroutine {
 			h.release = release
 		}
 		p.Park(t.Context(), h, []Key{3}, time.Hour)

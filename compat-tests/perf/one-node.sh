@@ -6,11 +6,12 @@
 # stops. Half an hour for five rounds.
 #
 #   ROUNDS (5)   PORT (24300: Kafka; +1 Sluice, +2 and +3 the fresh ones; controllers 100 above)   RUN (a new folder: data and results)
+#   LIST         another list of scenarios than one-node.txt
 #   ONLY         prefixes of scenarios beside each other, comma separated; empty for none of them; FRESH= to leave out the others
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
 rounds=${ROUNDS:-5} port=${PORT:-24300} run=${RUN:-$(mktemp -d)}
-list=$here/one-node.txt results=$run/results.json
+list=$here/${LIST:-one-node.txt} results=$run/results.json
 mkdir -p "$run"; rm -f "$results"
 began=$(date +%s)
 trap end_all EXIT

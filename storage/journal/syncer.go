@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"runtime"
 	"sync"
 
 	"sluice/protocol/uuid"
@@ -36,11 +37,12 @@ type Limits struct {
 	FrameBytes int
 	// A file is retired at FileBytes plus BytesPerLog for each of its logs, and at most at MaxFileBytes.
 	// A retirement syncs each log, so with a fixed size it would take over the disk under a wide load.
+	// But the rounds queue behind its writes, so a larger file means longer pauses.
 	FileBytes, BytesPerLog, MaxFileBytes int64
 }
 
 // DefaultLimits are those of a broker.
-var DefaultLimits = Limits{InPlaceBytes: 128 << 10, FrameBytes: maxFrameBytes, FileBytes: 16 << 20, BytesPerLog: 256 << 10, MaxFileBytes: 128 << 20}
+var DefaultLimits = Limits{InPlaceBytes: 64 << 10, FrameBytes: maxFrameBytes, FileBytes: 2 << 20, BytesPerLog: 256 << 10, MaxFileBytes: 128 << 20}
 
 // maxRounds is the number of rounds that may overlap. With one, an append that just misses a round
 // would wait for two syncs.
@@ -107,6 +109,9 @@ func (s *Syncer) scheduleLocked() {
 }
 
 func (s *Syncer) run() {
+	// The scheduler runs a new goroutine first. Each round would then have only the request that has
+	// started it, although others are about to append.
+	runtime.Gosched()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.scheduled = false

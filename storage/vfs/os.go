@@ -49,6 +49,9 @@ func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if flag&os.O_RDWR != 0 {
+		skipAccessTimes(f)
+	}
 	return osFile{f}, nil
 }
 

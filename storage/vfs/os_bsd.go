@@ -12,6 +12,10 @@ import (
 // syncFile calls Sync, which on darwin is F_FULLFSYNC, the only call that flushes the drive's cache.
 func syncFile(f *os.File) error { return f.Sync() }
 
+func syncNames(dir *os.File) error { return dir.Sync() }
+
+func skipAccessTimes(*os.File) {}
+
 // openDirect returns nil: on darwin, a write with O_DSYNC stays in the drive's cache.
 func openDirect(string, int, os.FileMode) *os.File { return nil }
 

@@ -11,14 +11,24 @@ import (
 
 // syncFile uses fdatasync, which persists the length but skips fsync's write of the modification time.
 func syncFile(f *os.File) error {
-	err := control(f, func(fd int) error { return unix.Fdatasync(fd) })
+	err := blockingSync(f, unix.SYS_FDATASYNC)
 	if err != nil {
 		// The kernel keeps the pages that it could not write, and marks them as clean. The next start
 		// would read them from the cache, and take their records for durable.
 		_ = control(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
-		return &fs.PathError{Op: "sync", Path: f.Name(), Err: err}
 	}
-	return nil
+	return err
+}
+
+func syncNames(dir *os.File) error { return blockingSync(dir, unix.SYS_FSYNC) }
+
+// skipAccessTimes spares each read that follows an append an update of the inode, which is a third of
+// the cost of a short read. Only the file's owner may do so.
+func skipAccessTimes(f *os.File) {
+	_ = control(f, func(fd int) error {
+		_, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, unix.O_NOATIME)
+		return err
+	})
 }
 
 // openDirect opens a file whose writes bypass the page cache and are durable when they return. That

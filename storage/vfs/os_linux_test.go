@@ -32,3 +32,25 @@ func TestLock_IsSeenByJavasLocks(t *testing.T) {
 	check(t, recordLock(unix.F_WRLCK))
 	check(t, java.Close())
 }
+
+func TestWriteThrough_WritesAtItsPositionAndReportsErrors(t *testing.T) {
+	const block, position = 4096, 1<<32 + 4096 // beyond 32 bits, which the call splits
+	aligned, err := unix.Mmap(-1, 0, block, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	check(t, err)
+	copy(aligned, "frame")
+	name := t.TempDir() + "/journal"
+	f, err := vfs.OS().OpenFile(name, os.O_RDWR|os.O_CREATE|vfs.WriteThrough, 0o644)
+	check(t, err)
+	written, err := f.WriteAt(aligned, position)
+	check(t, errors.Join(err, f.Sync(), f.Close()))
+	if _, err := f.WriteAt(aligned, 0); !errors.Is(err, os.ErrClosed) {
+		t.Errorf("a write after Close: %v", err)
+	}
+	f, err = vfs.OS().Open(name)
+	check(t, err)
+	got := make([]byte, 5)
+	check(t, errors.Join(vfs.ReadFull(f, got, position), f.Close(), unix.Munmap(aligned)))
+	if written != block || string(got) != "frame" {
+		t.Errorf("wrote %d bytes, and read %q", written, got)
+	}
+}

@@ -41,6 +41,8 @@ func removeAll(name string) error {
 // drive's cache.
 func syncFile(f *os.File) error { return f.Sync() }
 
+func skipAccessTimes(*os.File) {}
+
 // openDirect returns nil: not all drives honour FILE_FLAG_WRITE_THROUGH.
 func openDirect(string, int, os.FileMode) *os.File { return nil }
 
