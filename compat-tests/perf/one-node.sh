@@ -2,7 +2,7 @@
 # Every figure of one-node.txt, of Apache Kafka and of Sluice in turn, as a table in Markdown: one-node.sh > TABLE
 #
 # Runs the scenarios with both brokers beside each other first, then, each with a broker of its own, what needs one that is fresh: memory of
-# connections, many topics, start. Both have the page cache's durability, and Kafka is warmed up. Everything is on loopback; what it starts it
+# connections, many topics, start. Sluice syncs and Kafka does not, and Kafka is warmed up. Everything is on loopback; what it starts it
 # stops. Half an hour for five rounds.
 #
 #   ROUNDS (5)   PORT (24300: Kafka; +1 Sluice, +2 and +3 the fresh ones; controllers 100 above)   RUN (a new folder: data and results)

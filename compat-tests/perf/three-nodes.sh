@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Every figure of three-nodes.txt, of three nodes of Apache Kafka and three of Sluice beside each other, as a table in Markdown: three-nodes.sh > TABLE
 #
-# Each node is broker and controller, and has the page cache's durability. Everything is on loopback; what it starts it stops. Ten minutes for five
+# Each node is broker and controller. Sluice syncs, and Kafka does not. Everything is on loopback; what it starts it stops. Ten minutes for five
 # rounds with ONLY=rf3.
 #
 #   ROUNDS (5)   PORT (24500: Kafka's three, Sluice's 10 above; controllers 100 above those)   RUN (a new folder: data and results)

@@ -135,7 +135,7 @@ func BenchmarkBesideRabbitMQ(b *testing.B) {
 	r := startRabbit(b)
 	for _, l := range []load{{scaled(300_000), 1024, 1, 200, 100}, {scaled(10_000), 1024, 1, 1, 1}} {
 		b.Run(fmt.Sprint("prefetch=", l.prefetch), func(b *testing.B) {
-			sluice := l.onSluice(b, "sluice", &queue.Spec{Name: "q", DeleteOnAck: true}, "--set", "log.flush.interval.messages=1")
+			sluice := l.onSluice(b, "sluice", &queue.Spec{Name: "q", DeleteOnAck: true})
 			b.ReportMetric(sluice/l.onRabbit(b, r), "x-rabbitmq")
 		})
 	}

@@ -190,8 +190,8 @@ var claims = []claim{
 			u.t.Errorf("somebody answers on localhost:9644: %s", out)
 		}
 	}},
-	{"that line's field `durability` says which setting applies", func(u *user) {
-		u.serve("sluice serve --data ./flushed --set log.flush.interval.messages=1")
+	{"that line's field `durability` says which default applies", func(u *user) {
+		u.serve("sluice serve --data ./synced")
 		if !strings.Contains(u.broker.out.String(), "fsync before acknowledgement: survives a power failure") {
 			u.t.Errorf("it says: %s", u.broker.out.String())
 		}

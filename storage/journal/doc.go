@@ -40,5 +40,5 @@
 // goroutine and no timer. A goroutine that waits for work that has not begun does that work itself, so
 // Options.Background may run its argument much later, as a simulation does.
 //
-// docs/reference/formats/log.md has the format.
+// docs/reference/formats/README.md has the format.
 package journal

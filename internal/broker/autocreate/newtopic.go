@@ -21,7 +21,6 @@ func followedTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic 
 	replicas := b.OffsetsTopicReplicationFactor
 	return kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: replicas, Configs: []kmsg.CreateTopicsRequestTopicConfig{
 		{Name: "cleanup.policy", Value: new("compact")},
-		{Name: "flush.messages", Value: new("1")}, // a power failure must not undo a write, such as that of a schema ID
 		{Name: minISRKey, Value: new(strconv.Itoa(int(replicas+1) / 2))},
 		{Name: "unclean.leader.election.enable", Value: new("false")},
 	}}
@@ -81,7 +80,6 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		set("retention.bytes", "-1")
 		set(minISRKey, strconv.Itoa(int(cmp.Or(remote.MetadataMinISR, min(max(t.ReplicationFactor-1, 1), isr.SafeMinimum)))))
 		set("unclean.leader.election.enable", "false")
-		set("flush.messages", "1") // replicas delete local segments on the word of these records
 	default:
 		t.NumPartitions, t.ReplicationFactor = -1, -1
 		if b.NumPartitionsSet {
