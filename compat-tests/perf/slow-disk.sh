@@ -86,6 +86,7 @@ row "apply: queues" apply queues '{name: q&}'
 if wanted "mirror, 100 records each"; then
   "$sluice" serve --listen "$source" --ephemeral --admin off 2> "$run/source.log" &
   pids+=($!)
+  "$sluice" wait -b "$source" >&2
   "$sluice" topic create mirrored --partitions 20 -b "$source" >&2
   produce mirrored $((100 * items)) -b "$source" >&2
   row "mirror, 100 records each" mirror
