@@ -4,7 +4,7 @@
 # strace delays each sync of the broker, and a blkio cgroup (version 1) limits its writes. The data is on an overlay file system, where
 # the journal calls fdatasync too. Needs root, and curl. Everything is on loopback; what it starts it stops.
 #
-#   DISK (cloud: 2 ms, 3,000 IOPS, 125 MB/s; or laptop: 15 ms)   ITEMS (1000)   ONLY (a regular expression for the rows)   PORT (24300 and 5 above)
+#   DISK (cloud: 2 ms, 3,000 IOPS, 125 MB/s; or laptop: 15 ms)   ITEMS (1000)   ONLY (a regular expression for the rows)   PORT (24300, and the next four)
 set -euo pipefail
 [ "${1-}" = inside ] || exec unshare --mount "$0" inside
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
@@ -28,7 +28,7 @@ start() {
   (
     echo $BASHPID > "$cgroup/cgroup.procs"
     exec strace -D -f -qq --seccomp-bpf -A -o "$run/syncs" -e signal=none -e status=successful -e trace=fsync,fdatasync,syncfs \
-      -e "inject=fsync,fdatasync,syncfs:delay_exit=$delay" "$sluice" serve --listen "$SLUICE_BOOTSTRAP" --data "$run/disk/$1" --admin off \
+      -e "inject=fsync,fdatasync,syncfs:delay_exit=$delay" "$sluice" serve --listen "$SLUICE_BOOTSTRAP" --data "$run/disk/$1" --admin "127.0.0.1:$((port + 4))" \
       --schema-registry "${SLUICE_SCHEMA_REGISTRY_URL#*//}" --sqs "$sqs" --tiered-storage "file://$run/bucket" "${@:2}"
   ) 2>> "$run/broker.log" &
   pid=$! pids+=($!)
