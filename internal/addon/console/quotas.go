@@ -56,5 +56,8 @@ func (c *call) alterQuota(q quota) (empty, error) {
 	if q.Value == nil {
 		return empty{}, refusal(access.AlterQuotas(c, c.client, entity, nil, []string{q.Key}))
 	}
+	if err := entity.Check(); err != nil {
+		return empty{}, badRequest("%w", err)
+	}
 	return empty{}, refusal(access.AlterQuotas(c, c.client, entity, map[string]float64{q.Key: *q.Value}, nil))
 }

@@ -7,6 +7,7 @@ import (
 
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/broker/web"
+	"sluice/internal/client/access"
 )
 
 // changeableRegistry returns the registry if it applies the user's own rights.
@@ -61,6 +62,9 @@ func (c *call) setCompatibility(q compatibilityChange) (empty, error) {
 		return empty{}, registry.ResetCompatibility(c, q.Subject)
 	case !slices.Contains(schemas.Levels(), q.Level):
 		return empty{}, badRequest("the level must be DEFAULT or one of %s", strings.Join(schemas.Levels(), ", "))
+	}
+	if err := access.CheckName(access.SubjectName, q.Subject); err != nil {
+		return empty{}, badRequest("%w", err)
 	}
 	return empty{}, registry.SetCompatibility(c, q.Subject, q.Level)
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/broker/web"
+	"sluice/internal/client/access"
 	"sluice/internal/contract/schemawire"
 )
 
@@ -208,6 +209,9 @@ func (c *call) registerSchema(q registration) (schemaVersion, error) {
 		return schemaVersion{}, err
 	case q.Subject == "" || !slices.Contains([]schema.Type{schema.Avro, schema.Protobuf, schema.JSON}, schema.Type(q.Type)):
 		return schemaVersion{}, badRequest("the subject is required, and the type must be AVRO, PROTOBUF or JSON")
+	}
+	if err := access.CheckName(access.SubjectName, q.Subject); err != nil {
+		return schemaVersion{}, badRequest("%w", err)
 	}
 	definition := schemas.Definition{Type: schema.Type(q.Type), Text: q.Text}
 	for _, r := range q.References {

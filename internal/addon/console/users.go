@@ -46,6 +46,11 @@ func (c *call) setUser(q passwordChange) (empty, error) {
 	if q.Password == "" {
 		return empty{}, badRequest("a user needs a password")
 	}
+	if err := access.CheckName(access.UserName, q.User); err != nil {
+		if existing, _ := access.ListCredentials(c, c.client, q.User); len(existing) == 0 {
+			return empty{}, badRequest("%w", err)
+		}
+	}
 	chosen, err := c.credentialsOf(q.credentialName)
 	if err != nil {
 		return empty{}, err

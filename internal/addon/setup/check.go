@@ -41,6 +41,9 @@ func (c *checker) file(f *File) {
 	c.resources(f)
 	for _, u := range f.Users {
 		c.unique(u.Place, "user", u.Name)
+		if u.Name != "" { // the decoder has reported that
+			c.report(u.Place, access.CheckName(access.UserName, u.Name))
+		}
 		c.forbid(u.Place, (u.PasswordEnv == "") == (u.PasswordFile == ""), "a user needs either password-env or password-file")
 		c.forbid(u.Place, strings.HasPrefix(u.PasswordEnv, "$"), "password-env is the variable's name, without $")
 		if u.Iterations != 0 && (u.Iterations < scram.MinIterations || u.Iterations > scram.MaxIterations) {
@@ -56,6 +59,7 @@ func (c *checker) file(f *File) {
 	for _, q := range f.Quotas {
 		entry := q.Entry()
 		c.unique(q.Place, "quota of", entry.Entity.String())
+		c.report(q.Place, entry.Entity.Check())
 		c.forbid(q.Place, len(entry.Entity) == 0, "a quota needs a user, a client-id or an ip")
 		c.forbid(q.Place, len(entry.Quotas) == 0, "a quota needs a limit, such as producer_byte_rate")
 		c.forbid(q.Place, q.IP != "" && len(entry.Entity) > 1, "an ip cannot be combined with a user or a client-id")
@@ -65,6 +69,13 @@ func (c *checker) file(f *File) {
 func (c *checker) forbid(p Place, wrong bool, message string) {
 	if wrong {
 		c.problems.add(p, "%s", message)
+	}
+}
+
+// report takes an error that may be nil.
+func (c *checker) report(p Place, err error) {
+	if err != nil {
+		c.problems.add(p, "%v", err)
 	}
 }
 
@@ -147,8 +158,6 @@ func (c *checker) acl(a *ACL) {
 			grant.Resources = append(grant.Resources, access.Resource{Type: t, Name: acl.ClusterName})
 		}
 		for _, name := range *cmp.Or(a.Names()[t], new(List)) {
-			c.forbid(a.Place, name == "", "a resource's name is empty")
-			c.forbid(a.Place, name != acl.Wildcard && strings.HasSuffix(name, "*"), `ACLs have no patterns: remove the *, and add "prefixed: true"`)
 			grant.Resources = append(grant.Resources, access.Resource{Type: t, Name: name})
 		}
 	}
@@ -159,9 +168,11 @@ func (c *checker) acl(a *ACL) {
 	}
 	var err error
 	a.Bindings, err = grant.Bindings()
-	if err != nil {
-		c.problems.add(a.Place, "%v", err)
+	for _, b := range a.Bindings {
+		_, ineffective := access.Effective(b)
+		err = cmp.Or(err, ineffective)
 	}
+	c.report(a.Place, err)
 }
 
 // Resolve returns the path of a file that the entry names. A relative one starts at the set-up file.

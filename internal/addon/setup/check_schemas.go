@@ -10,6 +10,7 @@ import (
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/textfile"
+	"sluice/internal/client/access"
 )
 
 // registry checks the schemas and the registry's settings.
@@ -17,12 +18,18 @@ func (c *checker) registry(f *File) {
 	levels := map[string]string{}
 	for i := range f.Registry {
 		s := &f.Registry[i]
+		if s.Subject != "" && !c.subjects[s.Subject] {
+			c.report(s.Place, access.CheckName(access.SubjectName, s.Subject))
+		}
 		c.scope(s)
 		levels[s.Subject] = s.Compatibility
 	}
 	above := map[string]*Schema{} // the last entry of each subject so far
 	for i := range f.Schemas {
 		s := &f.Schemas[i]
+		if s.ID == 0 && s.Subject != "" { // an entry with an ID is a copy, which must keep its name
+			c.report(s.Place, access.CheckName(access.SubjectName, s.Subject))
+		}
 		c.schema(s)
 		c.number(s, above)
 		above[s.Subject] = s

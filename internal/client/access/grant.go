@@ -65,25 +65,6 @@ func (g Grant) Bindings() (bindings []acl.Binding, err error) {
 	return slices.Compact(bindings), nil
 }
 
-// Effective returns a new ACL in the spelling that brokers match, or an error if it could match nothing.
-// Brokers accept globs, lists and host names, and take them literally, so such a DENY denies nothing.
-func Effective(b acl.Binding) (acl.Binding, error) {
-	switch {
-	case b.Type != acl.Topic:
-	case strings.Contains(b.Name, acl.Wildcard) && (b.Pattern == acl.Prefixed || b.Name != acl.Wildcard):
-		return b, fmt.Errorf("%q would match no topic: use * alone, or a prefixed ACL without *", b.Name)
-	case strings.ContainsAny(b.Name, ",; "):
-		return b, fmt.Errorf("%q would match no topic: give each name by itself", b.Name)
-	}
-	principal, err := ParsePrincipal(b.Principal)
-	if err != nil {
-		return b, err
-	}
-	b.Principal = principal.String()
-	b.Host, err = parseHost(b.Host)
-	return b, err
-}
-
 // shorthands are the least operations with which a client can produce or consume.
 var shorthands = map[string]map[acl.ResourceType]acl.Operation{
 	"produce": {acl.Topic: acl.Write, acl.TransactionalID: acl.Write},

@@ -56,6 +56,10 @@ func (e *export) users(ctx context.Context) error {
 	})
 	uses := map[string]int{}
 	for i, credential := range credentials {
+		if err := access.CheckName(access.UserName, credential.User); err != nil {
+			e.omit("a %s credential is left out, because a set-up file would take it for a mistake: %w", credential.Mechanism, err)
+			continue
+		}
 		if i == 0 || credentials[i-1].User != credential.User {
 			variable := "PASSWORD_" + notInVariable.ReplaceAllString(strings.ToUpper(credential.User), "_")
 			uses[variable]++
@@ -143,7 +147,7 @@ func (e *export) quotas(ctx context.Context) error {
 			}
 		}
 		declared := q.Entry()
-		if declared.Entity.String() != entry.Entity.String() {
+		if declared.Entity.String() != entry.Entity.String() || entry.Entity.Check() != nil {
 			declared.Quotas = nil
 		}
 		for _, key := range slices.Sorted(maps.Keys(entry.Quotas)) {

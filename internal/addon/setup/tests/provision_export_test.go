@@ -140,7 +140,7 @@ func (w *provisioned) changeCluster(r *rand.Rand) {
 	case 11:
 		w.Must(access.SetCredential(ctx, w.Kafka, access.Credential{User: pick(r, someUsers...), Mechanism: kadm.ScramSha512, Iterations: 4096 + r.Int32N(2)}, "p"))
 	case 12:
-		w.Must(access.CreateACLs(ctx, w.Kafka, []acl.Binding{{Type: pick(r, acl.Topic, acl.Group), Pattern: pick(r, acl.Literal, acl.Prefixed), Name: pick(r, someTexts...),
+		w.Must(access.CreateACLs(ctx, w.Kafka, []acl.Binding{{Type: pick(r, acl.Topic, acl.Group), Pattern: pick(r, acl.Literal, acl.Prefixed), Name: pick(r, "x", "true", "a:#", "😀", "'\"", "1e3"),
 			Principal: "User:" + pick(r, "a", "CN=a:b"), Host: "*", Operation: pick(r, acl.Read, acl.All), Permission: pick(r, acl.Allow, acl.Deny)}}))
 	default:
 		entity := access.Entity{pick(r, "user", "client-id"): pick(r, nil, &name)}

@@ -15,6 +15,7 @@ import (
 	"sluice/internal/addon/registry/schema"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/base/units"
+	"sluice/internal/client/access"
 )
 
 func newRegister() *cobra.Command {
@@ -34,6 +35,9 @@ prints that version and changes nothing.
 	normalize := cmd.Flags().Bool("normalize", false, "store the normalized text, so that a reordering of a normalized version makes no new one")
 	return operation[listedVersion]{
 		run: func(ctx context.Context, c *schemas.Client, args []string) (listedVersion, error) {
+			if err := access.CheckName(access.SubjectName, args[0]); err != nil {
+				return listedVersion{}, exit.Usagef("%w", err)
+			}
 			definition, err := file.read(ctx, cmd, c, args[1])
 			if err != nil {
 				return listedVersion{}, err
@@ -216,6 +220,9 @@ BACKWARD_TRANSITIVE, FORWARD_TRANSITIVE and FULL_TRANSITIVE compare with every v
 		case sets && !slices.Contains(schemas.Levels(), level):
 			err = exit.Usagef("--set %s: want one of %s", *set, strings.Join(schemas.Levels(), ", "))
 		case sets:
+			if err := access.CheckName(access.SubjectName, subject); err != nil && subject != "" {
+				return schemas.Compatibility{}, exit.Usagef("%w", err)
+			}
 			return schemas.Compatibility{Subject: subject, Level: level}, c.SetCompatibility(ctx, subject, level)
 		case *reset:
 			err = c.ResetCompatibility(ctx, subject)

@@ -91,8 +91,8 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	for _, b := range bindings {
-		if err := checkEffective(b); err != nil {
-			return err
+		if _, err := access.Effective(b); err != nil { // a grant has the right spelling already
+			return exit.Usagef("%w\n`sluice kafka-acls` takes a name as it is", err)
 		}
 	}
 	if ch.dryRun {
@@ -102,17 +102,6 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 		created, err := access.CreateACLs(ctx, c, bindings)
 		return errors.Join(ACLFailure(c, err), ch.report(cmd, "added", created))
 	})
-}
-
-// checkEffective rejects globs and lists. A broker takes them literally, so a DENY would deny nothing.
-func checkEffective(b acl.Binding) error {
-	first, rest, hasComma := strings.Cut(b.Principal, ",")
-	isDistinguishedName := strings.Contains(first, "=") && !strings.Contains(rest, "User:")
-	if hasComma && !isDistinguishedName {
-		return exit.Usagef("%q looks like a list: give one principal, or use `sluice kafka-acls` for a name with a comma", b.Principal)
-	}
-	_, err := access.Effective(b) // a grant has the right spelling already
-	return usage(err)
 }
 
 // filters returns the filters for the ACLs to remove.

@@ -125,8 +125,8 @@ For an address:
   sluice quota set --default-ip connection_creation_rate=50`,
 		Args: exit.Args(cobra.MinimumNArgs(1)),
 	}, true, func(ctx context.Context, c quotaCall) error {
-		if err := rejectACLSyntax(c.entity); err != nil {
-			return err
+		if err := c.entity.Check(); err != nil {
+			return usage(err)
 		}
 		set := map[string]string{}
 		for _, pair := range c.args {
@@ -145,21 +145,6 @@ For an address:
 		}
 		return c.report("set", c.args)
 	})
-}
-
-// rejectACLSyntax rejects names written as in an ACL. A broker takes them literally, so the quota
-// would limit nobody.
-func rejectACLSyntax(entity access.Entity) error {
-	for _, t := range access.EntityTypes {
-		switch name := entity[t]; {
-		case name == nil:
-		case *name == "*":
-			return exit.Usagef("--%s '*': quotas have no wildcard; use --default-%[1]s", t)
-		case t == "user" && strings.HasPrefix(*name, "User:"):
-			return exit.Usagef("--user %q: omit User: from the name", *name)
-		}
-	}
-	return nil
 }
 
 func newDeleteQuotaCommand() *cobra.Command {

@@ -31,6 +31,9 @@ func newCreateUserCommand() *cobra.Command {
 		if len(existing) > 0 {
 			return nil, fmt.Errorf("the user %s exists; `sluice user set-password` changes its password", name)
 		}
+		if err := access.CheckName(access.UserName, name); err != nil {
+			return nil, usage(err)
+		}
 		errMechanism := exit.Usagef("--mechanism: want SCRAM-SHA-256 or SCRAM-SHA-512")
 		if len(mechanisms) == 0 {
 			return nil, errMechanism
