@@ -22,7 +22,18 @@ var releaseSource = flag.String("release", "", "run the command scripts of the r
 // liftedRefusals has, for each script, the commands that the last release refuses and this build
 // carries out. They are left out, because the rest of the script expects them to have had no effect.
 // So are the listed checks, which depend on such a failure. Empty it after a release.
-var liftedRefusals = map[string][]string{}
+var liftedRefusals = map[string][]string{
+	"cli/queue.txtar": {"exits 2 queue create bad --max-backoff 1m"},
+}
+
+// upgradeSteps has, for each script, the commands that the last release carries out and this build refuses, and
+// what replaces each. docs/reference/changes.md has the step. Empty it after a release.
+var upgradeSteps = map[string]map[string]string{
+	"cli/queue_warnings.txtar": {
+		"exec sluice apply other.yaml": "! exec sluice apply other.yaml",
+		"exec sluice kafka-share-groups --bootstrap-server $SLUICE_BOOTSTRAP --delete --group jobs": "exec sluice group delete jobs",
+	},
+}
 
 var (
 	runsCommand  = regexp.MustCompile(`^(\[\S+\] )*(! )?(exec|exits|eventually|dump) `)
@@ -56,6 +67,13 @@ func scriptsIn(t *testing.T, name string) string {
 			if !slices.Contains(lines, line) {
 				t.Fatalf("%s has no line %q", file, line)
 			}
+		}
+		for line, replacement := range upgradeSteps[path.Join(name, filepath.Base(file))] {
+			i := slices.Index(lines, line)
+			if i < 0 {
+				t.Fatalf("%s has no line %q", file, line)
+			}
+			lines[i] = replacement
 		}
 		script.Comment = []byte(strings.Join(stableLines(lines, lifted), "\n"))
 		if err := os.WriteFile(filepath.Join(dir, filepath.Base(file)), txtar.Format(script), 0o600); err != nil {

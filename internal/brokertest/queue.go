@@ -13,9 +13,10 @@ import (
 	"sluice/internal/addon/queue/jobtext"
 )
 
-// CreateQueue creates a queue with additional group configs.
+// CreateQueue creates a queue with additional group configs. It has no back-off unless the test gives it one.
 func (c *Cluster) CreateQueue(spec queue.Spec, configs ...string) {
 	c.Helper()
+	spec.Stated |= queue.FieldBackoff
 	spec.Configs = jobtext.Pairs(configs...)
 	c.Must(c.Queues.Create(c.Context(), spec))
 }

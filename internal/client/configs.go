@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -105,4 +106,23 @@ func BrokerConfigs(ctx context.Context, to kmsg.Requestor, attempt string, broke
 		}
 	}
 	return configs, nil
+}
+
+var spacedComma = regexp.MustCompile(` *, *`)
+
+// SameValue compares a config as a user has written it with the canonical form in which a broker describes it.
+func SameValue(described, written string) bool {
+	written = strings.TrimSpace(written)
+	a, errA := strconv.ParseFloat(described, 64)
+	b, errB := strconv.ParseFloat(written, 64)
+	whole, notWhole := strconv.ParseInt(written, 10, 64)
+	switch {
+	case errA == nil && errB == nil && strings.ContainsAny(described, ".E"): // integers may exceed a float's precision
+		return a == b
+	case notWhole == nil && described == strconv.FormatInt(whole, 10):
+		return true
+	case described == "true" || described == "false":
+		return strings.EqualFold(described, written)
+	}
+	return spacedComma.ReplaceAllString(described, ",") == spacedComma.ReplaceAllString(written, ",")
 }

@@ -298,7 +298,26 @@ func (m *Machine) incrementalEdits(r ConfigResource, ops []kmsg.IncrementalAlter
 		}
 		edits = append(edits, configEdit{op.Name, value})
 	}
+	if r.Type == GroupResource {
+		edits = append(edits, impliedEdits(ops, before)...)
+	}
 	return edits, nil
+}
+
+// impliedEdits makes the value that was set last the one that applies to a queue; see queuewire.Implied.
+func impliedEdits(ops []kmsg.IncrementalAlterConfigsRequestResourceConfig, before map[string]string) (edits []configEdit) {
+	change := map[string]string{}
+	for _, op := range ops {
+		change[op.Name] = ""
+		if op.Op == kmsg.IncrementalAlterConfigOpSet && op.Value != nil {
+			change[op.Name] = *op.Value
+		}
+	}
+	implied := queuewire.Implied(before, change)
+	for _, name := range slices.Sorted(maps.Keys(implied)) {
+		edits = append(edits, configEdit{name, new(implied[name])})
+	}
+	return edits
 }
 
 func (m *Machine) applyOp(r ConfigResource, op kmsg.IncrementalAlterConfigsRequestResourceConfig, before map[string]string) (*string, *Error) {

@@ -96,10 +96,7 @@ func (q configChange) parse() (kafkaclient.ConfigChange, error) {
 
 func (c *call) forecast(r configResource, change kafkaclient.ConfigChange) retention.Forecast {
 	source := configKinds[r.Kind].source
-	switch {
-	case r.Kind == "group":
-		return retention.Forecast{}
-	case r.Kind == "broker" && r.Name == "":
+	if r.Kind == "broker" && r.Name == "" {
 		source = kmsg.ConfigSourceDynamicDefaultBrokerConfig
 	}
 	edit := kadm.AlterConfig{Name: change.Name, Op: kadm.IncrementalOp(change.Op), Value: change.Value}
@@ -110,6 +107,9 @@ func (c *call) configLosses(q configChange) ([]string, error) {
 	change, err := q.parse()
 	if err != nil {
 		return nil, err
+	}
+	if q.Kind == "group" {
+		return c.queues().Forecast(c, q.Name, map[string]string{change.Name: textOf(change.Value)}), nil
 	}
 	return c.forecast(q.configResource, change).Warnings(), nil
 }

@@ -20,7 +20,7 @@ type queueCreation struct {
 	FIFO            bool              `json:"fifo,omitempty"`
 	MaxDeliveries   int               `json:"max_deliveries,omitempty"`
 	DelayMs         int64             `json:"delay_ms,omitempty"`
-	BackoffMs       int64             `json:"backoff_ms,omitempty"`
+	BackoffMs       *int64            `json:"backoff_ms,omitempty" doc:"By default 1000; 0 is none."`
 	MaxBackoffMs    int64             `json:"max_backoff_ms,omitempty"`
 	TTLMs           int64             `json:"ttl_ms,omitempty"`
 	LockMs          int64             `json:"lock_ms,omitempty"`
@@ -33,7 +33,7 @@ type queueCreation struct {
 }
 
 func (q queueCreation) validate() error {
-	durations := []int64{q.DelayMs, q.BackoffMs, q.MaxBackoffMs, q.TTLMs, q.LockMs}
+	durations := []int64{q.DelayMs, *cmp.Or(q.BackoffMs, new(int64)), q.MaxBackoffMs, q.TTLMs, q.LockMs}
 	switch {
 	case slices.Min(durations) < 0 || slices.Max(durations) > time.Duration(math.MaxInt64).Milliseconds():
 		return badRequest("a duration is out of range")
@@ -41,7 +41,7 @@ func (q queueCreation) validate() error {
 		return badRequest("dead_letter_topic and no_dead_letters exclude each other")
 	case q.MatchAny && len(q.BindHeaders) == 0:
 		return badRequest("Matching any header needs header conditions.")
-	case q.MaxBackoffMs != 0 && q.BackoffMs == 0:
+	case q.MaxBackoffMs != 0 && q.BackoffMs != nil && *q.BackoffMs == 0:
 		return badRequest("A maximum back-off needs a back-off.")
 	}
 	return cmp.Or(refuseManaged(cmp.Or(q.Topic, q.Queue)), refuseManaged(q.DeadLetterTopic))
@@ -62,9 +62,13 @@ func (q queueCreation) spec() (queue.Spec, error) {
 	s := queue.Spec{
 		Name: q.Queue, Topic: q.Topic, Partitions: q.Partitions, Replicas: q.Replicas,
 		DeleteOnAck: q.DeleteOnAck, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
-		Delay: ms(q.DelayMs), Backoff: ms(q.BackoffMs), MaxBackoff: ms(q.MaxBackoffMs), TTL: ms(q.TTLMs), Lock: ms(q.LockMs),
+		Delay: ms(q.DelayMs), MaxBackoff: ms(q.MaxBackoffMs), TTL: ms(q.TTLMs), Lock: ms(q.LockMs),
 		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
 		DeadLetterTopic: q.DeadLetterTopic, NoDeadLetters: q.NoDeadLetters, Configs: q.Configs,
+	}
+	if q.BackoffMs != nil {
+		s.Backoff = ms(*q.BackoffMs)
+		s.Stated = queue.FieldBackoff
 	}
 	s.SetStart(q.FromBeginning)
 	return s, nil

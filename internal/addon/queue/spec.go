@@ -25,7 +25,29 @@ const deleteOnAckSegmentBytes = 64 << 20
 // Unlimited is the Spec.MaxDeliveries of a queue that never gives a record up.
 const Unlimited = queuewire.Unlimited
 
-// Spec describes a new queue. Only Name is required.
+// DefaultBackoff is the first back-off of a new queue. Without one, a worker's outage of a few seconds would
+// use up every job's deliveries.
+const DefaultBackoff = time.Second
+
+// Fields is a set of those fields of a Spec whose zero value is a setting.
+type Fields uint
+
+// The members of Fields.
+const (
+	FieldDeleteOnAck Fields = 1 << iota
+	FieldFIFO
+	FieldDelay
+	FieldBackoff
+	FieldMaxBackoff
+	FieldTTL
+	FieldLock
+	FieldBind
+	FieldBindHeaders
+	FieldAnyHeader
+	FieldNoDeadLetters
+)
+
+// Spec describes a queue. Only Name is required.
 type Spec struct {
 	Name          string // of the share group
 	Topic         string // shared with other queues; if empty, the queue gets a topic called Name
@@ -46,6 +68,9 @@ type Spec struct {
 	NoDeadLetters   bool
 	Configs         map[string]string // group configs that override the fields above; "" leaves one unset
 	TopicConfigs    map[string]string // for the topic, if Create makes it
+	// Stated has the fields that count even if they are zero. Any other zero gives a new queue the default,
+	// and leaves an existing one as it is.
+	Stated Fields
 	// DeadLettersReady means that the caller has prepared the dead-letter topic, which may then be
 	// another queue's.
 	DeadLettersReady bool
@@ -84,6 +109,9 @@ func (s *Spec) check() error {
 	if q := s.parts(); q.DeadLetterTopic == q.Topic {
 		return fmt.Errorf("topic %s cannot hold its own dead letters", q.Topic)
 	}
+	if s.MaxBackoff != 0 && s.Backoff == 0 && s.Stated&FieldBackoff != 0 {
+		return errors.New("a maximum back-off needs a back-off")
+	}
 	for _, binding := range slices.Concat(s.Bind, s.BindHeaders) {
 		if strings.TrimSpace(binding) == "" || strings.Contains(binding, ",") {
 			return fmt.Errorf("binding %q must not be empty or contain a comma", binding)
@@ -92,53 +120,73 @@ func (s *Spec) check() error {
 	return nil
 }
 
-const (
-	kafkaLockKey       = "share.record.lock.duration.ms"
-	kafkaDeliveriesKey = "share.delivery.count.limit"
-)
-
-// lockKey and deliveriesKey prefer Kafka's configs, which a Kafka leader applies too, as long as the
-// value is within Kafka's default bounds.
-func (s *Spec) lockKey() string {
-	if s.Lock >= 15*time.Second && s.Lock <= time.Minute {
-		return kafkaLockKey
+// configOf prefers Kafka's config of a limit, which a Kafka leader applies too, as long as the value is
+// within Kafka's default bounds.
+func configOf(l queuewire.Limit, withinBounds bool) string {
+	if withinBounds {
+		return l.Kafka
 	}
-	return queuewire.LockMs
+	return l.Own
 }
 
-func (s *Spec) deliveriesKey() string {
-	if s.MaxDeliveries >= 2 && s.MaxDeliveries <= 10 {
-		return kafkaDeliveriesKey
+// deadLetterConfigs returns the group configs that send dead letters to a topic, or nowhere if it is "".
+func deadLetterConfigs(topic string) map[string]string {
+	enabled := ""
+	if topic != "" {
+		enabled = "true"
 	}
-	return queuewire.MaxDeliveries
+	return map[string]string{
+		deadLetterTopicKey: topic, queuewire.Lossless: enabled,
+		"errors.deadletterqueue.copy.record.enable": enabled, // for a Kafka leader
+	}
 }
 
-func (s *Spec) groupConfigs() map[string]string {
+// statedConfigs returns the group configs that the Spec decides. One that must not be set is "".
+func (s *Spec) statedConfigs() map[string]string {
 	configs := map[string]string{
 		queuewire.Enable: "true", queuewire.DelayHeader: DelayHeader,
 		"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed",
 	}
-	set := func(wanted bool, key string, value any) {
-		if wanted {
+	set := func(field Fields, on bool, key string, value any) {
+		if on {
 			configs[key] = fmt.Sprint(value)
+		} else if s.Stated&field != 0 {
+			configs[key] = ""
 		}
 	}
-	for key, d := range map[string]time.Duration{
-		queuewire.DelayMs: s.Delay, queuewire.BackoffMs: s.Backoff, queuewire.BackoffMaxMs: s.MaxBackoff,
-		queuewire.TTLMs: s.TTL, s.lockKey(): s.Lock,
-	} {
-		set(d != 0, key, d.Milliseconds())
+	setDuration := func(field Fields, key string, d time.Duration) { set(field, d != 0, key, d.Milliseconds()) }
+	setDuration(FieldDelay, queuewire.DelayMs, s.Delay)
+	setDuration(FieldBackoff, queuewire.BackoffMs, s.Backoff)
+	setDuration(FieldMaxBackoff, queuewire.BackoffMaxMs, s.MaxBackoff)
+	setDuration(FieldTTL, queuewire.TTLMs, s.TTL)
+	setDuration(FieldLock, configOf(queuewire.Lock, s.Lock >= 15*time.Second && s.Lock <= time.Minute), s.Lock)
+	set(0, s.MaxDeliveries != 0, configOf(queuewire.Deliveries, s.MaxDeliveries >= 2 && s.MaxDeliveries <= 10), s.MaxDeliveries)
+	set(FieldFIFO, s.FIFO, queuewire.KeyOrder, true)
+	set(FieldFIFO, s.FIFO, queuewire.DedupHeader, DedupHeader)
+	set(FieldBind, len(s.Bind) > 0, queuewire.FilterKey, strings.Join(s.Bind, ","))
+	set(FieldBindHeaders, len(s.BindHeaders) > 0, queuewire.FilterHeaders, strings.Join(s.BindHeaders, ","))
+	set(FieldAnyHeader, s.AnyHeader, queuewire.FilterMatch, "any")
+	switch {
+	case s.NoDeadLetters:
+		maps.Copy(configs, deadLetterConfigs(""))
+	case s.DeadLetterTopic != "":
+		maps.Copy(configs, deadLetterConfigs(s.DeadLetterTopic))
 	}
-	set(s.FIFO, queuewire.KeyOrder, true)
-	set(s.FIFO, queuewire.DedupHeader, DedupHeader)
-	set(s.MaxDeliveries != 0, s.deliveriesKey(), s.MaxDeliveries)
-	set(len(s.Bind) > 0, queuewire.FilterKey, strings.Join(s.Bind, ","))
-	set(len(s.BindHeaders) > 0, queuewire.FilterHeaders, strings.Join(s.BindHeaders, ","))
-	set(s.AnyHeader, queuewire.FilterMatch, "any")
-	set(!s.NoDeadLetters, deadLetterTopicKey, cmp.Or(s.DeadLetterTopic, defaultDeadLetterTopic(s.Name)))
-	set(!s.NoDeadLetters, queuewire.Lossless, true)
-	set(!s.NoDeadLetters, "errors.deadletterqueue.copy.record.enable", true) // for a Kafka leader
 	maps.Copy(configs, s.Configs)
+	return configs
+}
+
+// groupConfigs returns the group configs of a new queue.
+func (s *Spec) groupConfigs() map[string]string {
+	stated, configs := s.statedConfigs(), deadLetterConfigs(defaultDeadLetterTopic(s.Name))
+	backoffMs := DefaultBackoff.Milliseconds()
+	if maxMs, err := strconv.ParseInt(stated[queuewire.BackoffMaxMs], 10, 64); err == nil {
+		backoffMs = min(backoffMs, maxMs) // the broker refuses a back-off above the maximum
+	}
+	if !queuewire.CreatedBySQS(stated) { // a new leader would hide the messages that have been received before
+		configs[queuewire.BackoffMs] = strconv.FormatInt(backoffMs, 10)
+	}
+	maps.Copy(configs, stated)
 	maps.DeleteFunc(configs, func(_, value string) bool { return value == "" })
 	return configs
 }
@@ -161,6 +209,10 @@ const (
 	cleanupPolicyKey      = "cleanup.policy"
 )
 
+func deleteOnAckConfigs() map[string]string {
+	return map[string]string{queuewire.DeleteOnAck: "true", retentionKey: "-1", "segment.bytes": strconv.Itoa(deleteOnAckSegmentBytes)}
+}
+
 // sourceConfigs returns the configs of a topic that Create makes.
 func (s *Spec) sourceConfigs() map[string]*string {
 	configs := map[string]*string{"message.timestamp.type": new("LogAppendTime"), cleanupPolicyKey: new("delete")}
@@ -168,9 +220,9 @@ func (s *Spec) sourceConfigs() map[string]*string {
 		configs[queuewire.Owner] = &s.Name
 	}
 	if s.DeleteOnAck {
-		configs[queuewire.DeleteOnAck] = new("true")
-		configs[retentionKey] = new("-1")
-		configs["segment.bytes"] = new(strconv.Itoa(deleteOnAckSegmentBytes))
+		for key, value := range deleteOnAckConfigs() {
+			configs[key] = &value
+		}
 	}
 	for key, value := range s.TopicConfigs {
 		configs[key] = &value

@@ -16,11 +16,14 @@ import (
 	"sluice/internal/contract/queuewire"
 )
 
-// setting returns the change that sets some of a group's configs, and keeps the others.
+// setting returns the change that sets some of a group's configs, removes those that are "", and keeps the others.
 func setting(name string, configs map[string]string) queuewire.GroupChange {
 	change := queuewire.GroupChange{Group: []byte(name), Configs: map[string][]byte{}, Expect: map[string][]byte{}}
 	for key, value := range configs {
-		change.Configs[key] = []byte(value)
+		change.Configs[key] = nil
+		if value != "" {
+			change.Configs[key] = []byte(value)
+		}
 	}
 	return change
 }

@@ -113,13 +113,12 @@ func (c *checker) queue(q *Queue) {
 	if topic, shared := c.declared[[2]string{"topic", q.Name}]; shared && q.Topic == "" {
 		c.problems.add(q.Place, `a queue makes its own topic, but line %d declares it too: move its configs to topic-configs here, or add "topic: %s"`, topic.Line, q.Name)
 	}
-	ownsTopic := q.Layout != Layout{} || len(q.TopicConfigs) > 0 || len(q.Loaded) > 0
-	c.forbid(q.Place, q.Topic != "" && ownsTopic, "a queue with a shared topic cannot set its partitions, replicas, configs or records: declare them under topics")
-	c.forbid(q.Place, q.Spec().FromBeginning && q.Topic == "", "from-beginning needs a topic")
-	c.forbid(q.Place, q.NoDeadLetters && q.DeadLetterTopic != "", "dead-letter-topic and no-dead-letters exclude each other")
-	c.forbid(q.Place, q.DeadLetterQueue != "" && (q.NoDeadLetters || q.DeadLetterTopic != ""), "dead-letter-queue excludes dead-letter-topic and no-dead-letters")
-	c.forbid(q.Place, q.MatchAny && len(q.BindHeaders) == 0, "match-any needs bind-header")
-	c.forbid(q.Place, q.MaxBackoff != 0 && q.Backoff == 0, "max-backoff needs backoff")
+	s := q.Spec()
+	c.forbid(q.Place, q.Topic != "" && q.ShapesTopic(), "a queue with a shared topic cannot set its partitions, replicas, configs or records: declare them under topics")
+	c.forbid(q.Place, s.FromBeginning && q.Topic == "", "from-beginning needs a topic")
+	c.forbid(q.Place, s.NoDeadLetters && q.DeadLetterTopic != "", "dead-letter-topic and no-dead-letters exclude each other")
+	c.forbid(q.Place, q.DeadLetterQueue != "" && (s.NoDeadLetters || q.DeadLetterTopic != ""), "dead-letter-queue excludes dead-letter-topic and no-dead-letters")
+	c.forbid(q.Place, s.AnyHeader && len(q.BindHeaders) == 0, "match-any needs bind-header")
 }
 
 func (c *checker) resources(f *File) {

@@ -119,7 +119,8 @@ func (d *decoder) decodeStruct(n *yaml.Node, v reflect.Value, parent field) {
 		}
 	}
 	for _, f := range fields {
-		if f.required && v.FieldByIndex(f.index).IsZero() {
+		given := v.FieldByIndex(f.index)
+		if f.required && (given.IsZero() || given.Kind() == reflect.Slice && given.Len() == 0) {
 			d.problem(n, "%s needs a %s", parent.name, f.name)
 		}
 	}

@@ -6,12 +6,9 @@
 package setup
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"time"
 
-	"sluice/internal/addon/queue"
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
@@ -111,67 +108,6 @@ type Seeds struct {
 type Record struct {
 	Place
 	recordjson.Decoded
-}
-
-// Queue declares a queue.
-type Queue struct {
-	Place         `yaml:"-"`
-	Name          string `yaml:"name" required:"true" doc:"The name of the queue, of its share group and, by default, of its topic."`
-	Topic         string `yaml:"topic,omitempty" doc:"A shared topic to read, instead of a topic of its own."`
-	FromBeginning *bool  `yaml:"from-beginning,omitempty" doc:"With topic, include the records that it already holds. The default is false, unless the queue exists and its topic was deleted."`
-	Layout        `yaml:",inline"`
-	DeleteOnAck   bool `yaml:"delete-on-ack,omitempty" doc:"Delete records as soon as every group has finished them."`
-
-	FIFO          bool     `yaml:"fifo,omitempty" doc:"Deliver each key's records one at a time, in order, and deduplicate."`
-	Delay         Duration `yaml:"delay,omitempty" doc:"The delay of each record's first delivery."`
-	Backoff       Duration `yaml:"backoff,omitempty" doc:"The wait after a failed delivery, which doubles with each further one."`
-	MaxBackoff    Duration `yaml:"max-backoff,omitempty" doc:"The longest back-off."`
-	TTL           Duration `yaml:"ttl,omitempty" doc:"The age at which a record expires."`
-	Lock          Duration `yaml:"lock,omitempty" doc:"The time that a worker has to acknowledge a record."`
-	MaxDeliveries int32    `yaml:"max-deliveries,omitempty" min:"-1" doc:"The delivery attempts for each record; -1 is unlimited."`
-	Bind          List     `yaml:"bind,omitempty,flow" doc:"Take only keys that match one of these patterns."`
-	BindHeaders   List     `yaml:"bind-header,omitempty,flow" doc:"Take only records with these headers, each NAME or NAME=VALUE."`
-	MatchAny      bool     `yaml:"match-any,omitempty" doc:"Require one of the bind-header conditions instead of all."`
-
-	DeadLetterTopic string  `yaml:"dead-letter-topic,omitempty" doc:"The topic of a new queue's dead letters, instead of dlq.NAME."`
-	DeadLetterQueue string  `yaml:"dead-letter-queue,omitempty" doc:"Another queue that takes the dead letters, as under an SQS redrive policy."`
-	NoDeadLetters   bool    `yaml:"no-dead-letters,omitempty" doc:"Drop failed and expired records."`
-	Configs         Configs `yaml:"configs,omitempty" doc:"Further group configs."`
-	TopicConfigs    Configs `yaml:"topic-configs,omitempty" doc:"Configs of the queue's own topic."`
-	Seeds           `yaml:",inline"`
-}
-
-// Spec returns the queue as its client takes it.
-func (q *Queue) Spec() queue.Spec {
-	s := queue.Spec{
-		Name: q.Name, Topic: q.Topic, Partitions: q.Partitions, Replicas: q.Replicas, DeleteOnAck: q.DeleteOnAck,
-		FIFO: q.FIFO, Delay: time.Duration(q.Delay), Backoff: time.Duration(q.Backoff), MaxBackoff: time.Duration(q.MaxBackoff),
-		TTL: time.Duration(q.TTL), Lock: time.Duration(q.Lock), MaxDeliveries: int(q.MaxDeliveries),
-		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
-		DeadLetterTopic: cmp.Or(q.DeadLetterQueue, q.DeadLetterTopic), DeadLettersReady: q.DeadLetterQueue != "",
-		NoDeadLetters: q.NoDeadLetters, Configs: q.Configs, TopicConfigs: q.TopicConfigs,
-	}
-	s.SetStart(q.FromBeginning)
-	return s
-}
-
-// QueueOf is the inverse of Queue.Spec.
-func QueueOf(s queue.Spec) Queue {
-	q := Queue{
-		Name: s.Name, Topic: s.Topic, Layout: Layout{s.Partitions, s.Replicas}, DeleteOnAck: s.DeleteOnAck,
-		FIFO: s.FIFO, Delay: Duration(s.Delay), Backoff: Duration(s.Backoff), MaxBackoff: Duration(s.MaxBackoff),
-		TTL: Duration(s.TTL), Lock: Duration(s.Lock), MaxDeliveries: int32(s.MaxDeliveries),
-		Bind: s.Bind, BindHeaders: s.BindHeaders, MatchAny: s.AnyHeader,
-		DeadLetterTopic: s.DeadLetterTopic, NoDeadLetters: s.NoDeadLetters, Configs: s.Configs, TopicConfigs: s.TopicConfigs,
-	}
-	if s.FromBeginning || s.FromEnd {
-		q.FromBeginning = &s.FromBeginning
-	}
-	if s.DeadLettersReady {
-		q.DeadLetterQueue = s.DeadLetterTopic
-		q.DeadLetterTopic = ""
-	}
-	return q
 }
 
 // Schema declares a version of a subject.

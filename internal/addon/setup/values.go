@@ -21,10 +21,11 @@ type value interface {
 	jsonSchema(f field) object
 }
 
-// List is a list of names. A single one needs no brackets.
+// List is a list of names. A single one needs no brackets. It is nil only if its key is absent.
 type List []string
 
 func (l *List) decode(d *decoder, n *yaml.Node, f field) {
+	*l = List{}
 	for _, item := range d.oneOrMore(n) {
 		*l = append(*l, d.text(item, f))
 	}
@@ -69,7 +70,12 @@ func (*Duration) jsonSchema(field) object {
 }
 
 // MarshalYAML implements yaml.Marshaler.
-func (v Duration) MarshalYAML() (any, error) { return timespan.Format(time.Duration(v)), nil }
+func (v Duration) MarshalYAML() (any, error) {
+	if v == 0 {
+		return "0s", nil
+	}
+	return timespan.Format(time.Duration(v)), nil
+}
 
 // Limit is the value of a quota.
 type Limit float64

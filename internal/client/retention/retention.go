@@ -95,3 +95,13 @@ func limitsAfter(configs []kadm.Config, c Change) limits {
 }
 
 func tighter(after, before int64) bool { return after >= 0 && (before < 0 || after < before) }
+
+// DefaultMs returns the retention time that a topic inherits from a broker with these configs, or "".
+func DefaultMs(broker map[string]string) string {
+	for i, name := range timeLimit.names {
+		if n, err := strconv.ParseInt(broker[name], 10, 64); err == nil {
+			return strconv.FormatInt(max(n*timeLimit.factors[i], -1), 10)
+		}
+	}
+	return ""
+}

@@ -321,7 +321,7 @@ func TestResendingADeadLetterTargetsItsQueue(t *testing.T) {
 		c.expect(0, "POST topic?topic=t", 200)
 		c.expect(0, `POST queue?queue=q {"topic":"t","ttl_ms":20000,"lock_ms":5000,"dead_letter_topic":"dlq.custom"}`, 200)
 		c.expect(0, `POST queue?queue=other {"topic":"t","no_dead_letters":true}`, 200)
-		c.expect(0, `POST queue?queue=bad {"max_backoff_ms":1}`, 400)
+		c.expect(0, `POST queue?queue=bad {"max_backoff_ms":1,"backoff_ms":0}`, 400)
 		c.expect(0, `POST record?topic=t {"value":{"base64":"b2xk"},"headers":[{"key":"h","value":null}]}`, 200)
 		pass(60)
 		c.expect(0, "GET queue/records?queue=q&dead=true&text=OLD", 200, `"cause":"`, `"topic":"dlq.custom"`)

@@ -11,7 +11,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"net/url"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
@@ -90,21 +89,13 @@ func (m *Mirrors) Reports() []status.Report {
 		d, _ := definition.Read(configs, name) // the supervisor reports the error
 		r := status.Report{Name: name, Goal: d.Goal, Seeds: d.Source.Seeds, Spec: d.Spec}
 		if d.Source.Registry != nil {
-			r.Registry = withoutSecrets(d.Source.Registry.URL)
+			r.Registry = definition.WithoutSecrets(d.Source.Registry.URL)
 		}
 		m.Copier.report(d, &r)
 		m.Supervisor.report(d, &r)
 		reports = append(reports, r)
 	}
 	return reports
-}
-
-func withoutSecrets(address string) string {
-	u, err := url.Parse(address)
-	if err != nil {
-		return ""
-	}
-	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
 func clusterConfigs(image *metadata.Image) map[string]string {

@@ -81,7 +81,7 @@ func (a *Addon) apply(ctx context.Context, seedRound string) error {
 	}
 	defer kafka.Close()
 	cluster := provision.Cluster{Kafka: kafka, Registry: registry, Timeout: entryTimeout}
-	options := provision.Options{Environ: a.env.Environ, SetPasswords: true, SeedRound: seedRound}
+	options := provision.Options{Environ: a.env.Environ, SetPasswords: true, Lenient: true, SeedRound: seedRound}
 	plan, err := cluster.Plan(ctx, a.file, options)
 	if errors.Is(err, provision.ErrNoRegistry) {
 		return fmt.Errorf("%w: add --schema-registry HOST:PORT, or set SLUICE_SCHEMA_REGISTRY", err)

@@ -100,7 +100,7 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		var changes []client.ConfigChange
 		shown := map[string]string{}
 		for _, key := range slices.Sorted(maps.Keys(r.Configs)) {
-			if have, set := current[key]; set && sameValue(have, r.Configs[key]) || slices.Contains(secret, key) && !p.SetPasswords {
+			if have, set := current[key]; set && client.SameValue(have, r.Configs[key]) || slices.Contains(secret, key) && !p.SetPasswords {
 				continue
 			}
 			changes = append(changes, client.ConfigChange{Name: key, Value: new(r.Configs[key])})
@@ -148,11 +148,11 @@ func (p *planner) forecast(ctx context.Context, k configKind, name string, chang
 // inheritedPart returns what is left of the loss from a broker's config once the topic has the file's configs.
 // Without it, a file that exempts a topic from a shorter default would be refused although it deletes nothing.
 func (p *planner) inheritedPart(l retention.Loss) retention.Loss {
-	i := slices.IndexFunc(p.file.Topics, func(t setup.Topic) bool { return t.Name == l.Topic })
-	if i < 0 {
+	declared := p.declaredTopics[l.Topic]
+	if declared == nil {
 		return l
 	}
-	configs := p.file.Topics[i].Configs
+	configs := declared.Configs
 	if policy, set := configs["cleanup.policy"]; set && !strings.Contains(policy, "delete") {
 		return retention.Loss{}
 	}
@@ -167,18 +167,3 @@ func (p *planner) inheritedPart(l retention.Loss) retention.Loss {
 
 // secretKey matches the broker configs whose values must stay out of logs.
 var secretKey = regexp.MustCompile(`password|secret|jaas\.config$|keystore\.key$`)
-
-var spacedComma = regexp.MustCompile(` *, *`)
-
-// sameValue allows for the canonical form in which a broker describes a config.
-func sameValue(described, declared string) bool {
-	a, errA := strconv.ParseFloat(described, 64)
-	b, errB := strconv.ParseFloat(declared, 64)
-	switch {
-	case errA == nil && errB == nil && strings.ContainsAny(described, ".E"): // integers may exceed a float's precision
-		return a == b
-	case described == "true" || described == "false":
-		return strings.EqualFold(described, strings.TrimSpace(declared))
-	}
-	return spacedComma.ReplaceAllString(described, ",") == spacedComma.ReplaceAllString(strings.TrimSpace(declared), ",")
-}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/addon/queue"
 	"sluice/internal/addon/setup"
 	"sluice/internal/contract/queuewire"
 )
@@ -32,23 +31,9 @@ func (p *planner) deadLetterQueue(declared []setup.Queue) func(context.Context, 
 	}
 }
 
-// deadLetterTopic plans the dead-letter topic of an existing queue, if that topic has been deleted and
-// has no entry of its own.
-func (p *planner) deadLetterTopic(ctx context.Context, place setup.Place, spec queue.Spec) error {
-	topic, err := p.known.queues.LostDeadLetterTopic(ctx, spec)
-	if topic == "" || slices.ContainsFunc(p.file.Topics, func(t setup.Topic) bool { return t.Name == topic }) {
-		return err
-	}
-	p.add(place, Step{Action: "create", Kind: "topic", Name: topic, Detail: "dead letters of " + spec.Name},
-		func(ctx context.Context) error { return p.queues.CreateDeadLetterTopic(ctx, spec) })
-	return nil
-}
-
 // declaresDeadLetters reports whether the file has a queue's dead-letter topic under topics, with the
 // configs that dedicate it to that queue. An export does.
 func (p *planner) declaresDeadLetters(q setup.Queue) bool {
-	return slices.ContainsFunc(p.file.Topics, func(t setup.Topic) bool {
-		listed := slices.Contains(strings.Split(t.Configs[queuewire.DeadLetterSources], ","), q.Name)
-		return t.Name == q.DeadLetterTopic && (listed || t.Configs[queuewire.Owner] == q.Name)
-	})
+	t := p.declaredTopics[q.DeadLetterTopic]
+	return t != nil && (slices.Contains(strings.Split(t.Configs[queuewire.DeadLetterSources], ","), q.Name) || t.Configs[queuewire.Owner] == q.Name)
 }

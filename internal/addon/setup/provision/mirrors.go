@@ -9,6 +9,7 @@ import (
 
 	"sluice/internal/addon/mirror/mirrors"
 	"sluice/internal/addon/setup"
+	"sluice/internal/contract/mirror/definition"
 )
 
 // mirror leaves an existing mirror's goal and start time alone: the first is the operator's, and the second may
@@ -47,7 +48,7 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 	if !change.Shows(existing) {
 		changed = append(changed, "what it copies")
 	}
-	if p.SetPasswords || !slices.Equal(m.From, existing.Seeds) || (m.Registry == "") != (existing.Registry == "") {
+	if p.SetPasswords || !slices.Equal(m.From, existing.Seeds) || definition.WithoutSecrets(m.Registry) != existing.Registry {
 		source, err := m.Source(p.Environ)
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,8 +35,8 @@ func (p *planner) prefetch(ctx context.Context) {
 	}
 	for _, q := range p.file.Queues {
 		queues = append(queues, q.Name)
-		if q.Topic == "" {
-			topics = append(topics, q.Name)
+		if q.Topic == "" || q.DeleteOnAck != nil {
+			topics = append(topics, cmp.Or(q.Topic, q.Name))
 		}
 	}
 	p.known = prefetched{topics: client.ReadAhead(p.Kafka, topics), groups: client.ReadAhead(p.Kafka, groups), queues: p.queues.Prefetch(ctx, queues)}

@@ -2,7 +2,10 @@
 //
 // Applying has two phases. Plan only reads, and has the cluster validate each change that it can, so
 // that a mistake anywhere in the file changes nothing. Apply then runs the steps. No step removes
-// anything, and a file that has been applied gives an empty plan, so a failed run can be repeated.
+// an entry, and a file that has been applied gives an empty plan, so a failed run can be repeated.
+//
+// For each key that a file has, the cluster then behaves as if no earlier file had been applied. Plan
+// refuses a file for which it cannot achieve that.
 //
 // The package keeps no state between calls. A Plan is not safe for concurrent use.
 package provision
@@ -23,6 +26,7 @@ import (
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup"
+	"sluice/internal/auth/acl"
 	"sluice/internal/base/retry"
 	"sluice/internal/client"
 	"sluice/internal/client/retention"
@@ -44,6 +48,9 @@ type Options struct {
 	// SetPasswords also sets the passwords of existing users. A cluster does not reveal enough to tell
 	// whether they have changed.
 	SetPasswords bool
+	// Lenient makes a note of what the cluster cannot follow, instead of an error. A broker must start even if
+	// an operator has added partitions since its file was written.
+	Lenient bool
 	// NewSchemaIDs lets the registry choose the IDs and versions that the file states.
 	NewSchemaIDs bool
 	// SeedRound, unless empty, has the records written also to topics that have had records. Each value
@@ -71,7 +78,7 @@ func (s Step) String() string {
 // Plan lists what a cluster lacks.
 type Plan struct {
 	Steps []Step `json:"steps"`
-	// Notes name the differences that no step can remove.
+	// Notes name the differences that no step can remove, and the jobs that a step drops or reorders.
 	Notes []string `json:"notes"`
 	// Skipped has those of the notes that make the result partial.
 	Skipped []string `json:"skipped,omitempty"`
@@ -89,6 +96,9 @@ type planner struct {
 	known    prefetched
 	file     *setup.File
 	subjects map[string][]*version // the file's schemas that have been planned, in order
+
+	declaredTopics map[string]*setup.Topic
+	declaredACLs   map[acl.Binding]bool
 }
 
 // Plan compares the cluster with a file. Errors name the line of the entry.
@@ -97,6 +107,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}},
 		file: f, admin: kadm.NewClient(c.Kafka), queues: queue.NewClient(c.Kafka), subjects: map[string][]*version{},
 	}
+	p.index()
 	if p.Registry == nil && len(f.Registry) > 0 {
 		return nil, f.Registry[0].Wrap(ErrNoRegistry)
 	}
@@ -142,6 +153,16 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	return &p.plan, nil
 }
 
+func (p *planner) index() {
+	p.declaredTopics, p.declaredACLs = map[string]*setup.Topic{}, map[acl.Binding]bool{}
+	for i, t := range p.file.Topics {
+		p.declaredTopics[t.Name] = &p.file.Topics[i]
+	}
+	for _, a := range p.file.ACLs {
+		maps.Copy(p.declaredACLs, setOf(a.Bindings))
+	}
+}
+
 // planEach appends the planning of each entry to work.
 func planEach[E interface{ Wrap(error) error }](ctx context.Context, p *planner, work []func() error, entries []E, plan func(context.Context, E) error) []func() error {
 	for _, e := range entries {
@@ -166,6 +187,21 @@ func (p *planner) add(place setup.Place, s Step, run func(context.Context) error
 
 func (p *planner) note(place setup.Place, format string, args ...any) {
 	p.plan.Notes = append(p.plan.Notes, place.Wrap(fmt.Errorf(format, args...)).Error())
+}
+
+func (p *planner) noteAll(place setup.Place, warnings []string) {
+	for _, warning := range warnings {
+		p.note(place, "%s", warning)
+	}
+}
+
+// refuse returns the error for a key that the cluster cannot follow, or notes it if the plan is lenient.
+func (p *planner) refuse(place setup.Place, format string, args ...any) error {
+	if !p.Lenient {
+		return fmt.Errorf(format, args...)
+	}
+	p.note(place, format, args...)
+	return nil
 }
 
 // skip notes an entry that the plan leaves out.

@@ -3,10 +3,13 @@ package provision
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/addon/setup"
 	"sluice/internal/auth/acl"
@@ -34,30 +37,46 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 		if i >= 0 {
 			credential = existing[i]
 		}
+		if i >= 0 && !p.SetPasswords && u.Iterations != 0 && u.Iterations != credential.Iterations {
+			return fmt.Errorf("user %s keeps its %d iterations, unless --set-passwords sets its password again", u.Name, credential.Iterations)
+		}
 		credential.Iterations = cmp.Or(u.Iterations, credential.Iterations)
 		if i < 0 || p.SetPasswords {
 			pending, names = append(pending, credential), append(names, name)
 		}
 	}
-	if len(pending) == 0 {
-		return nil
+	if len(pending) > 0 {
+		if err := p.setPassword(ctx, u, pending, names, len(existing) > 0); err != nil {
+			return err
+		}
 	}
+	return p.otherMechanisms(ctx, u, slices.DeleteFunc(slices.Clone(existing), func(c access.Credential) bool { return slices.Contains(wanted, c.Mechanism.String()) }))
+}
+
+// otherMechanisms plans that a user can no longer log in by the mechanisms that its entry leaves out. That
+// follows the new credentials, since a user without any loses its connections and tokens.
+func (p *planner) otherMechanisms(ctx context.Context, u setup.User, others []access.Credential) error {
+	for _, other := range others {
+		if access.NodeLoginWarning(ctx, p.Kafka, u.Name) != "" {
+			return p.refuse(u.Place, "user %s keeps %s, because the brokers log in to each other as that user", u.Name, other.Mechanism)
+		}
+		p.add(u.Place, Step{Action: "update", Kind: "user", Name: u.Name, Detail: "no login by " + other.Mechanism.String()}, func(ctx context.Context) error {
+			return ignore(access.DeleteCredential(ctx, p.Kafka, u.Name, other.Mechanism), kerr.ResourceNotFound)
+		})
+	}
+	return nil
+}
+
+func (p *planner) setPassword(ctx context.Context, u setup.User, pending []access.Credential, mechanisms []string, exists bool) error {
 	password, err := u.Password(p.Environ)
 	step := Step{Action: "create", Kind: "user", Name: u.Name}
-	if len(existing) > 0 {
-		step.Action, step.Detail = "update", "the password for "+strings.Join(names, " and ")
+	if exists {
+		step.Action, step.Detail = "update", "the password for "+strings.Join(mechanisms, " and ")
 		if warning := access.NodeLoginWarning(ctx, p.Kafka, u.Name); warning != "" {
 			p.note(u.Place, "%s", warning)
 		}
 	}
-	p.add(u.Place, step, func(ctx context.Context) error {
-		for _, credential := range pending {
-			if err := access.SetCredential(ctx, p.Kafka, credential, password); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	p.add(u.Place, step, func(ctx context.Context) error { return access.SetPassword(ctx, p.Kafka, pending, password) })
 	return err
 }
 
@@ -65,6 +84,9 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 	principal := a.Bindings[0].Principal
 	existing, err := p.aclsOf(ctx, principal)
 	if err != nil {
+		return err
+	}
+	if err := p.checkDenials(a, existing); err != nil {
 		return err
 	}
 	missing := slices.DeleteFunc(slices.Clone(a.Bindings), func(b acl.Binding) bool { return existing[b] })
@@ -79,6 +101,24 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 		_, err := access.CreateACLs(ctx, p.Kafka, missing)
 		return err
 	})
+	return nil
+}
+
+// checkDenials finds an ALLOW whose very DENY the cluster has and the file lacks, as after an edit of deny to
+// allow. An ALLOW that exists gets only a note: an operator may have locked the user out since.
+func (p *planner) checkDenials(a setup.ACL, existing map[acl.Binding]bool) error {
+	const format = "the cluster has %s, which overrides this entry; `sluice acl remove --deny` removes it"
+	for _, b := range a.Bindings {
+		denial := b
+		denial.Permission = acl.Deny
+		switch {
+		case !existing[denial], p.declaredACLs[denial]:
+		case existing[b]:
+			p.note(a.Place, format, denial)
+		default:
+			return p.refuse(a.Place, format, denial)
+		}
+	}
 	return nil
 }
 

@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/queue"
 	"sluice/internal/addon/setup"
 	"sluice/internal/base/shell"
 	"sluice/internal/base/units"
 	"sluice/internal/client"
+	"sluice/internal/client/reassign"
+	"sluice/internal/contract/isr"
+	"sluice/internal/contract/queuewire"
 )
 
 // describeTopic returns nil for a topic that does not exist.
@@ -43,7 +45,7 @@ func (p *planner) topic(ctx context.Context, t setup.Topic) error {
 	case err != nil:
 		return err
 	case existing != nil:
-		return p.updateTopic(ctx, t, existing)
+		return p.existingTopic(ctx, t, existing)
 	}
 	if _, err := p.createTopic(ctx, t, true); err != nil {
 		return err
@@ -103,21 +105,61 @@ func (p *planner) createTopic(ctx context.Context, t setup.Topic, validateOnly b
 	return result.NumPartitions, client.Failed("create topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
 }
 
-func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
-	switch have := len(existing.Partitions); {
-	case int(t.Partitions) > have:
-		if err := p.growTopic(ctx, t, have, true); err != nil {
-			return err
-		}
-		p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + units.Count(int(t.Partitions)-have, "partition")},
-			func(ctx context.Context) error { return p.growTopic(ctx, t, have, false) })
-	case t.Partitions > 0 && int(t.Partitions) < have:
-		p.note(t.Place, "topic %s keeps its %d partitions, because a topic cannot shrink", t.Name, have)
+// existingTopic plans an entry under topics, unless the topic is a queue's own. The queue's workers would get
+// the topic's records, and the queue would delete them.
+func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
+	configs, _, err := ownConfigs(ctx, p.known.topics, topicKind, t.Name)
+	if err := ignore(err, kerr.TopicAuthorizationFailed); err != nil { // an entry without configs needs no such right
+		return err
 	}
-	if have := len(existing.Partitions[0].Replicas); t.Replicas > 0 && int(t.Replicas) != have {
-		p.note(t.Place, "topic %s keeps its %s; `sluice cluster reassign start %[1]s --replicas %[3]d` changes that", t.Name, units.Count(have, "replica"), t.Replicas)
+	if _, knowing := t.Configs[queuewire.Owner]; configs[queuewire.Owner] == t.Name && !knowing { // as an export is
+		return p.refuse(t.Place, "topic %s belongs to the queue of that name, which delivers its records and may delete them; rename one of the two, "+
+			"declare it under queues, or make it an ordinary topic with `sluice config delete topic %s %s %s %s`",
+			t.Name, shell.Operand(t.Name), queuewire.Owner, queuewire.DeleteOnAck, queuewire.KeepFinishedMs)
+	}
+	return p.updateTopic(ctx, t, existing)
+}
+
+func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
+	if err := p.partitions(ctx, t, len(existing.Partitions)); err != nil {
+		return err
+	}
+	if err := p.replicas(ctx, t, existing.Partitions[0]); err != nil {
+		return err
 	}
 	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: t.Configs})
+}
+
+func (p *planner) partitions(ctx context.Context, t setup.Topic, have int) error {
+	switch {
+	case t.Partitions == 0, int(t.Partitions) == have:
+		return nil
+	case int(t.Partitions) < have:
+		return p.refuse(t.Place, "topic %s keeps its %d partitions, because a topic cannot shrink; correct the file", t.Name, have)
+	}
+	if err := p.growTopic(ctx, t, have, true); err != nil {
+		return err
+	}
+	p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + units.Count(int(t.Partitions)-have, "partition")},
+		func(ctx context.Context) error { return p.growTopic(ctx, t, have, false) })
+	p.noteAll(t.Place, p.queues.ForecastGrowth(ctx, t.Name))
+	return nil
+}
+
+func (p *planner) replicas(ctx context.Context, t setup.Topic, first kmsg.MetadataResponseTopicPartition) error {
+	if t.Replicas == 0 || int(t.Replicas) == len(first.Replicas) {
+		return nil
+	}
+	have := isr.Factor(first.Replicas, reassign.TryList(ctx, p.Kafka)[t.Name][first.Partition].AddingReplicas)
+	brokers, err := p.brokerIDs(ctx)
+	if err != nil || int(t.Replicas) == have {
+		return err
+	}
+	if int(t.Replicas) > have && have >= len(brokers) { // a development broker caps a new topic's replicas likewise
+		p.note(t.Place, "topic %s keeps its %s, because the cluster has no more brokers", t.Name, units.Count(have, "replica"))
+		return nil
+	}
+	return p.refuse(t.Place, "topic %s keeps its %s; `sluice cluster reassign start %[1]s --replicas %[3]d` changes that", t.Name, units.Count(have, "replica"), t.Replicas)
 }
 
 const (
@@ -155,75 +197,4 @@ func (p *planner) growTopic(ctx context.Context, t setup.Topic, have int, valida
 		client.Progressed(ctx)
 	}
 	return nil
-}
-
-// ownTopic returns the topic that a queue without a shared one makes.
-func ownTopic(q setup.Queue) setup.Topic {
-	return setup.Topic{Place: q.Place, Name: q.Name, Layout: q.Layout, Seeds: q.Seeds, Configs: q.TopicConfigs}
-}
-
-func (p *planner) queue(ctx context.Context, q setup.Queue) error {
-	spec := q.Spec()
-	spec.DeadLettersReady = spec.DeadLettersReady || p.declaresDeadLetters(q)
-	pending, exists, err := p.known.queues.Pending(ctx, spec)
-	if err != nil {
-		return err
-	}
-	switch {
-	case !exists:
-		p.createQueue(ctx, q.Place, spec)
-	case len(pending) > 0:
-		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(pending)},
-			func(ctx context.Context) error { return p.queues.Update(ctx, q.Name, pending) })
-	}
-	if exists {
-		if err := p.noteOtherTopic(ctx, q); err != nil {
-			return err
-		}
-		if err := p.deadLetterTopic(ctx, q.Place, spec); err != nil {
-			return err
-		}
-	}
-	if q.Topic != "" {
-		return nil
-	}
-	topic, err := describeTopic(ctx, p.known.topics, q.Name)
-	switch {
-	case err != nil:
-		return err
-	case topic != nil:
-		return p.updateTopic(ctx, ownTopic(q), topic)
-	}
-	_, err = p.createTopic(ctx, ownTopic(q), true)
-	return err
-}
-
-func (p *planner) createQueue(ctx context.Context, place setup.Place, spec queue.Spec) {
-	warning := new("")
-	step := Step{Action: "create", Kind: "queue", Name: spec.Name, outcome: warning}
-	// The prefetched topics spare a file of new queues a request for each. Create reports an error.
-	if topic, _ := describeTopic(ctx, p.known.topics, cmp.Or(spec.Topic, spec.Name)); topic != nil {
-		step.Detail = p.known.queues.PreviewCreate(ctx, spec)
-	}
-	p.add(place, step, func(ctx context.Context) error {
-		created, err := p.queues.Create(ctx, spec)
-		*warning = created.Warning
-		if errors.Is(err, queue.ErrExists) { // by another run, or else as another kind of group
-			if _, notQueue := p.queues.Describe(ctx, spec.Name); notQueue == nil {
-				return nil
-			}
-		}
-		return err
-	})
-}
-
-// noteOtherTopic warns if an existing queue does not read the file's topic. Moving the queue would
-// abandon the jobs of its present one.
-func (p *planner) noteOtherTopic(ctx context.Context, q setup.Queue) error {
-	topics, err := p.known.queues.Topics(ctx, q.Name)
-	if wanted := cmp.Or(q.Topic, q.Name); err == nil && !slices.Contains(topics, wanted) {
-		p.note(q.Place, "queue %s keeps reading %s instead of %s; to move it, stop its workers, run `sluice group delete %s`, and apply the file again",
-			q.Name, strings.Join(topics, ", "), wanted, shell.Operand(q.Name))
-	}
-	return err
 }

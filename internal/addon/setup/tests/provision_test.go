@@ -170,13 +170,13 @@ func TestApply_UpdatesAndDeletesNothing(t *testing.T) {
 		w := startProvisioned(t, 1, shop)
 		w.equal(w.apply(`
 topics:
-  - {name: orders, partitions: 2, replicas: 2, configs: {retention.ms: 7200000}}
+  - {name: orders, partitions: 3, replicas: 2, configs: {retention.ms: 7200000}}
   - {name: events, partitions: 4, values: [1, 2, 3, 4, 5, 6, 7]}
 queues: [{name: jobs, fifo: true, backoff: 2s, partitions: 3}]
 users: [{name: bob, password-env: PASSWORD_BOB}]
 schemas: [{subject: orders-key, schema: '["string","long"]'}]`), `
-f:3: topic orders keeps its 3 partitions, because a topic cannot shrink
-f:3: topic orders keeps its 1 replica; `+"`sluice cluster reassign start orders --replicas 2`"+` changes that
+f:3: topic orders keeps its 1 replica, because the cluster has no more brokers
+f:5: with more partitions, queue jobs may run a key's new jobs before 1 waiting job; let its workers finish those first
 register schema orders-key
 update topic orders: retention.ms=7200000
 update topic events: add 3 partitions

@@ -38,9 +38,9 @@ func TestSettings_LeaveStoredMessagesAlone(t *testing.T) {
 			w.Must(err)
 			spec := queue.SpecOf(d)
 			c.Equal(fmt.Sprint(d.DeadLetterTopic, " ", spec.DeadLettersReady), want)
-			pending, _, err := w.Queues.Pending(w.Context(), spec)
+			pending, err := w.Queues.Pending(w.Context(), spec)
 			w.Must(err)
-			c.Equal(pending, "map[]")
+			c.Equal(pending.Configs, "map[]")
 		}
 	})
 }
@@ -104,5 +104,41 @@ func TestRedrivePolicy_ThatNamesItsOwnQueueMovesNothing(t *testing.T) {
 		}
 		c.do("SetQueueAttributes", "q", object{"Attributes": texts{"RedrivePolicy": ""}})
 		c.Equal(c.attributes("q")["RedrivePolicy"], "")
+	})
+}
+
+func TestBackoff_DoesNotApplyToSQSClients(t *testing.T) {
+	t.Parallel()
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Backoff: time.Minute}))
+		c.send("q", "a")
+		c.do("ChangeMessageVisibility", "q", c.receive("q", "a")[0].hiddenFor(0))
+		c.receiveWith("q", object{"VisibilityTimeout": 5}, "a")
+		w.Pass(5 * time.Second)
+		c.receive("q", "a")
+
+		c.create("created")
+		d, err := w.Queues.Describe(w.Context(), "created")
+		w.Must(err)
+		c.Equal(queue.SpecOf(d).Backoff, "0s")
+	})
+}
+
+// The queue has no dead-letter topic, and its limits are in the configs that replace Kafka's.
+func TestPending_LimitsAQueueFromCreateQueueWithoutLoss(t *testing.T) {
+	t.Parallel()
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q")
+		spec := queue.Spec{Name: "q", MaxDeliveries: 2, Lock: time.Minute}
+		change, err := w.Queues.Pending(w.Context(), spec)
+		w.Must(err, w.Queues.CreateDeadLetterTopic(w.Context(), spec), w.Queues.Update(w.Context(), "q", change.Configs))
+		w.Converge()
+		c.Equal(c.attributes("q")["VisibilityTimeout"], "60")
+		c.send("q", "a")
+		for range 2 {
+			c.do("ChangeMessageVisibility", "q", c.receive("q", "a")[0].hiddenFor(0))
+		}
+		w.Pass(time.Second)
+		w.Counts("q", "dead=1")
 	})
 }

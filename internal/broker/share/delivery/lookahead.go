@@ -153,7 +153,7 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 	case current.state != available:
 		q.set(s, busy)
 	case current.deliveries > 0:
-		q.backOff(nowMs, s, current.deliveries) // from now, as the time of the failure is not saved
+		q.backOff(nowMs, s, current.deliveries, false) // from now, as the time and kind of the failure are not saved
 	default:
 		q.place(nowMs, s)
 	}

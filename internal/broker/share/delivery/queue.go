@@ -150,7 +150,7 @@ func (q *Queue) apply(nowMs int64, c change) {
 			next = s.offset + 1
 			// After a late acceptance the entry stays busy, or its TTL could make it a dead letter.
 			if !q.window.Finished(s.offset) && !q.window.at(s.offset).acceptedLate {
-				q.backOff(nowMs, s, c.deliveries)
+				q.backOff(nowMs, s, c.deliveries, c.leased)
 			}
 		}
 		q.drop(Range{next, min(c.Last, q.next-1)})
@@ -158,11 +158,15 @@ func (q *Queue) apply(nowMs int64, c change) {
 	}
 }
 
-// backOff places a record whose last delivery failed at nowMs.
-func (q *Queue) backOff(nowMs int64, s slot, deliveries int16) {
+// backOff places a record whose last delivery failed at nowMs. The holder of a lease has chosen when the
+// record returns, as on Amazon SQS, so it waits no longer.
+func (q *Queue) backOff(nowMs int64, s slot, deliveries int16, leased bool) {
 	s.delivered = true
 	s.atLimit = deliveries >= q.limit
-	s.dueMs = q.Policy.retryAt(nowMs, deliveries)
+	s.dueMs = nowMs
+	if !leased {
+		s.dueMs = q.Policy.retryAt(nowMs, deliveries)
+	}
 	q.place(nowMs, s)
 }
 

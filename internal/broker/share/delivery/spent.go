@@ -66,7 +66,7 @@ func (q *Queue) Abandon(c Claim, rules Rules) {
 		waits = s.earlier != 0 || q.barrier > q.window.saved
 	}
 	q.window.edit(only, func(record *span) {
-		record.leased = waits
+		record.leased = waits || record.deliveries < rules.DeliveryLimit // only the last one ends as a lock would
 		q.window.fail(rules, record, Exhausted)
 	})
 	q.window.tidy()

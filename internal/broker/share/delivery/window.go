@@ -116,6 +116,7 @@ type change struct {
 	Range
 	to         state
 	deliveries int16
+	leased     bool // the lock that it ends was a lease
 	revision   Revision
 }
 
@@ -152,6 +153,7 @@ const maxExactSpans = 1024
 // move changes a record's state and marks it as unsaved.
 func (w *Window) move(s *span, to state) {
 	w.revision++
+	leased := s.leased
 	s.state = to
 	s.unsaved = w.revision
 	s.unlock()
@@ -169,6 +171,6 @@ func (w *Window) move(s *span, to state) {
 		s.deliveries = maxCount
 	}
 	if w.watched {
-		w.journal = append(w.journal, change{s.Range, to, s.deliveries, w.revision})
+		w.journal = append(w.journal, change{s.Range, to, s.deliveries, leased, w.revision})
 	}
 }

@@ -125,3 +125,12 @@ func CheckConfigs(configs map[string]string) error {
 	}
 	return nil
 }
+
+// WithoutSecrets returns the URL of a Registry as reports show it.
+func WithoutSecrets(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
+}

@@ -87,9 +87,10 @@ func NewApplyCommand() *cobra.Command {
 		Short: "Create the topics, queues, schemas, users, ACLs, quotas and records of a set-up file",
 		Long: `Create what a set-up file declares and the cluster lacks. FILE is - for the standard input.
 
-The command removes nothing, writes a topic's first records only once, and changes nothing if the
-file has a mistake. A warning names the records that a shorter retention deletes. It works with any
-Kafka cluster, except that queues need Sluice.
+What exists gets the settings that the file states, and keeps the others. The command writes a topic's
+first records only once, and changes nothing if the file has a mistake or the cluster cannot follow it.
+A warning names the records and jobs that a change deletes or reorders. It works with any Kafka
+cluster, except that queues need Sluice.
 It exits 1 if the file has configs for a broker that is not running.
 "sluice docs setup" prints the file's JSON Schema.`,
 		Example: "  sluice apply setup.yaml --dry-run\n  sluice export --context old | sluice apply - --context new",

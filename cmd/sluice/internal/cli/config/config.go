@@ -106,8 +106,8 @@ func newSetCommand() *cobra.Command {
 		Short: "Set configs, leaving the others unchanged",
 		Long: `Set configs, leaving the others unchanged. NAME is a topic, a group, or a broker's id; "default"
 stands for all brokers.
-The change is atomic. If a shorter retention deletes records, a warning names them; --dry-run shows it
-without changing anything.`,
+The change is atomic. If it deletes records, or drops or reorders the jobs of a queue, a warning
+names them; --dry-run shows it without changing anything.`,
 		Example: `  sluice config set topic orders retention.ms=1d segment.bytes=100MiB
   sluice config set group readers consumer.session.timeout.ms=60000
   sluice config set broker default log.retention.ms=7d`,

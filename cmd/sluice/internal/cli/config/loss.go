@@ -12,6 +12,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
+	"sluice/internal/client"
 	"sluice/internal/client/retention"
 )
 
@@ -22,11 +24,18 @@ func AddAcceptLossFlag(cmd *cobra.Command) {
 }
 
 // WarnOfLoss names on standard error the records that changes of a topic's or a broker's configs
-// would delete.
+// would delete, and the jobs that those of a queue's would drop or reorder.
 func WarnOfLoss(ctx context.Context, cmd *cobra.Command, c *connect.Client, kind, name string, changes []kadm.AlterConfig) {
 	change := retention.Change{Source: kmsg.ConfigSourceDynamicBrokerConfig, Configs: changes}
 	switch {
 	case kind == "group":
+		configs := map[string]string{}
+		for _, change := range changes {
+			configs[change.Name] = client.Text(change.Value)
+		}
+		for _, warning := range queue.NewClient(c.Client).Forecast(ctx, name, configs) {
+			output.Warn(cmd.ErrOrStderr(), warning)
+		}
 		return
 	case kind == "topic":
 		change.Source = kmsg.ConfigSourceDynamicTopicConfig

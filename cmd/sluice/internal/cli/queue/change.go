@@ -31,8 +31,8 @@ func newCreate() *cobra.Command {
 		Use:   "create QUEUE",
 		Short: "Create a queue: its topic, its share group and its dead-letter topic",
 		Long: `Create a queue: its topic, its share group and its dead-letter topic. Topics that exist are used as they are.
-The header ` + queue.DelayHeader + ` delays a single record. To change a queue later, use sluice config set group.`,
-		Example: `  sluice queue create jobs --backoff 1s --max-deliveries 3
+The header ` + queue.DelayHeader + ` delays a single record. To change a queue later, use sluice apply or sluice config set group.`,
+		Example: `  sluice queue create jobs --backoff 10s --max-deliveries 3
   sluice queue create payments --fifo
   sluice queue create eu-orders --topic events --bind 'order.*.eu'`,
 	}
@@ -93,7 +93,7 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.BoolVar(&s.DeleteOnAck, "delete-on-ack", false, "delete records as soon as every group has finished them, instead of after the retention time")
 	f.BoolVar(&s.FIFO, "fifo", false, "deliver each key's records one at a time, in order, and deduplicate by the header "+queue.DedupHeader)
 	f.Func("delay", "delay each record's first delivery by `DURATION`", setDuration(&s.Delay))
-	f.Func("backoff", "wait `DURATION` after a failed delivery, and twice as long after each further one", setDuration(&s.Backoff))
+	f.Func("backoff", "wait `DURATION` after a failed delivery, and twice as long after each further one (default 1s; 0 for none)", setDuration(&s.Backoff))
 	f.Func("max-backoff", "cap the back-off at `DURATION` instead of 15m", setDuration(&s.MaxBackoff))
 	f.Func("ttl", "expire records older than `DURATION`, such as 90s or 4d", setDuration(&s.TTL))
 	f.Func("lock", "give a worker `DURATION` to acknowledge a record, from 1s to 12h, instead of the broker's default", setDuration(&s.Lock))
@@ -125,8 +125,12 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 		if s.AnyHeader && len(s.BindHeaders) == 0 {
 			return exit.Usagef("--match-any needs --bind-header")
 		}
+		if !f.Changed("backoff") {
+			return nil
+		}
+		s.Stated |= queue.FieldBackoff
 		if s.MaxBackoff != 0 && s.Backoff == 0 {
-			return exit.Usagef("--max-backoff needs --backoff")
+			return exit.Usagef("--max-backoff excludes --backoff 0")
 		}
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 )
 
 // alteredTopic is what `sluice topic alter` has done.
@@ -70,6 +71,9 @@ records do not move, so a key may map to a different partition afterwards.`,
 				}
 			}
 			if partitions != 0 {
+				for _, warning := range queue.NewClient(c.Client).ForecastGrowth(ctx, topic) {
+					output.Warn(cmd.ErrOrStderr(), warning)
+				}
 				update := c.Admin.UpdatePartitions
 				if dryRun {
 					update = c.Admin.ValidateUpdatePartitions

@@ -59,7 +59,7 @@ const create = (page) => ask(page, {
 
     { heading: 'Failures', name: 'deliveries', label: 'Max deliveries', type: 'number', min: -1, placeholder: 'Broker default; -1 is unlimited', half: true },
     { name: 'dead', label: 'Failed records', options: FAILURES, half: true },
-    { name: 'backoff', label: 'Back-off', ...DURATION_INPUT, placeholder: 'None; doubles with each retry', half: true },
+    { name: 'backoff', label: 'Back-off', ...DURATION_INPUT, placeholder: '1s; doubles with each retry', half: true },
     { name: 'maxBackoff', label: 'Max back-off', ...DURATION_INPUT, placeholder: '15m', half: true },
     !dead && { name: 'deadTopic', label: 'Dead-letter topic', placeholder: 'dlq.NAME' },
 

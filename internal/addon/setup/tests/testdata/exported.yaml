@@ -25,6 +25,7 @@ topics:
 queues:
   - name: audit
     topic: events
+    backoff: 1s
     no-dead-letters: true
     configs:
       share.isolation.level: read_uncommitted
