@@ -14,26 +14,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/replication/metadata"
-	"sluice/replication/partition"
 )
 
 // flipInBatch changes one byte of the batch at offset, in place.
 func (c *lossCluster) flipInBatch(id int32, offset, at int64) {
 	r, err := c.Internals(id).Replicas().Get("t", 0)
 	c.Must(err)
-	_, slice, err := r.Read(anyReplicaAt(offset))
+	in := r.Tiered().Log.Extent(offset).Segment // a read would count as a check of the batch
+	batch, _, err := in.Find(offset)
 	c.Must(err)
-	defer slice.Close()
-	f, err := c.Disk(id).OpenFile(slice.File.Name(), os.O_RDWR, 0)
+	f, err := c.Disk(id).OpenFile(in.LogPath(), os.O_RDWR, 0)
 	c.Must(err)
 	b := []byte{0}
-	_, readErr := f.ReadAt(b, slice.Position+at)
-	_, err = f.WriteAt([]byte{b[0] ^ 0x10}, slice.Position+at)
+	_, readErr := f.ReadAt(b, batch.Position+at)
+	_, err = f.WriteAt([]byte{b[0] ^ 0x10}, batch.Position+at)
 	c.Must(errors.Join(readErr, err, f.Close()))
-}
-
-func anyReplicaAt(offset int64) partition.ReadQuery {
-	return partition.ReadQuery{Offset: offset, AtLeastOne: true, AnyReplica: true, LeaderEpoch: -1, LastFetchedEpoch: -1}
 }
 
 // awaitFirstPass advances the fake time of the bubble past the scrubber's first pass.

@@ -258,6 +258,9 @@ func (f *fetchCall) fail(part *fetchPart, err error) {
 	part.preferred = partition.NoBroker
 	part.partition.Handle = nil // invalidate the cached lookup
 	f.respondNow = true
+	if waiting, ok := err.(*partition.AwaitsHealthyCopy); ok && replicaID(f.request) != consumer {
+		err = waiting.Err // a peer that looks for a copy must learn that there is none here
+	}
 	part.code = f.context.code(err)
 	if part.code == kerr.KafkaStorageError.Code && f.context.Version <= 5 {
 		part.code = kerr.NotLeaderForPartition.Code

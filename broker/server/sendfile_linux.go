@@ -86,7 +86,6 @@ func (w *writer) consume(n int) {
 // sendRange sends a file range and returns the unsent remainder.
 func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (int64, int64, error) {
 	err := c.whileProgress(to, func(fd int) (int64, bool, error) {
-		c.writer.beforeFileRead()
 		n, err := unix.Sendfile(fd, file, &offset, int(min(length, sendfileStep)))
 		switch {
 		case errors.Is(err, unix.EIO):
@@ -100,20 +99,6 @@ func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (in
 		return int64(n), length == 0, nil
 	})
 	return offset, length, err
-}
-
-// needsDisk reports whether a byte of source is known not to be in the page cache.
-func needsDisk(source io.ReaderAt, offset int64) bool {
-	file := rawFile(source)
-	if file == nil {
-		return false
-	}
-	var readErr error
-	_ = file.Control(func(fd uintptr) { // the read of the range reports a closed file
-		var probe [1]byte
-		_, readErr = unix.Preadv2(int(fd), [][]byte{probe[:]}, offset, unix.RWF_NOWAIT)
-	})
-	return errors.Is(readErr, unix.EAGAIN)
 }
 
 // rawFile gives access to the descriptor of source; nil if it has none.

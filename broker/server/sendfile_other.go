@@ -9,6 +9,3 @@ func (c *Conn) sendfile(io.ReaderAt, int64, int64) (handled bool, err error) { r
 
 // cork does nothing outside Linux.
 func (c *Conn) cork(bool) error { return nil }
-
-// needsDisk cannot tell outside Linux.
-func needsDisk(io.ReaderAt, int64) bool { return false }

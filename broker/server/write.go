@@ -31,7 +31,6 @@ type writer struct {
 	array   [6][]byte   // backs vectors in the common case
 	armedAt time.Time   // when the deadline was last set
 	corked  bool        // TCP_CORK is set
-	cold    bool        // the file range that is being sent is not in the page cache
 }
 
 // flushDue reports whether to write the queued responses now instead of batching more.

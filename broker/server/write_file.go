@@ -3,13 +3,11 @@ package server
 import (
 	"errors"
 	"io"
-	"runtime"
 )
 
 const (
-	sendfileBytes = 16 << 10  // smaller file ranges are cheaper to copy
-	preadBytes    = 64 << 10  // read size when sendfile is unavailable
-	backlogBytes  = 256 << 10 // larger ranges are worth a system call to see whether they are cached
+	sendfileBytes = 16 << 10 // smaller file ranges are cheaper to copy
+	preadBytes    = 64 << 10 // read size when sendfile is unavailable
 )
 
 // putFile adds a range of a file.
@@ -26,19 +24,10 @@ func (c *Conn) putFile(source io.ReaderAt, offset, length int64) error {
 		w.out.B = w.out.B[:start+int(length)]
 		return readRange(source, w.out.B[start:], offset)
 	}
-	w.cold = length >= backlogBytes && needsDisk(source, offset+length-1)
 	if handled, err := c.sendfile(source, offset, length); handled || err != nil {
 		return err
 	}
 	return c.copyFile(source, offset, length)
-}
-
-// beforeFileRead keeps other clients from waiting for the disk. This thread has usually just polled the
-// network, and the Go runtime lets it block for 10 ms before another one polls. Yielding starts that one.
-func (w *writer) beforeFileRead() {
-	if w.cold {
-		runtime.Gosched()
-	}
 }
 
 // copyFile sends a range of a file through a buffer.
@@ -50,7 +39,6 @@ func (c *Conn) copyFile(source io.ReaderAt, offset, length int64) error {
 	defer buffer.Free()
 	for length > 0 {
 		chunk := buffer.B[:min(length, int64(cap(buffer.B)))]
-		c.writer.beforeFileRead()
 		if err := readRange(source, chunk, offset); err != nil {
 			return err
 		}

@@ -135,3 +135,10 @@ type RemoteFailure struct {
 
 func (e *RemoteFailure) Error() string { return "tiered storage: " + e.Err.Error() }
 func (e *RemoteFailure) Unwrap() error { return e.Err }
+
+// AwaitsHealthyCopy means that a consumer's next batch is damaged on this broker, and that a repair or
+// another leader is likely to supply it. Clients would pass CORRUPT_MESSAGE on to the application.
+type AwaitsHealthyCopy struct{ Err error }
+
+func (e *AwaitsHealthyCopy) Error() string { return "waiting for a healthy copy: " + e.Err.Error() }
+func (e *AwaitsHealthyCopy) Unwrap() error { return e.Err }

@@ -20,7 +20,7 @@ func (r *Replica) logCorrupt(err error) {
 	if !r.corruptLogLimit.due(r.set.options.NowMs()) {
 		return
 	}
-	r.logger().Error("corrupt batch in log; reads return CORRUPT_MESSAGE", zap.Error(err))
+	r.logger().Error("corrupt batch in log; it is not served", zap.Error(err))
 	if !r.quarantined() {
 		r.scrubLog()
 	}

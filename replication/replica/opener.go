@@ -177,6 +177,7 @@ func (op *opener) logOptions(path string, id uuid.UUID, index int32, config *Top
 		LogStartOffset: found.logStartOffset, RecoveryPoint: found.recoveryPoint, CleanedTo: max(found.cleanedTo, 0), CleanShutdown: found.clean,
 		ProducerIDExpirationMs: op.set.options.Broker().ProducerIDExpirationMs,
 		NowMs:                  op.set.options.NowMs(),
+		Clock:                  op.set.options.NowMs,
 		JitterSeed:             jitterSeed(id, index),
 		Progress:               op.recovering,
 		Background:             op.set.options.Background,

@@ -32,24 +32,27 @@ func AttachScrubber(s *Set, o ScrubOptions) *Scrubber {
 	return s.scrubber
 }
 
-// readChecked reads l up to end. It has the scrubber verify a range whose read failed, or that a
-// lagging follower copies: the follower rejects a damaged batch, but has no way to report that.
+// readChecked reads l up to end, and has the scrubber examine any damage that it meets.
 func (r *Replica) readChecked(l *partlog.Log, q partition.ReadQuery, end int64) (partlog.Slice, error) {
 	slice, err := l.Read(q.Offset, q.MaxBytes, q.AtLeastOne, end)
 	if err != nil && l.Offloaded(q.Offset) {
 		return r.readOffloaded(l, q, end)
 	}
-	lagging := q.Follower != nil && q.Offset < r.HighWatermark()
-	if err == nil && lagging {
-		if err = slice.CheckOrder(); err != nil {
-			slice.Close()
+	if err != nil && damaged(err) && r.set.scrubber != nil {
+		r.set.scrubber.Suspect(scrubbed{r}, q.Offset, 0)
+		if q.Isolation != partition.ReadLogEnd && r.awaitsHealthyCopy() {
+			err = &partition.AwaitsHealthyCopy{Err: err}
 		}
-	}
-	if r.set.scrubber != nil && (lagging || err != nil && damaged(err)) {
-		r.set.scrubber.Suspect(scrubbed{r}, q.Offset, slice.Bytes)
 	}
 	slice.VerifyWith(scrubbed{r})
 	return slice, err
+}
+
+// awaitsHealthyCopy reports whether another leader or a repair may soon supply what is damaged here.
+func (r *Replica) awaitsHealthyCopy() bool {
+	s := scrubbed{r}
+	hasSource := len(s.Peers()) > 0 || s.Copies() != nil
+	return hasSource && (!r.set.scrubber.FailedToRepair(s) || r.yields() && r.set.canResign())
 }
 
 // scrubLog has the scrubber verify the whole log ahead of its pass.

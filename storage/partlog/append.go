@@ -172,6 +172,7 @@ func (l *Log) applyLocked(b record.Batch, s *segment.Segment) error {
 func (l *Log) appendedLocked(bytes int, end int64) {
 	l.countProducersLocked()
 	l.busy = true
+	l.last().NoteVerified(int64(bytes), l.clock())
 	l.end.Store(end)
 	if l.syncing.Load() {
 		active := l.last()

@@ -33,7 +33,7 @@ func TestAppendAsLeader_DoesNotAllocate(t *testing.T) {
 
 // A read at the log end, the common fetch, does not allocate.
 func TestRead_AtTheEnd_DoesNotAllocate(t *testing.T) {
-	l := mustOpen(t, Options{FS: vfs.OS(), Dir: filepath.ToSlash(t.TempDir())})
+	l := mustOpen(t, Options{FS: vfs.OS(), Dir: filepath.ToSlash(t.TempDir()), Clock: func() int64 { return 1 }})
 	defer l.Discard()
 	for range 100 {
 		mustAppend(t, l, plain(t, 1000, 1), 1)

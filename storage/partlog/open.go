@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"sluice/protocol/record"
 	"sluice/storage/epoch"
@@ -32,6 +33,11 @@ var sharedHandles = sync.OnceValue(func() *segment.Handles { return segment.NewH
 func Open(o Options) (*Log, error) {
 	l := &Log{fs: o.FS, dir: o.Dir, handles: o.Handles, background: o.Background, progress: o.Progress, jitterSeed: o.JitterSeed, spareBytes: o.SpareBytes, nowMs: o.NowMs}
 	l.keepDir = o.KeepDir
+	l.clock = o.Clock
+	if l.clock == nil { // each check has expired by the next reading
+		var readings atomic.Int64
+		l.clock = func() int64 { return readings.Add(segment.VerifiedForMs) }
+	}
 	l.budget = o.Producers
 	l.producers.SetLimit(l.budget.perLog())
 	if l.handles == nil {

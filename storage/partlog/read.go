@@ -45,6 +45,9 @@ func (s *Slice) Close() {
 // end inside a batch. Batches with offsets at or above upTo are excluded. With atLeastOne the first
 // batch is complete even if it exceeds maxBytes. Errors are *OffsetOutOfRange, *Fault and
 // ErrClosed.
+//
+// Many consumers check no CRC, so the range ends before a damaged batch. If that is the first one, the
+// *Fault has a *record.Corrupt. Only a range that ends inside its first batch is not verified.
 func (l *Log) Read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64) (Slice, error) {
 	for {
 		truncations := l.truncations.Load()
@@ -103,18 +106,21 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 		if !ok {
 			continue // the records were removed, or the segment ends with a gap
 		}
+		s.bound = s.LogEndOffset
+		if i+1 < len(segments) {
+			s.bound = segments[i+1].BaseOffset()
+		}
 		if at.NextOffset > upTo {
-			return s, nil
+			// A wrong offset would stall the reader silently. The batch may be newer than LogEndOffset.
+			s.bound = l.Extent(from.BaseOffset()).EndOffset
+			_, err := l.verify(from, at, at.Bytes, &s)
+			return s, err
 		}
 		s.FirstBatchBytes = at.Bytes
 		s.StartsInBatch = at.BaseOffset < fetchOffset
 		most := max(int64(maxBytes), 0)
 		if atLeastOne {
 			most = max(most, at.Bytes)
-		}
-		s.bound = s.LogEndOffset
-		if i+1 < len(segments) {
-			s.bound = segments[i+1].BaseOffset()
 		}
 		size := from.Size()
 		if upTo < s.bound || i+1 == len(segments) {
@@ -129,6 +135,12 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 			s.Bytes = 0
 			return s, nil
 		}
+		if s.Bytes >= at.Bytes {
+			s.Bytes, err = l.verify(from, at, s.Bytes, &s)
+			if s.Bytes == 0 {
+				return Slice{}, err
+			}
+		}
 		s.File, err = from.AcquireLog()
 		if err != nil {
 			return Slice{}, err
@@ -137,6 +149,18 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 		return s, nil
 	}
 	return s, nil
+}
+
+// verify returns how many bytes from the first batch of a read on are valid, and why the others are not.
+// A batch that they end in is verified whole, because kafka-go delivers the records of such a part.
+func (l *Log) verify(in *segment.Segment, first segment.Location, bytes int64, s *Slice) (int64, error) {
+	expected := segment.Expected{FirstOffset: s.FetchOffset, EndOffset: s.bound, Epochs: l.epochs}
+	if first.BaseOffset < s.FetchOffset {
+		// Nothing confirms this base offset. If the batch overlaps the next, the gap makes it suspect too.
+		expected.FirstOffset = first.BaseOffset - 1
+	}
+	to, err := in.Verify(first.Position, first.Position+bytes, expected, l.clock())
+	return to - first.Position, err
 }
 
 // UpperBound returns an exclusive bound on the slice's offsets, for AbortedTransactions. It comes

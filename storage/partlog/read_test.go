@@ -159,13 +159,13 @@ func TestSlice(t *testing.T) {
 	empty.Keep()
 	empty.ReadFailed()
 	bound, err := empty.UpperBound()
-	expect(t, "an empty slice", []any{bound, err, empty.CheckOrder(), empty.Remote() == nil}, "[3 <nil> <nil> true]")
+	expect(t, "an empty slice", []any{bound, err, empty.Remote() == nil}, "[3 <nil> true]")
 	remote := RemoteBatches{Name: "object"}.Slice(r.Log, 0, 0)
 	expect(t, "a remote slice", remote.Remote() != nil, true)
 
 	s := keptSlice(t, r.Log)
 	bound, err = s.UpperBound()
-	expect(t, "a closed segment's bound", []any{bound, err, s.CheckOrder()}, "[2 <nil> <nil>]")
+	expect(t, "a closed segment's bound", []any{bound, err}, "[2 <nil>]")
 	s.Close()
 
 	r.restart(func() { r.o.Handles = segment.NewHandlesWithPins(10, 1) })
@@ -176,8 +176,6 @@ func TestSlice(t *testing.T) {
 	s.VerifyWith(&reported)
 	s.ReadFailed()
 	expect(t, "reported bytes", reported, s.Bytes)
-	r.failing(errorfs.OpRead, segment.LogSuffix, syscall.EIO)
-	expect(t, "a failed check", typeOf(s.CheckOrder()), "*partlog.Fault")
 }
 
 type verifier int64

@@ -299,6 +299,7 @@ func (s *Segment) cut(offset, size int64, indexIntervalBytes int) error {
 	s.recent.Store(nil)
 	s.nextOffset.Store(unknownEnd)
 	s.size.Store(size)
+	s.verified.reset() // a run could end inside a later batch, where the next check would find damage
 	f, err := s.log.acquire()
 	if err != nil {
 		return err

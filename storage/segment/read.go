@@ -101,7 +101,7 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 			return Location{}, 0, false, err
 		}
 		if at.BaseOffset < next {
-			return Location{}, 0, false, s.outOfSequence(at)
+			return Location{}, 0, false, &record.Corrupt{Reason: FileName(s.baseOffset, LogSuffix) + ": base offset out of sequence", Position: int(at.Position)}
 		}
 		if at.NextOffset > offset {
 			return at, at.Position, true, nil

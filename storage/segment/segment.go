@@ -49,6 +49,7 @@ type Segment struct {
 	suspect    atomic.Bool  // a reader found a corrupt or mismatched index
 
 	quarantined atomic.Pointer[[]Damage]
+	verified    verifiedRuns
 	emptyRuns   emptyRuns
 	syncing     vfs.SyncGuard // for every sync of the log file
 
@@ -392,6 +393,7 @@ func (s *Segment) Spill() error {
 // Idle frees the memory that a segment needs only while it is written to.
 func (s *Segment) Idle() error {
 	s.recent.Store(nil)
+	s.verified.reset()
 	s.offsets.fences.Store(nil)
 	s.times.fences.Store(nil)
 	if err := s.releaseReserved(); err != nil {

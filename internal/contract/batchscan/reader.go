@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	bufferBytes = 256 << 10 // bounds a scan's memory, whatever a length field claims
+	bufferBytes = 128 << 10 // stays in the processor's cache between the read and the checksum
 
 	// Positions in a batch header; package record draws the layout.
 	lengthAt     = 8
@@ -27,12 +27,16 @@ type reader struct {
 	buffer []byte
 	start  int64 // file position of buffer[0]
 	err    error
+	// wanted is the position from which batches are of no interest but for their first header. Reading
+	// the next batch too could double the cost of a fetch.
+	wanted  int64
+	aheadTo int64 // how far a read may go beyond what it needs
 }
 
 // view returns at least n bytes from position on. They are valid until the next call.
 func (r *reader) view(position, n int64) []byte {
 	if position < r.start || position+n > r.start+int64(len(r.buffer)) {
-		r.start, r.buffer = position, r.buffer[:min(bufferBytes, r.Size-position)]
+		r.start, r.buffer = position, r.buffer[:min(bufferBytes, r.Size-position, max(n, r.aheadTo-position))]
 		if read, err := r.File.ReadAt(r.buffer, position); read < len(r.buffer) {
 			r.err = cmp.Or(r.err, err, io.ErrUnexpectedEOF)
 		}
@@ -42,6 +46,7 @@ func (r *reader) view(position, n int64) []byte {
 
 // checksum extends sum by the bytes from one position to another.
 func (r *reader) checksum(sum uint32, from, to int64) uint32 {
+	r.aheadTo = max(r.aheadTo, to+record.HeaderBytes)
 	for from < to && r.err == nil {
 		piece := r.view(from, 1)
 		piece = piece[:min(int64(len(piece)), to-from)]
@@ -74,7 +79,7 @@ func (r *reader) headerAt(position int64) (b Batch, crc uint32, reason string) {
 // batchAt is headerAt with a check of the CRC.
 func (r *reader) batchAt(position int64) (b Batch, reason string) {
 	b, crc, reason := r.headerAt(position)
-	if reason == "" && r.checksum(0, position+attributesAt, b.EndPosition) != crc {
+	if reason == "" && position < r.wanted && r.checksum(0, position+attributesAt, b.EndPosition) != crc {
 		reason = "CRC mismatch"
 	}
 	return b, reason

@@ -1,5 +1,5 @@
 // Package batchscan divides a segment file into valid batches and damaged ranges. It is the
-// deterministic core of the scrubber and of `sluice repair`.
+// deterministic core of the scrubber, of the check of each read, and of `sluice repair`.
 //
 // A batch's CRC does not cover its first 17 bytes, so each of those fields has its own check:
 //
@@ -65,21 +65,43 @@ type Scanner struct{ buffer []byte }
 // Scan calls visit for each valid batch until visit returns false, and returns the damage up to
 // that batch in file order. It fails only if the file cannot be read.
 func (s *Scanner) Scan(in Input, visit func(Batch) bool) ([]Damage, error) {
-	if s.buffer == nil {
-		s.buffer = make([]byte, bufferBytes)
-	}
-	w := walk{
-		reader: reader{Input: in, buffer: s.buffer[:0]}, visit: visit,
-		last: Batch{EndPosition: in.Position, NextOffset: in.FirstOffset, Epoch: in.EpochBefore},
-	}
+	w := s.begin(in, in.Size, visit)
 	for position := in.Position; position < in.Size && !w.stopped && w.err == nil; {
-		position = w.step(position)
+		next, valid := w.step(position)
+		if !valid {
+			next = w.resync(position, w.last.NextOffset)
+		}
+		position = next
 	}
 	if w.err != nil {
 		return nil, w.err
 	}
 	w.finish()
 	return w.damage, nil
+}
+
+// Intact verifies the batches that begin before the position until, up to the first damage. It returns
+// the last of the valid ones, or an empty batch at the input's start. If that ends before until, reason
+// describes what follows it. It fails only if the file cannot be read.
+func (s *Scanner) Intact(in Input, until int64) (last Batch, reason string, err error) {
+	w := s.begin(in, until, func(Batch) bool { return true })
+	for position := in.Position; position < in.Size && w.last.EndPosition < until && w.reason == "" && w.err == nil; {
+		position, _ = w.step(position)
+	}
+	if w.last.EndPosition < until && w.reason == "" && w.err == nil {
+		w.settle(w.EpochAfter)
+	}
+	return w.last, w.reason, w.err
+}
+
+func (s *Scanner) begin(in Input, until int64, visit func(Batch) bool) walk {
+	if s.buffer == nil {
+		s.buffer = make([]byte, bufferBytes)
+	}
+	return walk{
+		reader: reader{Input: in, buffer: s.buffer[:0], wanted: until, aheadTo: until + record.HeaderBytes}, visit: visit,
+		last: Batch{EndPosition: in.Position, NextOffset: in.FirstOffset, Epoch: in.EpochBefore},
+	}
 }
 
 // walk is one scan. A batch is held back until its successor has been read, because only the
@@ -98,13 +120,13 @@ type walk struct {
 
 const badBaseOffset = "base offset out of sequence"
 
-// step examines the batch at position and returns the position of the next one.
-func (w *walk) step(position int64) int64 {
+// step examines the batch at position. If its header and CRC are valid, it returns the position of the next.
+func (w *walk) step(position int64) (next int64, valid bool) {
 	b, reason := w.batchAt(position)
 	if reason != "" {
 		w.settle(w.EpochAfter)
 		w.reject(reason)
-		return w.resync(position, w.last.NextOffset)
+		return position, false
 	}
 	overlaps := w.holding && b.BaseOffset < w.held.NextOffset
 	gapBeforeHeld := w.held.BaseOffset - w.last.NextOffset
@@ -121,7 +143,7 @@ func (w *walk) step(position int64) int64 {
 		w.settle(b.Epoch)
 		w.held, w.holding = b, true
 	}
-	return b.EndPosition
+	return b.EndPosition, true
 }
 
 // settle accepts or rejects the held batch, given the epoch of its successor.

@@ -43,6 +43,52 @@ func scan(t testing.TB, s *Scanner, file []byte, compacted bool) (valid []Batch,
 	return valid, damage
 }
 
+// countingFile counts the bytes that are read.
+type countingFile struct {
+	*bytes.Reader
+	bytes int
+}
+
+func (f *countingFile) ReadAt(b []byte, position int64) (int, error) {
+	f.bytes += len(b)
+	return f.Reader.ReadAt(b, position)
+}
+
+func intact(t *testing.T, s *Scanner, file []byte, until int64) (end int64, reason string, bytesRead int) {
+	f := &countingFile{Reader: bytes.NewReader(file)}
+	last, reason, err := s.Intact(Input{
+		File: f, Size: int64(len(file)), FirstOffset: 100, EndOffset: 110, Compacted: true,
+		EpochAt: func(int64) record.LeaderEpoch { return testEpoch }, EpochBefore: testEpoch, EpochAfter: testEpoch,
+	}, until)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return last.EndPosition, reason, f.bytes
+}
+
+func TestIntact_EndsAtTheBatchOfAnyFlippedBit(t *testing.T) {
+	var s Scanner
+	original := fiveBatches(t)
+	for bit := range int64(8 * len(original)) {
+		file := slices.Clone(original)
+		file[bit/8] ^= 1 << (bit % 8)
+		for _, until := range []int64{1, 128, 300, 640} {
+			want := min(bit/8/128, (until+127)/128) * 128
+			if end, reason, _ := intact(t, &s, file, until); end != want || end < until && reason == "" {
+				t.Fatalf("bit %d of byte %d, until %d: ends at %d (%q), want %d", bit%8, bit/8, until, end, reason, want)
+			}
+		}
+	}
+}
+
+func TestIntact_ReadsOnlyTheHeaderOfTheNextBatch(t *testing.T) {
+	for _, until := range []int64{130, 256} {
+		if _, _, read := intact(t, new(Scanner), fiveBatches(t), until); read != 256+record.HeaderBytes {
+			t.Errorf("until %d: read %d bytes", until, read)
+		}
+	}
+}
+
 func TestScan_EveryFlippedBitCondemnsOnlyItsBatch(t *testing.T) {
 	var s Scanner
 	original := fiveBatches(t)

@@ -148,7 +148,11 @@ func damageFields(s *segment.Segment, d segment.Damage) []zap.Field {
 
 func (s *Scrubber) publishDamage() {
 	var files []DamagedFile
+	var unrepaired []Replica
 	for _, in := range s.incidents {
+		if in.attempts > 0 {
+			unrepaired = append(unrepaired, in.replica)
+		}
 		for _, damaged := range in.replica.Log().Quarantined() {
 			f := DamagedFile{Topic: in.replica.Topic(), Partition: in.replica.Index(), File: damaged.LogPath()}
 			for i, d := range damaged.Quarantined() {
@@ -161,5 +165,7 @@ func (s *Scrubber) publishDamage() {
 			files = append(files, f)
 		}
 	}
-	s.updateStats(func(stats *Stats) { stats.Damaged = files })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stats.Damaged, s.unrepaired = files, unrepaired
 }

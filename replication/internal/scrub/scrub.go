@@ -16,6 +16,7 @@ package scrub
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -99,7 +100,7 @@ type DamagedFile struct {
 	Offsets                 int64 // inside the ranges
 }
 
-// Scrubber verifies and repairs logs. Suspect, SuspectLog and Stats are safe for concurrent use.
+// Scrubber verifies and repairs logs. Suspect, SuspectLog, FailedToRepair and Stats are safe for concurrent use.
 type Scrubber struct {
 	options Options
 	wake    wake.Signal
@@ -116,8 +117,9 @@ type Scrubber struct {
 
 	probes probeQueue
 
-	mu    sync.Mutex // guards stats
-	stats Stats
+	mu         sync.Mutex // guards the rest
+	stats      Stats
+	unrepaired []Replica
 }
 
 // New returns a Scrubber. It reads nothing before the first Step.
@@ -195,6 +197,13 @@ func (s *Scrubber) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stats
+}
+
+// FailedToRepair reports whether the last attempt has left damage in a replica.
+func (s *Scrubber) FailedToRepair(r Replica) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Contains(s.unrepaired, r)
 }
 
 func (s *Scrubber) updateStats(update func(*Stats)) {

@@ -91,8 +91,8 @@ func (s *Scrubber) spend(bytes int64) {
 }
 
 // inspect scans a whole segment and quarantines its damage. If the batches are valid it rebuilds
-// the indexes, which lifts any quarantine. It ignores the rate limit: until it ends, damaged bytes
-// may be served.
+// the indexes, which lifts any quarantine. It ignores the rate limit: consumers of the
+// damaged range wait for its end.
 func (s *Scrubber) inspect(ctx context.Context, r Replica, e partlog.Extent) error {
 	damage, err := s.scan(e, input(r, e), func(batchscan.Batch) bool { return ctx.Err() == nil })
 	if err := errors.Join(err, ctx.Err(), e.Check()); err != nil {
@@ -110,7 +110,7 @@ func (s *Scrubber) inspect(ctx context.Context, r Replica, e partlog.Extent) err
 	}
 	for _, d := range damage[:min(len(damage), maxLoggedRanges)] {
 		if !slices.Contains(known, d) {
-			s.logger(r).Error("damaged range in segment; reads of it return CORRUPT_MESSAGE", damageFields(e.Segment, d)...)
+			s.logger(r).Error("damaged range in segment; it is not served", damageFields(e.Segment, d)...)
 		}
 	}
 	return e.Quarantine(damage)

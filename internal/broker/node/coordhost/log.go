@@ -66,11 +66,6 @@ func (l *coordinatorLog) Read(fetchOffset int64, maxBytes int) ([]byte, error) {
 	if len(batches) == 0 {
 		return nil, nil
 	}
-	// No CRC covers a base offset, and a load would skip every record below one that is too high.
-	if err := slice.CheckOrder(); err != nil {
-		slice.ReadFailed()
-		return nil, err
-	}
 	if n, err := slice.File.ReadAt(batches, slice.Position); err != nil && (!errors.Is(err, io.EOF) || n < len(batches)) {
 		slice.ReadFailed()
 		return nil, err

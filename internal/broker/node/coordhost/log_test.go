@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,6 +74,10 @@ func plainBatch(t *testing.T) record.Batch {
 
 // A load would skip every record below the wrong offset, and the coordinator would act on an old state.
 func TestCoordinatorLog_RefusesARenumberedBatch(t *testing.T) {
+	synctest.Test(t, refusesARenumberedBatch)
+}
+
+func refusesARenumberedBatch(t *testing.T) {
 	fs := vfs.NewMem()
 	r := newLeader(t, fs)
 	_, epoch := r.Leader()
@@ -93,7 +98,8 @@ func TestCoordinatorLog_RefusesARenumberedBatch(t *testing.T) {
 	if _, err := f.WriteAt([]byte{1}, int64(len(plainBatch(t)))+6); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := log.Read(0, 1000); err == nil {
+	time.Sleep(time.Minute)
+	if _, err := log.Read(1, 1000); err == nil {
 		t.Error("the batch at offset 1 is read as that of offset 257")
 	}
 }

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package vfs
+
+// NeedsDisk cannot tell outside Linux.
+func NeedsDisk(File, int64) bool { return false }
