@@ -152,3 +152,53 @@ func TestAcceptedGap_OffsetOfVersion2(t *testing.T) {
 		})
 	}
 }
+
+// lagCheckpoints makes it look as if node 1 was killed before it had checkpointed the segment at 20.
+func (c *lossCluster) lagCheckpoints() {
+	c.Must(c.Disk(1).RemoveAll("/data/" + checkpoint.CleanShutdownFile))
+	for _, name := range []string{checkpoint.RecoveryPointFile, checkpoint.HighWatermarkFile} {
+		c.Must(checkpoint.WriteFile(c.Disk(1), "/data/"+name, []byte("0\n1\nt 0 20\n")))
+	}
+}
+
+// crashWithDamage damages a batch of node 1 that has left the journal, whose replay would repair it.
+func (c *lossCluster) crashWithDamage(offset int64) {
+	awaitFirstPass()
+	c.flipInBatch(1, offset, valueAt)
+	c.Halt(1, 2, 3)
+	c.lagCheckpoints()
+	c.startApart(1, 2, 3)
+}
+
+func TestDamageAfterAKill_CostsOnlyTheDamagedBatch(t *testing.T) {
+	t.Parallel()
+	runLossCluster(t, "1", []int32{1}, func(c *lossCluster) {
+		c.crashWithDamage(23)
+		c.expectLeader(-1)
+		c.expectError("offsets 23 to 23 are gone")
+		c.electUnclean()
+		c.writeSegment()
+		c.Halt(1)
+		c.lagCheckpoints()
+		c.startApart(1)
+		c.expectLeader(1)
+		var got []int64
+		c.withClient(func(ctx context.Context, cl *kgo.Client) {
+			for ctx.Err() == nil && !slices.Contains(got, 39) {
+				cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, r.Offset) })
+			}
+		}, kgo.ConsumeTopics("t"))
+		c.Equal(fmt.Sprint(len(got), slices.Contains(got, 23)), "39 false")
+	})
+}
+
+func TestDamageAfterAKill_IsFetchedAgain(t *testing.T) {
+	t.Parallel()
+	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
+		c.crashWithDamage(23)
+		c.expectError("the records after it stay")
+		c.writeSegment()
+		c.electPreferred()
+		c.expectRecords(40)
+	})
+}

@@ -118,7 +118,7 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	if err == nil {
 		after, err = r.set.opener.openLog(d, r.topic, r.topicID, r.index, r.config.Load(), checkpoints{
 			logStartOffset: before.LogStartOffset(), recoveryPoint: before.RecoveryPoint(), cleanedTo: r.cleanedTo.Load(),
-		})
+		}, nil) // no audit follows, so a new gap would go unnoticed
 	}
 	if err == nil {
 		after.SetSyncing(before.Syncing())

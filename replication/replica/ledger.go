@@ -68,6 +68,13 @@ func (l *ledger) addGap(doubt withhold.Doubt, gap partlog.Gap) {
 	}
 }
 
+// knows reports whether the gap that begins at an offset is pending or accepted. Only the first pending
+// one is recorded, but nothing is appended while there is one.
+func (l ledger) knows(gapFrom int64) bool {
+	return l.GapOffset != nil && *l.GapOffset <= gapFrom ||
+		slices.ContainsFunc(l.Accepted, func(r offsetRange) bool { return r.From <= gapFrom && gapFrom < r.To })
+}
+
 // endingAt returns the ledger of the log after it was cut at logEndOffset. The doubt stays, because
 // the log now lacks its end.
 func (l ledger) endingAt(logEndOffset int64) ledger {

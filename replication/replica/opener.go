@@ -92,7 +92,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		return nil, &partition.StorageFull{Dir: j.dir.Path(), Err: syscall.ENOSPC}
 	}
 	check := j.dir.beginAudit(op.set.options.FS, tp, held, config)
-	log, err := op.openLog(j.dir, j.topic.name, j.topic.id, j.index, config, found)
+	log, err := op.openLog(j.dir, j.topic.name, j.topic.id, j.index, config, found, op.salvage(j, found))
 	if err != nil {
 		return nil, op.openFailed(j, tp, err)
 	}
@@ -131,6 +131,20 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 	return r, nil
 }
 
+// salvage returns nil if a replica with a gap could not be kept from leading: it must then be truncated, so
+// that it fetches the missing records.
+func (op *opener) salvage(j job, found checkpoints) *partlog.Salvage {
+	t, ok := op.set.image.Load().TopicByID(j.topic.id)
+	if !ok || int(j.index) >= len(t.Partitions) || !op.set.canResign() {
+		return nil
+	}
+	s := &partlog.Salvage{SyncedTo: found.recoveryPoint, OnlyCopy: len(t.Partitions[j.index].Replicas) == 1}
+	if !op.set.lostUnsynced(j.topic.id) {
+		s.SyncedTo = max(s.SyncedTo, found.highWatermark)
+	}
+	return s
+}
+
 // waitsForSpace reports whether a log must not be opened because its directory is full. At start-up
 // existing logs open regardless, and so do the coordinators' logs at any time: consumers need them
 // to finish the records that fill the disk.
@@ -144,13 +158,17 @@ func (op *opener) waitsForSpace(j job, held bool) bool {
 	return op.set.full(j.dir)
 }
 
-func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
+func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints, salvage *partlog.Salvage) (*partlog.Log, error) {
 	path, err := d.dir.CreatePartition(logdir.TopicPartition{Topic: name, Partition: index}, id)
 	if err != nil {
 		return nil, err
 	}
 	o := op.logOptions(path, id, index, config, found)
-	o.Syncer = d.syncer
+	o.Syncer, o.Salvage = d.syncer, salvage
+	o.KnownGap = func(from int64) bool {
+		l, err := readLedger(o.FS, path)
+		return err != nil || l.knows(from) // a failed read is no reason to truncate
+	}
 	cut := false
 	o.KeepDir = func() string {
 		cut = true
@@ -270,6 +288,11 @@ func (op *opener) recovering(r partlog.Recovery) {
 	if r.SegmentsLeft > 0 {
 		op.scanned.Add(1)
 		op.reportProgress()
+	}
+	if r.Salvaged {
+		op.set.options.Log.Error("removed a damaged range from log; its bytes are kept aside, and the records after it stay",
+			zap.String("file", r.File), zap.String("kept_in", r.KeptIn))
+		return
 	}
 	if r.KeptIn != "" {
 		op.set.options.Log.Error("truncated log at a corrupt or missing batch; the removed records are kept aside",

@@ -141,12 +141,8 @@ func (l *Log) noteDivergedEnd() error {
 // loss. following are the segments after s.
 func (l *Log) keepTail(r *Recovery, s *segment.Segment, f vfs.File, position, size int64, following []*segment.Segment) error {
 	from := s.NextOffset()
-	tail, err := segment.InspectTail(f, position, size, from)
+	tail, torn, err := inspectTail(f, position, size, from)
 	if err != nil || tail.Partial() {
-		return err
-	}
-	torn, err := tail.Torn(f, position, size)
-	if err != nil {
 		return err
 	}
 	switch {
@@ -164,11 +160,24 @@ func (l *Log) keepTail(r *Recovery, s *segment.Segment, f vfs.File, position, si
 		}
 		l.noteLoss(s.BaseOffset(), from, to)
 	}
-	err = l.makeKeepDir(r)
-	if err != nil || r.KeptIn == "" {
+	return l.keep(r, from, io.NewSectionReader(f, position, size-position))
+}
+
+// inspectTail also reports whether a crash explains the invalid batch at position.
+func inspectTail(f vfs.File, position, size, nextOffset int64) (tail segment.Tail, torn bool, err error) {
+	tail, err = segment.InspectTail(f, position, size, nextOffset)
+	if err == nil {
+		torn, err = tail.Torn(f, position, size)
+	}
+	return tail, torn, err
+}
+
+// keep copies bytes that recovery is about to remove to the directory r.KeptIn.
+func (l *Log) keep(r *Recovery, base int64, removed io.Reader) error {
+	if err := l.makeKeepDir(r); err != nil || r.KeptIn == "" {
 		return err
 	}
-	return l.writeKept(r.KeptIn, from, io.NewSectionReader(f, position, size-position))
+	return l.writeKept(r.KeptIn, base, removed)
 }
 
 // dropSegments removes the segments after the point where recovery has truncated the log, and

@@ -28,11 +28,11 @@ var sharedHandles = sync.OnceValue(func() *segment.Handles { return segment.NewH
 //
 //  1. Complete or roll back an interrupted compaction, and remove leftover files.
 //  2. Verify the indexes.
-//  3. After an unclean shutdown, scan from the recovery point and truncate at the first bad batch.
+//  3. After an unclean shutdown, scan from the recovery point and remove the bad batches.
 //  4. Verify the leader epochs and load the producer state.
 func Open(o Options) (*Log, error) {
 	l := &Log{fs: o.FS, dir: o.Dir, handles: o.Handles, background: o.Background, progress: o.Progress, jitterSeed: o.JitterSeed, spareBytes: o.SpareBytes, nowMs: o.NowMs}
-	l.keepDir = o.KeepDir
+	l.keepDir, l.salvage, l.knownGap = o.KeepDir, o.Salvage, o.KnownGap
 	l.clock = o.Clock
 	if l.clock == nil { // each check has expired by the next reading
 		var readings atomic.Int64
@@ -298,7 +298,7 @@ func (l *Log) report(r Recovery) {
 }
 
 // recoverFrom scans segments[i:] and rebuilds their indexes, the epoch cache and the producer
-// state. It truncates at the first bad batch or unexplained gap between segments.
+// state. It truncates at the first bad batch or unexplained gap between segments, unless it can salvage the rest.
 func (l *Log) recoverFrom(i int) error {
 	segments := l.list()
 	resume, err := l.loadProducersBefore(segments[i].BaseOffset())
@@ -320,7 +320,16 @@ func (l *Log) recoverFrom(i int) error {
 			}
 			return resume.after(header)
 		}, func(f vfs.File, position, size int64) error {
-			return l.keepTail(&r, s, f, position, size, segments[i+1:])
+			following, err := l.salvageTail(&r, s, f, position, size, segments[i+1:])
+			if err != nil {
+				return err
+			}
+			if len(following) == 0 {
+				return l.keepTail(&r, s, f, position, size, segments[i+1:])
+			}
+			segments, onlyActive = slices.Concat(segments[:i+1], following), false
+			l.publishLocked(segments)
+			return s.Finish()
 		})
 		if err != nil {
 			if r.KeptIn != "" { // the segment may be cut already, and the next Open would not know
@@ -347,7 +356,9 @@ func (l *Log) recoverFrom(i int) error {
 			}
 			break
 		}
-		if gap := segments[i+1].BaseOffset() - s.NextOffset(); cut > 0 || gap < 0 || gap > 0 && gap <= math.MaxInt32 && segments[i+1].BaseOffset() > l.holesTo {
+		if r.Salvaged {
+			l.report(r)
+		} else if cut > 0 || !l.continuesAt(s, segments[i+1].BaseOffset()) {
 			l.publishLocked(slices.Clone(segments[:i+1]))
 			if err := l.dropSegments(&r, segments[i+1:]); err != nil {
 				return err

@@ -106,7 +106,14 @@ func (l *Log) copyTail(s *segment.Segment, offset int64, dir string) error {
 
 // writeKept durably writes a new segment file in dir.
 func (l *Log) writeKept(dir string, base int64, batches io.Reader) error {
-	name := path.Join(dir, segment.FileName(base, segment.LogSuffix))
+	if err := l.writeNew(path.Join(dir, segment.FileName(base, segment.LogSuffix)), batches); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(dir)
+}
+
+// writeNew creates a file and syncs its content. It leaves none if it fails.
+func (l *Log) writeNew(name string, batches io.Reader) error {
 	target, err := l.fs.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
@@ -118,5 +125,5 @@ func (l *Log) writeKept(dir string, base int64, batches io.Reader) error {
 	if err = errors.Join(err, target.Close()); err != nil {
 		return errors.Join(err, l.fs.Remove(name))
 	}
-	return l.fs.SyncDir(dir)
+	return nil
 }

@@ -31,6 +31,20 @@ type Damage struct {
 // Bytes returns the length of the byte range.
 func (d Damage) Bytes() int64 { return d.EndPosition - d.Position }
 
+// MayHoldMarker reports whether the range may have had a transaction's marker. It has not if its header,
+// although unverified, accounts for all its bytes and offsets, and both its flags and its size rule one out.
+func (d Damage) MayHoldMarker(file io.ReaderAt) bool {
+	const markerBytes = 78
+	if d.EndOffset <= d.FirstOffset {
+		return false
+	}
+	header := make(record.Batch, record.HeaderBytes)
+	if n, _ := file.ReadAt(header, d.Position); n < len(header) {
+		return true
+	}
+	return record.SizeOf(header) != d.Bytes() || header.NextOffset() != d.EndOffset || header.IsControl() || d.Bytes() == markerBytes
+}
+
 // Batch describes a batch whose CRC matches.
 type Batch struct {
 	Position, EndPosition  int64

@@ -81,7 +81,7 @@ func (t *tracker) batch(b record.Batch) error {
 
 func (t *tracker) lost(f vfs.File, r Range) {
 	offsets := r.EndOffset - r.FirstOffset
-	marker := offsets > 0 && !isOneDataBatch(f, r)
+	marker := r.MayHoldMarker(f)
 	for id, open := range t.open {
 		othersAbort := offsets == 1 && slices.ContainsFunc(t.aborted, func(a segment.AbortedTxn) bool {
 			return a.LastOffset == r.FirstOffset && a.ProducerID != id
@@ -97,17 +97,6 @@ func (t *tracker) orphan(txn Transaction) {
 	})
 	t.orphaned = append(t.orphaned, txn)
 	delete(t.open, txn.ProducerID)
-}
-
-// isOneDataBatch reports whether the header in r, although unverified, accounts for all of r's
-// bytes and offsets, and both its flags and its size rule out a marker.
-func isOneDataBatch(f vfs.File, r Range) bool {
-	const markerBytes = 78
-	header := make(record.Batch, record.HeaderBytes)
-	if vfs.ReadFull(f, header, r.Position) != nil {
-		return false
-	}
-	return record.SizeOf(header) == r.Bytes() && header.NextOffset() == r.EndOffset && !header.IsControl() && r.Bytes() != markerBytes
 }
 
 // indexedAborts reads the transaction indexes. What it cannot read leaves outcomes unknown.
