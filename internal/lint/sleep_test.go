@@ -16,6 +16,7 @@ import (
 
 // allowedSleeps counts the sleeps that are a test's input and not a wait for an event.
 var allowedSleeps = map[string]int{
+	"broker/damaged_fetch_test.go":               2, // in the bubble of runLossCluster
 	"broker/internal/tests/share_silent_test.go": 1, // the duration of a job, in brokertest's bubble
 	"cmd/sluice/slow_bucket_test.go":             1, // the latency of the bucket
 	"compat-tests/clients/application_test.go":   1, // the pace of retries
