@@ -43,7 +43,7 @@ func chooseTuning(getenv func(string) string, cgroupLimit int64) (tuning, error)
 	if getenv("GOMEMLIMIT") == "" {
 		t.memoryLimit = memory.RuntimePart(cgroupLimit)
 	}
-	if t.memoryLimit > 0 && t.memoryLimit < 8*ballastBytes {
+	if t.memoryLimit > 0 && t.memoryLimit < 8*memory.BallastBytes {
 		t.ballast = false // it counts against the limit
 	}
 	return t, nil
@@ -56,17 +56,13 @@ func (t tuning) limitMemory() {
 	}
 }
 
-// A broker's live heap is so small that Go would collect after every 4 MiB of garbage, which takes
-// a fifth of a busy broker's CPU. The ballast is live but never touched, so it is not resident.
-const ballastBytes = 16 << 20
-
 // manageHeap holds the ballast, lets the nodes measure the heap, and runs the idle collection until
 // ctx ends.
 func (t tuning) manageHeap(ctx context.Context) {
 	process := liveheap.Process{LimitBytes: memory.Limit()}
 	if t.ballast {
-		defer runtime.KeepAlive(make([]byte, ballastBytes))
-		process.BallastBytes = ballastBytes
+		defer runtime.KeepAlive(make([]byte, memory.BallastBytes))
+		process.BallastBytes = memory.BallastBytes
 	}
 	stopWatching := liveheap.Watch(process)
 	defer stopWatching()

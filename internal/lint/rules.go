@@ -89,7 +89,7 @@ var bans = []ban{
 }
 
 // commonModules are the third-party modules that any package may import.
-var commonModules = []string{"github.com/twmb/franz-go/...", "go.uber.org/zap/...", "golang.org/x/sync/..."}
+var commonModules = []string{"github.com/go-json-experiment/json/...", "github.com/twmb/franz-go/...", "go.uber.org/zap/...", "golang.org/x/sync/..."}
 
 // moduleOwners gives the packages that may import each other module, so that replacing one is a
 // local change and few test binaries link it.
@@ -98,7 +98,6 @@ var moduleOwners = map[string][]string{
 	"github.com/brianvoe/gofakeit/v7/data":        {"internal/addon/records/sample"},
 	"github.com/bufbuild/protocompile/...":        {"internal/addon/registry/schema/protobuf"},
 	"github.com/go-jose/go-jose/...":              {"internal/broker/security/authn/bearer", "internal/auth/oauth/oauthtest"},
-	"github.com/go-json-experiment/json/...":      {"internal/addon/console/readable", "internal/addon/records/recordfilter", "internal/addon/records/recordjson"},
 	"github.com/itchyny/gojq/...":                 {"internal/addon/records/recordfilter"},
 	"github.com/jcmturner/...":                    {"internal/auth/kerberos/..."},
 	"github.com/jellydator/ttlcache/...":          {"internal/base/lru"},
@@ -113,6 +112,8 @@ var moduleOwners = map[string][]string{
 	"golang.org/x/crypto/...":                     {"internal/auth/kerberos"},
 	"golang.org/x/oauth2/...":                     {"internal/auth/oauth"},
 	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice", "storage/vfs"},
+	"golang.org/x/term":                           {"cmd/sluice/internal/cli/output"},
+	"golang.org/x/text/...":                       {"cmd/sluice/internal/cli/output"},
 	"golang.org/x/time/...":                       {"cmd/sluice/internal/cli/record", "internal/addon/records/replay"},
 	"google.golang.org/protobuf/...":              {"internal/broker/telemetry", "internal/addon/registry/schema/protobuf"},
 	"gopkg.in/ini.v1/...":                         {"internal/addon/bucket/objstore"},

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"go.yaml.in/yaml/v3"
+	"sluice/internal/base/strictjson"
 
-	"sluice/internal/addon/records/recordjson"
+	"go.yaml.in/yaml/v3"
 )
 
 // A jsonReader turns valid JSON into YAML nodes. The YAML library would refuse surrogate pairs, long
@@ -31,8 +31,8 @@ func (r *jsonReader) token() (json.Token, error) {
 	source := r.text[r.read:r.tokens.InputOffset()]
 	r.read = r.tokens.InputOffset()
 	r.place.Line += bytes.Count(source, []byte("\n"))
-	if escape := recordjson.LoneSurrogate(source); escape != nil {
-		return nil, fmt.Errorf("%s is half of a character", escape)
+	if err := strictjson.CheckText(source); err != nil {
+		return nil, err
 	}
 	return token, err
 }

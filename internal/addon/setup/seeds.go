@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/strictjson"
 	"sluice/internal/base/textfile"
 )
 
@@ -68,7 +68,7 @@ func (c *checker) appendRecord(to []Record, p Place, line []byte, o recordjson.I
 		c.problems.add(p, "the record was decoded with a schema, so the file must declare the topic's subject or schema file")
 	case err == nil:
 		return append(to, Record{p, r})
-	case strings.Contains(err.Error(), "unknown field"):
+	case errors.Is(err, strictjson.ErrUnknownField):
 		c.problems.add(p, "%v; a record has key, value, headers, partition and timestamp. For plain values, write values instead of records", err)
 	default:
 		c.problems.add(p, "%v", err)

@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-func TestHasLoneSurrogate(t *testing.T) {
+func TestDecode_RefusesALoneSurrogate(t *testing.T) {
 	for text, want := range map[string]bool{
 		`"\ud83d\uDE00"`: false, `"\\ud83d"`: false, `"\ud7ff\n"`: false,
 		`"\ud83d"`: true, `"\ude00"`: true, `"\ud83dx\ude00"`: true, `"\ud83d\ud83d\ude00"`: true, `"\ud83d\n"`: true,
 	} {
-		if got := hasLoneSurrogate([]byte(text)); got != want {
+		if got := decode([]byte(text), new(string)) != nil; got != want {
 			t.Errorf("%s: got %v", text, got)
 		}
 	}

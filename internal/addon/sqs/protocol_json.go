@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"unicode/utf8"
 
 	"sluice/internal/addon/sqs/sqswire"
 	"sluice/internal/base/strictjson"
@@ -58,35 +57,11 @@ func (p *jsonProtocol) fail(w http.ResponseWriter, e *sqswire.Error) {
 
 // decode refuses the text that package json would replace with U+FFFD, and so change a message.
 func decode(body []byte, in any) error {
-	if !utf8.Valid(body) || hasLoneSurrogate(body) {
+	if strictjson.CheckText(body) != nil {
 		return sqswire.InvalidMessageContents.Errorf("The request is not valid Unicode.")
 	}
 	if err := json.Unmarshal(body, in); err != nil && len(body) > 0 {
 		return sqswire.Serialization.Errorf("The request is not the JSON of this action: %v.", err)
 	}
 	return nil
-}
-
-// hasLoneSurrogate reports whether JSON escapes one half of a UTF-16 pair without the other.
-func hasLoneSurrogate(body []byte) bool {
-	const escapeBytes = len(`\uD800`)
-	pairedAt := -1 // where the second half of a pair must start
-	for i := 0; i < len(body); i++ {
-		if body[i] != '\\' {
-			continue
-		}
-		first, second := false, false
-		if e := body[i:]; len(e) >= escapeBytes && e[1] == 'u' && (e[2] == 'd' || e[2] == 'D') {
-			first, second = strings.IndexByte("89abAB", e[3]) >= 0, strings.IndexByte("cdefCDEF", e[3]) >= 0
-		}
-		if second != (pairedAt >= 0) || second && i != pairedAt {
-			return true
-		}
-		pairedAt = -1
-		if first {
-			pairedAt = i + escapeBytes
-		}
-		i++ // the escaped character may be a backslash
-	}
-	return pairedAt >= 0
 }

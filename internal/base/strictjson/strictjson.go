@@ -1,48 +1,86 @@
-// Package strictjson decodes JSON that a user wrote. It rejects unknown fields and trailing data,
-// and describes a type mismatch in JSON's terms instead of Go's. Limits bounds a document before
-// it is decoded.
+// Package strictjson decodes JSON that a user wrote. It rejects unknown and repeated fields, trailing data
+// and text that is not Unicode, and describes a mistake in JSON's terms instead of Go's. Limits bounds a
+// document before it is decoded.
 package strictjson
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
 	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
-// ErrIncomplete is returned for data that ends before the value does.
-var ErrIncomplete = errors.New("the JSON is incomplete")
+var (
+	// ErrIncomplete is returned for data that ends before the value does.
+	ErrIncomplete = errors.New("the JSON is incomplete")
+	// ErrUnknownField is wrapped in the error for a member that has no field.
+	ErrUnknownField = errors.New("unknown field")
+	// ErrRepeatedField is wrapped in the error for a name that an object has twice.
+	ErrRepeatedField = errors.New("is given twice")
+)
+
+var strict = json.JoinOptions(json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true))
 
 // Unmarshal decodes exactly one JSON value into v. If v has a slice or a map, the caller first
 // applies Limits to data.
-func Unmarshal(data []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	err := d.Decode(v)
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		err = fmt.Errorf("want %s, got %s", jsonType(mismatch.Type), mismatch.Value)
-		if mismatch.Field != "" {
-			err = fmt.Errorf("%s: %w", mismatch.Field, err)
-		}
-	}
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		if breaks := bytes.Count(data[:min(max(syntax.Offset-1, 0), int64(len(data)))], []byte("\n")); breaks > 0 {
-			err = fmt.Errorf("line %d: %w", breaks+1, err)
-		}
-	}
-	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return ErrIncomplete
-	case err != nil:
-		return err
-	case strings.TrimSpace(string(data[d.InputOffset():])) != "":
-		return errors.New("something follows the object")
-	}
-	return nil
+func Unmarshal(data []byte, v any) error { return explain(data, json.Unmarshal(data, v, strict)) }
+
+// UnmarshalRepeated is Unmarshal for a v that keeps parts of data as text, in which names may repeat.
+// Its fields must refuse a second value themselves, with jsontext.ErrDuplicateName.
+func UnmarshalRepeated(data []byte, v any) error {
+	return explain(data, json.Unmarshal(data, v, strict, jsontext.AllowDuplicateNames(true)))
 }
+
+func explain(data []byte, err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return ErrIncomplete
+	}
+	if misfit, ok := errors.AsType[*json.SemanticError](err); ok {
+		return explainMisfit(misfit)
+	}
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok {
+		return err
+	}
+	err = syntax.Err
+	if errors.Is(err, jsontext.ErrDuplicateName) {
+		err = errRepeated(syntax.JSONPointer)
+	}
+	if breaks := bytes.Count(data[:min(syntax.ByteOffset, int64(len(data)))], []byte("\n")); breaks > 0 {
+		return fmt.Errorf("line %d: %w", breaks+1, err)
+	}
+	return err
+}
+
+func errRepeated(at jsontext.Pointer) error {
+	return fmt.Errorf("the field %q %w", at.LastToken(), ErrRepeatedField)
+}
+
+func explainMisfit(e *json.SemanticError) error {
+	switch {
+	case errors.Is(e.Err, json.ErrUnknownName):
+		return fmt.Errorf("%w %q", ErrUnknownField, e.JSONPointer.LastToken())
+	case errors.Is(e.Err, jsontext.ErrDuplicateName):
+		return errRepeated(e.JSONPointer)
+	}
+	err := fmt.Errorf("want %s, got %s", jsonType(e.GoType), kindNames[e.JSONKind])
+	if len(e.JSONValue) > 0 { // of the right kind, such as 1.5 for an integer
+		err = fmt.Errorf("want %s, got %.40s", jsonType(e.GoType), e.JSONValue)
+	} else if e.Err != nil { // of the type's own decoder
+		err = e.Err
+	}
+	if e.JSONPointer == "" {
+		return err
+	}
+	return fmt.Errorf("%s: %w", strings.ReplaceAll(string(e.JSONPointer[1:]), "/", "."), err)
+}
+
+var kindNames = map[jsontext.Kind]string{'n': "null", 't': "bool", 'f': "bool", '"': "string", '0': "number", '{': "object", '[': "array"}
 
 func jsonType(t reflect.Type) string {
 	switch kind := t.Kind(); {

@@ -272,14 +272,15 @@ type shownHeader struct {
 }
 
 func (in *invocation) recordPrinter(format string, pretty bool) (func(*kgo.Record) error, error) {
+	out := output.ForRecords(in.Out)
 	if format != "json" {
 		formatter, err := kgo.NewRecordFormatter(format)
 		return func(r *kgo.Record) error {
-			_, err := in.Out.Write(formatter.AppendRecord(nil, r))
+			_, err := out.Write(formatter.AppendRecord(nil, r))
 			return err
 		}, err
 	}
-	encoder := json.NewEncoder(in.Out)
+	encoder := json.NewEncoder(out)
 	if pretty {
 		encoder.SetIndent("", "  ")
 	}

@@ -52,6 +52,7 @@ type Reader struct {
 
 	// The first Read sets the rest.
 	rows    *rows
+	first   int // the first column that is read
 	width   int
 	convert func(cells []string) (recordjson.Decoded, error)
 }
@@ -78,7 +79,7 @@ func (r *Reader) Read() (d recordjson.Decoded, err error) {
 	if len(cells) < r.width || !allBlank(cells[r.width:]) {
 		return d, fmt.Errorf("line %d has %d cells, but the first row names %d columns", r.rows.line, len(cells), r.width)
 	}
-	d, err = r.convert(cells)
+	d, err = r.convert(cells[r.first:])
 	if err != nil {
 		return d, fmt.Errorf("line %d: %w", r.rows.line, err)
 	}
@@ -101,7 +102,11 @@ func (r *Reader) readHeader() (err error) {
 		names = names[:len(names)-1]
 	}
 	r.width = len(names)
-	if err = r.chooseForm(names); err != nil {
+	if names[0] == "" {
+		r.first = 1
+		r.options.Warn("the first column has no name, like the row numbers of pandas and R, so it is left out")
+	}
+	if err = r.chooseForm(names[r.first:]); err != nil {
 		return fmt.Errorf("line %d: %w", r.rows.line, err)
 	}
 	return nil
@@ -113,10 +118,8 @@ func (r *Reader) chooseForm(names []string) (err error) {
 	for i, name := range names {
 		known := slices.IndexFunc(recordColumns, func(column string) bool { return strings.EqualFold(column, name) })
 		switch {
-		case name == "" || i == 0 && plainNumber.MatchString(name):
-			return fmt.Errorf("the first row must name the columns, but cell %d is %q", i+1, name)
-		case strings.ContainsRune(name, '\r'):
-			return errors.New("lines must end with LF or CRLF, not with CR alone")
+		case name == "" || r.first+i == 0 && plainNumber.MatchString(name):
+			return fmt.Errorf("the first row must name the columns, but cell %d is %q", r.first+i+1, name)
 		case known >= 0 && r.options.Rows != Objects && slices.Contains(names[:i], name):
 			return fmt.Errorf("two columns are called %q", name)
 		case known >= 0:
@@ -151,7 +154,7 @@ func (r *Reader) chooseForm(names []string) (err error) {
 	case r.options.KeepPartition:
 		return errors.New("the rows are not records, so they have no partition to keep")
 	}
-	r.convert, err = tableForm(names, r.options)
+	r.convert, err = tableForm(names, r.options, r.rows.quotesNames)
 	return err
 }
 

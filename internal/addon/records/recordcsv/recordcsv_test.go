@@ -113,6 +113,12 @@ func TestRead(t *testing.T) {
 		{"value\nZo\xeb", Options{}, "line 2 is not text in UTF-8: save the file as CSV UTF-8"},
 		{"value\n\"a\nb", Options{}, `line 2: extraneous or missing " in quoted-field; put a cell that has quotes inside quotes, and double its own`},
 		{"value,valueFormat\na,null", Options{}, `line 2: valueFormat "null": the cell must be empty`},
+		{"ID,N\r7,\"a\rb\"\r\r8,c\r", Options{KeyColumn: "id"}, `7:{"ID":"7","N":"a\nb"} 8:{"ID":"8","N":"c"}`},
+		{"a,b\r\n1,\"x\ry\"\r\n2", Options{}, "line 3 has 1 cells, but the first row names 2 columns"},
+		{"a,b\r\n1,\"x\ry\"\r\n", Options{JSONColumns: []string{"A"}}, `:{"a":1,"b":"x\ry"}`},
+		{"id,ID\n1,2", Options{KeyColumn: "ID"}, `2:{"id":"1","ID":"2"}`},
+		{",key,value\n0,a,1", Options{}, "a:1"},
+		{",,a\n0,1,2", Options{}, `line 1: the first row must name the columns, but cell 2 is ""`},
 		{"a,b\n" + strings.Repeat(",", 2*maxCells) + "\n1,2", Options{}, errTooManyCells.Error()},
 	} {
 		if got := readAll(test.file, test.options); got != test.want {
@@ -136,9 +142,11 @@ func TestSpreadsheetMarksWhatItWouldConvert(t *testing.T) {
 
 func TestReadWarnsOfWhatItIgnores(t *testing.T) {
 	for file, want := range map[string]string{
-		"key,value,valueFormat,.value.n\na,1,,2":                      "nothing from the columns .value.n",
-		"Topic,Value\nhall,19":                                        "columns Topic: --rows objects",
-		"topic,key,value\nt,a,1":                                      "nothing from the columns topic",
+		"key,value,valueFormat,.value.n\na,1,,2": "nothing from the columns .value.n",
+		",id\n0,7":                               "first column has no name",
+		"\"land\"\nNA\nNA":                       "NA stays text",
+		"Topic,Value\nhall,19":                   "columns Topic: --rows objects",
+		"topic,key,value\nt,a,1":                 "nothing from the columns topic",
 		"key,value,valueFormat\n1.23456789012346E+018,1,\n1.2E+18,2,": "rounded keys",
 	} {
 		var warnings []string
@@ -181,6 +189,42 @@ func TestTimestampCells(t *testing.T) {
 		}
 		if got, err := typeOf(outline).toJSON(c.cell); err != nil || string(got) != c.want {
 			t.Errorf("%+v: got %s, %v", c, got, err)
+		}
+	}
+}
+
+func TestExportsGiveTheRecordsOfACleanFile(t *testing.T) {
+	order, err := avro.Parse(schema.Source{Text: `{"type":"record","name":"O","fields":[{"name":"id","type":"long"},{"name":"paid","type":"boolean"},
+		{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"local","type":{"type":"long","logicalType":"local-timestamp-millis"}},
+		{"name":"items","type":["null","int"]},{"name":"state","type":{"type":"enum","name":"S","symbols":["NEW","SENT"]},"default":"NEW"}]}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	outline, _ := order.Outline("")
+	const want = `:{"id":100000,"paid":true,"at":"2026-01-31T10:00:00+00:00","local":"2026-01-31T11:00:00.5","items":3,"state":"SENT"} ` +
+		`:{"id":2,"paid":false,"at":"2026-01-31T10:00:00+05:30","local":"2026-01-31T11:00:00","items":null}`
+	for writer, file := range map[string]string{
+		"pandas": `,id,paid,at,local,items,state
+0,100000,True,2026-01-31 10:00:00+00:00,2026-01-31 11:00:00.5,3.0,SENT
+1,2,False,2026-01-31 10:00:00+05:30,2026-01-31 11:00:00,,`,
+		"R": `"","id","paid","at","local","items","state"
+"1",1e+05,TRUE,"2026-01-31 10:00:00+0000",2026-01-31 11:00:00.5,3,"SENT"
+"2",2,FALSE,"2026-01-31 10:00:00+0530",2026-01-31 11:00:00,NA,NA`,
+		"PostgreSQL": `id,paid,at,local,items,state
+100000,t,2026-01-31 10:00:00+00,2026-01-31 11:00:00.5,3,SENT
+2,f,2026-01-31 10:00:00+05:30,2026-01-31 11:00:00,,`,
+	} {
+		if got := readAll(file, Options{ValueSchema: &outline}); got != want {
+			t.Errorf("%s:\ngot  %s\nwant %s", writer, got, want)
+		}
+	}
+}
+
+// The encoder refuses these cells, because they may not be the number that was meant.
+func TestDoubtfulIntegersStayAsTheyAre(t *testing.T) {
+	for cell := range strings.FieldsSeq("3.000 3.5 1.23457E+11 9007199254740992.0 1.25e+01") {
+		if got, err := (cellType{integer: true}).toJSON(cell); err != nil || string(got) != cell {
+			t.Errorf("%s became %s, %v", cell, got, err)
 		}
 	}
 }

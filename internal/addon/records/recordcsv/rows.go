@@ -26,11 +26,13 @@ type rows struct {
 	limiter *limiter
 	skipped int // lines that csv has not seen
 	line    int // on which the last row begins
+
+	quotesNames bool // as R does
 }
 
 // openRows takes a delimiter of 0 from Excel's "sep=" line, or else from the first rows.
 func openRows(r io.Reader, given byte) (*rows, error) {
-	s := &rows{limiter: &limiter{from: r}}
+	s := &rows{limiter: &limiter{from: &lineEnds{from: r}}}
 	input, delimiter := bufio.NewReader(s.limiter), rune(given)
 	for ; ; s.skipped++ {
 		line, err := input.ReadString('\n')
@@ -57,6 +59,7 @@ func (s *rows) begin(header string, rest io.Reader, delimiter rune) error {
 		return errTooManyCells
 	}
 	s.limiter.delimiter = byte(delimiter)
+	s.quotesNames = strings.HasPrefix(header, `"`)
 	s.csv = newParser(header, rest, delimiter)
 	return nil
 }
@@ -129,4 +132,31 @@ func (l *limiter) Read(p []byte) (int, error) {
 		return 0, errTooManyCells
 	}
 	return n, err
+}
+
+// lineEnds turns each CR into LF if the first line ends with CR alone, as in Excel's "CSV (Macintosh)".
+// encoding/csv would take such a file for one row. In any other file, a CR belongs to its cell.
+type lineEnds struct {
+	from   io.Reader
+	quoted bool
+	first  []byte // the byte that ends the first line, and the next one
+}
+
+func (l *lineEnds) Read(p []byte) (int, error) {
+	n, err := l.from.Read(p)
+	kept := p[:0]
+	for _, b := range p[:n] {
+		l.quoted = l.quoted != (b == '"')
+		if len(l.first) == 1 || len(l.first) == 0 && !l.quoted && (b == '\r' || b == '\n') {
+			l.first = append(l.first, b)
+			if string(l.first) == "\r\n" {
+				continue // its CR has ended the line
+			}
+		}
+		if b == '\r' && len(l.first) > 0 && l.first[0] == '\r' && string(l.first) != "\r\n" {
+			b = '\n'
+		}
+		kept = append(kept, b)
+	}
+	return len(kept), err
 }

@@ -1,12 +1,9 @@
 package recordcsv
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,70 +12,11 @@ import (
 	"sluice/internal/addon/registry/schema/jsontree"
 )
 
-// maxChoices bounds the search of a field's alternatives, which can nest.
-const maxChoices = 100
-
-// A cellType says how a cell becomes JSON. Nothing is guessed from the cell: 01234 may be a postcode.
-type cellType struct {
-	text      bool // a string; otherwise the cell is JSON
-	time      bool // a string, never a count of the field's unit: a spreadsheet counts from another day
-	timestamp bool // the field takes only RFC 3339 or null, so a number can only be a time
-	nullable  bool // an empty cell is null
-}
-
-func typeOf(o schema.Outline) (t cellType) {
-	pending := []schema.Outline{o}
-	takesOthers := false
-	for i := 0; i < len(pending) && i < maxChoices; i++ {
-		o := pending[i]
-		t.nullable = t.nullable || o.Kind == schema.KindNull
-		t.time = t.time || o.Layout != ""
-		t.text = t.text || o.Kind == schema.KindString
-		takesOthers = takesOthers || o.Layout != time.RFC3339Nano && o.Kind != schema.KindNull && o.Kind != schema.KindChoice
-		for _, choice := range o.Choices {
-			pending = append(pending, choice())
-		}
-	}
-	t.timestamp = t.time && !takesOthers
-	return t
-}
-
-// toJSON returns nil for an empty cell whose field should get its default.
-func (t cellType) toJSON(cell string) ([]byte, error) {
-	trimmed := strings.TrimSpace(cell)
-	switch {
-	case cell == "" && t.nullable:
-		return []byte("null"), nil
-	case t.text && !t.time:
-		return jsontree.AppendString(nil, cell), nil
-	case trimmed == "":
-		return nil, nil
-	case t.timestamp:
-		return jsontree.AppendString(nil, spellMilliseconds(trimmed)), nil
-	case t.time:
-		return jsontree.AppendString(nil, trimmed), nil
-	case strings.EqualFold(trimmed, "true"), strings.EqualFold(trimmed, "false"): // spreadsheets write TRUE
-		return []byte(strings.ToLower(trimmed)), nil
-	case !json.Valid([]byte(trimmed)):
-		return nil, fmt.Errorf("%q is not JSON, such as 1234.5, true or [1]", schema.Abbreviate(cell))
-	}
-	return []byte(trimmed), nil
-}
-
-// spellMilliseconds returns milliseconds since 1970 in RFC 3339, and any other cell as it is. A number of
-// another length is more likely in another unit, or a date such as 202601311000.
-func spellMilliseconds(cell string) string {
-	ms, err := strconv.ParseInt(cell, 10, 64)
-	if err != nil || ms < 1e12 || ms >= 1e13 {
-		return cell
-	}
-	return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano)
-}
-
-// tableForm returns the conversion of a row into a record whose value is a JSON object.
-func tableForm(names []string, o Options) (func(cells []string) (recordjson.Decoded, error), error) {
+// tableForm returns the conversion of a row into a record whose value is a JSON object. With doubtsNA,
+// it warns of the first NA that it cannot tell from a text.
+func tableForm(names []string, o Options, doubtsNA bool) (func(cells []string) (recordjson.Decoded, error), error) {
 	for _, name := range append(slices.Clip(o.JSONColumns), o.KeyColumn) {
-		if name != "" && !slices.Contains(names, name) {
+		if name != "" && find(names, name) < 0 {
 			return nil, fmt.Errorf("no column is called %q; the first row has %q", name, schema.Abbreviate(strings.Join(names, ", ")))
 		}
 	}
@@ -89,7 +27,12 @@ func tableForm(names []string, o Options) (func(cells []string) (recordjson.Deco
 			return nil, fmt.Errorf("two columns are called %q", schema.Abbreviate(name))
 		}
 	}
-	keyAt := slices.Index(names, o.KeyColumn)
+	for _, name := range o.JSONColumns {
+		if at := find(names, name); at >= 0 {
+			types[at] = cellType{nullable: true}
+		}
+	}
+	keyAt := find(names, o.KeyColumn)
 	var keyType *cellType
 	if o.KeySchema != nil {
 		keyType = new(typeOf(*o.KeySchema))
@@ -98,6 +41,10 @@ func tableForm(names []string, o Options) (func(cells []string) (recordjson.Deco
 		d.Record = &kgo.Record{Partition: -1}
 		d.FromTable = true
 		d.Value, err = objectOf(members, types, cells)
+		if doubtsNA && hasTextNA(types, cells) {
+			doubtsNA = false
+			o.Warn(`NA stays text in a column of strings; if R has written it for a missing value, use write.csv(na = "")`)
+		}
 		switch {
 		case err != nil || keyAt < 0 || cells[keyAt] == "":
 		case keyType != nil:
@@ -109,24 +56,35 @@ func tableForm(names []string, o Options) (func(cells []string) (recordjson.Deco
 	}, nil
 }
 
-// memberFor matches a column with a field of the schema, if need be ignoring case.
+func hasTextNA(types []cellType, cells []string) bool {
+	for i, t := range types {
+		if t.text && cells[i] == missingInR {
+			return true
+		}
+	}
+	return false
+}
+
+// find returns the place of a name, if need be ignoring case, or -1.
+func find(names []string, name string) int {
+	if at := slices.Index(names, name); at >= 0 {
+		return at
+	}
+	return slices.IndexFunc(names, func(other string) bool { return strings.EqualFold(other, name) })
+}
+
+// memberFor returns the name and type of the schema's field for a column. Any other column is text.
 func (o Options) memberFor(column string) (name string, t cellType) {
-	var fields []schema.Field
+	var fields []string
 	if o.ValueSchema != nil {
-		fields = o.ValueSchema.Fields
+		for _, f := range o.ValueSchema.Fields {
+			fields = append(fields, f.Name)
+		}
 	}
-	at := slices.IndexFunc(fields, func(f schema.Field) bool { return f.Name == column })
-	if at < 0 {
-		at = slices.IndexFunc(fields, func(f schema.Field) bool { return strings.EqualFold(f.Name, column) })
+	if at := find(fields, column); at >= 0 {
+		return fields[at], typeOf(o.ValueSchema.Fields[at].Outline())
 	}
-	name, t = column, cellType{text: true}
-	if at >= 0 {
-		name, t = fields[at].Name, typeOf(fields[at].Outline())
-	}
-	if slices.Contains(o.JSONColumns, column) {
-		t = cellType{nullable: true}
-	}
-	return name, t
+	return column, cellType{text: true}
 }
 
 func objectOf(names []string, types []cellType, cells []string) ([]byte, error) {

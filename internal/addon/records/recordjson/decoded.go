@@ -1,10 +1,8 @@
 package recordjson
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -108,10 +106,10 @@ func (d Decoded) Exact() Decoded {
 // decodedLine is a Line in which a decoded key or value is JSON rather than a string.
 type decodedLine struct {
 	Line
-	Key         any             `json:"key,omitempty"`
-	KeySchema   *schemas.Origin `json:"keySchema,omitempty"`
-	Value       any             `json:"value,omitempty"`
-	ValueSchema *schemas.Origin `json:"valueSchema,omitempty"`
+	Key         any             `json:"key,omitzero"`
+	KeySchema   *schemas.Origin `json:"keySchema,omitzero"`
+	Value       any             `json:"value,omitzero"`
+	ValueSchema *schemas.Origin `json:"valueSchema,omitzero"`
 }
 
 // AppendDecoded is Append for a record that may have been decoded.
@@ -135,18 +133,14 @@ func appendMixed(to []byte, d Decoded, valueIsJSON bool) ([]byte, error) {
 	d = d.Exact()
 	j := decodedLine{Line: lineOf(d.Record), KeySchema: d.KeySchema, ValueSchema: d.ValueSchema}
 	if d.KeySchema != nil {
-		j.Key = json.RawMessage(d.Key)
+		j.Key = jsontext.Value(d.Key)
 	} else if j.Line.Key != nil {
 		j.Key = j.Line.Key
 	}
 	if valueIsJSON {
-		j.Value = json.RawMessage(d.Value)
+		j.Value = jsontext.Value(d.Value)
 	} else if j.Line.Value != nil {
 		j.Value = j.Line.Value
 	}
-	line := bytes.NewBuffer(to)
-	encoder := json.NewEncoder(line)
-	encoder.SetEscapeHTML(false) // escapes would change a JSON payload's bytes
-	err := encoder.Encode(&j)
-	return line.Bytes(), err
+	return appendLine(to, &j)
 }

@@ -2,18 +2,13 @@ package recordjson
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
-	"unicode/utf16"
-	"unicode/utf8"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -36,117 +31,81 @@ type InputOptions struct {
 
 // Parse reads one line. A part for which the line names a schema is JSON.
 func Parse(line []byte, o InputOptions) (Decoded, error) {
-	if !utf8.Valid(line) { // encoding/json would put U+FFFD there
-		return Decoded{}, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
-	}
-	if escape := LoneSurrogate(line); escape != nil {
-		return Decoded{}, fmt.Errorf("not a record in JSON: %s is half of a character; use keyBase64 and valueBase64 for binary data", escape)
-	}
 	var j jsonInput
-	switch err := strictjson.Unmarshal(line, &j); {
-	case err == nil:
-		if err := checkFields(line); err != nil {
-			return Decoded{}, fmt.Errorf("not a record in JSON: %w", err)
-		}
-		r, err := j.record(o)
-		drops := !o.KeepPartition && j.Partition != nil && *j.Partition > 0
-		return Decoded{Record: r, KeySchema: j.KeySchema, ValueSchema: j.ValueSchema, DropsPartition: drops}, err
-	case bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")):
-		return Decoded{}, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
+	if err := strictjson.UnmarshalRepeated(line, &j); err != nil {
+		return Decoded{}, fmt.Errorf("not a record in JSON: %w", advise(line, err))
+	}
+	return j.record(o)
+}
+
+func advise(line []byte, err error) error {
+	if notText := strictjson.CheckText(line); notText != nil {
+		return fmt.Errorf("%w; use keyBase64 and valueBase64 for binary data", notText)
+	}
+	switch {
+	case jsontext.Value(line).Kind() == '[':
+		return errors.New("want one object per line, not an array; jq -c '.[]' converts one")
 	case errors.Is(err, strictjson.ErrIncomplete):
-		return Decoded{}, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
-	default:
-		return Decoded{}, fmt.Errorf("not a record in JSON: %w", err)
+		return fmt.Errorf("%w; each object must be on one line, as jq -c prints it", err)
 	}
+	return err
 }
 
-// checkFields refuses the valid JSON of which encoding/json would make another record than it says.
-func checkFields(line []byte) error {
-	for name := range repeatedNames(line, strings.ToLower) { // fields match in any case
-		if name != "headers" { // those add up
-			return fmt.Errorf("the field %q is given twice", name)
-		}
-	}
-	return nil
-}
-
-// repeatedNames yields each name that a valid JSON object has had before, in the form that normal gives it.
-// encoding/json would keep only the last member.
-func repeatedNames(object []byte, normal func(string) string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		d := jsontext.NewDecoder(bytes.NewBuffer(object), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-		seen := map[string]bool{}
-		for _, err := d.ReadToken(); err == nil; err = d.SkipValue() {
-			token, err := d.ReadToken()
-			if err != nil || token.Kind() != '"' {
-				return
-			}
-			name := normal(token.String())
-			if seen[name] && !yield(name) {
-				return
-			}
-			seen[name] = true
-		}
-	}
-}
-
-// LoneSurrogate returns the first escape that encoding/json would turn into U+FFFD, or nil.
-func LoneSurrogate(line []byte) []byte {
-	const size = len(`\ud83d`)
-	unit := func(b []byte) rune {
-		if len(b) < size || b[0] != '\\' || b[1] != 'u' {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(b[2:size]), 16, 16) // 0 for an escape that the parser will refuse
-		return rune(n)
-	}
-	for {
-		at := bytes.IndexByte(line, '\\')
-		if at < 0 || at+1 == len(line) {
-			return nil
-		}
-		line = line[at:]
-		switch first := unit(line); {
-		case !utf16.IsSurrogate(first):
-			line = line[2:]
-		case utf16.DecodeRune(first, unit(line[size:])) == utf8.RuneError:
-			return line[:size]
-		default:
-			line = line[2*size:]
-		}
-	}
-}
-
-// jsonInput is a Line that also accepts the forms that
-// people write by hand.
+// jsonInput is a Line that also accepts the forms that people write by hand.
 type jsonInput struct {
-	Line
-	Key       json.RawMessage `json:"key"`
-	Value     json.RawMessage `json:"value"`
-	Timestamp jsonText        `json:"timestamp"`
-	Headers   inputHeaders    `json:"headers"`
+	Key         once[jsontext.Value] `json:"key"`
+	KeyBase64   once[[]byte]         `json:"keyBase64"`
+	Value       once[jsontext.Value] `json:"value"`
+	ValueBase64 once[[]byte]         `json:"valueBase64"`
+	Headers     once[inputHeaders]   `json:"headers"`
+	Timestamp   once[jsonText]       `json:"timestamp"`
+	Partition   once[*int32]         `json:"partition"`
 
 	// `consume --decode` prints these.
-	KeySchema   *schemas.Origin `json:"keySchema"`
-	ValueSchema *schemas.Origin `json:"valueSchema"`
+	KeySchema   once[*schemas.Origin] `json:"keySchema"`
+	ValueSchema once[*schemas.Origin] `json:"valueSchema"`
+
+	Topic         origin `json:"topic"`
+	Offset        origin `json:"offset"`
+	TimestampType origin `json:"timestampType"`
 }
+
+// once is a field that a line may not repeat. The decoder's own check would also refuse the repeated
+// names inside a value, which are the user's data.
+type once[T any] struct {
+	value T
+	given bool
+}
+
+func (o *once[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if o.given {
+		return errors.Join(d.SkipValue(), jsontext.ErrDuplicateName)
+	}
+	o.given = true
+	return json.UnmarshalDecode(d, &o.value)
+}
+
+// origin is a field that describes where a record came from, and is ignored.
+type origin struct{}
+
+func (*origin) UnmarshalJSONFrom(d *jsontext.Decoder) error { return d.SkipValue() }
 
 // jsonText is the content of a JSON string, nil for null, or the source text of any other value.
 type jsonText []byte
 
-func (t *jsonText) UnmarshalJSON(source []byte) error {
-	text := string(source)
-	if text == "null" {
-		*t = nil
-		return nil
+func textOf(source jsontext.Value) (jsonText, error) {
+	switch source.Kind() {
+	case 'n', 0:
+		return nil, nil
+	case '"':
+		return jsontext.AppendUnquote(make([]byte, 0, len(source)), source)
 	}
-	if source[0] == '"' {
-		if err := json.Unmarshal(source, &text); err != nil {
-			return err
-		}
-	}
-	*t = jsonText(text)
-	return nil
+	return bytes.Clone(source), nil
+}
+
+func (t *jsonText) UnmarshalJSON(source []byte) (err error) {
+	*t, err = textOf(source)
+	return err
 }
 
 type inputHeader struct {
@@ -163,38 +122,31 @@ type inputHeaders []inputHeader
 var headerLimits = strictjson.Limits{Length: MaxHeaders}
 
 func (h *inputHeaders) UnmarshalJSON(source []byte) error {
-	if err := headerLimits.Check(source); err != nil {
-		return fmt.Errorf("headers: %w", err)
+	if len(source) > MaxHeaders { // a shorter text cannot have too many
+		if err := headerLimits.Check(source); err != nil {
+			return err
+		}
+	}
+	if jsontext.Value(source).Kind() != '{' {
+		return strictjson.Unmarshal(source, (*[]inputHeader)(h))
 	}
 	var byKey map[string]jsonText
-	if json.Unmarshal(source, &byKey) == nil {
-		for name := range repeatedNames(source, strings.Clone) {
-			return fmt.Errorf(`headers: %q is given twice; to repeat a header, write [{"key":"a","value":"b"}, ...]`, name)
-		}
-		for _, key := range slices.Sorted(maps.Keys(byKey)) {
-			*h = append(*h, inputHeader{Key: key, Value: byKey[key]})
-		}
-	} else {
-		var list []inputHeader
-		if err := strictjson.Unmarshal(source, &list); err != nil {
-			return fmt.Errorf("headers: %w", err)
-		}
-		*h = append(*h, list...)
+	if err := strictjson.Unmarshal(source, &byKey); errors.Is(err, strictjson.ErrRepeatedField) {
+		return fmt.Errorf(`%w; to repeat a header, write [{"key":"a","value":"b"}, ...]`, err)
+	} else if err != nil {
+		return err
 	}
-	if len(*h) > MaxHeaders { // the headers of a repeated field add up
-		return ErrTooManyHeaders
+	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+		*h = append(*h, inputHeader{Key: key, Value: byKey[key]})
 	}
 	return nil
 }
 
 // ParseHeaders reads headers as a line has them.
 func ParseHeaders(source []byte) ([]kgo.RecordHeader, error) {
-	if escape := LoneSurrogate(source); escape != nil {
-		return nil, fmt.Errorf("headers: %s is half of a character", escape)
-	}
 	var h inputHeaders
 	if err := h.UnmarshalJSON(source); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("headers: %w", err)
 	}
 	return h.convert()
 }
@@ -213,50 +165,35 @@ func (h inputHeaders) convert() (headers []kgo.RecordHeader, _ error) {
 	return headers, nil
 }
 
-// record converts the line. It ignores topic and offset, which describe the record's origin.
-func (j *jsonInput) record(o InputOptions) (*kgo.Record, error) {
-	r := &kgo.Record{Partition: -1}
-	var err error
-	r.Key, err = partOf("key", j.Key, j.KeyBase64, o.KeyIsJSON, j.KeySchema)
-	if err != nil {
-		return nil, err
+func (j *jsonInput) record(o InputOptions) (d Decoded, err error) {
+	d = Decoded{Record: &kgo.Record{Partition: -1}, KeySchema: j.KeySchema.value, ValueSchema: j.ValueSchema.value}
+	var keyErr, valueErr, headersErr, timestampErr error
+	d.Key, keyErr = partOf("key", j.Key.value, j.KeyBase64.value, o.KeyIsJSON, d.KeySchema)
+	d.Value, valueErr = partOf("value", j.Value.value, j.ValueBase64.value, o.ValueIsJSON, d.ValueSchema)
+	d.Headers, headersErr = j.Headers.value.convert()
+	if len(j.Timestamp.value) > 0 {
+		d.Timestamp, timestampErr = ParseTimestamp(string(j.Timestamp.value))
 	}
-	r.Value, err = partOf("value", j.Value, j.ValueBase64, o.ValueIsJSON, j.ValueSchema)
-	if err != nil {
-		return nil, err
+	switch partition := j.Partition.value; {
+	case partition == nil:
+	case !o.KeepPartition:
+		d.DropsPartition = *partition > 0
+	case *partition < 0:
+		return d, fmt.Errorf("partition %d: want 0 or more", *partition)
+	default:
+		d.Partition = *partition
 	}
-	r.Headers, err = j.Headers.convert()
-	if err != nil {
-		return nil, err
-	}
-	if len(j.Timestamp) > 0 {
-		r.Timestamp, err = ParseTimestamp(string(j.Timestamp))
-		if err != nil {
-			return nil, err
-		}
-	}
-	if o.KeepPartition && j.Partition != nil {
-		if *j.Partition < 0 {
-			return nil, fmt.Errorf("partition %d: want 0 or more", *j.Partition)
-		}
-		r.Partition = *j.Partition
-	}
-	return r, nil
+	return d, cmp.Or(keyErr, valueErr, headersErr, timestampErr)
 }
 
 // partOf returns the bytes of a key or value. With isJSON, a string keeps its quotes.
-func partOf(field string, source json.RawMessage, decoded []byte, isJSON bool, from *schemas.Origin) ([]byte, error) {
-	if from != nil && source != nil {
-		return bytesOf(field, jsonText(source), decoded) // even null is a document, such as Avro's null
+func partOf(field string, source jsontext.Value, decoded []byte, isJSON bool, from *schemas.Origin) ([]byte, error) {
+	if from != nil || isJSON && source.Kind() != 'n' { // with a schema of its own, even null is a document
+		return bytesOf(field, jsonText(source), decoded)
 	}
-	var text jsonText
-	if source != nil {
-		if err := text.UnmarshalJSON(source); err != nil {
-			return nil, err
-		}
-	}
-	if isJSON && text != nil {
-		text = jsonText(source)
+	text, err := textOf(source)
+	if err != nil {
+		return nil, err
 	}
 	return bytesOf(field, text, decoded)
 }
@@ -269,21 +206,4 @@ func bytesOf(field string, text jsonText, decoded []byte) ([]byte, error) {
 		return text, nil
 	}
 	return decoded, nil
-}
-
-// A numeric timestamp must fall between 1973 and 2255. Other numbers are probably seconds or
-// microseconds, and retention would promptly delete a record whose seconds were read as 1970.
-const minTimestampMs, maxTimestampMs = 1e11, 9e12
-
-// ParseTimestamp reads RFC 3339, or milliseconds since 1970.
-func ParseTimestamp(text string) (time.Time, error) {
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= minTimestampMs && ms <= maxTimestampMs {
-		return time.UnixMilli(ms), nil
-	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700"} {
-		if at, err := time.Parse(layout, text); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("timestamp %q: want RFC 3339, as 2026-01-31T15:04:05Z, or milliseconds since 1970, as 1767225600000", text)
 }

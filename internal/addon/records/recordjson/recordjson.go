@@ -2,53 +2,52 @@
 package recordjson
 
 import (
-	"encoding/json"
-	"time"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // Line is one record. Bytes that are not UTF-8 go in the Base64 field instead of the text field.
 // Value is a double pointer to distinguish a null value from an omitted field.
 type Line struct {
-	Topic         string   `json:"topic,omitempty"`
-	Partition     *int32   `json:"partition,omitempty"`
-	Offset        *int64   `json:"offset,omitempty"`
-	Timestamp     string   `json:"timestamp,omitempty"` // RFC 3339
-	TimestampType string   `json:"timestampType,omitempty"`
-	Key           *string  `json:"key,omitempty"`
-	KeyBase64     []byte   `json:"keyBase64,omitempty"`
-	Value         **string `json:"value,omitempty"`
-	ValueBase64   []byte   `json:"valueBase64,omitempty"`
-	Headers       []header `json:"headers,omitempty"`
+	Topic         string   `json:"topic,omitzero"`
+	Partition     *int32   `json:"partition,omitzero"`
+	Offset        *int64   `json:"offset,omitzero"`
+	Timestamp     string   `json:"timestamp,omitzero"` // RFC 3339
+	TimestampType string   `json:"timestampType,omitzero"`
+	Key           *string  `json:"key,omitzero"`
+	KeyBase64     []byte   `json:"keyBase64,omitzero"`
+	Value         **string `json:"value,omitzero"`
+	ValueBase64   []byte   `json:"valueBase64,omitzero"`
+	Headers       []header `json:"headers,omitzero"`
 }
 
 type header struct {
-	Key         *string  `json:"key,omitempty"`
-	KeyBase64   []byte   `json:"keyBase64,omitempty"`
-	Value       **string `json:"value,omitempty"`
-	ValueBase64 []byte   `json:"valueBase64,omitempty"`
+	Key         *string  `json:"key,omitzero"`
+	KeyBase64   []byte   `json:"keyBase64,omitzero"`
+	Value       **string `json:"value,omitzero"`
+	ValueBase64 []byte   `json:"valueBase64,omitzero"`
 }
 
 // Append adds a record as one line.
 func Append(to []byte, r *kgo.Record) ([]byte, error) { return appendLine(to, new(lineOf(r))) }
 
+var timestampTypes = map[int8]string{0: "CreateTime", 1: "LogAppendTime"}
+
 func lineOf(r *kgo.Record) Line {
 	j := Line{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, Timestamp: FormatTimestamp(r.Timestamp)}
-	j.TimestampType = map[int8]string{0: "CreateTime", 1: "LogAppendTime"}[r.Attrs.TimestampType()]
+	j.TimestampType = timestampTypes[r.Attrs.TimestampType()]
 	j.Key, j.KeyBase64 = textOrBytes(r.Key)
 	j.Value, j.ValueBase64 = valueOrBytes(r.Value)
 	j.Headers = headersOf(r.Headers)
 	return j
 }
 
-// FormatTimestamp returns a record's timestamp as a line has it.
-func FormatTimestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
-
 // MarshalHeaders returns headers as a line has them.
 func MarshalHeaders(headers []kgo.RecordHeader) ([]byte, error) {
-	return json.Marshal(headersOf(headers))
+	return json.Marshal(headersOf(headers), asStored)
 }
 
 func headersOf(headers []kgo.RecordHeader) (list []header) {
@@ -61,8 +60,11 @@ func headersOf(headers []kgo.RecordHeader) (list []header) {
 	return list
 }
 
+// asStored keeps the escapes and the repeated names of a JSON payload, which belong to its bytes.
+var asStored = json.JoinOptions(jsontext.PreserveRawStrings(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
 func appendLine(to []byte, j any) ([]byte, error) {
-	line, err := json.Marshal(j)
+	line, err := json.Marshal(j, asStored)
 	if err != nil {
 		return to, err
 	}

@@ -9,10 +9,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/addon/registry/schema"
@@ -25,9 +25,9 @@ import (
 // Exact returns the origin, with Stored set if the compacted JSON does not encode to the same payload.
 func (d Decoded) Exact() Origin {
 	origin := d.Origin
-	var compact bytes.Buffer
-	_ = json.Compact(&compact, d.JSON) // on failure it is empty, and differs
-	if again, err := d.schema.Encode(compact.Bytes(), d.Message); err != nil || !bytes.Equal(again, d.payload) {
+	compact := jsontext.Value(d.JSON).Clone()
+	_ = compact.Compact() // Encode refuses what is not JSON
+	if again, err := d.schema.Encode(compact, d.Message); err != nil || !bytes.Equal(again, d.payload) {
 		origin.Stored = new(base64.StdEncoding.EncodeToString(d.payload))
 	}
 	return origin

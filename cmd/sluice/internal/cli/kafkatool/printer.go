@@ -120,7 +120,7 @@ func (p *printer) print(r *kgo.Record) (recordOutcome, error) {
 		return skipped, nil
 	}
 	if err == nil {
-		_, err = p.Out.Write(line)
+		_, err = output.ForRecords(p.Out).Write(line)
 	}
 	if errors.Is(err, syscall.EPIPE) {
 		return unread, errOutputClosed

@@ -7,9 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -121,39 +119,6 @@ func (t *Table) Write(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-// Clean replaces control characters, so that a name or a client id that came over the network
-// cannot drive the terminal.
-func Clean(s string) string { return cleanExcept(s, "") }
-
-// CleanLines is Clean for a text with a layout of its own, such as a list of errors. It keeps newlines
-// and tabs, so a name in that text still needs Clean to stay on its line.
-func CleanLines(s string) string { return cleanExcept(s, "\n\t") }
-
-// DrivesTerminal reports whether r is a control character, or reorders the text that follows it. The marks
-// of direction that Arabic and Hebrew texts contain, such as U+200F, do neither.
-func DrivesTerminal(r rune) bool {
-	return unicode.IsControl(r) || '\u202a' <= r && r <= '\u202e' || '\u2066' <= r && r <= '\u2069'
-}
-
-func cleanExcept(s, kept string) string {
-	return strings.Map(func(r rune) rune {
-		if DrivesTerminal(r) && !strings.ContainsRune(kept, r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, s)
-}
-
-// IsTerminal reports whether stream is a terminal. The null device also matches, harmlessly.
-func IsTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	if !ok {
-		return false
-	}
-	stat, err := f.Stat()
-	return err == nil && stat.Mode()&os.ModeCharDevice != 0
 }
 
 // Bytes formats a size in powers of 1000.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"syscall"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/internal/addon/records/pipeline"
+	"sluice/internal/base/memory"
 )
 
 // consumeFlags holds the flags of consume.
@@ -70,10 +72,12 @@ POSITION is:
 With --group, the command joins a consumer group and commits the offsets of printed records. --from
 (beginning or end) applies to partitions without a committed offset.
 
-With --share-group, it is a worker of a share group or queue, and accepts the printed records.
-A new share group starts at the end, unless its config share.auto.offset.reset says otherwise.
+With --share-group, it is a worker of a share group or queue, and accepts the printed records, also
+those that a pipe to head discards: use --max, or "sluice queue peek". A new share group starts at
+the end, unless its config share.auto.offset.reset says otherwise.
 
-Each value is printed on one line. -o json prints one JSON object per record, and -o csv one row, in
+Each value is followed by a line break. A terminal shows control characters as U+FFFD; a file or a
+pipe gets the exact bytes. -o json prints one JSON object per record, and -o csv one row, in
 which an apostrophe comes before what a spreadsheet would run as a formula. --format takes a
 layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#},
 %h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.
@@ -159,6 +163,7 @@ func (o consumeFlags) check(position connect.Position) error {
 }
 
 func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []string) error {
+	defer runtime.KeepAlive(make([]byte, memory.BallastBytes))
 	span, err := o.span()
 	if err != nil {
 		return err
@@ -184,8 +189,9 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 			return err
 		}
 	}
+	out := output.ForRecords(cmd.OutOrStdout())
 	if o.shareGroup != "" {
-		return p.finish(ctx, cmd.OutOrStdout(), consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, p))
+		return p.finish(ctx, out, consumeShared(ctx, out, f, o, topics, p))
 	}
 	remaining := &remaining{}
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchMaxWait(time.Second)}
@@ -219,11 +225,11 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	if o.latest && !span.To.IsEnd() {
 		warnOfCompaction(ctx, cmd.ErrOrStderr(), c, topics)
 	}
-	err = consumeLoop(ctx, cmd, c, o, remaining, topicsRead, p)
+	err = consumeLoop(ctx, cmd, out, c, o, remaining, topicsRead, p)
 	if err != nil {
 		if gone := topicsRead.gone(ctx, c); gone != nil { // a deleted topic is the root cause
 			return gone
 		}
 	}
-	return p.finish(ctx, cmd.OutOrStdout(), adviseOnGroupType(ctx, c, o.group, err))
+	return p.finish(ctx, out, adviseOnGroupType(ctx, c, o.group, err))
 }

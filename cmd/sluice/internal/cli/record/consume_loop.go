@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"syscall"
 	"time"
@@ -26,8 +27,8 @@ const pollTime = 200 * time.Millisecond
 const warnAfter = 3 * time.Second
 
 // consumeLoop prints records until there is a reason to stop.
-func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o consumeFlags, remaining *remaining, topicsRead *identity, p *printer) error {
-	out, shown := cmd.OutOrStdout(), newProgress(cmd.ErrOrStderr(), cmd.OutOrStdout())
+func consumeLoop(ctx context.Context, cmd *cobra.Command, out io.Writer, c *connect.Client, o consumeFlags, remaining *remaining, topicsRead *identity, p *printer) error {
+	shown := newProgress(cmd.ErrOrStderr(), cmd.OutOrStdout())
 	defer shown.clear()
 	ctx, cancel := o.limitWait(ctx)
 	defer cancel()
@@ -211,7 +212,7 @@ func pollMax(limit, printed int64) int {
 func fetchError(c *connect.Client, fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		switch {
-		case errors.Is(e.Err, context.DeadlineExceeded), errors.Is(e.Err, context.Canceled), kerr.IsRetriable(e.Err):
+		case errors.Is(e.Err, context.DeadlineExceeded), errors.Is(e.Err, context.Canceled), kerr.IsRetriable(e.Err), joinsAgain(e.Err):
 		case errors.Is(e.Err, kgo.ErrClientClosed):
 			return e.Err
 		case e.Topic == "":
@@ -221,6 +222,16 @@ func fetchError(c *connect.Client, fetches kgo.Fetches) error {
 		}
 	}
 	return nil
+}
+
+// joinsAgain reports whether a group's session has ended as it does when its coordinator restarts. kgo
+// then joins again, unlike after a refusal such as that of an ACL, which would only repeat.
+func joinsAgain(err error) bool {
+	if !errors.As(err, new(*kgo.ErrGroupSession)) {
+		return false
+	}
+	disconnected := errors.As(err, new(net.Error)) || errors.As(err, new(*kgo.ErrFirstReadEOF)) || kgo.IsRetryableBrokerErr(err)
+	return disconnected || errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration)
 }
 
 // adviseOnDamage adds the next step to an error that indicates a corrupt batch. franz-go has no

@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/addon/records/recordcsv"
 	"sluice/internal/addon/records/recordjson"
+	"sluice/internal/base/strictjson"
 	"sluice/internal/base/textfile"
 )
 
@@ -183,7 +184,7 @@ func splitLines() bufio.SplitFunc {
 func (o inputOptions) parse(line []byte) (recordjson.Decoded, error) {
 	if o.json {
 		record, err := recordjson.Parse(line, recordjson.InputOptions{KeepPartition: o.keepPartition, KeyIsJSON: o.keyIsJSON, ValueIsJSON: o.valueIsJSON})
-		if err != nil && strings.Contains(err.Error(), "unknown field") { // encoding/json has no type for it
+		if errors.Is(err, strictjson.ErrUnknownField) {
 			err = fmt.Errorf("%w; if each line is a value, omit --input json", err)
 		}
 		return record, err

@@ -22,8 +22,6 @@ func TestInput_LimitsTheHeadersOfARecord(t *testing.T) {
 	}{
 		"JSON array":  {inputOptions{json: true}, func(n int) string { return `{"headers":[` + repeat(n, `{"key":"%d"}`) + `]}` }},
 		"JSON object": {inputOptions{json: true}, func(n int) string { return `{"headers":{` + repeat(n, `"%d":0`) + `}}` }},
-		"JSON repeat": {inputOptions{json: true}, func(n int) string { return `{` + repeat(n, `"headers":{"%d":0}`) + `}` }},
-		"JSON arrays": {inputOptions{json: true}, func(n int) string { return `{"headers":[{}],"headers":[` + repeat(n-1, `{"key":"%d"}`) + `]}` }},
 		"layout":      {inputOptions{layout: `%H %h{%k,}`}, func(n int) string { return fmt.Sprintf("%d %s,", n, repeat(n, "%d")) }},
 	} {
 		t.Run(name, func(t *testing.T) {

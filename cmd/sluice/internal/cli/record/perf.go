@@ -133,7 +133,8 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 	var latencies load.Histogram
 	sending, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stalled := newStall(c.Timeout(), func() {
+	var stalled stall
+	go stalled.watch(ctx, c.Timeout(), func() {
 		cancel(context.DeadlineExceeded)
 		c.Close() // fails the records in flight
 	})
@@ -142,9 +143,9 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 	for range schedule.Run(sending) {
 		value := nextValue()
 		handed := time.Now()
-		stalled.sent()
+		stalled.sent.Add(1)
 		c.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Value: value}, func(r *kgo.Record, err error) {
-			stalled.answered()
+			stalled.answered.Add(1)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,7 @@ import (
 	"sluice/internal/addon/records/pipeline"
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/addon/registry/schemas"
+	"sluice/internal/base/memory"
 	"sluice/internal/base/units"
 	"sluice/internal/client"
 )
@@ -184,6 +186,9 @@ func (o *produceFlags) openSource(cmd *cobra.Command, topic string, values []str
 	o.in.keyIsJSON = o.encoding.Encodes(schemas.Key)
 	o.in.valueIsJSON = o.encoding.Encodes(schemas.Value)
 	if len(values) > 0 {
+		if file, err := os.Stat(values[0]); err == nil && file.Mode().IsRegular() {
+			warn(cmd.ErrOrStderr(), fmt.Sprintf("the record's value is the text %q; to write that file's lines, give it as the standard input", values[0]))
+		}
 		return o.in.values(values), encoder, nil
 	}
 	if o.in.csv {
@@ -202,6 +207,7 @@ func (o *produceFlags) openSource(cmd *cobra.Command, topic string, values []str
 }
 
 func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) error {
+	defer runtime.KeepAlive(make([]byte, memory.BallastBytes))
 	options, optionsErr := o.options(o.Timeout)
 	every, headersErr := parseHeaders(o.headers)
 	if err := cmp.Or(optionsErr, o.check(cmd, values), headersErr); err != nil {
@@ -306,7 +312,8 @@ var errStopped = errors.New("stopped by a signal before the input had ended")
 func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(recordjson.Decoded) error, format *output.Format, topic string) error {
 	ctx, cancel := context.WithCancelCause(cmd.Context())
 	defer cancel(nil)
-	stalled := newStall(c.Timeout(), func() {
+	var stalled stall
+	go stalled.watch(ctx, c.Timeout(), func() {
 		cancel(context.DeadlineExceeded)
 		c.Close() // fails the records in flight
 	})
@@ -319,6 +326,20 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 	written := writtenTopic{Topic: topic, Records: []writtenRecord{}}
 	acknowledged := 0
 	producer := c.Producer()
+	answered := func(r *kgo.Record, err error) {
+		stalled.answered.Add(1)
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			cancel(err) // the first cause counts
+			return
+		}
+		acknowledged++
+		shown.add(1, recordBytes(r.Key, r.Value))
+		if *format == output.JSON {
+			written.Records = append(written.Records, writtenRecord{r.Partition, r.Offset})
+		}
+	}
 	var inputErr error
 	for number := 1; ; number++ {
 		record, err := next()
@@ -338,21 +359,8 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 			inputErr = fmt.Errorf("record %d: %w", number, err)
 			break
 		}
-		stalled.sent()
-		producer.Produce(ctx, record.Record, func(r *kgo.Record, err error) {
-			stalled.answered()
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				cancel(err) // the first cause counts
-				return
-			}
-			acknowledged++
-			shown.add(1, recordBytes(r.Key, r.Value))
-			if *format == output.JSON {
-				written.Records = append(written.Records, writtenRecord{r.Partition, r.Offset})
-			}
-		})
+		stalled.sent.Add(1)
+		producer.Produce(ctx, record.Record, answered)
 	}
 	flushErr := c.Flush(cmd.Context())
 	mu.Lock()

@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
@@ -28,20 +31,21 @@ import (
 func TestStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		happened := 0
-		s := newStall(time.Minute, func() { happened++ })
+		var s stall
+		go s.watch(t.Context(), time.Minute, func() { happened++ })
 		time.Sleep(time.Hour)
-		s.sent()
-		s.sent()
+		s.sent.Add(1)
+		s.sent.Add(1)
 		time.Sleep(59 * time.Second)
-		s.answered()
+		s.answered.Add(1)
 		time.Sleep(59 * time.Second)
-		s.answered()
+		s.answered.Add(1)
 		time.Sleep(time.Hour)
 		if synctest.Wait(); happened != 0 {
 			t.Fatal("a stall, but everything was answered in time")
 		}
-		s.sent()
-		time.Sleep(61 * time.Second)
+		s.sent.Add(1)
+		time.Sleep(64 * time.Second)
 		if synctest.Wait(); happened != 1 {
 			t.Fatalf("%d stalls, want 1", happened)
 		}
@@ -212,6 +216,21 @@ func TestInput_LayoutAcceptsALastLineWithoutANewline(t *testing.T) {
 		}
 		if _, err := next(); !errors.Is(err, io.EOF) {
 			t.Errorf("%q: %v, want the end", text, err)
+		}
+	}
+}
+
+func TestFetchError_OfAGroupSession(t *testing.T) {
+	for cause, goesOn := range map[error]bool{
+		&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}: true,
+		io.EOF:                         true,
+		&kgo.ErrFirstReadEOF{}:         true,
+		kerr.UnknownMemberID:           true,
+		kerr.GroupAuthorizationFailed:  false,
+		kerr.InconsistentGroupProtocol: false,
+	} {
+		if err := fetchError(new(connect.Client), kgo.NewErrFetch(&kgo.ErrGroupSession{Err: cause})); (err == nil) != goesOn {
+			t.Errorf("%v: got %v", cause, err)
 		}
 	}
 }

@@ -1,44 +1,35 @@
 package record
 
 import (
-	"sync"
+	"context"
+	"sync/atomic"
 	"time"
 )
 
 // stall detects in-flight records that get no acknowledgement. kgo's delivery timeout does not work
 // here: it counts from the record's timestamp, which may be years old in a copy.
 type stall struct {
-	mu      sync.Mutex
-	limit   time.Duration
-	timer   *time.Timer // runs while waiting is positive; each acknowledgement restarts it
-	waiting int         // records sent and not yet answered
+	// The records that have been sent, and those that have been acknowledged or have failed. A timer
+	// for each would cost a twentieth of the command's time.
+	sent, answered atomic.Int64
 }
 
-// newStall calls happened when records are in flight and none is acknowledged within limit.
-func newStall(limit time.Duration, happened func()) *stall {
-	s := &stall{limit: limit, timer: time.AfterFunc(limit, happened)}
-	s.timer.Stop()
-	return s
-}
+// stallChecks is how often a stall looks at its counts within the limit.
+const stallChecks = 20
 
-// sent counts a record as in flight.
-func (s *stall) sent() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting++
-	if s.waiting == 1 {
-		s.timer.Reset(s.limit)
+// watch calls happened when records are in flight and none is acknowledged within limit.
+func (s *stall) watch(ctx context.Context, limit time.Duration, happened func()) {
+	tick := time.NewTicker(max(limit/stallChecks, time.Millisecond))
+	defer tick.Stop()
+	for silent, before := 0, int64(0); silent <= stallChecks; silent++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if answered := s.answered.Load(); answered != before || answered == s.sent.Load() {
+			silent, before = -1, answered
+		}
 	}
-}
-
-// answered counts a record as acknowledged or failed.
-func (s *stall) answered() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting--
-	if s.waiting == 0 {
-		s.timer.Stop()
-	} else {
-		s.timer.Reset(s.limit)
-	}
+	happened()
 }

@@ -1,11 +1,13 @@
 package jsontree
 
 import (
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"sluice/internal/addon/registry/schema"
 )
@@ -31,123 +33,94 @@ func ParseDocument(data []byte) (*Value, error) {
 }
 
 func parse(data []byte, maxNesting int) (*Value, error) {
-	if err := checkSyntax(data); err != nil {
-		return nil, err
+	if !utf8.Valid(data) {
+		return nil, errors.New("the text is not valid UTF-8")
 	}
 	b := builder{text: string(data), maxNesting: maxNesting}
-	root, err := b.value(0)
-	return &root, err
+	// Half of a surrogate pair becomes U+FFFD, because the libraries that write payloads accept it.
+	err := json.Unmarshal(data, &b, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return nil, ErrorAt(b.text, int(syntax.ByteOffset), "invalid JSON: %w", syntax.Err)
+	}
+	if exceeded, ok := errors.AsType[*json.SemanticError](err); ok {
+		return nil, exceeded.Err
+	}
+	return &b.root, err
 }
 
-func checkSyntax(data []byte) error {
-	if !utf8.Valid(data) {
-		return errors.New("the text is not valid UTF-8")
-	}
-	if json.Valid(data) {
-		return nil
-	}
-	err := json.Unmarshal(data, new(json.RawMessage))
-	syntax, ok := errors.AsType[*json.SyntaxError](err)
-	if !ok {
-		return err
-	}
-	return ErrorAt(string(data), int(syntax.Offset)-1, "invalid JSON: %w", err)
-}
-
-// A builder makes the tree of a text whose syntax is known to be valid.
+// A builder makes the tree of a text. The tree's strings share that text's memory.
 type builder struct {
 	text       string
 	maxNesting int
 
-	next    int     // the offset of the first byte not yet read
+	root    Value
 	values  int     // read so far
 	pending []Value // the finished items of the open arrays and objects, outermost first
 }
 
-func (b *builder) value(depth int) (Value, error) {
+func (b *builder) UnmarshalJSONFrom(d *jsontext.Decoder) (err error) {
+	b.root, err = b.value(d)
+	return err
+}
+
+var kinds = [...]Kind{'{': Object, '[': Array, '"': String, 't': Bool, 'f': Bool, 'n': Null, '0': Number}
+
+func (b *builder) value(d *jsontext.Decoder) (Value, error) {
 	b.values++
 	if b.values > schema.MaxDocumentValues {
 		return Value{}, schema.Exceeded("the JSON has more than %d values", schema.MaxDocumentValues)
 	}
-	first := b.peek()
-	v := Value{Offset: int32(b.next)}
-	var err error
-	switch first {
-	case '{':
-		v.Kind = Object
-		v.Items, err = b.items(depth+1, '}')
-	case '[':
-		v.Kind = Array
-		v.Items, err = b.items(depth+1, ']')
-	case '"':
-		v.Kind = String
-		v.Text, err = b.quoted()
-	case 't', 'f':
-		v.Kind, v.Text = Bool, b.word()
-	case 'n':
-		v.Kind, v.Text = Null, b.word()
-	default:
-		v.Kind, v.Text = Number, b.word()
+	if kind := d.PeekKind(); kind == '{' || kind == '[' {
+		return b.nested(d)
 	}
-	return v, err
+	return b.scalar(d)
 }
 
-func (b *builder) items(depth int, closing byte) ([]Value, error) {
-	if depth > b.maxNesting {
-		return nil, ErrorAt(b.text, b.next, "%w", schema.Exceeded("the JSON is nested deeper than %d levels", b.maxNesting))
+func (b *builder) scalar(d *jsontext.Decoder) (Value, error) {
+	source, err := d.ReadValue()
+	if err != nil {
+		return Value{}, err
 	}
-	b.next++
+	start := int(d.InputOffset()) - len(source)
+	v := Value{Kind: kinds[source.Kind()], Offset: int32(start), Text: b.text[start : start+len(source)]}
+	if v.Kind == String {
+		v.Text = v.Text[1 : len(v.Text)-1]
+	}
+	if strings.Contains(v.Text, `\`) {
+		unquoted, _ := jsontext.AppendUnquote(nil, source) // it reports half of a pair, which is allowed
+		v.Text = string(unquoted)
+	}
+	return v, nil
+}
+
+func (b *builder) nested(d *jsontext.Decoder) (Value, error) {
+	opening, err := d.ReadToken()
+	if err != nil {
+		return Value{}, err
+	}
+	v := Value{Kind: kinds[opening.Kind()], Offset: int32(d.InputOffset()) - 1}
+	if d.StackDepth() > b.maxNesting {
+		return v, ErrorAt(b.text, int(v.Offset), "%w", schema.Exceeded("the JSON is nested deeper than %d levels", b.maxNesting))
+	}
 	first := len(b.pending)
-	for b.peek() != closing {
-		var key string
-		var err error
-		if closing == '}' {
-			key, err = b.quoted()
-			if err != nil {
-				return nil, err
-			}
+	for d.PeekKind() != '}' && d.PeekKind() != ']' {
+		var key, item Value
+		if v.Kind == Object {
+			key, err = b.scalar(d)
 		}
-		item, err := b.value(depth)
+		if err == nil {
+			item, err = b.value(d)
+		}
 		if err != nil {
-			return nil, err
+			return v, err
 		}
-		item.Key = key
+		item.Key = key.Text
 		b.pending = append(b.pending, item)
 	}
-	b.next++
-	items := slices.Clone(b.pending[first:])
+	v.Items = slices.Clone(b.pending[first:])
 	b.pending = b.pending[:first]
-	return items, nil
-}
-
-// peek moves to the next token other than a comma or colon, and returns its first byte.
-func (b *builder) peek() byte {
-	for isSeparator(b.text[b.next]) {
-		b.next++
-	}
-	return b.text[b.next]
-}
-
-func isSeparator(c byte) bool { return c <= ' ' || c == ',' || c == ':' }
-
-func (b *builder) word() string {
-	start := b.next
-	for b.next < len(b.text) && !isSeparator(b.text[b.next]) && b.text[b.next] != ']' && b.text[b.next] != '}' {
-		b.next++
-	}
-	return b.text[start:b.next]
-}
-
-func (b *builder) quoted() (string, error) {
-	start := b.next
-	b.next = endOfString(b.text, start)
-	literal := b.text[start:b.next]
-	if strings.IndexByte(literal, '\\') < 0 {
-		return literal[1 : len(literal)-1], nil
-	}
-	var unquoted string
-	err := json.Unmarshal([]byte(literal), &unquoted)
-	return unquoted, err
+	_, err = d.ReadToken()
+	return v, err
 }
 
 // endOfString returns the offset after the string that opens at start, or the end of the text.

@@ -1,10 +1,9 @@
 package protobuf
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
@@ -15,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"sluice/internal/addon/registry/schema"
-	"sluice/internal/addon/registry/schema/jsontree"
+	"sluice/internal/base/strictjson"
 	"sluice/internal/contract/schemawire"
 )
 
@@ -50,14 +49,15 @@ func (s *Schema) Decode(payload []byte) (_ []byte, err error) {
 	if err := s.rewriteOpaqueValues(message, wrapBytes); err != nil {
 		return nil, libraryError(err)
 	}
-	document, err := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, Resolver: opaqueTypes{s.types}}.Marshal(message)
+	document, err := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, AllowPartial: true, Resolver: opaqueTypes{s.types}}.Marshal(message)
 	if err != nil {
 		return nil, libraryError(err)
 	}
-	var compact bytes.Buffer // the library varies its white space on purpose
-	err = json.Compact(&compact, document)
-	return compact.Bytes(), err
+	err = (*jsontext.Value)(&document).Compact() // the library varies its white space on purpose
+	return document, err
 }
+
+var documentLimits = strictjson.Limits{Bytes: schema.MaxDocumentBytes, Depth: schema.MaxPayloadNesting, Values: schema.MaxDocumentValues}
 
 // Encode implements schema.Schema. The message's name may omit the package.
 func (s *Schema) Encode(document []byte, messageName string) (_ []byte, err error) {
@@ -66,11 +66,11 @@ func (s *Schema) Encode(document []byte, messageName string) (_ []byte, err erro
 	if err != nil {
 		return nil, err
 	}
-	if _, err := jsontree.ParseDocument(document); err != nil { // applies the limits
-		return nil, err
+	if err := documentLimits.Check(document); err != nil {
+		return nil, schema.Exceeded("%v", err)
 	}
-	message := dynamicpb.NewMessage(descriptor)
-	if err := (protojson.UnmarshalOptions{Resolver: opaqueTypes{s.types}}).Unmarshal(document, message); err != nil {
+	message := dynamicpb.NewMessage(descriptor) // only the last step looks for missing required fields
+	if err := (protojson.UnmarshalOptions{Resolver: opaqueTypes{s.types}, AllowPartial: true}).Unmarshal(document, message); err != nil {
 		return nil, libraryError(err)
 	}
 	if err := s.rewriteOpaqueValues(message, unwrapBytes); err != nil {
