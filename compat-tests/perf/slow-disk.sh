@@ -23,13 +23,13 @@ case ${DISK:=cloud} in
   *) say "DISK is cloud or laptop"; exit 2 ;;
 esac
 
-# start DIR [FLAG...]: the broker on the slow disk.
+# start DIR: the broker on the slow disk.
 start() {
   (
     echo $BASHPID > "$cgroup/cgroup.procs"
     exec strace -D -f -qq --seccomp-bpf -A -o "$run/syncs" -e signal=none -e status=successful -e trace=fsync,fdatasync,syncfs \
       -e "inject=fsync,fdatasync,syncfs:delay_exit=$delay" "$sluice" serve --listen "$SLUICE_BOOTSTRAP" --data "$run/disk/$1" --admin "127.0.0.1:$((port + 4))" \
-      --schema-registry "${SLUICE_SCHEMA_REGISTRY_URL#*//}" --sqs "$sqs" --tiered-storage "file://$run/bucket" "${@:2}"
+      --schema-registry "${SLUICE_SCHEMA_REGISTRY_URL#*//}" --sqs "$sqs" --tiered-storage "file://$run/bucket" --cluster-id MkU3OEVBNTcwNTJENDM2Qg
   ) 2>> "$run/broker.log" &
   pid=$! pids+=($!)
   "$sluice" wait >&2
@@ -76,6 +76,8 @@ produce jobs >&2
 row "queue work, which rejects each job" "$sluice" queue work jobs --max "$items" -- sh -c 'exit 65'
 row "queue redrive" "$sluice" queue redrive jobs
 row "queue work" "$sluice" queue work jobs --max "$items" -- true
+produce jobs >&2
+row "queue work, 16 at a time" "$sluice" queue work jobs --max "$items" --concurrency 16 -- true
 row "SQS SendMessageBatch" send_batches
 row "SQS ReceiveMessage and DeleteMessageBatch" delete_batches
 row "apply: schemas" apply schemas '{subject: s&, schema: {type: fixed, name: f&, size: 1}}'
@@ -96,8 +98,9 @@ row "200 MB in 1 MB batches to 6 partitions" stream -size 1024 -partitions 6 -re
 row "100 MB in 1 kB batches to 1,000 partitions" stream -size 100 -batch 1000 -partitions 1000 -records 1000000
 row "10 MB in 1 kB batches from 64 producers" stream -size 100 -batch 1000 -partitions 64 -producers 64 -inflight 1 -records 100000
 if wanted "restore of all the above"; then
+  "$sluice" config set broker default sluice.tiered.state.interval.ms=1000 >&2
   sleep 5 # for the upload of the cluster's state
   end_all
   start second
-  row "restore of all the above" "$sluice" recover --apply --accept-loss
+  row "restore of all the above" "$sluice" restore
 fi

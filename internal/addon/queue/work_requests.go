@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -53,7 +54,7 @@ func (s *session) fetch(ctx context.Context, limit int, wait time.Duration) (job
 	}
 	s.advanceEpoch()
 	s.known = s.sources
-	var gaps []func() error
+	var gaps []ack
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
 			at := slices.IndexFunc(s.sources, func(c source) bool { return c.topicID == t.TopicID && c.partition == p.Partition })
@@ -65,15 +66,15 @@ func (s *session) fetch(ctx context.Context, limit int, wait time.Duration) (job
 			err = cmp.Or(err, refusal(fmt.Sprintf("fetch from %s-%d", from.topic, from.partition), failure, p.ErrorMessage))
 			jobs = append(jobs, acquired...)
 			for _, gap := range empty {
-				gaps = append(gaps, func() error { return s.acknowledge(ctx, from, gap, ackGap) })
+				gaps = append(gaps, ack{from, gap, ackGap})
 			}
 		}
 	}
 	if len(jobs) > 0 {
 		s.lock = time.Duration(response.AcquisitionLockTimeoutMillis) * time.Millisecond
 	}
-	for _, acknowledge := range gaps {
-		err = cmp.Or(err, refusal("acknowledge offsets without a record", acknowledge(), nil))
+	if len(gaps) > 0 {
+		err = cmp.Or(err, refusal("acknowledge offsets without a record", cmp.Or(s.acknowledge(ctx, gaps)...), nil))
 		if s.epoch == 0 {
 			return nil, err // the locks of the new jobs went with the session
 		}
@@ -145,33 +146,63 @@ func (s *session) decode(from source, p *kmsg.ShareFetchResponseTopicPartition) 
 	return jobs, gaps, nil
 }
 
-// acknowledge sends one acknowledgement. The session must exist.
-func (s *session) acknowledge(ctx context.Context, from source, offsets span, kind int8) error {
+// An ack is the acknowledgement of a range of one partition.
+type ack struct {
+	from    source
+	offsets span
+	kind    int8
+}
+
+// acknowledge sends acks in one request, and so with one sync, and returns the error of each. They are
+// all renewals, or none is. The session must exist.
+func (s *session) acknowledge(ctx context.Context, acks []ack) []error {
 	ctx, cancel := context.WithTimeout(ctx, workRequestTimeout)
 	defer cancel()
-	batch := kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{FirstOffset: offsets.from, LastOffset: offsets.to - 1, AcknowledgeTypes: []int8{kind}}
-	partition := kmsg.ShareAcknowledgeRequestTopicPartition{Partition: from.partition}
-	partition.AcknowledgementBatches = append(partition.AcknowledgementBatches, batch)
-	request := kmsg.ShareAcknowledgeRequest{
-		GroupID: &s.worker.queue, MemberID: &s.member, ShareSessionEpoch: s.epoch, IsRenewAck: kind == ackRenew,
-		Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: from.topicID, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{partition}}},
-	}
+	request := s.acknowledgeRequest(acks)
 	response, err := request.RequestWith(ctx, s.broker())
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}
 	if err != nil {
 		s.reset(err)
-		return err
+		return slices.Repeat([]error{err}, len(acks))
 	}
 	s.advanceEpoch()
-	if kind == ackRenew && response.AcquisitionLockTimeoutMillis > 0 {
+	if request.IsRenewAck && response.AcquisitionLockTimeoutMillis > 0 {
 		s.lock = time.Duration(response.AcquisitionLockTimeoutMillis) * time.Millisecond
 	}
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return kerr.UnknownServerError
+	errs := slices.Repeat([]error{kerr.UnknownServerError}, len(acks))
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			for i, a := range acks {
+				if a.from.topicID == t.TopicID && a.from.partition == p.Partition {
+					errs[i] = kerr.ErrorForCode(p.ErrorCode)
+				}
+			}
+		}
 	}
-	return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
+	return errs
+}
+
+func (s *session) acknowledgeRequest(acks []ack) *kmsg.ShareAcknowledgeRequest {
+	request := &kmsg.ShareAcknowledgeRequest{GroupID: &s.worker.queue, MemberID: &s.member, ShareSessionEpoch: s.epoch, IsRenewAck: acks[0].kind == ackRenew}
+	inOrder := slices.SortedFunc(slices.Values(acks), func(a, b ack) int { // the broker refuses falling offsets
+		return cmp.Or(bytes.Compare(a.from.topicID[:], b.from.topicID[:]), cmp.Compare(a.from.partition, b.from.partition), cmp.Compare(a.offsets.from, b.offsets.from))
+	})
+	for i, a := range inOrder {
+		if i == 0 || a.from.topicID != inOrder[i-1].from.topicID {
+			request.Topics = append(request.Topics, kmsg.ShareAcknowledgeRequestTopic{TopicID: a.from.topicID})
+		}
+		t := &request.Topics[len(request.Topics)-1]
+		if i == 0 || a.from != inOrder[i-1].from {
+			t.Partitions = append(t.Partitions, kmsg.ShareAcknowledgeRequestTopicPartition{Partition: a.from.partition})
+		}
+		p := &t.Partitions[len(t.Partitions)-1]
+		p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+			FirstOffset: a.offsets.from, LastOffset: a.offsets.to - 1, AcknowledgeTypes: []int8{a.kind},
+		})
+	}
+	return request
 }
 
 // close ends the broker's session. If that fails, the session ends with its connection.

@@ -176,19 +176,23 @@ func (s *session) start(job *held) {
 	}()
 }
 
-// settle sends a job's verdict and gives up its slot.
-func (s *session) settle(ctx context.Context, job *held) {
-	s.report(ctx, job, int8(job.outcome.Verdict))
-	s.jobs = slices.DeleteFunc(s.jobs, func(h *held) bool { return h == job })
-	s.worker.finish(job.Job, job.outcome, job.lost)
+// settle sends the verdicts of a job and of all others that have ended, and gives up their slots.
+func (s *session) settle(ctx context.Context, first *held) {
+	ended := []*held{first}
+	for len(s.ended) > 0 {
+		ended = append(ended, <-s.ended)
+	}
+	s.report(ctx, ended, func(job *held) int8 { return int8(job.outcome.Verdict) })
+	s.jobs = slices.DeleteFunc(s.jobs, func(h *held) bool { return slices.Contains(ended, h) })
+	for _, job := range ended {
+		s.worker.finish(job.Job, job.outcome, job.lost)
+	}
 }
 
 func (s *session) renew(ctx context.Context) {
 	s.renewal = nil
 	s.scheduleRenewal() // first, so that the time of the requests counts towards the interval
-	for _, job := range s.jobs {
-		s.report(ctx, job, ackRenew)
-	}
+	s.report(ctx, s.jobs, func(*held) int8 { return ackRenew })
 }
 
 // scheduleRenewal renews after a third of a lock, which leaves the rest for slow requests.
@@ -198,17 +202,24 @@ func (s *session) scheduleRenewal() {
 	}
 }
 
-// report acknowledges a job that is not lost. Each job gets its own request, because one expired
-// lock fails all acknowledgements of its partition.
-func (s *session) report(ctx context.Context, job *held, kind int8) {
-	if job.lost != nil {
+// report acknowledges the jobs that are not lost.
+func (s *session) report(ctx context.Context, jobs []*held, kind func(*held) int8) {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(job *held) bool { return job.lost != nil })
+	if len(jobs) == 0 {
 		return
 	}
-	err := s.acknowledge(ctx, job.source, span{job.Offset, job.Offset + 1}, kind)
-	// A lock can expire while the process is suspended, and the queue still takes the acceptance.
-	expired := kind == ackRenew && errors.Is(err, kerr.InvalidRecordState)
-	if err != nil && !expired {
-		job.lose(err)
+	acks := make([]ack, len(jobs))
+	for i, job := range jobs {
+		acks[i] = ack{job.source, span{job.Offset, job.Offset + 1}, kind(job)}
+	}
+	for i, err := range s.acknowledge(ctx, acks) {
+		switch expired := errors.Is(err, kerr.InvalidRecordState); {
+		case expired && len(jobs) > 1: // one expired lock fails all acknowledgements of its partition
+			s.report(ctx, jobs[i:i+1], kind)
+		case expired && acks[i].kind == ackRenew: // as while the process was suspended; the queue still takes the acceptance
+		case err != nil:
+			jobs[i].lose(err)
+		}
 	}
 }
 

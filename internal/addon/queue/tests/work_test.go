@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker"
 	"sluice/broker/config"
 	"sluice/internal/addon/queue"
 	"sluice/internal/addon/queue/jobtext"
@@ -119,6 +120,35 @@ func TestWork_IdleLeadersDoNotHoldUpABacklog(t *testing.T) {
 			<-c.started
 		}
 		w.Equal(<-c.started, "a") // b has not waited for the whole backlog
+	})
+}
+
+// Each request waits for a sync, so one for each job would limit the rate whatever the concurrency.
+func TestWork_SendsWaitingVerdictsTogether(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 2})
+		w.SendTo("q", 0, slices.Repeat([]string{"a"}, 20)...)
+		w.SendTo("q", 1, slices.Repeat([]string{"a"}, 20)...)
+		controls := w.Nodes[0].Controls()
+		_, err := controls.AddFault(broker.Fault{API: "ShareAcknowledge", DelayMs: 15})
+		w.Must(err)
+		w.Equal(slices.Compact(startCrew(w, queue.WorkOptions{Concurrency: 40, Max: 40}, time.Second).wait(w)), "[a/1]")
+		if requests := controls.Faults()[0].Hits; requests > 5 {
+			w.Errorf("%d requests for 40 jobs", requests)
+		}
+	})
+}
+
+func TestWork_OneRefusedVerdictLosesNoOther(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		w.SendTo("q", 0, slices.Repeat([]string{"a"}, 20)...)
+		_, err := w.Nodes[0].Controls().AddFault(broker.Fault{API: "ShareAcknowledge", Error: "INVALID_RECORD_STATE", Count: 2})
+		w.Must(err)
+		done := startCrew(w, queue.WorkOptions{Concurrency: 20, Max: 20}, time.Second).wait(w)
+		w.Equal(slices.Compact(done[:18]), "[a/1]") // each refusal costs one job at most
 	})
 }
 
