@@ -76,6 +76,9 @@ func (r *Reader) Read() (d recordjson.Decoded, err error) {
 	if err != nil {
 		return d, err
 	}
+	if r.width == 1 && !allBlank(cells[1:]) {
+		return d, fmt.Errorf("line %d has %d cells, but the first row has one: if that is a title, remove it", r.rows.line, len(cells))
+	}
 	if len(cells) < r.width || !allBlank(cells[r.width:]) {
 		return d, fmt.Errorf("line %d has %d cells, but the first row names %d columns", r.rows.line, len(cells), r.width)
 	}

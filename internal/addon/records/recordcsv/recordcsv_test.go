@@ -95,7 +95,7 @@ func TestRead(t *testing.T) {
 		{"zip,N,ok,at\n01,,,2026-01-31\n2, 5 ,False,20000", typed, `"01":{"zip":"01","n":null,"at":"2026-01-31"} "2":{"zip":"2","n":5,"ok":false,"at":"20000"}`},
 		{"zip;n\n1;1,5", typed, `line 2: column "n": "1,5" is not JSON, such as 1234.5, true or [1]`},
 		{"id\n1", typed, `line 1: no column is called "zip"; the first row has "id"`},
-		{"\nOrders\nid,n\n1,2", Options{}, "line 3 has 2 cells, but the first row names 1 columns"},
+		{"\nOrders\nid,n\n1,2", Options{}, "line 3 has 2 cells, but the first row has one: if that is a title, remove it"},
 		{"a,b\n1", Options{}, "line 2 has 1 cells, but the first row names 2 columns"},
 		{"1,tea\n2,coffee", Options{}, `line 1: the first row must name the columns, but cell 1 is "1"`},
 		{"a,a\n1,2", Options{}, `line 1: two columns are called "a"`},
