@@ -19,7 +19,7 @@ import (
 // A group without members is deleted with its offsets. Duplicate groups get one result.
 //
 // Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by
-// partition. The group of a queue needs queuewire.DeletesProgress.
+// partition. The groups of a queue need queuewire.DeletesProgress.
 
 func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) Reply {
 	reply, complete := c.Pending()
@@ -42,10 +42,11 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 			continue
 		}
 		hasShareState, isQueue := false, h.Shares != nil && h.Shares.QueueSettings(id) != nil
+		isRedrive := h.recordsRedrives(id)
 		h.submitGroup(id, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
 			hasShareState = m.HasShareState(id)
 			// Such a group is empty between jobs, and with SQS always, so a clean-up would delete it.
-			if hasShareState && isQueue && !deliberate {
+			if !deliberate && (hasShareState && isQueue || isRedrive && hasOffsets(m, id)) {
 				hasShareState = false
 				results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: kerr.NonEmptyGroup.Code, ErrorMessage: new(queuewire.GroupIsNeeded)}
 				return machine.Effects{}, nil
@@ -68,6 +69,20 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 		})
 	}
 	return reply
+}
+
+// recordsRedrives reports whether a group's offsets say which dead letters of a queue are dealt with. Without
+// them, the next redrive would run retried and discarded letters again.
+func (h *Handlers) recordsRedrives(id string) bool {
+	queue := queuewire.RedrivenQueue(id)
+	return queue != "" && h.Shares != nil && h.Shares.QueueSettings(queue) != nil
+}
+
+func hasOffsets(m *group.Machine, id string) bool {
+	for range m.ProgressOf(id) {
+		return true
+	}
+	return false
 }
 
 // distinct removes duplicates, keeping the order.

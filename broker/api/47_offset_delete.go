@@ -25,6 +25,10 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 		response.ErrorCode = kerr.InvalidGroupID.Code
 		return Respond(response)
 	}
+	if h.recordsRedrives(request.Group) {
+		response.ErrorCode = kerr.NonEmptyGroup.Code
+		return Respond(response)
+	}
 	known := *request
 	known.Topics = nil
 	topics := make([]kmsg.OffsetDeleteResponseTopic, 0, len(request.Topics))

@@ -33,13 +33,14 @@ type groupTotals struct {
 }
 
 type groupSummary struct {
-	Name    string     `json:"name"`
-	Type    string     `json:"type"`
-	State   string     `json:"state"`
-	Members int        `json:"members"`
-	Lag     int64      `json:"lag,string"`
-	Topics  []topicLag `json:"topics"`
-	More    int        `json:"more,omitempty" doc:"The topics that a page leaves out."`
+	Name      string     `json:"name"`
+	Type      string     `json:"type"`
+	State     string     `json:"state"`
+	Members   int        `json:"members"`
+	Lag       int64      `json:"lag,string"`
+	Topics    []topicLag `json:"topics"`
+	RedriveOf string     `json:"redrive_of,omitempty" doc:"The queue whose redrives the group records."`
+	More      int        `json:"more,omitempty" doc:"The topics that a page leaves out."`
 }
 
 type topicLag struct {
@@ -145,7 +146,7 @@ func (c *call) summarizeGroups(found []*groups.Group, unreachable []int32) group
 	list := groupList{Unreachable: unreachable}
 	for _, g := range found {
 		topics, lag := sums.Of(g)
-		s := groupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: lag}
+		s := groupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: lag, RedriveOf: g.RedrivenQueue()}
 		for _, t := range topics {
 			s.Topics = append(s.Topics, topicLag(t))
 		}

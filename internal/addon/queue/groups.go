@@ -5,8 +5,11 @@ package queue
 // counted before the change, and is empty if the group is no queue or the change fails.
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,7 +24,7 @@ import (
 // Reset commits the moves that Group.PlanReset has returned. If the group does not exist, it creates a
 // share group for a queue's name, and a classic group for any other.
 func (c *Client) Reset(ctx context.Context, g *groups.Group, moves []groups.Move) (warning string, err error) {
-	g, err = c.withType(ctx, g)
+	g, err = c.resettable(ctx, g)
 	if err != nil {
 		return "", err
 	}
@@ -34,16 +37,51 @@ func (c *Client) Reset(ctx context.Context, g *groups.Group, moves []groups.Move
 
 // PreviewReset returns the warning that Reset would return now.
 func (c *Client) PreviewReset(ctx context.Context, g *groups.Group, moves []groups.Move) (warning string, err error) {
-	g, err = c.withType(ctx, g)
+	g, err = c.resettable(ctx, g)
 	if err != nil {
 		return "", err
 	}
 	return c.resetWarning(ctx, g, moves), nil
 }
 
-// withType gives a queue's missing group its type. A classic group would take the name, and no worker
-// could join.
-func (c *Client) withType(ctx context.Context, g *groups.Group) (*groups.Group, error) {
+// CheckNotRedrive fails for the group in which a queue records its redrives. Only the queue's operations may
+// move or delete that, or dead letters would be hidden or run again.
+func (c *Client) CheckNotRedrive(ctx context.Context, group string) error {
+	name := queuewire.RedrivenQueue(group)
+	if name == "" {
+		return nil
+	}
+	if _, err := c.settings(ctx, name); err != nil {
+		return nil //nolint:nilerr // it is an ordinary group, as far as the caller may know
+	}
+	advice := fmt.Sprintf("it records which dead letters queue %s has dealt with; redrive or purge those, or delete the queue", name)
+	return refusal("change group "+group, kerr.InvalidRequest, &advice)
+}
+
+// Owners returns the queue of each listed group that has one.
+func (c *Client) Owners(ctx context.Context, listed kadm.ListedGroups) map[string]string {
+	candidates := map[string]string{}
+	for id, g := range listed {
+		if g.ProtocolType == "share" {
+			candidates[id] = id
+		} else if name := queuewire.RedrivenQueue(id); name != "" {
+			candidates[id] = name
+		}
+	}
+	ahead := client.ReadAhead(c.kafka, slices.Compact(slices.Sorted(maps.Values(candidates))))
+	maps.DeleteFunc(candidates, func(_, name string) bool {
+		configs, _ := describeConfigs(ctx, ahead, kmsg.ConfigResourceTypeGroupConfig, name) // a list needs no such right
+		return !isQueue(configs)
+	})
+	return candidates
+}
+
+// resettable refuses the group of a redrive, and gives a queue's missing group its type. A classic group would
+// take the name, and no worker could join.
+func (c *Client) resettable(ctx context.Context, g *groups.Group) (*groups.Group, error) {
+	if err := c.CheckNotRedrive(ctx, g.ID); err != nil {
+		return nil, err
+	}
 	if g.Exists() {
 		return g, nil
 	}
@@ -86,6 +124,10 @@ func (c *Client) DeleteNamedGroups(ctx context.Context, names ...string) ([]Dele
 		return results, err
 	}
 	name := results[0].Group
+	if queuewire.RedrivenQueue(name) != "" {
+		results[0].Err = cmp.Or(c.CheckNotRedrive(ctx, name), results[0].Err)
+		return results, nil
+	}
 	if configs, _ := c.settings(ctx, name); queuewire.CreatedBySQS(configs) {
 		return results, nil
 	}

@@ -129,6 +129,11 @@ func (d *diagnoser) noMembers() bool {
 	if len(d.Members) > 0 {
 		return false
 	}
+	if queue := d.RedrivenQueue(); queue != "" {
+		d.add("queue-redrive", fmt.Sprintf("The group belongs to queue %q, and records which of its dead letters have been redriven or purged.", queue),
+			"Leave the group alone, and look at the queue's dead letters.")
+		return true
+	}
 	d.add("no-members", "The group has no members, so nothing reads its records.",
 		"Start its consumers, or delete the group if it is no longer used. Consumers that assign partitions themselves are not listed as members.")
 	d.rebalancing() // members that crash in a loop are absent most of the time

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client/offsets"
+	"sluice/internal/contract/queuewire"
 )
 
 // Type is the protocol of a group, in lower case as ListGroups reports it.
@@ -45,6 +46,15 @@ type Group struct {
 
 	// Err is the coordinator's first error for this group, in which case the rest is incomplete.
 	Err error
+}
+
+// RedrivenQueue returns the queue whose redrives the group records, or "". It goes by the name, which is reserved.
+// Such a group never has members, and its lag is the queue's dead letters.
+func (g *Group) RedrivenQueue() string {
+	if len(g.Members) > 0 {
+		return ""
+	}
+	return queuewire.RedrivenQueue(g.ID)
 }
 
 // Member is a member of a group.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"strings"
 )
 
 // GroupPrefix starts the name of every group config of a queue.
@@ -71,6 +72,14 @@ const (
 // RedriveSuffix, after a queue's name, makes the transactional ID that redrives its dead letters and
 // the consumer group that records the progress.
 const RedriveSuffix = ".redrive"
+
+// RedrivenQueue returns the queue whose redrives a group of this name would record, or "".
+func RedrivenQueue(group string) string {
+	if queue, has := strings.CutSuffix(group, RedriveSuffix); has {
+		return queue
+	}
+	return ""
+}
 
 // RedriveMark returns CHECKSUM:GROUP. The checksum voids the mark if an application copies the
 // header to another record.

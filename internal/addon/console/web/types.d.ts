@@ -402,6 +402,7 @@ export type GroupSummary = {
   members: number
   more?: number
   name: string
+  redrive_of?: string
   state: string
   topics: TopicLag[]
   type: string

@@ -140,3 +140,35 @@ func TestDeletionWarnings(t *testing.T) {
 		w.Equal(refused[0].Warning, "")
 	})
 }
+
+func TestTheGroupOfARedrive_ChangesOnlyWithItsQueue(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		const redrive, ordinary = "q.redrive", "other.redrive"
+		w.CreateQueue(queue.Spec{Name: "q"})
+		for _, group := range []string{redrive, ordinary} {
+			w.Must(w.Admin.CommitAllOffsets(w.Context(), group, kadm.Offsets{"dlq.q": {0: {Topic: "dlq.q", LeaderEpoch: -1}}}))
+		}
+		listed, err := w.Admin.ListGroups(w.Context())
+		w.Must(err)
+		w.Equal(w.Queues.Owners(w.Context(), listed), "map[q:q q.redrive:q]")
+
+		moves := []groups.Move{{Topic: "dlq.q"}}
+		_, err = w.Queues.Reset(w.Context(), &groups.Group{ID: redrive, Type: groups.Classic}, moves)
+		w.Contains(err, "dead letters queue q")
+		w.Must(w.Queues.Reset(w.Context(), &groups.Group{ID: ordinary, Type: groups.Classic}, moves))
+		named, err := w.Queues.DeleteNamedGroups(w.Context(), redrive)
+		w.Must(err)
+		w.Contains(named[0].Err, "dead letters queue q")
+		_, err = w.Admin.DeleteOffsets(w.Context(), redrive, kadm.TopicsSet{"dlq.q": {0: {}}})
+		w.Contains(err, "NON_EMPTY_GROUP")
+		cleaned, _ := w.Admin.DeleteGroups(w.Context(), redrive, ordinary)
+		w.Contains(cleaned[redrive].Err, "NON_EMPTY_GROUP")
+		w.Must(cleaned[ordinary].Err)
+
+		w.Must(w.Queues.Delete(w.Context(), "q"))
+		listed, err = w.Admin.ListGroups(w.Context())
+		w.Must(err)
+		w.Equal(listed.Groups(), "[]")
+	})
+}

@@ -112,7 +112,10 @@ func checkDeletable(ctx context.Context, c *connect.Client, id string) error {
 	if err == nil && len(g.Members) > 0 {
 		return refusedGroup(c, "delete", id, kerr.NonEmptyGroup, "")
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return queue.NewClient(c.Client).CheckNotRedrive(ctx, id)
 }
 
 // deleteOffsets deletes a group's offsets in the topics. Without ifExists, it deletes none if a topic
@@ -120,6 +123,9 @@ func checkDeletable(ctx context.Context, c *connect.Client, id string) error {
 func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []string, ifExists bool, dryRun output.DryRun) (warning string, _ error) {
 	g, err := findGroup(ctx, c, id)
 	if err != nil {
+		return "", err
+	}
+	if err := queue.NewClient(c.Client).CheckNotRedrive(ctx, id); err != nil {
 		return "", err
 	}
 	stored := g.Stored()

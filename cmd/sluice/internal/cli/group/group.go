@@ -3,6 +3,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/addon/queue"
 	"sluice/internal/base/shell"
 	"sluice/internal/client"
 	"sluice/internal/client/groups"
@@ -37,6 +39,7 @@ type listedGroup struct {
 	Type        string `json:"type"`
 	Protocol    string `json:"protocolType"`
 	Coordinator int32  `json:"coordinator"`
+	Queue       string `json:"queue,omitempty"` // whose group it is
 }
 
 // groupStates lists the states of all group types.
@@ -73,14 +76,18 @@ func newListCommand() *cobra.Command {
 			if err != nil {
 				return c.Explain(err)
 			}
-			listed := []listedGroup{}
+			listed, owners := []listedGroup{}, queue.NewClient(c.Client).Owners(ctx, found)
 			for _, g := range found.Sorted() {
-				listed = append(listed, listedGroup{g.Group, g.State, g.GroupType, g.ProtocolType, g.Coordinator})
+				listed = append(listed, listedGroup{g.Group, g.State, g.GroupType, g.ProtocolType, g.Coordinator, owners[g.Group]})
 			}
 			return f.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
-				table := output.NewTable("GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
+				columns := []string{"GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR"}
+				if len(owners) > 0 {
+					columns = append(columns, "QUEUE")
+				}
+				table := output.NewTable(columns...)
 				for _, g := range listed {
-					table.Row(g.Group, g.State, g.Type, g.Protocol, g.Coordinator)
+					table.Row([]any{g.Group, g.State, g.Type, g.Protocol, g.Coordinator, g.Queue}[:len(columns)]...)
 				}
 				return table.Write(w)
 			})
@@ -97,7 +104,8 @@ func refusedGroup(c *connect.Client, verb, group string, err error, message stri
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist; `sluice group list` shows those that do", group))
 	case errors.Is(err, kerr.NonEmptyGroup) && message == queuewire.GroupIsNeeded:
-		return fmt.Errorf("cannot %s the group %s, because its queue would repeat finished jobs: `sluice queue delete %s` deletes both", verb, group, shell.Operand(group))
+		return fmt.Errorf("cannot %s the group %s, because its queue would repeat finished jobs: `sluice queue delete %s` deletes both",
+			verb, group, shell.Operand(cmp.Or(queuewire.RedrivenQueue(group), group)))
 	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.UnknownMemberID):
 		return fmt.Errorf("cannot %s the group %s while it has members: stop its consumers first; `sluice group describe %s` shows them", verb, group, shell.Operand(group))
 	}
