@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"math"
@@ -61,12 +62,39 @@ func (c *call) callShard(q *queue, s shard, op kmsg.Key, request jobcall.Call, b
 	request.Queue = q.name
 	request.Topic = s.topic.ID
 	request.Partitions = s.partitions
-	body, err := c.Brokers.CallJobs(c.ctx, int32(s.leader), c.user, clientID, op, jobcall.Encode(&request, batch))
+	ctx, stop := c.whileLive(s.leader)
+	defer stop()
+	body, err := c.Brokers.CallJobs(ctx, int32(s.leader), c.user, clientID, op, jobcall.Encode(&request, batch))
+	if err != nil && errors.Is(context.Cause(ctx), errLeaderFenced) {
+		return result, nil, errLeaderFenced
+	}
 	if err != nil {
 		return result, nil, c.explain(err, op, q, s.topic.Name)
 	}
 	batches, err = jobcall.Decode(body, &result)
 	return result, batches, err
+}
+
+var errLeaderFenced = kafkaerr.New(kerr.LeaderNotAvailable, "The partition's leader has stopped responding.")
+
+// whileLive returns a context that ends once the controller has fenced a broker. A call to one that is frozen or
+// cut off would otherwise use up the request's time, although its partitions have new leaders.
+func (c *call) whileLive(id metadata.BrokerID) (_ context.Context, stop func()) {
+	if int32(id) == c.NodeID {
+		return c.ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(c.ctx)
+	watch := time.AfterFunc(backoff.Max, func() { // most calls end sooner, and need no goroutine
+		_ = retry.Every(backoff.Max).Until(ctx, func() bool { // it fails only if the call has ended
+			b, registered := c.Image().Broker(id)
+			return !registered || b.Fenced
+		})
+		cancel(errLeaderFenced)
+	})
+	return ctx, func() {
+		watch.Stop()
+		cancel(nil)
+	}
 }
 
 // explain rewords a leader's refusal of an operation of package jobcall.

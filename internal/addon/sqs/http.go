@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -82,20 +81,12 @@ type protocol interface {
 	fail(w http.ResponseWriter, e *sqswire.Error)
 }
 
-// healthRoutes holds the responses to the health checks that set-ups for ElasticMQ and LocalStack make.
-var healthRoutes = map[string]struct{ contentType, body string }{
-	"/health":             {"text/plain", "OK"},
-	"/_localstack/health": {"application/json", `{"services": {"sqs": "running"}}`},
-}
-
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.awaitSetup(r.Context())
 	w.Header().Set(requestIDHeader, rand.Text())
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	if health, found := healthRoutes[r.URL.Path]; found && r.Method != http.MethodPost && !r.URL.Query().Has("Action") {
-		w.Header().Set("Content-Type", health.contentType)
-		fmt.Fprint(w, health.body)
+	if s.serveHealth(w, r) {
 		return
 	}
 	var p protocol = new(queryProtocol)

@@ -105,6 +105,9 @@ type Broker struct {
 	// CatchUp waits for all that the controller has committed.
 	CatchUp func(context.Context) error
 
+	// InCluster reports whether the broker is started and unfenced, and has heard from the controller within its
+	// session. One that is cut off never learns that it is fenced.
+	InCluster func() bool
 	// Channel reaches the active controller.
 	Channel backend.Channel
 	// Connect returns new connections to all brokers, including this one. use names them. Each component has

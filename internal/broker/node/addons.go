@@ -74,7 +74,8 @@ func (n *Node) offer(background context.Context) *addon.Broker {
 	return &addon.Broker{
 		ClusterID: n.clusterID, Topic: n.settings.Topic, ReplicaTopic: n.settings.ReplicaTopic,
 		AppliedImage: n.appliedImage, CatchUp: n.catchUp,
-		Channel: n.channel, Connect: func(use string) backend.Peers { return n.newBrokers(use) }, Clients: n.localClients,
+		InCluster: func() bool { return n.Serving() == nil && n.registration.InSession() },
+		Channel:   n.channel, Connect: func(use string) backend.Peers { return n.newBrokers(use) }, Clients: n.localClients,
 		Replicas: n.replicas, EnsureTopic: n.topicCreator().Ensure, Partition: n.newPartition,
 		AwaitBrokers: n.topicCreator().AwaitBrokers,
 		State:        n.state, StateChanged: n.stateChanged,

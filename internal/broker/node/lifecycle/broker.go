@@ -3,7 +3,7 @@
 //
 // A broker calls Register, Unfence, Run and Leave, in that order. At most one heartbeat is in
 // flight, and no ordinary heartbeat follows a shutdown request, because it would unfence the broker
-// again. Epoch, Unfenced, HeartbeatNow and Channel.Request are safe for concurrent use.
+// again. Epoch, Unfenced, InSession, HeartbeatNow and Channel.Request are safe for concurrent use.
 package lifecycle
 
 import (
@@ -53,6 +53,8 @@ type Broker struct {
 
 	epoch    atomic.Int64 // metadata.NoBrokerEpoch until a registration succeeds, then the latest one's
 	unfenced atomic.Bool  // as the latest heartbeat response said; cleared if the registration is gone
+	// answered is the time of the latest heartbeat response, or nil before the first.
+	answered atomic.Pointer[time.Time]
 
 	beating struct {
 		turn    chan struct{} // held during a heartbeat; a channel so that waiters can cancel
@@ -89,6 +91,12 @@ func NewBroker(
 
 // Unfenced reports whether the last heartbeat response unfenced the broker.
 func (b *Broker) Unfenced() bool { return b.unfenced.Load() }
+
+// InSession reports whether a heartbeat has been answered within the broker's session timeout.
+func (b *Broker) InSession() bool {
+	at := b.answered.Load()
+	return at != nil && time.Since(*at) <= b.session
+}
 
 // Epoch returns the broker epoch, or metadata.NoBrokerEpoch before registration.
 func (b *Broker) Epoch() metadata.BrokerEpoch {

@@ -62,6 +62,7 @@ func (b *Broker) beat(ctx context.Context, wantShutdown bool) (*kmsg.BrokerHeart
 		return nil, err
 	}
 	b.unfenced.Store(!resp.IsFenced)
+	b.answered.Store(new(time.Now()))
 	for d := range b.beating.failed {
 		b.beating.failed[d] = time.Time{}
 	}
