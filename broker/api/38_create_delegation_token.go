@@ -3,6 +3,8 @@ package api
 // CreateDelegationToken (key 38): issues a token that logs in by SCRAM as its owner (KIP-48).
 //
 // Versions 1–3: 2 is flexible; 3 can name another owner (KIP-373).
+//
+// Differences from Apache Kafka: queuewire.AccessKey.
 
 import (
 	"cmp"
@@ -14,6 +16,7 @@ import (
 
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/security/authn"
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -43,7 +46,7 @@ func (h *Handlers) createDelegationToken(c *Context, request *kmsg.CreateDelegat
 		token.Renewers = append(token.Renewers, acl.UserNamed(renewer.PrincipalName).String())
 	}
 	return c.async(func() kmsg.Response {
-		response, err := h.issueToken(c, token, request.MaxLifetimeMillis)
+		response, err := h.issueToken(c, token, request)
 		if err != nil {
 			response = &kmsg.CreateDelegationTokenResponse{ErrorCode: c.code(err)}
 		}
@@ -55,15 +58,20 @@ func (c *Context) checkTokenRequest(request *kmsg.CreateDelegationTokenRequest, 
 	switch {
 	case !c.mayUseTokenAPIs():
 		return kerr.DelegationTokenRequestNotAllowed
+	case isAccessKey(&request.UnknownTags): // it outlasts the operator's limits, so it needs the right to create a user
+		if !c.authorize(acl.Alter, acl.Cluster, acl.ClusterName) {
+			return kerr.DelegationTokenAuthorizationFailed
+		}
 	case owner != c.subject().Principal && !c.authorize(acl.CreateTokens, acl.User, owner.String()):
 		return kerr.DelegationTokenAuthorizationFailed
-	case slices.ContainsFunc(request.Renewers, func(r kmsg.CreateDelegationTokenRequestRenewer) bool { return r.PrincipalType != "User" }):
+	}
+	if slices.ContainsFunc(request.Renewers, func(r kmsg.CreateDelegationTokenRequestRenewer) bool { return r.PrincipalType != "User" }) {
 		return kerr.InvalidPrincipalType
 	}
 	return nil
 }
 
-func (h *Handlers) issueToken(c *Context, token logrecord.DelegationTokenRecord, lifetimeMs int64) (*kmsg.CreateDelegationTokenResponse, error) {
+func (h *Handlers) issueToken(c *Context, token logrecord.DelegationTokenRecord, request *kmsg.CreateDelegationTokenRequest) (*kmsg.CreateDelegationTokenResponse, error) {
 	s := h.Config().DelegationTokens()
 	if s.Secret == "" {
 		return nil, &metadata.Error{Code: kerr.DelegationTokenAuthDisabled.Code}
@@ -73,7 +81,11 @@ func (h *Handlers) issueToken(c *Context, token logrecord.DelegationTokenRecord,
 		return nil, err
 	}
 	token.TokenID = id.String()
-	untyped, err := h.do(c, defaultTimeoutMs, metadata.CreateDelegationToken(token, s.ExpiryMs, cappedPeriod(lifetimeMs, s.MaxLifetimeMs)))
+	periodMs, lifetimeMs := s.ExpiryMs, cappedPeriod(request.MaxLifetimeMillis, s.MaxLifetimeMs)
+	if isAccessKey(&request.UnknownTags) {
+		periodMs, lifetimeMs = queuewire.NeverMs, queuewire.NeverMs
+	}
+	untyped, err := h.do(c, defaultTimeoutMs, metadata.CreateDelegationToken(token, periodMs, lifetimeMs))
 	if err != nil {
 		return nil, err
 	}

@@ -3,11 +3,14 @@ package api
 // ExpireDelegationToken (key 40): sets a token's expiry, or removes the token (KIP-48).
 //
 // Versions 1–2: 2 is flexible.
+//
+// Differences from Apache Kafka: queuewire.AccessKey.
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/auth/acl"
 	"sluice/replication/metadata"
 )
 
@@ -16,6 +19,10 @@ func (h *Handlers) expireDelegationToken(c *Context, request *kmsg.ExpireDelegat
 		return Respond(&kmsg.ExpireDelegationTokenResponse{ErrorCode: kerr.DelegationTokenRequestNotAllowed.Code, ExpiryTimestamp: noTokenTimestamp})
 	}
 	return h.changeToken(c, request, request.HMAC, func(id, principal string) metadata.Op {
+		// Otherwise only the owner could revoke a key, and it may have no password.
+		if token := h.Controller.Image().DelegationToken(id); token != nil && isAccessKey(&request.UnknownTags) && c.may(acl.Alter, acl.Cluster, acl.ClusterName) {
+			principal = token.Owner
+		}
 		return metadata.ExpireDelegationToken(id, principal, request.ExpiryPeriodMillis)
 	})
 }

@@ -87,9 +87,9 @@ var accessRules = map[kmsg.Key]accessRule{
 	kmsg.AlterUserSCRAMCredentials:    onCluster(acl.Alter),
 	kmsg.DescribeClientQuotas:         onCluster(acl.DescribeConfigs).refusedBy(codeOnly),
 	kmsg.AlterClientQuotas:            onCluster(acl.AlterConfigs),
-	kmsg.CreateDelegationToken:        inHandler("CREATE_TOKENS on the owner, if that is another user"),
+	kmsg.CreateDelegationToken:        inHandler("CREATE_TOKENS on the owner, if that is another user; for an access key, ALTER on the cluster"),
 	kmsg.RenewDelegationToken:         byOwnership("none; the principal must be the token's owner or a renewer"),
-	kmsg.ExpireDelegationToken:        byOwnership("as RenewDelegationToken"),
+	kmsg.ExpireDelegationToken:        byOwnership("as RenewDelegationToken; `sluice access-key delete` can use ALTER on the cluster instead"),
 	kmsg.DescribeDelegationToken:      inHandler("none for a token's owner, requester and renewers; else DESCRIBE on the token, or DESCRIBE_TOKENS on its owner"),
 
 	// Cluster administration.

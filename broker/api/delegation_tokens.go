@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/broker/security/authn"
+	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
 )
 
@@ -18,6 +19,8 @@ const noTokenTimestamp = -1
 func (c *Context) mayUseTokenAPIs() bool {
 	return !c.Principal.TokenAuthenticated && c.Principal != Anonymous
 }
+
+func isAccessKey(request *kmsg.Tags) bool { return queuewire.Get[queuewire.AccessKey](request) != nil }
 
 // passTokenRequest forwards a request that a broker has checked. The controller checks it again.
 func (h *Handlers) passTokenRequest(c *Context, request kmsg.Request) Reply {

@@ -61,6 +61,7 @@ func commands() []command {
 		{"config", config.NewCommand},
 		{"quota", security.NewQuotaCommand},
 		{"user", security.NewUserCommand},
+		{"access-key", security.NewAccessKeyCommand},
 		{"acl", security.NewACLCommand},
 		{"apply", apply.NewApplyCommand},
 		{"export", apply.NewExportCommand},

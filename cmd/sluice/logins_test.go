@@ -27,6 +27,7 @@ func TestLoginCommands(t *testing.T) {
 		"ssl.truststore.type": "PEM", "ssl.truststore.location": stores + "/authority.pem",
 		"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512,OAUTHBEARER", "connection.failed.authentication.delay.ms": "0",
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin",
+		"delegation.token.secret.key": "key",
 	}
 	maps.Copy(settings, provider.Settings())
 	testscript.Run(t, testscript.Params{

@@ -19,7 +19,7 @@ var commandSubjects = []struct {
 }{
 	{"tests", []string{"reset", "fault", "node", "clock", "snapshot", "trace"}},
 	{"records", []string{"copy", "transaction", "perf"}},
-	{"settings", []string{"config", "apply", "export", "user", "acl", "quota", "context"}},
+	{"settings", []string{"config", "apply", "export", "user", "access-key", "acl", "quota", "context"}},
 	{"clusters", []string{"cluster", "mirror", "migrate", "format", "random-uuid"}},
 	{"recovery", []string{"recover", "restore", "recover-quorum", "repair", "dump"}},
 }

@@ -46,6 +46,7 @@ var timeoutArguments = map[string]string{
 	"config get": "topic t", "config set": "topic t retention.ms=1", "config delete": "topic t retention.ms",
 	"quota set": "--user u producer_byte_rate=1", "quota delete": "--user u",
 	"user create": "u --password-file " + anyFile, "user set-password": "u --password-file " + anyFile, "user delete": "u",
+	"access-key create": "u", "access-key delete": "id",
 	"acl allow": "User:u read --topic t", "acl deny": "User:u read --topic t", "acl remove": "User:u read --topic t", "acl check": "User:u read --topic t",
 	"cluster quorum add": "2@127.0.0.1:1", "cluster quorum remove": "2", "cluster unregister": "2", "cluster drain": "2", "cluster can-stop": "2",
 	"cluster reassign start": "t", "cluster features upgrade": "group.version=1", "cluster features downgrade": "group.version=0",

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/contract/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/replication/internal/btree"
 )
@@ -59,7 +60,9 @@ func RenewDelegationToken(id, principal string, periodMs int64) Op {
 		case !mayRenew(token, principal):
 			return Result{}, &Error{Code: kerr.DelegationTokenOwnerMismatch.Code}
 		}
-		token = expiringAfter(*token, nowMs, periodMs)
+		if token.ExpirationTimestamp != queuewire.NeverMs { // a job that renews all tokens must not end an access key
+			token = expiringAfter(*token, nowMs, periodMs)
+		}
 		return Result{
 			Records:  []logrecord.ClusterRecord{token},
 			Response: &kmsg.RenewDelegationTokenResponse{ExpiryTimestamp: token.ExpirationTimestamp},

@@ -7,6 +7,7 @@ import (
 	"sluice/internal/broker/addon"
 	"sluice/internal/broker/service"
 	"sluice/internal/broker/topiclog"
+	"sluice/internal/contract/report"
 )
 
 // EndpointKey is the addon.Endpoint.Key of the SQS endpoint.
@@ -18,9 +19,11 @@ func Parts(host addon.Host) addon.Parts {
 	// Open sets these, and precedes the other functions.
 	var options Options
 	var stateChanged wake.Signal
+	expiring := new(ExpiringKey)
 	open := func(b *addon.Broker) error {
 		options = Options{
 			NodeID: int32(env.ID), Dev: env.Dev, Static: env.Static, Config: host.Config, Image: host.Image, CatchUp: b.CatchUp,
+			InCluster: b.InCluster, Expiring: expiring,
 			State: func() *topiclog.Table { return b.State }, Brokers: b.Clients, Memory: env.Memory, SetupDone: env.Prepared,
 			Authenticator: b.Web.Authenticator, Authorizer: b.Web.Authorizer, Audit: b.Web.Audit,
 			TLS: b.Web.TLS, MaxConnections: b.Web.MaxConnections,
@@ -31,7 +34,8 @@ func Parts(host addon.Host) addon.Parts {
 		return nil
 	}
 	return addon.Parts{
-		Open: open,
+		Open:    open,
+		Reports: report.Table{report.OfExpiringKey.From(func() *report.ExpiringKey { return expiring.report(host.Image()) })},
 		Endpoint: &addon.Endpoint{
 			Address: env.Static.SQSAddress(), Name: "SQS", Flag: "--sqs", Config: "sluice.sqs.address", Key: EndpointKey,
 			Check: func() error {

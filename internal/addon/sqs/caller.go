@@ -13,6 +13,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/peer/localclient"
 	"sluice/internal/broker/security/audit"
+	"sluice/internal/broker/security/authn"
 	"sluice/internal/broker/web"
 	"sluice/internal/broker/web/login"
 )
@@ -50,7 +51,7 @@ func (s *Server) admit(ctx context.Context, r *http.Request, body []byte) (*call
 	case malformed != nil:
 		err = sqswire.IncompleteSignature.Errorf("The signature is incomplete: %v.", malformed)
 	default:
-		found, err = s.checkSignature(r, signature, body)
+		found, err = s.checkSignature(ctx, r, signature, body)
 	}
 	if err != nil {
 		return nil, err
@@ -67,13 +68,29 @@ func (s *Server) admit(ctx context.Context, r *http.Request, body []byte) (*call
 	return c, nil
 }
 
-func (s *Server) checkSignature(r *http.Request, signature sqswire.Authorization, body []byte) (login.Login, error) {
+func (s *Server) checkSignature(ctx context.Context, r *http.Request, signature sqswire.Authorization, body []byte) (login.Login, error) {
 	if err := signature.CheckTime(r, time.UnixMilli(s.Clock.NowMs())); err != nil {
 		return login.Login{}, sqswire.RequestExpired.Errorf("Signature expired: %v.", err)
 	}
-	found, err := s.logins.CheckSignature(r, signature.KeyID, signature.Verifier(r, body))
-	if errors.Is(err, login.ErrInvalid) {
-		return found, sqswire.SignatureDoesNotMatch.Errorf("The signature does not match. The access key must be a PLAIN user or the ID of a delegation token, and the secret key its password or HMAC.")
+	check := func() (login.Login, error) {
+		return s.logins.CheckSignature(r, signature.KeyID, signature.Verifier(r, body))
+	}
+	found, err := check()
+	if errors.Is(err, authn.ErrTokenEnded) { // or it is so new that this node has yet to learn of it
+		if s.CatchUp(ctx) != nil {
+			return found, sqswire.Unavailable.Errorf("This node cannot reach the controller, so it cannot tell whether the access key is valid.")
+		}
+		if s.Image().DelegationToken(signature.KeyID) != nil {
+			found, err = check()
+		}
+	}
+	switch {
+	case errors.Is(err, authn.ErrTokenEnded):
+		return found, sqswire.ExpiredToken.Errorf("The access key has expired or has been revoked. `sluice access-key create` makes one that does not expire.")
+	case errors.Is(err, login.ErrInvalid):
+		return found, sqswire.SignatureDoesNotMatch.Errorf("The signature does not match. Use a key from `sluice access-key create`, or the name and password of a PLAIN user.")
+	case found.TokenAuthenticated:
+		s.Expiring.note(s.Image(), signature.KeyID)
 	}
 	return found, denial(err)
 }

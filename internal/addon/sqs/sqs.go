@@ -45,6 +45,8 @@ type Options struct {
 	Config        func() *config.Broker
 	Image         func() *metadata.Image
 	CatchUp       func(context.Context) error // that of service.Options
+	InCluster     func() bool                 // that of addon.Broker
+	Expiring      *ExpiringKey
 	Brokers       *localclient.Brokers
 	State         func() *topiclog.Table
 	Audit         *audit.Log

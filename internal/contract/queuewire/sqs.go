@@ -2,6 +2,7 @@ package queuewire
 
 import (
 	"encoding/json"
+	"math"
 	"slices"
 	"strings"
 )
@@ -23,6 +24,14 @@ const (
 type Expect struct {
 	Value []byte `json:"value"` // empty for a config that is not set
 }
+
+// AccessKey is set on a request about a delegation token by a caller with ALTER on the cluster. CreateDelegationToken
+// then makes one that expires at NeverMs, and ExpireDelegationToken takes that of any owner. Kafka and release 0.9
+// ignore it.
+type AccessKey struct{}
+
+// NeverMs is the expiry of an access key.
+const NeverMs = math.MaxInt64
 
 // DeadLetterSources is the topic config that admits the dead letters of other queues to a queue.
 const DeadLetterSources = "sluice.queue.dead.letter.sources"

@@ -159,6 +159,8 @@ type Failures struct {
 	Disconnection int `json:"disconnection,omitempty"`
 	// NameTaken counts those whose name a group of another type has, among the groups that it coordinates.
 	NameTaken int `json:"nameTaken,omitempty"`
+	// Adopted counts those that SQS has created on a topic that is not their own, among the same groups.
+	Adopted int `json:"adopted,omitempty"`
 	// Memory counts those with the problem MemoryFull.
 	Memory int `json:"memory,omitempty"`
 }

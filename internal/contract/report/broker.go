@@ -21,6 +21,7 @@ var (
 	OfMemory             = JSON[Memory]("sluice.memory.report")
 	OfStrays             = JSON[Strays]("sluice.stray.partitions")
 	OfStaleOffsets       = LongJSON[StaleOffsets]("sluice.stale.offsets")
+	OfExpiringKey        = JSON[*ExpiringKey]("sluice.sqs.expiring.key")
 	// OfSCRAMLogins has the stored users as which a broker logs in to other nodes.
 	OfSCRAMLogins = JSON[[]string]("sluice.scram.logins")
 	// OfUnderMinISR has the partitions that a broker leads, and in which it refuses acks=all.
@@ -114,4 +115,10 @@ type Heap struct {
 	Partitions       int64 `json:"partitions"`
 	Groups           int   `json:"groups"`
 	TransactionalIDs int   `json:"transactionalIds"`
+}
+
+// ExpiringKey is a delegation token with an expiry that an SQS client has signed with.
+type ExpiringKey struct {
+	ID        string `json:"id"`
+	ExpiresMs int64  `json:"expiresMs"`
 }

@@ -76,6 +76,7 @@ func checks() []check {
 		{configs: report.OfScrubber.Names(), run: checkDamaged},
 		{configs: report.OfScrubber.Names(), run: checkDiverged},
 		{configs: report.OfQueueFailures.Names(), run: checkQueues},
+		{configs: report.OfExpiringKey.Names(), run: checkAccessKeys},
 		{configs: balance.StatusReport.Names(), run: checkBalancer},
 		{run: checkDrains},
 		{configs: status.OfMirrors.Names(), run: checkMirrors},

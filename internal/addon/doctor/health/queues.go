@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"time"
 
 	"sluice/internal/base/units"
 	"sluice/internal/contract/report"
@@ -36,9 +37,27 @@ func checkQueues(c Cluster, f *findings) {
 				fmt.Sprintf("on broker %d, a consumer group has taken the name of %s, whose workers therefore fail", b.ID, units.Count(failures.NameTaken, "queue")),
 				"find the queue in `sluice queue list`, stop that group's consumers, and run `sluice group delete QUEUE`")
 		}
+		if failures.Adopted > 0 {
+			f.add(Warning, "queue-shares-topic",
+				fmt.Sprintf("on broker %d, SQS has created %s on an existing topic of the same name, so each side gets the other's messages", b.ID, units.Count(failures.Adopted, "queue")),
+				"find the queue in the log or in `sluice export`, and rename it; if the topic is only for that queue, run `sluice config set topic NAME sluice.queue.owner=NAME`")
+		}
 		if failures.BadHeader > 0 {
 			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d could not read a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),
 				"write whole milliseconds as text, such as delay-ms=5000; the broker's log names the queue and the offset")
+		}
+	}
+}
+
+// checkAccessKeys finds SQS clients whose credentials will stop working.
+func checkAccessKeys(c Cluster, f *findings) {
+	named := map[string]bool{}
+	for _, b := range c.Brokers {
+		if key := report.OfExpiringKey.In(b.Configs); key != nil && !named[key.ID] {
+			named[key.ID] = true
+			f.add(Warning, "sqs-key-expires",
+				fmt.Sprintf("an SQS client signs with the delegation token %s, whose expiry is %s", key.ID, time.UnixMilli(key.ExpiresMs).UTC().Format(time.RFC3339)),
+				"give the client a key from `sluice access-key create`, and delete the token")
 		}
 	}
 }

@@ -48,6 +48,7 @@ var (
 	RequestExpired         = Kind{"RequestExpired", "RequestExpired", http.StatusBadRequest}
 	RequestThrottled       = Kind{"RequestThrottled", "RequestThrottled", http.StatusForbidden}
 	RequestTooLarge        = Kind{"RequestEntityTooLargeException", "RequestEntityTooLarge", http.StatusRequestEntityTooLarge}
+	ExpiredToken           = Kind{"ExpiredTokenException", "ExpiredToken", http.StatusForbidden}
 	ResourceNotFound       = Kind{"ResourceNotFoundException", "ResourceNotFoundException", http.StatusNotFound}
 	Serialization          = Kind{"SerializationException", "MalformedInput", http.StatusBadRequest}
 	SignatureDoesNotMatch  = Kind{"InvalidSignatureException", "SignatureDoesNotMatch", http.StatusForbidden}

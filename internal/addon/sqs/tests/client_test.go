@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
 )
 
@@ -202,4 +203,10 @@ func scrape(c sqsClient, address string) string {
 	var text strings.Builder
 	io.Copy(&text, response.Body)
 	return text.String()
+}
+
+func doctorFinds(w *brokertest.Cluster, code string) bool {
+	b, err := health.ReadBroker(w.Context(), w.Kafka.Broker(1), 1, health.Reading{Configs: true})
+	w.Must(err)
+	return strings.Contains(fmt.Sprint(health.Check(health.Cluster{Brokers: []health.Broker{b}})), code)
 }

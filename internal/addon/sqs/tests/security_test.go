@@ -14,6 +14,7 @@ import (
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
 	"sluice/internal/brokertest"
+	"sluice/internal/client/access"
 )
 
 // securedSQS is a broker with the super user admin, and the users alice and bob, who have no rights.
@@ -23,7 +24,10 @@ func runSecuredSQS(t *testing.T, test func(securedSQS)) {
 	config := broker.Config{
 		SQS: "localhost:0", Admin: "localhost:0",
 		Users:     []broker.User{{Name: "admin", Password: "admin-secret"}, {Name: "alice", Password: "alice-secret"}, {Name: "bob", Password: "bob-secret"}},
-		Overrides: map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin", "delegation.token.secret.key": "key"},
+		Overrides: map[string]string{
+			"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin", "delegation.token.secret.key": "key",
+			"delegation.token.max.lifetime.ms": "120000", "delegation.token.expiry.check.interval.ms": "60000",
+		},
 	}
 	brokertest.RunWith(t, 1, config, func(c *brokertest.Cluster) { test(securedSQS{c}) })
 }
@@ -66,14 +70,15 @@ func TestSignatures(t *testing.T) {
 		c.key, c.secret = "nobody", ""
 		c.refused("SignatureDoesNotMatch", "SendMessage", "q", send)
 
-		token, err := kadm.NewClient(s.ClientAs("alice")).CreateDelegationToken(s.Context(), kadm.CreateDelegationToken{MaxLifetime: time.Hour})
+		token, err := kadm.NewClient(s.ClientAs("alice")).CreateDelegationToken(s.Context(), kadm.CreateDelegationToken{})
 		s.Must(err)
 		c.key, c.secret = token.TokenID, base64.StdEncoding.EncodeToString(token.HMAC)
 		c.send("q", "a")
 		c.refused("AccessDenied", "ReceiveMessage", "q", nil)
 		c.Equal(s.as("admin").receive("q", "a")[0].Attributes["SenderId"], "alice")
-		s.Pass(time.Hour)
-		c.refused("SignatureDoesNotMatch", "SendMessage", "q", send)
+		c.Equal(doctorFinds(s.Cluster, "sqs-key-expires"), "true")
+		s.Pass(5 * time.Minute)
+		c.refused("ExpiredToken", "SendMessage", "q", send)
 
 		c.key = "admin"
 		for range 10 {
@@ -83,6 +88,39 @@ func TestSignatures(t *testing.T) {
 		if metrics := scrape(c, s.Nodes[0].AdminAddress()); !strings.Contains(metrics, `port="sqs"`) {
 			t.Error("the metrics do not count the endpoint's responses")
 		}
+	})
+}
+
+func TestAccessKey_LastsUntilItIsRevoked(t *testing.T) {
+	t.Parallel()
+	runSecuredSQS(t, func(s securedSQS) {
+		s.as("admin").create("q")
+		s.grant("shop", acl.Topic, "q", acl.Write)
+		_, err := access.CreateKey(s.Context(), s.ClientAs("alice"), "alice")
+		s.Contains(err, "ALTER on the cluster")
+		s.grant("alice", acl.Cluster, acl.ClusterName, acl.Alter)
+		key, err := access.CreateKey(s.Context(), s.ClientAs("alice"), "shop")
+		s.Must(err)
+		c, send := s.as(""), object{"MessageBody": "a"}
+		c.key, c.secret = key.ID, key.Secret()
+
+		own, err := access.CreateKey(s.Context(), s.Kafka, "admin")
+		s.Must(err)
+		hmac, _ := base64.StdEncoding.DecodeString(own.Secret())
+		s.Must(s.Admin.RenewDelegationToken(s.Context(), hmac, time.Minute))
+		s.Pass(5 * time.Minute) // beyond the limits on tokens
+		keys, err := access.ListKeys(s.Context(), s.Kafka)
+		s.Must(err)
+		s.Equal(len(keys), "2")
+		c.send("q", "a")
+		c.refused("AccessDenied", "ReceiveMessage", "q", nil)
+		c.Equal(doctorFinds(s.Cluster, "sqs-key-expires"), "false")
+
+		s.Contains(access.DeleteKey(s.Context(), s.ClientAs("bob"), key), "DELEGATION_TOKEN_OWNER_MISMATCH")
+		s.Must(access.DeleteKey(s.Context(), s.Kafka, key))
+		c.refused("ExpiredToken", "SendMessage", "q", send)
+		c.secret = "wrong" // only the key's holder learns that it has ended
+		c.refused("SignatureDoesNotMatch", "SendMessage", "q", send)
 	})
 }
 

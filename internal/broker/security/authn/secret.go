@@ -8,8 +8,12 @@ import (
 	"sluice/internal/base/java"
 )
 
+// ErrTokenEnded is the failure of a caller who knows the secret of a delegation token that is no longer valid.
+var ErrTokenEnded = errors.New("the delegation token has expired or has been revoked")
+
 // secrets looks up the secret that the node shares with a caller, and whom it identifies. A SCRAM user
-// has none: the node stores only one-way derivatives of the password.
+// has none: the node stores only one-way derivatives of the password. An unknown name has a secret
+// only if it could be that of a token which has ended.
 type secrets func(name string) (secret string, id Identity, known bool)
 
 func plainSecrets(modules []java.LoginModule) secrets {
@@ -20,11 +24,12 @@ func plainSecrets(modules []java.LoginModule) secrets {
 }
 
 func (o Options) tokenSecret(tokenID string) (string, Identity, bool) {
-	account, err := o.tokenAccount(scram.SHA256, tokenID)
-	if err != nil {
+	key := o.Config.DelegationTokens().Secret
+	if key == "" {
 		return "", Identity{}, false
 	}
-	return base64.StdEncoding.EncodeToString(TokenHMAC(o.Config.DelegationTokens().Secret, tokenID)), account.identity, true
+	account, err := o.tokenAccount(scram.SHA256, tokenID)
+	return base64.StdEncoding.EncodeToString(TokenHMAC(key, tokenID)), account.identity, err == nil
 }
 
 // CheckSignature authenticates a request that is signed with a shared secret: the password of one of
@@ -36,8 +41,11 @@ func (a *Authenticator) CheckSignature(listener, name string, signedWith func(se
 			continue
 		}
 		secret, id, known := m.secret(name)
-		if matches := signedWith(secret); matches && known { // an unknown name takes as long
+		switch matches := signedWith(secret); { // an unknown name takes as long
+		case matches && known:
 			return Login{Identity: m.limit(id)}, nil
+		case matches && secret != "":
+			return Login{Identity: Identity{User: name}}, ErrTokenEnded
 		}
 	}
 	return Login{Identity: Identity{User: name}}, errors.New("neither a PLAIN user nor a live delegation token, or a wrong signature")

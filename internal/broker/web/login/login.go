@@ -13,6 +13,7 @@ package login
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -188,5 +189,8 @@ func (c *Checker) check(r *http.Request, mechanism string, verify func(*authn.Au
 	}
 	authenticator.LogFailure(c.Actor(r, found.User), mechanism, err)
 	authenticator.DelayFailure(r.Context(), c.options.Listener.Name)
+	if errors.Is(err, authn.ErrTokenEnded) { // the caller has proved that the token was its own
+		return Login{}, err
+	}
 	return Login{}, ErrInvalid
 }
