@@ -159,10 +159,14 @@ func (c *call) create(in *createInput) error {
 	if err := c.prepareDeadLetters(name, settings); err != nil {
 		return err
 	}
-	return c.withQueues(func(queues *queueclient.Client) error {
+	err = c.withQueues(func(queues *queueclient.Client) error {
 		_, err := queues.Create(c.ctx, spec)
 		return err
 	})
+	if err == nil && spec.Topic != "" && topicConfigs(image, name)[queuewire.Owner] != name {
+		c.Log.Warn("CreateQueue has adopted a topic of the same name; the queue's clients and the topic's get each other's messages", zap.String("topic", name))
+	}
+	return err
 }
 
 // admitWaitingSources lets a new topic take the dead letters of the queues whose policies already name it.
