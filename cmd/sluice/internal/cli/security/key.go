@@ -89,18 +89,32 @@ func newListKeysCommand() *cobra.Command {
 
 func newDeleteKeyCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete ID", Short: "Revoke a key", Args: exit.Args(cobra.ExactArgs(1))}
+	ifExists := cmd.Flags().Bool("if-exists", false, "succeed when the key does not exist")
+	var dryRun output.DryRun
+	dryRun.AddFlag(cmd)
 	return withCluster(cmd, func(ctx context.Context, c *connect.Client, format output.Format, args []string) error {
 		keys, err := access.ListKeys(ctx, c)
 		if err != nil {
 			return connect.Failure(c, err)
 		}
 		i := slices.IndexFunc(keys, func(k access.Key) bool { return k.ID == args[0] })
-		if i < 0 {
+		result := deletedKey{ID: args[0], Changed: i >= 0 && !bool(dryRun)}
+		switch {
+		case i < 0 && *ifExists:
+			return format.Print(cmd.OutOrStdout(), result, output.Line("the access key "+output.Clean(args[0])+" does not exist"))
+		case i < 0:
 			return exit.With(exit.NotFound, fmt.Errorf("the access key %s does not exist, or you may not see it; `sluice access-key list` shows the others", output.Clean(args[0])))
+		case result.Changed:
+			if err := access.DeleteKey(ctx, c, keys[i]); err != nil {
+				return connect.Failure(c, err)
+			}
 		}
-		if err := access.DeleteKey(ctx, c, keys[i]); err != nil {
-			return connect.Failure(c, err)
-		}
-		return format.Print(cmd.OutOrStdout(), keys[i], output.Line("deleted an access key of user "+output.Clean(keys[i].User)))
+		return format.Print(cmd.OutOrStdout(), result, output.Line(dryRun.Verb("deleted", "delete")+" an access key of user "+output.Clean(keys[i].User)))
 	})
+}
+
+// deletedKey is the JSON output of `sluice access-key delete`.
+type deletedKey struct {
+	ID      string `json:"accessKeyId"`
+	Changed bool   `json:"changed"`
 }
