@@ -26,8 +26,19 @@ type Loss struct {
 	// Bytes is by how much more the partitions exceed the new retention.bytes. Only whole segments are deleted,
 	// so that may cost no record.
 	Bytes int64
+	// Compacted counts the offsets of a topic that becomes compacted. Only the cleaner finds out which of them go.
+	Compacted int64
 	// Grace is for how long tiered storage keeps the records, or 0.
 	Grace time.Duration
+}
+
+// IsEmpty reports whether the topic keeps all of its records.
+func (l Loss) IsEmpty() bool { return l.Offsets <= 0 && l.Bytes <= 0 && l.Compacted <= 0 }
+
+// transition is what a change does to a topic's cleanup.
+type transition struct {
+	before, after    limits
+	startsCompaction bool
 }
 
 // Predict returns the losses of a change, ordered by topic. It makes no request for a change of other configs.
@@ -52,16 +63,19 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 		return nil, err
 	}
 	// Topics that inherit their retention share their requests.
-	groups := map[[2]limits][]string{}
+	groups := map[transition][]string{}
 	for _, t := range described {
 		if t.Err != nil {
 			return nil, t.Err
 		}
-		pair := [2]limits{limitsAfter(t.Configs, Change{}), limitsAfter(slices.Concat(t.Configs, inherited), c)}
-		groups[pair] = append(groups[pair], t.Name)
+		key := transition{
+			before: limitsAfter(t.Configs, Change{}), after: limitsAfter(slices.Concat(t.Configs, inherited), c),
+			startsCompaction: compactsAfter(t.Configs, c) && !compactsAfter(t.Configs, Change{}),
+		}
+		groups[key] = append(groups[key], t.Name)
 	}
-	for pair, names := range groups {
-		found, err := measure(ctx, admin, names, pair[0], pair[1], now)
+	for key, names := range groups {
+		found, err := measure(ctx, admin, names, key, now)
 		if err != nil {
 			return nil, err
 		}
@@ -95,8 +109,15 @@ func brokerDefaults(ctx context.Context, admin *kadm.Client, c Change) ([]kadm.C
 	return slices.DeleteFunc(described[0].Configs, func(c kadm.Config) bool { return !slices.Contains(timeLimit.names, c.Key) }), described[0].Err
 }
 
-func measure(ctx context.Context, admin *kadm.Client, topics []string, before, after limits, now time.Time) (losses []Loss, err error) {
-	var expiredBefore, expiredAfter, surplusBefore, surplusAfter map[string]int64
+func measure(ctx context.Context, admin *kadm.Client, topics []string, t transition, now time.Time) (losses []Loss, err error) {
+	before, after := t.before, t.after
+	var expiredBefore, expiredAfter, surplusBefore, surplusAfter, compacted map[string]int64
+	if t.startsCompaction {
+		compacted, err = retainedOffsets(ctx, admin, topics)
+		if err != nil {
+			return nil, err
+		}
+	}
 	if tighter(after.ms, before.ms) {
 		expiredBefore, err = expiredTo(ctx, admin, topics, before.ms, now)
 		if err != nil {
@@ -116,7 +137,8 @@ func measure(ctx context.Context, admin *kadm.Client, topics []string, before, a
 	}
 	for _, name := range topics {
 		l := Loss{Topic: name, Offsets: max(expiredAfter[name]-expiredBefore[name], 0), Bytes: surplusAfter[name] - surplusBefore[name]}
-		if l.Offsets > 0 || l.Bytes > 0 {
+		l.Compacted = compacted[name]
+		if !l.IsEmpty() {
 			losses = append(losses, l)
 		}
 	}
@@ -133,6 +155,16 @@ func expiredTo(ctx context.Context, admin *kadm.Client, topics []string, retenti
 	sums := map[string]int64{}
 	listed.Each(func(o kadm.ListedOffset) { sums[o.Topic] += o.Offset })
 	return sums, cmp.Or(err, listed.Error())
+}
+
+// retainedOffsets returns the number of offsets in each topic.
+func retainedOffsets(ctx context.Context, admin *kadm.Client, topics []string) (map[string]int64, error) {
+	starts, startErr := admin.ListStartOffsets(ctx, topics...)
+	ends, endErr := admin.ListEndOffsets(ctx, topics...)
+	counts := map[string]int64{}
+	ends.Each(func(o kadm.ListedOffset) { counts[o.Topic] += o.Offset })
+	starts.Each(func(o kadm.ListedOffset) { counts[o.Topic] -= o.Offset })
+	return counts, cmp.Or(startErr, endErr, starts.Error(), ends.Error())
 }
 
 // partitionSizes returns the size of each partition's largest replica, without its remote part.

@@ -94,6 +94,12 @@ func limitsAfter(configs []kadm.Config, c Change) limits {
 	return limits{number(timeLimit), number(sizeLimit)}
 }
 
+// compactsAfter reports whether a topic is compacted after a change that may be empty.
+func compactsAfter(configs []kadm.Config, c Change) bool {
+	value, _ := policy.resolve(configs, c)
+	return strings.Contains(value, "compact")
+}
+
 func tighter(after, before int64) bool { return after >= 0 && (before < 0 || after < before) }
 
 // DefaultMs returns the retention time that a topic inherits from a broker with these configs, or "".

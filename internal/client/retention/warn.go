@@ -51,6 +51,18 @@ func (f Forecast) Warnings() (lines []string) {
 }
 
 func (l Loss) String() string {
+	var effects []string
+	if l.Compacted > 0 {
+		effects = append(effects, fmt.Sprintf("compaction keeps only the last record of each key, and none without a key, among the %s of topic %s",
+			units.Count(l.Compacted, "offset"), l.Topic))
+	}
+	if l.Offsets > 0 || l.Bytes > 0 {
+		effects = append(effects, l.byRetention())
+	}
+	return "with this change, " + strings.Join(effects, ", and ")
+}
+
+func (l Loss) byRetention() string {
 	var amounts []string
 	if l.Offsets > 0 {
 		amounts = append(amounts, units.Count(l.Offsets, "offset"))
@@ -58,7 +70,7 @@ func (l Loss) String() string {
 	if l.Bytes > 0 {
 		amounts = append(amounts, "up to "+units.FormatSize(float64(l.Bytes)))
 	}
-	text := fmt.Sprintf("with this change, retention deletes %s of topic %s", strings.Join(amounts, " and "), l.Topic)
+	text := fmt.Sprintf("retention deletes %s of topic %s", strings.Join(amounts, " and "), l.Topic)
 	if l.Grace > 0 {
 		text += fmt.Sprintf("; to undo that, raise the retention and run `sluice recover %s` within %s", l.Topic, l.Grace)
 	}

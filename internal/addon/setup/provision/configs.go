@@ -139,7 +139,7 @@ func (p *planner) forecast(ctx context.Context, k configKind, name string, chang
 		if k != topicKind {
 			l = p.inheritedPart(l)
 		}
-		if l.Offsets > 0 || l.Bytes > 0 {
+		if !l.IsEmpty() {
 			all.Losses = append(all.Losses, l)
 		}
 	}
@@ -155,6 +155,9 @@ func (p *planner) inheritedPart(l retention.Loss) retention.Loss {
 	configs := declared.Configs
 	if policy, set := configs["cleanup.policy"]; set && !strings.Contains(policy, "delete") {
 		return retention.Loss{}
+	}
+	if _, set := configs["cleanup.policy"]; set {
+		l.Compacted = 0
 	}
 	if _, set := configs["retention.ms"]; set {
 		l.Offsets = 0
