@@ -259,6 +259,8 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value"}
 	case kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.FencedMemberEpoch:
 		return cause{reason: "the group keeps rebalancing", setting: "max.poll.interval.ms", change: checkTimeout, retried: true}
+	case kerr.ShareSessionNotFound, kerr.InvalidShareSessionEpoch: // a healthy consumer opens a new session
+		return cause{reason: "the consumer keeps losing its share session", change: "check its connection to the broker", retried: true}
 	case kerr.InvalidRecordState:
 		return cause{
 			reason: "the consumer does not hold the records, most likely because their lock has expired", setting: "share.record.lock.duration.ms",

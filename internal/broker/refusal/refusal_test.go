@@ -85,6 +85,13 @@ func TestRetriedError_CountsOnlyIfItPersistsOrIsUnanswered(t *testing.T) {
 	w.expect(t, 2, 2)
 }
 
+func TestALostShareSession_IsNotReportedAtOnce(t *testing.T) {
+	w := newWorld()
+	w.Note(Event{Kind: report.RefusedFetch, Err: kerr.ShareSessionNotFound})
+	w.Note(Event{Kind: report.RefusedAcknowledgements, Err: kerr.InvalidShareSessionEpoch})
+	w.expect(t, 0, 0)
+}
+
 func TestFlood_IsBounded(t *testing.T) {
 	w := newWorld()
 	w.Note(records("app", kerr.MessageTooLarge))
