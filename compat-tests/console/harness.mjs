@@ -3,11 +3,12 @@
 import assert from 'node:assert/strict'
 import { execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import axe from 'axe-core'
-import { chromium } from 'playwright-core'
+import { chromium, firefox } from 'playwright-core'
 
 const SLUICE = process.env.SLUICE ?? fileURLToPath(new URL('../../bin/sluice', import.meta.url))
 const TIMEOUT_MS = 40_000
@@ -19,6 +20,14 @@ export async function until(check) {
     if (result) return result
     assert.ok(Date.now() < deadline, `timed out waiting for ${check}`)
   }
+}
+
+export async function freePort() {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address()
+  await once(server.close(), 'close')
+  return port
 }
 
 /** Runs a command in the background, for at most the life of this process. */
@@ -36,7 +45,8 @@ export function background(...args) {
 export async function start(...args) {
   const listen = args.some((a) => a.startsWith('listeners=')) ? [] : ['--listen', '127.0.0.1:0']
   const registry = args[0] === 'demo' ? ['--schema-registry', '127.0.0.1:0'] : []
-  const server = background(...args, ...listen, ...registry, '--admin', '127.0.0.1:0')
+  const admin = args.includes('--admin') ? [] : ['--admin', '127.0.0.1:0']
+  const server = background(...args, ...listen, ...registry, ...admin)
   const [url] = await until(() => {
     assert.equal(server.child.exitCode, null, server.output())
     return server.output().match(/http:\/\/127\.0\.0\.1:\d+/)
@@ -55,8 +65,16 @@ export async function start(...args) {
   return { ...server, url, api, bootstrap, cli }
 }
 
+const which = (command) => execFileSync('which', [command], { encoding: 'utf8' }).trim()
+
+/**
+ * Starts an ordinary Firefox ($FIREFOX, or firefox-esr on PATH), which Playwright drives by WebDriver BiDi.
+ * Playwright 1.66 needs a command that Firefox 153 lacks, so package.json pins an earlier one.
+ */
+export const launchFirefox = () => firefox.launch({ channel: 'moz-firefox', executablePath: process.env.FIREFOX ?? which('firefox-esr') })
+
 export const launch = () => chromium.launch({
-  executablePath: process.env.CHROMIUM ?? execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim(),
+  executablePath: process.env.CHROMIUM ?? which('chromium'),
   args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
 })
 

@@ -11,7 +11,7 @@ test('topics and configs', async (tab) => {
   await tab.sees('No topics yet')
   await assert.rejects(tab.submit('Create topic', { Name: 'a b' }), /INVALID_TOPIC/)
   await tab.press('Cancel')
-  await tab.submit('Create topic', { Name: 'made', Partitions: '2', 'Configs, one per line': 'retention.ms=3600000' })
+  await tab.submit('Create topic', { Name: 'made', Partitions: '2', 'Configs, one per line': 'retention.ms = 1h' })
   await tab.go('/topic?name=made&tab=configs&changed=1')
   await tab.sees('3600000 · 1 h')
   await tab.submit('Edit', { Value: '60000' }, tab.row('retention.ms'))
@@ -37,6 +37,7 @@ test('topics and configs', async (tab) => {
   await tab.submit('Delete records')
   await tab.sees('This topic is empty')
   await tab.submit('Delete topic')
+  await tab.sees('Deleted made.')
   await tab.sees('No topics yet')
 })
 
@@ -137,11 +138,17 @@ test('a page goes on polling after a response that it cannot render', async (tab
 
 test('quotas', async (tab) => {
   await tab.go('/quotas')
-  await assert.rejects(tab.submit('Set quota', { Limit: '1' }), /whom the quota applies to/)
+  await assert.rejects(tab.submit('Set quota', { 'Limit (bytes/s)': '1' }), /whom the quota applies to/)
   await tab.press('Cancel')
-  await tab.submit('Set quota', { Limit: '1048576', User: '<default>', 'Client ID': 'batch' })
+  await tab.submit('Set quota', { 'Limit (bytes/s)': '1048576', User: '<default>', 'Client ID': 'batch' })
   await tab.row(/user <default>.*1 MiB\/s/).waitFor()
-  await tab.submit('Edit', { Limit: '2048' })
+  await assert.rejects(tab.submit('Set quota', { 'Limit (bytes/s)': '5', User: '<default>', 'Client ID': 'batch' }), /already exists, with the limit 1 MiB/)
+  await tab.press('Cancel')
+  for (const User of ['alice ', 'User:alice', '*']) {
+    await assert.rejects(tab.submit('Set quota', { 'Limit (bytes/s)': '5', User }), /would not match the user/)
+    await tab.press('Cancel')
+  }
+  await tab.submit('Edit', { 'Limit (bytes/s)': '2048' })
   await tab.sees('2 KiB/s')
   await tab.submit('Delete')
   await tab.sees('No quotas')

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { setTimeout as delay } from 'node:timers/promises'
 import { ROUTES } from '../../internal/addon/console/web/routes.js'
 import { withSluice } from './fixture.mjs'
 import { PAGES, until } from './harness.mjs'
@@ -36,6 +37,18 @@ test('the live view animates, and its buttons disrupt the node that serves it', 
     await tab.sees('Broker 1 joined the ISR of orders-0')
   }
 }, { reducedMotion: 'no-preference' })
+
+test('the overview does not blame the consumers for a broker that was cut off', async (tab, demo) => {
+  const id = (await demo.api('GET', '/console/topic?topic=emails')).partitions[0].leader
+  await demo.api('POST', `/nodes/${id}/isolate`)
+  await delay(15_000)
+  await demo.api('POST', `/nodes/${id}/heal`)
+  await tab.go('/')
+  await tab.sees('3 of 3')
+  await until(async () => (await demo.api('GET', '/console/overview')).under_replicated === 0)
+  await tab.page.waitForResponse(/console\/overview/)
+  assert.doesNotMatch(await tab.page.locator('main').innerText(), /SHARE_SESSION|correct or upgrade the client/i)
+})
 
 test('the keyboard reaches a page, and a refresh keeps the focus', async (tab) => {
   const { keyboard } = tab.page

@@ -4,21 +4,12 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { withSluice } from './fixture.mjs'
-import { openTab, until } from './harness.mjs'
+import { freePort, openTab, until } from './harness.mjs'
 import { fill, payments } from './samples.mjs'
 
 const test = withSluice('serve', '--ephemeral')
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address()
-  await once(server.close(), 'close')
-  return port
-}
 
 async function startProxy(upstream) {
   const manual = await readFile(new URL('../../docs/operate/admin-port.md', import.meta.url), 'utf8')

@@ -92,6 +92,15 @@ test('a key is looked up in its partition', async (tab, sluice) => {
   await tab.row('misplaced').waitFor()
 })
 
+test('a key is found after the topic has got more partitions', async (tab, sluice) => {
+  await fill(sluice, 'grown', 1, payments(4))
+  await sluice.api('PUT', '/console/topic/partitions?topic=grown', { count: 50 })
+  for (const { key } of payments(4)) {
+    await tab.go(`/topic?name=grown&key=${key}`)
+    await shows(tab, 4, [key])
+  }
+})
+
 test('transactional records are marked, and a transaction can be aborted', async (tab, sluice) => {
   const producer = await transactions(sluice, 'transfers')
   try {

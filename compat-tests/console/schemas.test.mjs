@@ -17,6 +17,8 @@ test('versions are registered and compared', async (tab) => {
   await tab.sees('2 of 2')
   assert.match((await tab.page.locator('ins').allTextContents()).join(''), /"name": "age"/)
   assert.equal(await tab.page.locator('del').count(), 0)
+  await assert.rejects(tab.submit('New version', { Schema: person() }), /version 1 already has this schema. The latest version is still 2/)
+  await tab.press('Cancel')
   await tab.fill({ Show: 'Version 1' })
   await tab.sees('1 of 2')
   await tab.fill({ 'Changes since': 'Version 2' })
@@ -69,7 +71,10 @@ test('compatibility is changed, and versions are deleted', async (tab, demo) => 
 
   await tab.press('Delete')
   await tab.fill({ Versions: 'All versions' })
+  await tab.sees('records stay readable')
   await tab.page.getByLabel('Delete permanently').check()
+  await tab.sees('may become unreadable')
+  assert.doesNotMatch(await tab.page.locator('dialog').innerText(), /stay readable/)
   await tab.accessible()
   await tab.press('Delete')
   await tab.sees('Type old-value to delete permanently.')
@@ -100,4 +105,16 @@ test('Produce offers a sample value', async (tab, demo) => {
   const sample = await until(() => tab.page.locator('dialog').getByLabel('Value', { exact: true }).inputValue())
   await tab.press('Produce')
   await tab.row(JSON.parse(sample).name).waitFor()
+})
+
+test('plain text for a topic with a subject gets a warning', async (tab) => {
+  await tab.go('/topic?name=guests')
+  await tab.submit('Produce', { Key: 'no subject', Value: 'plain', 'Value format': 'Text' })
+  await tab.sees('although the registry has the subject guests-value')
+  assert.equal(await tab.page.locator('#toasts .warn').count(), 1)
+})
+
+test('a subject that ends with a space is refused', async (tab) => {
+  await tab.go('/schemas')
+  await assert.rejects(tab.submit('Register schema', { Subject: 'people-value ', Schema: person() }), /remove the space/)
 })

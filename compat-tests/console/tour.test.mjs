@@ -46,6 +46,27 @@ step('isr', async (tab, run) => {
   await tab.sees('joined the ISR of tour.isr-0')
 })
 
+test('Restore works while a send waits, and leaving the tour restores the follower', async (tab, demo) => {
+  const isStalled = async () => (await demo.api('GET', '/nodes')).nodes.some((n) => n.follower_delay_ms)
+  async function stall() {
+    await tab.go('/tour?step=isr')
+    await tab.press('Stall the follower')
+    await tab.sees('for each fetch')
+    assert.ok(await isStalled())
+  }
+  await stall()
+  await tab.page.route(/demo\/send/, () => {}) // holds the request
+  await tab.press('Send with acks=all')
+  await tab.press('Restore')
+  await until(async () => !await isStalled())
+  await tab.page.unrouteAll()
+  for (const leave of [() => tab.page.getByRole('link', { name: 'Topics' }).click(), () => tab.page.goto('about:blank')]) {
+    await stall()
+    await leave()
+    await until(async () => !await isStalled())
+  }
+})
+
 step('failover', async (tab, run) => {
   await run('Send a record')
   assert.match(await run('Stop the leader'), /has stopped/)

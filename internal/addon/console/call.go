@@ -77,7 +77,7 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	context.AfterFunc(connected, call.client.Close)
 	call.admin = kadm.NewClient(call.client)
 	call.home = call.client.SeedBrokers()[0]
-	return withStatus(f(call))
+	return withStatus(call.withRightsAdvice(f(call)))
 }
 
 // homeID returns the ID of home.

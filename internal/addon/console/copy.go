@@ -49,6 +49,9 @@ func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
 	if err := refuseManaged(q.Target); err != nil {
 		return step, err
 	}
+	if q.Target == q.Topic {
+		return step, badRequest("This would append the records of %s to the same topic. Choose another one.", q.Topic)
+	}
 	partitioner, err := q.partitioner()
 	if err != nil {
 		return step, err

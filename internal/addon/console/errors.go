@@ -49,12 +49,17 @@ func withStatus(err error) error {
 		return err
 	case statusOfError[kafka.Code] != 0:
 		return web.Errorf(statusOfError[kafka.Code], "%w", err)
-	case strings.HasSuffix(kafka.Message, "_AUTHORIZATION_FAILED"):
+	case isDenial(err):
 		return web.Errorf(http.StatusForbidden, "%w", err)
 	case kafka.Retriable:
 		return err
 	}
 	return badRequest("%w", err)
+}
+
+func isDenial(err error) bool {
+	kafka, ok := errors.AsType[*kerr.Error](err)
+	return ok && strings.HasSuffix(kafka.Message, "_AUTHORIZATION_FAILED")
 }
 
 func badRequest(format string, args ...any) error {

@@ -1,12 +1,14 @@
 package console
 
 import (
+	"cmp"
 	"mime"
 	"net/http"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/addon/console/scan"
 	"sluice/internal/addon/records/recordcsv"
 	"sluice/internal/addon/records/recordjson"
 	"sluice/internal/addon/registry/schemas"
@@ -42,29 +44,74 @@ type exporter struct {
 	skipFailures bool
 }
 
-// export writes every match as `sluice consume` does, one partition after another.
-func (c *call) export(q exportQuery, w http.ResponseWriter) (err error) {
-	e := exporter{call: c, csv: q.Format == "csv", skipFailures: q.SkipFailures}
+// newExporter waits for open transactions, unless an earlier request has done so.
+func (c *call) newExporter(q exportQuery, resumed bool) (e exporter, err error) {
+	e = exporter{call: c, csv: q.Format == "csv", skipFailures: q.SkipFailures}
 	if !e.csv && q.Format != "" && q.Format != "json" {
-		return badRequest("format must be json or csv")
+		return e, badRequest("format must be json or csv")
 	}
 	q.Everywhere = true // a key's older records are in another partition once the topic has grown
 	q.Committed = q.Committed && !q.Uncommitted
-	e.search, err = c.newSearch(q.recordQuery, false)
+	e.search, err = c.newSearch(q.recordQuery, resumed)
 	if err == nil && !q.Committed && !q.Uncommitted {
 		q.Committed = true
-		err = c.awaitStable(q.recordQuery, e.search)
+		if !resumed {
+			err = c.awaitStable(q.recordQuery, e.search)
+		}
 	}
 	if err != nil {
-		return err
+		return e, err
 	}
 	e.fetch = c.completeFetcher(e.topic, q.visibility())
 	if q.Decode {
 		e.parts = []schemas.Part{schemas.Key, schemas.Value}
 		e.codec, err = c.codec(q.Topic)
-		if err != nil {
-			return err
-		}
+	}
+	return e, err
+}
+
+type exportCheck struct {
+	exportQuery
+	Within []scan.Range `json:"within,omitempty" doc:"To continue: the previous response."`
+}
+
+// checkExport fails as the export would, because a browser hides why a download has failed. It reads for
+// a moment, and returns the offsets that are left to check.
+func (c *call) checkExport(q exportCheck) (left []scan.Range, err error) {
+	e, err := c.newExporter(q.exportQuery, q.Within != nil)
+	if err != nil || e.skipFailures || !e.mayFail() {
+		return nil, err
+	}
+	endTurn, err := c.takeTurn(e.matcher)
+	if err != nil {
+		return nil, err
+	}
+	defer endTurn()
+	_, left, err = scan.Scan[empty]{
+		Fetch: e.fetch, Limit: 1, Expired: e.pageTimer(),
+		Match:   func(r *kgo.Record) bool { return !e.matches(r) && e.failure() != nil },
+		Convert: func(*kgo.Record) empty { return empty{} },
+	}.Page(c, e.within(q.Within))
+	return left, cmp.Or(e.failure(), err)
+}
+
+// failure returns why the export cannot go on after a record that has not matched, or nil.
+func (e exporter) failure() error {
+	cause := e.undecided
+	if first := e.filter.Unfiltered.First; first != nil {
+		cause = first
+	}
+	if cause != nil && !e.skipFailures {
+		return badRequest("%.300v; you can omit the records that cannot be searched (skip_failures)", cause)
+	}
+	return e.err()
+}
+
+// export writes every match as `sluice consume` does, one partition after another.
+func (c *call) export(q exportQuery, w http.ResponseWriter) error {
+	e, err := c.newExporter(q, false)
+	if err != nil {
+		return err
 	}
 	var pending []byte // not yet written
 	name := q.Topic + ".jsonl"
@@ -128,13 +175,7 @@ func (e exporter) appendIfMatches(to []byte, r *kgo.Record) ([]byte, error) {
 	}
 	defer endTurn()
 	if !e.matches(r) {
-		if failure := e.filter.Unfiltered.First; failure != nil && !e.skipFailures {
-			return nil, badRequest("%.300v; skip_failures omits such records", failure)
-		}
-		if e.undecided != nil && !e.skipFailures {
-			return nil, badRequest("%.300v; skip_failures omits such records", e.undecided)
-		}
-		return to, e.err()
+		return to, e.failure()
 	}
 	decoded, _, err := recordjson.Decode(e.call, e.codec, r, e.parts...)
 	switch {

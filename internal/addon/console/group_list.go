@@ -20,6 +20,7 @@ type groupsQuery struct {
 
 type groupList struct {
 	paged
+	concealed
 	Groups      []groupSummary `json:"groups"`
 	Unreachable []int32        `json:"unreachable"`
 	Totals      *groupTotals   `json:"totals,omitempty" doc:"Of all groups, if the request has a limit."`
@@ -64,6 +65,7 @@ func (c *call) listGroups(q groupsQuery) (list groupList, _ error) {
 	if q.Limit > 0 {
 		list.Totals = totalOf(list.Groups)
 	}
+	list.concealed = c.concealedIf(len(list.Groups) == 0)
 	list.Groups, list.paged = groupListing().cut(q.paging, list.Groups)
 	return list, nil
 }

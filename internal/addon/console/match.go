@@ -85,6 +85,9 @@ func newMatcher(ctx context.Context, q recordChoice, decoder readable.Decoder) (
 // selects reports whether the matcher can reject a record.
 func (m *matcher) selects() bool { return m.key != nil || m.text != nil || m.filter.Filter != nil }
 
+// mayFail reports whether there can be a record of which the matcher cannot tell whether it matches.
+func (m *matcher) mayFail() bool { return m.filter.Filter != nil || m.selects() && m.decoder != nil }
+
 // evaluates reports whether the matcher runs any expression.
 func (m *matcher) evaluates() bool { return m.filter.Filter != nil || len(m.columns) > 0 }
 

@@ -19,6 +19,7 @@ const maxBehind = 5
 
 // overview sums up the topics and groups that the user may describe.
 type overview struct {
+	concealed
 	UnderReplicated int              `json:"under_replicated"`
 	Offline         int              `json:"offline"`
 	Lag             int64            `json:"lag,string" doc:"Of all groups whose lag is known."`
@@ -41,6 +42,7 @@ func (c *call) overview(empty) (o overview, err error) {
 	if err != nil {
 		return o, err
 	}
+	o.concealed = c.concealedIf(len(facts.Topics) == 0)
 	o.Problems = append(health.Check(facts), stalled...)
 	for _, m := range facts.Topics {
 		t := c.newTopic(m, nil)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/internal/addon/queue"
+	"sluice/internal/base/units"
 )
 
 // queueCreation has the options of `sluice queue create`.
@@ -18,7 +19,7 @@ type queueCreation struct {
 	Replicas        int16             `json:"replicas,omitempty"`
 	DeleteOnAck     bool              `json:"delete_on_ack,omitempty"`
 	FIFO            bool              `json:"fifo,omitempty"`
-	MaxDeliveries   int               `json:"max_deliveries,omitempty"`
+	MaxDeliveries   *int              `json:"max_deliveries,omitempty"`
 	DelayMs         int64             `json:"delay_ms,omitempty"`
 	BackoffMs       *int64            `json:"backoff_ms,omitempty" doc:"By default 1000; 0 is none."`
 	MaxBackoffMs    int64             `json:"max_backoff_ms,omitempty"`
@@ -37,6 +38,8 @@ func (q queueCreation) validate() error {
 	switch {
 	case slices.Min(durations) < 0 || slices.Max(durations) > time.Duration(math.MaxInt64).Milliseconds():
 		return badRequest("a duration is out of range")
+	case q.MaxDeliveries != nil && *q.MaxDeliveries == 0:
+		return badRequest("Max deliveries must be at least 1, or -1 for no limit.")
 	case q.NoDeadLetters && q.DeadLetterTopic != "":
 		return badRequest("dead_letter_topic and no_dead_letters exclude each other")
 	case q.MatchAny && len(q.BindHeaders) == 0:
@@ -61,7 +64,7 @@ func (q queueCreation) spec() (queue.Spec, error) {
 	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 	s := queue.Spec{
 		Name: q.Queue, Topic: q.Topic, Partitions: q.Partitions, Replicas: q.Replicas,
-		DeleteOnAck: q.DeleteOnAck, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
+		DeleteOnAck: q.DeleteOnAck, FIFO: q.FIFO, MaxDeliveries: *cmp.Or(q.MaxDeliveries, new(0)),
 		Delay: ms(q.DelayMs), MaxBackoff: ms(q.MaxBackoffMs), TTL: ms(q.TTLMs), Lock: ms(q.LockMs),
 		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
 		DeadLetterTopic: q.DeadLetterTopic, NoDeadLetters: q.NoDeadLetters, Configs: q.Configs,
@@ -81,8 +84,18 @@ func (q queueCreation) effect(warning string) queueEffect {
 	return queueEffect{"queue " + q.Queue + " " + warning}
 }
 
+// queueSpec refuses a partition count that an existing topic would ignore.
+func (c *call) queueSpec(q queueCreation) (queue.Spec, error) {
+	name := cmp.Or(q.Topic, q.Queue)
+	if t, err := c.topicMetadata(name); err == nil && q.Partitions != 0 && int(q.Partitions) != len(t.Partitions) {
+		return queue.Spec{}, badRequest("Topic %s already exists with %s. Leave Partitions empty, or change them on the topic's page.",
+			name, units.Count(len(t.Partitions), "partition"))
+	}
+	return q.spec()
+}
+
 func (c *call) createQueue(q queueCreation) (queueEffect, error) {
-	spec, err := q.spec()
+	spec, err := c.queueSpec(q)
 	if err != nil {
 		return queueEffect{}, err
 	}
@@ -91,7 +104,7 @@ func (c *call) createQueue(q queueCreation) (queueEffect, error) {
 }
 
 func (c *call) previewCreateQueue(q queueCreation) (queueEffect, error) {
-	spec, err := q.spec()
+	spec, err := c.queueSpec(q)
 	if err != nil {
 		return queueEffect{}, err
 	}

@@ -13,6 +13,7 @@ const maxDescribedQueues = 500
 
 type queueList struct {
 	paged
+	concealed
 	Queues      []queueStatus `json:"queues"`
 	Unreachable []int32       `json:"unreachable"`
 }
@@ -29,6 +30,7 @@ func (c *call) allQueues(empty) (statuses []queueStatus, err error) {
 func (c *call) listQueues(q paging) (list queueList, _ error) {
 	all, described, unreachable := c.findQueues(q.Limit > 0, nil)
 	list.Unreachable = unreachable
+	list.concealed = c.concealedIf(len(all) == 0)
 	if described {
 		list.Queues, list.paged = queueListing().cut(q, all)
 		return list, nil

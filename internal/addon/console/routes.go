@@ -82,6 +82,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "POST /console/record/sample", reads, "Generate a value from a schema", (*call).generateSample),
 		callRoute(c, "POST /console/records/copy", writes, "Copy the next matches to a topic", (*call).copyRecords).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "POST /console/records/export/check", reads, "Find out whether an export would fail", (*call).checkExport).WithBodyLimit(largeBodyBytes),
 		c.restrict(reads, route.Raw("GET /console/records/export", guard.Read, "Export records", "application/jsonl",
 			func(ctx context.Context, q exportQuery, w http.ResponseWriter) error {
 				leave, err := enter(ctx, c.shared.exports)

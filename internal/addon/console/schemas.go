@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -232,7 +233,7 @@ type schemaChoice struct {
 // encode replaces a part of a record by its encoding. Without a choice, the topic's schema file applies.
 func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) (warning string, _ error) {
 	if choice == nil {
-		return c.encodeAttached(r, part), nil
+		return cmp.Or(c.subjectWarning(r, part), c.encodeAttached(r, part)), nil
 	}
 	if choice.None {
 		return "", nil
@@ -250,6 +251,22 @@ func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) (w
 	}
 	part.Replace(r, data)
 	return warning, nil
+}
+
+// subjectWarning notices plain bytes for a topic whose consumers expect the ID of a registered schema.
+func (c *call) subjectWarning(r *kgo.Record, part schemas.Part) string {
+	configs, data := c.topicOverrides(r.Topic), *part.Of(r)
+	if c.registry == nil || data == nil || configs[part.Config()] != "" {
+		return ""
+	}
+	if _, _, err := schemawire.Split(data, nil); err == nil {
+		return ""
+	}
+	subject := part.SubjectIn(r.Topic, configs)
+	if _, err := c.registry.VersionNumbers(c, subject); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("Written as it is, although the registry has the subject %s. Consumers that expect its schema cannot read the %s.", subject, part)
 }
 
 func (c *call) encoder(topic string, part schemas.Part, choice schemaChoice) (*schemas.Encoder, error) {

@@ -69,6 +69,26 @@ func (c *call) newSearch(q recordQuery, resumed bool) (s search, err error) {
 	return s, err
 }
 
+// within returns the offsets of the search that are in the bounds, or all if those are nil.
+func (s search) within(bounds []scan.Range) (ranges []scan.Range) {
+	if bounds == nil {
+		return s.ranges
+	}
+	limits := byPartition(bounds)
+	for _, r := range s.ranges {
+		r.End = min(r.End, limits[r.Partition].End)
+		r.Start = min(max(r.Start, limits[r.Partition].Start), r.End)
+		ranges = append(ranges, r)
+	}
+	return ranges
+}
+
+// pageTimer returns a function that reports whether a page that starts now has had its time.
+func (s search) pageTimer() func() bool {
+	deadline := time.Now().Add(min(maxPageTime, pageTime+time.Duration(len(s.ranges))*pageTimePerPartition))
+	return func() bool { return time.Now().After(deadline) }
+}
+
 type recordSearch struct {
 	recordQuery
 	Within []scan.Range `json:"within,omitempty" doc:"To continue: left of the previous page."`
@@ -92,19 +112,14 @@ func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {
 		return page, err
 	}
 	defer endTurn()
-	within, after := byPartition(q.Within), byPartition(q.After)
-	for _, r := range s.ranges {
-		if q.Within != nil {
-			r.Start = max(r.Start, within[r.Partition].Start)
-			r.End = min(r.End, within[r.Partition].End)
-		}
+	after := byPartition(q.After)
+	for _, r := range s.within(q.Within) {
 		r.Start = min(max(r.Start, after[r.Partition].End), r.End)
 		page.Covered = append(page.Covered, r)
 	}
-	deadline := time.Now().Add(min(maxPageTime, pageTime+time.Duration(len(s.ranges))*pageTimePerPartition))
 	page.Records, page.Left, err = scan.Scan[kafkaRecord]{
 		Fetch: s.fetch, Match: s.matches, Convert: s.preview, Limit: pageRecords,
-		NewestFirst: q.From == "" || q.From == "newest", Expired: func() bool { return time.Now().After(deadline) },
+		NewestFirst: q.From == "" || q.From == "newest", Expired: s.pageTimer(),
 	}.Page(c, page.Covered)
 	if err = cmp.Or(err, s.err()); err != nil {
 		return page, err

@@ -2,12 +2,15 @@ package console
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
+	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/broker/web"
 	"sluice/internal/client/partitions"
 	"sluice/internal/contract/isr"
 	"sluice/internal/contract/owntopic"
@@ -32,6 +35,7 @@ type topicSummary struct {
 type topic struct {
 	topicSummary
 	paged
+	ID          string      `json:"id"`
 	Partitions  []partition `json:"partitions"`
 	RemoteBytes *int64      `json:"remote_bytes,omitempty" doc:"Of all partitions, if the topic is tiered and the request has a limit."`
 }
@@ -60,6 +64,7 @@ type topicsQuery struct {
 
 type topicList struct {
 	paged
+	concealed
 	Topics      []topicSummary `json:"topics"`
 	Unreachable []int32        `json:"unreachable"`
 	Totals      *topicTotals   `json:"totals,omitempty" doc:"Of all topics, if the request has a limit."`
@@ -108,8 +113,13 @@ func (c *call) topicMetadata(name string) (t kmsg.MetadataResponseTopic, err err
 	return topics[0], kerr.ErrorForCode(topics[0].ErrorCode)
 }
 
+func topicID(m kmsg.MetadataResponseTopic) string {
+	return base64.RawURLEncoding.EncodeToString(m.TopicID[:])
+}
+
 func (c *call) newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
 	t := topic{topicSummary: topicSummary{Name: textOf(m.Topic), Internal: owntopic.Is(textOf(m.Topic)), PartitionCount: len(m.Partitions)}}
+	t.ID = topicID(m)
 	for _, mp := range m.Partitions {
 		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}
 		if log, known := all.log(t.Name, p.Index); known {
@@ -159,6 +169,7 @@ func (c *call) listTopics(q topicsQuery) (list topicList, err error) {
 	if q.Limit > 0 {
 		list.Totals = &totals
 	}
+	list.concealed = c.concealedIf(totals.Topics == 0)
 	list.Topics, list.paged = topicListing().cut(q.paging, list.Topics)
 	return list, nil
 }
@@ -207,12 +218,48 @@ func (c *call) createTopic(q topicCreation) (empty, error) {
 	return empty{}, explain(err, created.ErrMessage)
 }
 
-func (c *call) deleteTopic(q topicName) (empty, error) {
+// shownTopic is the topic that a dialog has described. Another one can have its name by the time that
+// the user confirms.
+type shownTopic struct {
+	topicName
+	ID string `query:"id" json:"-" doc:"Refuse if the topic now has another ID."`
+}
+
+func (q shownTopic) errReplaced() error {
+	return web.Errorf(http.StatusConflict, "The topic %s that was shown no longer exists, so nothing was deleted. Another one may have its name now.", q.Topic)
+}
+
+// confirmedTopic returns the ID of a topic from which the user may delete.
+func (c *call) confirmedTopic(q shownTopic) (id [16]byte, _ error) {
 	if err := refuseManaged(q.Topic); err != nil {
+		return id, err
+	}
+	m, err := c.topicMetadata(q.Topic)
+	if err == nil && q.ID != "" && q.ID != topicID(m) {
+		err = q.errReplaced()
+	}
+	return m.TopicID, err
+}
+
+func (c *call) deleteTopic(q shownTopic) (empty, error) {
+	id, err := c.confirmedTopic(q)
+	if err != nil {
 		return empty{}, err
 	}
-	deleted, err := c.admin.DeleteTopic(c, q.Topic)
-	return empty{}, explain(err, deleted.ErrMessage)
+	// By ID, because this node's metadata can be older than the controller's.
+	request := kmsg.NewPtrDeleteTopicsRequest()
+	request.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
+	response, err := request.RequestWith(c, c.client)
+	if err != nil {
+		return empty{}, err
+	}
+	for _, t := range response.Topics {
+		err = errorOf(t.ErrorCode, t.ErrorMessage)
+	}
+	if errors.Is(err, kerr.UnknownTopicID) {
+		err = q.errReplaced()
+	}
+	return empty{}, err
 }
 
 type partitionCount struct {
@@ -229,12 +276,12 @@ func (c *call) growTopic(q partitionCount) (empty, error) {
 }
 
 type recordDeletion struct {
-	topicName
+	shownTopic
 	bounded
 }
 
 func (c *call) deleteRecords(q recordDeletion) (empty, error) {
-	if err := refuseManaged(q.Topic); err != nil {
+	if _, err := c.confirmedTopic(q.shownTopic); err != nil {
 		return empty{}, err
 	}
 	ends, err := q.ends()

@@ -241,6 +241,9 @@ func TestSearchesAndFilters(t *testing.T) {
 		}
 		c.expect(0, search("text", "ZOË"), 200, `"text":"{\"name\":\"Zoë\"`, `!"offset":"1"`)
 		c.expect(0, search("filter", ".value.n > 1")+"&column=.value.name&column=.offset", 200, `"columns":["Al","1"]`, `!"offset":"0"`, "such as offset 2")
+		c.expect(0, "POST records/export/check?topic=t&filter=.value.n==1", 400, "t-0 offset 2")
+		c.expect(0, "POST records/export/check?topic=t&filter=.value.n==1&skip_failures=true", 200, "[]")
+		c.expect(0, `POST records/export/check?topic=t&filter=.value.n==1 {"within":[{"partition":0,"start":"0","end":"2"}]}`, 200)
 		c.expect(0, "GET records/export?topic=t&filter=.value.n==1", 400, "t-0 offset 2")
 		c.expect(0, "GET records/export?topic=t&filter=.value.n==1&skip_failures=true", 200, `"offset":0`, `!"offset":1`)
 		c.expect(0, search("filter", ".value.n >"), 400, "at character")

@@ -203,7 +203,9 @@ func TestCopyNeedsTheUsersRights(t *testing.T) {
 		alice.expect(1, `POST records/copy?topic=t {"target":"u"}`, 403)
 		admin.grant("alice", "TOPIC", "u", "WRITE")
 		alice.expect(1, `POST records/copy?topic=t {"target":"u"}`, 200, `"copied":"2"`)
-		alice.expect(1, `POST records/copy?topic=u {"target":"u"}`, 200, `"copied":"0"`, "TOPIC_AUTHORIZATION_FAILED")
+		alice.expect(1, `POST records/copy?topic=u {"target":"u"}`, 400, "to the same topic")
+		admin.grant("alice", "TOPIC", "t", "WRITE")
+		alice.expect(1, `POST records/copy?topic=u {"target":"t"}`, 200, `"copied":"0"`, "TOPIC_AUTHORIZATION_FAILED")
 	})
 }
 

@@ -1,12 +1,12 @@
 // Starts the console: logs in if necessary, then shows the page that the URL's fragment names.
 
-import { api, messageOf, request } from './lib/api.js'
+import { Outage, api, messageOf, request, retryPause } from './lib/api.js'
 import { find, h } from './lib/dom.js'
 import { Page } from './lib/page.js'
 import { ROUTES } from './routes.js'
 import { loginPage } from './ui/login.js'
 import { applyTheme, sidebar } from './ui/sidebar.js'
-import { backLink, notice, pageHeader } from './ui/widgets.js'
+import { backLink, loading, notice, pageHeader } from './ui/widgets.js'
 
 /** @import { Session } from './ui/login.js' */
 
@@ -27,12 +27,27 @@ async function navigate(settings, session) {
   if (!isFirst) main.focus()
   scrollTo(0, 0)
   if (!route) return page.render(() => pageHeader('Page not found', backLink('/', 'Overview')))
+  page.render(() => loading())
   try {
     const module = await import(`./pages/${route.module}.js`)
     if (!page.signal.aborted) await module.default(page)
   } catch (error) {
-    page.render(() => [pageHeader(route.title, 'Reload the page to try again.'), notice('bad', messageOf(error))])
+    // Just after a load, another one would fail for the same reason, and so on for ever.
+    if (!isFirst || error instanceof Outage) reloadWhenReachable(page, route.title, error)
+    else page.render(() => [pageHeader(route.title, 'Reload the page to try again.'), notice('bad', messageOf(error))])
   }
+}
+
+/**
+ * A browser does not fetch a module again once that has failed, so only a reload recovers.
+ * @param {Page} page @param {string} title @param {unknown} error
+ */
+async function reloadWhenReachable(page, title, error) {
+  const reason = error instanceof Outage ? error.message : 'Cannot load this page from the node.'
+  page.render(() => [pageHeader(title, 'The page loads as soon as the node responds.'), notice('bad', reason)])
+  do await retryPause()
+  while (!page.signal.aborted && !await request('GET', 'session').then(() => true, () => false))
+  if (!page.signal.aborted) location.reload()
 }
 
 async function start() {
@@ -40,7 +55,7 @@ async function start() {
   const session = await request('GET', 'session')
   if (session.login_required && !session.user) return app.replaceChildren(loginPage(session))
   const settings = await api('GET /console/settings')
-  settings.controls &&= await api('GET /nodes').then(() => true, () => false) // ACLs may deny them
+  settings.controls &&= await api('GET /nodes').then(() => true, (error) => error instanceof Outage) // ACLs may deny them
   addEventListener('unauthenticated', () => {
     leave.abort()
     app.replaceChildren(loginPage(session))
@@ -49,6 +64,11 @@ async function start() {
   await navigate(settings, session)
 }
 
+/** @param {unknown} error */
+function showUnavailable(error) {
+  app.replaceChildren(h('main.login.stack', {}, h('h1', {}, 'The console is unavailable'), notice('bad', messageOf(error))))
+  if (error instanceof Outage) retryPause().then(start).catch(showUnavailable)
+}
+
 applyTheme()
-start().catch((error) => app.replaceChildren(
-  h('main.login.stack', {}, h('h1', {}, 'The console is unavailable'), notice('bad', messageOf(error)))))
+start().catch(showUnavailable)

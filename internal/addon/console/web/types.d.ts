@@ -81,6 +81,7 @@ export type Routes = {
   'POST /console/record': KafkaRecord
   'POST /console/record/sample': SampleRecord
   'POST /console/records/copy': CopyStep
+  'POST /console/records/export/check': Range[]
   'POST /console/records/search': RecordPage
   'POST /console/subject': SchemaVersion
   'POST /console/topic': Empty
@@ -376,6 +377,7 @@ export type Group = {
 }
 
 export type GroupList = {
+  advice?: string
   groups: GroupSummary[]
   page?: ListPage
   totals?: GroupTotals
@@ -551,6 +553,7 @@ export type Original = {
 }
 
 export type Overview = {
+  advice?: string
   behind: GroupSummary[]
   lag: string
   offline: number
@@ -645,6 +648,7 @@ export type QueueEffect = {
 }
 
 export type QueueList = {
+  advice?: string
   page?: ListPage
   queues: QueueStatus[]
   unreachable: number[]
@@ -915,6 +919,7 @@ export type Throttle = {
 
 export type Topic = {
   bytes: number
+  id: string
   internal: boolean
   mirrored: boolean
   name: string
@@ -934,6 +939,7 @@ export type TopicLag = {
 }
 
 export type TopicList = {
+  advice?: string
   page?: ListPage
   topics: TopicSummary[]
   totals?: TopicTotals

@@ -2,7 +2,17 @@
 
 /** @import { Routes } from '../types.js' */
 /** @typedef {Record<string, string | number | boolean | string[] | undefined>} Query */
-/** @typedef {{ query?: Query, path?: Record<string, string | number>, body?: object, signal?: AbortSignal }} Options */
+/** @typedef {{ query?: Query, path?: Record<string, string | number>, body?: object, signal?: AbortSignal, keepalive?: boolean }} Options */
+
+/** The node gives up a request after 20 s, so one that takes longer than this has got lost. */
+const TIMEOUT_MS = 30_000
+/** The pause before something that has failed in an outage is tried again. */
+const RETRY_MS = 2000
+
+/** A failure that is not a refusal: it may pass, and the request may have taken effect. */
+export class Outage extends Error {}
+
+export const retryPause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS))
 
 /** Encodes the parameters that are not empty, with a leading "?". @param {Query} query */
 export function queryString(query) {
@@ -28,22 +38,34 @@ export function api(route, options = {}) {
 
 /** @param {string} method @param {string} url @param {Options} [options] @returns {Promise<any>} */
 export async function request(method, url, options) {
-  const text = await (await send(method, url, options)).text()
+  const signal = AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...options?.signal ? [options.signal] : []])
+  const text = await (await send(method, url, { ...options, signal })).text().catch(unreachable)
   return text ? JSON.parse(text) : undefined
+}
+
+/** @param {unknown} cause @returns {never} */
+export function unreachable(cause) {
+  throw new Outage('Cannot reach the node. Check that Sluice is running.', { cause })
 }
 
 /**
  * Returns a successful response, or throws the reason for the failure.
  * @param {string} method @param {string} url @param {Options} [options]
  */
-export async function send(method, url, { body, signal } = {}) {
+export async function send(method, url, { body, signal, keepalive } = {}) {
   const headers = { 'Content-Type': 'application/json' }
-  const response = await fetch(url, { method, headers, signal, body: body && JSON.stringify(body) })
-    .catch((cause) => { throw new Error('Cannot reach the node. Check that Sluice is running.', { cause }) })
+  const response = await fetch(url, { method, headers, signal, keepalive, body: body && JSON.stringify(body) }).catch(unreachable)
   if (response.ok) return response
   if (response.status === 401) dispatchEvent(new Event('unauthenticated'))
-  const isJSON = response.headers.get('Content-Type')?.includes('json')
-  throw new Error(isJSON ? (await response.json()).error : (await response.text()).trim())
+  const reason = await reasonOf(response).catch(unreachable) || `The request has failed with HTTP status ${response.status}.`
+  throw response.status >= 500 ? new Outage(reason) : new Error(reason)
+}
+
+/** Returns nothing for a proxy's error page. @param {Response} response @returns {Promise<string>} */
+async function reasonOf(response) {
+  const type = response.headers.get('Content-Type') ?? ''
+  if (type.includes('json')) return (await response.json()).error
+  return type.includes('html') ? '' : (await response.text()).trim()
 }
 
 /** @param {unknown} error */

@@ -25,6 +25,8 @@ const PAUSE_PER_LOAD = 8
 const MAX_STRETCH = 5
 /** A load that takes longer shows its progress. */
 const SLOW_LOAD_MS = 1000
+/** After a wait of this length, the data on screen counts as out of date. */
+const STALE_MS = 5000
 
 export class Page {
   /** @type {() => Content} */
@@ -81,7 +83,7 @@ export class Page {
   /**
    * Renders the page's main data, and refreshes it while the tab is visible.
    * @template T
-   * @param {Source<T> & { header: (data?: T) => Node, body: (data: T) => Content }} view
+   * @param {Source<T> & { header: (data?: T) => Node, body: (data: T, isFresh: boolean) => Content }} view
    */
   show({ header, body, ...source }) {
     const polled = this.poll(source)
@@ -92,7 +94,7 @@ export class Page {
         header(data),
         data !== undefined && waitingSince !== undefined && h('progress.refreshing', { 'aria-label': 'Refreshing' }),
         data !== undefined && problem !== '' && notice('bad', `Not up to date. ${problem}`),
-        data === undefined ? placeholder() : h('div.stack', {}, body(data)),
+        data === undefined ? placeholder() : h('div.stack', {}, body(data, problem === '')),
       ]
     })
   }
@@ -115,6 +117,8 @@ export class Page {
       const [start, reloads] = [performance.now(), this.#reloads]
       const progress = setInterval(() => {
         polled.waitingSince = start
+        const isStale = polled.data !== undefined && performance.now() - start >= STALE_MS
+        if (isStale) polled.problem ||= 'The node is not responding.'
         this.redraw()
       }, SLOW_LOAD_MS)
       try {

@@ -46,12 +46,15 @@ const losesAck = (producer) => async (topic) => {
   return `One record was sent and retried. The log grew by ${plural(appended, 'record')}.`
 }
 
+/** The request outlives a tab that is closing. @param {number} id */
+export const unstall = (id) => api('POST /nodes/{id}/slow', { path: { id }, body: { delay_ms: 0 }, keepalive: true })
+
 /** Undoes whatever a step did to the nodes. */
 export async function restoreNodes() {
   const { nodes } = await api('GET /nodes')
   await Promise.all(nodes.map(async ({ id, running, isolated, follower_delay_ms }) => {
     if (isolated) await api('POST /nodes/{id}/heal', { path: { id } })
-    if (follower_delay_ms) await api('POST /nodes/{id}/slow', { path: { id }, body: { delay_ms: 0 } })
+    if (follower_delay_ms) await unstall(id)
     if (!running) await api('POST /nodes/{id}/start', { path: { id } })
   }))
   return 'All brokers run at full speed. Replicas rejoin the ISR once they have caught up.'

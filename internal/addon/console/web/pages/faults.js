@@ -71,5 +71,6 @@ const add = (page) => ask(page, {
     const given = Object.entries(values).filter(([name, value]) => value && name !== 'effect')
     const fault = Object.fromEntries(given.map(([name, value]) => [name, NUMBERS.includes(name) ? Number(value) : value]))
     await api('POST /faults', { body: { ...fault, probability: percent ? Number(percent) / 100 : undefined } })
+    return 'Added the fault.'
   },
 })

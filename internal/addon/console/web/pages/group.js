@@ -31,7 +31,7 @@ export default function (page) {
     }),
     header: (loaded) => pageHeader(name, backLink('/groups', 'Groups'), loaded && [
       dangerButton(page, 'Delete group', `Delete ${name}?`, 'Its offsets are deleted too. The group must have no members.',
-        () => api('DELETE /console/group', { query }).then(showWarning).then(() => location.assign('#/groups')),
+        () => api('DELETE /console/group', { query }).then(showWarning).then(() => location.assign('#/groups')).then(() => `Deleted ${name}.`),
         { preview: () => api('GET /console/group/deletion', { query }).then(warningOf) }),
       page.settings.controls && memberCount(loaded.group) > 0 && button('Rebalance', () => ask(page, {
         title: `Force ${name} to rebalance?`,
@@ -40,7 +40,7 @@ export default function (page) {
       })),
       page.writable && topicsOf(loaded.group).length > 0 && button('Reset offsets', () => reset(page, loaded.group), 'primary'),
     ]),
-    body: ({ group, configs }) => [
+    body: ({ group, configs }, isFresh) => [
       stats({
         State: stateBadge(group.state),
         Lag: integer(group.lag),
@@ -51,7 +51,9 @@ export default function (page) {
         Assignor: group.assignor || '–',
         Coordinator: `Broker ${group.coordinator}`,
       }),
-      diagnosis.data && !diagnosis.problem && explanation(group, diagnosis.data),
+      diagnosis.problem
+        ? isFresh && notice('warn', `Cannot explain the lag. ${diagnosis.problem}`)
+        : diagnosis.data && explanation(group, diagnosis.data),
       past.render('lag'),
       tabs(page, TABS),
       tab === 'offsets' && offsetList(page, group),

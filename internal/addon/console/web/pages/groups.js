@@ -3,7 +3,7 @@
 import { api } from '../lib/api.js'
 import { integer } from '../lib/format.js'
 import { list, numeric, pageQuery } from '../ui/table.js'
-import { emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice } from '../ui/widgets.js'
+import { concealed, emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 
@@ -24,10 +24,10 @@ export default (page) => page.show({
 })
 
 /** @param {Page} page @param {import('../types.js').GroupList} loaded */
-export const groupList = (page, { groups, page: part }) => list(page, groups, {
+export const groupList = (page, { groups, advice, page: part }) => list(page, groups, {
   part,
   noun: 'groups',
-  empty: emptyState('group', 'No groups yet', 'A group appears when a consumer joins it or commits an offset.'),
+  empty: concealed('groups', advice) || emptyState('group', 'No groups yet', 'A group appears when a consumer joins it or commits an offset.'),
   columns: [
     { label: 'Name', value: (g) => g.name, cell: (g) => link('group', g.name) },
     { label: 'State', value: (g) => g.state, cell: (g) => stateBadge(g.state) },

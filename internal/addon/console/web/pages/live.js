@@ -31,14 +31,16 @@ export default function (page) {
         type: 'search', name: 'topics', value: watched.join(', '), 'aria-label': 'Topics to watch', placeholder: 'Watch topics: a, b',
       })),
       page.settings.tour && h('a.button.primary', { href: href('/tour') }, icon('play'), 'Take the tour')),
-    body(sample) {
+    body(sample, isFresh) {
       const { brokers, topics } = sample.frame
       const missing = watched.filter((name) => !topics.some((t) => t.name === name))
-      const totals = overview.problem ? undefined : overview.data
+      const totals = overview.problem || !isFresh ? undefined : overview.data
       return [
         missing.length > 0 && brokers.some((b) => b.state === 'up') && notice('warn', `Topic not found: ${missing.join(', ')}`),
+        isFresh && overview.problem && notice('bad', `The totals and problems are not up to date. ${overview.problem}`),
+        totals?.advice && notice('warn', `There is no topic that you may see. ${totals.advice}`),
         stats({
-          'Brokers up': `${brokers.filter((b) => b.state === 'up').length} of ${brokers.length}`,
+          'Brokers up': isFresh ? `${brokers.filter((b) => b.state === 'up').length} of ${brokers.length}` : '–',
           Produced: perSecond('records_in', decimal),
           'Bytes in': perSecond('bytes_in', bytes),
           'Bytes out': perSecond('bytes_out', bytes),
@@ -83,7 +85,7 @@ const behind = (groups, unreachable = []) => card(cardBar(h('h2', {}, 'Groups wi
     { label: 'Members', value: (g) => plural(g.members, 'member') },
     numeric('Lag', (g) => g.lag),
   ])
-  : h('div.events', {}, muted(groups ? noneBehind(unreachable) : 'Loading…')))
+  : h('div.events', {}, muted(groups ? noneBehind(unreachable) : 'Not known yet.')))
 
 /** @param {number[]} unreachable */
 const noneBehind = (unreachable) => unreachable.length > 0

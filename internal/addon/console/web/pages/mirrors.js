@@ -82,18 +82,21 @@ function mirrorActions(page, m) {
     !m.switched && losses.length > 0 && button('Accept loss', () => ask(page, {
       title: `Go on with ${m.name}, and lose these records?`, verb: 'Accept loss', danger: true, typed: m.name,
       details: findings('Losses', losses.map((f) => ({ tone: 'bad', problem: f.subject, advice: sentence(f.detail) }))),
-      submit: () => api('POST /console/mirror/resume', { query, body: { accept: losses.map((f) => f.loss) } }),
+      submit: () => api('POST /console/mirror/resume', { query, body: { accept: losses.map((f) => f.loss) } })
+        .then(() => `Resumed ${m.name}.`),
     }), 'danger'),
     hasStopped && button('Rejoin', () => ask(page, {
       title: `Copy into ${m.name} again?`, verb: 'Rejoin', danger: true, typed: m.name, fields: () => [TOPICS],
       text: 'The topics become read-only. One that has taken records here waits until you accept their loss.',
-      submit: (values) => api('POST /console/mirror/rejoin', { query, body: { topics: patterns(values) } }),
+      submit: (values) => api('POST /console/mirror/rejoin', { query, body: { topics: patterns(values) } })
+        .then(() => `Rejoined ${m.name}.`),
     })),
     !m.switched && button('Switch over', () => attempt(page, async () => switchOver(page, m, await verify(m))), 'primary'),
     !m.switched && button('Force stop', () => ask(page, {
       title: `Stop ${m.name} by force?`, verb: 'Force stop', danger: true, typed: m.name, fields: () => [TOPICS],
       text: 'The topics become writable now, without the records that are not copied yet.',
-      submit: (values) => api('POST /console/mirror/stop', { query, body: { topics: patterns(values), force: true } }),
+      submit: (values) => api('POST /console/mirror/stop', { query, body: { topics: patterns(values), force: true } })
+        .then(() => 'Stopped the copying.'),
     }), 'danger'),
   ]
 }
@@ -117,6 +120,6 @@ function switchOver(page, m, audit) {
     ],
     submit: (values) => api('POST /console/mirror/stop', {
       query: { name: m.name }, body: { topics: patterns(values), accept: values.accept ? losses : [], liftFences: Boolean(values.lift) },
-    }),
+    }).then(() => 'Asked for the switch-over.'),
   })
 }

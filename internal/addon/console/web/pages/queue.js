@@ -4,7 +4,9 @@ import { api, messageOf } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { duration, integer, plural, sum } from '../lib/format.js'
 import { showRecord } from '../records/detail.js'
-import { CHOICE_FIELDS, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from '../records/list.js'
+import {
+  CHOICE_FIELDS, applyTyped, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn,
+} from '../records/list.js'
 import { produce } from '../records/produce.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
@@ -74,17 +76,27 @@ function queueButtons(page, queue, dead, records) {
   const [pending, letters] = [sum([ready, in_flight, delayed, blocked], (n) => n), queue.dead === '-1' ? 0n : BigInt(queue.dead)]
   const searching = records !== false && isSearching(page)
   const listed = searching && dead && !records.problem ? records.data?.map(positionOf) ?? [] : []
+  /** @param {string} label @param {() => unknown} open @param {string} [classes] */
+  const listButton = (label, open, classes) => button(label, () => applyTyped(page)
+    ? toast('info', 'The filter that you have typed is now applied. Check the list first.')
+    : open(), classes)
   return [
-    !searching && button('Purge', () => withExtent(name, dead, (extent) => purge(page, name, dead, extent)), 'danger'),
-    listed.length > 0 && dangerButton(page, 'Purge listed', `Discard the ${plural(listed.length, 'listed dead letter')} of ${name}?`,
-      'They will not be delivered. The others stay.', () => api('DELETE /console/queue/records', { query: { ...query, dead }, body: { letters: listed } })),
+    !searching && listButton('Purge', () => withExtent(name, dead, (extent) => purge(page, name, dead, extent)), 'danger'),
+    listed.length > 0 && listButton('Purge listed', () => ask(page, {
+      title: `Discard the ${plural(listed.length, 'listed dead letter')} of ${name}?`,
+      text: 'They will not be delivered. The others stay.',
+      verb: 'Purge listed',
+      danger: true,
+      submit: () => api('DELETE /console/queue/records', { query: { ...query, dead }, body: { letters: listed } })
+        .then(() => `Discarded ${plural(listed.length, 'dead letter')}.`),
+    }), 'danger'),
     dangerButton(page, 'Delete queue', `Delete ${name}?`,
       `It has ${plural(pending, 'pending record')}, ${plural(letters, 'dead letter')} and ${plural(queue.consumers, 'consumer')}. ` +
       'Topics created for it are deleted too, unless another group reads them.',
-      () => api('DELETE /console/queue', { query }).then(showWarning).then(() => location.assign('#/queues')),
+      () => api('DELETE /console/queue', { query }).then(showWarning).then(() => location.assign('#/queues')).then(() => `Deleted ${name}.`),
       { typed: isLarge(pending + letters) ? name : undefined, preview: () => api('GET /console/queue/deletion', { query }).then(warningOf) }),
-    !searching && queue.dead_letter_topic && button('Redrive', () => withExtent(name, true, (extent) => redrive(page, name, extent))),
-    listed.length > 0 && button('Redrive listed', () => ask(page, {
+    !searching && queue.dead_letter_topic && listButton('Redrive', () => withExtent(name, true, (extent) => redrive(page, name, extent))),
+    listed.length > 0 && listButton('Redrive listed', () => ask(page, {
       title: `Redrive the ${plural(listed.length, 'listed dead letter')} of ${name}?`,
       text: `${REDRIVE_EFFECT} The others stay.`,
       verb: 'Redrive listed',
@@ -149,7 +161,8 @@ function letterButtons(page, { partition, offset }) {
       verb: 'Retry',
       submit: () => api('POST /console/queue/letter/redrive', { query }).then(() => 'Moved 1 record.'),
     })),
-    dangerButton(page, 'Discard', `Discard ${which}?`, 'It will not be delivered.', () => api('DELETE /console/queue/letter', { query })),
+    dangerButton(page, 'Discard', `Discard ${which}?`, 'It will not be delivered.',
+      () => api('DELETE /console/queue/letter', { query }).then(() => 'Discarded 1 dead letter.')),
   ]
 }
 
@@ -167,7 +180,7 @@ const purge = (page, queue, dead, { records, before }) => ask(page, {
   verb: 'Purge',
   danger: true,
   typed: isLarge(records) ? queue : undefined,
-  submit: () => api('DELETE /console/queue/records', { query: { queue, dead }, body: { before } }),
+  submit: () => api('DELETE /console/queue/records', { query: { queue, dead }, body: { before } }).then(() => `Purged ${queue}.`),
 })
 
 /** @param {Page} page @param {string} queue @param {Extent} extent */

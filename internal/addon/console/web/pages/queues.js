@@ -5,7 +5,7 @@ import { duration } from '../lib/format.js'
 import { ask, showWarning, warningOf } from '../ui/dialog.js'
 import { DURATION_INPUT, optionalDuration, optionalNumber, parseLines, parsePairs } from '../ui/form.js'
 import { list, numeric, pageQuery } from '../ui/table.js'
-import { addButton, badge, emptyState, link, pageHeader, row, unreachableNotice } from '../ui/widgets.js'
+import { addButton, badge, concealed, emptyState, link, pageHeader, row, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 
@@ -14,10 +14,11 @@ export default (page) => page.show({
   header: () => pageHeader('Queues', 'Share groups with retries, delays and dead letters.',
     page.writable && addButton('Create queue', () => create(page))),
   load: () => api('GET /console/queues/list', { query: pageQuery(page) }),
-  body: ({ queues, unreachable, page: part }) => [unreachableNotice(unreachable), list(page, queues, {
+  body: ({ queues, unreachable, advice, page: part }) => [unreachableNotice(unreachable), list(page, queues, {
     part,
     noun: 'queues',
-    empty: emptyState('queue', 'No queues yet', 'A queue hands each record to one consumer, and retries it until it is acknowledged.'),
+    empty: concealed('queues', advice) ||
+      emptyState('queue', 'No queues yet', 'A queue hands each record to one consumer, and retries it until it is acknowledged.'),
     columns: [
       { label: 'Name', value: (q) => q.name, cell: (q) => row(link('queue', q.name), q.problems.length > 0 && badge('warn', 'needs attention')) },
       { label: 'Topics', value: (q) => q.topics.join(' '), cell: (q) => row(q.topics.map((t) => link('topic', t))) },

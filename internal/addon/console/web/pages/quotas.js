@@ -10,11 +10,19 @@ import { addButton, button, emptyState, pageHeader } from '../ui/widgets.js'
 /** @import { Quota } from '../types.js' */
 
 const IP_KEY = 'connection_creation_rate'
-const KEYS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate', IP_KEY]
+/** @type {Record<string, string>} */
+const UNITS = {
+  producer_byte_rate: 'bytes/s',
+  consumer_byte_rate: 'bytes/s',
+  request_percentage: '% of a thread',
+  controller_mutation_rate: 'partitions/s',
+  [IP_KEY]: 'connections/s',
+}
+const KEYS = Object.keys(UNITS)
 const ENTITY_LABELS = { user: 'User', 'client-id': 'Client ID', ip: 'IP address' }
 const DEFAULT_ENTITY = '<default>'
 
-/** @param {Quota} quota */
+/** @param {Pick<Quota, 'entity'>} quota */
 const entityOf = ({ entity }) => entity.map((e) => `${e.type} ${e.name ?? DEFAULT_ENTITY}`).join(', ')
 
 /** @param {Quota} quota */
@@ -39,7 +47,7 @@ export default (page) => page.show({
       actions((q) => page.writable && [
         button('Edit', () => edit(page, q)),
         dangerButton(page, 'Delete', 'Delete this quota?', `${q.key} of ${entityOf(q)}.`,
-          () => api('PUT /console/quota', { body: { ...q, value: null } })),
+          () => api('PUT /console/quota', { body: { ...q, value: null } }).then(() => 'Deleted the quota.')),
       ]),
     ],
   }),
@@ -49,9 +57,9 @@ export default (page) => page.show({
 const edit = (page, existing) => ask(page, {
   title: existing ? `${existing.key} of ${entityOf(existing)}` : 'Set a quota',
   verb: 'Save',
-  fields: ({ key }) => [
+  fields: ({ key = existing?.key ?? KEYS[0] }) => [
     !existing && { name: 'key', label: 'Quota', options: KEYS, half: true },
-    { name: 'value', label: 'Limit', value: String(existing?.value ?? ''), required: true, half: true },
+    { name: 'value', key: 'limit', label: `Limit (${UNITS[key]})`, value: String(existing?.value ?? ''), required: true, half: true },
     ...Object.entries(ENTITY_LABELS).map(([name, label]) => !existing && (name === 'ip') === (key === IP_KEY) &&
       { name, label, placeholder: `A name, or ${DEFAULT_ENTITY}`, half: true }),
   ],
@@ -60,6 +68,10 @@ const edit = (page, existing) => ask(page, {
     const entity = Object.entries(names).filter(([, name]) => name)
       .map(([type, name]) => ({ type, name: name === DEFAULT_ENTITY ? null : name }))
     if (!existing && entity.length === 0) throw new Error(`Say whom the quota applies to. ${DEFAULT_ENTITY} stands for everybody.`)
+    const others = existing ? [] : await api('GET /console/quotas')
+    const same = others.find((q) => q.key === key && entityOf(q) === entityOf({ entity }))
+    if (same) throw new Error(`This quota already exists, with the limit ${limitOf(same)}. Edit it in the list.`)
     await api('PUT /console/quota', { body: { entity, key, ...existing, value: Number(value) } })
+    return 'Saved the quota.'
   },
 })

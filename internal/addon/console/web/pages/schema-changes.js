@@ -20,7 +20,7 @@ export const editCompatibility = (page, name, { compatibility, inherited, levels
   preview: async ({ level }) => level === 'DEFAULT' && !inherited && notice('warn', 'This also removes the subject’s other settings, such as normalize.'),
   async submit({ level }) {
     // A subject without a level may still have other settings, which DEFAULT would remove.
-    if (level === 'DEFAULT' && inherited) return undefined
+    if (level === 'DEFAULT' && inherited) return ''
     await api('PUT /console/subject/compatibility', { query: { subject: name }, body: { level } })
     return 'Changed the compatibility level.'
   },
@@ -29,7 +29,6 @@ export const editCompatibility = (page, name, { compatibility, inherited, levels
 /** @param {Page} page @param {string} name @param {Subject} subject */
 export const deleteVersions = (page, name, { versions, shown }) => ask(page, {
   title: `Delete from ${name}`,
-  text: 'Existing records stay readable, because a deleted schema is still found by its ID.',
   verb: 'Delete',
   danger: true,
   fields: ({ permanent }) => [
@@ -37,7 +36,9 @@ export const deleteVersions = (page, name, { versions, shown }) => ask(page, {
     { name: 'permanent', label: 'Delete permanently', type: 'checkbox' },
     Boolean(permanent) && { name: 'confirmed', label: 'Type the subject’s name to confirm' },
   ],
-  preview: async ({ permanent }) => Boolean(permanent) && notice('warn', 'Records that were written with these schemas may become unreadable for good.'),
+  preview: async ({ permanent }) => permanent
+    ? notice('warn', 'Records that were written with these schemas may become unreadable for good.')
+    : notice('neutral', 'Existing records stay readable, because a deleted schema is still found by its ID.'),
   async submit({ scope, permanent, confirmed }) {
     if (permanent && confirmed !== name) throw new Error(`Type ${name} to delete permanently.`)
     const query = { subject: name, version: scope === 'one' ? shown.version : undefined, permanent: Boolean(permanent) }

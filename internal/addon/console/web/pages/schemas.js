@@ -56,7 +56,12 @@ export const register = (page, base) => ask(page, {
     { name: 'text', label: 'Schema', rows: 16, value: base?.text, required: true },
   ],
   async submit({ subject = base?.subject, type = base?.type, text }) {
-    const { id } = await api('POST /console/subject', { query: { subject }, body: { type, text, references: base?.references } })
+    const query = { subject }
+    const { versions } = await api('GET /console/subject', { query }).catch(() => ({ versions: /** @type {number[]} */ ([]) }))
+    const { id, version } = await api('POST /console/subject', { query, body: { type, text, references: base?.references } })
+    if (versions.includes(version)) {
+      throw new Error(`Nothing was registered, because version ${version} already has this schema. The latest version is still ${versions.at(-1)}.`)
+    }
     location.assign(href('/schema', { name: subject }))
     return `Registered with ID ${id}.`
   },

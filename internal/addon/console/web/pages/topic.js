@@ -1,7 +1,7 @@
 // One topic: its records, partitions, groups and configs.
 
 import { api } from '../lib/api.js'
-import { bytes, duration, integer } from '../lib/format.js'
+import { bytes, duration, integer, plural } from '../lib/format.js'
 import { recordBrowser } from '../records/browser.js'
 import { produce } from '../records/produce.js'
 import { attachSchemaFile } from '../records/schema-file.js'
@@ -19,6 +19,8 @@ import { health } from './topics.js'
 /** @import { Partition, Topic } from '../types.js' */
 
 const TABS = { records: 'Records', traffic: 'Traffic', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
+const WHEN_FREED = 'The size falls later: older segments go at the next check of retention, by default within five minutes, ' +
+  'and each partition’s newest one only once it is full or has expired.'
 
 /** @param {Page} page */
 export default function (page) {
@@ -39,16 +41,22 @@ export default function (page) {
       loaded && page.writable && !loaded[0].internal && [
         topicDeletion(page, name, {
           verb: 'Delete records', title: `Delete all records of ${name}?`,
-          text: 'A search does not limit this. The topic and later records stay. This cannot be undone.',
-          async submit({ partitions }) {
+          text: `A search does not limit this. The topic and later records stay. This cannot be undone. ${WHEN_FREED}`,
+          check: () => checkPurgeable(resource),
+          async submit({ id, partitions }) {
             const before = partitions.map((p) => ({ topic: name, partition: p.index, offset: p.high_watermark }))
-            await api('DELETE /console/records', { query, body: { before } })
+            await api('DELETE /console/records', { query: { ...query, id }, body: { before } })
             records?.refresh()
+            return `Deleted the records of ${name}.`
           },
         }),
         topicDeletion(page, name, {
           verb: 'Delete topic', title: `Delete ${name}?`, text: 'This cannot be undone.',
-          submit: () => api('DELETE /console/topic', { query }).then(() => location.assign('#/topics')),
+          async submit({ id }) {
+            await api('DELETE /console/topic', { query: { ...query, id } })
+            location.assign('#/topics')
+            return `Deleted ${name}.`
+          },
         }),
         button('Schema file', () => attachSchemaFile(page, name, () => records?.refresh())),
         !loaded[0].mirrored && addButton('Produce', () => produce(page, name, () => records?.refresh())),
@@ -70,6 +78,13 @@ export default function (page) {
       configs && configList(page, resource, configs),
     ],
   })
+}
+
+/** A user may delete records without the right to see the configs. @param {{ kind: 'topic', name: string }} resource */
+async function checkPurgeable(resource) {
+  const configs = await api('GET /console/configs', { query: resource }).catch(() => [])
+  const policy = configs.find((c) => c.key === 'cleanup.policy')?.value ?? 'delete'
+  if (!policy.includes('delete')) throw new Error('Records can be deleted only if the topic’s cleanup.policy includes delete.')
 }
 
 /** @param {Page} page @param {Topic} topic */
@@ -117,7 +132,8 @@ const grow = (page, { name, partition_count }) => ask(page, {
   text: 'Keys will map to other partitions, and the count cannot be lowered again.',
   verb: 'Add',
   fields: () => [{ name: 'count', label: 'New total', type: 'number', value: String(partition_count + 1), required: true }],
-  submit: ({ count }) => api('PUT /console/topic/partitions', { query: { topic: name }, body: { count: Number(count) } }),
+  submit: ({ count }) => api('PUT /console/topic/partitions', { query: { topic: name }, body: { count: Number(count) } })
+    .then(() => `${name} now has ${plural(count, 'partition')}.`),
 })
 
 /** @param {Page} page @param {Topic} topic @param {Partition} partition */
@@ -125,5 +141,6 @@ const moveLeader = (page, { name }, { index, leader, replicas }) => ask(page, {
   title: `Move the leader of partition ${index}`,
   verb: 'Move',
   fields: () => [{ name: 'node', label: 'To broker', options: replicas.filter((r) => r.broker !== leader).map((r) => String(r.broker)) }],
-  submit: ({ node }) => api('POST /leader', { body: { topic: name, partition: index, node: Number(node) } }),
+  submit: ({ node }) => api('POST /leader', { body: { topic: name, partition: index, node: Number(node) } })
+    .then(() => `Moved the leader to broker ${node}.`),
 })

@@ -5,7 +5,7 @@ import { bytes, integer } from '../lib/format.js'
 import { ask } from '../ui/dialog.js'
 import { optionalNumber, parsePairs } from '../ui/form.js'
 import { list, numeric, pageQuery, paramToggle } from '../ui/table.js'
-import { addButton, badge, emptyState, link, pageHeader, row, stats, unreachableNotice } from '../ui/widgets.js'
+import { addButton, badge, concealed, emptyState, link, pageHeader, row, stats, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 
@@ -19,8 +19,8 @@ export default function (page) {
       page.writable && addButton('Create topic', () => create(page))),
     load: () => api('GET /console/topics', { query: { ...pageQuery(page), hide_internal: !page.params.internal } }),
     rendered: ({ topics, page: part }) => { onPage = part ? topics.map((t) => t.name) : [] },
-    body({ topics, totals, unreachable, page: part }) {
-      const maxLags = new Map(lags.data?.map((t) => [t.topic, t.lag]))
+    body({ topics, totals, unreachable, advice, page: part }) {
+      const maxLags = new Map(lags.problem ? [] : lags.data?.map((t) => [t.topic, t.lag]))
       return [
         unreachableNotice(unreachable),
         totals && stats({
@@ -33,7 +33,7 @@ export default function (page) {
           part,
           noun: 'topics',
           tools: paramToggle(page, 'internal', 'Show internal'),
-          empty: emptyState('topic', 'No topics yet', 'Create one here or with any Kafka client.'),
+          empty: concealed('topics', advice) || emptyState('topic', 'No topics yet', 'Create one here or with any Kafka client.'),
           columns: [
             { label: 'Name', value: (t) => t.name, cell: (t) => t.mirrored ? row(link('topic', t.name), badge('neutral', 'mirrored')) : link('topic', t.name), classes: 'fill' },
             { label: 'Health', value: (t) => t.offline + t.under_replicated, cell: health },

@@ -3,7 +3,7 @@
 import { api, messageOf } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { SAMPLE_MS, feed } from '../live/feed.js'
-import { LESSONS, restoreNodes } from '../live/lessons.js'
+import { LESSONS, restoreNodes, unstall } from '../live/lessons.js'
 import { Painter } from '../live/painter.js'
 import { eventLog, stage } from '../live/stage.js'
 import { attempt } from '../ui/dialog.js'
@@ -18,17 +18,20 @@ export default async function (page) {
   const path = { step: lesson.id }
   const painter = new Painter(page)
   let outcome = { tone: 'neutral', text: 'Press a button and watch the picture.' }
-  let busy = false
+  let busy = 0
+
+  /** A send may be waiting for just what Restore undoes. @param {string} label */
+  const isUsable = (label) => busy === 0 || lesson.actions[label] === restoreNodes
 
   /** @param {string} label @param {Topic} topic */
   async function run(label, topic) {
-    if (busy) return
-    busy = true
+    if (!isUsable(label)) return
+    busy++
     outcome = { tone: 'neutral', text: 'Waiting for the cluster…' }
     page.redraw()
     outcome = await lesson.actions[label](topic)
       .then((text) => ({ tone: 'info', text }), (error) => ({ tone: 'bad', text: messageOf(error) }))
-    busy = false
+    busy--
     page.redraw()
     page.reload()
   }
@@ -44,18 +47,26 @@ export default async function (page) {
   await attempt(page, restoreNodes)
   const { topic, groups } = await api('PUT /demo/steps/{step}', { path })
   const sample = feed(page, [topic], groups)
+  // Nothing outside the tour explains a stalled follower. Another step restores the nodes itself.
+  page.signal.addEventListener('abort', () => location.hash.startsWith(href('/tour')) || attempt(page, restoreNodes))
+  /** @type {number[]} */
+  let nodes = []
+  addEventListener('pagehide', () => nodes.forEach((id) => unstall(id).catch(() => {})), { signal: page.signal })
   return page.show({
     header,
     intervalMs: SAMPLE_MS,
     steady: true, // the steps show states that last only seconds
     load: () => Promise.all([sample(), api('GET /demo/steps/{step}', { path })]),
-    rendered: ([live]) => painter.paint(live),
+    rendered([live]) {
+      nodes = [...live.nodes.keys()]
+      painter.paint(live)
+    },
     body: ([live, { deliveries }]) => [
       h('div.card.pair.lesson', {},
         h('div.stack', {}, h('h2', {}, lesson.title), h('p', {}, lesson.text)),
         h('div.stack', {},
           row(live.frame.topics.flatMap((t) => Object.keys(lesson.actions).map((label) =>
-            h('button.primary', { 'aria-disabled': String(busy), onclick: () => run(label, t) }, label)))),
+            h('button.primary', { 'aria-disabled': String(!isUsable(label)), onclick: () => run(label, t) }, label)))),
           h(`div.notice.${outcome.tone}`, { role: 'status' }, outcome.text))),
       stage(page, live),
       h('div.pair', {}, received(deliveries), eventLog(live)),

@@ -1,6 +1,6 @@
 // A live trace of requests and responses.
 
-import { apiURL, messageOf, send } from '../lib/api.js'
+import { Outage, apiURL, messageOf, retryPause, send, unreachable } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { duration, timestamp } from '../lib/format.js'
 import { parseJSON } from '../records/json.js'
@@ -36,23 +36,31 @@ export default function (page) {
   async function connect() {
     stream.abort()
     stream = new AbortController()
-    problem = ''
+    if (paused) problem = ''
     page.redraw()
     if (paused || document.hidden) return
     const signal = AbortSignal.any([stream.signal, page.signal])
     const query = Object.fromEntries(FILTERS.map(({ name }) => [name, page.params[name]]))
     const timer = setInterval(() => page.redraw(), REDRAW_MS)
     const url = apiURL('/trace', { ...query, api: parseNames(query.api), bodies: true })
-    try {
-      for await (const source of events(await send('GET', url, { signal }))) {
-        entries = [{ ...JSON.parse(source), source }, ...entries.slice(0, MAX_ENTRIES - 1)]
+    while (!signal.aborted) {
+      try {
+        await follow(url, signal)
+        problem = 'The node has ended the trace.'
+      } catch (error) {
+        if (!signal.aborted) problem = messageOf(error)
+        if (!(error instanceof Outage)) break
       }
-      problem = 'The node ended the trace. Apply the filter to start again.'
-    } catch (error) {
-      if (!signal.aborted) problem = messageOf(error)
+      await retryPause()
     }
     clearInterval(timer)
     page.redraw()
+  }
+  /** @param {string} url @param {AbortSignal} signal */
+  async function follow(url, signal) {
+    const response = await send('GET', url, { signal })
+    problem = ''
+    for await (const source of events(response)) entries = [{ ...JSON.parse(source), source }, ...entries.slice(0, MAX_ENTRIES - 1)]
   }
   const onsubmit = onSubmit((values) => {
     entries = []
@@ -85,7 +93,7 @@ export default function (page) {
 async function* events({ body }) {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
   let partial = ''
-  for (let chunk; (chunk = await reader?.read()) && !chunk.done;) {
+  for (let chunk; (chunk = await reader?.read().catch(unreachable)) && !chunk.done;) {
     const blocks = (partial + chunk.value).split('\n\n')
     partial = blocks.pop() ?? ''
     yield* blocks.filter((b) => b.startsWith('data: ')).map((b) => b.slice('data: '.length))

@@ -58,6 +58,7 @@ function hangingList(page, hanging, refresh) {
       { label: 'First offset', classes: 'number', cell: (t) => offsetLink(t.topic, t.partition, t.start_offset) },
       actions(({ topic, partition, start_offset }) => dangerButton(page, 'Abort', `Abort the hanging transaction in ${topic}-${partition}?`,
         'Its records in this partition are discarded.',
-        () => api('DELETE /console/transaction/hanging', { query: { topic, partition, offset: start_offset } }).then(refresh))),
+        () => api('DELETE /console/transaction/hanging', { query: { topic, partition, offset: start_offset } }).then(refresh)
+          .then(() => 'Aborted the transaction.'))),
     ]))
 }

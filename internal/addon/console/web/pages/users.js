@@ -23,7 +23,7 @@ export default (page) => page.show({
       actions(({ user }) => page.writable && [
         button('Change password', () => setPassword(page, { user })),
         dangerButton(page, 'Delete', `Delete ${user}?`, 'The user can no longer log in with any SCRAM mechanism. Its delegation tokens still can.',
-          () => api('DELETE /console/user', { body: { user } }), { preview: () => previewChange(user) }),
+          () => api('DELETE /console/user', { body: { user } }).then(() => `Deleted ${user}.`), { preview: () => previewChange(user) }),
       ]),
     ],
   }),

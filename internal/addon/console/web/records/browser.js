@@ -7,7 +7,7 @@ import { icon } from '../ui/icons.js'
 import { opener, table } from '../ui/table.js'
 import { button, card, cardBar, emptyState, muted, notice, row, toggle } from '../ui/widgets.js'
 import { showRecord } from './detail.js'
-import { CHOICE_FIELDS, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from './list.js'
+import { CHOICE_FIELDS, applyTyped, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from './list.js'
 import { Search } from './search.js'
 import { copyMatches, exportMatches } from './transfer.js'
 
@@ -30,7 +30,21 @@ export function recordBrowser(page, topic) {
     if (page.signal.aborted) return
     search = new Search({ topic, partition, committed, everywhere, ...choiceQuery(page), ...(!tail && { from, at }) }, () => page.redraw())
     if (tail) search.tail()
-    else search.more()
+    else search.more().then(widenIfFruitless)
+  }
+  /** A key's records stay where they are when a topic gets more partitions. */
+  function widenIfFruitless() {
+    const { running, covered, remaining, records, problem } = search
+    const isFruitless = !running && covered && remaining === 0 && records.length === 0 && !problem
+    if (isFruitless && params.key && !params.partition && !params.everywhere) change({ everywhere: 'true' })
+  }
+  /** @param {typeof exportMatches} open a dialog about the matches of the filters on screen */
+  async function transfer(open) {
+    const before = search
+    if (applyTyped(page) && search === before) return // the form points out an invalid field
+    const own = search
+    await own.started
+    if (own.covered) open(page, own) // otherwise the list shows why not
   }
   /** @param {Record<string, string>} changes */
   function change(changes) {
@@ -55,15 +69,17 @@ export function recordBrowser(page, topic) {
       cardBar(status(search, Boolean(params.tail)), keyScope(page, search, described, change), h('div.row.push', {},
         columnsButton(page, search.records.map(({ partition, offset }) => ({ topic, partition, offset })), change),
         toggle([icon('live'), 'Live tail'], Boolean(params.tail), () => change({ tail: params.tail ? '' : '1' })),
-        page.writable && !params.tail && h('button', { disabled: !search.covered, onclick: () => copyMatches(page, search) }, 'Copy to topic'),
-        button([icon('download'), 'Export'], () => exportMatches(page, search)))),
+        page.writable && !params.tail && button('Copy to topic', () => transfer(copyMatches)),
+        button([icon('download'), 'Export'], () => transfer(exportMatches)))),
       search.problem && h('div.card-note', {}, notice('bad', search.problem)),
       search.skips && h('div.card-note', {}, notice('warn', search.skips)),
+      search.dropped > 0 && h('div.card-note', {}, notice('info', `The list holds ${plural(search.records.length, 'record')}, ` +
+        `so the first ${integer(search.dropped)} have left it. An export has them all.`)),
       search.records.length > 0
         ? table('Records', search.records, [...recordColumns(page), opener('View', (/** @type {KafkaRecord} */ r) => open(`${r.partition}-${r.offset}`))])
         : !search.running && !search.problem && emptyState('search', 'No records',
           described.records === '0' ? 'This topic is empty.' : 'Nothing read so far matches the filters.'),
-      search.remaining > 0 && cardBar(h('button', { disabled: search.running, onclick: () => search.more() }, 'Load more'))),
+      search.remaining > 0 && cardBar(h('button', { disabled: search.running, onclick: () => search.more().then(widenIfFruitless) }, 'Load more'))),
   }
 }
 
@@ -102,10 +118,10 @@ function keyScope({ params }, { partitions }, topic, change) {
 
 /** @param {Search} search @param {boolean} tailing */
 function status(search, tailing) {
-  const { total, remaining, records, running, skipped } = search
+  const { total, remaining, records, running, skipped, dropped } = search
   const text = tailing
     ? `Following new records${skipped > 0 ? ` · ${integer(skipped)} skipped to keep up` : ''}`
-    : `${plural(records.length, 'record')} · searched ${integer(total - remaining)} of ${plural(total, 'offset')}`
+    : `${plural(records.length + dropped, 'record')} · searched ${integer(total - remaining)} of ${plural(total, 'offset')}`
   return h('div.row', {}, muted(text), running && [
     h('progress', { max: total || 1, value: total > 0 && total - remaining, 'aria-label': 'Search progress' }),
     button('Cancel', () => search.cancel(), 'small'),

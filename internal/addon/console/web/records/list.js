@@ -120,6 +120,18 @@ export function searchForm({ params }, fields, submit) {
 }
 
 /**
+ * Submits the search form if the user has typed something into it since, and reports whether that was so.
+ * Without it, an action would apply to other records than the filter on screen selects.
+ * @param {Page} page
+ */
+export function applyTyped({ root }) {
+  const typed = [...root.querySelectorAll('form.filters input')]
+    .find((input) => input instanceof HTMLInputElement && input.value !== input.defaultValue)
+  typed?.closest('form')?.requestSubmit()
+  return typed !== undefined
+}
+
+/**
  * @param {Page} page @param {Position[]} listed the records whose fields the dialog offers
  * @param {(changes: Record<string, string>) => void} change
  */
@@ -141,6 +153,7 @@ export const columnsButton = (page, listed, change) => button([icon('column'), '
     ],
     async submit(values) {
       change({ columns: [...offered.filter((_, i) => values[`field${i}`]), ...parseLines(values.others)].join('\n') })
+      return ''
     },
   })
 })

@@ -4,12 +4,14 @@ import { api, messageOf } from '../lib/api.js'
 import { find, h, patch } from '../lib/dom.js'
 import { integer } from '../lib/format.js'
 import { ask, toast } from '../ui/dialog.js'
-import { optionalNumber, parsePairs, valuesOf } from '../ui/form.js'
-import { button, notice, row } from '../ui/widgets.js'
-import { fromBase64, fromHex, fromNumber, indentJSON, toBase64, toHex, toNumber, toText } from './codec.js'
+import { optionalNumber, valuesOf } from '../ui/form.js'
+import { button, muted, notice, row } from '../ui/widgets.js'
+import { fromBase64, indentJSON, toBase64, toText } from './codec.js'
+import { Editor } from './editor.js'
+import { HEADERS_HINT, headerLine, parseHeaders } from './headers.js'
 
 /** @import { Page } from '../lib/page.js' */
-/** @import { Header, KafkaRecord, Payload } from '../types.js' */
+/** @import { KafkaRecord, Payload } from '../types.js' */
 
 /**
  * @typedef {object} Draft
@@ -17,60 +19,17 @@ import { fromBase64, fromHex, fromNumber, indentJSON, toBase64, toHex, toNumber,
  * @property {{ queue: string, partition: number, offset: string }} [letter] the dead letter whose original this is
  */
 
-/** @typedef {{ format: string, text: string, schema?: string, message?: string, messages?: string[] }} Editable */
-
 const FORMATS = { text: 'Text', hex: 'Hex', null: 'Null' }
 const NUMBER_FORMATS = { Long: 'Long (8 bytes)', Integer: 'Integer (4 bytes)' }
 
 /**
- * Chooses a form that survives editing: a textarea would drop carriage returns.
- * @param {Payload | null} payload @returns {Editable}
+ * Adds the messages of an original's Protobuf schema. Without them, the form asks for a name.
+ * @param {Editor} editor @param {string} subject
  */
-function editable(payload) {
-  if (!payload) return { format: 'null', text: '' }
-  if (payload.format && payload.text) {
-    return { format: 'schema', text: indentJSON(payload.text), schema: String(payload.schema_id ?? ''), message: payload.message }
-  }
-  const data = fromBase64(payload.base64)
-  const text = toText(data)
-  return text && !text.includes('\r') ? { format: 'text', text } : { format: 'hex', text: toHex(data) }
-}
-
-/** @param {Payload | null} key @returns {Editable} */
-function editableKey(key) {
-  const form = editable(key)
-  const number = form.format === 'hex' && toNumber(fromHex(form.text))
-  return number ? { format: number.type, text: number.text } : form
-}
-
-/**
- * Adds the messages of a record's Protobuf schema. Without them, the form asks for a name.
- * @param {Editable} form @param {string} subject @returns {Promise<Editable>}
- */
-async function withMessages(form, subject) {
-  if (!form.message || !form.schema) return form
-  const schema = await api('GET /console/schema', { query: { id: form.schema, subject } }).catch(() => undefined)
-  return { ...form, messages: schema?.messages }
-}
-
-/** @param {string} format @param {string} text @returns {Payload | null} */
-function encode(format, text) {
-  if (format === 'null') return null
-  if (format === 'Long' || format === 'Integer') return { base64: toBase64(fromNumber(format, text)) }
-  return { base64: toBase64(format === 'hex' ? fromHex(text) : new TextEncoder().encode(text)) }
-}
-
-/** @param {Header} header */
-const headerLine = ({ key, value }) => `${key}=${editable(value).text}`.replace(/[\r\n]/g, ' ')
-
-/**
- * An unchanged line keeps its original header, which may be binary or null.
- * @param {string} text @param {Header[]} originals
- */
-function parseHeaders(text, originals) {
-  const unchanged = Map.groupBy(originals, headerLine)
-  return text.split('\n').flatMap((line) =>
-    unchanged.get(line)?.shift() ?? parsePairs(line).map(([key, value]) => ({ key, value: encode('text', value) })))
+async function withMessages(editor, subject) {
+  if (!editor.message || !editor.schema) return editor
+  const schema = await api('GET /console/schema', { query: { id: editor.schema, subject } }).catch(() => undefined)
+  return Object.assign(editor, { messages: schema?.messages })
 }
 
 /**
@@ -90,21 +49,27 @@ export async function resend(page, topic, record, produced) {
 }
 
 /**
- * Returns the empty form of a key or a value. It uses the topic's schema file or subject if there is one.
- * @param {Page} page @param {string} subject @param {boolean} hasFile @returns {Promise<Editable>}
+ * Makes an empty key or value use the topic's schema file or subject, if there is one.
+ * @param {Page} page @param {Editor} editor @param {string} subject @param {boolean} hasFile
  */
-async function blank(page, subject, hasFile) {
-  if (hasFile) return { format: 'schema', text: '' }
-  const found = page.settings.registry ? await api('GET /console/subject', { query: { subject } }).catch(() => undefined) : undefined
-  return { format: found ? 'schema' : 'text', text: '', messages: found?.shown.messages }
+async function withTopicSchema(page, editor, subject, hasFile) {
+  const found = !hasFile && page.settings.registry ? await api('GET /console/subject', { query: { subject } }).catch(() => undefined) : undefined
+  return hasFile || found ? Object.assign(editor, { format: 'schema', messages: found?.shown.messages }) : editor
+}
+
+/** Enter would otherwise send the record before it has a value. @param {KeyboardEvent} event */
+function goToValue(event) {
+  if (event.key !== 'Enter' || event.isComposing) return
+  event.preventDefault()
+  find('dialog [name="value"]').focus()
 }
 
 /**
  * The field for the Protobuf message. It lists those of the initial schema, and takes a name for any other.
- * @param {'key' | 'value'} part @param {import('../ui/form.js').Values} values @param {Editable} initial
+ * @param {import('../ui/form.js').Values} values @param {Editor} editor
  * @returns {import('../ui/form.js').Field | false}
  */
-function messageField(part, values, { schema = '', message, messages = [] }) {
+function messageField(values, { part, schema = '', message, messages = [] }) {
   const field = { name: `${part}Message`, label: part === 'key' ? 'Key message' : 'Value message' }
   if ((values[`${part}Schema`]?.trim() ?? schema) !== schema) return { ...field, placeholder: 'Of a Protobuf schema; by default its first' }
   if (messages.length === 0) return Boolean(message && schema) && { ...field, value: message }
@@ -115,17 +80,21 @@ function messageField(part, values, { schema = '', message, messages = [] }) {
 /**
  * Returns a key or a value of the form, and its schema. An unedited one keeps its bytes.
  * @param {string} topic that of the original
- * @param {'key' | 'value'} part @param {import('../ui/form.js').Values} values @param {Editable} initial @param {Payload | null} [original]
+ * @param {import('../ui/form.js').Values} values @param {Editor} editor @param {Payload | null} [original]
  */
-function submitted(topic, part, values, initial, original) {
+function submitted(topic, values, editor, original) {
+  const { part } = editor
   const [format, text, schema] = [values[`${part}Format`], values[part], values[`${part}Schema`]?.trim()]
-  if (part === 'key' && !text && format !== 'hex') return { payload: null }
-  if (format === 'hex') return { payload: encode(format, text), schema: { none: true } }
-  if (format !== 'schema') return { payload: encode(format, text) }
-  const sameSchema = schema === initial.schema
-  const message = values[`${part}Message`]?.trim() ?? (sameSchema ? initial.message : undefined)
-  if (original && sameSchema && message === initial.message && text === initial.text) return { payload: { base64: original.base64 }, ...(values.topic === topic && { schema: { none: true } }) }
-  return { payload: encode('text', text), schema: schemaChoice(schema, message) }
+  const bytes = editor.bytes(format, text)
+  const payload = bytes && { base64: toBase64(bytes) }
+  if (format === 'hex') return { payload, schema: { none: true } }
+  if (format !== 'schema' || !payload) return { payload }
+  const sameSchema = schema === editor.schema
+  const message = values[`${part}Message`]?.trim() ?? (sameSchema ? editor.message : undefined)
+  if (original && sameSchema && message === editor.message && editor.isUnedited(format, text)) {
+    return { payload: { base64: original.base64 }, ...(values.topic === topic && { schema: { none: true } }) }
+  }
+  return { payload, schema: schemaChoice(schema, message) }
 }
 
 /** @param {string} schema a subject, an ID, or empty for the topic's @param {string} [message] */
@@ -152,9 +121,10 @@ function sampleButton() {
 export async function produce(page, topic, produced, { original, letter } = {}) {
   const files = await api('GET /console/topic/schemas', { query: { topic } }).catch(() => ({ key: false, value: false, context: '' }))
   const [keySubject, valueSubject] = ['key', 'value'].map((part) => `${files.context ?? ''}${topic}-${part}`)
-  const [key, value] = original
-    ? await Promise.all([withMessages(editableKey(original.key), keySubject), withMessages(editable(original.value), valueSubject)])
-    : await Promise.all([blank(page, keySubject, files.key), blank(page, valueSubject, files.value)])
+  const [key, value] = [new Editor('key', original?.key), new Editor('value', original?.value)]
+  await Promise.all(original
+    ? [withMessages(key, keySubject), withMessages(value, valueSubject)]
+    : [withTopicSchema(page, key, keySubject, files.key), withTopicSchema(page, value, valueSubject, files.value)])
   const formats = page.settings.registry || files.key || files.value ? { ...FORMATS, schema: 'JSON, encoded with a schema' } : FORMATS
   let partition = String(original?.partition ?? '')
   /** The original partition suits only the original key and topic. @param {import('../ui/form.js').Values} values */
@@ -168,26 +138,34 @@ export async function produce(page, topic, produced, { original, letter } = {}) 
     text: letter && `The record goes back to the queue ${letter.queue}. Other queues on ${topic} skip it.`,
     details: !original && value.format === 'schema' && sampleButton(),
     verb: 'Produce',
+    uncertain: 'The record may have been written all the same, so look for it before you send it again.',
+    changed(name, form) {
+      const editor = [key, value].find(({ part }) => name === `${part}Format`)
+      if (!editor) return
+      const input = /** @type {HTMLTextAreaElement} */ (find(`[name="${editor.part}"]`, form))
+      input.value = editor.convert(valuesOf(form)[name], input.value)
+    },
+    preview: async (values) => muted(`Key: ${key.describe(values.keyFormat, values.key)}. Value: ${value.describe(values.valueFormat, values.value)}.`),
     fields(values) {
       forgetPartitionIfMoved(values)
       const { keyFormat = key.format, valueFormat = value.format } = values
       return [
-        keyFormat !== 'null' && { name: 'key', label: 'Key', rows: 1, value: key.text, placeholder: keyFormat === 'hex' ? '' : 'No key' },
-        valueFormat !== 'null' && { name: 'value', label: 'Value', rows: 7, value: value.text },
-        { name: 'headers', label: 'Headers', rows: 2, placeholder: 'key=value, one per line', value: original?.headers.map(headerLine).join('\n') },
+        { name: 'key', label: 'Key', class: 'mono', value: key.text, hidden: keyFormat === 'null', onkeydown: goToValue },
+        { name: 'value', label: 'Value', rows: 7, value: value.text, hidden: valueFormat === 'null' },
+        { name: 'headers', label: 'Headers', rows: 2, placeholder: HEADERS_HINT, value: original?.headers.map(headerLine).join('\n') },
         { name: 'keyFormat', label: 'Key format', options: { ...formats, ...NUMBER_FORMATS }, value: key.format, half: true },
         { name: 'valueFormat', label: 'Value format', options: formats, value: value.format, half: true },
         keyFormat === 'schema' && { name: 'keySchema', label: 'Key subject or schema ID', value: key.schema, placeholder: files.key ? 'The schema file' : keySubject },
-        keyFormat === 'schema' && messageField('key', values, key),
+        keyFormat === 'schema' && messageField(values, key),
         valueFormat === 'schema' && { name: 'valueSchema', label: 'Value subject or schema ID', value: value.schema, placeholder: files.value ? 'The schema file' : valueSubject },
-        valueFormat === 'schema' && messageField('value', values, value),
+        valueFormat === 'schema' && messageField(values, value),
         { name: 'topic', label: 'Topic', value: topic, required: true, half: true },
         { name: 'partition', label: 'Partition', type: 'number', placeholder: 'By key', value: partition, half: true },
         letter !== undefined && { name: 'discard', label: 'Discard the dead letter', type: 'checkbox', checked: true },
       ]
     },
     async submit(values) {
-      const [newKey, newValue] = [submitted(topic, 'key', values, key, original?.key), submitted(topic, 'value', values, value, original?.value)]
+      const [newKey, newValue] = [submitted(topic, values, key, original?.key), submitted(topic, values, value, original?.value)]
       const body = {
         partition: optionalNumber(values.partition),
         queue: values.topic === topic ? letter?.queue : undefined,
@@ -195,7 +173,7 @@ export async function produce(page, topic, produced, { original, letter } = {}) 
         key_schema: newKey.schema,
         value: newValue.payload,
         value_schema: newValue.schema,
-        headers: parseHeaders(values.headers, original?.headers ?? []),
+        headers: parseHeaders(values.headers),
       }
       const sent = await api('POST /console/record', { query: { topic: values.topic }, body })
       for (const part of [sent.key, sent.value]) {

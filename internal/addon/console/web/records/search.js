@@ -1,7 +1,7 @@
 // One search through a topic. The node returns a short page at a time, which gives progress and
 // makes cancelling immediate.
 
-import { api, messageOf } from '../lib/api.js'
+import { Outage, api, messageOf, retryPause } from '../lib/api.js'
 import { sum } from '../lib/format.js'
 
 /** @import { KafkaRecord, Range } from '../types.js' */
@@ -11,7 +11,7 @@ const MAX_RECORDS = 500
 const TAIL_INTERVAL_MS = 700
 
 /** @param {Range[]} ranges */
-const size = (ranges) => Number(sum(ranges, (r) => BigInt(r.end) - BigInt(r.start)))
+export const size = (ranges) => Number(sum(ranges, (r) => BigInt(r.end) - BigInt(r.start)))
 
 export class Search {
   /** @type {KafkaRecord[]} */
@@ -22,11 +22,14 @@ export class Search {
   skips = ''
   /** Offsets that the tail passed over because records arrived faster than it shows them. */
   skipped = 0
+  /** Matches that have left the list to make room for later ones. */
+  dropped = 0
   /** @type {Range[] | undefined} */
   #covered
   /** @type {Range[] | undefined} */
   #left
   #abort = new AbortController()
+  #started = Promise.withResolvers()
 
   /** @param {import('../lib/api.js').Query} query @param {() => void} changed */
   constructor(query, changed) {
@@ -35,6 +38,8 @@ export class Search {
   }
 
   get covered() { return this.#covered }
+  /** Resolves when the first request has ended, in whatever way. */
+  get started() { return this.#started.promise }
   get total() { return size(this.#covered ?? []) }
   get remaining() { return size(this.#left ?? []) }
   get partitions() { return this.#covered?.map((r) => r.partition) ?? [] }
@@ -49,9 +54,9 @@ export class Search {
     try {
       for (let found = 0; found < PAGE_RECORDS && (!this.#left || this.remaining > 0);) {
         this.changed()
-        const page = await this.#read({ within: this.#left }, signal)
-        this.#covered ??= page.covered
+        const page = await this.#readThroughOutage(signal)
         this.#left = page.left
+        this.dropped += Math.max(0, this.records.length + page.records.length - MAX_RECORDS)
         this.records = [...this.records, ...page.records].slice(-MAX_RECORDS)
         found += page.records.length
       }
@@ -60,6 +65,22 @@ export class Search {
     }
     this.running = false
     this.changed()
+  }
+
+  /** @param {AbortSignal} signal */
+  async #readThroughOutage(signal) {
+    for (;;) {
+      try {
+        const page = await this.#read({ within: this.#left }, signal)
+        this.problem = ''
+        return page
+      } catch (error) {
+        if (signal.aborted || !(error instanceof Outage)) throw error
+        this.problem = error.message
+        this.changed()
+        await retryPause()
+      }
+    }
   }
 
   /** Puts new records in front until cancelled. It keeps trying through errors such as an election. */
@@ -76,16 +97,22 @@ export class Search {
 
   /** @param {AbortSignal} signal */
   async #readNewer(signal) {
-    const page = await this.#read({ after: this.#covered }, signal)
-    if (this.#covered) this.skipped += size(page.left)
+    const after = this.#covered
+    const page = await this.#read({ after }, signal)
+    if (after) this.skipped += size(page.left)
     this.#covered = page.covered
     this.records = [...page.records, ...this.records].slice(0, 2 * PAGE_RECORDS)
   }
 
   /** @param {{ within?: Range[], after?: Range[] }} body @param {AbortSignal} signal */
   async #read(body, signal) {
-    const page = await api('POST /console/records/search', { query: this.query, body, signal })
-    this.skips ||= page.problem ?? ''
-    return page
+    try {
+      const page = await api('POST /console/records/search', { query: this.query, body, signal })
+      this.skips ||= page.problem ?? ''
+      this.#covered ??= page.covered
+      return page
+    } finally {
+      this.#started.resolve(undefined)
+    }
   }
 }

@@ -2,33 +2,75 @@
 
 import { api, apiURL } from '../lib/api.js'
 import { h, patch } from '../lib/dom.js'
-import { plural, sentence } from '../lib/format.js'
+import { integer, plural, sentence, timestamp } from '../lib/format.js'
 import { ask, toast } from '../ui/dialog.js'
 import { muted, notice } from '../ui/widgets.js'
+import { size } from './search.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { Search } from './search.js' */
 
 const PARTITIONERS = { '': 'Automatic', java: 'Java, franz-go, KafkaJS', librdkafka: 'librdkafka, kcat', sarama: 'Sarama' }
 
+/** Says in words what a search selects. @param {Search} search */
+function conditions({ query: q }) {
+  return [
+    q.key && `The key is “${q.key}”.`,
+    q.key_hex && `The key has the bytes ${q.key_hex}.`,
+    q.text && `The ${q.in || 'record'} contain${q.in === 'headers' ? '' : 's'} “${q.text}”.`,
+    q.filter && `The filter is ${q.filter}`,
+    q.partition && `The partition is ${q.partition}.`,
+    q.from === 'offset' && q.at && `The offset is at least ${integer(String(q.at))}.`,
+    q.from === 'time' && q.at && `The time is ${timestamp(String(q.at))} or later.`,
+  ].filter(Boolean).map(String)
+}
+
+/** @param {Search} search */
+const subject = (search) => `${conditions(search).length > 0 ? 'the matches in' : 'all records of'} ${search.query.topic}`
+
+/** @param {Search} search */
+const conditionList = (search) => conditions(search).length > 0 &&
+  h('ul.notice.neutral', { 'aria-label': 'Conditions' }, conditions(search).map((text) => h('li', {}, text)))
+
 /** @param {Page} page @param {Search} search */
 export function exportMatches(page, search) {
+  const { filter, text, key, key_hex } = search.query
+  const status = h('div.slot')
   ask(page, {
-    title: 'Export the matches',
-    text: 'The file has all committed matches, also those not loaded yet. sluice produce reads it back as the same records.',
-    details: search.skips ? notice('warn', search.skips) : undefined,
+    title: `Export ${subject(search)}`,
+    text: 'The file has the committed ones, also those not loaded yet. sluice produce reads it back as the same records.',
+    details: [conditionList(search), search.skips && notice('warn', search.skips), status],
     verb: 'Export',
+    stoppable: true,
+    uncertain: 'No file was written.',
     fields: () => [
       { name: 'format', label: 'Format', options: { json: 'JSON lines', csv: 'CSV, with the columns of the list' } },
       { name: 'decode', label: 'Decode keys and values that have a schema', type: 'checkbox', checked: true },
       { name: 'uncommitted', label: 'Include aborted and open transactions, which the file does not mark', type: 'checkbox' },
-      Boolean(search.query.filter || search.query.text || search.query.key) && { name: 'skip', label: 'Omit the records that cannot be searched, instead of failing the download', type: 'checkbox' },
+      Boolean(filter || text || key || key_hex) && { name: 'skip', label: 'Omit the records that cannot be searched, instead of failing', type: 'checkbox' },
     ],
-    async submit({ format, decode, uncommitted, skip }) {
+    async submit({ format, decode, uncommitted, skip }, closed) {
       const query = { ...search.query, ...(format !== 'csv' && { column: [] }), format, decode: decode && 'true', uncommitted: uncommitted && 'true', skip_failures: skip && 'true' }
+      await checkExport(query, closed, (left) => patch(status, muted(`Checking the records: ${plural(left, 'offset')} left`)))
+        .finally(() => patch(status))
+      if (closed.aborted) return ''
       h('a', { href: apiURL('/console/records/export', query), download: true }).click()
+      return 'The download has begun.'
     },
   })
+}
+
+/**
+ * Throws what would make a download fail, which the browser would not show.
+ * @param {import('../lib/api.js').Query} query @param {AbortSignal} closed @param {(left: number) => void} progress
+ */
+async function checkExport(query, closed, progress) {
+  /** @type {import('../types.js').Range[] | undefined} */
+  let within
+  do {
+    within = await api('POST /console/records/export/check', { query, body: { within } })
+    progress(size(within))
+  } while (size(within) > 0 && !closed.aborted)
 }
 
 /**
@@ -48,10 +90,12 @@ export function copyMatches(page, search) {
   /** The records that could not be searched, by target. @type {Map<string, number>} */
   const failures = new Map()
   ask(page, {
-    title: 'Copy the matches to a topic',
-    text: `Copies every committed match ${scope}, also those not loaded yet, with its key, headers and timestamp.`,
-    details: status,
+    title: `Copy ${subject(search)} to a topic`,
+    text: `Copies the committed ones ${scope}, also those not loaded yet, with their keys, headers and timestamps.`,
+    details: [conditionList(search), status],
     verb: 'Copy',
+    stoppable: true,
+    uncertain: 'The last step may have been copied all the same, and Copy would repeat it.',
     fields: ({ keep }) => [
       { name: 'target', label: 'Topic', required: true, placeholder: 'A new one is created like this one' },
       { name: 'keep', label: 'Keep the partitions', type: 'checkbox' },
@@ -59,7 +103,7 @@ export function copyMatches(page, search) {
       !keep && { name: 'anyOrder', label: 'Allow any order for a key that is in several partitions', type: 'checkbox' },
       { name: 'restamp', label: 'Give new timestamps', type: 'checkbox' },
     ],
-    async submit({ target, keep, partitioner, anyOrder, restamp }) {
+    async submit({ target, keep, partitioner, anyOrder, restamp }, closed) {
       const body = {
         target,
         keep_partition: Boolean(keep),
@@ -78,7 +122,7 @@ export function copyMatches(page, search) {
         patch(status, h('progress', { max: total || 1, value: total - Number(step.left), 'aria-label': 'Copy progress' }),
           muted(`${copied} copied`), [...notes].map((note) => notice('warn', note)))
         if (step.problem) throw new Error(`Stopped after ${copied}: ${step.problem}. Copy continues from there.`)
-        if (step.left !== '0' && !status.isConnected) throw new Error(`The copy to ${target} was stopped after ${copied}.`)
+        if (step.left !== '0' && closed.aborted) throw new Error(`The copy to ${target} was stopped after ${copied}.`)
         if (step.left !== '0') continue
         if (step.deleted !== '0') throw new Error(`Copied ${copied}, but ${plural(Number(step.deleted), 'offset')} had been deleted since the search.`)
         if (failed > 0) throw new Error(`Copied ${copied}, but ${plural(failed, 'record')} could not be searched.`)

@@ -83,7 +83,7 @@ export function history(page, kind, name) {
   }
   return {
     /** The newest value of a series, or -1. @param {string} series */
-    latest: (series) => latest(polled.data?.series[series] ?? []),
+    latest: (series) => polled.problem ? -1 : latest(polled.data?.series[series] ?? []),
     /** @param {(keyof typeof CHARTS)[]} names */
     render(...names) {
       const { data, problem } = polled

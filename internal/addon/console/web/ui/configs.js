@@ -15,6 +15,7 @@ export function configList(page, resource, configs) {
   /** @param {string} key @param {string | null} value */
   async function alter(key, value) {
     const save = () => api('PUT /console/configs', { query: resource, body: { key, value } })
+      .then(() => value === null ? `Reset ${key}.` : `Saved ${key}.`)
     const losses = await api('POST /console/configs/losses', { query: resource, body: { key, value } })
     if (losses.length === 0) return save()
     const dialog = ask(page, {
@@ -25,6 +26,7 @@ export function configList(page, resource, configs) {
       submit: save,
     })
     await new Promise((resolve) => dialog.addEventListener('close', resolve))
+    return '' // that dialog has reported
   }
   /** @param {Config} c */
   const edit = (c) => ask(page, {

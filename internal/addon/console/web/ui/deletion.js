@@ -20,11 +20,14 @@ export const isLarge = (records) => BigInt(records) >= LARGE_RECORDS
 /**
  * A button that deletes a topic or its records, after showing what depends on them.
  * @param {Page} page @param {string} name
- * @param {{ verb: string, title: string, text: string, submit: (shown: Topic) => Promise<unknown> }} deletion
+ * @param {object} deletion
+ * @param {string} deletion.verb @param {string} deletion.title @param {string} deletion.text
+ * @param {() => Promise<void>} [deletion.check] fails if the deletion would
+ * @param {(shown: Topic) => Promise<string>} deletion.submit
  */
-export const topicDeletion = (page, name, { text, submit, ...deletion }) => button(deletion.verb, async () => {
+export const topicDeletion = (page, name, { text, check, submit, ...deletion }) => button(deletion.verb, async () => {
   const query = { topic: name }
-  const loaded = await Promise.all([api('GET /console/topic', { query }), api('GET /console/topic/dependents', { query })])
+  const loaded = await Promise.all([api('GET /console/topic', { query }), api('GET /console/topic/dependents', { query }), check?.()])
     .catch((error) => toast('bad', messageOf(error)))
   if (!loaded) return
   const [topic, dependents] = loaded
@@ -32,7 +35,7 @@ export const topicDeletion = (page, name, { text, submit, ...deletion }) => butt
   const large = isLarge(topic.records) || topic.bytes >= LARGE_BYTES || topic.partitions.some((p) => p.high_watermark === '-1')
   ask(page, {
     ...deletion,
-    text: `It holds at most ${plural(topic.records, 'record')} (${bytes(topic.bytes)}). ${text}`,
+    text: `The topic with the ID ${topic.id} holds at most ${plural(topic.records, 'record')} (${bytes(topic.bytes)}). ${text}`,
     details: [dependentList(dependents), unreachableNotice(dependents.unreachable)],
     danger: true,
     submit: () => submit(topic),

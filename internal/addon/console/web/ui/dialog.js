@@ -1,6 +1,6 @@
 // Modal dialogs and toasts.
 
-import { messageOf } from '../lib/api.js'
+import { Outage, messageOf } from '../lib/api.js'
 import { find, h, patch } from '../lib/dom.js'
 import { field, onSubmit, valuesOf } from './form.js'
 import { icon } from './icons.js'
@@ -11,6 +11,7 @@ import { button, notice, row } from './widgets.js'
 /** @import { Field, Values } from './form.js' */
 
 const TOAST_MS = 5000
+const MAY_HAVE_CHANGED = 'The change may have been made all the same, so check before you repeat it.'
 
 /** @param {import('./widgets.js').Tone} tone @param {string} text */
 export function toast(tone, text) {
@@ -34,6 +35,9 @@ export async function attempt(page, action) {
 
 /** @param {Page} page @param {string} selector @param {string} title @param {Content} content */
 function open(page, selector, title, content) {
+  // A button that loads something first stays usable meanwhile, so a double click gets here twice.
+  const twin = [...document.querySelectorAll('dialog')].find((d) => d.open && d.ariaLabel === title)
+  if (twin) return twin
   const dialog = /** @type {HTMLDialogElement} */ (h(selector, { 'aria-label': title }, content))
   const remove = () => {
     dialog.remove()
@@ -67,14 +71,29 @@ export function drawer(page, title, ...content) {
  * @param {boolean} [options.wide]
  * @param {string} options.verb the label of the submit button
  * @param {boolean} [options.danger]
- * @param {(values: Values) => Promise<unknown>} options.submit a string result is shown as a toast
+ * @param {boolean} [options.stoppable] Cancel stays enabled during submit, which must then watch its signal
+ * @param {string} [options.uncertain] what to add to a failure after which submit may have taken effect
+ * @param {(name: string, form: HTMLFormElement) => void} [options.changed] is told of a field's change first
+ * @param {(values: Values, closed: AbortSignal) => Promise<string>} options.submit says what it has done, for a
+ *   toast, or returns '' if it has changed nothing
  */
-export function ask(page, { title, text, details, fields = () => [], preview, typed, wide, verb, danger, submit }) {
+export function ask(page, options) {
+  const { title, text, details, fields = () => [], preview, typed, wide, verb, danger, stoppable, changed, submit } = options
+  const { uncertain = MAY_HAVE_CHANGED } = options
   const [inputs, effect, problem] = [h('div.fields'), h('div.slot'), h('div.slot')]
   const confirm = h(danger ? 'button.primary.danger' : 'button.primary', { disabled: typed !== undefined }, verb)
+  const cancel = button('Cancel', () => dialog.close(), 'push')
   const confirmation = typed !== undefined && { name: 'typed', label: `Type ${typed} to confirm` }
+  const closed = new AbortController()
+  let busy = false
   /** @param {Values} values */
   const drawFields = (values) => patch(inputs, [...fields(values), confirmation].map((f) => f && field(f, 'dialog')))
+  function drawButtons() {
+    confirm.toggleAttribute('disabled', busy || typed !== undefined && valuesOf(form).typed !== typed)
+    // Closing the dialog would look like stopping a change that goes on.
+    cancel.toggleAttribute('disabled', busy && !stoppable)
+    dialog.setAttribute('closedby', busy && !stoppable ? 'none' : 'closerequest')
+  }
   let previews = 0
   async function drawPreview() {
     previews++
@@ -83,33 +102,43 @@ export function ask(page, { title, text, details, fields = () => [], preview, ty
     if (own === previews) patch(effect, content) // an earlier response may arrive later
   }
   const onsubmit = onSubmit(async (values) => {
-    confirm.toggleAttribute('disabled', true)
+    busy = true
+    drawButtons()
+    patch(problem)
     try {
-      const result = await submit(values)
+      const done = await submit(values, AbortSignal.any([closed.signal, page.signal]))
       dialog.close()
-      if (typeof result === 'string') toast('good', result)
+      if (done) toast('good', done)
       page.reload()
     } catch (error) {
-      if (!dialog.open) toast('bad', messageOf(error))
-      patch(problem, notice('bad', messageOf(error)))
-      problem.scrollIntoView({ block: 'center' }) // a long form hides it
+      const message = `${messageOf(error)}${error instanceof Outage ? `\n${uncertain}` : ''}`
+      if (!dialog.open || !dialog.isConnected) toast('bad', message)
+      patch(problem, notice('bad', message))
+      problem.scrollIntoView({ block: 'nearest' }) // a long preview hides it
     }
-    confirm.toggleAttribute('disabled', false)
+    busy = false
+    drawButtons()
   })
-  function onchange() {
+  /** @param {{ target: HTMLInputElement }} event */
+  function onchange({ target }) {
+    changed?.(target.name, form)
     drawFields(valuesOf(form))
     if (preview) drawPreview()
   }
   function oninput() {
-    if (typed !== undefined) confirm.toggleAttribute('disabled', valuesOf(form).typed !== typed)
+    patch(problem) // it was about other values
+    drawButtons()
     if (preview) drawPreview()
   }
   drawFields({})
-  const form = /** @type {HTMLFormElement} */ (h('form.stack', { onsubmit, onchange, oninput },
-    h('h2', {}, title), text && h('p.muted', {}, text), details, inputs, effect, problem,
-    h('div.row.buttons', {}, button('Cancel', () => dialog.close(), 'push'), confirm)))
+  // Only the fields scroll, so that the button is never in view without the warnings.
+  const form = /** @type {HTMLFormElement} */ (h('form.question', { onsubmit, onchange, oninput },
+    h('div.stack', {}, h('h2', {}, title), text && h('p.muted', {}, text), details, inputs),
+    h('div.stack.outcome', {}, effect, problem),
+    row(cancel, confirm)))
   /** @type {HTMLDialogElement} */
   const dialog = open(page, wide ? 'dialog.wide' : 'dialog', title, form)
+  dialog.addEventListener('close', () => closed.abort())
   if (preview) drawPreview()
   return dialog
 }
@@ -117,7 +146,7 @@ export function ask(page, { title, text, details, fields = () => [], preview, ty
 /**
  * A button for a destructive action, which asks first. It is absent on a read-only console.
  * @param {Page} page @param {string} verb @param {string} title @param {string} text
- * @param {() => Promise<unknown>} submit
+ * @param {() => Promise<string>} submit
  * @param {{ typed?: string, preview?: () => Promise<Content> }} [options] as for ask
  */
 export const dangerButton = (page, verb, title, text, submit, options) =>

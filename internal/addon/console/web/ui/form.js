@@ -22,6 +22,9 @@ import { h } from '../lib/dom.js'
  * @property {boolean} [checked] of a checkbox, whose value is "on" or absent
  * @property {string} [class] of the control
  * @property {string} [heading] starts a section of a dialog
+ * @property {boolean} [hidden] keeps what was typed, unlike leaving the field out
+ * @property {(event: KeyboardEvent) => void} [onkeydown]
+ * @property {string} [key] a field with another key is drawn anew; by default the label
  * @property {boolean} [half] of a dialog's width
  */
 /** @typedef {Record<string, string>} Values */
@@ -48,7 +51,7 @@ export const parseLines = (text = '') => text.split('\n').map((line) => line.tri
 export const TIME_INPUT = { label: `Time (${new Intl.DateTimeFormat().resolvedOptions().timeZone})`, type: 'datetime-local', step: 1 }
 
 /** @param {Field} field @param {string} [form] keeps IDs unique when two forms are open */
-export function field({ label, value, options, half, heading, ...rest }, form = 'page') {
+export function field({ label, value, options, half, heading, hidden, key = label, ...rest }, form = 'page') {
   const attributes = { id: `${form}-${rest.name}`, autocomplete: 'off', spellcheck: 'false', ...rest }
   let control
   if (options) {
@@ -57,7 +60,7 @@ export function field({ label, value, options, half, heading, ...rest }, form = 
   } else {
     control = rest.rows ? h('textarea', attributes, value) : h('input', { ...attributes, value })
   }
-  const element = h(half ? 'div.field.half' : 'div.field', { 'data-key': label }, h('label', { for: attributes.id }, label), control)
+  const element = h(half ? 'div.field.half' : 'div.field', { 'data-key': key, hidden }, h('label', { for: attributes.id }, label), control)
   return heading ? [h('h3', {}, heading), element] : element
 }
 
@@ -80,5 +83,5 @@ export const parseNames = (text = '') => text.match(/[^\s,]+/g) ?? []
 export const parsePairs = (text) => text.split('\n').filter((line) => line.trim()).map((line) => {
   const at = line.indexOf('=')
   if (at < 0) throw new Error(`Expected key=value, got “${line}”.`)
-  return [line.slice(0, at).trim(), line.slice(at + 1)]
+  return [line.slice(0, at).trim(), line.slice(at + 1).trim()]
 })

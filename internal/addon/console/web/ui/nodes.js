@@ -33,13 +33,14 @@ export function nodeButtons(page, node) {
   if (node.isolated) return [button('Reconnect', () => attempt(page, () => api('POST /nodes/{id}/heal', { path })), 'small.primary')]
   const slow = Boolean(node.follower_delay_ms)
   const body = { delay_ms: slow ? 0 : SLOW_FOLLOWER_MS }
-  /** @param {string} verb @param {string} text @param {keyof Routes} route */
-  const disrupt = (verb, text, route) => button(verb, () => ask(page, {
-    title: `${verb} broker ${node.id}?`, text, verb, danger: true, submit: () => api(route, { path }),
+  /** @param {string} verb @param {string} state @param {string} text @param {keyof Routes} route */
+  const disrupt = (verb, state, text, route) => button(verb, () => ask(page, {
+    title: `${verb} broker ${node.id}?`, text, verb, danger: true,
+    submit: () => api(route, { path }).then(() => `Broker ${node.id} is ${state}.`),
   }), 'small')
   return [
     toggle('Slow', slow, () => attempt(page, () => api('POST /nodes/{id}/slow', { path, body })), 'small'),
-    disrupt('Isolate', 'It loses contact with the other nodes until you reconnect it.', 'POST /nodes/{id}/isolate'),
-    disrupt('Stop', 'Its partitions elect new leaders. It keeps its data, and you can start it again.', 'POST /nodes/{id}/stop'),
+    disrupt('Isolate', 'isolated', 'It loses contact with the other nodes until you reconnect it.', 'POST /nodes/{id}/isolate'),
+    disrupt('Stop', 'stopped', 'Its partitions elect new leaders. It keeps its data, and you can start it again.', 'POST /nodes/{id}/stop'),
   ]
 }

@@ -56,8 +56,11 @@ export const addButton = (label, onclick) => button([icon('plus'), label], oncli
 export const toggle = (label, pressed, onclick, classes = '') =>
   h(`button.${classes}`, { type: 'button', 'aria-pressed': String(pressed), onclick }, label)
 
+/** The node words its advice for terminals too, with commands in backticks. @param {string} text */
+const withCode = (text) => text.split(/`([^`\n]+)`/).map((part, i) => i % 2 === 1 ? h('code', {}, part) : part)
+
 /** @param {Tone} tone @param {string} text */
-export const notice = (tone, text) => h(`div.notice.${tone}`, { role: tone === 'bad' && 'alert' }, text)
+export const notice = (tone, text) => h(`div.notice.${tone}`, { role: tone === 'bad' && 'alert' }, withCode(text))
 
 /** @param {number[]} brokers */
 export const unreachableNotice = (brokers) => brokers.length > 0 &&
@@ -65,7 +68,10 @@ export const unreachableNotice = (brokers) => brokers.length > 0 &&
 
 /** @param {IconName} symbol @param {string} title @param {Content} hint */
 export const emptyState = (symbol, title, hint) =>
-  h('div.empty', {}, icon(symbol), h('h2', {}, title), h('p.muted', {}, hint))
+  h('div.empty', {}, icon(symbol), h('h2', {}, title), h('p.muted', {}, typeof hint === 'string' ? withCode(hint) : hint))
+
+/** Stands in for a list that ACLs may have left empty. @param {string} noun @param {string} [advice] */
+export const concealed = (noun, advice) => advice && emptyState('shield', `No ${noun} that you may see`, advice)
 
 /** Stands in for data. @param {number} [since] when a slow load began, by performance.now */
 export const loading = (since) => h('div.loading', {}, h('progress', { 'aria-label': 'Loading' }),
@@ -76,7 +82,7 @@ export const loading = (since) => h('div.loading', {}, h('progress', { 'aria-lab
 /** Problems, each with its next step. @param {string} label @param {Finding[]} all */
 export const findings = (label, all) => h('ul.card.findings', { 'aria-label': label }, all.map(({ tone, problem, advice, link: to }) =>
   h(`li.${tone}`, {}, icon(tone === 'good' ? 'check' : tone === 'info' ? 'info' : 'alert'),
-    h('div', {}, h('strong', {}, problem), h('p.muted', {}, advice)),
+    h('div', {}, h('strong', {}, withCode(problem)), h('p.muted', {}, withCode(advice))),
     to && h('a', { href: to[1] }, `${to[0]} →`))))
 
 /** @param {string} title @param {Content} subtitle @param {Content[]} actions */
