@@ -106,7 +106,8 @@ func (c *Cleaner) Release() {
 // It returns the exclusive end of the clean range: the first uncleanable offset, or less if the keys
 // fit neither the map nor the disk, or the range that counted as clean is not. Errors include
 // *Uncleanable, *partlog.Fault, those of Pace and Replicas.Swap, and partlog.ErrChanged after a
-// concurrent truncation or deletion. Groups swapped before an error stay compacted.
+// concurrent truncation or deletion. Groups swapped before an error stay compacted, and with ErrNoSpace
+// the clean range includes them.
 func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 	c.stats = Stats{}
 	if t.Candidate.FirstUncleanableOffset < t.Candidate.FirstDirtyOffset {
@@ -117,10 +118,11 @@ func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 	}
 	c.in = resize(c.in, max(c.BufferBytes, minBufferBytes))
 	run := t.Log.StartCleaning()
-	file := &spillFile{cleaning: run, logBytes: t.Candidate.CleanBytes + t.Candidate.CleanableBytes, pace: c.Pace}
+	logBytes := t.Candidate.CleanBytes + t.Candidate.CleanableBytes
+	file := &spillFile{cleaning: run, rewriteBytes: min(logBytes, 2*int64(t.SegmentBytes)), pace: c.Pace}
 	cleanedTo, err = c.clean(run, file, t)
 	if err := errors.Join(err, file.remove()); err != nil {
-		return 0, c.stats, err
+		return cleanedTo, c.stats, err
 	}
 	c.filter.Shrink(maxKeptBytes)
 	return cleanedTo, c.stats, nil
@@ -139,10 +141,16 @@ func (c *Cleaner) clean(run *partlog.Cleaning, file *spillFile, t Task) (cleaned
 	}
 	segments := remaining(run, end)
 	w := &rewriter{cleaner: c, task: t, run: run, latest: latest, indexedTo: end, txns: newTransactions()}
-	for _, g := range groups(describe(segments), t.Candidate.FirstUncleanableOffset, limits{int64(t.SegmentBytes), int64(t.IndexBytes)}) {
+	if err := w.reclaim(0); err != nil {
+		return 0, err
+	}
+	for _, g := range groups(describe(segments), t.Candidate.FirstUncleanableOffset, limits{w.mergedBytes(), int64(t.IndexBytes)}) {
 		err := w.rewrite(segments[g.from:g.to], baseAfter(segments, g.to-1, t.Candidate.FirstUncleanableOffset))
 		if dirty, ok := errors.AsType[*neverCompacted](err); ok {
 			return dirty.offset, nil
+		}
+		if errors.Is(err, ErrNoSpace) {
+			return max(segments[g.from].BaseOffset(), t.Candidate.FirstDirtyOffset), err
 		}
 		if err != nil {
 			return 0, err

@@ -26,6 +26,8 @@ type rewriter struct {
 	cleaned *segment.Segment // the segment being written
 	// bytes written to it since the last sync
 	unsynced int
+	// spare is the disk space that it must leave.
+	spare int64
 	// keepFrom is the offset from which its tombstones and markers must stay.
 	keepFrom int64
 	// removedTo is above the last expired tombstone or marker that it lacks, or 0.
@@ -48,7 +50,7 @@ func (w *rewriter) rewrite(old []*segment.Segment, next int64) error {
 	// A tombstone that another replica has compacted arrives with its delete horizon. If it went
 	// together with its value, a reader that has just got the value would have no time to reach it.
 	w.keepFrom = min(w.task.Replicas.KeepFrom(), w.task.Candidate.FirstDirtyOffset)
-	w.removedTo = 0
+	w.removedTo, w.spare = 0, w.spareBytes()
 	w.cleaner.out = w.cleaner.out[:0]
 	w.txns.kept = func(t segment.AbortedTxn) error {
 		if err := cleaned.AppendAborted(t); err != nil {
@@ -62,7 +64,7 @@ func (w *rewriter) rewrite(old []*segment.Segment, next int64) error {
 	w.cleaner.stats.SegmentsBefore += len(old)
 	w.cleaner.stats.SegmentsAfter++
 	w.cleaner.stats.WrittenBytes += cleaned.Size()
-	return nil
+	return w.reclaim(cleaned.Size())
 }
 
 func (w *rewriter) fill(old []*segment.Segment, next int64) error {
@@ -198,6 +200,9 @@ func (w *rewriter) flush() error {
 	}
 	if err := w.cleaner.Pace(len(out)); err != nil {
 		return err
+	}
+	if freeBytes(w.run)-int64(len(out)) < w.spare {
+		return ErrNoSpace
 	}
 	if err := w.cleaned.Append(out, w.task.IndexIntervalBytes); err != nil {
 		return w.run.Fault(err)

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math"
 	"os"
-	"path"
 
 	"sluice/storage/partlog"
 	"sluice/storage/vfs"
@@ -25,9 +23,9 @@ import (
 //
 // Nothing reads the file after a crash, so it is never synced.
 type spillFile struct {
-	cleaning *partlog.Cleaning
-	logBytes int64 // of the segments that the compaction rewrites
-	pace     func(bytes int) error
+	cleaning     *partlog.Cleaning
+	rewriteBytes int64 // the space that the rewrite may need
+	pace         func(bytes int) error
 
 	file  vfs.File // nil before the first run and after remove
 	bytes int64    // the file's size
@@ -85,17 +83,9 @@ func (f *spillFile) append(m *offsetMap) error {
 	return nil
 }
 
-// room returns the size that the file may reach. Replaced segments stay for file.delete.delay.ms, so
-// the rewrite may need as much space as the segments have. The file leaves that free, and half of the
+// room returns the size that the file may reach. It leaves the space for the rewrite, and half of the
 // rest for other writers. Otherwise it could fill a disk that a compaction in passes would have freed.
-func (f *spillFile) room() int64 {
-	fsys, name := f.cleaning.TemporaryFile()
-	_, free, err := fsys.Usage(path.Dir(name))
-	if err != nil || free < 0 {
-		return math.MaxInt64 // a write that finds the disk full also returns errNoRoom
-	}
-	return (free + f.bytes - f.logBytes) / 2
-}
+func (f *spillFile) room() int64 { return (freeBytes(f.cleaning)-f.rewriteBytes)/2 + f.bytes/2 }
 
 // remove deletes the file, if there is one.
 func (f *spillFile) remove() error {

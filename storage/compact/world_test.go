@@ -6,12 +6,15 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
 
@@ -40,14 +43,20 @@ const partition = "/t-0"
 // gaugedDisk can report a free space other than the one that it has.
 type gaugedDisk struct {
 	vfs.FS
-	free func() int64 // nil for the real one
+	free   func() int64 // nil for the real one
+	always bool         // otherwise a replacement of segments sees the real one
 }
 
 func (d *gaugedDisk) Usage(dir string) (total, free int64, err error) {
-	if d.free != nil {
+	if d.free != nil && (d.always || !d.replacing(dir)) {
 		return -1, d.free(), nil
 	}
 	return d.FS.Usage(dir)
+}
+
+func (d *gaugedDisk) replacing(dir string) bool {
+	entries, _ := d.ReadDir(dir)
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), segment.CleanedSuffix) })
 }
 
 // noRoom, as a disk's free space, makes the cleaner work in passes.

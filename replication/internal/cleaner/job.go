@@ -19,11 +19,14 @@ type job struct {
 	task  compact.Task
 }
 
-// clean carries out a claimed job, and reports whether it succeeded.
-func (c *Cleaner) clean(ctx context.Context, worker *compact.Cleaner, j *job) bool {
+// errNotPersisted ends a job whose log has reported its own failure.
+var errNotPersisted = errors.New("the log could not be flushed")
+
+// clean carries out a claimed job. It has logged the error that it returns.
+func (c *Cleaner) clean(ctx context.Context, worker *compact.Cleaner, j *job) error {
 	defer c.release(j.log)
 	if !j.log.Persist(j.task.Candidate.FirstUncleanableOffset) {
-		return false
+		return errNotPersisted
 	}
 	config := c.options.Config()
 	threads := max(config.Threads, 1)
@@ -35,12 +38,14 @@ func (c *Cleaner) clean(ctx context.Context, worker *compact.Cleaner, j *job) bo
 	began := c.options.NowMs()
 	to, stats, err := worker.Clean(j.task)
 	defer c.count(stats, err)
+	if err == nil || errors.Is(err, compact.ErrNoSpace) {
+		j.state.CleanedTo.Store(to)
+		j.state.noteTruncation()
+	}
 	if err != nil {
 		c.failed(ctx, j.log, err)
-		return false
+		return err
 	}
-	j.state.CleanedTo.Store(to)
-	j.state.noteTruncation()
 	j.log.Logger().Info("compacted a log",
 		zap.Int64("dirty_from", j.task.Candidate.FirstDirtyOffset), zap.Int64("clean_to", to),
 		zap.Int64("milliseconds", c.options.NowMs()-began),
@@ -48,7 +53,7 @@ func (c *Cleaner) clean(ctx context.Context, worker *compact.Cleaner, j *job) bo
 		zap.Int64("records_before", stats.ReadRecords), zap.Int64("records_after", stats.KeptRecords),
 		zap.Int("segments_before", stats.SegmentsBefore), zap.Int("segments_after", stats.SegmentsAfter),
 		zap.Float64("map_utilization", stats.MapUtilization))
-	return true
+	return nil
 }
 
 func (c *Cleaner) release(l Log) {
@@ -98,6 +103,8 @@ func (c *Cleaner) failed(ctx context.Context, l Log, err error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.mu.uncleanable[l] = true
+	case errors.Is(err, compact.ErrNoSpace):
+		l.Logger().Warn("compaction needs more free disk space; will retry", zap.Error(err))
 	case errors.Is(err, partlog.ErrChanged), errors.Is(err, partlog.ErrClosed), errors.Is(err, segment.ErrInUse):
 		l.Logger().Debug("compaction aborted; will retry", zap.Error(err))
 	default:

@@ -3,6 +3,7 @@ package cleaner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -32,10 +33,12 @@ func (c *Cleaner) round(ctx context.Context, worker *compact.Cleaner, wanted fun
 		if j == nil {
 			continue
 		}
-		if !c.clean(ctx, worker, j) {
+		switch err := c.clean(ctx, worker, j); {
+		case err == nil:
+			progressed = true
+		case !errors.Is(err, compact.ErrNoSpace): // after which a log with smaller segments may free some
 			return false // on a full disk, all the others would fail too
 		}
-		progressed = true
 	}
 	return progressed
 }
