@@ -63,10 +63,6 @@ func (b *Broker) IsSet(key string) bool {
 // defaultRequestBudget is the server's limit if queued.max.request.bytes is not positive.
 const defaultRequestBudget = 512 << 20
 
-// holdsAnyRequestBytes is the least memory in which a node serves requests of Kafka's default limit,
-// 100 MiB. Clients assume that limit and cannot ask for another: franz-go repeats a larger request for ever.
-const holdsAnyRequestBytes = 240 << 20
-
 const minTieredCacheBytes = 8 << 20
 
 // fitMemory lowers the defaults that the available memory could not hold. It never changes a value
@@ -77,8 +73,8 @@ func (b *Broker) fitMemory() {
 	if !b.IsSet("sluice.ephemeral.max.bytes") {
 		b.EphemeralMaxBytes = quarter
 	}
-	if !b.IsSet("socket.request.max.bytes") && memory.Assume(b.layers.runtime.MemoryBytes) < holdsAnyRequestBytes {
-		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), quarter))
+	if !b.IsSet("socket.request.max.bytes") {
+		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), memory.LargestRequest(memory.Assume(b.layers.runtime.MemoryBytes))))
 	}
 	// Requests borrow beyond this. It sizes the reserve of replication, and the limits that refuse requests.
 	if eighth := memory.Assume(b.MemoryBytes()) / 8; b.QueuedMaxRequestBytes <= 0 && eighth < defaultRequestBudget {

@@ -74,11 +74,7 @@ func (a *Accountant) limit(s Share, ownBytes int64) int64 {
 		givesWayTo[r] = a.held[r].Load()
 	}
 	givesWayTo[own] -= ownBytes
-	nodeBytes := a.nodeBytes
-	if own == stored { // These shares refuse work, which a soft limit does not justify.
-		nodeBytes = a.hardBytes
-	}
-	return s.beside(nodeBytes, givesWayTo[stored], givesWayTo[lasting]+givesWayTo[working]+givesWayTo[cached])
+	return s.beside(a.nodeBytes, a.hardBytes, givesWayTo[stored], givesWayTo[lasting]+givesWayTo[working]+givesWayTo[cached])
 }
 
 // count records that a share has grown by bytes, which may be negative. Growth lowers the caches' limits.

@@ -55,13 +55,28 @@ const (
 const (
 	// SeriesBytes is what a scrape takes from the share Scrapes for each series that it holds.
 	SeriesBytes = 128
-	// ReplicaBytes is what a replica takes from the share Partitions. It is the live heap of an empty one,
-	// so that a node refuses none that it could hold.
+	// ReplicaBytes is what a replica takes from the share Partitions. It is the live heap of an empty one.
 	ReplicaBytes = 2300
 	// ItemsPerNode is how many of the largest responses or decompressed batches fill a node's physical
 	// memory or cgroup.
 	ItemsPerNode = 4
+
+	// JournalBytes is what the journal of a log directory needs for the frames of its rounds.
+	JournalBytes = 8 * mib
 )
+
+// LargestRequest returns the size up to which a node with so much memory accepts requests by default. Clients
+// assume Kafka's limit, 100 MiB, and cannot ask for another: franz-go repeats a larger request for ever.
+func LargestRequest(nodeBytes int64) int64 {
+	if nodeBytes < 240*mib {
+		return nodeBytes / ItemsPerNode
+	}
+	return 100 * mib
+}
+
+// room returns the bytes for stored state and connections, which do not give way to a request. It is what
+// the largest request, the journal, the producers' eighth and an eighth for the process itself leave.
+func room(hardBytes int64) int64 { return hardBytes/4*3 - LargestRequest(hardBytes) - JournalBytes }
 
 // shares is the only list of shares. docs/reference/limits.md says what happens when one is full.
 var shares = [shareCount]struct {
@@ -94,19 +109,22 @@ func (s Share) String() string { return shares[s].name }
 
 // Of returns the bytes that the share may hold on an otherwise empty node with so much memory, which is 0
 // if it is unknown.
-func (s Share) Of(nodeBytes int64) int64 { return s.beside(Assume(nodeBytes), 0, 0) }
+func (s Share) Of(nodeBytes int64) int64 { return s.beside(Assume(nodeBytes), Assume(nodeBytes), 0, 0) }
 
 // beside is the rule. It returns the bytes that the share may hold while the other shares to which it
-// yields hold storedBytes and otherBytes.
-func (s Share) beside(nodeBytes, storedBytes, otherBytes int64) int64 {
+// yields hold storedBytes and otherBytes. The node should keep to nodeBytes, and is killed beyond hardBytes.
+func (s Share) beside(nodeBytes, hardBytes, storedBytes, otherBytes int64) int64 {
 	var bytes int64
 	switch {
 	case shares[s].rank == reserved:
 		bytes = nodeBytes / 24
-	case shares[s].rank == stored: // a full registry leaves some room for topics, and the reverse
-		bytes = nodeBytes/3*2 - storedBytes/16*15
-	case s == Connections: // if they yielded, another user's backlog would lock clients out
-		bytes = nodeBytes / 2
+	case shares[s].rank == stored:
+		// It doubles once it is in use, and leaves connections their minimum. It refuses work, which a soft
+		// limit does not justify. A full registry leaves some room for topics, and the reverse.
+		nodeBytes = hardBytes
+		bytes = (room(hardBytes)-hardBytes/32)/2 - storedBytes/16*15
+	case s == Connections: // if they yielded to more, another user's backlog would lock clients out
+		bytes = min(nodeBytes/2, room(hardBytes)-2*storedBytes)
 	default:
 		// Stored state doubles once it is in use, and the runtime needs a quarter, mostly for garbage.
 		bytes = ((nodeBytes-2*storedBytes)/4*3 - otherBytes) / 3

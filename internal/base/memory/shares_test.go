@@ -16,7 +16,7 @@ func TestShares_OfAnEmptyNode(t *testing.T) {
 		}
 		names[s.String()] = true
 	}
-	for s, wantMiB := range map[Share]int64{Partitions: 256, Connections: 192, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
+	for s, wantMiB := range map[Share]int64{Partitions: 84, Connections: 180, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
 		if got := s.Of(384 * mib); got != wantMiB*mib {
 			t.Errorf("%s: %d bytes", s, got)
 		}
@@ -58,8 +58,8 @@ func TestAccountant_AShareYieldsToItsOwnAndEarlierRanks(t *testing.T) {
 		share, other      Share
 		otherMiB, wantMiB int64
 	}{
-		{Partitions, Schemas, 160, 106}, {Partitions, Connections, 100, 256},
-		{Connections, Partitions, 128, 192}, {Connections, QueueIndex, 88, 192}, {QueueIndex, Partitions, 64, 64},
+		{Partitions, Schemas, 64, 24}, {Partitions, Connections, 100, 84},
+		{Connections, Partitions, 64, 52}, {Connections, QueueIndex, 88, 180}, {QueueIndex, Partitions, 64, 64},
 		{QueueIndex, Connections, 198, 30}, {QueueIndex, Responses, 90, 96},
 		{Requests, Connections, 198, 30}, {Requests, Responses, 90, 66}, {Requests, SchemaCache, 90, 96},
 		{TieredCache, Requests, 90, 66}, {TieredCache, SchemaCache, 90, 66}, {TieredCache, Connections, 1000, 12},
@@ -80,7 +80,7 @@ func TestAccountant_AConfigOverridesTheRule(t *testing.T) {
 	p := a.Pool(Connections)
 	p.Charge(1)
 	p.Claim(200*mib, func() {})
-	for _, step := range []struct{ fixedMiB, wantMiB, waiting int64 }{{5, 5, 1}, {0, 128, 1}, {500, 500, 0}} {
+	for _, step := range []struct{ fixedMiB, wantMiB, waiting int64 }{{5, 5, 1}, {0, 84, 1}, {500, 500, 0}} {
 		p.SetLimit(step.fixedMiB * mib)
 		if got := a.ConnectionRoom(); got != step.wantMiB*mib || p.Waiting() != int(step.waiting) {
 			t.Errorf("%+v: got %d bytes, and %d claims wait", step, got, p.Waiting())
@@ -162,7 +162,7 @@ func TestAccountant_UsageStopsWhenAsked(t *testing.T) {
 
 func TestAccountant_ASoftLimitLowersNoShareOfStoredData(t *testing.T) {
 	a := NewSoftAccountant(64*mib, 384*mib)
-	for share, wantMiB := range map[Share]int64{Partitions: 256, Schemas: 256, Connections: 32, Requests: 16} {
+	for share, wantMiB := range map[Share]int64{Partitions: 84, Schemas: 84, Connections: 32, Requests: 16} {
 		if got := a.Pool(share).Limit(); got != wantMiB*mib {
 			t.Errorf("%s may hold %d bytes, want %d MiB", share, got, wantMiB)
 		}
@@ -171,7 +171,24 @@ func TestAccountant_ASoftLimitLowersNoShareOfStoredData(t *testing.T) {
 	if got := a.Pool(Requests).Limit(); got != 2*mib {
 		t.Errorf("beside partitions above the soft limit, requests may hold %d bytes", got)
 	}
-	if got := NewSoftAccountant(3*assumedBytes, 0).Pool(Partitions).Limit(); got != 2*assumedBytes {
+	if got := NewSoftAccountant(3*assumedBytes, 0).Pool(Partitions).Limit(); got != Partitions.Of(3*assumedBytes) {
 		t.Errorf("with only a soft limit known, partitions may hold %d bytes", got)
+	}
+}
+
+func TestShares_AddUpToTheMemory(t *testing.T) {
+	for _, nodeMiB := range []int64{64, 128, 239, 240, 256, 512, 1024, 65536} {
+		for eighths := range int64(9) { // of the partitions that the node admits
+			nodeBytes := nodeMiB * mib
+			a := NewAccountant(nodeBytes)
+			a.Pool(Partitions).Set(a.Pool(Partitions).Limit() / 8 * eighths)
+			sum := 2*a.Pool(Partitions).Used() + a.Pool(Connections).Limit() + nodeBytes/8 + LargestRequest(nodeBytes) + JournalBytes
+			if sum > nodeBytes/8*7 {
+				t.Errorf("%d MiB with %d/8 of its partitions admits %d MiB", nodeMiB, eighths, sum/mib)
+			}
+		}
+	}
+	if partitions := Partitions.Of(256*mib) / ReplicaBytes; partitions < 17_000 {
+		t.Errorf("the smallest recommended node holds only %d partitions", partitions)
 	}
 }

@@ -74,7 +74,7 @@ func TestNew_GOMEMLIMITDoesNotLimitPartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := New(Options{Static: static.WithRuntime(config.Runtime{MemoryBytes: 3 << 30, SoftMemoryBytes: 64 << 20})})
-	if got := n.Memory().Pool(memory.Partitions).Limit(); got != 2<<30 {
+	if got := n.Memory().Pool(memory.Partitions).Limit(); got != memory.Partitions.Of(3<<30) {
 		t.Errorf("partitions may hold %d bytes", got)
 	}
 }
