@@ -114,7 +114,7 @@ var tieredBrokerRows = []Row{
 	{Name: "sluice.tiered.state.interval.ms", Type: Long, Default: "300000", Valid: Between(1000, 24*hourMs), Update: ClusterWide, Internal: true,
 		Doc: "Milliseconds between uploads of the cluster's state to tiered storage, for `sluice restore`."},
 	{Name: "sluice.tiered.timeout.ms", Type: Long, Default: "30000", Valid: Between(100, hourMs), Update: ClusterWide, Internal: true,
-		Doc: "Milliseconds after which a request to the object store fails. An upload gets another two seconds for each MiB."},
+		Doc: "Milliseconds after which a request to the object store fails. For a transfer of records, only silence counts, and an upload gets another two seconds for each MiB."},
 	{Name: "sluice.log.remote.upload.max.age.ms", Type: Long, Default: strconv.Itoa(defaultUploadMaxAgeMs), Valid: AtLeast(-1), Update: ClusterWide, Internal: true,
 		Doc: "The default for the topic config sluice.remote.upload.max.age.ms."},
 }

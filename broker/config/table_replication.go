@@ -25,7 +25,7 @@ var replicationRows = []Row{
 	{Name: "replica.fetch.backoff.ms", Type: Int, Default: "1000", Valid: AtLeast(0),
 		Doc: "Maximum backoff in milliseconds after a follower's Fetch fails; the first retries are faster."},
 	{Name: "replica.socket.timeout.ms", Type: Int, Default: "30000",
-		Doc: "Timeout in milliseconds for a follower's requests to the leader."},
+		Doc: "Milliseconds of silence after which a follower's request to the leader fails."},
 	{Name: "replica.socket.receive.buffer.bytes", Type: Int, Default: "65536",
 		Ignored: autotunedBuffer,
 		Doc:     "Size in bytes of the kernel's receive buffer of a follower's connection."},

@@ -24,7 +24,7 @@ var ErrRecreated = errors.New("it was deleted since the copy began, or is in ano
 type Leaders struct {
 	Kafka    *kgo.Client
 	Name     string        // of the topic
-	Patience time.Duration // limits each wait for a leader or a response
+	Patience time.Duration // limits each wait for a leader
 
 	id      [16]byte                // set by Open; zero before Kafka 2.8
 	current atomic.Pointer[[]int32] // by partition, with -1 for none; replaced after each failure
@@ -81,12 +81,13 @@ func (l *Leaders) ID() [16]byte { return l.id }
 // Partitions returns the number of partitions.
 func (l *Leaders) Partitions() int { return len(*l.current.Load()) }
 
-// Ask repeats a request to a partition's leader while that may help.
+// Ask repeats a request to a partition's leader while that may help. The client's own timeout ends an
+// attempt, because only its connection can tell a slow transfer from silence.
 func (l *Leaders) Ask(ctx context.Context, partition int32, request func(context.Context, *kgo.Broker) error) error {
-	return l.Retry(ctx, func(bounded context.Context) error {
+	return l.Retry(ctx, func(context.Context) error {
 		var err error = kerr.LeaderNotAvailable
 		if current := *l.current.Load(); partition >= 0 && int(partition) < len(current) && current[partition] >= 0 {
-			err = request(bounded, l.Kafka.Broker(int(current[partition])))
+			err = request(ctx, l.Kafka.Broker(int(current[partition])))
 		}
 		if err != nil && retriable(err) && errors.Is(l.refresh(ctx), ErrRecreated) {
 			return ErrRecreated

@@ -147,7 +147,7 @@ var systemTime = []string{
 	// Other systems keep real time.
 	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
-	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/base/memory", "internal/broker/web",
+	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/base/memory", "internal/base/progress", "internal/broker/web",
 	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/peer/outage", "internal/broker/topiclog",
 	"internal/broker/service", "internal/addon/balancer", "internal/addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",

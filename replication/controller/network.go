@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/base/progress"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )
@@ -19,7 +20,8 @@ import (
 // A Network sends a controller's requests asynchronously and reports results through callbacks.
 type Network interface {
 	// Ask sends a quorum request at minVersion or later. answered is called once, never inline.
-	Ask(to transport.Node, request kmsg.Request, minVersion int16, answered func(kmsg.Response, error))
+	// Before that, arriving may be called while a large response is on its way.
+	Ask(to transport.Node, request kmsg.Request, minVersion int16, arriving func(), answered func(kmsg.Response, error))
 	// Probe calls gone if every listener of a broker refuses connections. It does not take longer
 	// than probeIntervalMs.
 	Probe(broker metadata.SilentBroker, gone func())
@@ -70,7 +72,7 @@ func (n *tcpNetwork) Close() {
 // errNoAddress fails a request to a voter with no known address.
 var errNoAddress = errors.New("the voter's address is unknown")
 
-func (n *tcpNetwork) Ask(to transport.Node, request kmsg.Request, minVersion int16, answered func(kmsg.Response, error)) {
+func (n *tcpNetwork) Ask(to transport.Node, request kmsg.Request, minVersion int16, arriving func(), answered func(kmsg.Response, error)) {
 	n.running.Go(func() {
 		if to.Host == "" {
 			answered(nil, errNoAddress)
@@ -80,7 +82,7 @@ func (n *tcpNetwork) Ask(to transport.Node, request kmsg.Request, minVersion int
 		if request.Key() == int16(kmsg.Fetch) || request.Key() == int16(kmsg.FetchSnapshot) {
 			client = n.fetching
 		}
-		ctx, cancel := context.WithTimeout(n.ctx, n.timeout)
+		ctx, cancel := progress.WithTimeout(progress.Notify(n.ctx, arriving), n.timeout)
 		defer cancel()
 		answered(client.RequestAtLeast(ctx, to, request, minVersion))
 	})

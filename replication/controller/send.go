@@ -36,7 +36,8 @@ func (c *Controller) send(e quorum.Envelope) {
 	}
 	req, minVersion := c.encodeRequest(e.Message)
 	to := transport.Node{ID: int32(e.To), Host: e.Address.Host, Port: int(e.Address.Port)}
-	c.network.Ask(to, req, minVersion, func(resp kmsg.Response, err error) {
+	arriving := func() { c.call(func() { c.core.Arriving(e.To, e.ID) }) }
+	c.network.Ask(to, req, minVersion, arriving, func(resp kmsg.Response, err error) {
 		m, err := c.answered(req, resp, err)
 		c.call(func() {
 			if err == nil && c.lostLeader != nil && *c.lostLeader == e.To {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/base/progress"
 	"sluice/internal/base/wake"
 	"sluice/replication/metadata"
 	"sluice/replication/pull"
@@ -24,7 +25,9 @@ type Loop struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when its goroutine has ended
 
-	failing bool // the last request got no response; only the goroutine uses it
+	// Only the goroutine uses these.
+	failing bool // the last request got no response
+	size    responseSize
 
 	mu struct {
 		sync.Mutex
@@ -34,7 +37,7 @@ type Loop struct {
 }
 
 func (s *Set) startLoop(at loopKey) *Loop {
-	l := &Loop{set: s, at: at, wake: wake.NewSignal()}
+	l := &Loop{set: s, at: at, wake: wake.NewSignal(), size: responseSize{firstBytes}}
 	l.mu.plan = pull.New(s.planSettings(at.leader))
 	if s.options.Dial == nil {
 		return l
@@ -145,7 +148,16 @@ func (l *Loop) send(ctx context.Context, request kmsg.Request) (kmsg.Response, e
 	if !ok {
 		return nil, errNoAddress
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(l.set.options.Settings().SocketTimeoutMs)*time.Millisecond)
+	ctx, cancel := progress.WithTimeout(ctx, time.Duration(l.set.options.Settings().SocketTimeoutMs)*time.Millisecond)
 	defer cancel()
-	return l.client.Request(ctx, node, request)
+	fetch, isFetch := request.(*kmsg.FetchRequest)
+	if isFetch {
+		l.size.limit(fetch)
+	}
+	began := time.Now()
+	response, err := l.client.Request(ctx, node, request)
+	if fetched, ok := response.(*kmsg.FetchResponse); ok && isFetch && err == nil {
+		l.size.learn(fetch, fetched, time.Since(began))
+	}
+	return response, err
 }

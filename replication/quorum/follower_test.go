@@ -25,6 +25,18 @@ func TestFollower_AfterAFailedFetch(t *testing.T) {
 	expect(t, "without the leader's listener", started(t, ledBy(2), unreachable(2)).wait(0), "Fetch>3")
 }
 
+func TestFollower_WaitsForAResponseThatIsArriving(t *testing.T) {
+	p := following(t)
+	id := p.peers[2].requestID
+	for range 20 {
+		expect(t, "during the transfer", p.wait(600), "")
+		p.Arriving(2, id)
+	}
+	p.wait(600)
+	p.Arriving(2, id-1)
+	expect(t, "once only an earlier response arrives", p.wait(100), "Fetch>3")
+}
+
 func TestFollower_NextTickWhileItWrites(t *testing.T) {
 	for id, want := range map[NodeID]int64{1: 3000, 8: math.MaxInt64} {
 		p := following(t, node(id))

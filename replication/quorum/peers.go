@@ -62,6 +62,19 @@ func (c *Core) request(to destination, m Message) (sent bool) {
 	return true
 }
 
+// Arriving records that a part of a response has arrived. The timeouts start again, or a follower behind
+// a slow link would never get a large batch or a part of a snapshot.
+func (c *Core) Arriving(from NodeID, id uint64) {
+	p := c.peers[from]
+	if p == nil || p.requestID != id {
+		return
+	}
+	p.retryMs = c.nowMs + c.config.RequestTimeoutMs
+	if f, ok := c.role.(*follower); ok && from == c.leaderID {
+		f.resetFetchTimeout(c)
+	}
+}
+
 // complete marks a request as finished and reports whether it was still pending.
 func (c *Core) complete(from NodeID, id uint64) bool {
 	p := c.peers[from]

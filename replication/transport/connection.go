@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/base/progress"
 	"sluice/protocol/frame"
 )
 
@@ -47,6 +48,7 @@ type versions struct{ min, max int16 }
 
 // A call is a request awaiting its response.
 type call struct {
+	ctx           context.Context // learns of the response's progress
 	key, version  int16
 	correlationID int32
 	response      kmsg.Response
@@ -202,7 +204,7 @@ func (c *connection) learnVersions() error {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "sluice", "1"
 	req.SetVersion(apiVersionsVersion)
-	pending := newCall(req, setupCorrelationID)
+	pending := newCall(c.client.ctx, req, setupCorrelationID)
 	bytes, err := c.encode(req, pending)
 	if err != nil {
 		return err
@@ -221,10 +223,10 @@ func (c *connection) learnVersions() error {
 	return nil
 }
 
-func newCall(req kmsg.Request, correlationID int32) *call {
+func newCall(ctx context.Context, req kmsg.Request, correlationID int32) *call {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
-	return &call{key: req.Key(), version: req.GetVersion(), correlationID: correlationID, response: resp, done: make(chan struct{})}
+	return &call{ctx: ctx, key: req.Key(), version: req.GetVersion(), correlationID: correlationID, response: resp, done: make(chan struct{})}
 }
 
 func (c *connection) encode(req kmsg.Request, pending *call) ([]byte, error) {
@@ -299,7 +301,7 @@ func (c *connection) exchange(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	})
 	defer stop()
 	c.last++
-	pending := newCall(req, c.last)
+	pending := newCall(ctx, req, c.last)
 	bytes, err := c.encode(req, pending)
 	if err != nil {
 		return nil, err
@@ -335,7 +337,7 @@ func (c *connection) write(ctx context.Context, req kmsg.Request) (*call, error)
 		return nil, ctx.Err()
 	}
 	c.last++
-	pending := newCall(req, c.last)
+	pending := newCall(ctx, req, c.last)
 	bytes, err := c.encode(req, pending)
 	if err != nil {
 		return nil, err
@@ -370,15 +372,15 @@ func (c *connection) readResponse() error {
 	if err != nil {
 		return err
 	}
-	body, pooled, err := c.readBody(n)
-	if err != nil {
-		return err
-	}
 	var pending *call
 	select {
 	case pending = <-c.inFlight:
 	default:
 		return errors.New("unexpected response: no request in flight")
+	}
+	body, pooled, err := c.readBody(pending.ctx, n)
+	if err != nil {
+		return err
 	}
 	correlationID, body, err := frame.ParseResponseHeader(body, pending.key, pending.version)
 	if err != nil {
@@ -400,7 +402,7 @@ func (c *connection) readResponse() error {
 }
 
 // readBody reads a response of n bytes. It also returns its buffer if that is from the pool.
-func (c *connection) readBody(n int) (body []byte, pooled *[]byte, err error) {
+func (c *connection) readBody(ctx context.Context, n int) (body []byte, pooled *[]byte, err error) {
 	options := &c.client.options
 	switch {
 	case options.ReuseResponses && n >= minPooledBytes && n <= maxPooledBytes:
@@ -414,6 +416,6 @@ func (c *connection) readBody(n int) (body []byte, pooled *[]byte, err error) {
 	default:
 		body = make([]byte, n)
 	}
-	_, err = io.ReadFull(c.reader, body)
+	_, err = io.ReadFull(progress.Reader(ctx, c.reader), body)
 	return body, pooled, err
 }

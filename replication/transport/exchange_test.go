@@ -3,11 +3,15 @@ package transport
 import (
 	"context"
 	"errors"
+	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"go.uber.org/zap/zaptest"
+
+	"sluice/internal/base/progress"
 )
 
 // A caller that reads its own response is still interrupted, and never gets a late response as the
@@ -39,4 +43,33 @@ func TestCallerReads_EndsWithItsContextOrTheClient(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// slowLink delivers 20 KB a second.
+type slowLink struct{ net.Conn }
+
+func (l slowLink) Read(p []byte) (int, error) {
+	n, err := l.Conn.Read(p[:min(len(p), 2000)])
+	time.Sleep(time.Duration(n) * time.Second / 20_000)
+	return n, err
+}
+
+func TestRequest_TimeoutCountsSilence(t *testing.T) {
+	for _, callerReads := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &peer{answer: serve}
+			c := New(Options{CallerReads: callerReads, Log: zaptest.NewLogger(t), Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := p.dial(ctx, network, address)
+				return slowLink{conn}, err
+			}})
+			defer c.Close()
+			for topic, want := range map[string]error{strings.Repeat("t", 30_000): nil, "silence": context.DeadlineExceeded} {
+				ctx, cancel := progress.WithTimeout(t.Context(), 1200*time.Millisecond)
+				if _, err := c.Request(ctx, Node{1, "h", 1}, about(topic, 9)); !errors.Is(err, want) {
+					t.Errorf("a topic of %d bytes: %v", len(topic), err)
+				}
+				cancel()
+			}
+		})
+	}
 }

@@ -122,7 +122,8 @@ func New(o Options) *Client {
 // nonzero version in req is an upper limit. The caller must not use req until Request returns.
 //
 // The error is an *Unreachable, an *Unsupported or ctx's. If ctx's deadline passes after the
-// request was sent, the connection is closed and its other in-flight requests fail too.
+// request was sent, the connection is closed and its other in-flight requests fail too. The arrival of
+// a large response renews a progress.WithTimeout.
 func (c *Client) Request(ctx context.Context, to Node, req kmsg.Request) (kmsg.Response, error) {
 	return c.RequestAtLeast(ctx, to, req, 0)
 }

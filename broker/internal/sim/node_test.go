@@ -374,7 +374,7 @@ type quorumNetwork struct {
 }
 
 // Ask implements controller.Network. It finds nodes by address, because a bootstrap server has no id.
-func (q quorumNetwork) Ask(to transport.Node, request kmsg.Request, _ int16, answered func(kmsg.Response, error)) {
+func (q quorumNetwork) Ask(to transport.Node, request kmsg.Request, _ int16, _ func(), answered func(kmsg.Response, error)) {
 	back := func(response kmsg.Response, err error) {
 		q.turn(q.life, func() { answered(response, err) })
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/base/progress"
 	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -86,7 +87,7 @@ func (s *Scrubber) fetch(ctx context.Context, from metadata.BrokerID, r Replica,
 	request.ReplicaID, request.ReplicaState.ID, request.MaxBytes = debuggingReplicaID, debuggingReplicaID, fetchBytes
 	request.IsolationLevel = int8(isolation)
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic(), TopicID: r.TopicID(), Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	response, err := s.options.Request(ctx, from, request)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/base/progress"
 	"sluice/internal/base/retry"
 	"sluice/storage/vfs"
 )
@@ -150,7 +151,7 @@ func (d *directory) Create(ctx context.Context, key string, content []byte) erro
 	return d.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
 }
 
-func (d *directory) Get(_ context.Context, key string, position, length int64) (io.ReadCloser, error) {
+func (d *directory) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
 	name, err := d.path(key)
 	if err != nil {
 		return nil, err
@@ -165,10 +166,7 @@ func (d *directory) Get(_ context.Context, key string, position, length int64) (
 	if length == ToEnd {
 		length = math.MaxInt64 - position
 	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.NewSectionReader(f, position, length), f}, nil
+	return readCloser{progress.Reader(ctx, io.NewSectionReader(f, position, length)), f}, nil
 }
 
 func (d *directory) Delete(_ context.Context, key string) error {

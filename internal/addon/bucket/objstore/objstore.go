@@ -13,6 +13,7 @@ import (
 	"io"
 	"iter"
 
+	"sluice/internal/base/progress"
 	"sluice/internal/contract/bucket"
 	"sluice/storage/vfs"
 )
@@ -97,8 +98,16 @@ func eachBlock(ctx context.Context, content io.ReaderAt, size int64, write func(
 		if _, err := write(block, at); err != nil {
 			return err
 		}
+		if len(block) >= progress.StepBytes {
+			progress.Made(ctx)
+		}
 	}
 	return nil
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
 }
 
 // ReadAll returns a whole object, or ErrTooLarge if it exceeds maxBytes.

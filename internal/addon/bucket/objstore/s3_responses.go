@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"sluice/internal/base/progress"
 )
 
 // stallTimeout is how long a read of a response's body may wait for the next byte.
@@ -18,17 +20,22 @@ const stallTimeout = 30 * time.Second
 // errStalled counts as a broken connection, so a patient request is repeated.
 var errStalled = fmt.Errorf("the server has sent nothing for %v: %w", stallTimeout, io.ErrUnexpectedEOF)
 
-// checkedTransport turns two kinds of bad response, which the client would not notice, into failures.
+// checkedTransport turns two kinds of bad response, which the client would not notice, into failures. It
+// also reports the progress of transfers.
 type checkedTransport struct{ http.RoundTripper }
 
 func (t checkedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
-	response, err := t.RoundTripper.RoundTrip(request.WithContext(ctx))
+	request = request.WithContext(ctx)
+	if request.ContentLength > 0 {
+		request.Body = readCloser{progress.Reader(ctx, request.Body), request.Body}
+	}
+	response, err := t.RoundTripper.RoundTrip(request)
 	if err != nil {
 		cancel(nil)
 		return nil, err
 	}
-	body := &watchedBody{Reader: response.Body, Closer: response.Body, ctx: ctx, cancel: cancel}
+	body := &watchedBody{Reader: progress.Reader(ctx, response.Body), Closer: response.Body, ctx: ctx, cancel: cancel}
 	response.Body = body
 	if response.StatusCode != http.StatusOK || !request.URL.Query().Has("list-type") {
 		return response, nil

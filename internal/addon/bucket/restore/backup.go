@@ -16,6 +16,7 @@ import (
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/term"
 	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/base/progress"
 	"sluice/internal/broker/topiclog"
 	"sluice/protocol/uuid"
 )
@@ -44,7 +45,7 @@ func (k *knownStates) since(key string, now time.Duration) time.Duration {
 // backUp stores the cluster's state, unless the store has it, and returns it. The caller holds backupLock.
 // Anything that cannot be read fails the backup, because a restore would take its absence for a deletion.
 func (s *Service) backUp(ctx context.Context, done settled) (*backup.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	// The time precedes the metadata, so that a topic which the state lacks has only later uploads.
 	nowMs := s.Clock.NowMs()

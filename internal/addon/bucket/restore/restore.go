@@ -20,6 +20,7 @@ import (
 	"sluice/internal/addon/bucket/restore/plan"
 	"sluice/internal/addon/bucket/tier"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/progress"
 	"sluice/internal/base/retry"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/topiclog"
@@ -254,8 +255,9 @@ func (r refusal) Unwrap() error { return r.error }
 // retryStep repeats an idempotent step until it succeeds, is refused or times out. Most steps wait for
 // metadata to reach some broker, which shows in many different errors.
 func retryStep(ctx context.Context, step func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	mayPass := func(err error) bool { return !errors.As(err, new(refusal)) }
-	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error { return step(ctx) })
+	policy := retry.Policy{First: retryBackoff, Patience: stepTimeout} // a step may fail after each transfer
+	return policy.Do(ctx, mayPass, func() error { return step(ctx) })
 }

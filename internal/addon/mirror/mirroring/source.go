@@ -16,6 +16,7 @@ import (
 
 	"sluice/internal/addon/mirror/login"
 	"sluice/internal/addon/mirror/status"
+	"sluice/internal/base/progress"
 	"sluice/internal/contract/mirror"
 	"sluice/internal/contract/mirror/definition"
 	"sluice/protocol/uuid"
@@ -26,7 +27,7 @@ const (
 	ClientID = "sluice-mirror"
 
 	dialTimeout = 10 * time.Second
-	// requestTimeout also covers the transfer of the largest response.
+	// requestTimeout limits the silence of a connection, and a whole request that moves few bytes.
 	requestTimeout = 30 * time.Second
 	// maxResponseBytes has room for a batch of 100 MiB, the default of socket.request.max.bytes.
 	maxResponseBytes = 128 << 20
@@ -44,7 +45,11 @@ func (o *Options) connect(ctx context.Context, source definition.Source) (*kgo.C
 		if err != nil {
 			return nil, err
 		}
-		return o.dialer(secured)(ctx, network, address)
+		conn, err := o.dialer(secured)(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return progress.Conn(conn), nil
 	}
 	options := []kgo.Opt{
 		kgo.SeedBrokers(source.Seeds...), kgo.ClientID(ClientID), kgo.WithContext(ctx), kgo.DisableClientMetrics(),

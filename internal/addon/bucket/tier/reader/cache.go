@@ -13,6 +13,7 @@ import (
 
 	"sluice/internal/addon/bucket/layout"
 	"sluice/internal/base/clock"
+	"sluice/internal/base/progress"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 	"sluice/replication/replica"
@@ -189,7 +190,7 @@ func (r *Reader) run(e *entry) (content, int64, error) {
 	if wait := r.pacer.Reserve(e.bytes, limits.BytesPerSecond, r.o.Clock.Elapsed()); wait >= time.Millisecond {
 		_ = clock.Sleep(r.ctx, r.o.Clock, wait) // the download sees the cancellation
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, time.Duration(limits.TimeoutMs)*time.Millisecond)
+	ctx, cancel := progress.WithTimeout(r.ctx, time.Duration(limits.TimeoutMs)*time.Millisecond)
 	defer cancel()
 	return e.download(ctx)
 }
