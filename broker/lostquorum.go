@@ -48,11 +48,6 @@ type QuorumRecovery struct {
 	Originals string // the directory with a copy of the metadata log; empty unless it was changed
 }
 
-// RecoverQuorum is RecoverFromQuorumLoss for survivors that all answer, without accepting a loss.
-func RecoverQuorum(ctx context.Context, c Config, lost []int32, apply bool) (QuorumRecovery, error) {
-	return RecoverFromQuorumLoss(ctx, c, QuorumLoss{Lost: lost, Apply: apply})
-}
-
 // RecoverFromQuorumLoss continues the cluster from the configured controller's metadata, after the lost
 // nodes have taken the quorum's majority with them. It refuses if a surviving node has newer metadata,
 // and gives each partition to the most complete surviving log. With ErrRecoveryLoses, the result is the

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"sluice/broker"
-	"sluice/broker/config"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
 	"sluice/internal/contract/report"
@@ -22,7 +21,7 @@ func runners(c *brokertest.Cluster, brokers ...int32) map[string][]int32 {
 		reading := health.Reading{Configs: true}
 		b, _ := health.ReadBroker(c.Context(), c.Kafka.Broker(int(id)), id, reading) // a broker that fails is missed
 		var services []report.Service
-		_ = json.Unmarshal([]byte(b.Configs[config.ServicesKey]), &services)
+		_ = json.Unmarshal([]byte(b.Configs[report.OfServices.Name()]), &services)
 		for _, s := range services {
 			if s.Error == "" {
 				all[s.Name] = append(all[s.Name], id)

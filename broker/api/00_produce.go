@@ -144,10 +144,8 @@ func (p *produceCall) topic(i int) {
 		}
 		w := produceWrite{replica: replica, topic: name, asked: asked, answer: a, traffic: traffic}
 		exists := err == nil
-		if checks := p.handlers.offsetChecks; exists && checks != nil {
-			checks.BeforeAppend(name, a.Partition)
-		}
 		if exists {
+			p.handlers.OffsetChecks.BeforeAppend(name, a.Partition)
 			w.batch, err = p.validate(&w, settings, asked.Partitions[j].Records)
 			w.copied = err == nil && &w.batch[0] != &asked.Partitions[j].Records[0]
 		}

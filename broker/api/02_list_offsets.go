@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/backend"
 	"sluice/internal/contract/electwire"
 	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
@@ -96,14 +95,13 @@ func asksForLogs(request *kmsg.ListOffsetsRequest) bool {
 // read, but can be the best that is left.
 func (h *Handlers) describeLog(topic string, a *kmsg.ListOffsetsResponseTopicPartition) {
 	replica, err := h.Replicas.Get(topic, a.Partition)
-	candidate, ok := replica.(backend.Candidate)
-	if err != nil || !ok {
+	if err != nil {
 		return
 	}
-	at := candidate.WholePosition()
+	at := replica.WholePosition()
 	electwire.Put(&a.UnknownTags, electwire.Log{
 		LogStartOffset: at.LogStartOffset, LogEndOffset: at.LogEndOffset, HighWatermark: at.HighWatermark,
-		LastEpoch: int32(at.LastEpoch), Incomplete: candidate.Incomplete() != nil,
+		LastEpoch: int32(at.LastEpoch), Incomplete: replica.Incomplete() != nil,
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -54,8 +55,8 @@ func TestV04_FirstMetadataCreatesTheTopic(t *testing.T) {
 // followsLater is a node that creates a topic's replicas only after a request has waited for the
 // controller.
 type followsLater struct {
-	Controller
-	Replicas
+	backend.Controller
+	backend.Replicas
 	waited atomic.Bool
 }
 
@@ -64,7 +65,7 @@ func (f *followsLater) Do(ctx context.Context, op metadata.Op) (kmsg.Response, e
 	return f.Controller.Do(ctx, op)
 }
 
-func (f *followsLater) Get(topic string, index int32) (Replica, error) {
+func (f *followsLater) Get(topic string, index int32) (backend.Replica, error) {
 	if f.waited.Load() {
 		return nil, nil
 	}

@@ -126,7 +126,7 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 		return
 	}
 	if mayWait && h.isUnchecked(group.Topic, index, producer.ID) {
-		h.checks.Await(func() { h.commitInTransaction(version, request, false, done) })
+		h.ProducerChecks.Await(func() { h.commitInTransaction(version, request, false, done) })
 		return
 	}
 	v := h.txns.Verification(transactionVersionOf(version, firstOffsetsV2), record.NoOffset)

@@ -11,9 +11,6 @@ import (
 // 1: the count of finished records, for lag (KIP-1226).
 
 func (h *Handlers) readShareGroupStateSummary(c *Context, request *kmsg.ReadShareGroupStateSummaryRequest) Reply {
-	if reply, handled := h.callInSummary(c, request); handled {
-		return reply
-	}
 	call, response := &stateCall{op: sharestate.Summarize, group: request.GroupID}, &kmsg.ReadShareGroupStateSummaryResponse{}
 	for _, t := range request.Topics {
 		call.emptyTopic = call.emptyTopic || len(t.Partitions) == 0

@@ -17,6 +17,8 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -50,14 +52,14 @@ func (c *clusterOfOne) Do(ctx context.Context, op metadata.Op) (kmsg.Response, e
 }
 
 // followed is a node that has applied all metadata.
-type followed struct{ Replicas }
+type followed struct{ backend.Replicas }
 
-func (followed) Get(string, int32) (Replica, error) { return nil, nil }
+func (followed) Get(string, int32) (backend.Replica, error) { return nil, nil }
 
 // advertised is an address for each listener.
 type advertised map[string]string
 
-func (a advertised) Advertised(from Arrival) (string, int32, bool) {
+func (a advertised) Advertised(from backend.Arrival) (string, int32, bool) {
 	address, ok := a[from.Listener]
 	host, port, _ := net.SplitHostPort(address)
 	n, _ := strconv.Atoi(port)
@@ -99,6 +101,7 @@ func adminHandlers(t testing.TB, settings map[string]string, brokers ...*logreco
 		return b
 	}
 	return New(Deps{
+		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
 		NodeID: 1, NowMs: func() int64 { return 1 }, Metrics: metrics.New(""), Config: dynamic,
 		TopicConfig: func(topic string) *config.Topic {
 			return dynamic().Topic(controller.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))

@@ -70,13 +70,16 @@ type Deps struct {
 	Features     []metadata.Feature // supported by this build
 	Peers        backend.Peers      // nil if there are no other brokers
 	Replicas     backend.Replicas
-	Waiting      *delayed.Purgatory
-	Sessions     *fetchsession.Cache
-	Listeners    backend.Listeners
-	Deleted      *autocreate.DeletedTopics // optional
-	Groups       backend.Groups
-	Transactions backend.Transactions
-	LogLevels    backend.LogLevels // nil: clients cannot read or set log levels
+	// These hold requests back while a new leader looks for a loss.
+	ProducerChecks backend.ProducerChecks
+	OffsetChecks   backend.OffsetChecks
+	Waiting        *delayed.Purgatory
+	Sessions       *fetchsession.Cache
+	Listeners      backend.Listeners
+	Deleted        *autocreate.DeletedTopics // optional
+	Groups         backend.Groups
+	Transactions   backend.Transactions
+	LogLevels      backend.LogLevels // nil: clients cannot read or set log levels
 
 	// Kafka is the release whose APIs and features clients get. If nil, they get all.
 	Kafka *kafkaversion.Broker
@@ -149,12 +152,6 @@ type Deps struct {
 	Uptime func() time.Duration
 	// NewCluster reports whether no topic existed when the node began to serve clients. May be nil.
 	NewCluster func() bool
-
-	// These serve the methods of the same names if Calls does not, and Restore also noderpc.Claim. They are
-	// released names, which a node leaves unset.
-	Restore, Mirror                 func(ctx context.Context, payload []byte) error
-	Inspect, Unread, Survey, Health func(payload []byte) ([]byte, error)
-	ConsoleReport                   func(query []byte) ([]byte, error) // noderpc.Report
 }
 
 // Handlers has one method per API, in the file NN_name.go.
@@ -167,8 +164,6 @@ type Handlers struct {
 	responseBytes      [privateKeySlot + 1]atomic.Int32 // last response size per key, to size the next buffer
 	txns               *txnflow.Router
 	markers            txnflow.CheckedWriter
-	checks             backend.ProducerChecks // nil unless Replicas implements it
-	offsetChecks       backend.OffsetChecks   // likewise
 	queues             txnflow.ProducerQueues
 	refused            refusedBatches
 	conditionalAppends conditionalAppends
@@ -210,9 +205,7 @@ func (h *Handlers) initTransactions() {
 			NodeID: h.NodeID, Image: image, Channel: backend.ChannelFunc(h.channel), Log: h.Log,
 		}
 	}
-	h.checks, _ = h.Replicas.(backend.ProducerChecks)
-	h.offsetChecks, _ = h.Replicas.(backend.OffsetChecks)
-	h.markers.Checks = h.checks
+	h.markers.Checks = h.ProducerChecks
 	h.markers.MarkerWriter = &txnflow.MarkerWriter{
 		NodeID: h.NodeID, Replicas: h.Replicas, Groups: h.Groups, Transactions: h.Transactions,
 		Waiting: h.Waiting, Image: image, NowMs: h.NowMs, Log: h.Log,

@@ -60,7 +60,7 @@ func (h *Handlers) networkRow(key int16, listener string) *row {
 	if key == nodeCallRow.key && h.servesNodes(listener) {
 		return &nodeCallRow
 	}
-	return h.compatRow(key, listener)
+	return nil
 }
 
 func (h *Handlers) newContext(r *server.Request) *Context {

@@ -22,6 +22,7 @@ import (
 
 	"sluice/broker/metrics"
 	"sluice/broker/server"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/frame"
 	"sluice/replication/metadata"
@@ -39,6 +40,7 @@ func (o oneImage) Do(context.Context, metadata.Op) (kmsg.Response, error) {
 func frontHandlers() *Handlers {
 	machine := metadata.NewMachine(metadata.Settings{ClusterID: "cluster-1"})
 	return New(Deps{
+		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
 		NodeID:     7,
 		NowMs:      func() int64 { return 1 },
 		Metrics:    metrics.New(""),

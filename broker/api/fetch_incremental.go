@@ -3,7 +3,6 @@ package api
 import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/internal/broker/backend"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
@@ -29,14 +28,11 @@ func (f *fetchCall) pending() []*fetchsession.Partition {
 	if !f.session.Incremental() {
 		return f.session.Partitions()
 	}
-	c, nowMs := f.context, f.context.NowMs
-	if clock, ok := f.handlers.Replicas.(backend.LagClock); ok {
-		nowMs = clock.LagClockMs()
-	}
+	c := f.context
 	return f.session.Pending(f.handlers.Waiting, fetchView{
 		access: f.image.AccessVersion(), principal: c.Principal, listener: c.Listener, version: c.Version,
 		follower: f.follower, brokerEpoch: f.brokerEpoch, isolation: f.isolation, rack: f.request.Rack,
-	}, nowMs)
+	}, f.handlers.Replicas.LagClockMs())
 }
 
 // watch subscribes the session to the replica that q is about to read.

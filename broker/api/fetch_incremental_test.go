@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/api"
 	"sluice/internal/base/clock"
+	"sluice/internal/broker/backend"
 	"sluice/internal/broker/security/quota"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
@@ -42,7 +42,7 @@ func (w *partitionsWorld) spy(fullScan bool) *spiedReplicas {
 	return s
 }
 
-func (s *spiedReplicas) Get(topic string, index int32) (api.Replica, error) {
+func (s *spiedReplicas) Get(topic string, index int32) (backend.Replica, error) {
 	s.calls.Add(1)
 	r, err := s.worldReplicas.Get(topic, index)
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *spiedReplicas) Get(topic string, index int32) (api.Replica, error) {
 }
 
 type spiedReplica struct {
-	api.Replica
+	backend.Replica
 	spy *spiedReplicas
 }
 

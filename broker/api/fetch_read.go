@@ -198,8 +198,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 // isWithheld reports whether a consumer's offset may be that of a lost record. Every client retries the
 // error that it then gets, and keeps its position.
 func (f *fetchCall) isWithheld(p *fetchsession.Partition) bool {
-	checks := f.handlers.offsetChecks
-	return f.follower == partition.NoBroker && checks != nil && checks.Withholds(p.Topic, p.Key.Index, p.FetchOffset)
+	return f.follower == partition.NoBroker && f.handlers.OffsetChecks.Withholds(p.Topic, p.Key.Index, p.FetchOffset)
 }
 
 // followerAt returns the follower's part of a query, or nil for a consumer. It is valid until the next call.

@@ -28,7 +28,7 @@ import (
 // groupsWorld runs handlers with a real group coordinator and real logs on an in-memory disk.
 // Appends commit immediately.
 type groupsWorld struct {
-	Controller
+	backend.Controller
 	*Handlers
 	t       testing.TB
 	fs      vfs.FS

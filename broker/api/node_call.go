@@ -64,7 +64,7 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 	case noderpc.Report:
 		return h.callReport(c, call.Payload)
 	}
-	serve := h.handlerOf(call.Method)
+	serve := h.Calls[call.Method]
 	if serve == nil {
 		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
 	}
@@ -72,15 +72,7 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 	return c.async(func() kmsg.Response { return c.callResponse(serve(c, payload)) })
 }
 
-// handlerOf returns nil if the node lacks the add-on that serves a method.
-func (h *Handlers) handlerOf(method noderpc.Method) noderpc.Handler {
-	if serve := h.Calls[method]; serve != nil {
-		return serve
-	}
-	return h.releasedHandlerOf(method)
-}
-
-func (h *Handlers) servesConsoles() bool { return h.handlerOf(noderpc.Report) != nil }
+func (h *Handlers) servesConsoles() bool { return h.Calls[noderpc.Report] != nil }
 
 // checkCaller keeps a client with CLUSTER_ACTION from acting as a node or in a user's name. On a
 // controller listener, Kafka lets it do that too.
@@ -194,7 +186,7 @@ func (h *Handlers) callPulse(c *Context, payload []byte) Reply {
 }
 
 func (h *Handlers) callReport(c *Context, query []byte) Reply {
-	serve := h.handlerOf(noderpc.Report)
+	serve := h.Calls[noderpc.Report]
 	if serve == nil {
 		return Respond(c.callResponse(nil, errConsoleOff))
 	}

@@ -24,6 +24,8 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/server"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/frame"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
@@ -108,6 +110,7 @@ func (w *partitionsWorld) start() {
 	w.set.Apply(metadata.DeltaBetween(metadata.NewMachine(metadata.Settings{}).Image(), w.machine.Image()))
 	session := int32(0)
 	w.handlers = api.New(api.Deps{
+		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
 		NodeID: 1, Log: zap.NewNop(), NowMs: nowMs,
 		Config: func() *config.Broker { return w.broker }, TopicConfig: w.topic,
 		Controller: (*worldController)(w), Replicas: worldReplicas{w.set}, Waiting: w.waiting,
@@ -231,7 +234,7 @@ func (w *partitionsWorld) elect(name string, index int32) {
 // worldReplicas adapts a replica.Set to the handlers' interface, as package broker does.
 type worldReplicas struct{ *replica.Set }
 
-func (r worldReplicas) Get(topic string, index int32) (api.Replica, error) {
+func (r worldReplicas) Get(topic string, index int32) (backend.Replica, error) {
 	found, err := r.Set.Get(topic, index)
 	if err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"sluice/broker/delayed"
-	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -161,8 +160,7 @@ func (g *gathering) write(writes []gatheredWrite) {
 
 func (g *gathering) appendTogether(writes []gatheredWrite) (partition.AppendResult, error) {
 	last := &writes[len(writes)-1]
-	replica, able := last.replica.(backend.JointAppender)
-	if !able || len(writes) == 1 {
+	if len(writes) == 1 {
 		return partition.AppendResult{}, partlog.ErrNotTogether
 	}
 	if writes[0].call.start(&writes[0].produceWrite) != record.StartAnywhere { // the others must continue the first
@@ -173,7 +171,7 @@ func (g *gathering) appendTogether(writes []gatheredWrite) (partition.AppendResu
 		g.batches = append(g.batches, writes[i].batch)
 	}
 	defer clear(g.batches)
-	return replica.AppendTogether(g.batches, last.call.query(&last.produceWrite), last.call.context.NowMs)
+	return last.replica.AppendTogether(g.batches, last.call.query(&last.produceWrite), last.call.context.NowMs)
 }
 
 // recycle drops all references to the requests, and pools g.

@@ -84,7 +84,7 @@ func (p *produceCall) transactional() Reply {
 	}
 	if unchecked {
 		slot := h.queues.Reserve(id)
-		h.checks.Await(func() { p.joinAndWrite(p.findUnverified(), slot) })
+		h.ProducerChecks.Await(func() { p.joinAndWrite(p.findUnverified(), slot) })
 		return pendingReply
 	}
 	// A batch that needs no verification still waits behind those that do, or it would overtake them
@@ -100,10 +100,10 @@ func (p *produceCall) transactional() Reply {
 	return p.reply()
 }
 
-// isUnchecked reports whether a transactional write must wait for h.checks. After a loss, it could
+// isUnchecked reports whether a transactional write must wait for h.ProducerChecks. After a loss, it could
 // otherwise continue a transaction that has ended, or pass for the retry of another producer's batch.
 func (h *Handlers) isUnchecked(topic string, index int32, id record.ProducerID) bool {
-	return h.checks != nil && h.checks.Unchecked(topic, index, id)
+	return h.ProducerChecks.Unchecked(topic, index, id)
 }
 
 func (p *produceCall) transactionVersion() int16 {

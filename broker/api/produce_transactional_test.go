@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/api"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -19,7 +19,7 @@ import (
 
 // loadingOnce is a transaction coordinator that is still loading at the first request.
 type loadingOnce struct {
-	api.Transactions
+	backend.Transactions
 	machine *txn.Machine
 	asked   int
 }
@@ -53,7 +53,7 @@ func withOpenTransaction(t *testing.T, id string) *txn.Machine {
 
 // slowCoordinator completes each operation after a delay, or at once if that is 0.
 type slowCoordinator struct {
-	api.Transactions
+	backend.Transactions
 	machine *txn.Machine
 	delay   time.Duration
 }

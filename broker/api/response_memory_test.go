@@ -19,7 +19,7 @@ import (
 func TestRows_DeclareWhatBoundsTheirResponses(t *testing.T) {
 	growOnlyWithNodes := []string{"DescribeCluster", "DescribeQuorum"}
 	onePerPartitionAsked := []string{"ListOffsets"}
-	for _, r := range append(slices.Clone(rows), nodeCallRow, consoleEnvelopeRow) {
+	for _, r := range append(slices.Clone(rows), nodeCallRow) {
 		lists := strings.Contains(r.name, "Describe") || strings.HasPrefix(r.name, "List") || r.name == "Metadata" || r.name == "OffsetFetch"
 		exempt := slices.Contains(growOnlyWithNodes, r.name) || slices.Contains(onePerPartitionAsked, r.name)
 		switch {

@@ -144,10 +144,6 @@ func (b *Broker) DescribeBroker(wanted Wanted) []Entry {
 			entries = append(entries, b.brokerEntry(key, b.brokerValue(key)))
 		}
 	}
-	reports := b.layers.runtime.reports().Describe(wanted)
-	for _, name := range slices.Sorted(maps.Keys(reports)) {
-		entries = append(entries, Entry{Name: name, Value: new(reports[name]), Type: String, Source: SourceStatic, ReadOnly: true})
-	}
 	return entries
 }
 

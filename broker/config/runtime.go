@@ -15,24 +15,6 @@ type Runtime struct {
 	MemoryBytes int64 // available to this node; 0 if unknown
 	// SoftMemoryBytes is MemoryBytes or, if that is lower, this node's part of GOMEMLIMIT; 0 if unknown.
 	SoftMemoryBytes int64
-
-	// DescribeBroker returns these under the keys in deprecated.go. A node leaves them unset, because it
-	// has a table of reports, which add-ons extend.
-	InstanceID    string
-	Version       string
-	AdminAddress  func() string
-	Tiered        func() TieredFacts
-	BalanceStatus func() string
-	QueueFailures func() string
-	Services      func() string
-	ScrubReport   func() string
-	Refusals      func() string
-	Mirrors       func() string // the JSON of the reports of mirrors
-	// MirrorAudit returns the response to a name that asks for an audit of a mirror.
-	MirrorAudit func(key string) string
-
-	OversizeOperations       func() string
-	NodeReport, NodeContacts func() string
 }
 
 // WithRuntime returns a snapshot that, like those derived from it, takes r into account.

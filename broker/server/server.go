@@ -24,14 +24,10 @@ import (
 
 // Limits bound the resources that clients can use. A zero field takes the default in its comment.
 type Limits struct {
-	FrameBytes                 int   // socket.request.max.bytes; default 100 MiB
-	InFlight                   int   // outstanding requests before reading pauses; default 128
-	ResponseBytesPerConnection int   // unsent bytes in memory before reading pauses; default 1 MiB
-	QueuedBytes                int64 // queued.max.request.bytes, including responses; default 512 MiB
-	// CeilingBytes, if it is higher, replaces QueuedBytes as the measure of when to refuse instead of wait.
-	//
-	// Deprecated: No node sets it. Raise QueuedBytes.
-	CeilingBytes                int64
+	FrameBytes                  int                       // socket.request.max.bytes; default 100 MiB
+	InFlight                    int                       // outstanding requests before reading pauses; default 128
+	ResponseBytesPerConnection  int                       // unsent bytes in memory before reading pauses; default 1 MiB
+	QueuedBytes                 int64                     // queued.max.request.bytes, including responses; default 512 MiB
 	Connections                 int                       // max.connections; default unlimited; negative admits only brokers
 	ConnectionsPerIP            int                       // max.connections.per.ip; default unlimited; negative admits only overrides
 	ConnectionsPerIPOverrides   map[string]int            // max.connections.per.ip.overrides, by IP address
@@ -57,7 +53,6 @@ func (l Limits) withDefaults() *Limits {
 	if l.QueuedBytes <= 0 {
 		l.QueuedBytes = 512 << 20
 	}
-	l.CeilingBytes = max(l.CeilingBytes, l.QueuedBytes)
 	if l.IdleTimeout <= 0 {
 		l.IdleTimeout = 10 * time.Minute
 	}
@@ -208,7 +203,7 @@ func New(o Options) *Server {
 func (s *Server) SetLimits(l Limits) {
 	limits := l.withDefaults()
 	s.limits.Store(limits)
-	s.setCeilings(limits.CeilingBytes)
+	s.setCeilings(limits.QueuedBytes)
 	s.admission.limitsChanged()
 	s.evictExcess()
 }

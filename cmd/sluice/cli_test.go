@@ -43,12 +43,12 @@ func newRootCommand() *cobra.Command { return newRootCommandFor([]string{"help"}
 // The scripts of the client commands. Each has a broker of its own, in memory, at $SLUICE_BOOTSTRAP. UPDATE_SCRIPTS=1 writes what is printed
 // into them, to be read before it is committed.
 func TestCommands(t *testing.T) {
-	runScripts(t, scriptsIn(t, "cli"), 1)
+	runScripts(t, "testdata/cli", 1)
 }
 
 // The scripts of the commands that look at several nodes. Each has a cluster of three, and can end one of them: stopnode N.
 func TestClusterCommands(t *testing.T) {
-	runScripts(t, scriptsIn(t, "cluster"), 3)
+	runScripts(t, "testdata/cluster", 3)
 }
 
 // TestUsagePage runs the client commands of docs/start/usage.md verbatim.

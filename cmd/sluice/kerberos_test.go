@@ -23,7 +23,7 @@ func TestKerberosCommands(t *testing.T) {
 	}}).Nodes[0]
 	keytab := realm.Keytab("users", realm.Add("alice"), realm.Add("bob"))
 	testscript.Run(t, testscript.Params{
-		Dir: scriptsIn(t, "kerberos"), RequireExplicitExec: true,
+		Dir: "testdata/kerberos", RequireExplicitExec: true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exitsScript},
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, "HOME="+e.WorkDir, "SLUICE_BOOTSTRAP="+b.Address(), "ADMIN="+b.AdminAddress(), config, "KRB5CCNAME=no-cache")

@@ -31,7 +31,7 @@ func TestLoginCommands(t *testing.T) {
 	}
 	maps.Copy(settings, provider.Settings())
 	testscript.Run(t, testscript.Params{
-		Dir: scriptsIn(t, "logins"), RequireExplicitExec: true,
+		Dir: "testdata/logins", RequireExplicitExec: true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exitsScript,
 			"expand": func(ts *testscript.TestScript, _ bool, args []string) { // replaces the variables in a file

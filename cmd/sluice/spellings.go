@@ -7,8 +7,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// spellings maps other names of flags to the documented ones, by command: those of Kafka's tools, of
-// earlier releases, and of the same idea in our other commands.
+// spellings maps other names of flags to the documented ones, by command: those of Kafka's tools.
 var spellings = map[string]map[string]string{
 	"sluice serve":                  {"override": "set"},
 	"sluice run":                    {"override": "set"},
@@ -16,12 +15,6 @@ var spellings = map[string]map[string]string{
 	"sluice produce":                {"broker-list": "bootstrap-server", "compression-codec": "compression", "request-required-acks": "acks"},
 	"sluice consume":                {"max-messages": "max", "offset": "from"},
 	"sluice cluster reassign start": {"replication-factor": "replicas", "reassignment-json-file": "plan", "broker-list": "brokers"},
-	"sluice cluster can-stop":       {"wait": "max-wait"},
-	"sluice mirror stop":            {"wait": "max-wait"},
-	"sluice wait":                   {"max-wait": "timeout", "max": "records"},
-	"sluice trace":                  {"count": "max"},
-	"sluice perf produce":           {"max": "records"},
-	"sluice perf consume":           {"max": "records"},
 }
 
 // acceptSpellings makes cmd and its subcommands accept the names in spellings.

@@ -1,9 +1,12 @@
 package upgrade
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/compat-tests/sluicetest"
 )
@@ -21,22 +24,16 @@ func TestHalfUpgradedCluster(t *testing.T) {
 			upgraded.Restart()
 			c := connect(t, nodes)
 			c.createTopic("later", 1) // A broker that knows it has seen node 1 return.
-			if !r.lacksMirrors() {
+			if !r.isTooOldAPeer() {
 				mirrors(c)()
 				return
 			}
-
-			_, err := c.tryCLI(t.Context(), "mirror", "create", "early", "--from", upgraded.Address, "--topics", "none")
-			if err == nil || !strings.Contains(err.Error(), "upgrade broker") {
-				t.Errorf("mirror create: %v", err)
-			}
-			if listed := string(c.cli("mirror", "list")); strings.Contains(listed, "early") {
-				t.Errorf("a mirror is left:\n%s", listed)
-			}
-			want := "an earlier Sluice on 2, 3"
-			if report := string(c.cli("doctor")); !strings.Contains(report, want) {
-				t.Errorf("doctor does not say %q:\n%s", want, report)
-			}
+			sluicetest.Eventually(t, time.Minute, func(context.Context) error {
+				if !strings.Contains(upgraded.Output(), "a rolling upgrade must start from") {
+					return errors.New("the log does not say that the other brokers are too old")
+				}
+				return nil
+			})
 		})
 	}
 }

@@ -16,7 +16,7 @@ var queueSeeds = flag.Uint64("queue-seeds", 10, "rounds of TestQueueLifecycle fo
 // Node 1 runs the current build and node 2 the release. Both are coordinators, leaders and SQS endpoints.
 func TestQueueLifecycle(t *testing.T) {
 	t.Parallel()
-	for _, r := range slices.DeleteFunc(releases(t), release.lacksUnfinishedMarks) {
+	for _, r := range slices.DeleteFunc(releases(t), release.isTooOldAPeer) {
 		for _, controller := range []release{r, current(t)} {
 			t.Run(r.revision+"/controller "+controller.revision, func(t *testing.T) {
 				t.Parallel()
@@ -35,7 +35,6 @@ func TestQueueLifecycle(t *testing.T) {
 				n.WaitReady()
 				cluster := lifecycletest.Cluster{
 					NewClient: connect(t, n).newClient, Dial: new(net.Dialer).DialContext, HTTP: http.DefaultClient, SQS: n.queues,
-					Mixed: r.writesQueuesInSteps(),
 				}
 				for seed := range *queueSeeds {
 					cluster.Run(t, seed)

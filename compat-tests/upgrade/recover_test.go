@@ -100,7 +100,7 @@ func TestRecoverInAHalfUpgradedCluster(t *testing.T) {
 			c.recoverWith("--accept-loss")
 		},
 	}
-	for _, r := range slices.DeleteFunc(releases(t), release.lacksMirrors) {
+	for _, r := range slices.DeleteFunc(releases(t), release.isTooOldAPeer) {
 		for name, loseAndRecover := range losses {
 			t.Run(r.revision+"/"+name, func(t *testing.T) {
 				t.Parallel()

@@ -247,7 +247,7 @@ func sqsQueues(c *cluster) func() {
 // release and the current build.
 func TestReleaseServicesSurviveARollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, r := range slices.DeleteFunc(releases(t), release.lacksServices) {
+	for _, r := range slices.DeleteFunc(releases(t), release.isTooOldAPeer) {
 		t.Run(r.revision, func(t *testing.T) {
 			t.Parallel()
 			nodes := threeNodes(false)(t, r)

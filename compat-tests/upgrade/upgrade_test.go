@@ -42,9 +42,8 @@ func (r release) lacksUnfinishedMarks() bool {
 	return r.lacksHistory() || strings.HasPrefix(r.revision, "71eb59c6")
 }
 
-// writesQueuesInSteps reports whether the release is 0.6, the only one that marks a queue as unfinished
-// between the writes that create it.
-func (r release) writesQueuesInSteps() bool { return strings.HasPrefix(r.revision, "7b7b91e5") }
+// isTooOldAPeer reports whether a rolling upgrade cannot start from the release.
+func (r release) isTooOldAPeer() bool { return r.revision != os.Getenv("RELEASE") }
 
 // lacksIDEpochs reports whether the release goes on with the next IDs after a loss. Later ones skip
 // idsPerLoss schema IDs.

@@ -43,7 +43,7 @@ func (r release) workloads() []workload {
 		return all
 	}
 	all = append(all, compactionBounds)
-	if !r.writesQueuesInSteps() {
+	if !strings.HasPrefix(r.revision, "7b7b91e5") { // the one release that wrote a queue in several steps
 		return all
 	}
 	return append(all, unfinishedQueue)

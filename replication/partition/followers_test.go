@@ -63,16 +63,6 @@ func TestCheckAppend_VerifiedUnderThisLeader(t *testing.T) {
 	}
 }
 
-func TestLogStartMoved_OnlyRaisesTheHighWatermark(t *testing.T) {
-	for start, want := range map[int64]int64{3: 5, 7: 7} {
-		s := NewState(1, 5, 0, 10)
-		s.LogStartMoved(start)
-		if got := s.HighWatermark(); got != want {
-			t.Errorf("start %d: high watermark %d, want %d", start, got, want)
-		}
-	}
-}
-
 // Broker 2 has fetched from offset 0 at time 100, when the log was empty. Now it ends at 10.
 func TestJoinsTooEarly(t *testing.T) {
 	s := leading()

@@ -52,14 +52,6 @@ func (s *State) FollowHighWatermark(leaderHighWatermark, logStartOffset, logEndO
 	return true
 }
 
-// LogStartMoved keeps the high watermark from falling below the log's start.
-//
-// Deprecated: No caller needs it. Retention, DeleteRecords and followers never move the log start
-// offset past the high watermark, and LogTruncated covers a log that restarts at a later offset.
-func (s *State) LogStartMoved(logStartOffset int64) {
-	s.highWatermark = max(s.highWatermark, logStartOffset)
-}
-
 // LogTruncated clamps the high watermark to the log after a truncation. Only an unclean election or
 // the loss of unflushed data truncates below it.
 func (s *State) LogTruncated(logStartOffset, logEndOffset int64) {

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/internal/base/rate"
 	"sluice/internal/base/wake"
 	"sluice/protocol/record"
 	"sluice/replication/internal/removal"
@@ -40,7 +41,7 @@ type move struct {
 // mover moves replicas between log directories.
 type mover struct {
 	set      *Set
-	throttle Throttle
+	throttle rate.Throttle
 	wake     wake.Signal // capacity 1; signals pending work
 	mu       struct {
 		sync.Mutex

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/internal/base/rate"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -151,7 +152,7 @@ func (m *moveWorld) all(r *Replica) []string {
 
 func (m *moveWorld) reopen(fs vfs.FS, image *metadata.Image, values []string) *moveWorld {
 	m.t.Helper()
-	w := &world{t: m.t, fs: fs, dirs: m.dirs, nowMs: m.nowMs, moveRate: Unlimited, expirationMs: m.expirationMs, configs: m.configs}
+	w := &world{t: m.t, fs: fs, dirs: m.dirs, nowMs: m.nowMs, moveRate: rate.Unlimited, expirationMs: m.expirationMs, configs: m.configs}
 	w.startWith(image)
 	return &moveWorld{world: w, values: slices.Clone(values)}
 }

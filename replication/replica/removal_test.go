@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/internal/base/rate"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/replication/internal/removal"
@@ -41,7 +42,7 @@ func newRemovalWorld(t *testing.T, fsys vfs.FS, leader int32) removalWorld {
 func (w removalWorld) configure() {
 	w.compacted("t")
 	config := *w.set.options.Broker()
-	config.Cleaner.ReplicaWaitMs, config.MoveRate, config.MoveBytes = replicaWaitMs, Unlimited, 300
+	config.Cleaner.ReplicaWaitMs, config.MoveRate, config.MoveBytes = replicaWaitMs, rate.Unlimited, 300
 	w.set.options.Broker = func() *BrokerConfig { return &config }
 }
 

@@ -65,10 +65,10 @@ func (r *Replica) scrubLog() {
 // quarantined reports whether the log has known damage. Such a log must not be compacted.
 func (r *Replica) quarantined() bool { return len(r.log().Quarantined()) > 0 }
 
-// scrubbed implements scrub.Compactable.
+// scrubbed implements scrub.Replica.
 type scrubbed struct{ *Replica }
 
-var _ scrub.Compactable = scrubbed{}
+var _ scrub.Replica = scrubbed{}
 
 var errRefetching = errors.New("the log has a gap and is being fetched again")
 
@@ -136,17 +136,6 @@ func (r scrubbed) Swap(removedTo, compactedTo int64, swap func() error) error {
 
 func (r scrubbed) Compacted(offset int64) bool {
 	return r.config.Load().Log.Compact || offset < max(r.cleanedTo.Load(), r.CompactedTo())
-}
-
-func (r scrubbed) GapsAcceptedTo() int64 {
-	l, err := readLedger(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
-	if err != nil {
-		return r.LogEndOffset() // unknown: leave gaps to the next pass
-	}
-	if len(l.Accepted) == 0 {
-		return l.AcceptedTo
-	}
-	return l.Accepted[len(l.Accepted)-1].To
 }
 
 // GapAccepted reads the ledger from its file, because the scrubber does not take the write lock.

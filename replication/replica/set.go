@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/base/clock"
+	"sluice/internal/base/rate"
 	"sluice/internal/base/wake"
 	"sluice/internal/contract/commitkey"
 	"sluice/protocol/uuid"
@@ -47,7 +48,7 @@ type Set struct {
 	// committedTruncations counts truncations below the high watermark.
 	committedTruncations atomic.Int64
 	// LeaderThrottle limits the bytes sent for throttled replicas, FollowerThrottle those fetched.
-	LeaderThrottle, FollowerThrottle Throttle
+	LeaderThrottle, FollowerThrottle rate.Throttle
 }
 
 // NewSet makes a set without replicas. Apply with the first delta opens those on disk.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/base/rate"
 	"sluice/internal/contract/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
@@ -75,7 +76,7 @@ func newWorld(t *testing.T, fs vfs.FS, dirs ...string) *world {
 		dirs = []string{"/d1"}
 	}
 	w := &world{
-		t: t, fs: fs, dirs: dirs, nowMs: 1_000_000, moveRate: Unlimited, expirationMs: 86_400_000, configs: map[string]*TopicConfig{},
+		t: t, fs: fs, dirs: dirs, nowMs: 1_000_000, moveRate: rate.Unlimited, expirationMs: 86_400_000, configs: map[string]*TopicConfig{},
 		machine: metadata.NewMachine(metadata.Settings{ClusterID: "cluster", NodeID: self, Features: []metadata.Feature{
 			{Name: metadata.FeatureMetadataVersion, Min: metadata.MinMetadataVersion, Max: metadata.LatestMetadataVersion},
 		}}),

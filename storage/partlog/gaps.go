@@ -88,17 +88,6 @@ func (l *Log) Gaps(offset int64) ([]Gap, error) {
 	return gaps, nil
 }
 
-// FirstGap returns the first of Gaps, or nil.
-//
-// Deprecated: Use Gaps. A gap that the caller has accepted would hide the later ones.
-func (l *Log) FirstGap(offset int64) (*Gap, error) {
-	gaps, err := l.Gaps(offset)
-	if len(gaps) == 0 {
-		return nil, err
-	}
-	return &gaps[0], nil
-}
-
 // GapEnd returns the offset at which the batches continue after a gap that begins at from. That is from
 // itself if no batch follows, or if the log cannot be read there.
 func (l *Log) GapEnd(from int64) int64 {

@@ -57,9 +57,6 @@ func TestGaps(t *testing.T) {
 	gaps := func(r *rig, offset int64) any {
 		all, err := r.Gaps(offset)
 		r.must(err)
-		first, err := r.FirstGap(offset)
-		r.must(err)
-		expect(t, "the first gap", rangeOf(first), rangesOf(all[:min(1, len(all))]...))
 		return rangesOf(all...)
 	}
 	r := newRig(t, 2, 2, 1).compact(0, 0)

@@ -161,10 +161,6 @@ func TestShare_OnlyAQueueGivesAWorkerFurtherPartitions(t *testing.T) {
 		if got != step.want {
 			t.Errorf("%+v: the members have %v partitions", step, got)
 		}
-		for member, want := range map[string]int{"0": step.want[0] / 2, "1": 1, "unknown": 0} {
-			if n := h.m.ShareMembersPerPartition("g", member); n != want {
-				t.Errorf("%+v: the partitions of member %s have %d members, want %d", step, member, n, want)
-			}
-		}
+
 	}
 }

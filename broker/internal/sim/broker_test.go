@@ -17,6 +17,9 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/internal/addon/bucket/tier"
+	"sluice/internal/base/rate"
+	"sluice/internal/broker/backend"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -82,7 +85,7 @@ func (n *node) newBroker() *broker {
 		RecoveryThreads: 1, ReplicaLagTimeMaxMs: lagTimeMaxMs, FlushSchedulerIntervalMs: 1000, FlushOffsetCheckpointIntervalMs: 700,
 		FlushStartOffsetCheckpointIntervalMs: 900, RetentionCheckIntervalMs: 3000, FileDeleteDelayMs: 500, InitialTaskDelayMs: 100,
 		HighWatermarkCheckpointIntervalMs: 500, ProducerIDExpirationMs: 1 << 40, ProducerIDExpirationCheckIntervalMs: 5000,
-		LeaderThrottledRate: replica.Unlimited, FollowerThrottledRate: replica.Unlimited, MoveRate: replica.Unlimited, MoveBytes: 2000,
+		LeaderThrottledRate: rate.Unlimited, FollowerThrottledRate: rate.Unlimited, MoveRate: rate.Unlimited, MoveBytes: 2000,
 	}
 	if n.harm.tiered {
 		settings.RetentionCheckIntervalMs = 200
@@ -299,6 +302,7 @@ func (b *broker) serveClients() {
 	})
 	session := int32(0)
 	b.handlers = api.New(api.Deps{
+		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
 		NodeID: metadata.BrokerID(b.id), Log: b.log, NowMs: b.wallMs, Config: func() *config.Broker { return loaded },
 		TopicConfig: func(string) *config.Topic { return topic }, Controller: metadataView{b.node}, Features: b.features(),
 		Replicas: replicas{b.set, b.harm.replica}, Waiting: b.waiting, Sessions: fetchsession.New(100, func() int32 { session++; return session }),
@@ -321,10 +325,10 @@ func (v metadataView) Do(context.Context, metadata.Op) (kmsg.Response, error) {
 // replicas adapts the broker's replicas for the handlers.
 type replicas struct {
 	*replica.Set
-	harm func(api.Replica) api.Replica
+	harm func(backend.Replica) backend.Replica
 }
 
-func (r replicas) Get(topic string, index int32) (api.Replica, error) {
+func (r replicas) Get(topic string, index int32) (backend.Replica, error) {
 	found, err := r.Set.Get(topic, index)
 	if err != nil {
 		return nil, err

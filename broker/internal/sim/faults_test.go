@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/api"
+	"sluice/internal/broker/backend"
 	"sluice/replication/metadata"
 	"sluice/replication/pull"
 	"sluice/storage/logdir"
@@ -16,11 +16,11 @@ import (
 // harm is a deliberate bug that the checkers must detect. The zero value breaks nothing.
 type harm struct {
 	disk    func(vfs.FS) vfs.FS
-	replica func(api.Replica) api.Replica // as the handlers see it
-	copy    func(pull.Log) pull.Log       // as the fetchers see it
-	files   bool                          // files of stopped brokers are damaged, which the cluster must survive
-	systems bool                          // the seed also selects a system
-	tiered  bool                          // the topic is tiered, with a faulty bucket
+	replica func(backend.Replica) backend.Replica // as the handlers see it
+	copy    func(pull.Log) pull.Log               // as the fetchers see it
+	files   bool                                  // files of stopped brokers are damaged, which the cluster must survive
+	systems bool                                  // the seed also selects a system
+	tiered  bool                                  // the topic is tiered, with a faulty bucket
 	// compacted: the topic is compacted, and nodes also stay away for long, return from backups and jump in time.
 	compacted bool
 	bucket    func(w *world, key string) // follows each write of an object

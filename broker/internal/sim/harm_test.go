@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/broker/api"
+	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/replication/pull"
@@ -24,7 +24,7 @@ func TestHarm(t *testing.T) {
 		rules []string // any of them
 	}{
 		"acknowledges before the replicas in sync have it": {
-			harm{replica: func(r api.Replica) api.Replica { return hasty{r} }}, []string{ruleAcknowledged, ruleSequences},
+			harm{replica: func(r backend.Replica) backend.Replica { return hasty{r} }}, []string{ruleAcknowledged, ruleSequences},
 		},
 		"a disk that says it has flushed": {
 			harm{disk: func(f vfs.FS) vfs.FS { return volatile{f} }}, []string{ruleAcknowledged, ruleCommittedStay, ruleOneMetadata, ruleMonotonic, ruleSequences, ruleStarts, ruleOnlyDisks},
@@ -36,13 +36,13 @@ func TestHarm(t *testing.T) {
 			harm{copy: func(l pull.Log) pull.Log { return stubborn{l} }}, []string{ruleSettles, ruleEqualLogs, ruleCommittedStay},
 		},
 		"read_committed does not hear of aborted transactions": {
-			harm{replica: func(r api.Replica) api.Replica { return silent{r} }}, []string{ruleReadCommitted},
+			harm{replica: func(r backend.Replica) backend.Replica { return silent{r} }}, []string{ruleReadCommitted},
 		},
 		"read_committed reads open transactions": {
-			harm{replica: func(r api.Replica) api.Replica { return open{r} }}, []string{ruleReadCommitted},
+			harm{replica: func(r backend.Replica) backend.Replica { return open{r} }}, []string{ruleReadCommitted},
 		},
 		"a batch that is sent again is appended again": {
-			harm{replica: func(r api.Replica) api.Replica { return anonymous{r} }}, []string{ruleSequences},
+			harm{replica: func(r backend.Replica) backend.Replica { return anonymous{r} }}, []string{ruleSequences},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestHarm(t *testing.T) {
 }
 
 // hasty reports records as committed as soon as they are appended.
-type hasty struct{ api.Replica }
+type hasty struct{ backend.Replica }
 
 func (r hasty) Append(b record.Batch, q partition.AppendQuery, o partlog.Origin, nowMs int64) (partition.AppendResult, error) {
 	result, err := r.Replica.Append(b, q, o, nowMs)
@@ -103,14 +103,14 @@ func (s stubborn) Truncate(record.LeaderEpoch, int64) (partition.Position, error
 }
 
 // silent reports no aborted transactions.
-type silent struct{ api.Replica }
+type silent struct{ backend.Replica }
 
 func (silent) AbortedTransactions(int64, int64) ([]partlog.AbortedTransaction, error) {
 	return nil, nil
 }
 
 // open lets read_committed consumers read up to the high watermark.
-type open struct{ api.Replica }
+type open struct{ backend.Replica }
 
 func (r open) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error) {
 	if q.Isolation == partition.ReadCommitted {
@@ -120,7 +120,7 @@ func (r open) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, 
 }
 
 // anonymous drops a batch's producer id.
-type anonymous struct{ api.Replica }
+type anonymous struct{ backend.Replica }
 
 func (r anonymous) Append(b record.Batch, q partition.AppendQuery, o partlog.Origin, nowMs int64) (partition.AppendResult, error) {
 	if !b.IsTransactional() {

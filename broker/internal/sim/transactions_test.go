@@ -39,7 +39,7 @@ func newCoordinator(w *world) *coordinator {
 	return c
 }
 
-// Submit implements api.Transactions.
+// Submit implements backend.Transactions.
 func (c *coordinator) Submit(_ int32, op func(*txn.Machine, int64) (machine.Effects, error), done func(error)) {
 	effects, err := op(c.machine, c.nowMs)
 	if err == nil {
@@ -48,7 +48,7 @@ func (c *coordinator) Submit(_ int32, op func(*txn.Machine, int64) (machine.Effe
 	done(err)
 }
 
-// Park implements api.Transactions.
+// Park implements backend.Transactions.
 func (c *coordinator) Park(_ int32, op func(*txn.Machine, int64, machine.Token) (machine.Effects, error), done func(any, error)) {
 	c.token++
 	token := c.token
@@ -62,12 +62,12 @@ func (c *coordinator) Park(_ int32, op func(*txn.Machine, int64, machine.Token) 
 	c.stage(effects)
 }
 
-// EndTransaction implements api.Transactions. No marker is written to the coordinator's own topic.
+// EndTransaction implements backend.Transactions. No marker is written to the coordinator's own topic.
 func (c *coordinator) EndTransaction(partition int32, _ runtime.EndTransaction, _ func(error)) {
 	c.fail(rulePanic, "a marker for partition %d of %s", partition, txn.Topic)
 }
 
-// Partitions implements api.Transactions.
+// Partitions implements backend.Transactions.
 func (c *coordinator) Partitions() []int32 { return nil }
 
 // stage applies an operation's effects and commits them immediately.

@@ -84,7 +84,7 @@ func (n rpcNode) deny(a acl.Action) {
 func (n rpcNode) peer(port int, clientID string) noderpc.Sender {
 	client := transport.New(transport.Options{ClientID: clientID, Dial: n.Network.DialContext, Log: zap.NewNop()})
 	n.Cleanup(func() { _ = client.Close() })
-	return noderpc.Peer{Client: client, Node: transport.Node{ID: 1, Host: "node", Port: port}, Proof: n.proof, Dial: n.Network.DialContext}.Request
+	return noderpc.Peer{Client: client, Node: transport.Node{ID: 1, Host: "node", Port: port}, Proof: n.proof}.Request
 }
 
 func encode(request kmsg.Request, clientID string) []byte {

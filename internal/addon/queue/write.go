@@ -1,6 +1,6 @@
 package queue
 
-// The writes to the metadata, for rule 1 of the package. A controller of release 0.6 or earlier takes
+// The writes to the metadata, for rule 1 of the package. Apache Kafka's controller takes
 // the configs and the topics only in separate requests.
 
 import (
@@ -101,7 +101,7 @@ func (c *Client) define(ctx context.Context, d definition) error {
 		if err != nil || includesConfigs(&response.UnknownTags) {
 			return err
 		}
-		return c.alterGroup(ctx, d.configs.Request()) // an earlier release has become the controller
+		return c.alterGroup(ctx, d.configs.Request()) // Apache Kafka has become the controller
 	}
 	// The configs come first, because running workers fetch as soon as the topic exists.
 	if err := c.alterGroup(ctx, d.configs.Request()); err != nil {

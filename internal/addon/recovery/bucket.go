@@ -22,7 +22,7 @@ func (c *Cluster) lookAtBucket(ctx context.Context, view *plan.Cluster) (err err
 		if err != nil {
 			return err
 		}
-		c.damage = slices.DeleteFunc(verified.AllLosses(), func(loss backup.Loss) bool { return !loss.Damage })
+		c.damage = slices.DeleteFunc(slices.Clone(verified.LossDetails), func(loss backup.Loss) bool { return !loss.Damage })
 		c.Verify = false // it reads the whole bucket
 	}
 	b.Damage = c.damage

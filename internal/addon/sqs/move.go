@@ -53,7 +53,7 @@ func (c *call) startMessageMoveTask(in *startMoveInput) (out taskHandle, err err
 		return out, err
 	}
 	err = c.moves().Update(c.ctx, source.name, func(stored *queueMoves) (*queueMoves, error) {
-		earlier := source.tasks(stored, task.StartedMs)
+		earlier := source.tasks(stored)
 		if slices.ContainsFunc(earlier, moveTask.active) {
 			return nil, sqswire.InvalidParameterValue.Errorf("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 		}
@@ -154,9 +154,6 @@ func (c *call) cancelMessageMoveTask(in *taskHandle) (out cancelMoveOutput, err 
 		task.Status = cancelling
 		return stored, nil
 	})
-	if old := findTask(q.configTasks(c.Clock.NowMs()), id); task == nil && old != nil && old.active() {
-		return cancelMoveOutput{old.Moved}, c.alterGroup(q, map[string]string{queuewire.SQSCancelMove: id})
-	}
 	if err != nil {
 		return out, err
 	}
@@ -221,7 +218,7 @@ func (c *call) listMessageMoveTasks(in *listMovesInput) (out listMovesOutput, er
 	if err != nil {
 		return out, err
 	}
-	tasks := q.tasks(stored, c.Clock.NowMs())
+	tasks := q.tasks(stored)
 	out.Results = []listedTask{}
 	for _, t := range tasks[:min(len(tasks), int(limit))] {
 		listed := listedTask{

@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// abandonedAfter is the time without a report after which a task in a config is taken to have stopped.
-	abandonedAfter = time.Minute
 	// forgetTimeout limits how long the services' state can delay the response to DeleteQueue.
 	forgetTimeout = 2 * time.Second
 )
@@ -100,28 +98,23 @@ func (q *queue) storedTasks(stored *queueMoves) []moveTask {
 	return stored.Tasks
 }
 
-// configTasks returns the tasks that release 0.3 has kept in the queue's configs, as they stand at
-// a time. In a rolling upgrade, such a broker may still run one. No other can continue it, because the
-// config does not say whose rights apply.
-func (q *queue) configTasks(nowMs int64) []moveTask {
+// configTasks returns the tasks that format version 3 keeps in the queue's configs. None can be continued,
+// because the config does not say whose rights apply.
+func (q *queue) configTasks() []moveTask {
 	tasks := decodeConfig[[]moveTask](q.configs[queuewire.SQSMoves])
 	for i := range tasks {
-		switch t := &tasks[i]; {
-		case !t.active():
-		case nowMs-t.ReportedMs > abandonedAfter.Milliseconds():
+		if t := &tasks[i]; t.active() {
 			t.Status = failed
 			t.Failure = "the broker that ran the task stopped; start another to move the rest"
-		case q.configs[queuewire.SQSCancelMove] == t.ID:
-			t.Status = cancelling
 		}
 	}
 	return tasks
 }
 
 // tasks returns the queue's tasks from both places, newest first.
-func (q *queue) tasks(stored *queueMoves, nowMs int64) []moveTask {
+func (q *queue) tasks(stored *queueMoves) []moveTask {
 	own := q.storedTasks(stored)
-	others := slices.DeleteFunc(q.configTasks(nowMs), func(t moveTask) bool { return findTask(own, t.ID) != nil })
+	others := slices.DeleteFunc(q.configTasks(), func(t moveTask) bool { return findTask(own, t.ID) != nil })
 	if len(others) == 0 { // the stored order does not depend on the brokers' clocks
 		return own
 	}

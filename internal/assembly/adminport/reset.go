@@ -40,8 +40,6 @@ func readResetRequest(r *http.Request) (request resetRequest, _ error) {
 // resetPreview is the response to GET /reset/preview.
 type resetPreview struct {
 	Topics []string `json:"topics"`
-	// CanKeepClients is always true. Release 0.4 lacks it, and would ignore the body of the request.
-	CanKeepClients bool `json:"can_keep_clients"`
 }
 
 func (p *Port) servePreviewReset(w http.ResponseWriter, _ *http.Request) {
@@ -51,7 +49,7 @@ func (p *Port) servePreviewReset(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(resetPreview{Topics: topics, CanKeepClients: true}) // fails only if the caller is gone
+	_ = json.NewEncoder(w).Encode(resetPreview{Topics: topics}) // fails only if the caller is gone
 }
 
 func refuseReset(w http.ResponseWriter, err error) {

@@ -14,12 +14,8 @@ type Accountant struct {
 	hardBytes int64             // the memory beyond which it is killed; constant, and at least nodeBytes
 	pools     [shareCount]*Pool // constant
 	// held has the bytes in the pools of each rank. A rank groups the shares by how long they keep memory.
-	held     [rankCount]atomic.Int64
-	trackers [shareCount]atomic.Pointer[Tracker] // nil unless Track has replaced a pool's count
+	held [rankCount]atomic.Int64
 }
-
-// A Tracker reports a share whose owner keeps the count.
-type Tracker func() (usedBytes, limitBytes int64)
 
 // NewAccountant returns the accountant of a node with so much memory, which is 0 if it is unknown.
 func NewAccountant(nodeBytes int64) *Accountant { return NewSoftAccountant(nodeBytes, nodeBytes) }
@@ -47,20 +43,6 @@ func (a *Accountant) Pool(s Share) *Pool {
 	}
 	return a.pools[s]
 }
-
-// Track makes Usage ask t about a share, instead of its pool.
-//
-// Deprecated: The other shares do not see such memory. Charge the pool.
-func (a *Accountant) Track(s Share, t Tracker) {
-	if a != nil {
-		a.trackers[s].Store(&t)
-	}
-}
-
-// ConnectionRoom returns the bytes that connections may use now.
-//
-// Deprecated: Use the Limit of their pool.
-func (a *Accountant) ConnectionRoom() int64 { return a.Pool(Connections).Limit() }
 
 // TransientBytes returns what requests, jobs and caches hold, which the node gets back by itself.
 func TransientBytes(a *Accountant) int64 { return a.held[working].Load() + a.held[cached].Load() }
@@ -100,9 +82,6 @@ type Usage struct {
 func (a *Accountant) Usage(yield func(Usage) bool) {
 	for s, pool := range a.pools {
 		u := Usage{Share: Share(s), UsedBytes: pool.Used(), LimitBytes: pool.Limit(), Waiting: pool.Waiting()}
-		if t := a.trackers[s].Load(); t != nil {
-			u.UsedBytes, u.LimitBytes = (*t)()
-		}
 		if !yield(u) {
 			return
 		}

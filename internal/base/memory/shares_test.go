@@ -40,15 +40,14 @@ func TestLimit_IsTheLowestThatSomeoneElseSet(t *testing.T) {
 	}
 }
 
-func TestAccountant_ReportsPoolsAndTrackers(t *testing.T) {
+func TestAccountant_ReportsItsPools(t *testing.T) {
 	a := NewAccountant(256 * mib)
 	a.Pool(Responses).Charge(7)
-	a.Track(TieredCache, func() (int64, int64) { return 3, 5 })
 	got := map[Share]Usage{}
 	for u := range a.Usage {
 		got[u.Share] = u
 	}
-	if len(got) != int(shareCount) || got[Responses] != (Usage{Responses, 7, 64 * mib, 0}) || got[TieredCache] != (Usage{TieredCache, 3, 5, 0}) {
+	if len(got) != int(shareCount) || got[Responses] != (Usage{Responses, 7, 64 * mib, 0}) {
 		t.Errorf("got %v", got)
 	}
 }
@@ -82,7 +81,7 @@ func TestAccountant_AConfigOverridesTheRule(t *testing.T) {
 	p.Claim(200*mib, func() {})
 	for _, step := range []struct{ fixedMiB, wantMiB, waiting int64 }{{5, 5, 1}, {0, 84, 1}, {500, 500, 0}} {
 		p.SetLimit(step.fixedMiB * mib)
-		if got := a.ConnectionRoom(); got != step.wantMiB*mib || p.Waiting() != int(step.waiting) {
+		if got := a.Pool(Connections).Limit(); got != step.wantMiB*mib || p.Waiting() != int(step.waiting) {
 			t.Errorf("%+v: got %d bytes, and %d claims wait", step, got, p.Waiting())
 		}
 	}
@@ -143,7 +142,6 @@ func TestAssume_ReplacesAnUnknownOrTinyMemory(t *testing.T) {
 
 func TestAccountant_NilLimitsNothing(t *testing.T) {
 	var a *Accountant
-	a.Track(TieredCache, func() (int64, int64) { return 3, 5 })
 	if p := a.Pool(Responses); p != nil {
 		t.Errorf("a pool of %d bytes", p.Limit())
 	}

@@ -3,8 +3,7 @@
 //
 // Invariants: every exported error of the protocol, storage and replication layers has a row in
 // the error table or an exemption in its test. The text of an unmapped error never reaches a
-// client. Package api re-exports these interfaces, so they cannot gain methods: declare a new
-// interface instead.
+// client.
 //
 // Concurrency: the package has no mutable state. Implementations must be safe for concurrent use.
 package backend

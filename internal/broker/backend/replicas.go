@@ -21,10 +21,12 @@ type Replicas interface {
 	SaveLogStartOffsets() bool
 	// StartSyncs begins the rounds for the appends that had partition.AppendQuery.SyncLater.
 	StartSyncs()
+	// LagClockMs reads the clock on which the lag of followers is measured.
+	LagClockMs() int64
 }
 
-// ProducerChecks is implemented by Replicas whose leaders compare their producers with the transaction
-// coordinators; see package afterloss.
+// ProducerChecks compare the producers of a new leader with the transaction coordinators; see
+// package afterloss.
 type ProducerChecks interface {
 	// Unchecked reports whether a partition's state of a producer awaits that comparison.
 	Unchecked(topic string, index int32, id record.ProducerID) bool
@@ -33,8 +35,7 @@ type ProducerChecks interface {
 	Await(f func())
 }
 
-// OffsetChecks is implemented by Replicas whose leaders have the group coordinators check their offsets
-// after a loss; see package afterloss.
+// OffsetChecks have the group coordinators check their offsets after a loss; see package afterloss.
 type OffsetChecks interface {
 	// Withholds reports whether a consumer must not fetch from an offset until that check has ended.
 	Withholds(topic string, index int32, offset int64) bool
@@ -60,11 +61,14 @@ type Replica interface {
 	RecordDeleter
 	EpochFinder
 	ProducerLister
+	Candidate
 }
 
 // ReplicaWriter serves Produce.
 type ReplicaWriter interface {
 	Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
+	// AppendTogether appends several batches in one write, or returns partlog.ErrNotTogether.
+	AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error)
 	// AwaitsSync reports whether the append needs a further round; see commitkey.Synced.
 	AwaitsSync(appended partition.AppendResult) bool
 	// Committed reports whether acks=all may be acknowledged, and CommittedOrAlone whether acks=1 may.
@@ -78,13 +82,7 @@ type ReplicaWriter interface {
 	OpenTransaction(id record.ProducerID, epoch record.ProducerEpoch, sequence int32) (open bool, asOf int64, in record.LeaderEpoch, err error)
 }
 
-// A JointAppender is a Replica that can append several batches in one write, or returns
-// partlog.ErrNotTogether.
-type JointAppender interface {
-	AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error)
-}
-
-// A Candidate is a Replica that can describe its log for an unclean election.
+// A Candidate describes its log for an unclean election.
 type Candidate interface {
 	WholePosition() partition.Position
 	Incomplete() error

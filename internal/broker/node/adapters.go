@@ -178,11 +178,6 @@ type replicaTable struct{ *replica.Set }
 
 var _ backend.Replicas = replicaTable{}
 
-var (
-	_ backend.Candidate     = (*replica.Replica)(nil)
-	_ backend.JointAppender = (*replica.Replica)(nil)
-)
-
 // Get returns the replica of a partition.
 func (t replicaTable) Get(topic string, index int32) (backend.Replica, error) {
 	r, err := t.Set.Get(topic, index)

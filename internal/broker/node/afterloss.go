@@ -11,7 +11,6 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/base/clock"
 	"sluice/internal/broker/afterloss"
-	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/losswire"
@@ -47,13 +46,6 @@ func (n *Node) lossCalls() noderpc.Table {
 		Groups: n.groups, Transactions: n.transactions, Known: &n.lostEpochs, LostTransactions: n.lostTransactions.Load,
 		AwaitMetadata: n.AwaitMetadata, Log: n.log,
 	}.Calls()
-}
-
-// checkedReplicas makes the handlers wait for the checks of producers and offsets.
-type checkedReplicas struct {
-	replicaTable
-	backend.ProducerChecks
-	backend.OffsetChecks
 }
 
 func (n *Node) reportStaleOffsets() (r report.StaleOffsets) {

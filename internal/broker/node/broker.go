@@ -262,7 +262,7 @@ func (n *Node) serveClients() error {
 	deps.Fetching = n.options.Test.Fetching
 	deps.TopicPeers = n.newPeers("topic-propagation")
 	deps.Peers = n.newPeers("transaction-partitions")
-	deps.Replicas = checkedReplicas{replicaTable{n.replicas}, n.producerChecks, n.offsetChecks}
+	deps.Replicas, deps.ProducerChecks, deps.OffsetChecks = replicaTable{n.replicas}, n.producerChecks, n.offsetChecks
 	deps.Waiting = n.waiting
 	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
 	deps.Sessions.UseMemory(n.memory.Pool(memory.FetchSessions))

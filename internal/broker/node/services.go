@@ -46,7 +46,9 @@ func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 	sweeper.Unchecked = n.offsetChecks.Unchecked
 	sweeper.Lull = n.newLull()
 	growth := &autocreate.Growth{Creator: n.topicCreator()}
+	releases := lifecycle.PeerReleases{Self: n.nodeID(), Image: n.controller.Image, Peers: n.newPeers("releases")}
 	return []serviceRow{
+		{true, service.Service{Name: "peer-releases", Clock: system, Step: releases.Step}},
 		{true, service.Service{Name: "transaction-checks", Clock: system, Step: n.producerChecks.Step, End: n.producerChecks.End}},
 		{true, service.Service{Name: "offset-checks", Clock: system, Step: n.offsetChecks.Step}},
 		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},

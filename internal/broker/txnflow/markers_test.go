@@ -130,7 +130,7 @@ func TestCarryOut_RetriesEveryMarkerThatIsStillNeeded(t *testing.T) {
 			// The write to the deleted topic ends at once, and the report must still wait for the other.
 			partitions := txn.Partitions{{Topic: "deleted", Partitions: []int32{0}}, {Topic: "t", Partitions: []int32{test.partition}}}
 			reports := make(chan txn.Partitions, len(partitions))
-			w.CarryOut(txn.Markers{Partitions: partitions}, 0, func(retry txn.Partitions) { reports <- retry })
+			CheckedWriter{MarkerWriter: w}.CarryOut(txn.Markers{Partitions: partitions}, 0, func(retry txn.Partitions, _ []losswire.Position) { reports <- retry })
 			if retry := <-reports; retry.Contains("t", test.partition) != test.wantRetry || retry.Contains("deleted", 0) {
 				t.Errorf("%s: retries %+v", name, retry)
 			}

@@ -37,8 +37,6 @@ type ProducerIDs struct {
 		allocating bool  // one request is in flight; prefetchLocked sets it and deliver clears it
 		// waiting holds the callers of Await in arrival order. It is empty unless allocating is set.
 		waiting []func(id record.ProducerID, err error)
-
-		retirement
 	}
 }
 

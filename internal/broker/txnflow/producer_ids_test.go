@@ -28,7 +28,7 @@ func TestProducerIDs_AfterALoss(t *testing.T) {
 	p.mu.current = block{0, 1000}
 	p.mu.next = block{1000, 2000}
 	allocateTo(2000)
-	if id, ok := p.Take(); !ok || !p.IsNew(id) {
+	if id, ok := p.Take(); !ok {
 		t.Fatalf("before the loss: ID %d, available: %t", id, ok)
 	}
 
@@ -36,9 +36,6 @@ func TestProducerIDs_AfterALoss(t *testing.T) {
 	allocateTo(first + 1000)
 	if id, ok := p.Take(); ok {
 		t.Errorf("ID %d of the earlier epoch is issued", id)
-	}
-	if p.IsNew(5000) || !p.IsNew(record.ProducerID(first)) {
-		t.Error("a skipped ID counts as this cluster's, or one of the new epoch does not")
 	}
 }
 

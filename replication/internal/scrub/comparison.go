@@ -17,10 +17,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Compactable is a Replica that takes part in comparisons. Its methods are not part of Replica for the
-// reason given at gapAccepted.
+// Compactable is the part of a Replica that takes part in comparisons.
 type Compactable interface {
-	Replica
 	compact.Replicas
 	// Broker is the broker that holds the replica.
 	Broker() metadata.BrokerID
@@ -37,14 +35,14 @@ type Compactable interface {
 // comparison compares a local replica with a peer's, page by page.
 type comparison struct {
 	scrubber *Scrubber
-	replica  Compactable
+	replica  Replica
 	peer     metadata.BrokerID
 	core     *compare.Comparison
 	bytes    int64 // read since the caller last reset it
 }
 
 // newComparison begins at an offset, or where both logs start. Retention moves each log's start on its own.
-func (s *Scrubber) newComparison(ctx context.Context, r Compactable, peer metadata.BrokerID, offset int64) (*comparison, error) {
+func (s *Scrubber) newComparison(ctx context.Context, r Replica, peer metadata.BrokerID, offset int64) (*comparison, error) {
 	peerStart, err := s.logStartOffset(ctx, peer, r)
 	if err != nil {
 		return nil, fmt.Errorf("broker %d: %w", peer, err)
@@ -108,7 +106,7 @@ func newPage(logStartOffset, lastStableOffset, highWatermark int64) compare.Page
 }
 
 // readCommitted reads a page of the local log.
-func readCommitted(r Compactable, offset int64) (compare.Page, error) {
+func readCommitted(r Replica, offset int64) (compare.Page, error) {
 	log, highWatermark := r.Log(), r.HighWatermark()
 	page := newPage(log.LogStartOffset(), log.LastStableOffset(highWatermark), highWatermark)
 	slice, err := log.Read(offset, fetchBytes, true, page.LastStableOffset)

@@ -39,7 +39,7 @@ const (
 
 // check is the comparison of one log, from its pass until its difference, if any, is gone.
 type check struct {
-	replica  Compactable
+	replica  Replica
 	dueMs    int64
 	serial   int64 // orders the checks that are due at the same time
 	setbacks int
@@ -60,17 +60,16 @@ type checks struct {
 }
 
 func (s *Scrubber) queueCheck(r Replica) {
-	replica, ok := r.(Compactable)
-	if !ok || s.checks.all[r] != nil {
+	if s.checks.all[r] != nil {
 		return
 	}
-	if _, due := replica.ComparesWith(); !due {
+	if _, due := r.ComparesWith(); !due {
 		return
 	}
 	if s.checks.all == nil {
 		s.checks.all, s.checks.resumeAt = map[Replica]*check{}, map[Replica]int64{}
 	}
-	s.checks.all[r] = &check{replica: replica}
+	s.checks.all[r] = &check{replica: r}
 	s.postpone(s.checks.all[r], 0)
 }
 

@@ -25,11 +25,7 @@ func givenUpPath(r Replica) string {
 
 // givenUp returns the ranges that `sluice repair` has removed from a compacted, replicated log.
 func (s *Scrubber) givenUp(r Replica) []batchscan.Offsets {
-	compacted, ok := r.(Compactable)
-	if !ok {
-		return nil
-	}
-	if _, due := compacted.ComparesWith(); !due {
+	if _, due := r.ComparesWith(); !due {
 		return nil
 	}
 	content, _ := checkpoint.ReadFile(s.options.FS, givenUpPath(r), checkpoint.MaxBytes) // or a comparison reports the loss
@@ -38,7 +34,7 @@ func (s *Scrubber) givenUp(r Replica) []batchscan.Offsets {
 
 // restoreGivenUp reports whether the incident's given-up records are restored, or lost on every replica.
 func (s *Scrubber) restoreGivenUp(ctx context.Context, in *incident) (done bool) {
-	r := in.replica.(Compactable)
+	r := in.replica
 	peers := s.peersOf(r, partition.ReadCommitted)
 	done = len(peers) == len(r.Assignment())-1 // a replica that is down may have them
 	for _, peer := range peers {

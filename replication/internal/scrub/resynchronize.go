@@ -45,9 +45,7 @@ func (s *Scrubber) resynchronizeFrom(ctx context.Context, in *incident, peers []
 
 // completeFrom returns the offset from which the log has all of its records.
 func (in *incident) completeFrom() (offset int64) {
-	if compacted, ok := in.replica.(Compactable); ok {
-		offset = compacted.CompactedTo()
-	}
+	offset = in.replica.CompactedTo()
 	for _, o := range in.givenUp {
 		offset = max(offset, min(o.End, in.replica.Log().LogEndOffset()))
 	}
@@ -89,13 +87,9 @@ func (s *Scrubber) rewriteSegment(ctx context.Context, r Replica, c copier, e pa
 	rewrite := func() error {
 		return e.Rewrite(s.options.Clock.NowMs(), func(write func([]byte) error) error { return c.copySegment(ctx, e, write) })
 	}
-	compacted, ok := r.(Compactable)
-	if !ok {
-		return rewrite()
-	}
 	// The peer may have removed any tombstone or marker, and a late follower of this log would miss it.
-	highWatermark := compacted.HighWatermark()
-	return compacted.Swap(highWatermark, highWatermark, rewrite)
+	highWatermark := r.HighWatermark()
+	return r.Swap(highWatermark, highWatermark, rewrite)
 }
 
 // maxVerifications limits how long verifyResynchronized keeps a replica from being elected.
@@ -104,10 +98,7 @@ const maxVerifications = 5
 // verifyResynchronized reports whether a resynchronized log can be trusted, and otherwise copies it again.
 // The peer goes on compacting during the copy, so it can remove a tombstone just after it has sent the value.
 func (s *Scrubber) verifyResynchronized(ctx context.Context, in *incident) (trusted bool) {
-	r, ok := in.replica.(Compactable)
-	if !ok {
-		return true
-	}
+	r := in.replica
 	in.verifications++
 	stale, err := s.hasStaleValue(ctx, r)
 	if err == nil && !stale {
@@ -125,7 +116,7 @@ func (s *Scrubber) verifyResynchronized(ctx context.Context, in *incident) (trus
 }
 
 // hasStaleValue compares the whole log with the first peer's, without the rate limit.
-func (s *Scrubber) hasStaleValue(ctx context.Context, r Compactable) (bool, error) {
+func (s *Scrubber) hasStaleValue(ctx context.Context, r Replica) (bool, error) {
 	peers := r.Peers()
 	if len(peers) == 0 {
 		return false, errNoCopy

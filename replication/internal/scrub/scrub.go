@@ -45,23 +45,16 @@ type Replica interface {
 	Peers() []metadata.BrokerID
 	// Compacted reports whether compaction may have removed records at or above offset.
 	Compacted(offset int64) bool
-	// GapsAcceptedTo returns the offset below which missing records were given up for good.
-	GapsAcceptedTo() int64
+	// GapAccepted reports whether a missing record was given up for good.
+	GapAccepted(offset int64) bool
+	// Copies returns the reader of the log's copies in tiered storage, or nil if it has none.
+	Copies() func(offset int64, maxBytes int, waitMs int64) ([]byte, error)
 	// ResetCleaner waits until no compaction runs on the quarantined log, and durably marks the
 	// whole log as not yet compacted.
 	ResetCleaner() error
 	Resign(reason error)
 	Reinstate()
-}
-
-// gapAccepted reports whether records missing at the end of a segment were given up for good. A
-// replica that knows the accepted ranges has the method GapAccepted. It is not part of Replica, whose
-// methods are released API through replica.AttachScrubber.
-func gapAccepted(r Replica, baseOffset, endOffset int64) bool {
-	if ranges, ok := r.(interface{ GapAccepted(offset int64) bool }); ok {
-		return ranges.GapAccepted(endOffset - 1)
-	}
-	return baseOffset < r.GapsAcceptedTo()
+	Compactable
 }
 
 // Config holds the dynamic settings.

@@ -61,16 +61,9 @@ func (s *Scrubber) peersOf(r Replica, isolation partition.Isolation) []source {
 	return peers
 }
 
-// remoteOf returns the source for the copies in tiered storage, if the log has any. The method is not
-// part of Replica for the reason given at gapAccepted.
+// remoteOf returns the source for the copies in tiered storage, if the log has any.
 func remoteOf(r Replica) []source {
-	tiered, ok := r.(interface {
-		Copies() func(offset int64, maxBytes int, waitMs int64) ([]byte, error)
-	})
-	if !ok {
-		return nil
-	}
-	read := tiered.Copies()
+	read := r.Copies()
 	if read == nil {
 		return nil
 	}

@@ -121,7 +121,7 @@ func input(r Replica, e partlog.Extent) batchscan.Input {
 	log, base := r.Log(), e.Segment.BaseOffset()
 	return batchscan.Input{
 		Size: e.Size, FirstOffset: base, EndOffset: e.EndOffset,
-		Compacted:   r.Compacted(base) || gapAccepted(r, base, e.EndOffset),
+		Compacted:   r.Compacted(base) || r.GapAccepted(e.EndOffset-1),
 		EpochAt:     log.EpochForOffset,
 		EpochBefore: log.EpochForOffset(base), EpochAfter: log.EpochForOffset(e.EndOffset - 1),
 	}

@@ -39,18 +39,26 @@ type node struct {
 	down, resigned bool
 }
 
-func (n *node) Elapsed() time.Duration { return n.now }
-func (n *node) NowMs() int64           { return n.now.Milliseconds() }
-func (n *node) Topic() string          { return "t" }
-func (n *node) TopicID() uuid.UUID     { return uuid.UUID{1} }
-func (n *node) Index() int32           { return 0 }
-func (n *node) Log() *partlog.Log      { return n.log }
-func (n *node) Gone() error            { return nil }
-func (n *node) Compacted(int64) bool   { return n.config.Compact }
-func (n *node) GapsAcceptedTo() int64  { return 0 }
-func (n *node) ResetCleaner() error    { return nil }
-func (n *node) Resign(error)           { n.resigned = true }
-func (n *node) Reinstate()             { n.resigned = false }
+func (n *node) Elapsed() time.Duration                          { return n.now }
+func (n *node) NowMs() int64                                    { return n.now.Milliseconds() }
+func (n *node) Topic() string                                   { return "t" }
+func (n *node) TopicID() uuid.UUID                              { return uuid.UUID{1} }
+func (n *node) Index() int32                                    { return 0 }
+func (n *node) Log() *partlog.Log                               { return n.log }
+func (n *node) Gone() error                                     { return nil }
+func (n *node) Compacted(int64) bool                            { return n.config.Compact }
+func (n *node) GapAccepted(int64) bool                          { return false }
+func (n *node) Copies() func(int64, int, int64) ([]byte, error) { return nil }
+func (n *node) KeepFrom() int64                                 { return 0 }
+func (n *node) Swap(_, _ int64, swap func() error) error        { return swap() }
+func (n *node) Broker() metadata.BrokerID                       { return 0 }
+func (n *node) HighWatermark() int64                            { return n.log.LogEndOffset() }
+func (n *node) CompactedTo() int64                              { return 0 }
+func (n *node) Assignment() []metadata.BrokerID                 { return nil }
+func (n *node) ComparesWith() ([]metadata.BrokerID, bool)       { return nil, false }
+func (n *node) ResetCleaner() error                             { return nil }
+func (n *node) Resign(error)                                    { n.resigned = true }
+func (n *node) Reinstate()                                      { n.resigned = false }
 
 func (n *node) Peers() (ids []metadata.BrokerID) {
 	for i := range n.peers {
@@ -63,9 +71,14 @@ func (n *node) request(ctx context.Context, to metadata.BrokerID, request kmsg.R
 	if n.peers[to].down {
 		return nil, errors.New("connection refused")
 	}
+	if _, listsOffsets := request.(*kmsg.ListOffsetsRequest); listsOffsets {
+		start := []kmsg.ListOffsetsResponseTopicPartition{{Offset: n.peers[to].log.LogStartOffset()}}
+		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: start}}}, nil
+	}
 	var p kmsg.FetchResponseTopicPartition
 	var err error
 	p.RecordBatches, p.HighWatermark, err = local(n.peers[to].log)(ctx, request.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset)
+	p.LastStableOffset = p.HighWatermark
 	if err != nil {
 		p.ErrorCode = kerr.CorruptMessage.Code
 	}

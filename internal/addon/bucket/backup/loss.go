@@ -26,8 +26,6 @@ const (
 	UntilRestored LossKind = "until-restored" // the restore of Topic makes it good
 	Omitted       LossKind = "omitted"        // no state has it, by design
 	OtherLoss     LossKind = "other"
-	// Unspecified is the kind of every loss that a broker of release 0.8 reports. It may be any of the others.
-	Unspecified LossKind = "unspecified"
 )
 
 // Loss returns a loss of the kind.
@@ -84,16 +82,4 @@ func (r *Report) Retract(loss Loss) {
 		r.LossDetails = slices.Delete(r.LossDetails, i, i+1)
 		r.Losses = slices.Delete(r.Losses, i, i+1)
 	}
-}
-
-// AllLosses returns the losses of a report that a broker of any release has sent.
-func (r *Report) AllLosses() []Loss {
-	if len(r.LossDetails) > 0 {
-		return slices.Clone(r.LossDetails)
-	}
-	var losses []Loss
-	for _, text := range r.Losses {
-		losses = append(losses, Loss{Kind: Unspecified, Damage: slices.Contains(r.Damage, text), Text: text})
-	}
-	return losses
 }

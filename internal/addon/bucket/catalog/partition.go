@@ -20,8 +20,6 @@ type Partition struct {
 	// RetiredTo is the highest end offset of a finished copy whose deletion has begun. It may be lower
 	// once Forget has passed that deletion.
 	RetiredTo int64
-	// OrphanedMs is when a broker found the partition deleted; 0 before that, and after its restore.
-	OrphanedMs int64
 
 	totals []total   // one for each of Copies
 	list   *copyList // that they came from; only compared, because the Catalog changes it

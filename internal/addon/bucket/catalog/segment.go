@@ -141,12 +141,6 @@ func (s *Segment) Transition(to State, brokerID int32, nowMs int64) logrecord.Re
 	}
 }
 
-// Orphaning returns the record that says whether the partition of a finished copy has been deleted. It
-// repeats the copy's state, so Kafka and earlier releases see no change.
-func (s *Segment) Orphaning(orphaned bool, brokerID int32, nowMs int64) logrecord.RemoteRecord {
-	return &logrecord.RemoteSegmentUpdateRecord{Segment: s.recordID(), BrokerID: brokerID, EventTimestampMs: nowMs, State: int8(Copied), Orphaned: orphaned}
-}
-
 func keyOf(id logrecord.RemoteSegmentID) Key { return Key{id.TopicID, id.Partition} }
 
 func announced(r *logrecord.RemoteSegmentRecord) *Segment {

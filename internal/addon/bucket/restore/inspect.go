@@ -3,12 +3,10 @@ package restore
 // noderpc.Inspect: brokers describe their replicas' logs, also those of partitions without a leader.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,13 +16,11 @@ import (
 	"sluice/internal/addon/bucket/restore/logplan"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/client/logread"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/replication/replica"
-	"sluice/storage/epoch"
 )
 
 const (
@@ -56,7 +52,7 @@ type inspectedLog struct {
 	Sample *backup.Fingerprint `json:"sample,omitempty"`
 }
 
-// lostLog stands for the logs of inspectResponse.Lost, which release 0.5 would take for empty ones in Logs.
+// lostLog stands for the logs of inspectResponse.Lost.
 var lostLog = new(inspectedLog)
 
 // serveInspect serves noderpc.Inspect. replicas is nil unless the node is a running broker.
@@ -130,8 +126,6 @@ func (s *Service) inspect(ctx context.Context, id metadata.BrokerID, queries []l
 type view struct {
 	logplan.Partition
 	head *backup.Head
-	// earlierRelease is set by look if a broker has refused noderpc.Inspect.
-	earlierRelease atomic.Bool
 }
 
 // look returns a view of each head's partition, if that exists. It asks each broker once.
@@ -177,9 +171,6 @@ func (r *run) askBroker(ctx context.Context, id metadata.BrokerID, views []*view
 		for j := range v.Replicas {
 			switch replica := &v.Replicas[j]; {
 			case replica.ID != id:
-			case errors.Is(err, kerr.UnsupportedVersion):
-				v.earlierRelease.Store(true)
-				replica.Log = r.askEarlierRelease(ctx, id, v)
 			case err == nil && logs[i] == lostLog:
 				replica.Lost = !replica.Expected && v.Leader == metadata.NoBroker // or its metadata is behind
 			case err == nil && logs[i] != nil && logs[i].LeaderEpoch == v.LeaderEpoch:
@@ -219,9 +210,6 @@ func (r *run) compareContent(ctx context.Context, v *view) error {
 			continue
 		}
 		logs, err := r.inspect(ctx, replica.ID, []logQuery{{v.head.Topic.ID, v.head.Index, &offset}})
-		if errors.Is(err, kerr.UnsupportedVersion) { // such a broker gives up no record
-			continue
-		}
 		if err != nil {
 			return err
 		}
@@ -234,39 +222,4 @@ func (r *run) compareContent(ctx context.Context, v *view) error {
 		}
 	}
 	return nil
-}
-
-// askEarlierRelease describes the log of a broker of release 0.4, which only a leader can do. Any other
-// replica counts as empty: it refuses a step that would cost it a record.
-func (r *run) askEarlierRelease(ctx context.Context, id metadata.BrokerID, v *view) *logplan.Log {
-	l := &logplan.Log{LeaderEpoch: v.LeaderEpoch, Leads: id == v.Leader}
-	if v.Leader == metadata.NoBroker {
-		return l
-	}
-	if !l.Leads {
-		return nil
-	}
-	ends := map[int64]*int64{logread.Earliest: &l.StartOffset, logread.EarliestLocal: &l.LocalStartOffset, logread.Latest: &l.EndOffset}
-	for timestamp, end := range ends {
-		lookup := logread.Lookup{Topic: v.head.Topic.Name, Partition: v.head.Index, Timestamp: timestamp, LeaderEpoch: &v.LeaderEpoch}
-		offset, err := lookup.Offset(ctx, logread.Broker(r.Brokers.Request, id))
-		if err != nil {
-			return nil
-		}
-		*end = offset
-	}
-	l.HighWatermark = l.EndOffset
-	l.Differs = l.LocalStartOffset < l.EndOffset && l.EndOffset < v.Stored.EndOffset && !v.Stored.Copy // it would keep them
-	response, err := r.Brokers.Request(ctx, id, &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{
-		Topic: v.head.Topic.Name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{Partition: v.head.Index, CurrentLeaderEpoch: int32(v.LeaderEpoch), LeaderEpoch: int32(v.Stored.LastEpoch)}},
-	}}})
-	if cmp.Or(err, firstError(response)) != nil {
-		return nil
-	}
-	for _, t := range response.(*kmsg.OffsetForLeaderEpochResponse).Topics {
-		for _, p := range t.Partitions {
-			l.Epochs = []epoch.Entry{{Epoch: record.LeaderEpoch(p.LeaderEpoch), StartOffset: l.StartOffset}, {Epoch: v.LeaderEpoch, StartOffset: max(p.EndOffset, l.StartOffset)}}
-		}
-	}
-	return l
 }

@@ -16,7 +16,6 @@ import (
 )
 
 // SkipIDs has the controller begin the ID epoch after that of a producer ID, unless the cluster is past it.
-// A controller of an earlier release serves the call too.
 func SkipIDs(ctx context.Context, controller noderpc.Sender, highest int64) error {
 	ids := &logrecord.ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: idepoch.NextProducerID(highest)}
 	return send(ctx, controller, call{Records: [][]byte{encodeRecord(ids)}})

@@ -92,8 +92,6 @@ func (r *run) undeleteStep(ctx context.Context, h *backup.Head, offline *bool) e
 	v := views[0]
 	for _, replica := range v.Replicas {
 		switch {
-		case v.earlierRelease.Load():
-			return refusal{errors.New("its deleted records can come back once all its brokers are upgraded")}
 		case replica.Log == nil && replica.Expected:
 			return errPending
 		case replica.Log == nil: // as a leader, it would delete the records again

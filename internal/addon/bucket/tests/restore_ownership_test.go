@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"sluice/broker/config"
 	"sluice/internal/addon/bucket/backup"
 )
 
@@ -27,7 +26,7 @@ func TestNewClusterOnAnOldBucket_ServesAndWritesNothing(t *testing.T) {
 				before := s.bucket.Objects()
 
 				next := s.start(machine{id: id})
-				next.Contains(next.health().Brokers[0].Configs[config.TieredFencedKey], "run `sluice recover`")
+				next.Contains(next.health().Brokers[0].Configs["sluice.tiered.fenced"], "run `sluice recover`")
 				next.apply("topics: [{name: early, configs: {" + offloading + "}}]")
 				next.fill("early", "b")
 				next.sleep(time.Minute)

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/broker/config"
 	"sluice/broker/memnet"
 	"sluice/internal/addon/bucket/backup"
 	"sluice/internal/addon/doctor/health"
@@ -146,7 +145,7 @@ func (w *restoreWorld) findings() string {
 }
 
 func (w *restoreWorld) fenced() bool {
-	return w.health().Brokers[0].Configs[config.TieredFencedKey] != ""
+	return w.health().Brokers[0].Configs["sluice.tiered.fenced"] != ""
 }
 
 // refusal returns the error with which a command ends.

@@ -21,7 +21,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
-	"sluice/broker/config"
 	"sluice/internal/addon/doctor/health"
 	"sluice/internal/brokertest"
 )
@@ -209,8 +208,8 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 				l.Errorf("the health checks see %s=%q", key, b.Configs[key])
 			}
 		}
-		if !strings.Contains(b.Configs[config.TieredLostKey], "bucket") {
-			l.Errorf("the health checks see the loss %q", b.Configs[config.TieredLostKey])
+		if !strings.Contains(b.Configs["sluice.tiered.lost"], "bucket") {
+			l.Errorf("the health checks see the loss %q", b.Configs["sluice.tiered.lost"])
 		}
 		l.Want("a remote fetch", kerr.ErrorForCode(l.fetch(0).ErrorCode), kerr.KafkaStorageError.Error())
 		l.Want("a local fetch", l.fetch(30).ErrorCode, "0")
@@ -234,7 +233,7 @@ func TestTiered_AnotherClusterIsFenced(t *testing.T) {
 		l.Must(err)
 		b, err := health.ReadBroker(l.Ctx, other.Kafka.Broker(1), 1, health.Reading{Configs: true})
 		l.Must(err)
-		l.Contains(b.Configs[config.TieredFencedKey], "sluice-owner")
+		l.Contains(b.Configs["sluice.tiered.fenced"], "sluice-owner")
 	})
 }
 
@@ -343,7 +342,7 @@ func TestTiered_HealthChecksNameATopicThatCanBeRestored(t *testing.T) {
 			l.idle()
 			b, err := health.ReadBroker(l.Ctx, l.cl.Broker(1), 1, health.Reading{Configs: true})
 			l.Must(err)
-			return b.Configs[config.TieredRestorableKey]
+			return b.Configs["sluice.tiered.restorable.topics"]
 		}
 		l.write(30)
 		l.awaitOffloaded()

@@ -70,24 +70,7 @@ func (c Change) replacing(m Mirror) Change {
 	return c
 }
 
-// checkSupport refuses if a live broker runs an earlier release. Such a broker accepts a source like any other
-// config, and uploads its login to the bucket.
-func checkSupport(ctx context.Context, cl *kgo.Client) error {
-	answers, err := askAll(ctx, cl)
-	for _, a := range answers {
-		if errors.Is(a.err, ErrUnsupported) {
-			return fmt.Errorf("%w: upgrade broker %d first", ErrUnsupported, a.broker)
-		}
-	}
-	return err
-}
-
 func (c Change) write(ctx context.Context, cl *kgo.Client, name string) error {
-	if c.Source != nil {
-		if err := checkSupport(ctx, cl); err != nil {
-			return err
-		}
-	}
 	var changes []client.ConfigChange
 	set := func(part mirror.Part, value string) {
 		if value != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -13,11 +12,7 @@ import (
 
 	"sluice/internal/addon/mirror/status"
 	"sluice/internal/client"
-	"sluice/internal/contract/report"
 )
-
-// ErrNoAudits means that the broker that supervises the mirror runs an earlier release.
-var ErrNoAudits = errors.New("the brokers cannot verify a mirror: finish the upgrade first")
 
 // Verify has the brokers compare the two clusters, and with records their content too. It changes nothing, and
 // needs DESCRIBE_CONFIGS on the cluster. It waits for the result until ctx ends.
@@ -32,10 +27,7 @@ func Verify(ctx context.Context, cl *kgo.Client, name string, records bool) (sta
 				continue
 			}
 			response, err := askAudit(ctx, cl, a.broker, request)
-			switch {
-			case errors.Is(err, ErrNoAudits):
-				return status.Audit{}, err
-			case response.Audit != nil:
+			if response.Audit != nil {
 				return *response.Audit, nil
 			}
 			failed = err
@@ -61,9 +53,6 @@ func askAudit(ctx context.Context, cl kmsg.Requestor, broker int32, request stat
 		return response, err
 	}
 	response, err = status.OfAudit.Read(configs)
-	if errors.Is(err, report.ErrAbsent) {
-		return response, fmt.Errorf("%w, with broker %d", ErrNoAudits, broker)
-	}
 	return response, client.Failed("verify the mirror", err, "")
 }
 

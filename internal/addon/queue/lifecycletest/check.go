@@ -65,7 +65,7 @@ func (r *round) repairUnknownTopic() error {
 	topics, err := kadm.NewClient(r.kafka).DescribeTopicConfigs(ctx, r.name)
 	r.must(err)
 	owned := slices.ContainsFunc(topics[0].Configs, func(c kadm.Config) bool { return c.Key == queuewire.Owner && c.MaybeValue() == r.name })
-	if !r.Mixed && (!d.NoGroup || owned || queuewire.CreatedBySQS(d.Configs)) {
+	if !d.NoGroup || owned || queuewire.CreatedBySQS(d.Configs) {
 		return errors.New("no worker would start it")
 	}
 	return errorOf(queues.Create(ctx, queue.SpecOf(d)))
@@ -111,7 +111,7 @@ func (r *round) checkExistence(exists bool) error {
 func (r *round) checkListed(described bool) error {
 	all, err := queue.NewClient(r.kafka).List(r.t.Context())
 	listed := slices.ContainsFunc(all, func(d queue.Description) bool { return d.Name == r.name })
-	if err == nil && listed != described && (listed || !r.Mixed) {
+	if err == nil && listed != described {
 		return fmt.Errorf("it is described: %t, and the list disagrees", described)
 	}
 	return err
@@ -122,7 +122,7 @@ func (r *round) checkDefinition(d queue.Description) error {
 	if i < 0 || errors.Is(r.actors[i].err, queue.ErrExists) {
 		return fmt.Errorf("it has the configs of no creator, or of one that was refused: %v", d.Configs)
 	}
-	if r.Mixed || r.has(deletesTopic) {
+	if r.has(deletesTopic) {
 		return nil
 	}
 	for _, a := range r.succeeded(creates) {

@@ -29,9 +29,6 @@ type Cluster struct {
 	HTTP      *http.Client
 	// SQS has the HOST:PORT of each endpoint. The first is of this release.
 	SQS []string
-	// Mixed means that some nodes run release 0.6, which writes a queue in several steps, and neither
-	// lists one that has no group nor lets a worker start it.
-	Mixed bool
 }
 
 const (

@@ -125,7 +125,7 @@ func (p *clusterPlanner) fromBucket() {
 func (p *clusterPlanner) confirm(r *backup.Report) {
 	p.happened("the cluster has been restored, and deletes nothing from the bucket yet")
 	step := Step{Action: Confirm, Text: "let the cluster apply its retention to the bucket"}
-	for _, loss := range r.AllLosses() {
+	for _, loss := range r.LossDetails {
 		step.Losses = append(step.Losses, p.consentTo(loss))
 	}
 	if len(step.Losses) > 0 && len(p.cluster.Only) > 0 { // retention applies to every topic
@@ -209,7 +209,7 @@ func storedEnd(r *backup.Report, e Election) int64 {
 
 // withDamage returns the losses of a report, after the damage that only the verification has found.
 func (b *Bucket) withDamage(r *backup.Report) []backup.Loss {
-	losses := r.AllLosses()
+	losses := slices.Clone(r.LossDetails)
 	unreported := slices.DeleteFunc(slices.Clone(b.Damage), func(damage backup.Loss) bool { return slices.Contains(losses, damage) })
 	return append(unreported, losses...)
 }

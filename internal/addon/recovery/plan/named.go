@@ -37,13 +37,9 @@ func (p *clusterPlanner) unnamedIn(r *backup.Report) (topics []string) {
 			topics = append(topics, m.Topic)
 		}
 	}
-	for _, loss := range r.AllLosses() {
-		switch {
-		case !loss.Damage:
-		case loss.Kind == backup.InPartition && !p.cluster.Concerns(loss.Topic):
+	for _, loss := range r.LossDetails {
+		if loss.Damage && loss.Kind == backup.InPartition && !p.cluster.Concerns(loss.Topic) {
 			topics = append(topics, loss.Topic)
-		case loss.Kind == backup.Unspecified && len(p.cluster.Only) > 0: // it may be another topic's
-			topics = append(topics, "what is damaged")
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
@@ -144,7 +140,7 @@ func (p *clusterPlanner) undelete(n Named) {
 	for _, loss := range p.cluster.Bucket.withDamage(n.Report) {
 		switch {
 		case p.makesGood(loss):
-		case loss.Damage, loss.Kind == backup.FewerReplicas, loss.Kind == backup.Unspecified:
+		case loss.Damage, loss.Kind == backup.FewerReplicas:
 			losses = append(losses, p.consentTo(loss))
 		default:
 			p.note("the bucket cannot bring back: %s", loss)

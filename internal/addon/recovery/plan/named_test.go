@@ -56,23 +56,6 @@ func TestTakeOver_SetsAsideOnlyTheNamedTopics(t *testing.T) {
 	}
 }
 
-// A broker of release 0.8 sends only the texts, which must never let a loss pass without consent.
-func TestReportWithoutDetails_NeedsConsentForEveryLoss(t *testing.T) {
-	old := &backup.Report{Losses: []string{"the replication factor falls to 1", "u-0: damaged"}, Damage: []string{"u-0: damaged"}}
-	p := clusterPlanner{Plan: newPlan(), cluster: &Cluster{}}
-	p.undelete(Named{Topic: "t", Report: old})
-	if losses := p.Steps[0].Losses; len(losses) != 2 || losses[1].Of != "u-0: damaged" {
-		t.Errorf("asks for consent to %v", losses)
-	}
-
-	old.Missing = []backup.Missing{{Kind: backup.MissingOwnership}}
-	for want, only := range map[Action][]string{Fix: {"t"}, Repair: nil} {
-		if got := ForCluster(&Cluster{Only: only, Bucket: Bucket{Repair: old}}).Steps[0].Action; got != want {
-			t.Errorf("recover %v: the step is %s, want %s", only, got, want)
-		}
-	}
-}
-
 func TestUnfinishedRestore_ElectsNoEmptyLog(t *testing.T) {
 	named := []Named{{Topic: "t", Report: &backup.Report{}}}
 	for name, test := range map[string]struct {

@@ -22,7 +22,7 @@ func TestLossSummary(t *testing.T) {
 	}
 
 	c.Bucket.Repair = &backup.Report{
-		State: &backup.Entry{}, Topics: []backup.TopicReport{{Name: "my-orders", Ends: []int64{0, 10}}}, Losses: []string{"something else"},
+		State: &backup.Entry{}, Topics: []backup.TopicReport{{Name: "my-orders", Ends: []int64{0, 10}}}, LossDetails: []backup.Loss{backup.OtherLoss.Loss("something else")},
 		Missing: []backup.Missing{{Kind: backup.MissingRecords, Topic: "my-orders", Partition: 1}},
 	}
 	const want = `topic my-orders: any later records and open transactions, in partition 0 from offset 3 on, partition 1 from offset 10 on

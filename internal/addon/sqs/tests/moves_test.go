@@ -296,14 +296,8 @@ func TestMoveTasks_OfReleaseB3d8959f(t *testing.T) {
 			{"id":"A","status":"COMPLETED","moved":1,"toMove":1,"startedMs":1,"reportedMs":2}]`, now))
 		w.Pass(time.Second)
 
-		// A broker of that release may be running the first.
-		c.Equal(c.lastTask("dead"), "RUNNING 3 of 5")
-		c.refused("InvalidParameterValue", "StartMessageMoveTask", "", slowMove)
-		c.do("CancelMessageMoveTask", "", object{"TaskHandle": "B:dead"})
-		c.refused("ResourceNotFoundException", "CancelMessageMoveTask", "", object{"TaskHandle": "A:dead"})
-		c.Equal(fmt.Sprint(c.taskStatuses(), len(c.moveConfigs())), "[CANCELLING COMPLETED] 2")
-
-		w.Pass(time.Minute)
+		c.Equal(c.lastTask("dead"), "FAILED 3 of 5")
+		c.refused("ResourceNotFoundException", "CancelMessageMoveTask", "", object{"TaskHandle": "B:dead"})
 		c.Equal(c.counts("dead"), "2 0 0")
 		c.do("StartMessageMoveTask", "", slowMove)
 		w.Pass(3 * time.Second)

@@ -23,7 +23,7 @@ type securedSQS struct{ *brokertest.Cluster }
 func runSecuredSQS(t *testing.T, test func(securedSQS)) {
 	config := broker.Config{
 		SQS: "localhost:0", Admin: "localhost:0",
-		Users:     []broker.User{{Name: "admin", Password: "admin-secret"}, {Name: "alice", Password: "alice-secret"}, {Name: "bob", Password: "bob-secret"}},
+		Users: []broker.User{{Name: "admin", Password: "admin-secret"}, {Name: "alice", Password: "alice-secret"}, {Name: "bob", Password: "bob-secret"}},
 		Overrides: map[string]string{
 			"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin", "delegation.token.secret.key": "key",
 			"delegation.token.max.lifetime.ms": "120000", "delegation.token.expiry.check.interval.ms": "60000",

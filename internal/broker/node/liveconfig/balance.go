@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"sluice/broker/config"
+	"sluice/internal/base/rate"
 	"sluice/internal/broker/movejournal"
 	"sluice/replication/replica"
 )
@@ -40,9 +41,9 @@ func throttled(configured, balanced []string) replica.Throttled {
 
 // limitBalancing sets the rates that the journal needs and the operator has not set.
 func (s *Settings) limitBalancing(c *replica.BrokerConfig, b *config.Broker) {
-	limit := func(rate *int64) {
-		if *rate == replica.Unlimited {
-			*rate = b.Balance().BytesPerSecond
+	limit := func(throttled *int64) {
+		if *throttled == rate.Unlimited {
+			*throttled = b.Balance().BytesPerSecond
 		}
 	}
 	for _, e := range s.balancing() {

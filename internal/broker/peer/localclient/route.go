@@ -52,7 +52,7 @@ func (r *route) borrow(use func(noderpc.Peer) error) error {
 	if err != nil {
 		return err
 	}
-	peer := noderpc.Peer{Client: r.pinned, Node: node, Proof: r.brokers.options.Prove(r.broker), Dial: r.brokers.options.Transport.Dial}
+	peer := noderpc.Peer{Client: r.pinned, Node: node, Proof: r.brokers.options.Prove(r.broker)}
 	if r.pinned != nil {
 		return use(peer)
 	}

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/contract/kafkaerr"
@@ -44,13 +44,11 @@ func (s Sender) CallJSON(ctx context.Context, method Method, query, result any) 
 	return json.Unmarshal(response.Payload, result)
 }
 
-// Peer is another node, which may also be an older release or Apache Kafka.
+// Peer is another node, which may also run Apache Kafka.
 type Peer struct {
 	Client *transport.Client
 	Node   transport.Node
 	Proof  Proof // for a broker's listener; a controller listener needs none
-	// Dial is Client's dialer. Only AsUser and Report need it, for the substitutes in compat.go.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Request is the Sender of a peer. It takes a call, or a Kafka request that this node makes on its
@@ -63,8 +61,12 @@ func (p Peer) Request(ctx context.Context, request kmsg.Request) (kmsg.Response,
 	wanted := request.GetVersion()
 	response, err := send(ctx, request)
 	if unsupported, ok := errors.AsType[*transport.Unsupported](err); ok && unsupported.Key == int16(Key) {
+		// Kafka has no NodeCall. It gets the plain request, which needs a client's ACLs there.
+		if _, isCall := request.(*Request); isCall {
+			return &Response{ErrorCode: kerr.UnsupportedVersion.Code}, nil
+		}
 		request.SetVersion(wanted)
-		return p.sendWithoutRPC(ctx, request)
+		return p.send(ctx, request)
 	}
 	return response, err
 }

@@ -40,13 +40,7 @@ func (r *Request) Admitted(image *metadata.Image) bool {
 			}
 		}
 	}
-	return HasEarlierBroker(image)
-}
-
-// HasEarlierBroker reports whether a registered broker runs Apache Kafka, or a release that sends no
-// proof. Until it is upgraded or unregistered, CLUSTER_ACTION alone admits a call, as it does on such
-// a release.
-func HasEarlierBroker(image *metadata.Image) bool {
+	// Apache Kafka sends no proof. Until its last broker is unregistered, CLUSTER_ACTION alone admits a call.
 	_, found := image.BrokerWithout(ProofFeature)
 	return found
 }

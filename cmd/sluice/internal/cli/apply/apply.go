@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -113,7 +112,6 @@ It exits 1 if the file has configs for a broker that is not running.
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the changes")
 	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "also set the passwords of users that exist")
 	cmd.Flags().BoolVar(&options.NewSchemaIDs, "new-schema-ids", false, "let the registry choose the IDs of schemas, which needs no IMPORT mode")
-	config.AddAcceptLossFlag(cmd)
 	format.AddFlag(cmd)
 	flags.add(cmd)
 	return cmd

@@ -125,7 +125,6 @@ names them; --dry-run shows it without changing anything.`,
 			return runAlter(cmd, &f, args[0], args[1], changes, f.dryRun.Verb("set", "set"))
 		},
 	}
-	AddAcceptLossFlag(cmd)
 	f.dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }
@@ -147,7 +146,6 @@ func newDeleteCommand() *cobra.Command {
 			return runAlter(cmd, &f, args[0], args[1], changes, f.dryRun.Verb("deleted", "delete"))
 		},
 	}
-	AddAcceptLossFlag(cmd)
 	f.dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }

@@ -17,12 +17,6 @@ import (
 	"sluice/internal/client/retention"
 )
 
-// AddAcceptLossFlag adds --accept-loss, which has no effect. Scripts for release 0.5 pass it.
-func AddAcceptLossFlag(cmd *cobra.Command) {
-	cmd.Flags().Bool("accept-loss", false, "has no effect")
-	_ = cmd.Flags().MarkHidden("accept-loss") // the flag exists
-}
-
 // WarnOfLoss names on standard error the records that changes of a topic's or a broker's configs
 // would delete, and the jobs that those of a queue's would drop or reorder.
 func WarnOfLoss(ctx context.Context, cmd *cobra.Command, c *connect.Client, kind, name string, changes []kadm.AlterConfig) {

@@ -69,11 +69,10 @@ It is POST /reset on the admin port, for programs in any language.`,
 
 // resetPreview is the response to GET /reset/preview.
 type resetPreview struct {
-	Topics         []string `json:"topics"`
-	CanKeepClients bool     `json:"can_keep_clients"`
+	Topics []string `json:"topics"`
 }
 
-func askPreview(ctx context.Context, admin *adminport.Client, keepClients bool) (preview resetPreview, _ error) {
+func askPreview(ctx context.Context, admin *adminport.Client) (preview resetPreview, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, admin.Timeout)
 	defer cancel()
 	response, err := admin.Do(ctx, http.MethodGet, "/reset/preview", nil)
@@ -84,19 +83,12 @@ func askPreview(ctx context.Context, admin *adminport.Client, keepClients bool) 
 	if err := json.NewDecoder(response.Body).Decode(&preview); err != nil {
 		return preview, fmt.Errorf("read the response of %s: %w", admin.Address, err)
 	}
-	if keepClients && !preview.CanKeepClients {
-		return preview, fmt.Errorf("the broker at %s is too old for --keep-clients: upgrade it, or reset without that flag", admin.Address)
-	}
 	return preview, nil
 }
 
 func reset(ctx context.Context, admin *adminport.Client, keepClients bool) error {
 	if !keepClients {
 		_, err := admin.Ask(ctx, http.MethodPost, "/reset")
-		return err
-	}
-	// Release 0.4 ignores the body, and would delete the topics.
-	if _, err := askPreview(ctx, admin, keepClients); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, admin.Timeout)
@@ -109,7 +101,7 @@ func reset(ctx context.Context, admin *adminport.Client, keepClients bool) error
 }
 
 func previewReset(cmd *cobra.Command, admin *adminport.Client, format output.Format, keepClients bool) error {
-	preview, err := askPreview(cmd.Context(), admin, keepClients)
+	preview, err := askPreview(cmd.Context(), admin)
 	if err != nil {
 		return err
 	}

@@ -99,7 +99,6 @@ records do not move, so a key may map to a different partition afterwards.`,
 	flags.IntVarP(&partitions, "partitions", "p", 0, "increase the partition count to `N`")
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config, `KEY=VALUE`; may be given several times")
 	flags.StringArrayVar(&unset, "unset", nil, "revert config `KEY` to the broker's default; may be given several times")
-	config.AddAcceptLossFlag(cmd)
 	dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }
