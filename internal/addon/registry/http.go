@@ -20,6 +20,7 @@ import (
 	"sluice/internal/base/memory"
 	"sluice/internal/base/strictjson"
 	"sluice/internal/broker/security/audit"
+	"sluice/internal/broker/topiclog"
 	"sluice/internal/broker/web"
 )
 
@@ -53,6 +54,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, actor audit.Actor
 	defer cancel()
 	stop := context.AfterFunc(s.stopping, cancel)
 	defer stop()
+	if r.Header.Get("Prefer") == "processing" { // some clients would take status 102 for the response
+		ctx = topiclog.WhenQueued(ctx, func() { w.WriteHeader(http.StatusProcessing) })
+	}
 	c := &call{Server: s, ctx: ctx, request: r, actor: actor, context: catalog.DefaultContext}
 	c.metered = web.MeteredBody{From: r.Body, Pool: s.Memory.Pool(memory.HTTP).For(web.HostOf(r.RemoteAddr)), Busy: errBusy}
 	defer c.metered.Release()

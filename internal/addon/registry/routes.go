@@ -65,6 +65,8 @@ var routes = []struct {
 
 	{"GET", "/contexts", (*call).listContexts},
 	{"DELETE", "/contexts/{context}", (*call).deleteContext},
+
+	{"GET", "/sluice/settings", (*call).listScopesWithSettings},
 }
 
 // route finds the handler of a request, and sets the call's context and path values. It does not use

@@ -5,6 +5,7 @@ package registry
 import (
 	"encoding/json"
 	"errors"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -19,6 +20,19 @@ func (c *call) readScope() (*catalog.Catalog, error) {
 		return nil, err
 	}
 	return c.Store.Latest(c.ctx)
+}
+
+// listScopesWithSettings spares a client two requests for each subject.
+func (c *call) listScopesWithSettings() (any, error) {
+	latest, err := c.Store.Confirmed(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	if c.confined { // its subjects have other names
+		return nil, statusError(http.StatusNotFound)
+	}
+	hidden := func(scope string) bool { return !catalog.IsContext(scope) && !c.maySee(scope) }
+	return map[string][]string{"scopes": append([]string{}, slices.DeleteFunc(latest.ScopesWithSettings(), hidden)...)}, nil
 }
 
 func (c *call) getConfig() (any, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 
 	"sluice/internal/broker/security/audit"
 )
@@ -24,7 +25,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	actor := t.user
 	actor.Request = r.Method + " " + r.URL.Path
-	w := &recorder{header: http.Header{}}
+	w := &recorder{header: http.Header{}, trace: httptrace.ContextClientTrace(r.Context())}
 	t.server.serve(w, r, actor)
 	return &http.Response{
 		StatusCode: w.status, Status: http.StatusText(w.status), Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
@@ -37,8 +38,14 @@ type recorder struct {
 	bytes.Buffer
 	header http.Header
 	status int
+	trace  *httptrace.ClientTrace // may be nil
 }
 
 func (r *recorder) Header() http.Header { return r.header }
 
-func (r *recorder) WriteHeader(status int) { r.status = status }
+func (r *recorder) WriteHeader(status int) {
+	r.status = status
+	if status == http.StatusProcessing && r.trace != nil && r.trace.Got1xxResponse != nil {
+		_ = r.trace.Got1xxResponse(status, nil) // the change cannot be withdrawn
+	}
+}

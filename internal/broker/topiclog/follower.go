@@ -71,6 +71,7 @@ type Follower[T any] interface {
 type driver[T any] struct {
 	log    Log
 	edit   func(*T) Editor[T]
+	draft  func(*T) Editor[T] // nil if each write is committed alone
 	nowMs  func() int64
 	system clock.Clock // for retries and ages, which no test control should move
 	logger *zap.Logger
@@ -80,24 +81,30 @@ type driver[T any] struct {
 	current atomic.Pointer[view[T]] // nil until the first round succeeds; only rounds replace it
 
 	mu      sync.Mutex
-	next    *round // the round that has not begun, and that callers join; nil if no caller waits
-	running bool   // a goroutine is in runRounds
+	next    *round       // the round that has not begun, and that callers join; nil if no caller waits
+	running bool         // a goroutine is in runRounds
+	waiting []*change[T] // whose turn has not come, in the order of their arrival
+	writing bool         // a goroutine is in runWrites
 	rounds  sync.WaitGroup
 	open    context.Context // ends with Close
 	close   context.CancelFunc
 
-	writing chan struct{}           // holds a token during a write
-	resume  time.Duration           // the Elapsed before which no write begins; the token guards it
-	pending atomic.Pointer[attempt] // the write that holds the token, or nil
+	resume  time.Duration           // the Elapsed before which no write begins; it belongs to runWrites
+	pending atomic.Pointer[attempt] // the write in progress, or nil
 }
 
 // Follow returns a Follower that has read nothing yet. nowMs supplies the timestamps of its records.
-func Follow[T any](log Log, edit func(*T) Editor[T], nowMs func() int64, logger *zap.Logger) Follower[T] {
-	return newDriver(log, edit, nowMs, logger)
+//
+// draft is like edit, for a state that is never published, and that may have siblings. With it, the writes that
+// wait are planned one on top of the other, and share one commit.
+func Follow[T any](log Log, edit, draft func(*T) Editor[T], nowMs func() int64, logger *zap.Logger) Follower[T] {
+	d := newDriver(log, edit, nowMs, logger)
+	d.draft = draft
+	return d
 }
 
 func newDriver[T any](log Log, edit func(*T) Editor[T], nowMs func() int64, logger *zap.Logger) *driver[T] {
-	d := &driver[T]{log: log, edit: edit, nowMs: nowMs, system: clock.System(), writing: make(chan struct{}, 1)}
+	d := &driver[T]{log: log, edit: edit, nowMs: nowMs, system: clock.System()}
 	d.logger = logger.With(zap.String("topic", log.Name()))
 	d.open, d.close = context.WithCancel(context.Background())
 	return d

@@ -32,6 +32,7 @@ type faultyLog struct {
 	end      int64
 	epoch    record.LeaderEpoch
 	late     sync.WaitGroup
+	maxCount int32 // of a batch's records; 0 for no limit
 }
 
 func (l *faultyLog) chance() (lost bool, delay time.Duration) {
@@ -98,6 +99,9 @@ func (l *faultyLog) append(head topiclog.Head, batch record.Batch) error {
 	if head.End != l.end {
 		return topiclog.ErrConflict
 	}
+	if l.maxCount > 0 && int32(batch.Count()) > l.maxCount {
+		return topiclog.Refusal{Reason: errors.New("too large")}
+	}
 	batch.SetBaseOffset(l.end)
 	batch.SetLeaderEpoch(l.epoch)
 	l.batches = append(l.batches, batch)
@@ -156,7 +160,7 @@ func (d *directory) advance(subject, from, to string) ([]topiclog.Record, error)
 type follower = topiclog.Follower[directory]
 
 func open(t testing.TB, l topiclog.Log) follower {
-	f := topiclog.Follow(l, (*directory).edit, func() int64 { return 0 }, zap.NewNop())
+	f := topiclog.Follow(l, (*directory).edit, (*directory).edit, func() int64 { return 0 }, zap.NewNop())
 	t.Cleanup(f.Close)
 	return f
 }
@@ -248,5 +252,60 @@ func TestIdleNode_NoticesWhatItMissed(t *testing.T) {
 		if got := subjects(t, idle); !slices.Equal(got, []string{"new"}) {
 			t.Errorf("%s: subjects %v", name, got)
 		}
+	}
+}
+
+// Each write begins once the one before it is queued. One is refused, one panics, and one's client hangs up.
+func TestQueuedWrites_KeepTheirOrderAndShareCommits(t *testing.T) {
+	const writes = 60
+	for seed := range uint64(30) {
+		synctest.Test(t, func(t *testing.T) {
+			log := &faultyLog{random: rand.New(rand.NewPCG(seed, 0)), lossRate: 0.2}
+			if seed%3 == 0 {
+				log.maxCount, log.lossRate = 2, 0 // after a lost append, a refusal is repeated until the time is up
+			}
+			defer log.late.Wait()
+			f := open(t, log)
+			ids, errs := make([]int, writes), make([]error, writes)
+			var writers sync.WaitGroup
+			for i := range writes {
+				ctx, hangUp := context.WithCancel(t.Context())
+				queued, runs := make(chan struct{}), 0
+				writers.Go(func() {
+					defer hangUp()
+					errs[i] = f.Write(topiclog.WhenQueued(ctx, func() { close(queued) }), func(d *directory) ([]topiclog.Record, error) {
+						runs++
+						switch {
+						case runs > 1 && i == 10:
+							return nil, errors.New("refused")
+						case runs > 1 && i == 20:
+							panic("bug")
+						case runs > 1 && i == 30:
+							hangUp()
+						}
+						ids[i] = d.lastID + 1
+						records, err := d.advance(fmt.Sprint(i), absent, live)
+						return append(records, topiclog.Record{Key: []byte(lastIDKey), Value: []byte(strconv.Itoa(ids[i]))}), err
+					})
+				})
+				<-queued
+			}
+			writers.Wait()
+			stored, last := subjects(t, f), 0
+			for i, err := range errs {
+				if i != 30 && (slices.Contains(stored, fmt.Sprint(i)) != (err == nil) || err != nil && i != 10 && i != 20) {
+					t.Errorf("seed %d: write %d returns %v, and %v are stored", seed, i, err, stored)
+				}
+				if err == nil && ids[i] <= last {
+					t.Errorf("seed %d: write %d is out of order: %v", seed, i, ids)
+				}
+				if err == nil {
+					last = ids[i]
+				}
+			}
+			if log.maxCount == 0 && len(log.batches) > writes*2/3 {
+				t.Errorf("seed %d: %d commits", seed, len(log.batches))
+			}
+		})
 	}
 }

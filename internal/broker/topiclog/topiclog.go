@@ -8,7 +8,8 @@
 // all earlier ones, whichever node made them. The first write creates the topic.
 //
 // Concurrency: a Follower is safe for concurrent use. One goroutine catches up for all who wait, and
-// exists only while somebody does, so an unused Follower costs nothing. Writes take turns.
+// exists only while somebody does, so an unused Follower costs nothing. Writes take effect in
+// the order of their arrival.
 package topiclog
 
 import (

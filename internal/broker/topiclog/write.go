@@ -1,6 +1,7 @@
 package topiclog
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -25,6 +26,11 @@ const (
 	// maxPlainBytes is the size from which a Table's value is compressed, to stay below max.message.bytes. A
 	// mirror's entry for a topic with thousands of partitions is that large.
 	maxPlainBytes = 900_000
+
+	// A write takes no further change once it has this size, or has been planned for this long. A slow plan
+	// would otherwise use up the time of the changes before it.
+	maxSharedBytes    = 256 << 10
+	maxSharedPlanning = 100 * time.Millisecond
 )
 
 // A Plan returns the records that make a change to a state, or none if it needs none. It may run
@@ -43,49 +49,83 @@ func (a *attempt) observe(headers []record.Header) {
 	}
 }
 
-func (d *driver[T]) Write(ctx context.Context, plan Plan[T]) error {
-	// Many changes have been made before, or are refused. They need not wait for a turn.
-	v, err := d.sync(ctx)
-	if err != nil {
-		return err
-	}
-	records, err := plan(v.state)
-	if err != nil || len(records) == 0 {
-		return err
-	}
-	select {
-	case d.writing <- struct{}{}:
-		defer func() { <-d.writing }()
-	case <-ctx.Done():
-		return d.failure(Unwritable, errors.New("other writes are waiting"))
-	}
+// commit makes changes in one append, or the first of them. It returns the others.
+func (d *driver[T]) commit(changes []*change[T]) (rest []*change[T]) {
+	ctx, cancel := whileAnyWaits(changes)
+	defer cancel()
 	if pause := d.resume - d.system.Elapsed(); pause > 0 {
 		_ = clock.Sleep(ctx, d.system, pause) // the next step notices the end of ctx
 	}
-	if err := d.log.Prepare(ctx); err != nil {
-		return d.failure(Unwritable, err)
+	w := &write[T]{driver: d, changes: changes, included: len(changes), attempt: attempt{token: rand.Text()}}
+	err := w.prepareAndRun(ctx)
+	if errors.As(err, new(Refusal)) && w.doubts == 0 && w.included > 1 { // together they may be too large
+		for i := range w.included {
+			d.commit(changes[i : i+1])
+		}
+		return changes[w.included:]
 	}
-	w := &write[T]{driver: d, plan: plan, planned: v.state, records: records, attempt: attempt{token: rand.Text()}}
-	d.pending.Store(&w.attempt)
-	defer d.pending.Store(nil)
+	for _, c := range changes[:w.included] {
+		c.done <- cmp.Or(err, c.err) // a plan's refusal may rest on records that were not written
+	}
+	return changes[w.included:]
+}
+
+// A write is the changes whose turn has come.
+type write[T any] struct {
+	*driver[T]
+	attempt
+	changes  []*change[T]
+	included int // how many of them records covers
+	planned  *T  // what records were planned on
+	records  []Record
+	doubts   int // the appends that have failed, but may have taken effect
+}
+
+func (w *write[T]) prepareAndRun(ctx context.Context) error {
+	if err := w.log.Prepare(ctx); err != nil {
+		return w.failure(Unwritable, err)
+	}
+	w.pending.Store(&w.attempt)
+	defer w.pending.Store(nil)
 	if err := w.run(ctx); err != nil {
 		return err
 	}
 	select { // so that Cached has the change at once
-	case <-d.join().done:
+	case <-w.join().done:
 	case <-ctx.Done():
 	}
 	return nil
 }
 
-// A write is a change whose turn has come.
-type write[T any] struct {
-	*driver[T]
-	attempt
-	plan    Plan[T]
-	planned *T // what records were planned on
-	records []Record
-	doubts  int // the appends that have failed, but may have taken effect
+// plan plans each change on the state that those before it lead to.
+func (w *write[T]) plan(state *T) {
+	w.planned, w.records, w.included = state, nil, 0
+	size, began := 0, w.system.Elapsed()
+	var unapplied []Record
+	for _, c := range w.changes {
+		if w.included > 0 && (size > maxSharedBytes || w.system.Elapsed()-began > maxSharedPlanning) {
+			return
+		}
+		state = w.after(state, unapplied)
+		c.planOn(state)
+		unapplied = c.records
+		w.records = append(w.records, c.records...)
+		w.included++
+		for _, r := range c.records {
+			size += len(r.Key) + len(r.Value)
+		}
+	}
+}
+
+func (w *write[T]) after(state *T, records []Record) *T {
+	if len(records) == 0 {
+		return state
+	}
+	editor, nowMs := w.draft(state), w.nowMs()
+	for _, r := range records {
+		_ = editor.Apply(record.Record{TimestampMs: nowMs, Key: r.Key, Value: r.Value}) // a round skips it too, and warns
+	}
+	return editor.Done()
 }
 
 // run appends until it succeeds. Repeating an append in doubt is safe, because at most one can take
@@ -100,11 +140,10 @@ func (w *write[T]) run(ctx context.Context) error {
 			return w.giveUp(errors.Unwrap(err))
 		}
 		if v.state != w.planned {
-			w.planned = v.state
-			w.records, err = w.plan(v.state)
+			w.plan(v.state)
 		}
-		if err != nil || len(w.records) == 0 {
-			return err
+		if len(w.records) == 0 {
+			return nil
 		}
 		err = w.append(ctx, v.head)
 		switch {

@@ -217,3 +217,15 @@ func (c *Catalog) DeleteConfig(scope string) (Config, []Record, error) {
 	}
 	return config, c.remove(key{Type: configKey, Subject: scope}), nil
 }
+
+// ScopesWithSettings returns the scopes that have a config or a mode of their own, sorted.
+func (c *Catalog) ScopesWithSettings() (scopes []string) {
+	for scope := range entriesOf(&c.configs) {
+		scopes = append(scopes, scope)
+	}
+	for scope := range entriesOf(&c.modes) {
+		scopes = append(scopes, scope)
+	}
+	slices.Sort(scopes)
+	return slices.Compact(scopes)
+}

@@ -11,14 +11,20 @@ import (
 )
 
 // An Editor applies records to a copy of a catalog. It is not safe for concurrent use.
-type Editor struct{ c *Catalog }
+type Editor struct {
+	c     *Catalog
+	draft bool
+}
 
 // Edit starts the successor of c. Only one successor may stay in use, because they share arrays.
 func (c *Catalog) Edit() Editor {
 	next := *c
 	next.generation++
-	return Editor{&next}
+	return Editor{c: &next}
 }
+
+// Draft is Edit for a successor that may be in use beside others.
+func (c *Catalog) Draft() Editor { return Editor{c: c.Edit().c, draft: true} }
 
 // Done returns the new catalog. The Editor must not be used again.
 func (e Editor) Done() *Catalog { return e.c }
@@ -152,18 +158,18 @@ func (e Editor) addVersion(v *Version) {
 	c, id := e.c, v.scopedID()
 	versions := c.subjects.get(v.Subject)
 	i, _ := find(versions, v.Number)
-	if i < len(versions) {
+	if i < len(versions) || e.draft {
 		versions = slices.Clone(versions) // older catalogs can share only an array that grows at its end
 	}
 	set(&c.subjects, c.generation, v.Subject, slices.Insert(versions, i, v))
 	for _, guid := range v.guids() {
 		if !slices.Contains(c.guids.get(guid), id) {
-			add(&c.guids, c.generation, guid, id)
+			add(&c.guids, e, guid, id)
 		}
 	}
-	add(&c.places, c.generation, id, v.place())
+	add(&c.places, e, id, v.place())
 	for _, r := range v.References {
-		add(&c.referrers, c.generation, r.place(id.context), v.place())
+		add(&c.referrers, e, r.place(id.context), v.place())
 	}
 	e.raiseHighestID(id.context, v.ID)
 }

@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"iter"
 	"maps"
+	"slices"
 )
 
 const shardCount = 256
@@ -73,9 +74,13 @@ func remove[K comparable, V any](t *table[K, V], generation uint64, k K) {
 
 // add appends to a list. The list may share its array with older catalogs, which is safe because
 // they are shorter, and only the latest catalog is edited.
-func add[K comparable, E any](t *table[K, []E], generation uint64, k K, element E) {
-	entries := own(t, generation, k)
-	entries[k] = append(entries[k], element)
+func add[K comparable, E any](t *table[K, []E], e Editor, k K, element E) {
+	entries := own(t, e.c.generation, k)
+	list := entries[k]
+	if e.draft { // it would overwrite the element of the real successor
+		list = slices.Clip(list)
+	}
+	entries[k] = append(list, element)
 }
 
 // drop removes an element from a copy of a list, and the list if that leaves it empty.

@@ -5,9 +5,12 @@
 package schemas
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
 	"net/url"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -17,6 +20,9 @@ import (
 
 // maxResponseBytes bounds one response of the registry.
 const maxResponseBytes = 256 << 20
+
+// MaxRequests is how many requests a caller sends at a time. A transport should keep as many connections.
+const MaxRequests = 32
 
 // Options configure a Client.
 type Options struct {
@@ -54,11 +60,30 @@ func New(o Options) (*Client, error) {
 type boundedTransport struct{ http.RoundTripper }
 
 func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Context().Value(queuedKey{}) != nil {
+		request = request.Clone(request.Context())
+		request.Header.Set("Prefer", "processing")
+	}
 	response, err := t.RoundTripper.RoundTrip(request)
 	if err == nil {
 		response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
 	}
 	return response, err
+}
+
+type queuedKey struct{}
+
+// WhenQueued returns a context whose changes call queued once no later change can overtake them, which is before
+// their commit. Only Sluice's registry says so, by status 102.
+func WhenQueued(ctx context.Context, queued func()) context.Context {
+	return httptrace.WithClientTrace(context.WithValue(ctx, queuedKey{}, true), &httptrace.ClientTrace{
+		Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
+			if status == http.StatusProcessing {
+				queued()
+			}
+			return nil
+		},
+	})
 }
 
 // Error is a failed request.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
+	"golang.org/x/sync/errgroup"
 )
 
 // restoreTimeout limits the return of a subject to its former state, which outlasts a cancellation.
@@ -157,21 +158,55 @@ func (s Stored) body(numbered bool) map[string]any {
 // gets a version, unless its whole context is; entering that mode needs the right to configure the
 // registry. A read-only subject is refused.
 func (c *Client) Import(ctx context.Context, versions []Stored) error {
-	for _, v := range versions {
-		if err := c.importOne(ctx, v); err != nil {
+	rounds := inRounds(versions)
+	for _, round := range rounds {
+		if err := together(round, func(v Stored) error { return c.importOne(ctx, v) }); err != nil {
 			return err
 		}
 	}
 	// Deletions come last and in reverse, because a version must be live until its referrers are deleted.
-	for _, v := range slices.Backward(versions) {
-		if !v.Deleted {
-			continue
-		}
-		if _, err := c.DeleteVersion(ctx, v.Subject, v.Version, false); err != nil && codeOf(err) != codeVersionSoftDeleted {
+	for _, round := range slices.Backward(rounds) {
+		err := together(slices.DeleteFunc(round, func(v Stored) bool { return !v.Deleted }), func(v Stored) error {
+			if _, err := c.DeleteVersion(ctx, v.Subject, v.Version, false); codeOf(err) != codeVersionSoftDeleted {
+				return err
+			}
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// inRounds puts each version in a round after those of its subject's earlier versions and of its references.
+// The changes of a round can then share the registry's syncs.
+func inRounds(versions []Stored) (rounds [][]Stored) {
+	after := map[string]int{} // the round that follows a subject's last
+	for _, v := range versions {
+		round := after[v.Subject]
+		for _, r := range v.References {
+			round = max(round, after[Imported(v.Subject, r.Subject)])
+		}
+		if round == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[round] = append(rounds[round], v)
+		after[v.Subject] = round + 1
+	}
+	return rounds
+}
+
+// together begins no change once one has failed.
+func together(versions []Stored, change func(Stored) error) error {
+	changes, failed := errgroup.WithContext(context.Background())
+	changes.SetLimit(MaxRequests)
+	for _, v := range versions {
+		if failed.Err() == nil {
+			changes.Go(func() error { return change(v) })
+		}
+	}
+	return changes.Wait()
 }
 
 func (c *Client) importOne(ctx context.Context, v Stored) (err error) {

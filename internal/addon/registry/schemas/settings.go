@@ -67,6 +67,20 @@ func (c *Client) UpdateConfig(ctx context.Context, scope string, fields Config) 
 	return failed(err, "set the config of %s", cmp.Or(scope, "the registry"))
 }
 
+// ScopesWithSettings returns the visible scopes that have a config or a mode of their own. It returns nil if the
+// registry does not list them, as only Sluice's does.
+func (c *Client) ScopesWithSettings(ctx context.Context) map[string]bool {
+	var listed struct{ Scopes []string }
+	if c.api.Do(ctx, http.MethodGet, "/sluice/settings", nil, &listed) != nil || listed.Scopes == nil {
+		return nil
+	}
+	scopes := map[string]bool{}
+	for _, scope := range listed.Scopes {
+		scopes[scope] = true
+	}
+	return scopes
+}
+
 type modeBody struct {
 	Mode string `json:"mode"`
 }

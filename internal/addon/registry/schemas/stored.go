@@ -109,6 +109,17 @@ func (c *Client) Contents(ctx context.Context) (Contents, error) {
 	return contents, nil
 }
 
+// LatestStored returns the latest live version of each subject, as far as the registry lists them all at once.
+func (c *Client) LatestStored(ctx context.Context) map[string]Stored {
+	latest := map[string]Stored{}
+	for subject, versions := range c.listAll(ctx, sr.LatestOnly) {
+		v := versions[slices.Max(slices.Collect(maps.Keys(versions)))].Stored
+		v.Type = cmp.Or(v.Type, schema.Avro)
+		latest[subject] = v
+	}
+	return latest
+}
+
 // listAll returns the versions by subject and number, or nil if the registry cannot list them all at once.
 func (c *Client) listAll(ctx context.Context, params ...sr.Param) map[string]map[int]listed {
 	all := map[string]map[int]listed{}

@@ -31,7 +31,8 @@ type Store struct {
 // New returns a Store that has read nothing yet.
 func New(log topiclog.Log, pool *memory.Pool, nowMs func() int64, logger *zap.Logger) *Store {
 	edit := func(c *catalog.Catalog) topiclog.Editor[catalog.Catalog] { return editor{c.Edit(), pool} }
-	return &Store{topiclog.Follow(log, edit, nowMs, logger), pool}
+	draft := func(c *catalog.Catalog) topiclog.Editor[catalog.Catalog] { return editor{Editor: c.Draft()} }
+	return &Store{topiclog.Follow(log, edit, draft, nowMs, logger), pool}
 }
 
 type editor struct {

@@ -42,9 +42,12 @@ func TestAccess_EveryRouteNeedsItsRight(t *testing.T) {
 		w.expect("GET /subjects", "", `401 {"error_code":401,`)
 		w.logIn("admin")
 		w.expect("POST /subjects/orders-value/versions", proposal("", `"string"`), "200")
+		w.expect("PUT /config/hidden", `{"compatibility":"NONE"}`, "200")
+		w.expect("GET /sluice/settings", "", `200 {"scopes":["hidden"]}`)
 		w.logIn("app")
 		w.expect("GET /subjects", "", "200 []")
 		w.expect("GET /schemas", "", "200 []")
+		w.expect("GET /sluice/settings", "", `200 {"scopes":[]}`)
 
 		type request struct{ line, body string }
 		const subject, guid = "/subjects/orders-value", "/schemas/guids/095d71cf-1255-6b9d-5e33-0ad575b3df5d"

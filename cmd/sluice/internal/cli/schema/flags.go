@@ -184,7 +184,7 @@ func open(registry connect.Registry, source string, timeout time.Duration, geten
 		}
 		security.PasswordFile = ""
 	}
-	sender := &http.Client{Timeout: timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig}}
+	sender := &http.Client{Timeout: timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig, MaxIdleConnsPerHost: schemas.MaxRequests}}
 	options := schemas.Options{URL: registry.URL, HTTP: sender, Authorize: security.Authorize}
 	client, err := schemas.New(options)
 	if err == nil && paired != nil {
