@@ -18,6 +18,7 @@ import (
 const (
 	offsetsReplicasKey    = "offsets.topic.replication.factor"
 	shareStateReplicasKey = "share.coordinator.state.topic.replication.factor"
+	deadLetterPrefixKey   = "errors.deadletterqueue.topic.name.prefix"
 
 	// noCoordinator explains the failure that checkCoordinators could not foresee.
 	noCoordinator = "a coordinator did not respond; check that the brokers are up, and that neither " +
@@ -29,6 +30,33 @@ const (
 var coordinatorTopics = []struct{ topic, replicasKey string }{
 	{"__consumer_offsets", offsetsReplicasKey},
 	{"__share_group_state", shareStateReplicasKey},
+}
+
+// cluster describes one that has passed checkCluster.
+type cluster struct{ deadLetterPrefix string }
+
+// checkCluster fails if the cluster could serve no queue.
+func (c *Client) checkCluster(ctx context.Context) error {
+	if c.checked != nil && c.checked.Load() != nil {
+		return nil
+	}
+	if err := c.checkShareGroups(ctx); err != nil {
+		return err
+	}
+	err := c.awaitCoordinators(ctx)
+	if err == nil && c.checked != nil {
+		c.checked.Store(&cluster{c.deadLetterPrefix(ctx)})
+	}
+	return err
+}
+
+// deadLetterPrefix returns the prefix that brokers require, or "" if the caller may not read it.
+func (c *Client) deadLetterPrefix(ctx context.Context) string {
+	if c.checked != nil && c.checked.Load() != nil {
+		return c.checked.Load().deadLetterPrefix
+	}
+	_, configs := c.brokerConfigs(ctx, deadLetterPrefixKey)
+	return configs[deadLetterPrefixKey]
 }
 
 // checkShareGroups fails if the broker lacks the request that starts a queue, or has share groups turned
@@ -71,7 +99,7 @@ func (c *Client) awaitCoordinators(ctx context.Context) (err error) {
 // Requests would only report that the coordinator is not available. It checks as much as the caller
 // may ask.
 func (c *Client) checkCoordinators(ctx context.Context) error {
-	brokers, configs := c.brokerConfigs(ctx)
+	brokers, configs := c.brokerConfigs(ctx, offsetsReplicasKey, shareStateReplicasKey)
 	for _, needed := range coordinatorTopics {
 		replicas, _ := strconv.Atoi(configs[needed.replicasKey]) // 0 if unknown
 		if replicas <= brokers {                                 // the usual case needs no further request or right
@@ -86,10 +114,10 @@ func (c *Client) checkCoordinators(ctx context.Context) error {
 	return nil
 }
 
-// brokerConfigs returns the number of registered brokers and the configs of a live one, or none if the
+// brokerConfigs returns the number of registered brokers and some configs of a live one, or none if the
 // caller may not read them. It asks for the caller's rights first, which keeps a denial out of the
 // audit log.
-func (c *Client) brokerConfigs(ctx context.Context) (brokers int, configs map[string]string) {
+func (c *Client) brokerConfigs(ctx context.Context, keys ...string) (brokers int, configs map[string]string) {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
 	request.IncludeFencedBrokers = true
@@ -101,12 +129,9 @@ func (c *Client) brokerConfigs(ctx context.Context) (brokers int, configs map[st
 	if live < 0 {
 		return 0, nil
 	}
-	configs = map[string]string{}
-	described, _ := c.admin.DescribeBrokerConfigs(ctx, listed.Brokers[live].NodeID)
-	for _, broker := range described {
-		for _, config := range broker.Configs {
-			configs[config.Key] = config.MaybeValue()
-		}
+	resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(listed.Brokers[live].NodeID), ConfigNames: keys}
+	if described, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{resource}}).RequestWith(ctx, c.kafka); err == nil {
+		configs, _ = configsIn(described, resource.ResourceType, resource.ResourceName)
 	}
 	return len(listed.Brokers), configs
 }

@@ -21,10 +21,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err := s.check(); err != nil {
 		return q, err
 	}
-	if err := c.checkShareGroups(ctx); err != nil {
-		return q, err
-	}
-	if err := c.awaitCoordinators(ctx); err != nil {
+	if err := c.checkCluster(ctx); err != nil {
 		return q, err
 	}
 	steps := &creation{Client: c, spec: s, parts: s.ownParts()}
@@ -60,7 +57,8 @@ type creation struct {
 	holdsTopic bool // it calls holdTopic
 	atEnd      bool // the queue is to skip the records of that topic
 	// from is where the last attempt would start the queue, or nil for the start of the log.
-	from *position
+	from    *position
+	created []kmsg.CreateTopicsResponseTopic
 }
 
 // attempt reads what there is, and defines the queue.
@@ -108,7 +106,8 @@ func (c *creation) attempt(ctx context.Context) error {
 			return err
 		}
 	}
-	return c.define(ctx, d)
+	c.created, err = c.define(ctx, d)
+	return err
 }
 
 // startsAtEnd follows the Spec, unless the queue is defined and its group has lost its topic. The
@@ -155,6 +154,11 @@ func (c *creation) checkGroup(ctx context.Context, found snapshot) (leftover boo
 }
 
 func (c *creation) start(ctx context.Context) error {
+	for _, t := range c.created { // a new topic begins at offset 0, which spares a large file three requests for each queue
+		if t.Topic == c.parts.Topic && t.NumPartitions > 0 && c.startAt(ctx, c.spec.Name, beginningOf(t)) == nil {
+			return nil
+		}
+	}
 	return retryStart(ctx, func() error {
 		if c.from == nil {
 			return c.startAtBeginning(ctx, c.spec.Name, c.parts.Topic)

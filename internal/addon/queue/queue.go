@@ -22,6 +22,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -53,17 +54,29 @@ const (
 	retryBackoff = 100 * time.Millisecond
 )
 
-var stepPolicy = retry.Policy{First: retryBackoff, Attempts: maxAttempts}
+var stepPolicy = retry.Policy{First: retryBackoff / 8, Max: retryBackoff, Attempts: maxAttempts}
 
 // Client runs queue operations.
 type Client struct {
 	kafka *kgo.Client
 	admin *kadm.Client
 	known prefetched // empty unless Prefetch has returned the client
+	// checked is nil unless ForOneTask has returned the client. It then holds what the first Create has found.
+	checked *atomic.Pointer[cluster]
 }
 
 // NewClient wraps a Kafka client, which the caller closes.
 func NewClient(cl *kgo.Client) *Client { return &Client{kafka: cl, admin: kadm.NewClient(cl)} }
+
+// ForOneTask returns a client that checks the cluster only for the first queue that it creates.
+func (c *Client) ForOneTask() *Client {
+	return &Client{kafka: c.kafka, admin: c.admin, checked: new(atomic.Pointer[cluster])}
+}
+
+// Using returns a client for the same task, on another Kafka client.
+func (c *Client) Using(cl *kgo.Client) *Client {
+	return &Client{kafka: cl, admin: kadm.NewClient(cl), checked: c.checked}
+}
 
 // refusal adds the attempted action and the broker's message to an error, which may be nil.
 func refusal(action string, err error, message *string) error {
@@ -101,7 +114,7 @@ func configsIn(response *kmsg.DescribeConfigsResponse, kind kmsg.ConfigResourceT
 		}
 		err = refusal("describe the configs of "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage)
 		for _, e := range r.Configs {
-			if e.Value != nil && (kind == kmsg.ConfigResourceTypeTopic || e.Source == kmsg.ConfigSourceGroupConfig) {
+			if e.Value != nil && (kind != kmsg.ConfigResourceTypeGroupConfig || e.Source == kmsg.ConfigSourceGroupConfig) {
 				configs[e.Name] = *e.Value
 			}
 		}

@@ -151,6 +151,14 @@ type position struct {
 	atEnd   bool
 }
 
+func beginningOf(created kmsg.CreateTopicsResponseTopic) *position {
+	from := &position{Start: queuewire.Start{TopicID: created.TopicID}}
+	for partition := range created.NumPartitions {
+		from.offsets.Add(kadm.Offset{Topic: created.Topic, Partition: partition})
+	}
+	return from
+}
+
 func (c *Client) locate(ctx context.Context, topic string, atEnd bool) (*position, error) {
 	// The ID is read first, so that it is never that of a later topic than the offsets are from.
 	layout, err := c.layout(ctx, topic)

@@ -164,12 +164,6 @@ func (c *Client) checkDeadLetters(ctx context.Context, q Created, found foundTop
 	return nil
 }
 
-// deadLetterPrefix returns the prefix that brokers require, or "" if the caller may not read it.
-func (c *Client) deadLetterPrefix(ctx context.Context) string {
-	_, configs := c.brokerConfigs(ctx)
-	return configs["errors.deadletterqueue.topic.name.prefix"]
-}
-
 // checkRetention fails if a topic with these configs would delete records before their TTL or delay ends.
 func (s *Spec) checkRetention(source map[string]string) error {
 	var longestMs int64

@@ -95,19 +95,23 @@ func includesConfigs(response *kmsg.Tags) bool {
 	return queuewire.Get[queuewire.ConfigsIncluded](response) != nil
 }
 
-func (c *Client) define(ctx context.Context, d definition) error {
+// define returns the topics that it has created, if it knows them.
+func (c *Client) define(ctx context.Context, d definition) (created []kmsg.CreateTopicsResponseTopic, _ error) {
 	if d.atOnce {
 		response, err := c.sendDefinition(ctx, d, false)
-		if err != nil || includesConfigs(&response.UnknownTags) {
-			return err
+		if err != nil {
+			return nil, err
 		}
-		return c.alterGroup(ctx, d.configs.Request()) // Apache Kafka has become the controller
+		if includesConfigs(&response.UnknownTags) {
+			return response.Topics, nil
+		}
+		return nil, c.alterGroup(ctx, d.configs.Request()) // Apache Kafka has become the controller
 	}
 	// The configs come first, because running workers fetch as soon as the topic exists.
 	if err := c.alterGroup(ctx, d.configs.Request()); err != nil {
-		return err
+		return nil, err
 	}
-	return c.ensureTopics(ctx, d.topics...)
+	return nil, c.ensureTopics(ctx, d.topics...)
 }
 
 // ensureTopics creates topics, unless another client just has.
