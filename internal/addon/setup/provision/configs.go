@@ -113,8 +113,8 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 			return nil
 		}
 		p.add(r.Place, Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: pairs(shown)},
-			func(ctx context.Context) error {
-				return client.AlterConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...)
+			func(ctx context.Context, c *connection) error {
+				return client.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
 			})
 		if err := client.ValidateConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...); err != nil {
 			return err

@@ -26,7 +26,7 @@ func (p *planner) deadLetterQueue(declared []setup.Queue) func(context.Context, 
 			return fmt.Errorf("dead-letter-queue %s must be a queue of this file, with a topic of its own", target)
 		}
 		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: target, Detail: "dead letters of " + q.Name},
-			func(ctx context.Context) error { return p.queues.AdmitDeadLetters(ctx, target, q.Name) })
+			func(ctx context.Context, c *connection) error { return c.queues.AdmitDeadLetters(ctx, target, q.Name) })
 		return nil
 	}
 }

@@ -36,7 +36,9 @@ func (c Cluster) ExportRegistry(ctx context.Context, f *setup.File) (omitted []e
 		scopes[v.Subject] = true
 		scopes[schemas.ContextOf(v.Subject)] = true
 	}
-	if err := e.addStoredScopes(ctx, scopes); err != nil && (len(scopes) > 0 || !errors.Is(err, kerr.UnknownTopicOrPartition)) {
+	if listed := c.Registry.ScopesWithSettings(ctx); listed != nil {
+		scopes = listed
+	} else if err := e.addStoredScopes(ctx, scopes); err != nil && (len(scopes) > 0 || !errors.Is(err, kerr.UnknownTopicOrPartition)) {
 		e.omit("aliases and other settings of subjects without versions are left out, because only topic %s lists them: %w", owntopic.Schemas, err)
 	}
 	delete(scopes, "")
@@ -61,7 +63,7 @@ func entryOf(v schemas.Stored) setup.Schema {
 	return entry
 }
 
-// addStoredScopes finds the scopes that have had settings. The registry's API has no list of them.
+// addStoredScopes finds the scopes that have had settings. Confluent's API has no list of them.
 func (e *export) addStoredScopes(ctx context.Context, scopes map[string]bool) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
 	defer cancel()

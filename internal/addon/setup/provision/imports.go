@@ -15,14 +15,19 @@ import (
 
 // schemaSplit divides a file's schemas by who chooses their IDs. Each list is in the file's order.
 type schemaSplit struct {
-	kept    []setup.Schema   // the file
-	history []setup.Schema   // the registry, although the file states them
-	others  []setup.Schema   // the registry
-	lacking []schemas.Stored // those of kept that the registry lacks
+	kept    []setup.Schema // the file
+	history []setup.Schema // the registry, although the file states them
+	others  []setup.Schema // the registry
+	lacking map[slot]bool  // those of kept that the registry lacks
+}
+
+type slot struct {
+	subject string
+	version int
 }
 
 func (s schemaSplit) lacks(entry setup.Schema) bool {
-	return slices.ContainsFunc(s.lacking, func(v schemas.Stored) bool { return v.Version == int(entry.Version) && v.Subject == entry.Subject })
+	return s.lacking[slot{entry.Subject, int(entry.Version)}]
 }
 
 // deletions returns the versions to delete softly, each before those that it refers to.
@@ -37,7 +42,7 @@ func (s schemaSplit) deletions() (entries []setup.Schema) {
 
 // splitSchemas keeps all of the file's IDs or none, since the registry could give one schema the ID
 // that the next is to keep.
-func (p *planner) splitSchemas(ctx context.Context) (split schemaSplit, err error) {
+func (p *planner) splitSchemas(ctx context.Context) (split schemaSplit, _ error) {
 	all := p.file.Schemas
 	if len(all) > 0 && p.Registry == nil {
 		return split, all[0].Wrap(ErrNoRegistry)
@@ -55,7 +60,11 @@ func (p *planner) splitSchemas(ctx context.Context) (split schemaSplit, err erro
 		return split, nil
 	}
 	if !p.NewSchemaIDs {
-		split.lacking, err = p.Registry.Lacking(ctx, wanted)
+		lacking, err := p.Registry.Lacking(ctx, wanted)
+		split.lacking = map[slot]bool{}
+		for _, v := range lacking {
+			split.lacking[slot{v.Subject, v.Version}] = true
+		}
 		if !errors.Is(err, schemas.ErrIDTaken) {
 			return split, split.kept[0].Wrap(err)
 		}
@@ -113,7 +122,7 @@ func (p *planner) importSchema(split schemaSplit) func(context.Context, setup.Sc
 			live := s.Stored()
 			live.Deleted = false // until its referrers are stored
 			detail := fmt.Sprintf("version %d with ID %d", s.Version, s.ID)
-			p.add(s.Place, Step{Action: "register", Kind: "schema", Name: s.Subject, Detail: detail}, func(ctx context.Context) error {
+			p.add(s.Place, Step{Action: "register", Kind: "schema", Name: s.Subject, Detail: detail}, func(ctx context.Context, _ *connection) error {
 				v.registered = registered
 				return p.Registry.Import(ctx, []schemas.Stored{live})
 			})
@@ -130,19 +139,21 @@ func (p *planner) importSchema(split schemaSplit) func(context.Context, setup.Sc
 
 // endImport frees a subject that an interrupted run has left in IMPORT mode.
 func (p *planner) endImport(ctx context.Context, s setup.Schema) error {
-	if len(p.subjects[s.Subject]) > 0 || p.declaredScope(s.Subject).Mode != "" {
+	if len(p.subjects[s.Subject]) > 0 || p.isPlain(s.Subject) || p.declaredScope(s.Subject).Mode != "" {
 		return nil
 	}
 	mode, err := p.Registry.Mode(ctx, s.Subject)
 	if mode == schemas.ImportMode {
 		p.add(s.Place, Step{Action: "update", Kind: "subject", Name: s.Subject, Detail: "leave mode " + mode},
-			func(ctx context.Context) error { return p.Registry.SetMode(ctx, s.Subject, "") })
+			func(ctx context.Context, _ *connection) error { return p.Registry.SetMode(ctx, s.Subject, "") })
 	}
 	return err
 }
 
 func (p *planner) deleteSchema(_ context.Context, s setup.Schema) error {
 	p.add(s.Place, Step{Action: "update", Kind: "schema", Name: s.Subject, Detail: fmt.Sprintf("delete version %d softly", s.Version)},
-		func(ctx context.Context) error { return p.Registry.Import(ctx, []schemas.Stored{s.Stored()}) })
+		func(ctx context.Context, _ *connection) error {
+			return p.Registry.Import(ctx, []schemas.Stored{s.Stored()})
+		})
 	return nil
 }

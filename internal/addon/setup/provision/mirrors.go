@@ -22,7 +22,7 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 	existing, err := mirrors.Describe(ctx, p.Kafka, m.Name)
 	if errors.Is(err, mirrors.ErrNotFound) {
 		source, err := m.Source(p.Environ)
-		p.add(m.Place, Step{Action: "create", Kind: "mirror", Name: m.Name, Detail: "from " + strings.Join(m.From, ",")}, func(ctx context.Context) error {
+		p.add(m.Place, Step{Action: "create", Kind: "mirror", Name: m.Name, Detail: "from " + strings.Join(m.From, ",")}, func(ctx context.Context, _ *connection) error {
 			return ignore(mirrors.Create(ctx, p.Kafka, m.Name, source, spec), mirrors.ErrExists)
 		})
 		return err
@@ -57,7 +57,7 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 		changed = append(changed, "its source and login")
 	}
 	if len(changed) > 0 {
-		p.add(m.Place, Step{Action: "update", Kind: "mirror", Name: m.Name, Detail: strings.Join(changed, ", ")}, func(ctx context.Context) error {
+		p.add(m.Place, Step{Action: "update", Kind: "mirror", Name: m.Name, Detail: strings.Join(changed, ", ")}, func(ctx context.Context, _ *connection) error {
 			return mirrors.Alter(ctx, p.Kafka, existing, change)
 		})
 	}

@@ -3,10 +3,12 @@ package provision
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/addon/queue"
+	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/auth/acl"
 	"sluice/internal/client"
 	"sluice/internal/client/access"
@@ -21,12 +23,18 @@ type prefetched struct {
 	credentials    map[string][]access.Credential // by user
 	quotas         map[string][]access.Quota      // by entity
 	acls           map[acl.Binding]bool
+	validations    validations
+	// settings has the registry's scopes with a config or a mode, and latest the latest version of its subjects.
+	settings map[string]bool
+	latest   map[string]schemas.Stored
+	levels   map[string]schemas.Compatibility // that a subject without settings inherits, by context
 }
 
 func (p *planner) prefetch(ctx context.Context) {
 	ctx, cancel := client.WithProgressTimeout(ctx, p.Timeout, context.DeadlineExceeded)
 	defer cancel()
 	var topics, groups, queues []string
+	created := slices.Clone(p.file.Topics)
 	for _, t := range p.file.Topics {
 		topics = append(topics, t.Name)
 	}
@@ -35,11 +43,21 @@ func (p *planner) prefetch(ctx context.Context) {
 	}
 	for _, q := range p.file.Queues {
 		queues = append(queues, q.Name)
+		if q.Topic == "" {
+			created = append(created, ownTopic(q))
+		}
 		if q.Topic == "" || q.DeleteOnAck != nil {
 			topics = append(topics, cmp.Or(q.Topic, q.Name))
 		}
 	}
 	p.known = prefetched{topics: client.ReadAhead(p.Kafka, topics), groups: client.ReadAhead(p.Kafka, groups), queues: p.queues.Prefetch(ctx, queues)}
+	p.known.validations = newValidations(created)
+	if len(p.file.Schemas)+len(p.file.Registry) >= client.Many {
+		p.known.settings, p.known.levels = p.Registry.ScopesWithSettings(ctx), map[string]schemas.Compatibility{}
+	}
+	if p.known.settings != nil {
+		p.known.latest = p.Registry.LatestStored(ctx)
+	}
 	if len(p.file.Users) >= client.Many {
 		credentials, err := access.ListCredentials(ctx, p.Kafka)
 		p.known.credentials = groupBy(credentials, err, func(c access.Credential) string { return c.User })
@@ -109,4 +127,35 @@ func (p *planner) aclsOf(ctx context.Context, principal string) (map[acl.Binding
 	filter.Principal = &principal
 	bindings, err := access.DescribeACLs(ctx, p.Kafka, filter)
 	return setOf(bindings), err
+}
+
+// isPlain reports whether a subject is known to have versions, and no config or mode. For any other, the registry must
+// be asked: it may be hidden from the user, or an alias.
+func (p *planner) isPlain(subject string) bool {
+	_, listed := p.known.latest[subject]
+	return listed && !p.known.settings[subject]
+}
+
+func (p *planner) compatibilityOf(ctx context.Context, subject string) (schemas.Compatibility, error) {
+	shared := p.known.settings != nil && !p.known.settings[subject]
+	if level, known := p.known.levels[schemas.ContextOf(subject)]; known && shared {
+		return level, nil
+	}
+	level, err := p.Registry.Compatibility(ctx, subject)
+	if err == nil && shared && level.Inherited {
+		p.known.levels[schemas.ContextOf(subject)] = level
+	}
+	return level, err
+}
+
+// latestOf is the registry's latest version of a subject.
+func (p *planner) latestOf(ctx context.Context, subject string) (schemas.Version, error) {
+	if !p.isPlain(subject) {
+		return p.Registry.Version(ctx, subject, schemas.Latest)
+	}
+	v := p.known.latest[subject]
+	return schemas.Version{
+		Subject: subject, Version: v.Version, ID: v.ID,
+		Definition: schemas.Definition{Type: v.Type, Text: v.Text, References: v.References, Metadata: v.Metadata, Rules: v.RuleSet},
+	}, nil
 }

@@ -65,8 +65,10 @@ type Step struct {
 	Name   string `json:"name"`
 	Detail string `json:"detail,omitempty"`
 
-	place setup.Place
-	run   func(context.Context) error
+	place   setup.Place
+	run     func(context.Context, *connection) error
+	turn    turn
+	batched bool // it shares its request with the steps that overlap it
 	// outcome, if set, is where run leaves a Detail that replaces the plan's forecast.
 	outcome *string
 }
@@ -84,18 +86,21 @@ type Plan struct {
 	Skipped []string `json:"skipped,omitempty"`
 	// Retention has the records that the steps' configs make the cluster delete.
 	Retention retention.Forecast `json:"-"`
+
+	connection *connection
 }
 
 // planner builds one plan.
 type planner struct {
 	Cluster
 	Options
-	plan     Plan
-	admin    *kadm.Client
-	queues   *queue.Client
-	known    prefetched
-	file     *setup.File
-	subjects map[string][]*version // the file's schemas that have been planned, in order
+	plan Plan
+	*connection
+	phases    int // of the turns so far
+	creations creations
+	known     prefetched
+	file      *setup.File
+	subjects  map[string][]*version // the file's schemas that have been planned, in order
 
 	declaredTopics map[string]*setup.Topic
 	declaredACLs   map[acl.Binding]bool
@@ -103,9 +108,10 @@ type planner struct {
 
 // Plan compares the cluster with a file. Errors name the line of the entry.
 func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, error) {
+	first := &connection{c.Kafka, kadm.NewClient(c.Kafka), queue.NewClient(c.Kafka).ForOneTask()}
 	p := &planner{
-		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}},
-		file: f, admin: kadm.NewClient(c.Kafka), queues: queue.NewClient(c.Kafka), subjects: map[string][]*version{},
+		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}, connection: first},
+		file: f, connection: first, subjects: map[string][]*version{},
 	}
 	p.index()
 	if p.Registry == nil && len(f.Registry) > 0 {
@@ -121,30 +127,30 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	// schemas, and the queues that start at a topic's end. Quotas and ACLs come last, because they could
 	// hold back the user who applies the file.
 	var work []func() error
-	work = planEach(ctx, p, work, imports.kept, p.importSchema(imports))
-	work = planEach(ctx, p, work, imports.deletions(), p.deleteSchema)
+	work = planEach(ctx, p, work, imports.kept, inRegistry(p, p.importSchema(imports), schemaTurn))
+	work = planEach(ctx, p, work, imports.deletions(), inRegistry(p, p.deleteSchema, schemaTurn))
 	early, late := f.Registry, []setup.Scope(nil)
 	if len(imports.history) > 0 {
 		early, late = splitAdditions(f.Registry)
 	}
-	work = planEach(ctx, p, work, early, p.registryConfig)
-	work = planEach(ctx, p, work, imports.history, p.schema)
-	work = planEach(ctx, p, work, late, p.registryConfig)
-	work = planEach(ctx, p, work, imports.others, p.schema)
+	work = planEach(ctx, p, work, early, inRegistry(p, p.registryConfig, scopeTurn))
+	work = planEach(ctx, p, work, imports.history, inRegistry(p, p.schema, newIDTurn))
+	work = planEach(ctx, p, work, late, inRegistry(p, p.registryConfig, scopeTurn))
+	work = planEach(ctx, p, work, imports.others, inRegistry(p, p.schema, newIDTurn))
 	work = planEach(ctx, p, work, f.Schemas, p.noteOutdated)
-	work = planEach(ctx, p, work, f.Registry, p.registryMode)
+	work = planEach(ctx, p, work, f.Registry, inRegistry(p, p.registryMode, scopeTurn))
 	work = planEach(ctx, p, work, f.Brokers, p.broker)
-	work = planEach(ctx, p, work, f.Groups, p.resource(groupKind))
-	work = planEach(ctx, p, work, f.ClientMetrics, p.resource(clientMetricsKind))
-	work = planEach(ctx, p, work, f.Topics, p.topic)
-	work = planEach(ctx, p, work, f.Queues, p.queue)
-	work = planEach(ctx, p, work, f.Queues, p.deadLetterQueue(f.Queues))
-	work = planEach(ctx, p, work, f.Topics, p.topicSeeds)
-	work = planEach(ctx, p, work, f.Queues, p.queueSeeds)
+	work = planEach(ctx, p, work, f.Groups, overlapping(p, p.resource(groupKind), resourceTurn))
+	work = planEach(ctx, p, work, f.ClientMetrics, overlapping(p, p.resource(clientMetricsKind), resourceTurn))
+	work = planEach(ctx, p, work, f.Topics, overlapping(p, p.topic, topicTurn))
+	work = planEach(ctx, p, work, f.Queues, overlapping(p, p.queue, queueTurn))
+	work = planEach(ctx, p, work, f.Queues, overlapping(p, p.deadLetterQueue(f.Queues), deadLetterTurn))
+	work = planEach(ctx, p, work, f.Topics, overlapping(p, p.topicSeeds, topicTurn))
+	work = planEach(ctx, p, work, f.Queues, overlapping(p, p.queueSeeds, queueTurn))
 	work = planEach(ctx, p, work, f.Mirrors, p.mirror)
-	work = planEach(ctx, p, work, f.Users, p.user)
-	work = planEach(ctx, p, work, f.Quotas, p.quota)
-	work = planEach(ctx, p, work, f.ACLs, p.acl)
+	work = planEach(ctx, p, work, f.Users, overlapping(p, p.user, userTurn))
+	work = planEach(ctx, p, work, f.Quotas, overlapping(p, p.quota, quotaTurn))
+	work = planEach(ctx, p, work, f.ACLs, overlapping(p, p.acl, aclTurn()))
 	for _, plan := range work {
 		if err := plan(); err != nil {
 			return nil, err
@@ -179,9 +185,11 @@ func planEach[E interface{ Wrap(error) error }](ctx context.Context, p *planner,
 }
 
 // add adds a step that needs no more than one timeout.
-func (p *planner) add(place setup.Place, s Step, run func(context.Context) error) {
+func (p *planner) add(place setup.Place, s Step, run func(context.Context, *connection) error) {
 	s.place = place
-	s.run = func(ctx context.Context) error { return p.retry(ctx, run) }
+	s.run = func(ctx context.Context, c *connection) error {
+		return p.retry(ctx, func(ctx context.Context) error { return run(ctx, c) })
+	}
 	p.plan.Steps = append(p.plan.Steps, s)
 }
 
@@ -208,24 +216,6 @@ func (p *planner) refuse(place setup.Place, format string, args ...any) error {
 func (p *planner) skip(place setup.Place, format string, args ...any) {
 	p.note(place, format, args...)
 	p.plan.Skipped = append(p.plan.Skipped, p.plan.Notes[len(p.plan.Notes)-1])
-}
-
-// Apply runs the steps in order, and calls done after each. It adds a step that it skips to Notes.
-func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
-	for i, s := range p.Steps {
-		switch err := s.run(ctx); {
-		case errors.Is(err, errOvertaken): // no failure: a later run would not seed the topic either
-			s.Action, s.Detail = "skip", err.Error()
-			p.Notes = append(p.Notes, s.place.Wrap(errors.New(s.String())).Error())
-		case err != nil:
-			return s.place.Wrap(err)
-		case s.outcome != nil:
-			s.Detail = *s.outcome
-			p.Steps[i] = s
-		}
-		done(s)
-	}
-	return nil
 }
 
 // retry repeats an idempotent operation while metadata propagates or a leader moves, within the timeout.

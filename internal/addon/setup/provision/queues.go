@@ -43,11 +43,11 @@ func (p *planner) createQueue(ctx context.Context, place setup.Place, spec queue
 	if topic, _ := describeTopic(ctx, p.known.topics, cmp.Or(spec.Topic, spec.Name)); topic != nil {
 		step.Detail = p.known.queues.PreviewCreate(ctx, spec)
 	}
-	p.add(place, step, func(ctx context.Context) error {
-		created, err := p.queues.Create(ctx, spec)
+	p.add(place, step, func(ctx context.Context, c *connection) error {
+		created, err := c.queues.Create(ctx, spec)
 		*warning = created.Warning
 		if errors.Is(err, queue.ErrExists) { // by another run, or else as another kind of group
-			if _, notQueue := p.queues.Describe(ctx, spec.Name); notQueue == nil {
+			if _, notQueue := c.queues.Describe(ctx, spec.Name); notQueue == nil {
 				return nil
 			}
 		}
@@ -59,7 +59,7 @@ func (p *planner) updateQueue(ctx context.Context, q setup.Queue, spec queue.Spe
 	// The dead-letter topic comes first, so that no failed job has to wait for it.
 	if topic := change.DeadLetterTopic; topic != "" && p.declaredTopics[topic] == nil {
 		p.add(q.Place, Step{Action: "create", Kind: "topic", Name: topic, Detail: "dead letters of " + q.Name},
-			func(ctx context.Context) error { return p.queues.CreateDeadLetterTopic(ctx, spec) })
+			func(ctx context.Context, c *connection) error { return c.queues.CreateDeadLetterTopic(ctx, spec) })
 	}
 	if len(change.Configs) > 0 {
 		shown := maps.Clone(change.Configs)
@@ -67,7 +67,7 @@ func (p *planner) updateQueue(ctx context.Context, q setup.Queue, spec queue.Spe
 			shown[key] = cmp.Or(value, "(unset)")
 		}
 		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(shown)},
-			func(ctx context.Context) error { return p.queues.Update(ctx, q.Name, change.Configs) })
+			func(ctx context.Context, c *connection) error { return c.queues.Update(ctx, q.Name, change.Configs) })
 		p.noteAll(q.Place, p.known.queues.Forecast(ctx, q.Name, change.Configs))
 	}
 	return p.checkTopicOfQueue(ctx, q)
@@ -110,7 +110,7 @@ func (p *planner) topicOfQueue(ctx context.Context, q setup.Queue, spec queue.Sp
 	case existing != nil:
 		return p.updateTopic(ctx, topic, existing)
 	}
-	_, err = p.createTopic(ctx, topic, true)
+	_, err = p.validateTopic(ctx, topic)
 	return err
 }
 

@@ -55,7 +55,9 @@ func (p *planner) registryConfig(ctx context.Context, s setup.Scope) error {
 		texts[name] = strings.Trim(string(value), `"`)
 	}
 	if len(pending) > 0 {
-		p.add(s.Place, scopeStep(s, pairs(texts)), func(ctx context.Context) error { return p.Registry.UpdateConfig(ctx, s.Subject, pending) })
+		p.add(s.Place, scopeStep(s, pairs(texts)), func(ctx context.Context, _ *connection) error {
+			return p.Registry.UpdateConfig(ctx, s.Subject, pending)
+		})
 	}
 	return nil
 }
@@ -68,7 +70,7 @@ func (p *planner) registryMode(ctx context.Context, s setup.Scope) error {
 	// An import takes its subject out of IMPORT mode.
 	imports := s.Mode == schemas.ImportMode && len(p.plan.Steps) > 0
 	if current != s.Mode || imports || p.inheritsFromFile(s.Subject) {
-		p.add(s.Place, scopeStep(s, "mode "+s.Mode), func(ctx context.Context) error { return p.Registry.SetMode(ctx, s.Subject, s.Mode) })
+		p.add(s.Place, scopeStep(s, "mode "+s.Mode), func(ctx context.Context, _ *connection) error { return p.Registry.SetMode(ctx, s.Subject, s.Mode) })
 	}
 	return err
 }

@@ -62,7 +62,7 @@ func (p *planner) schema(ctx context.Context, s setup.Schema) error {
 	}
 	askable := !slices.ContainsFunc(imported, func(i *version) bool { return i.registered.Version == 0 })
 	if askable {
-		v.registered, err = p.lookUp(ctx, s.Subject, p.definitionOf(s, imported))
+		v.registered, err = p.lookUp(ctx, s.Subject, p.definitionOf(s, imported), v.parsed)
 	}
 	if err == nil && v.registered.Version == 0 {
 		err = p.register(ctx, s, v, imported, cmp.Or(v.level, current))
@@ -94,7 +94,14 @@ func (p *planner) definitionOf(s setup.Schema, imported []*version) schemas.Defi
 }
 
 // lookUp returns the zero value if the subject lacks the schema.
-func (p *planner) lookUp(ctx context.Context, subject string, d schemas.Definition) (schemas.Version, error) {
+func (p *planner) lookUp(ctx context.Context, subject string, d schemas.Definition, parsed schema.Schema) (schemas.Version, error) {
+	if p.isPlain(subject) { // most entries are their subject's latest version
+		latest, err := p.latestOf(ctx, subject)
+		annotated := len(d.Metadata)+len(d.Rules)+len(latest.Metadata)+len(latest.Rules) > 0
+		if !annotated && latest.Type == d.Type && latest.Text == parsed.Canonical() && slices.Equal(latest.References, d.References) {
+			return latest, err
+		}
+	}
 	found, err := p.Registry.LookUp(ctx, subject, d)
 	if schemas.IsNotFound(err) {
 		return schemas.Version{}, nil
@@ -117,7 +124,7 @@ func (p *planner) register(ctx context.Context, s setup.Schema, v *version, impo
 	}
 	step := Step{Action: "register", Kind: "schema", Name: s.Subject, Detail: s.File}
 	previous := p.latest(s.Subject)
-	register := func(ctx context.Context) (err error) {
+	register := func(ctx context.Context, _ *connection) (err error) {
 		v.registered, err = p.Registry.Register(ctx, s.Subject, p.definitionOf(s, imported), false)
 		if err == nil && isHistory && previous != nil && v.registered.Version < previous.registered.Version { // a return to an earlier schema
 			v.registered, err = p.Registry.RegisterAsLatest(ctx, s.Subject, p.definitionOf(s, imported))
@@ -134,8 +141,8 @@ func (p *planner) register(ctx context.Context, s setup.Schema, v *version, impo
 		return conflict
 	}
 	step.Detail = fmt.Sprintf("version %d, under the compatibility NONE", s.Version)
-	p.add(s.Place, step, func(ctx context.Context) error {
-		return p.Registry.WithoutChecks(ctx, s.Subject, func() error { return register(ctx) })
+	p.add(s.Place, step, func(ctx context.Context, _ *connection) error {
+		return p.Registry.WithoutChecks(ctx, s.Subject, func() error { return register(ctx, nil) })
 	})
 	return nil
 }
@@ -213,7 +220,7 @@ func (p *planner) noteOutdated(ctx context.Context, s setup.Schema) error {
 	if v == nil || v.place != s.Place || v.registered.Version == 0 {
 		return nil
 	}
-	latest, err := p.Registry.Version(ctx, s.Subject, schemas.Latest)
+	latest, err := p.latestOf(ctx, s.Subject)
 	if err == nil && latest.Version > v.registered.Version && latest.Text != v.registered.Text {
 		p.note(s.Place, "this schema is version %d of subject %s, and version %d stays the latest", v.registered.Version, s.Subject, latest.Version)
 	}
@@ -232,7 +239,7 @@ func (p *planner) latest(subject string) *version {
 
 // compatibility plans the subject's level, and returns the one that it has otherwise.
 func (p *planner) compatibility(ctx context.Context, s setup.Schema, v *version) (string, error) {
-	current, err := p.Registry.Compatibility(ctx, s.Subject)
+	current, err := p.compatibilityOf(ctx, s.Subject)
 	level := cmp.Or(p.declaredLevel(s.Subject), current.Level)
 	if current.Inherited {
 		level = cmp.Or(p.declaredLevel(s.Subject), p.declaredLevel(schemas.ContextOf(s.Subject)), p.declaredLevel(schemas.GlobalScope), level)
@@ -243,7 +250,9 @@ func (p *planner) compatibility(ctx context.Context, s setup.Schema, v *version)
 	}
 	if err == nil && v.level != "" && (current.Inherited || current.Level != v.level) {
 		p.add(s.Place, Step{Action: "update", Kind: "subject", Name: s.Subject, Detail: "compatibility " + v.level},
-			func(ctx context.Context) error { return p.Registry.SetCompatibility(ctx, s.Subject, v.level) })
+			func(ctx context.Context, _ *connection) error {
+				return p.Registry.SetCompatibility(ctx, s.Subject, v.level)
+			})
 	}
 	return level, err
 }

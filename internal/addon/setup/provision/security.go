@@ -60,8 +60,8 @@ func (p *planner) otherMechanisms(ctx context.Context, u setup.User, others []ac
 		if access.NodeLoginWarning(ctx, p.Kafka, u.Name) != "" {
 			return p.refuse(u.Place, "user %s keeps %s, because the brokers log in to each other as that user", u.Name, other.Mechanism)
 		}
-		p.add(u.Place, Step{Action: "update", Kind: "user", Name: u.Name, Detail: "no login by " + other.Mechanism.String()}, func(ctx context.Context) error {
-			return ignore(access.DeleteCredential(ctx, p.Kafka, u.Name, other.Mechanism), kerr.ResourceNotFound)
+		p.add(u.Place, Step{Action: "update", Kind: "user", Name: u.Name, Detail: "no login by " + other.Mechanism.String()}, func(ctx context.Context, c *connection) error {
+			return ignore(access.DeleteCredential(ctx, c.kafka, u.Name, other.Mechanism), kerr.ResourceNotFound)
 		})
 	}
 	return nil
@@ -76,7 +76,9 @@ func (p *planner) setPassword(ctx context.Context, u setup.User, pending []acces
 			p.note(u.Place, "%s", warning)
 		}
 	}
-	p.add(u.Place, step, func(ctx context.Context) error { return access.SetPassword(ctx, p.Kafka, pending, password) })
+	p.add(u.Place, step, func(ctx context.Context, c *connection) error {
+		return access.SetPassword(ctx, c.kafka, pending, password)
+	})
 	return err
 }
 
@@ -97,8 +99,8 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 	for _, b := range missing {
 		rights = append(rights, b.Permission.String()+" "+b.Operation.On(b.Type, b.Name).String())
 	}
-	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context) error {
-		_, err := access.CreateACLs(ctx, p.Kafka, missing)
+	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context, c *connection) error {
+		_, err := access.CreateACLs(ctx, c.kafka, missing)
 		return err
 	})
 	return nil
@@ -136,8 +138,8 @@ func (p *planner) quota(ctx context.Context, q setup.Quota) error {
 		limits[key] = strconv.FormatFloat(limit, 'f', -1, 64)
 	}
 	p.add(q.Place, Step{Action: "update", Kind: "quota", Name: wanted.Entity.String(), Detail: pairs(limits)},
-		func(ctx context.Context) error {
-			return access.AlterQuotas(ctx, p.Kafka, wanted.Entity, wanted.Quotas, nil)
+		func(ctx context.Context, c *connection) error {
+			return access.AlterQuotas(ctx, c.kafka, wanted.Entity, wanted.Quotas, nil)
 		})
 	return access.ValidateQuotas(ctx, p.Kafka, wanted.Entity, wanted.Quotas)
 }

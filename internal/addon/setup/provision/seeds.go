@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"sluice/internal/addon/records/pipeline"
 	"sluice/internal/addon/registry/schemas"
@@ -41,6 +42,7 @@ var errOvertaken = errors.New("another writer has put records there first")
 // A seeding writes the first records of one topic.
 type seeding struct {
 	*planner
+	via        *connection
 	topic      string
 	partitions int // that the file declares, or 0
 	records    []seed
@@ -93,7 +95,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 	}
 	partitions := t.Partitions
 	if existing == nil {
-		partitions, err = p.createTopic(ctx, t, true)
+		partitions, err = p.validateTopic(ctx, t)
 	} else {
 		partitions = max(partitions, int32(len(existing.Partitions)))
 		var wanted bool
@@ -113,7 +115,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 }
 
 func (p *planner) encodeSeeds(t setup.Topic) (*seeding, error) {
-	s := &seeding{planner: p, topic: t.Name, partitions: int(t.Partitions), warnings: slices.Clone(t.Warnings)}
+	s := &seeding{planner: p, via: p.connection, topic: t.Name, partitions: int(t.Partitions), warnings: slices.Clone(t.Warnings)}
 	h := sha256.New()
 	for r, input := range setup.WithInputs(t.Loaded, &s.warnings) {
 		key, keyErr := p.encode(input, schemas.Key.SubjectIn(t.Name, t.Configs), r.Key, r.KeySchema)
@@ -230,7 +232,7 @@ func (s *seeding) progress(ctx context.Context, t *kmsg.MetadataResponseTopic) (
 	if s.SeedRound != "" { // the round's producer is new, so its sequences start at 0 whatever the offsets are
 		return nil, true, nil
 	}
-	ends, err := s.admin.ListEndOffsets(ctx, s.topic)
+	ends, err := s.via.admin.ListEndOffsets(ctx, s.topic)
 	if err := cmp.Or(err, ends.Error()); err != nil {
 		return nil, false, client.Failed("list the offsets of topic "+s.topic, err, "")
 	}
@@ -247,7 +249,7 @@ func (s *seeding) progress(ctx context.Context, t *kmsg.MetadataResponseTopic) (
 	if total == 0 || total >= int64(len(s.records)) {
 		return written, total == 0, nil
 	}
-	described, _ := s.admin.DescribeProducers(ctx, nonEmpty) // without an answer, the records count as others'
+	described, _ := s.via.admin.DescribeProducers(ctx, nonEmpty) // without an answer, the records count as others'
 	for partition := range nonEmpty[s.topic] {
 		ours, known := described[s.topic].Partitions[partition].ActiveProducers[int64(s.producer(t))]
 		if !known || int64(ours.LastSequence)+1 != written[partition] {
@@ -257,7 +259,8 @@ func (s *seeding) progress(ctx context.Context, t *kmsg.MetadataResponseTopic) (
 	return written, true, nil
 }
 
-func (s *seeding) run(ctx context.Context) error {
+func (s *seeding) run(ctx context.Context, c *connection) error {
+	s.via = c
 	var t *kmsg.MetadataResponseTopic
 	var written map[int32]int64
 	var wanted bool
@@ -271,24 +274,32 @@ func (s *seeding) run(ctx context.Context) error {
 	if !wanted {
 		return cmp.Or(err, errOvertaken)
 	}
+	writers, ctx := errgroup.WithContext(ctx) // a broker syncs the partitions together
+	writers.SetLimit(maxSteps)
 	for partition, records := range s.byPartition(len(t.Partitions)) {
-		for sequence := int(written[int32(partition)]); sequence < len(records); {
-			batch, err := buildBatch(s.producer(t), sequence, records[sequence:])
-			if err == nil {
-				err = s.retry(ctx, func(ctx context.Context) error { return s.produce(ctx, t.TopicID, int32(partition), batch) })
-			}
-			if err != nil {
-				return records[sequence].Wrap(err)
-			}
-			sequence += int(batch.Count())
+		writers.Go(func() error { return s.write(ctx, t, int32(partition), records, int(written[int32(partition)])) })
+	}
+	return writers.Wait()
+}
+
+// write writes the records of a partition, from a sequence number on.
+func (s *seeding) write(ctx context.Context, t *kmsg.MetadataResponseTopic, partition int32, records []seed, sequence int) error {
+	for sequence < len(records) {
+		batch, err := buildBatch(s.producer(t), sequence, records[sequence:])
+		if err == nil {
+			err = s.retry(ctx, func(ctx context.Context) error { return s.produce(ctx, t.TopicID, partition, batch) })
 		}
+		if err != nil {
+			return records[sequence].Wrap(err)
+		}
+		sequence += int(batch.Count())
 	}
 	return nil
 }
 
 // describeSeeded returns a retriable error until the broker knows the topic that an earlier step has made.
 func (s *seeding) describeSeeded(ctx context.Context) (*kmsg.MetadataResponseTopic, error) {
-	t, err := describeTopic(ctx, s.Kafka, s.topic)
+	t, err := describeTopic(ctx, s.via.kafka, s.topic)
 	if err == nil && (t == nil || len(t.Partitions) < s.partitions) {
 		err = client.Failed("describe topic "+s.topic, kerr.UnknownTopicOrPartition, "")
 	}
@@ -342,7 +353,7 @@ func (s *seeding) produce(ctx context.Context, topicID [16]byte, partition int32
 	request := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: int32(s.Timeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{{
 		Topic: s.topic, TopicID: topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}},
 	}}}
-	response, err := request.RequestWith(ctx, s.Kafka.Broker(int(leader)))
+	response, err := request.RequestWith(ctx, s.via.kafka.Broker(int(leader)))
 	if err != nil {
 		return client.Failed(attempt, err, "")
 	}

@@ -47,11 +47,14 @@ func (p *planner) topic(ctx context.Context, t setup.Topic) error {
 	case existing != nil:
 		return p.existingTopic(ctx, t, existing)
 	}
-	if _, err := p.createTopic(ctx, t, true); err != nil {
+	if _, err := p.validateTopic(ctx, t); err != nil {
 		return err
 	}
-	p.add(t.Place, Step{Action: "create", Kind: "topic", Name: t.Name, Detail: describeNew(t)}, func(ctx context.Context) error {
-		_, err := p.createTopic(ctx, t, false)
+	p.add(t.Place, Step{Action: "create", Kind: "topic", Name: t.Name, Detail: describeNew(t), batched: true}, func(ctx context.Context, c *connection) error {
+		if p.creations.create(ctx, c, t) {
+			return nil
+		}
+		_, err := c.createTopic(ctx, t, false)
 		if !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
 		}
@@ -80,24 +83,16 @@ func describeNew(t setup.Topic) string {
 }
 
 // createTopic returns the number of partitions, or -1 from an old broker.
-func (p *planner) createTopic(ctx context.Context, t setup.Topic, validateOnly bool) (int32, error) {
-	configs := map[string]*string{}
-	for key, value := range t.Configs {
-		configs[key] = &value
-	}
-	create := p.admin.CreateTopics
-	if validateOnly {
-		create = p.admin.ValidateCreateTopics
-	}
-	created, err := create(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.Replicas, -1), configs, t.Name)
-	result := created[t.Name]
+func (c *connection) createTopic(ctx context.Context, t setup.Topic, validateOnly bool) (int32, error) {
+	results, err := c.createTopics(ctx, []setup.Topic{t}, validateOnly)
+	result := results[t.Name]
 	if client.TooLarge(result.Err, result.ErrMessage) && inSteps(t) {
 		first := t
 		first.Partitions = partitionsPerStep
-		if _, err := p.createTopic(ctx, first, validateOnly); err != nil || validateOnly {
+		if _, err := c.createTopic(ctx, first, validateOnly); err != nil || validateOnly {
 			return t.Partitions, err
 		}
-		return t.Partitions, p.growTopic(ctx, t, partitionsPerStep, false)
+		return t.Partitions, c.growTopic(ctx, t, partitionsPerStep, false)
 	}
 	if validateOnly && errors.Is(result.Err, kerr.TopicAlreadyExists) { // the broker that described it was behind
 		result.Err = kerr.UnknownTopicOrPartition
@@ -141,7 +136,7 @@ func (p *planner) partitions(ctx context.Context, t setup.Topic, have int) error
 		return err
 	}
 	p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + units.Count(int(t.Partitions)-have, "partition")},
-		func(ctx context.Context) error { return p.growTopic(ctx, t, have, false) })
+		func(ctx context.Context, c *connection) error { return c.growTopic(ctx, t, have, false) })
 	p.noteAll(t.Place, p.queues.ForecastGrowth(ctx, t.Name))
 	return nil
 }
@@ -176,10 +171,10 @@ func inSteps(t setup.Topic) bool {
 
 // growTopic takes a topic that has meanwhile reached the size for a success. It validates only the
 // first step, because the others build on it.
-func (p *planner) growTopic(ctx context.Context, t setup.Topic, have int, validateOnly bool) error {
-	update := p.admin.UpdatePartitions
+func (c *connection) growTopic(ctx context.Context, t setup.Topic, have int, validateOnly bool) error {
+	update := c.admin.UpdatePartitions
 	if validateOnly {
-		update = p.admin.ValidateUpdatePartitions
+		update = c.admin.ValidateUpdatePartitions
 	}
 	for have < int(t.Partitions) {
 		next := int(t.Partitions)
