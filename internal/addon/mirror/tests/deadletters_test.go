@@ -28,7 +28,7 @@ func TestMirror_DeadLettersKeepTheirCount(t *testing.T) {
 			l.switchOver(mirrors.Stop{})
 			l.source.Counts("jobs", want)
 			l.Counts("jobs", want)
-			l.Must(l.Admin.DeleteGroup(l.Context(), "jobs"+queuewire.RedriveSuffix)) // as when its offsets expire
+			l.Must(l.Queues.DeleteProgress(l.Context(), "jobs"+queuewire.RedriveSuffix)) // as when its offsets expire
 			l.Counts("jobs", want)
 		})
 	}
