@@ -202,3 +202,20 @@ func TestDamageAfterAKill_IsFetchedAgain(t *testing.T) {
 		c.expectRecords(40)
 	})
 }
+
+func TestDamageAfterAKill_ToAMarkerIsReported(t *testing.T) {
+	t.Parallel()
+	runLossCluster(t, "1", []int32{1}, func(c *lossCluster) {
+		c.withClient(func(ctx context.Context, cl *kgo.Client) {
+			for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+				c.Must(cl.BeginTransaction())
+				c.Must(cl.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+				c.Must(cl.EndTransaction(ctx, commit))
+			}
+		}, kgo.TransactionalID("billing"))
+		c.Equal(c.Internals(1).Replicas().TooDamagedToOpen(), "[]")
+		c.crashWithDamage(31)
+		c.expectError("run `sluice repair`")
+		c.Equal(c.Internals(1).Replicas().TooDamagedToOpen(), "[t-0]")
+	})
+}

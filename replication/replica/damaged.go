@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"go.uber.org/zap"
@@ -13,6 +14,19 @@ import (
 // Such an error leaves the rest of the log and its directory online.
 func damaged(err error) bool {
 	return errors.As(err, new(*record.Corrupt))
+}
+
+// TooDamagedToOpen names the partitions whose logs the start could not open because of their contents. The
+// scrubber never sees those.
+func (s *Set) TooDamagedToOpen() (partitions []string) {
+	for _, t := range s.table.sorted() {
+		for i, r := range t.replicas {
+			if r == nil && damaged(t.missing[i]) {
+				partitions = append(partitions, fmt.Sprintf("%s-%d", t.name, i))
+			}
+		}
+	}
+	return partitions
 }
 
 // logCorrupt logs a corrupt read, at a limited rate, and has the scrubber locate new damage.

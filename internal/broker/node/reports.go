@@ -87,7 +87,7 @@ const maxListedFindings = 20
 
 func (n *Node) reportScrubber() report.Scrubber {
 	stats := n.scrubber.Stats()
-	var damaged []string
+	damaged := n.replicas.TooDamagedToOpen()
 	for _, f := range stats.Damaged { // a partition's files are adjacent
 		damaged = append(damaged, fmt.Sprintf("%s-%d", f.Topic, f.Partition))
 	}
