@@ -202,3 +202,25 @@ test('the buttons of a dead letter are in view, and a typed filter stops a redri
   await tab.submit('Redrive listed')
   await tab.sees('Moved 1 record')
 }, { viewport: { width: 1280, height: 900 } })
+
+test('the group of a redrive is shown as a part of its queue, without a lag', async (tab, sluice) => {
+  await deadLetters(sluice, 'stepped', ['a', 'b', 'c', 'd'])
+  for (let step = 0; step < 2; step++) await sluice.api('POST', '/console/queue/redrive?queue=stepped', { max: 1 })
+  await tab.go('/groups')
+  const row = tab.row('part of queue stepped')
+  assert.equal(await row.locator('td').last().textContent(), '–')
+  await row.getByRole('link', { name: 'stepped.redrive' }).click()
+  await tab.sees('A part of the queue stepped')
+  assert.equal(await tab.page.locator('main button').count(), 0)
+  await tab.accessible()
+  await assert.rejects(sluice.api('DELETE', '/console/group?group=stepped.redrive'), /dead letters/)
+  await tab.page.getByRole('link', { name: 'dead letters' }).click()
+  await until(async () => String(await tab.column(7)) === 'c,d')
+  for (const kind of ['queue', 'group']) {
+    await tab.go(`/${kind}?name=stepped`)
+    await tab.sees('includes the marker that ends each transaction')
+  }
+  await tab.go('/')
+  await tab.page.locator('.events, tbody', { hasText: /No group is behind|member/ }).first().waitFor()
+  assert.doesNotMatch(await tab.page.locator('main').innerText(), /stepped\.redrive/)
+})

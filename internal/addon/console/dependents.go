@@ -50,7 +50,7 @@ func (c *call) topicDependents(q topicName) (d dependents, err error) {
 	}
 	list := c.readersOf(q.Topic)
 	for _, g := range list.Groups {
-		if !slices.Contains(d.Queues, g.Name) {
+		if !slices.Contains(d.Queues, g.Name) && !slices.Contains(d.DeadLetters, g.RedriveOf) {
 			d.Groups = append(d.Groups, dependentGroup{g.Name, g.Members, g.Lag})
 		}
 	}

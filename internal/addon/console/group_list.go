@@ -150,6 +150,9 @@ func (c *call) summarizeGroups(found []*groups.Group, unreachable []int32) group
 		topics, lag := sums.Of(g)
 		s := groupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: lag, RedriveOf: g.RedrivenQueue()}
 		for _, t := range topics {
+			if s.RedriveOf != "" { // its offsets also pass over markers and finished letters, so only the queue can count
+				s.Lag, t.Lag = groups.Unknown, groups.Unknown
+			}
 			s.Topics = append(s.Topics, topicLag(t))
 		}
 		list.Groups = append(list.Groups, s)

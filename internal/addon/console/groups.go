@@ -32,6 +32,7 @@ type group struct {
 	Members     []member      `json:"members"`
 	Offsets     []groupOffset `json:"offsets"`
 	Sizes       *groupSizes   `json:"sizes,omitempty" doc:"If the request has a limit."`
+	RedriveOf   string        `json:"redrive_of,omitempty" doc:"The existing queue whose redrives the group records."`
 }
 
 type member struct {
@@ -193,6 +194,9 @@ func (c *call) describeGroup(q groupQuery) (group, error) {
 	}
 	g.SetLag(c.logsOf(g))
 	shown := newGroup(g)
+	if c.queues().CheckNotRedrive(c, g.ID) != nil {
+		shown.RedriveOf = g.RedrivenQueue()
+	}
 	c.setAges(shown.Offsets)
 	if q.Limit > 0 {
 		shown.keepPage(q)

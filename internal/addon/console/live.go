@@ -48,6 +48,7 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 	var readers []*groups.Group
 	if q.Discover {
 		readers, _ = c.everyGroup(true)
+		readers = slices.DeleteFunc(readers, func(g *groups.Group) bool { return g.RedrivenQueue() != "" }) // it is no consumer
 	}
 	topics, err := c.liveTopics(q, readers)
 	if err != nil {

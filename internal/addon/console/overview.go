@@ -51,7 +51,7 @@ func (c *call) overview(empty) (o overview, err error) {
 	}
 	o.Unreachable = list.Unreachable
 	for _, g := range list.Groups {
-		if g.Lag > 0 && g.RedriveOf == "" { // no consumer is behind
+		if g.Lag > 0 {
 			o.Lag = groups.AddLag(o.Lag, g.Lag)
 			o.Behind = append(o.Behind, g)
 		}

@@ -371,6 +371,7 @@ export type Group = {
   name: string
   offsets: GroupOffset[]
   page?: ListPage
+  redrive_of?: string
   sizes?: GroupSizes
   state: string
   type: string

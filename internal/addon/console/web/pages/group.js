@@ -1,6 +1,7 @@
 // One group: why it is behind, and its offsets, members and configs.
 
 import { api } from '../lib/api.js'
+import { h } from '../lib/dom.js'
 import { decimal, duration, integer, partitions } from '../lib/format.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
@@ -8,7 +9,8 @@ import { ask, dangerButton, showWarning, warningOf } from '../ui/dialog.js'
 import { OFFSET_INPUT, TIME_INPUT, optionalNumber, parseOffset } from '../ui/form.js'
 import { list, numeric, pageQuery, table } from '../ui/table.js'
 import {
-  backLink, button, card, cardBar, currentTab, emptyState, findings, href, link, muted, notice, offsetLink, pageHeader, stateBadge, stats, tabs,
+  backLink, button, card, cardBar, currentTab, emptyState, findings, href, link, markersNote, muted, notice, offsetLink, pageHeader,
+  stateBadge, stats, tabs,
 } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
@@ -29,7 +31,7 @@ export default function (page) {
       group: await api('GET /console/group', { query: { ...query, ...pageQuery(page), members: tab === 'members' } }),
       configs: tab === 'configs' && await api('GET /console/configs', { query: resource }),
     }),
-    header: (loaded) => pageHeader(name, backLink('/groups', 'Groups'), loaded && [
+    header: (loaded) => pageHeader(name, backLink('/groups', 'Groups'), loaded && !loaded.group.redrive_of && [
       dangerButton(page, 'Delete group', `Delete ${name}?`, 'Its offsets are deleted too. The group must have no members.',
         () => api('DELETE /console/group', { query }).then(showWarning).then(() => location.assign('#/groups')).then(() => `Deleted ${name}.`),
         { preview: () => api('GET /console/group/deletion', { query }).then(warningOf) }),
@@ -40,7 +42,7 @@ export default function (page) {
       })),
       page.writable && topicsOf(loaded.group).length > 0 && button('Reset offsets', () => reset(page, loaded.group), 'primary'),
     ]),
-    body: ({ group, configs }, isFresh) => [
+    body: ({ group, configs }, isFresh) => group.redrive_of ? redriveNote(group.redrive_of) : [
       stats({
         State: stateBadge(group.state),
         Lag: integer(group.lag),
@@ -51,6 +53,7 @@ export default function (page) {
         Assignor: group.assignor || '–',
         Coordinator: `Broker ${group.coordinator}`,
       }),
+      group.type === 'share' && markersNote('Lag', group.lag),
       diagnosis.problem
         ? isFresh && notice('warn', `Cannot explain the lag. ${diagnosis.problem}`)
         : diagnosis.data && explanation(group, diagnosis.data),
@@ -62,6 +65,12 @@ export default function (page) {
     ],
   })
 }
+
+/** Stands in for the page of a group that is no consumer, and that only its queue may change. @param {string} queue */
+const redriveNote = (queue) => card(emptyState('queue', `A part of the queue ${queue}`, [
+  'This group records which of the queue’s ', h('a', { href: href('/queue', { name: queue, tab: 'dead' }) }, 'dead letters'),
+  ' have been redriven or discarded. It is deleted with the queue.',
+]))
 
 /** @param {Group} group */
 const memberCount = ({ sizes }) => sizes?.members ?? 0

@@ -3,7 +3,7 @@
 import { api } from '../lib/api.js'
 import { integer } from '../lib/format.js'
 import { list, numeric, pageQuery } from '../ui/table.js'
-import { concealed, emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice } from '../ui/widgets.js'
+import { badge, concealed, emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 
@@ -29,7 +29,7 @@ export const groupList = (page, { groups, advice, page: part }) => list(page, gr
   noun: 'groups',
   empty: concealed('groups', advice) || emptyState('group', 'No groups yet', 'A group appears when a consumer joins it or commits an offset.'),
   columns: [
-    { label: 'Name', value: (g) => g.name, cell: (g) => link('group', g.name) },
+    { label: 'Name', value: (g) => g.name, cell: (g) => row(link('group', g.name), g.redrive_of && badge('neutral', `part of queue ${g.redrive_of}`)) },
     { label: 'State', value: (g) => g.state, cell: (g) => stateBadge(g.state) },
     { label: 'Type', value: (g) => g.type },
     {

@@ -14,7 +14,8 @@ import { isLarge } from '../ui/deletion.js'
 import { ask, dangerButton, showWarning, toast, warningOf } from '../ui/dialog.js'
 import { numeric, opener, table } from '../ui/table.js'
 import {
-  addButton, backLink, button, card, cardBar, currentTab, emptyState, loading, muted, notice, pageHeader, row, stateBadge, stats, tabs,
+  addButton, backLink, button, card, cardBar, currentTab, emptyState, loading, markersNote, muted, notice, pageHeader, row,
+  stateBadge, stats, tabs,
 } from '../ui/widgets.js'
 
 /** @import { Page, Polled } from '../lib/page.js' */
@@ -50,6 +51,7 @@ export default function (page) {
         ...unlessZero('Lost', queue.lost),
         Consumers: integer(queue.consumers),
       }),
+      markersNote('Ready', queue.ready),
       past.render('depth', 'age'),
       tabs(page, TABS),
       configs ? configList(page, resource, configs) : records ? recordCard(page, records, dead) : card(recordsDisabled()),

@@ -66,6 +66,10 @@ export const notice = (tone, text) => h(`div.notice.${tone}`, { role: tone === '
 export const unreachableNotice = (brokers) => brokers.length > 0 &&
   notice('warn', `No response from broker ${brokers.join(', ')}. This page may be incomplete.`)
 
+/** Explains why a backlog can exceed the number of records. @param {string} label @param {string} count */
+export const markersNote = (label, count) => BigInt(count) > 0n &&
+  muted(`${label} counts offsets, so it includes the marker that ends each transaction, such as a step of a redrive.`)
+
 /** @param {IconName} symbol @param {string} title @param {Content} hint */
 export const emptyState = (symbol, title, hint) =>
   h('div.empty', {}, icon(symbol), h('h2', {}, title), h('p.muted', {}, typeof hint === 'string' ? withCode(hint) : hint))
