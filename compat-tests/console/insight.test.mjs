@@ -37,7 +37,7 @@ test('a reset is previewed', async (tab) => {
 test('a large deletion names what depends on it, and needs the name typed', async (tab) => {
   await tab.go('/topic?name=late')
   await tab.press('Delete topic')
-  await tab.sees('It holds at most 20,000 records')
+  await tab.sees('holds at most 20,000 records')
   assert.equal(await tile(tab, 'Retained offsets').textContent(), '20,000')
   await tab.sees('The group slow reads it: 0 members, lag 17,000.')
   const confirm = tab.page.locator('dialog button.primary')

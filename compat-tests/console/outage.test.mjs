@@ -44,7 +44,7 @@ for (const [name, launchBrowser] of [['Chromium', launch], ['Firefox', launchFir
       await nodes[0].cli(['produce', 'kept', 'before the outage'])
 
       nodes[0].child.kill('SIGSTOP')
-      await tab.sees('Not up to date. The node is not responding.')
+      await tab.sees(/^Not up to date. The node is not responding/) // the totals have a notice of their own
       assert.deepEqual([await stat(tab, 'Brokers up'), await stat(tab, 'Problems')], ['–', '–'])
       nodes[0].child.kill('SIGCONT')
       await tab.sees(`${size} of ${size}`)

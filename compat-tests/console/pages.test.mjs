@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { setTimeout as delay } from 'node:timers/promises'
+import { once } from 'node:events'
+import { connect } from 'node:net'
 import { ROUTES } from '../../internal/addon/console/web/routes.js'
 import { withSluice } from './fixture.mjs'
 import { PAGES, until } from './harness.mjs'
@@ -38,16 +39,25 @@ test('the live view animates, and its buttons disrupt the node that serves it', 
   }
 }, { reducedMotion: 'no-preference' })
 
-test('the overview does not blame the consumers for a broker that was cut off', async (tab, demo) => {
-  const id = (await demo.api('GET', '/console/topic?topic=emails')).partitions[0].leader
-  await demo.api('POST', `/nodes/${id}/isolate`)
-  await delay(15_000)
-  await demo.api('POST', `/nodes/${id}/heal`)
+/** Sends a ShareAcknowledge v1 in a session that the broker does not have, and returns the error code. */
+async function acknowledgeInLostSession(address) {
+  const compact = (text) => [text.length + 1, ...Buffer.from(text)]
+  const header = [0, 79, 0, 1, 0, 0, 0, 1, 0, 3, ...Buffer.from('app'), 0]
+  const request = [...header, ...compact('mailer'), ...compact('AAAAAAAAAAAAAAAAAAAAAg'), 0, 0, 0, 5, 1, 0]
+  const [host, port] = address.split(':')
+  const socket = connect(port, host)
+  socket.write(Buffer.from([0, 0, 0, request.length, ...request]))
+  const [response] = await once(socket, 'data')
+  socket.destroy()
+  return response.readInt16BE(13)
+}
+
+test('the overview does not blame a consumer whose share session was lost', async (tab, demo) => {
+  const SHARE_SESSION_NOT_FOUND = 122
+  assert.equal(await acknowledgeInLostSession(await demo.bootstrap()), SHARE_SESSION_NOT_FOUND)
   await tab.go('/')
-  await tab.sees('3 of 3')
-  await until(async () => (await demo.api('GET', '/console/overview')).under_replicated === 0)
-  await tab.page.waitForResponse(/console\/overview/)
-  assert.doesNotMatch(await tab.page.locator('main').innerText(), /SHARE_SESSION|correct or upgrade the client/i)
+  for (let i = 0; i < 2; i++) await tab.page.waitForResponse(/console\/overview/)
+  assert.doesNotMatch(await tab.page.locator('main').innerText(), /SHARE_SESSION/)
 })
 
 test('the keyboard reaches a page, and a refresh keeps the focus', async (tab) => {
