@@ -100,9 +100,9 @@ func TestMirror_OldestSource(t *testing.T) {
 	create("again", nil, "x", "y", "z")
 	sluice(`(?s)diverged: again-0.*source-deleted: ancient-0`, "mirror", "resume", "old")
 	sluice("deleted", "topic", "delete", "again")
-	sluice("group billing has members on the source", "mirror", "stop", "old", "--wait", "10s")
+	sluice("group billing has members on the source", "mirror", "stop", "old", "--max-wait", "10s")
 	member.Close()
-	sluice("after copying everything", "mirror", "stop", "old", "--wait", "50s")
+	sluice("after copying everything", "mirror", "stop", "old", "--max-wait", "50s")
 
 	sluice(`^3:true $`, "consume", "orders", "--group", "billing", "--read-committed", "-n", "1", "-f", "%o:%v ")
 	sluice(`^xyz$`, "consume", "again", "-e", "-f", "%v")

@@ -124,7 +124,7 @@ func (s *switchOver) copyFrom(source *sluicetest.Kafka, destination *sluicetest.
 	destination.WaitReady()
 	s.awaitProgress()
 	stop(false)
-	sluice("mirror", "stop", "old", "--wait", "50s")
+	sluice("mirror", "stop", "old", "--max-wait", "50s")
 
 	theirs, ours := describeAll(t, source.Address), describeAll(t, destination.Address)
 	for place, record := range theirs {
