@@ -99,7 +99,7 @@ func (l *faultyLog) append(head topiclog.Head, batch record.Batch) error {
 	if head.End != l.end {
 		return topiclog.ErrConflict
 	}
-	if l.maxCount > 0 && int32(batch.Count()) > l.maxCount {
+	if l.maxCount > 0 && batch.Count() > l.maxCount {
 		return topiclog.Refusal{Reason: errors.New("too large")}
 	}
 	batch.SetBaseOffset(l.end)

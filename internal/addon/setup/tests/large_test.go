@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"sluice/internal/addon/registry/schemas"
 	"sluice/internal/addon/setup"
 	"sluice/internal/addon/setup/provision"
@@ -94,5 +96,16 @@ func TestLargeFile_FollowsTheSettingsOfASubject(t *testing.T) {
 		_, err := w.plan(strings.Replace(file, "f4, size: 1", "f4, size: 2", 1))
 		w.Contains(err, "breaks the compatibility BACKWARD of subject s4")
 		w.Contains(w.apply(file), "version 2 stays the latest")
+	})
+}
+
+func TestLargeFile_NeedsNoFurtherConnection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.Must(w.Admin.AlterBrokerConfigs(w.Context(), []kadm.AlterConfig{{Name: "max.connections.per.ip", Value: new("8")}}))
+		file := section("queues", "- {name: q#}") + section("quotas", "- {user: u#, producer_byte_rate: 1000}")
+		w.Equal(strings.Count(w.apply(file), "\n")+1, fmt.Sprint(2*manyEntries))
+		w.equal(w.apply(file), "")
 	})
 }
