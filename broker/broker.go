@@ -3,7 +3,7 @@
 // concurrent use.
 //
 // To follow a request, begin with server/read.go, which reads it, and api/table.go, which names its
-// handler, such as api/00_produce.go. docs/develop/architecture.md has the map.
+// handler, such as api/produce. docs/develop/architecture.md has the map.
 package broker
 
 import (

@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/fetch"
+	"sluice/broker/api/pipeline"
 	"sluice/internal/contract/electwire"
 	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
@@ -30,12 +32,12 @@ import (
 //
 // Differences from Apache Kafka: the debugging replica can ask for the tagged field of package electwire.
 
-func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Reply {
-	query := partition.OffsetQuery{Isolation: partition.ReadUncommitted, AnyReplica: request.ReplicaID == debugger}
+func (h *Handlers) listOffsets(c *pipeline.Context, request *kmsg.ListOffsetsRequest) pipeline.Reply {
+	query := partition.OffsetQuery{Isolation: partition.ReadUncommitted, AnyReplica: request.ReplicaID == fetch.DebuggerID}
 	switch {
 	case request.IsolationLevel < int8(partition.ReadUncommitted) || request.IsolationLevel > int8(partition.ReadCommitted):
-		return Respond(refusedListOffsets(request))
-	case request.ReplicaID != consumer:
+		return pipeline.Respond(refusedListOffsets(request))
+	case request.ReplicaID != fetch.ConsumerID:
 		query.Isolation = partition.ReadLogEnd
 	case request.IsolationLevel == int8(partition.ReadCommitted):
 		query.Isolation = partition.ReadCommitted
@@ -62,10 +64,10 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 			}
 			switch {
 			case twice[key]:
-				c.answerOffset(a, noOffset, kerr.InvalidRequest)
+				answerOffset(c, a, noOffset, kerr.InvalidRequest)
 			// A follower of a tiered topic needs -4 and -5 at any metadata.version.
 			case !servesTimestamp(q.Timestamp, c.Version) && (request.ReplicaID < 0 || !h.isTiered(asked.Topic)):
-				c.answerOffset(a, noOffset, kerr.UnsupportedVersion)
+				answerOffset(c, a, noOffset, kerr.UnsupportedVersion)
 			case h.mayBlock(c, asked.Topic, q.Timestamp):
 				searches = append(searches, func(waitMs int64) {
 					query := query
@@ -83,7 +85,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 	if len(searches) > 0 {
 		return h.searchRemote(c, request, response, searches)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 func asksForLogs(request *kmsg.ListOffsetsRequest) bool {
@@ -124,11 +126,11 @@ func refusedListOffsets(request *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsRespo
 var noOffset = partition.TimestampOffset{Offset: record.NoOffset, TimestampMs: record.NoTimestamp, LeaderEpoch: record.NoLeaderEpoch}
 
 // listOffset fills in the answer for one partition.
-func (h *Handlers) listOffset(c *Context, topic string, q *kmsg.ListOffsetsRequestTopicPartition, query partition.OffsetQuery, a *kmsg.ListOffsetsResponseTopicPartition) {
+func (h *Handlers) listOffset(c *pipeline.Context, topic string, q *kmsg.ListOffsetsRequestTopicPartition, query partition.OffsetQuery, a *kmsg.ListOffsetsResponseTopicPartition) {
 	if c.Version == 0 {
 		var err error
 		a.OldStyleOffsets, err = h.listOffsetsV0(topic, q, query)
-		c.answerOffset(a, noOffset, err)
+		answerOffset(c, a, noOffset, err)
 		return
 	}
 	query.TimestampMs, query.LeaderEpoch = q.Timestamp, record.LeaderEpoch(q.CurrentLeaderEpoch)
@@ -137,14 +139,14 @@ func (h *Handlers) listOffset(c *Context, topic string, q *kmsg.ListOffsetsReque
 	if err == nil {
 		found, err = replica.ListOffset(query)
 	}
-	c.answerOffset(a, found, err)
+	answerOffset(c, a, found, err)
 }
 
-func (c *Context) answerOffset(a *kmsg.ListOffsetsResponseTopicPartition, found partition.TimestampOffset, err error) {
+func answerOffset(c *pipeline.Context, a *kmsg.ListOffsetsResponseTopicPartition, found partition.TimestampOffset, err error) {
 	if err != nil {
 		found = noOffset
 	}
-	a.ErrorCode = c.code(err)
+	a.ErrorCode = c.Code(err)
 	if a.ErrorCode == kerr.OffsetNotAvailable.Code && c.Version < 5 {
 		a.ErrorCode = kerr.LeaderNotAvailable.Code
 	}

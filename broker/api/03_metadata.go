@@ -25,48 +25,49 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
+func (h *Handlers) metadata(c *pipeline.Context, request *kmsg.MetadataRequest) pipeline.Reply {
 	if !validMetadataRequest(request) {
-		return Respond(metadataError(request, kerr.InvalidRequest))
+		return pipeline.Respond(metadataError(request, kerr.InvalidRequest))
 	}
 	if hasNullTopicName(request) {
-		return Respond(metadataError(request, kerr.UnknownServerError))
+		return pipeline.Respond(metadataError(request, kerr.UnknownServerError))
 	}
-	if c.reservesResponses() {
+	if c.ReservesResponses() {
 		if reply, handled := h.reserveMetadata(c, request); handled {
 			return reply
 		}
 	}
 	if h.autoCreates(request) {
 		if missing := h.missingTopics(c, request); len(missing) > 0 {
-			return c.async(func() kmsg.Response {
+			return c.Async(func() kmsg.Response {
 				h.topicCreatorFor(c).Create(c, missing, c.ClientID)
 				return h.metadataResponse(c, request)
 			})
 		}
 	}
-	return Respond(h.metadataResponse(c, request))
+	return pipeline.Respond(h.metadataResponse(c, request))
 }
 
 // reserveMetadata waits for the memory of a large response, unless it can respond with a shared one.
-func (h *Handlers) reserveMetadata(c *Context, request *kmsg.MetadataRequest) (reply Reply, handled bool) {
+func (h *Handlers) reserveMetadata(c *pipeline.Context, request *kmsg.MetadataRequest) (reply pipeline.Reply, handled bool) {
 	bytes := metadataBytes(h.Controller.Image(), request)
-	if bytes <= smallResponseBytes {
-		return Reply{}, false
+	if bytes <= pipeline.SmallResponseBytes {
+		return pipeline.Reply{}, false
 	}
 	if m := h.newMetadataBuilder(c, request); m.sharesTopics(request) {
 		return h.sharedMetadata(&m, request, bytes), true
 	}
-	if err := c.reserveResponse(bytes); err != nil {
-		return Hangup(err.Error()), true
+	if err := c.ReserveResponse(bytes); err != nil {
+		return pipeline.Hangup(err.Error()), true
 	}
-	return Reply{}, false
+	return pipeline.Reply{}, false
 }
 
 func asksForAllTopics(request *kmsg.MetadataRequest) bool {
@@ -82,8 +83,8 @@ func allowsCreation(request *kmsg.MetadataRequest) bool {
 }
 
 // mayAutoCreate does not audit a denial: addByName does, if the topic is missing.
-func (c *Context) mayAutoCreate(topic string) bool {
-	return c.may(acl.Describe, acl.Topic, topic) && (c.mayCluster(acl.Create) || c.may(acl.Create, acl.Topic, topic))
+func mayAutoCreate(c *pipeline.Context, topic string) bool {
+	return c.May(acl.Describe, acl.Topic, topic) && (c.MayCluster(acl.Create) || c.May(acl.Create, acl.Topic, topic))
 }
 
 func validMetadataRequest(request *kmsg.MetadataRequest) bool {
@@ -128,21 +129,21 @@ func usesTopicIDs(request *kmsg.MetadataRequest) bool {
 }
 
 // missingTopics returns the topics of a request that should be created automatically.
-func (h *Handlers) missingTopics(c *Context, request *kmsg.MetadataRequest) []string {
+func (h *Handlers) missingTopics(c *pipeline.Context, request *kmsg.MetadataRequest) []string {
 	if len(request.Topics) == 0 || usesTopicIDs(request) {
 		return nil
 	}
 	creator := h.topicCreator()
 	var missing []string
 	for i := range request.Topics {
-		if name := request.Topics[i].Topic; name != nil && c.mayAutoCreate(*name) && creator.ShouldCreate(*name) {
+		if name := request.Topics[i].Topic; name != nil && mayAutoCreate(c, *name) && creator.ShouldCreate(*name) {
 			missing = append(missing, *name)
 		}
 	}
 	return missing
 }
 
-func (h *Handlers) newMetadataBuilder(c *Context, request *kmsg.MetadataRequest) metadataBuilder {
+func (h *Handlers) newMetadataBuilder(c *pipeline.Context, request *kmsg.MetadataRequest) metadataBuilder {
 	return metadataBuilder{
 		clusterView: h.clusterView(c), version: request.Version, context: c,
 		withOperations: request.IncludeTopicAuthorizedOperations, autoCreate: h.autoCreates(request),
@@ -169,18 +170,18 @@ func (m *metadataBuilder) withoutTopics(request *kmsg.MetadataRequest) *kmsg.Met
 	clusterID := m.image.ClusterID()
 	response.ClusterID = &clusterID
 	response.ControllerID = m.controller()
-	response.AuthorizedOperations = m.context.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
+	response.AuthorizedOperations = m.context.Operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	return response
 }
 
-func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
+func (h *Handlers) metadataResponse(c *pipeline.Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	m := h.newMetadataBuilder(c, request)
 	response := m.withoutTopics(request)
 	switch {
 	case asksForAllTopics(request):
 		m.reserve(m.image.TopicCount())
 		for t := range m.image.Topics() {
-			if c.may(acl.Describe, acl.Topic, t.Name) {
+			if c.May(acl.Describe, acl.Topic, t.Name) {
 				m.add(t)
 			}
 		}
@@ -197,7 +198,7 @@ func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *
 type metadataBuilder struct {
 	clusterView
 	version        int16
-	context        *Context
+	context        *pipeline.Context
 	withOperations bool
 	autoCreate     bool
 	topics         []kmsg.MetadataResponseTopic
@@ -205,7 +206,7 @@ type metadataBuilder struct {
 }
 
 func (m *metadataBuilder) operations(topic string) int32 {
-	return m.context.operations(m.withOperations, acl.Topic, topic)
+	return m.context.Operations(m.withOperations, acl.Topic, topic)
 }
 
 func (m *metadataBuilder) reserve(topics int) {
@@ -220,13 +221,13 @@ func (m *metadataBuilder) addByID(request *kmsg.MetadataRequest) {
 			continue
 		}
 		seen[id] = true
-		err := m.context.requireTopicID(acl.Describe, id)
+		err := m.context.RequireTopicID(acl.Describe, id)
 		if t, exists := m.image.TopicByID(id); exists && err == nil {
 			m.add(t)
 			continue
 		}
-		code := cmp.Or(m.context.code(err), kerr.UnknownTopicID.Code)
-		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, TopicID: id, AuthorizedOperations: operationsOmitted})
+		code := cmp.Or(m.context.Code(err), kerr.UnknownTopicID.Code)
+		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, TopicID: id, AuthorizedOperations: pipeline.OperationsOmitted})
 	}
 }
 
@@ -240,9 +241,9 @@ func (m *metadataBuilder) addByName(request *kmsg.MetadataRequest) {
 		}
 		seen[*name] = true
 		t, exists := m.image.Topic(*name)
-		if !m.context.authorize(acl.Describe, acl.Topic, *name) || !exists && m.autoCreate && !m.context.authorizeCreate(*name) {
+		if !m.context.Authorize(acl.Describe, acl.Topic, *name) || !exists && m.autoCreate && !authorizeCreate(m.context, *name) {
 			m.reportRefusedTopic(request, *name, kerr.TopicAuthorizationFailed.Code)
-			m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.TopicAuthorizationFailed.Code, Topic: name, AuthorizedOperations: operationsOmitted})
+			m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.TopicAuthorizationFailed.Code, Topic: name, AuthorizedOperations: pipeline.OperationsOmitted})
 			continue
 		}
 		if exists {

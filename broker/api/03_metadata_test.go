@@ -14,6 +14,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -23,7 +24,7 @@ import (
 // response.
 func TestV04_FirstMetadataCreatesTheTopic(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"num.partitions": "3"})
-	dial := serveOn(t, h, "PLAINTEXT")
+	dial := apitest.ServeOn(t, h, "PLAINTEXT")
 	const clients = 50
 	answers := make([]*kmsg.MetadataResponse, clients)
 	var all sync.WaitGroup
@@ -32,7 +33,7 @@ func TestV04_FirstMetadataCreatesTheTopic(t *testing.T) {
 		all.Go(func() {
 			request := metadataRequest(12, "fresh")
 			request.AllowAutoTopicCreation = true
-			answers[i] = ask[*kmsg.MetadataResponse](w, request)
+			answers[i] = apitest.Ask[*kmsg.MetadataResponse](w, request)
 		})
 	}
 	all.Wait()
@@ -75,22 +76,22 @@ func (f *followsLater) Get(topic string, index int32) (backend.Replica, error) {
 // V04: a request for a topic that another client has just created waits until it is writable.
 func TestV04_TopicOfAnotherClient(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("made", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("made", 1, 1))
 	later := &followsLater{Controller: h.Controller}
 	h.Controller, h.Replicas = later, later
 	request := metadataRequest(12, "made")
 	request.AllowAutoTopicCreation = true
-	if topic := ask[*kmsg.MetadataResponse](w, request).Topics[0]; topic.ErrorCode != 0 || !later.waited.Load() {
+	if topic := apitest.Ask[*kmsg.MetadataResponse](w, request).Topics[0]; topic.ErrorCode != 0 || !later.waited.Load() {
 		t.Errorf("%+v, waited: %t", topic, later.waited.Load())
 	}
 }
 
 // V04 (c): after the CreateTopics response, another connection finds the topic and its leader.
 func TestV04_CreatedTopicIsThere(t *testing.T) {
-	dial := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")
-	dial().mustCreate(topicRequest("made", 1, 1))
-	topic := ask[*kmsg.MetadataResponse](dial(), metadataRequest(9, "made")).Topics[0]
+	dial := apitest.ServeOn(t, adminHandlers(t, nil), "PLAINTEXT")
+	mustCreate(dial(), apitest.TopicRequest("made", 1, 1))
+	topic := apitest.Ask[*kmsg.MetadataResponse](dial(), metadataRequest(9, "made")).Topics[0]
 	if topic.ErrorCode != 0 || topic.Partitions[0].Leader != 1 {
 		t.Errorf("%+v", topic)
 	}
@@ -99,17 +100,17 @@ func TestV04_CreatedTopicIsThere(t *testing.T) {
 // The first request after a deletion reports the topic as missing, and the next one recreates it.
 func TestMetadata_DeletedTopic_IsGone(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("deleted", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("deleted", 1, 1))
 	before := h.Controller.Image()
 	remove := kmsg.NewPtrDeleteTopicsRequest()
 	remove.Version, remove.TopicNames = 1, []string{"deleted"}
-	ask[*kmsg.DeleteTopicsResponse](w, remove)
+	apitest.Ask[*kmsg.DeleteTopicsResponse](w, remove)
 	h.Deleted.Add(metadata.DeltaBetween(before, h.Controller.Image()).TopicsDeleted)
 	request := metadataRequest(12, "deleted")
 	for i, want := range []int16{kerr.UnknownTopicOrPartition.Code, 0, 0} {
 		request.AllowAutoTopicCreation = true
-		if topic := ask[*kmsg.MetadataResponse](w, request).Topics[0]; topic.ErrorCode != want {
+		if topic := apitest.Ask[*kmsg.MetadataResponse](w, request).Topics[0]; topic.ErrorCode != want {
 			t.Errorf("question %d: code %d, want %d", i, topic.ErrorCode, want)
 		}
 	}
@@ -134,7 +135,7 @@ func TestMetadata_AutoCreation(t *testing.T) {
 		h := adminHandlers(t, map[string]string{"auto.create.topics.enable": c.brokerAllows})
 		request := metadataRequest(c.version, c.name)
 		request.AllowAutoTopicCreation = c.allow
-		got := ask[*kmsg.MetadataResponse](serveOn(t, h, "PLAINTEXT")(), request).Topics[0]
+		got := apitest.Ask[*kmsg.MetadataResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), request).Topics[0]
 		if want := kerr.ErrorForCode(got.ErrorCode); c.want == nil && want != nil || c.want != nil && want != c.want || *got.Topic != c.name {
 			t.Errorf("%s: %v", c.name, want)
 		}
@@ -146,7 +147,7 @@ func TestMetadata_CreatesInternalTopicsAsConfigured(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"offsets.topic.num.partitions": "7", "offsets.topic.segment.bytes": "2097152"})
 	request := metadataRequest(12, group.Topic)
 	request.AllowAutoTopicCreation = true
-	got := ask[*kmsg.MetadataResponse](serveOn(t, h, "PLAINTEXT")(), request).Topics[0]
+	got := apitest.Ask[*kmsg.MetadataResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), request).Topics[0]
 	if got.ErrorCode != 0 || !got.IsInternal || len(got.Partitions) != 7 {
 		t.Errorf("%+v", got)
 	}
@@ -157,9 +158,9 @@ func TestMetadata_CreatesInternalTopicsAsConfigured(t *testing.T) {
 
 // Null asks for all topics and an empty list for none; version 0 has only the empty list, for all.
 func TestMetadata_NullAndEmpty(t *testing.T) {
-	dial := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")
+	dial := apitest.ServeOn(t, adminHandlers(t, nil), "PLAINTEXT")
 	w := dial()
-	w.mustCreate(topicRequest("b", 1, 1), topicRequest("a", 1, 1))
+	mustCreate(w, apitest.TopicRequest("b", 1, 1), apitest.TopicRequest("a", 1, 1))
 	for _, c := range []struct {
 		version int16
 		topics  []kmsg.MetadataRequestTopic
@@ -175,7 +176,7 @@ func TestMetadata_NullAndEmpty(t *testing.T) {
 		request := metadataRequest(c.version)
 		request.Topics = c.topics
 		var got []string
-		for _, topic := range ask[*kmsg.MetadataResponse](w, request).Topics {
+		for _, topic := range apitest.Ask[*kmsg.MetadataResponse](w, request).Topics {
 			got = append(got, *topic.Topic)
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
@@ -186,11 +187,11 @@ func TestMetadata_NullAndEmpty(t *testing.T) {
 
 // Each version carries its fields: controller, cluster id, topic ids, authorized operations.
 func TestMetadata_EveryVersion(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
-	w.mustCreate(topicRequest("a", 1, 1))
+	w := apitest.ServeOn(t, adminHandlers(t, nil), "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("a", 1, 1))
 	for version := int16(0); version <= 13; version++ {
 		request := metadataRequest(version, "a")
-		asked := ask[*kmsg.MetadataResponse](w, request)
+		asked := apitest.Ask[*kmsg.MetadataResponse](w, request)
 		topic := asked.Topics[0]
 		p := topic.Partitions[0]
 		if len(asked.Brokers) != 1 || asked.Brokers[0].NodeID != 1 || *topic.Topic != "a" || p.Leader != 1 || !cmp.Equal(p.Replicas, []int32{1}) || !cmp.Equal(p.ISR, []int32{1}) {
@@ -206,7 +207,7 @@ func TestMetadata_EveryVersion(t *testing.T) {
 			t.Errorf("version %d: operations that were not asked for: %+v", version, asked)
 		}
 		request.IncludeTopicAuthorizedOperations, request.IncludeClusterAuthorizedOperations = true, true
-		asked = ask[*kmsg.MetadataResponse](w, request)
+		asked = apitest.Ask[*kmsg.MetadataResponse](w, request)
 		if asked.Topics[0].AuthorizedOperations != 3576 || version <= 10 && asked.AuthorizedOperations != 8096 {
 			t.Errorf("version %d: %d %d", version, asked.Topics[0].AuthorizedOperations, asked.AuthorizedOperations)
 		}
@@ -216,8 +217,8 @@ func TestMetadata_EveryVersion(t *testing.T) {
 // Topics can be named by id from version 12 on.
 func TestMetadata_ByID(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("a", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("a", 1, 1))
 	topic, _ := h.Controller.Image().Topic("a")
 	request := metadataRequest(12)
 	for _, id := range [][16]byte{topic.ID, {15: 99}, topic.ID} {
@@ -225,12 +226,12 @@ func TestMetadata_ByID(t *testing.T) {
 		named.TopicID = id
 		request.Topics = append(request.Topics, named)
 	}
-	got := ask[*kmsg.MetadataResponse](w, request).Topics
+	got := apitest.Ask[*kmsg.MetadataResponse](w, request).Topics
 	if len(got) != 2 || nullable(got[0].Topic) != "a" || got[0].ErrorCode != 0 || got[1].ErrorCode != kerr.UnknownTopicID.Code || got[1].Topic != nil || got[1].TopicID != [16]byte{15: 99} {
 		t.Errorf("%+v", got)
 	}
 	request.Version = 11
-	for _, topic := range ask[*kmsg.MetadataResponse](w, request).Topics {
+	for _, topic := range apitest.Ask[*kmsg.MetadataResponse](w, request).Topics {
 		if topic.ErrorCode != kerr.InvalidRequest.Code {
 			t.Errorf("version 11: %+v", topic)
 		}
@@ -244,9 +245,9 @@ func TestV05_EachListenerItsAddress(t *testing.T) {
 		"PLAINTEXT": {"1 localhost:9092", "2 host2:9092"},
 		"INTERNAL":  {"1 kafka:19092", "2 host2:9093"},
 	} {
-		w := serveOn(t, h, listener)()
+		w := apitest.ServeOn(t, h, listener)()
 		for version := int16(0); version <= 13; version++ {
-			answer := ask[*kmsg.MetadataResponse](w, metadataRequest(version))
+			answer := apitest.Ask[*kmsg.MetadataResponse](w, metadataRequest(version))
 			var got []string
 			for _, b := range answer.Brokers {
 				got = append(got, fmt.Sprintf("%d %s:%d", b.NodeID, b.Host, b.Port))
@@ -258,7 +259,7 @@ func TestV05_EachListenerItsAddress(t *testing.T) {
 		for version := int16(0); version <= 2; version++ {
 			request := kmsg.NewPtrDescribeClusterRequest()
 			request.Version, request.EndpointType = version, 1
-			answer := ask[*kmsg.DescribeClusterResponse](w, request)
+			answer := apitest.Ask[*kmsg.DescribeClusterResponse](w, request)
 			var got []string
 			for _, b := range answer.Brokers {
 				got = append(got, fmt.Sprintf("%d %s:%d", b.NodeID, b.Host, b.Port))
@@ -273,7 +274,7 @@ func TestV05_EachListenerItsAddress(t *testing.T) {
 // Fenced brokers and leaders without the client's listener are distinguished as in Kafka.
 func TestMetadata_UnreachableBrokers(t *testing.T) {
 	h := adminHandlers(t, nil, remoteBroker(1, false, "PLAINTEXT"), remoteBroker(2, false, "INTERNAL"), remoteBroker(3, false, "PLAINTEXT"))
-	w := serveOn(t, h, "PLAINTEXT")()
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "t", -1, -1
 	for i, replicas := range [][]int32{{1, 2}, {2, 1}, {3, 1}} {
@@ -281,8 +282,8 @@ func TestMetadata_UnreachableBrokers(t *testing.T) {
 		a.Partition, a.Replicas = int32(i), replicas
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, a)
 	}
-	w.mustCreate(topic)
-	machine := h.Controller.(*clusterOfOne).machine
+	mustCreate(w, topic)
+	machine := h.Controller.(*apitest.ClusterOfOne).Machine()
 	if err := machine.Replay(machine.NextOffset(), &logrecord.BrokerRegistrationChangeRecord{BrokerID: 3, BrokerEpoch: 3, Fenced: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -292,7 +293,7 @@ func TestMetadata_UnreachableBrokers(t *testing.T) {
 		5: {"0 0 leader 1 [1 2] [1 2] [2]", "1 5 leader -1 [2 1] [2 1] [2]", "2 0 leader 3 [3 1] [3 1] [3]"},
 		6: {"0 0 leader 1 [1 2] [1 2] [2]", "1 72 leader -1 [2 1] [2 1] [2]", "2 0 leader 3 [3 1] [3 1] [3]"},
 	} {
-		answer := ask[*kmsg.MetadataResponse](w, metadataRequest(version, "t"))
+		answer := apitest.Ask[*kmsg.MetadataResponse](w, metadataRequest(version, "t"))
 		var got []string
 		for _, p := range answer.Topics[0].Partitions {
 			got = append(got, fmt.Sprint(p.Partition, " ", p.ErrorCode, " leader ", p.Leader, " ", p.Replicas, " ", p.ISR, " ", p.OfflineReplicas))
@@ -306,15 +307,15 @@ func TestMetadata_UnreachableBrokers(t *testing.T) {
 	}
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.Version, request.EndpointType, request.IncludeFencedBrokers = 2, 1, true
-	if got := ask[*kmsg.DescribeClusterResponse](w, request).Brokers; len(got) != 2 || got[0].IsFenced || !got[1].IsFenced {
+	if got := apitest.Ask[*kmsg.DescribeClusterResponse](w, request).Brokers; len(got) != 2 || got[0].IsFenced || !got[1].IsFenced {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestMetadata_AlwaysListsABroker(t *testing.T) {
 	h := adminHandlers(t, nil, remoteBroker(1, false, "PLAINTEXT"), remoteBroker(2, false, "PLAINTEXT"))
-	w := serveOn(t, h, "PLAINTEXT")()
-	machine := h.Controller.(*clusterOfOne).machine
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	machine := h.Controller.(*apitest.ClusterOfOne).Machine()
 	for _, step := range []struct {
 		change             logrecord.ClusterRecord
 		listed, controller int32
@@ -327,7 +328,7 @@ func TestMetadata_AlwaysListsABroker(t *testing.T) {
 			t.Fatal(err)
 		}
 		machine.Publish(1)
-		got := ask[*kmsg.MetadataResponse](w, metadataRequest(12))
+		got := apitest.Ask[*kmsg.MetadataResponse](w, metadataRequest(12))
 		if len(got.Brokers) != 1 || got.Brokers[0].NodeID != step.listed || got.Brokers[0].Port == 0 || got.ControllerID != step.controller {
 			t.Errorf("after %+v: brokers %+v, controller %d", step.change, got.Brokers, got.ControllerID)
 		}
@@ -337,12 +338,13 @@ func TestMetadata_AlwaysListsABroker(t *testing.T) {
 // BenchmarkMetadata requests all of 1,000 topics with 3 partitions each.
 func BenchmarkMetadata(b *testing.B) {
 	h := adminHandlers(b, nil)
-	w := serveOn(b, h, "PLAINTEXT")()
+	w := apitest.ServeOn(b, h, "PLAINTEXT")()
 	for i := range 1000 {
-		w.mustCreate(topicRequest(fmt.Sprint("topic-", i), 3, 1))
+		mustCreate(w, apitest.TopicRequest(fmt.Sprint("topic-", i), 3, 1))
 	}
 	request := metadataRequest(12)
-	c := &Context{Listener: "PLAINTEXT", handlers: h, Version: 12}
+	c := anonymousContext(b, h)
+	c.Version = 12
 	b.ReportAllocs()
 	var out []byte
 	for b.Loop() {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -35,14 +36,14 @@ import (
 // firstCommitByTopicID is the first version of OffsetCommit that names topics by id.
 const firstCommitByTopicID = 10
 
-func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) Reply {
+func (h *Handlers) offsetCommit(c *pipeline.Context, request *kmsg.OffsetCommitRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.OffsetCommitResponse)
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, 0, len(request.Topics))
 	known := *request
 	known.Topics = nil
 	var places [][]*kmsg.OffsetCommitResponseTopicPartition // the response entry of each partition in known.Topics
 	image := h.Controller.Image()
-	requestDenied := c.require(acl.Read, acl.Group, request.Group)
+	requestDenied := c.Require(acl.Read, acl.Group, request.Group)
 	for _, t := range request.Topics {
 		if len(t.Partitions) == 0 {
 			continue
@@ -50,10 +51,10 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 		results := make([]kmsg.OffsetCommitResponseTopicPartition, len(t.Partitions))
 		response.Topics = append(response.Topics, kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: results})
 		if c.Version >= firstCommitByTopicID {
-			t.Topic = h.topicName(t.TopicID)
+			t.Topic = h.TopicName(t.TopicID)
 		}
 		topic, exists := image.Topic(t.Topic)
-		denied := cmp.Or(requestDenied, c.requireTopic(acl.Read, t.Topic, t.TopicID, c.Version >= firstCommitByTopicID))
+		denied := cmp.Or(requestDenied, c.RequireTopic(acl.Read, t.Topic, t.TopicID, c.Version >= firstCommitByTopicID))
 		asked := t.Partitions
 		t.Partitions = nil
 		var place []*kmsg.OffsetCommitResponseTopicPartition
@@ -61,7 +62,7 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 			results[j].Partition = p.Partition
 			switch {
 			case denied != nil:
-				results[j].ErrorCode = c.code(denied)
+				results[j].ErrorCode = c.Code(denied)
 			case !exists && c.Version >= firstCommitByTopicID:
 				results[j].ErrorCode = kerr.UnknownTopicID.Code
 			case !exists || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
@@ -78,8 +79,8 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 		}
 	}
 	if len(known.Topics) == 0 {
-		c.reportRefusedOffsets(request.Group, response)
-		return Respond(response)
+		reportRefusedOffsets(c, request.Group, response)
+		return pipeline.Respond(response)
 	}
 	reply, complete := c.Pending()
 	var committed *kmsg.OffsetCommitResponse
@@ -90,13 +91,13 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 		for i, place := range places {
 			for j, result := range place {
 				if err != nil {
-					result.ErrorCode = c.code(err)
+					result.ErrorCode = c.Code(err)
 				} else {
 					result.ErrorCode = committed.Topics[i].Partitions[j].ErrorCode
 				}
 			}
 		}
-		c.reportRefusedOffsets(known.Group, response)
+		reportRefusedOffsets(c, known.Group, response)
 		complete(response)
 	})
 	return reply

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
+	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )
@@ -260,5 +261,22 @@ func TestGroups_LoadInProgress(t *testing.T) {
 	w.awaitLoaded()
 	if offset, _ := s.fetched(c, 8, "g", s.topic(), 0); offset != 1 {
 		t.Errorf("offset %d, want 1", offset)
+	}
+}
+
+// The handlers that release their frame early also serve in-process requests, which have none.
+func TestAnswer_GroupRequestsNeedNoConnection(t *testing.T) {
+	w := newGroupsWorld(t, nil)
+	for _, request := range []kmsg.Request{
+		&kmsg.JoinGroupRequest{Group: "g", SessionTimeoutMillis: 10_000},
+		&kmsg.SyncGroupRequest{Version: 3, Group: "g"},
+	} {
+		answered := make(chan []byte, 1)
+		w.Answer(t.Context(), request, func(body []byte, _ error) { answered <- body })
+		body := <-answered
+		response := request.ResponseKind()
+		if err := response.ReadFrom(body); err != nil || !codec.HasCode(response, kerr.NotCoordinator.Code) {
+			t.Errorf("got %+v, %v; want NOT_COORDINATOR", response, err)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -37,17 +38,17 @@ const (
 	noCommittedLeaderEpoch = -1
 )
 
-func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Reply {
+func (h *Handlers) offsetFetch(c *pipeline.Context, request *kmsg.OffsetFetchRequest) pipeline.Reply {
 	groups := request.Groups
 	if c.Version < firstFetchManyGroups {
 		groups = []kmsg.OffsetFetchRequestGroup{oneGroup(request)}
 	}
 	reply, complete := c.PendingReply()
-	size := h.newResponseSize()
+	size := h.NewResponseSize()
 	results := make([]kmsg.OffsetFetchResponseGroup, len(groups))
 	all := newCountdown(len(groups), func() {
-		if size.over() {
-			complete(size.tooLarge())
+		if size.Over() {
+			complete(size.TooLarge())
 			return
 		}
 		response := request.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -55,7 +56,7 @@ func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Rep
 		if c.Version < firstFetchManyGroups {
 			onlyGroup(response, &results[0])
 		}
-		complete(Respond(response))
+		complete(pipeline.Respond(response))
 	})
 	for i := range groups {
 		h.fetchOffsets(c, groups[i], request.RequireStable, size, func(result kmsg.OffsetFetchResponseGroup) {
@@ -66,8 +67,8 @@ func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Rep
 	return reply
 }
 
-func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, requireStable bool, size *responseSize, done func(kmsg.OffsetFetchResponseGroup)) {
-	if err := c.require(acl.Describe, acl.Group, asked.Group); err != nil {
+func (h *Handlers) fetchOffsets(c *pipeline.Context, asked kmsg.OffsetFetchRequestGroup, requireStable bool, size *pipeline.ResponseSize, done func(kmsg.OffsetFetchResponseGroup)) {
+	if err := c.Require(acl.Describe, acl.Group, asked.Group); err != nil {
 		done(failedOffsetFetch(c, &asked, err))
 		return
 	}
@@ -77,7 +78,7 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 		known := make([]kmsg.OffsetFetchRequestGroupTopic, 0, len(asked.Topics))
 		for _, t := range asked.Topics {
 			if c.Version >= firstFetchByTopicID {
-				t.Topic = h.topicName(t.TopicID)
+				t.Topic = h.TopicName(t.TopicID)
 				if t.Topic == "" {
 					refused = append(refused, failedTopic(t, kerr.UnknownTopicID.Code))
 					continue
@@ -85,7 +86,7 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 			} else if topic, ok := image.Topic(t.Topic); ok {
 				t.TopicID = topic.ID
 			}
-			if !c.authorize(acl.Describe, acl.Topic, t.Topic) {
+			if !c.Authorize(acl.Describe, acl.Topic, t.Topic) {
 				refused = append(refused, failedTopic(t, kerr.TopicAuthorizationFailed.Code))
 				continue
 			}
@@ -96,9 +97,9 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 	var fetched kmsg.OffsetFetchResponseGroup
 	h.submitGroup(asked.Group, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
 		// Results wait for pending writes, so counting them only in done would let all be built first.
-		if !size.over() {
+		if !size.Over() {
 			fetched = m.FetchOffsets(&asked, requireStable)
-			size.add(fetchedOffsetsBytes(&fetched))
+			size.Add(fetchedOffsetsBytes(&fetched))
 		}
 		return machine.Effects{}, nil
 	}, func(err error) {
@@ -111,7 +112,7 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 			fetched.Topics = append(fetched.Topics, refused...)
 		default:
 			fetched.Topics = slices.DeleteFunc(fetched.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
-				return !c.may(acl.Describe, acl.Topic, t.Topic)
+				return !c.May(acl.Describe, acl.Topic, t.Topic)
 			})
 			if c.Version >= firstFetchByTopicID {
 				h.nameByID(&fetched)
@@ -122,14 +123,14 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 }
 
 // failedOffsetFetch reports a group's error, on each partition if the version has no other place.
-func failedOffsetFetch(c *Context, asked *kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
+func failedOffsetFetch(c *pipeline.Context, asked *kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
 	result := kmsg.OffsetFetchResponseGroup{Group: asked.Group}
 	if c.Version >= firstFetchGroupError {
-		result.ErrorCode = c.code(err)
+		result.ErrorCode = c.Code(err)
 		return result
 	}
 	for _, t := range asked.Topics {
-		result.Topics = append(result.Topics, failedTopic(t, c.code(err)))
+		result.Topics = append(result.Topics, failedTopic(t, c.Code(err)))
 	}
 	return result
 }

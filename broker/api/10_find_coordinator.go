@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
@@ -38,32 +39,32 @@ const (
 	noNodeID                 = -1
 )
 
-func (h *Handlers) findCoordinator(c *Context, request *kmsg.FindCoordinatorRequest) Reply {
+func (h *Handlers) findCoordinator(c *pipeline.Context, request *kmsg.FindCoordinatorRequest) pipeline.Reply {
 	topic := coordinatorTopic(request.CoordinatorType)
 	if topic == "" || topic == owntopic.ShareState && (c.Version < firstShareCoordinator || !slices.ContainsFunc(request.CoordinatorKeys, isShareKey)) {
-		return Respond(h.coordinators(c, request, topic, kerr.InvalidRequest))
+		return pipeline.Respond(h.coordinators(c, request, topic, kerr.InvalidRequest))
 	}
 	keys := request.CoordinatorKeys
 	if c.Version < firstFindManyCoordinator {
 		keys = []string{request.CoordinatorKey}
 	}
-	none := !slices.ContainsFunc(keys, func(key string) bool { return c.requireCoordinatorKey(topic, key) == nil })
+	none := !slices.ContainsFunc(keys, func(key string) bool { return requireCoordinatorKey(c, topic, key) == nil })
 	if _, exists := h.Controller.Image().Topic(topic); exists || none {
-		return Respond(h.coordinators(c, request, topic, nil))
+		return pipeline.Respond(h.coordinators(c, request, topic, nil))
 	}
-	return c.async(func() kmsg.Response {
+	return c.Async(func() kmsg.Response {
 		return h.coordinators(c, request, topic, h.topicCreator().CreateInternal(c, topic))
 	})
 }
 
-func (c *Context) requireCoordinatorKey(topic, key string) error {
+func requireCoordinatorKey(c *pipeline.Context, topic, key string) error {
 	switch topic {
 	case group.Topic:
-		return c.require(acl.Describe, acl.Group, key)
+		return c.Require(acl.Describe, acl.Group, key)
 	case txn.Topic:
-		return c.require(acl.Describe, acl.TransactionalID, key)
+		return c.Require(acl.Describe, acl.TransactionalID, key)
 	case owntopic.ShareState:
-		return c.requireCluster(acl.ClusterAction)
+		return c.RequireCluster(acl.ClusterAction)
 	}
 	return nil // an invalid key type
 }
@@ -87,7 +88,7 @@ func coordinatorTopic(coordinatorType int8) string {
 }
 
 // coordinators resolves each key, or fails all of them with failed.
-func (h *Handlers) coordinators(c *Context, request *kmsg.FindCoordinatorRequest, topic string, failed error) *kmsg.FindCoordinatorResponse {
+func (h *Handlers) coordinators(c *pipeline.Context, request *kmsg.FindCoordinatorRequest, topic string, failed error) *kmsg.FindCoordinatorResponse {
 	view := h.clusterView(c)
 	response := request.ResponseKind().(*kmsg.FindCoordinatorResponse)
 	if c.Version < firstFindManyCoordinator {
@@ -109,7 +110,7 @@ func (h *Handlers) coordinators(c *Context, request *kmsg.FindCoordinatorRequest
 }
 
 // coordinator finds the coordinator of a group or transactional id.
-func (h *Handlers) coordinator(c *Context, view *clusterView, topicName, key string, failed error) kmsg.FindCoordinatorResponseCoordinator {
+func (h *Handlers) coordinator(c *pipeline.Context, view *clusterView, topicName, key string, failed error) kmsg.FindCoordinatorResponseCoordinator {
 	found := kmsg.FindCoordinatorResponseCoordinator{NodeID: noNodeID, Port: noNodeID, ErrorMessage: new(string)}
 	if topicName == owntopic.ShareState {
 		parsed, ok := sharestate.ParseCoordinatorKey(key)
@@ -117,15 +118,15 @@ func (h *Handlers) coordinator(c *Context, view *clusterView, topicName, key str
 			failed = kerr.InvalidRequest
 		}
 	}
-	if err := c.requireCoordinatorKey(topicName, key); err != nil {
-		found.ErrorCode = c.code(err)
+	if err := requireCoordinatorKey(c, topicName, key); err != nil {
+		found.ErrorCode = c.Code(err)
 		if c.Version < firstFindManyCoordinator {
-			_, found.ErrorMessage = c.errorFor(err)
+			_, found.ErrorMessage = c.ErrorFor(err)
 		}
 		return found
 	}
 	if failed != nil {
-		found.ErrorCode, found.ErrorMessage = c.errorFor(failed)
+		found.ErrorCode, found.ErrorMessage = c.ErrorFor(failed)
 		return found
 	}
 	if topic, ok := view.image.Topic(topicName); ok {
@@ -137,6 +138,6 @@ func (h *Handlers) coordinator(c *Context, view *clusterView, topicName, key str
 			}
 		}
 	}
-	found.ErrorCode, found.ErrorMessage = c.errorFor(kerr.CoordinatorNotAvailable)
+	found.ErrorCode, found.ErrorMessage = c.ErrorFor(kerr.CoordinatorNotAvailable)
 	return found
 }

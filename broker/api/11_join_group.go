@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/broker/wire/codec"
@@ -44,26 +45,26 @@ const firstRebalanceTimeout = 1
 // name.
 const firstNullableProtocol = 7
 
-func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
+func (h *Handlers) joinGroup(c *pipeline.Context, request *kmsg.JoinGroupRequest) pipeline.Reply {
 	failed := func(memberID string, err error) *kmsg.JoinGroupResponse {
 		response := request.ResponseKind().(*kmsg.JoinGroupResponse)
 		response.Generation = -1
-		response.MemberID, response.ErrorCode = memberID, c.code(err)
+		response.MemberID, response.ErrorCode = memberID, c.Code(err)
 		return response
 	}
 	if request.Group == "" {
-		return Respond(failed(request.MemberID, kerr.InvalidGroupID))
+		return pipeline.Respond(failed(request.MemberID, kerr.InvalidGroupID))
 	}
 	named := c.ClientID
 	if request.InstanceID != nil {
 		named = *request.InstanceID
 	}
 	if request.MemberID == "" && len(named)+len("-")+uuidBytes > codec.MaxStringBytes {
-		return Respond(failed("", kerr.InvalidRequest))
+		return pipeline.Respond(failed("", kerr.InvalidRequest))
 	}
 	config := h.Config()
 	if timeoutMs := int64(request.SessionTimeoutMillis); timeoutMs < config.GroupMinSessionTimeoutMs || timeoutMs > config.GroupMaxSessionTimeoutMs {
-		return Respond(failed(request.MemberID, kerr.InvalidSessionTimeout))
+		return pipeline.Respond(failed(request.MemberID, kerr.InvalidSessionTimeout))
 	}
 	if c.Version < firstRebalanceTimeout {
 		request.RebalanceTimeoutMillis = request.SessionTimeoutMillis
@@ -71,7 +72,7 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 	for i := range request.Protocols {
 		request.Protocols[i].Metadata = bytes.Clone(request.Protocols[i].Metadata)
 	}
-	c.release() // the response may take minutes
+	c.Release() // the response may take minutes
 	join := &group.JoinRequest{
 		JoinGroupRequest: request,
 		ClientID:         c.ClientID,

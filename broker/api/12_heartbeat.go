@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 )
@@ -19,11 +20,11 @@ import (
 //
 // Differences from Apache Kafka: none.
 
-func (h *Handlers) heartbeat(c *Context, request *kmsg.HeartbeatRequest) Reply {
+func (h *Handlers) heartbeat(c *pipeline.Context, request *kmsg.HeartbeatRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.HeartbeatResponse)
 	if request.Group == "" {
 		response.ErrorCode = kerr.InvalidGroupID.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	reply, complete := c.Pending()
 	h.submitGroup(request.Group, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
@@ -31,7 +32,7 @@ func (h *Handlers) heartbeat(c *Context, request *kmsg.HeartbeatRequest) Reply {
 		return m.Heartbeat(nowMs, request)
 	}, func(err error) {
 		if !errors.Is(err, kerr.CoordinatorLoadInProgress) {
-			response.ErrorCode = c.code(err)
+			response.ErrorCode = c.Code(err)
 		}
 		complete(response)
 	})

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 )
@@ -21,11 +22,11 @@ import (
 // firstLeaveManyMembers is the first version of LeaveGroup that names several members.
 const firstLeaveManyMembers = 3
 
-func (h *Handlers) leaveGroup(c *Context, request *kmsg.LeaveGroupRequest) Reply {
+func (h *Handlers) leaveGroup(c *pipeline.Context, request *kmsg.LeaveGroupRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.LeaveGroupResponse)
 	if request.Group == "" {
 		response.ErrorCode = kerr.InvalidGroupID.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	leaving := request.Members
 	if c.Version < firstLeaveManyMembers {
@@ -39,7 +40,7 @@ func (h *Handlers) leaveGroup(c *Context, request *kmsg.LeaveGroupRequest) Reply
 	}, func(err error) {
 		switch {
 		case err != nil:
-			response.ErrorCode = c.code(err)
+			response.ErrorCode = c.Code(err)
 		case c.Version < firstLeaveManyMembers:
 			response.ErrorCode = results[0].ErrorCode
 		default:

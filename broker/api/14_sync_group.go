@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 )
@@ -25,22 +26,22 @@ import (
 // firstSyncWithProtocol is the first version of SyncGroup that names the protocol.
 const firstSyncWithProtocol = 5
 
-func (h *Handlers) syncGroup(c *Context, request *kmsg.SyncGroupRequest) Reply {
+func (h *Handlers) syncGroup(c *pipeline.Context, request *kmsg.SyncGroupRequest) pipeline.Reply {
 	failed := func(err error) *kmsg.SyncGroupResponse {
 		response := request.ResponseKind().(*kmsg.SyncGroupResponse)
-		response.ErrorCode = c.code(err)
+		response.ErrorCode = c.Code(err)
 		return response
 	}
 	if c.Version >= firstSyncWithProtocol && (request.ProtocolType == nil || request.Protocol == nil) {
-		return Respond(failed(kerr.InconsistentGroupProtocol))
+		return pipeline.Respond(failed(kerr.InconsistentGroupProtocol))
 	}
 	if request.Group == "" {
-		return Respond(failed(kerr.InvalidGroupID))
+		return pipeline.Respond(failed(kerr.InvalidGroupID))
 	}
 	for i := range request.GroupAssignment {
 		request.GroupAssignment[i].MemberAssignment = bytes.Clone(request.GroupAssignment[i].MemberAssignment)
 	}
-	c.release() // the response may take minutes
+	c.Release() // the response may take minutes
 	reply, complete := c.Pending()
 	h.parkGroup(request.Group, func(m *group.Machine, nowMs int64, t machine.Token) (machine.Effects, error) {
 		h.watchMember(c, m, request.Group, request.MemberID)

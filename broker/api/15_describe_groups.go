@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 )
 
@@ -17,7 +18,7 @@ import (
 //
 // Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by partition.
 
-func (h *Handlers) describeGroups(c *Context, request *kmsg.DescribeGroupsRequest) Reply {
+func (h *Handlers) describeGroups(c *pipeline.Context, request *kmsg.DescribeGroupsRequest) pipeline.Reply {
 	type result = kmsg.DescribeGroupsResponseGroup
 	return groupDescriber[result]{
 		enabled: true, allowEmptyID: true, includeOperations: request.IncludeAuthorizedOperations,
@@ -27,5 +28,5 @@ func (h *Handlers) describeGroups(c *Context, request *kmsg.DescribeGroupsReques
 		},
 		size:    describedGroupBytes,
 		respond: func(groups []result) kmsg.Response { return &kmsg.DescribeGroupsResponse{Groups: groups} },
-	}.serve(c, request.Groups)
+	}.serve(h, c, request.Groups)
 }

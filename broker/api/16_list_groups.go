@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/queuewire"
@@ -24,10 +25,10 @@ import (
 // has queuewire.HiddenUse if ACLs hide such a group, or it has members that may not have committed. The
 // type queuewire.GroupType widens the list.
 
-func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply {
+func (h *Handlers) listGroups(c *pipeline.Context, request *kmsg.ListGroupsRequest) pipeline.Reply {
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
 	using := queuewire.Get[queuewire.Using](&request.UnknownTags)
-	hidden := func(topic string) bool { return !c.may(acl.Describe, acl.Topic, topic) }
+	hidden := func(topic string) bool { return !c.May(acl.Describe, acl.Topic, topic) }
 	if using != nil && len(using.Topics) <= queuewire.MaxUsing && !slices.ContainsFunc(using.Topics, hidden) {
 		return h.listGroupsUsing(c, request, filter, using)
 	}
@@ -37,18 +38,18 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 		if err == nil && slices.Contains(request.TypesFilter, queuewire.GroupType) {
 			listed = append(listed, h.unlistedQueues(listed)...)
 		}
-		complete(c.listGroupsResponse(request, listed, err))
+		complete(listGroupsResponse(c, request, listed, err))
 	})
 	return reply
 }
 
 // listGroupsResponse leaves out the groups that the client may not list.
-func (c *Context) listGroupsResponse(request *kmsg.ListGroupsRequest, listed []kmsg.ListGroupsResponseGroup, err error) *kmsg.ListGroupsResponse {
+func listGroupsResponse(c *pipeline.Context, request *kmsg.ListGroupsRequest, listed []kmsg.ListGroupsResponseGroup, err error) *kmsg.ListGroupsResponse {
 	response := request.ResponseKind().(*kmsg.ListGroupsResponse)
-	response.ErrorCode = c.code(err)
+	response.ErrorCode = c.Code(err)
 	response.Groups = listed
-	if err == nil && !c.mayCluster(acl.Describe) {
-		response.Groups = slices.DeleteFunc(listed, func(g kmsg.ListGroupsResponseGroup) bool { return !c.may(acl.Describe, acl.Group, g.Group) })
+	if err == nil && !c.MayCluster(acl.Describe) {
+		response.Groups = slices.DeleteFunc(listed, func(g kmsg.ListGroupsResponseGroup) bool { return !c.May(acl.Describe, acl.Group, g.Group) })
 	}
 	return response
 }
@@ -60,7 +61,7 @@ type topicUser struct {
 	deadLetters string // "" unless its dead-letter topic is one of them
 }
 
-func (h *Handlers) listGroupsUsing(c *Context, request *kmsg.ListGroupsRequest, filter group.Filter, using *queuewire.Using) Reply {
+func (h *Handlers) listGroupsUsing(c *pipeline.Context, request *kmsg.ListGroupsRequest, filter group.Filter, using *queuewire.Using) pipeline.Reply {
 	list := func(m *group.Machine, _ int64) []topicUser { return h.groupsUsing(m, filter, using) }
 	reply, complete := c.Pending()
 	listAll(h.Groups, list, func(users []topicUser, err error) {
@@ -68,9 +69,9 @@ func (h *Handlers) listGroupsUsing(c *Context, request *kmsg.ListGroupsRequest, 
 		for _, u := range users {
 			listed = append(listed, u.listing)
 		}
-		response := c.listGroupsResponse(request, listed, err)
+		response := listGroupsResponse(c, request, listed, err)
 		// Without this, the client would take a topic for unused, and delete the records of a hidden group.
-		if use := c.hiddenUse(users); len(use.Read) > 0 || len(use.DeadLetters) > 0 {
+		if use := hiddenUse(c, users); len(use.Read) > 0 || len(use.DeadLetters) > 0 {
 			queuewire.Put(&response.UnknownTags, use)
 		}
 		complete(response)
@@ -102,14 +103,14 @@ func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, using *que
 }
 
 // hiddenUse returns the uses that the client cannot find by describing the groups' offsets and configs.
-func (c *Context) hiddenUse(users []topicUser) (use queuewire.HiddenUse) {
+func hiddenUse(c *pipeline.Context, users []topicUser) (use queuewire.HiddenUse) {
 	for _, u := range users {
-		described := c.may(acl.Describe, acl.Group, u.listing.Group)
+		described := c.May(acl.Describe, acl.Group, u.listing.Group)
 		mayLackOffsets := u.listing.ProtocolType != "share" && u.listing.GroupState != "Empty"
 		if !described || mayLackOffsets {
 			use.Read = append(use.Read, u.reads...)
 		}
-		if u.deadLetters != "" && (!described || !c.may(acl.DescribeConfigs, acl.Group, u.listing.Group)) {
+		if u.deadLetters != "" && (!described || !c.May(acl.DescribeConfigs, acl.Group, u.listing.Group)) {
 			use.DeadLetters = append(use.DeadLetters, u.deadLetters)
 		}
 	}

@@ -7,24 +7,26 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/api/pipeline"
 )
 
-func (h *Handlers) saslHandshake(c *Context, request *kmsg.SASLHandshakeRequest) Reply {
+func (h *Handlers) saslHandshake(c *pipeline.Context, request *kmsg.SASLHandshakeRequest) pipeline.Reply {
 	response := kmsg.NewPtrSASLHandshakeResponse()
-	session := c.session()
+	session := c.Session()
 	if session == nil {
-		c.reportRefusedLogin(kerr.IllegalSaslState)
+		c.ReportRefusedLogin(kerr.IllegalSaslState)
 	}
 	if session == nil || session.Authenticated() && session.Lifetime() == 0 {
 		response.ErrorCode = kerr.IllegalSaslState.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	response.SupportedMechanisms = session.Mechanisms()
 	if err := session.Begin(request.Mechanism); err != nil {
-		c.failLogin(session, err)
+		c.FailLogin(session, err)
 		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 	} else if c.Version == 0 {
 		c.Request.Conn.ExpectToken(int16(kmsg.SASLAuthenticate))
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }

@@ -22,39 +22,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/server"
 	"sluice/internal/broker/peer/noderpc"
+	"sluice/internal/contract/kafkaversion"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Reply {
+func (h *Handlers) apiVersions(c *pipeline.Context, request *kmsg.ApiVersionsRequest) pipeline.Reply {
 	response := kmsg.NewPtrApiVersionsResponse()
 	if !validApiVersionsRequest(request) {
 		response.ErrorCode = kerr.InvalidRequest.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
-	if c.origin == originNetwork {
+	if c.HasConnection() {
 		c.Request.Conn.SetClientSoftware(server.ClientSoftware{Name: request.ClientSoftwareName, Version: request.ClientSoftwareVersion})
 	}
 	image := h.Controller.Image()
 	if request.ClusterID != nil && (*request.ClusterID != image.ClusterID() || request.NodeID != int32(h.NodeID)) {
 		response.ErrorCode = kerr.RebootstrapRequired.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
-	for _, row := range h.table {
-		if row == nil || isTelemetry(row.key) && !h.Telemetry.Subscribed() {
-			continue
-		}
-		key := kmsg.ApiVersionsResponseApiKey{ApiKey: row.key, MinVersion: row.min, MaxVersion: h.maxVersion(row)}
-		if key.MaxVersion >= key.MinVersion {
-			response.ApiKeys = append(response.ApiKeys, key)
-		}
-	}
-	response.ApiKeys = limitAPIs(c.kafka(), response.ApiKeys)
-	if c.offersNodeCalls(request) {
+	response.ApiKeys = slices.DeleteFunc(h.Served(), func(key kmsg.ApiVersionsResponseApiKey) bool {
+		return isTelemetry(key.ApiKey) && !h.Telemetry.Subscribed()
+	})
+	response.ApiKeys = limitAPIs(c.Kafka(), response.ApiKeys)
+	if c.OffersNodeCalls(request) {
 		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: noderpc.Key.Int16()})
 	}
-	features := c.supportedFeatures()
+	features := h.supportedFeatures(c)
 	for _, feature := range features {
 		if request.Version < 4 && feature.Min == 0 {
 			continue
@@ -71,7 +67,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		if feature.Name == metadata.FeatureKRaftVersion && h.KRaftVersion != nil { // stored in the quorum's control records
 			level = h.KRaftVersion()
 		}
-		level = c.shownLevel(feature.Name, level)
+		level = c.ShownLevel(feature.Name, level)
 		if level == 0 {
 			continue
 		}
@@ -79,7 +75,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		response.FinalizedFeatures = append(response.FinalizedFeatures, key)
 	}
 	slices.SortFunc(response.FinalizedFeatures, func(a, b kmsg.ApiVersionsResponseFinalizedFeature) int { return strings.Compare(a.Name, b.Name) })
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 func validApiVersionsRequest(request *kmsg.ApiVersionsRequest) bool {
@@ -103,11 +99,31 @@ func validSoftware(s string) bool {
 	return s != ""
 }
 
-// unsupportedApiVersions builds the version 0 response to an unsupported ApiVersions version.
-func unsupportedApiVersions(row *row) kmsg.Response {
-	response := kmsg.NewPtrApiVersionsResponse()
-	response.ErrorCode = kerr.UnsupportedVersion.Code
-	key := kmsg.ApiVersionsResponseApiKey{ApiKey: row.key, MinVersion: row.min, MaxVersion: row.max}
-	response.ApiKeys = []kmsg.ApiVersionsResponseApiKey{key}
-	return response
+// limitAPIs narrows the advertised ranges to those of a release, which may be nil.
+func limitAPIs(kafka *kafkaversion.Broker, served []kmsg.ApiVersionsResponseApiKey) []kmsg.ApiVersionsResponseApiKey {
+	if kafka == nil {
+		return served
+	}
+	var limited []kmsg.ApiVersionsResponseApiKey
+	for _, key := range served {
+		api, known := kafka.APIs[kmsg.Key(key.ApiKey)]
+		key.MinVersion, key.MaxVersion = max(key.MinVersion, api.Min), min(key.MaxVersion, api.Max)
+		if known && key.MinVersion <= key.MaxVersion {
+			limited = append(limited, key)
+		}
+	}
+	return limited
+}
+
+// supportedFeatures returns the features that the response lists.
+func (h *Handlers) supportedFeatures(c *pipeline.Context) []metadata.Feature {
+	kafka := c.Kafka()
+	if kafka == nil {
+		return h.Features
+	}
+	var features []metadata.Feature
+	for _, f := range kafka.Features {
+		features = append(features, metadata.Feature{Name: f.Name, Min: f.Min, Max: f.Max})
+	}
+	return features
 }

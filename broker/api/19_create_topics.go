@@ -13,12 +13,15 @@ package api
 // replication factor that exceeds the number of brokers, and the request can carry queuewire.WithConfigs.
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) Reply {
+func (h *Handlers) createTopics(c *pipeline.Context, request *kmsg.CreateTopicsRequest) pipeline.Reply {
 	request = h.topicCreator().CapReplicas(request, c.ClientID)
 	planned := *request
 	planned.ValidateOnly = false // left to withinMemory
@@ -27,9 +30,16 @@ func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) R
 }
 
 // awaitCreatedTopics delays a forwarded CreateTopics response until the brokers serve its topics.
-func (h *Handlers) awaitCreatedTopics(c *Context, request kmsg.Request, response kmsg.Response) {
+func (h *Handlers) awaitCreatedTopics(c *pipeline.Context, request kmsg.Request, response kmsg.Response) {
 	if created, ok := response.(*kmsg.CreateTopicsResponse); ok && h.TopicPeers != nil {
 		h.topicCreator().AwaitPropagation(c, h.NodeID, h.TopicPeers, request.(*kmsg.CreateTopicsRequest), created)
+	}
+}
+
+// awaitBrokers keeps a topic from getting fewer replicas while the cluster's nodes are still starting.
+func (h *Handlers) awaitBrokers(ctx context.Context, request kmsg.Request) {
+	if create, ok := request.(*kmsg.CreateTopicsRequest); ok {
+		h.topicCreator().AwaitBrokersFor(ctx, create.Topics)
 	}
 }
 

@@ -7,15 +7,17 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/broker/wire/apitest"
 )
 
 // V25: an invalid topic gets Kafka's error code, and the request's other topics are still created.
 func TestV25_CreateTopicsErrors(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"num.partitions": "4"})
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("existing", 1, 1), topicRequest("a.b", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("existing", 1, 1), apitest.TopicRequest("a.b", 1, 1))
 	assigned := func(name string, partitions map[int32][]int32) kmsg.CreateTopicsRequestTopic {
-		topic := topicRequest(name, -1, -1)
+		topic := apitest.TopicRequest(name, -1, -1)
 		for id, replicas := range partitions {
 			a := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
 			a.Partition, a.Replicas = id, replicas
@@ -23,20 +25,20 @@ func TestV25_CreateTopicsErrors(t *testing.T) {
 		}
 		return topic
 	}
-	request := createTopics(
-		topicRequest("rf-3", 1, 3),
-		topicRequest("no-partitions", 0, 1),
-		topicRequest("defaults", -1, -1),
-		topicRequest("existing", 1, 1),
-		topicRequest("bad-policy", 1, 1, "cleanup.policy", "compactt"),
-		topicRequest("bad-key", 1, 1, "no.such.key", "1"),
-		topicRequest("", 1, 1), topicRequest(".", 1, 1), topicRequest("..", 1, 1), topicRequest(strings.Repeat("x", 250), 1, 1), topicRequest("a b", 1, 1),
-		topicRequest("a_b", 1, 1),
-		topicRequest("twice", 1, 1), topicRequest("twice", 1, 1),
+	request := apitest.CreateTopics(
+		apitest.TopicRequest("rf-3", 1, 3),
+		apitest.TopicRequest("no-partitions", 0, 1),
+		apitest.TopicRequest("defaults", -1, -1),
+		apitest.TopicRequest("existing", 1, 1),
+		apitest.TopicRequest("bad-policy", 1, 1, "cleanup.policy", "compactt"),
+		apitest.TopicRequest("bad-key", 1, 1, "no.such.key", "1"),
+		apitest.TopicRequest("", 1, 1), apitest.TopicRequest(".", 1, 1), apitest.TopicRequest("..", 1, 1), apitest.TopicRequest(strings.Repeat("x", 250), 1, 1), apitest.TopicRequest("a b", 1, 1),
+		apitest.TopicRequest("a_b", 1, 1),
+		apitest.TopicRequest("twice", 1, 1), apitest.TopicRequest("twice", 1, 1),
 		assigned("gap", map[int32][]int32{0: {1}, 2: {1}}),
 		assigned("unknown-broker", map[int32][]int32{0: {9}}),
 		assigned("assigned", map[int32][]int32{0: {1}, 1: {1}}),
-		topicRequest("fine", 2, 1, "cleanup.policy", "compact"),
+		apitest.TopicRequest("fine", 2, 1, "cleanup.policy", "compact"),
 	)
 	want := []string{
 		"rf-3 38 0", "no-partitions 37 0", "defaults 0 4", "existing 36 0", "bad-policy 40 0", "bad-key 40 0",
@@ -44,7 +46,7 @@ func TestV25_CreateTopicsErrors(t *testing.T) {
 		"assigned 0 2", "fine 0 2",
 	}
 	var got []string
-	for _, topic := range ask[*kmsg.CreateTopicsResponse](w, request).Topics {
+	for _, topic := range apitest.Ask[*kmsg.CreateTopicsResponse](w, request).Topics {
 		partitions := topic.NumPartitions
 		if topic.ErrorCode != 0 {
 			partitions = 0
@@ -67,12 +69,12 @@ func TestV25_CreateTopicsErrors(t *testing.T) {
 // V25: in every version, validate_only reports whether a topic could be created and creates nothing.
 func TestV25_ValidateOnly(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("existing", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("existing", 1, 1))
 	for version := int16(2); version <= 7; version++ {
-		request := createTopics(topicRequest("new", 1, 1), topicRequest("existing", 1, 1))
+		request := apitest.CreateTopics(apitest.TopicRequest("new", 1, 1), apitest.TopicRequest("existing", 1, 1))
 		request.Version, request.ValidateOnly = version, true
-		got := ask[*kmsg.CreateTopicsResponse](w, request).Topics
+		got := apitest.Ask[*kmsg.CreateTopicsResponse](w, request).Topics
 		if got[0].ErrorCode != 0 || got[1].ErrorCode != 36 {
 			t.Errorf("version %d: %+v", version, got)
 		}
@@ -84,26 +86,26 @@ func TestV25_ValidateOnly(t *testing.T) {
 
 // V25: three nodes accept an even replication factor.
 func TestV25_EvenReplicationFactor(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, nil, remoteBroker(1, false), remoteBroker(2, false), remoteBroker(3, false)), "PLAINTEXT")()
-	w.mustCreate(topicRequest("two", 5, 2))
+	w := apitest.ServeOn(t, adminHandlers(t, nil, remoteBroker(1, false), remoteBroker(2, false), remoteBroker(3, false)), "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("two", 5, 2))
 }
 
 // Topics are deleted by name or id, unless deletion is switched off.
 func TestDeleteTopics(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("a", 1, 1), topicRequest("b", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("a", 1, 1), apitest.TopicRequest("b", 1, 1))
 	b, _ := h.Controller.Image().Topic("b")
 	old := kmsg.NewPtrDeleteTopicsRequest()
 	old.Version, old.TopicNames, old.TimeoutMillis = 1, []string{"a", "none"}, 10_000
-	got := ask[*kmsg.DeleteTopicsResponse](w, old).Topics
+	got := apitest.Ask[*kmsg.DeleteTopicsResponse](w, old).Topics
 	if nullable(got[0].Topic) != "a" || got[0].ErrorCode != 0 || got[1].ErrorCode != 3 {
 		t.Errorf("%+v", got)
 	}
 	byID := kmsg.NewPtrDeleteTopicsRequest()
 	byID.Version, byID.TimeoutMillis = 6, 10_000
 	byID.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: b.ID}, {TopicID: [16]byte{1}}, {}}
-	got = ask[*kmsg.DeleteTopicsResponse](w, byID).Topics
+	got = apitest.Ask[*kmsg.DeleteTopicsResponse](w, byID).Topics
 	if nullable(got[0].Topic) != "b" || got[0].ErrorCode != 0 || got[1].ErrorCode != 100 || got[2].ErrorCode != 42 {
 		t.Errorf("%+v", got)
 	}
@@ -111,13 +113,13 @@ func TestDeleteTopics(t *testing.T) {
 		t.Errorf("%d topics left", n)
 	}
 
-	w = serveOn(t, adminHandlers(t, map[string]string{"delete.topic.enable": "false"}), "PLAINTEXT")()
+	w = apitest.ServeOn(t, adminHandlers(t, map[string]string{"delete.topic.enable": "false"}), "PLAINTEXT")()
 	for version, code := range map[int16]int16{1: 42, 3: 73, 6: 73} {
 		request := kmsg.NewPtrDeleteTopicsRequest()
 		request.Version, request.TopicNames = version, []string{"a"}
 		name := "a"
 		request.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}
-		if got := ask[*kmsg.DeleteTopicsResponse](w, request).Topics; len(got) != 1 || got[0].ErrorCode != code {
+		if got := apitest.Ask[*kmsg.DeleteTopicsResponse](w, request).Topics; len(got) != 1 || got[0].ErrorCode != code {
 			t.Errorf("version %d: %+v", version, got)
 		}
 	}
@@ -126,8 +128,8 @@ func TestDeleteTopics(t *testing.T) {
 // Partitions can be added, but not removed.
 func TestCreatePartitions(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("a", 2, 1), topicRequest("b", 2, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("a", 2, 1), apitest.TopicRequest("b", 2, 1))
 	for version := int16(0); version <= 3; version++ {
 		request := kmsg.NewPtrCreatePartitionsRequest()
 		request.Version, request.TimeoutMillis = version, 10_000
@@ -136,7 +138,7 @@ func TestCreatePartitions(t *testing.T) {
 			topic.Topic, topic.Count = name, count
 			request.Topics = append(request.Topics, topic)
 		}
-		for _, topic := range ask[*kmsg.CreatePartitionsResponse](w, request).Topics {
+		for _, topic := range apitest.Ask[*kmsg.CreatePartitionsResponse](w, request).Topics {
 			if want := map[string]int16{"a": 0, "b": 37, "none": 3}[topic.Topic]; topic.ErrorCode != want {
 				t.Errorf("version %d, %s: %d %s, want %d", version, topic.Topic, topic.ErrorCode, nullable(topic.ErrorMessage), want)
 			}
@@ -149,12 +151,12 @@ func TestCreatePartitions(t *testing.T) {
 
 // A controller timeout fails each topic with REQUEST_TIMED_OUT, and the connection stays open.
 func TestCreateTopics_TimesOut(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
-	request := createTopics(topicRequest("late", 1, 1), topicRequest("later", 1, 1))
+	w := apitest.ServeOn(t, adminHandlers(t, nil), "PLAINTEXT")()
+	request := apitest.CreateTopics(apitest.TopicRequest("late", 1, 1), apitest.TopicRequest("later", 1, 1))
 	request.TimeoutMillis = -1
-	got := ask[*kmsg.CreateTopicsResponse](w, request).Topics
+	got := apitest.Ask[*kmsg.CreateTopicsResponse](w, request).Topics
 	if len(got) != 2 || got[0].ErrorCode != 7 || got[1].ErrorCode != 7 {
 		t.Errorf("%+v", got)
 	}
-	w.mustCreate(topicRequest("late", 1, 1))
+	mustCreate(w, apitest.TopicRequest("late", 1, 1))
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) deleteTopics(c *Context, request *kmsg.DeleteTopicsRequest) Reply {
+func (h *Handlers) deleteTopics(c *pipeline.Context, request *kmsg.DeleteTopicsRequest) pipeline.Reply {
 	if !h.Config().DeleteTopicEnable {
 		code, message := deletionDisabled(request.Version)
-		return Respond(deleteTopicsFailed(request, code, message))
+		return pipeline.Respond(deleteTopicsFailed(request, code, message))
 	}
 	op := h.topicsOp(c, &request.UnknownTags, 5, func(q metadata.MutationQuota) metadata.Op { return metadata.DeleteTopicsWithin(request, q) })
 	return h.change(c, request, int64(request.TimeoutMillis), op)

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/delayed"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/backend"
@@ -26,7 +27,7 @@ import (
 //
 // KIPs: 107.
 
-func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest) Reply {
+func (h *Handlers) deleteRecords(c *pipeline.Context, request *kmsg.DeleteRecordsRequest) pipeline.Reply {
 	d := &deletion{context: c, response: kmsg.NewPtrDeleteRecordsResponse()}
 	topics := dedupeDeletions(request)
 	d.response.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(topics))
@@ -39,7 +40,7 @@ func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest)
 			a.Default()
 			a.Partition, a.LowWatermark = q.Partition, record.NoOffset
 			if err := h.deleteRecordsOf(d, asked.Topic, q, a); err != nil {
-				a.ErrorCode = c.code(err)
+				a.ErrorCode = c.Code(err)
 			}
 		}
 	}
@@ -47,7 +48,7 @@ func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest)
 		d.failAll(kerr.KafkaStorageError) // a crash could bring the records back
 	}
 	if len(d.waiting) == 0 {
-		return Respond(d.response)
+		return pipeline.Respond(d.response)
 	}
 	reply, complete := c.Pending()
 	d.complete = complete
@@ -55,7 +56,7 @@ func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest)
 	for i := range d.waiting {
 		keys[i] = delayed.Key(d.waiting[i].replica.Serial())
 	}
-	h.Waiting.Park(c, d, keys, milliseconds(request.TimeoutMillis))
+	h.Waiting.Park(c, d, keys, pipeline.Milliseconds(request.TimeoutMillis))
 	return reply
 }
 
@@ -86,7 +87,7 @@ func dedupeDeletions(request *kmsg.DeleteRecordsRequest) []kmsg.DeleteRecordsReq
 }
 
 func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteRecordsRequestTopicPartition, a *kmsg.DeleteRecordsResponseTopicPartition) error {
-	if err := d.context.require(acl.Delete, acl.Topic, topic); err != nil {
+	if err := d.context.Require(acl.Delete, acl.Topic, topic); err != nil {
 		return err
 	}
 	replica, err := h.Replicas.Get(topic, q.Partition)
@@ -96,7 +97,7 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 	if owntopic.IsCoordinated(topic) {
 		return kerr.InvalidTopicException
 	}
-	if owntopic.Protected(topic, h.topicOverrides(topic)) {
+	if owntopic.Protected(topic, h.TopicOverrides(topic)) {
 		return kerr.PolicyViolation
 	}
 	low, wanted, err := replica.DeleteRecords(q.Offset)
@@ -105,7 +106,7 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 	}
 	a.LowWatermark = low
 	d.moved = true
-	d.context.auditChange(acl.Topic, topic, "deleted the records of partition %d before offset %d", q.Partition, wanted)
+	d.context.AuditChange(acl.Topic, topic, "deleted the records of partition %d before offset %d", q.Partition, wanted)
 	if low < wanted {
 		d.waiting = append(d.waiting, deleting{replica: replica, wanted: wanted, answer: a})
 	}
@@ -114,7 +115,7 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 
 // deletion is a DeleteRecords request that waits for the low watermark.
 type deletion struct {
-	context  *Context
+	context  *pipeline.Context
 	response *kmsg.DeleteRecordsResponse
 	moved    bool // a log start offset advanced
 	waiting  []deleting
@@ -151,7 +152,7 @@ func (d *deletion) Ready(delayed.Key) bool {
 		low, err := w.replica.LowWatermark()
 		switch {
 		case err != nil:
-			w.answer.LowWatermark, w.answer.ErrorCode, w.settled = record.NoOffset, d.context.code(err), true
+			w.answer.LowWatermark, w.answer.ErrorCode, w.settled = record.NoOffset, d.context.Code(err), true
 		case low >= w.wanted:
 			w.answer.LowWatermark, w.settled = low, true
 		default:

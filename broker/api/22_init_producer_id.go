@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
@@ -29,23 +30,23 @@ import (
 // firstInitFenced is the first version of InitProducerId with PRODUCER_FENCED.
 const firstInitFenced = 4
 
-func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDRequest) Reply {
-	if err := c.requireProducer(request.TransactionalID); err != nil {
-		c.reportRefusedProducer(err)
-		return Respond(initProducerIDError(c.code(err)))
+func (h *Handlers) initProducerID(c *pipeline.Context, request *kmsg.InitProducerIDRequest) pipeline.Reply {
+	if err := requireProducer(c, request.TransactionalID); err != nil {
+		reportRefusedProducer(c, err)
+		return pipeline.Respond(initProducerIDError(c.Code(err)))
 	}
 	const noProducerID, noProducerEpoch = -1, -1
 	if (request.ProducerID == noProducerID) != (request.ProducerEpoch == noProducerEpoch) {
-		return Respond(initProducerIDError(kerr.InvalidRequest.Code))
+		return pipeline.Respond(initProducerIDError(kerr.InvalidRequest.Code))
 	}
 	if request.TransactionalID != nil {
 		if *request.TransactionalID == "" {
-			return Respond(initProducerIDError(kerr.InvalidRequest.Code))
+			return pipeline.Respond(initProducerIDError(kerr.InvalidRequest.Code))
 		}
 		return h.initTransactional(c, request)
 	}
 	if id, ok := h.ProducerIDs.Take(); ok {
-		return Respond(initProducerIDOf(machine.Producer{ID: id}))
+		return pipeline.Respond(initProducerIDOf(machine.Producer{ID: id}))
 	}
 	reply, complete := c.Pending()
 	h.ProducerIDs.Await(func(id record.ProducerID, err error) {
@@ -59,7 +60,7 @@ func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDReques
 	return reply
 }
 
-func (h *Handlers) initTransactional(c *Context, request *kmsg.InitProducerIDRequest) Reply {
+func (h *Handlers) initTransactional(c *pipeline.Context, request *kmsg.InitProducerIDRequest) pipeline.Reply {
 	init := txn.InitRequest{TransactionalID: *request.TransactionalID, TimeoutMs: request.TransactionTimeoutMillis}
 	if request.ProducerID != int64(record.NoProducerID) {
 		current := producerOf(request.ProducerID, request.ProducerEpoch)
@@ -72,7 +73,7 @@ func (h *Handlers) initTransactional(c *Context, request *kmsg.InitProducerIDReq
 		return m.InitProducerID(nowMs, with, t)
 	}, func(p machine.Producer, err error) {
 		if err != nil {
-			complete(initProducerIDError(c.code(unfenced(err, c.Version >= firstInitFenced))))
+			complete(initProducerIDError(c.Code(unfenced(err, c.Version >= firstInitFenced))))
 			return
 		}
 		complete(initProducerIDOf(p))
@@ -92,12 +93,12 @@ func initProducerIDError(code int16) *kmsg.InitProducerIDResponse {
 	return response
 }
 
-func (c *Context) requireProducer(transactionalID *string) error {
+func requireProducer(c *pipeline.Context, transactionalID *string) error {
 	if transactionalID != nil {
-		return c.require(acl.Write, acl.TransactionalID, *transactionalID)
+		return c.Require(acl.Write, acl.TransactionalID, *transactionalID)
 	}
-	if c.mayCluster(acl.IdempotentWrite) || c.handlers.Authorizer.MayWriteSomeTopic(c.subject()) {
+	if c.MayCluster(acl.IdempotentWrite) || c.Node().Authorizer.MayWriteSomeTopic(c.Subject()) {
 		return nil
 	}
-	return c.requireCluster(acl.IdempotentWrite)
+	return c.RequireCluster(acl.IdempotentWrite)
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
@@ -22,7 +23,7 @@ import (
 //
 // KIPs: 101, 279, 320.
 
-func (h *Handlers) offsetForLeaderEpoch(c *Context, request *kmsg.OffsetForLeaderEpochRequest) Reply {
+func (h *Handlers) offsetForLeaderEpoch(c *pipeline.Context, request *kmsg.OffsetForLeaderEpochRequest) pipeline.Reply {
 	response := &kmsg.OffsetForLeaderEpochResponse{Topics: make([]kmsg.OffsetForLeaderEpochResponseTopic, len(request.Topics))}
 	for i := range request.Topics {
 		asked, answered := &request.Topics[i], &response.Topics[i]
@@ -33,16 +34,16 @@ func (h *Handlers) offsetForLeaderEpoch(c *Context, request *kmsg.OffsetForLeade
 			a.Default()
 			a.Partition = q.Partition
 			end, err := h.endOfEpoch(c, asked.Topic, q)
-			a.ErrorCode = c.code(err)
+			a.ErrorCode = c.Code(err)
 			a.LeaderEpoch, a.EndOffset = int32(end.LeaderEpoch), end.EndOffset
 		}
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
-func (h *Handlers) endOfEpoch(c *Context, topic string, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (partition.EpochEnd, error) {
+func (h *Handlers) endOfEpoch(c *pipeline.Context, topic string, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (partition.EpochEnd, error) {
 	unknown := partition.EpochEnd{LeaderEpoch: record.NoLeaderEpoch, EndOffset: record.NoOffset}
-	if !c.mayCluster(acl.ClusterAction) && !c.authorize(acl.Describe, acl.Topic, topic) {
+	if !c.MayCluster(acl.ClusterAction) && !c.Authorize(acl.Describe, acl.Topic, topic) {
 		return unknown, kerr.TopicAuthorizationFailed
 	}
 	replica, err := h.Replicas.Get(topic, q.Partition)

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
+	"sluice/broker/api/produce"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
@@ -31,11 +33,11 @@ const (
 	firstAddFenced           = 2 // adds PRODUCER_FENCED, also to AddOffsetsToTxn
 )
 
-func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToTxnRequest) Reply {
+func (h *Handlers) addPartitionsToTxn(c *pipeline.Context, request *kmsg.AddPartitionsToTxnRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
 	many := c.Version >= firstAddManyTransactions
-	if many && c.requireCluster(acl.ClusterAction) != nil {
-		return Respond(failed(request, kerr.ClusterAuthorizationFailed.Code, nil))
+	if many && c.RequireCluster(acl.ClusterAction) != nil {
+		return pipeline.Respond(pipeline.Failed(request, kerr.ClusterAuthorizationFailed.Code, nil))
 	}
 	transactions := request.Transactions
 	if !many {
@@ -48,7 +50,7 @@ func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToT
 	}
 	results := make([]kmsg.AddPartitionsToTxnResponseTransaction, len(transactions))
 	if many {
-		c.release() // a broker's request shares its memory with the fetches that it waits for
+		c.Release() // a broker's request shares its memory with the fetches that it waits for
 	}
 	reply, complete := c.Pending()
 	all := newCountdown(len(transactions), func() {
@@ -79,13 +81,13 @@ func mayJoin(topic string, version int16) bool {
 }
 
 // addOrVerify serves one transaction of the request.
-func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequestTransaction, result *kmsg.AddPartitionsToTxnResponseTransaction, done func()) {
+func (h *Handlers) addOrVerify(c *pipeline.Context, asked *kmsg.AddPartitionsToTxnRequestTransaction, result *kmsg.AddPartitionsToTxnResponseTransaction, done func()) {
 	result.TransactionalID = asked.TransactionalID
 	result.Topics = make([]kmsg.AddPartitionsToTxnResponseTransactionTopic, len(asked.Topics))
 	partitions := make([]txn.TopicPartitions, 0, len(asked.Topics))
 	image := h.Controller.Image()
 	fromClient := c.Version < firstAddManyTransactions
-	denied := fromClient && !c.authorize(acl.Write, acl.TransactionalID, asked.TransactionalID)
+	denied := fromClient && !c.Authorize(acl.Write, acl.TransactionalID, asked.TransactionalID)
 	refused := denied
 	for i, t := range asked.Topics {
 		if len(t.Partitions) > 0 {
@@ -100,7 +102,7 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 			switch {
 			case denied:
 				r.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
-			case !mayJoin(t.Topic, c.Version), fromClient && !c.authorize(acl.Write, acl.Topic, t.Topic):
+			case !mayJoin(t.Topic, c.Version), fromClient && !c.Authorize(acl.Write, acl.Topic, t.Topic):
 				r.ErrorCode = kerr.TopicAuthorizationFailed.Code
 			case !exists || p < 0 || int(p) >= len(topic.Partitions):
 				r.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -143,7 +145,7 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 			return m.ConfirmRejection(asked.TransactionalID, producer, rejection), nil
 		}, func(err error) {
 			if err != nil {
-				failed := c.code(err)
+				failed := c.Code(err)
 				setAll(func(string, *kmsg.AddPartitionsToTxnResponseTransactionTopicPartition) int16 { return failed })
 			}
 			done()
@@ -151,12 +153,12 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 	default:
 		add := txn.AddRequest{
 			TransactionalID: asked.TransactionalID, Producer: producer, Partitions: partitions,
-			TransactionVersion: transactionVersionOf(c.Version, firstAddManyTransactions),
+			TransactionVersion: produce.TransactionVersionOf(c.Version, firstAddManyTransactions),
 		}
 		h.txns.Submit(asked.TransactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
 			return m.AddPartitions(nowMs, add)
 		}, func(err error) {
-			added := c.code(unfenced(err, c.Version >= firstAddFenced))
+			added := c.Code(unfenced(err, c.Version >= firstAddFenced))
 			setAll(func(string, *kmsg.AddPartitionsToTxnResponseTransactionTopicPartition) int16 { return added })
 			done()
 		})

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
@@ -18,14 +19,14 @@ import (
 //
 // Differences from Apache Kafka: none.
 
-func (h *Handlers) addOffsetsToTxn(c *Context, request *kmsg.AddOffsetsToTxnRequest) Reply {
+func (h *Handlers) addOffsetsToTxn(c *pipeline.Context, request *kmsg.AddOffsetsToTxnRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
-	if err := c.requireTxnGroup(request.TransactionalID, request.Group); err != nil {
-		return Respond(c.failed(request, err))
+	if err := requireTxnGroup(c, request.TransactionalID, request.Group); err != nil {
+		return pipeline.Respond(c.Failed(request, err))
 	}
 	if request.TransactionalID == "" {
 		response.ErrorCode = kerr.InvalidRequest.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	add := txn.AddRequest{
 		TransactionalID: request.TransactionalID,
@@ -36,7 +37,7 @@ func (h *Handlers) addOffsetsToTxn(c *Context, request *kmsg.AddOffsetsToTxnRequ
 	h.txns.Submit(add.TransactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
 		return m.AddPartitions(nowMs, add)
 	}, func(err error) {
-		response.ErrorCode = c.code(unfenced(err, c.Version >= firstAddFenced))
+		response.ErrorCode = c.Code(unfenced(err, c.Version >= firstAddFenced))
 		complete(response)
 	})
 	return reply

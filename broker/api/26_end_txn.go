@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
+	"sluice/broker/api/produce"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
@@ -28,22 +30,22 @@ const (
 	firstEndV2     = 5 // adds transaction version 2
 )
 
-func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {
+func (h *Handlers) endTxn(c *pipeline.Context, request *kmsg.EndTxnRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.EndTxnResponse)
 	response.ProducerID, response.ProducerEpoch = int64(record.NoProducerID), int16(record.NoProducerEpoch)
-	if err := c.require(acl.Write, acl.TransactionalID, request.TransactionalID); err != nil {
-		response.ErrorCode = c.code(err)
-		return Respond(response)
+	if err := c.Require(acl.Write, acl.TransactionalID, request.TransactionalID); err != nil {
+		response.ErrorCode = c.Code(err)
+		return pipeline.Respond(response)
 	}
 	if request.TransactionalID == "" {
 		response.ErrorCode = kerr.InvalidRequest.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	end := txn.EndRequest{
 		TransactionalID:    request.TransactionalID,
 		Producer:           producerOf(request.ProducerID, request.ProducerEpoch),
 		Commit:             request.Commit,
-		TransactionVersion: transactionVersionOf(c.Version, firstEndV2),
+		TransactionVersion: produce.TransactionVersionOf(c.Version, firstEndV2),
 	}
 	reply, complete := c.Pending()
 	op := func(m *txn.Machine, nowMs int64, t machine.Token, newProducerID record.ProducerID) (machine.Effects, error) {
@@ -52,7 +54,7 @@ func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {
 		return m.EndTxn(nowMs, with, t)
 	}
 	done := func(p machine.Producer, err error) {
-		response.ErrorCode = c.code(unfenced(err, c.Version >= firstEndFenced))
+		response.ErrorCode = c.Code(unfenced(err, c.Version >= firstEndFenced))
 		response.ProducerID, response.ProducerEpoch = int64(p.ID), int16(p.Epoch)
 		complete(response)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/txnflow"
 	"sluice/internal/contract/losswire"
@@ -22,7 +23,7 @@ import (
 //
 // Differences from Apache Kafka: results are in the order of the request.
 
-func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequest) Reply {
+func (h *Handlers) writeTxnMarkers(c *pipeline.Context, request *kmsg.WriteTxnMarkersRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
 	response.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(request.Markers))
 	count := 0
@@ -37,10 +38,10 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 		}
 	}
 	var denied *kerr.Error
-	if !c.mayCluster(acl.Alter) && c.requireCluster(acl.ClusterAction) != nil {
+	if !c.MayCluster(acl.Alter) && c.RequireCluster(acl.ClusterAction) != nil {
 		denied = kerr.ClusterAuthorizationFailed
 	}
-	c.release() // the request shares its memory with the fetches that it waits for
+	c.Release() // the request shares its memory with the fetches that it waits for
 	reply, complete := c.Pending()
 	all := newCountdown(count, func() {
 		response.Markers = dedupeMarkerResults(response.Markers)
@@ -66,7 +67,7 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 					if at != nil {
 						losswire.PutPositions(&result.UnknownTags, *at)
 					}
-					result.ErrorCode = c.code(err)
+					result.ErrorCode = c.Code(err)
 					all.done()
 				})
 			}

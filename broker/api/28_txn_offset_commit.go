@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
+	"sluice/broker/api/produce"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -39,14 +41,14 @@ const (
 	firstOffsetsTopicID   = 6 // adds topic ids
 )
 
-func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequest) Reply {
+func (h *Handlers) txnOffsetCommit(c *pipeline.Context, request *kmsg.TxnOffsetCommitRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
 	response.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, 0, len(request.Topics))
 	known := *request
 	known.Topics = nil
 	var places [][]*kmsg.TxnOffsetCommitResponseTopicPartition // the response entry of each partition in known.Topics
 	image := h.Controller.Image()
-	requestDenied := c.requireTxnGroup(request.TransactionalID, request.Group)
+	requestDenied := requireTxnGroup(c, request.TransactionalID, request.Group)
 	for _, t := range request.Topics {
 		if len(t.Partitions) == 0 {
 			continue
@@ -55,10 +57,10 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 		response.Topics = append(response.Topics, kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: results})
 		byID := c.Version >= firstOffsetsTopicID
 		if byID {
-			t.Topic = h.topicName(t.TopicID)
+			t.Topic = h.TopicName(t.TopicID)
 		}
 		topic, exists := image.Topic(t.Topic)
-		denied := cmp.Or(requestDenied, c.requireTopic(acl.Read, t.Topic, t.TopicID, byID))
+		denied := cmp.Or(requestDenied, c.RequireTopic(acl.Read, t.Topic, t.TopicID, byID))
 		asked := t.Partitions
 		t.Partitions = nil
 		var place []*kmsg.TxnOffsetCommitResponseTopicPartition
@@ -66,7 +68,7 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 			results[j].Partition = p.Partition
 			switch {
 			case denied != nil:
-				results[j].ErrorCode = c.code(denied)
+				results[j].ErrorCode = c.Code(denied)
 			case !exists && byID:
 				results[j].ErrorCode = kerr.UnknownTopicID.Code
 			case !exists || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
@@ -83,8 +85,8 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 		}
 	}
 	if len(known.Topics) == 0 {
-		c.reportRefusedTxnOffsets(request.Group, response)
-		return Respond(response)
+		reportRefusedTxnOffsets(c, request.Group, response)
+		return pipeline.Respond(response)
 	}
 	reply, complete := c.Pending()
 	h.commitInTransaction(c.Version, &known, true, func(committed *kmsg.TxnOffsetCommitResponse, err error) {
@@ -94,13 +96,13 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 		for i, place := range places {
 			for j, result := range place {
 				if err != nil {
-					result.ErrorCode = c.code(err)
+					result.ErrorCode = c.Code(err)
 				} else {
 					result.ErrorCode = committed.Topics[i].Partitions[j].ErrorCode
 				}
 			}
 		}
-		c.reportRefusedTxnOffsets(known.Group, response)
+		reportRefusedTxnOffsets(c, known.Group, response)
 		complete(response)
 	})
 	return reply
@@ -125,11 +127,11 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 		done(nil, machine.OperationError(backend.KafkaError(err)))
 		return
 	}
-	if mayWait && h.isUnchecked(group.Topic, index, producer.ID) {
+	if mayWait && h.ProducerChecks.Unchecked(group.Topic, index, producer.ID) {
 		h.ProducerChecks.Await(func() { h.commitInTransaction(version, request, false, done) })
 		return
 	}
-	v := h.txns.Verification(transactionVersionOf(version, firstOffsetsV2), record.NoOffset)
+	v := h.txns.Verification(produce.TransactionVersionOf(version, firstOffsetsV2), record.NoOffset)
 	store := func() {
 		var committed *kmsg.TxnOffsetCommitResponse
 		h.submitGroup(request.Group, func(m *group.Machine, nowMs int64) (effects machine.Effects, err error) {
@@ -145,7 +147,7 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 	joining := txnflow.Joining(group.Topic, index, replica, record.NoSequence, v)
 	h.txns.Join(request.TransactionalID, producer, txnflow.Participants{joining}, v.TransactionVersion, func(err error) {
 		if err = cmp.Or(err, joining.Err); err != nil {
-			done(nil, machine.OperationError(joinError(err, version >= firstOffsetsAbortable)))
+			done(nil, machine.OperationError(produce.JoinError(err, version >= firstOffsetsAbortable)))
 			return
 		}
 		store()

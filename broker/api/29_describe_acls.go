@@ -8,16 +8,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 )
 
-func (h *Handlers) describeACLs(c *Context, request *kmsg.DescribeACLsRequest) Reply {
+func (h *Handlers) describeACLs(c *pipeline.Context, request *kmsg.DescribeACLsRequest) pipeline.Reply {
 	filter := acl.FromDescribeRequest(request)
 	if hasUnknown(filter.Type, filter.Pattern, filter.Operation, filter.Permission) {
 		return unknownACLElement(c)
 	}
 	if h.Authorizer == nil {
-		return Respond(failed(request, kerr.SecurityDisabled.Code, new("No Authorizer is configured on the broker")))
+		return pipeline.Respond(pipeline.Failed(request, kerr.SecurityDisabled.Code, new("No Authorizer is configured on the broker")))
 	}
-	return Respond(&kmsg.DescribeACLsResponse{ErrorMessage: new(""), Resources: acl.Described(h.Controller.Image().ACLs(filter))})
+	return pipeline.Respond(&kmsg.DescribeACLsResponse{ErrorMessage: new(""), Resources: acl.Described(h.Controller.Image().ACLs(filter))})
 }

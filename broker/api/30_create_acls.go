@@ -11,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/replication/metadata"
 )
 
 var errNoAuthorizer = &metadata.Error{Code: kerr.SecurityDisabled.Code, Message: "No Authorizer is configured."}
 
-func (h *Handlers) createACLs(c *Context, request *kmsg.CreateACLsRequest) Reply {
+func (h *Handlers) createACLs(c *pipeline.Context, request *kmsg.CreateACLsRequest) pipeline.Reply {
 	filterOnly := false
 	for _, creation := range request.Creations {
 		b := acl.FromCreation(creation)
@@ -28,10 +29,10 @@ func (h *Handlers) createACLs(c *Context, request *kmsg.CreateACLsRequest) Reply
 			b.Operation == acl.AnyOperation || b.Permission == acl.AnyPermission
 	}
 	switch {
-	case c.authorizer() == nil:
-		return Respond(c.failed(request, errNoAuthorizer))
+	case c.Authorizer() == nil:
+		return pipeline.Respond(c.Failed(request, errNoAuthorizer))
 	case filterOnly:
-		return Respond(createACLsFailed(request, kerr.UnknownServerError.Code, nil))
+		return pipeline.Respond(createACLsFailed(request, kerr.UnknownServerError.Code, nil))
 	}
 	return h.change(c, request, defaultTimeoutMs, metadata.CreateACLs(request))
 }

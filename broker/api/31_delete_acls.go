@@ -9,18 +9,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) deleteACLs(c *Context, request *kmsg.DeleteACLsRequest) Reply {
+func (h *Handlers) deleteACLs(c *pipeline.Context, request *kmsg.DeleteACLsRequest) pipeline.Reply {
 	for _, filter := range request.Filters {
 		if f := acl.FromDeleteFilter(filter); hasUnknown(f.Type, f.Pattern, f.Operation, f.Permission) {
 			return unknownACLElement(c)
 		}
 	}
-	if c.authorizer() == nil {
-		return Respond(c.failed(request, errNoAuthorizer))
+	if c.Authorizer() == nil {
+		return pipeline.Respond(c.Failed(request, errNoAuthorizer))
 	}
 	return h.change(c, request, defaultTimeoutMs, metadata.DeleteACLs(request))
 }

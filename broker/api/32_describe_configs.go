@@ -22,21 +22,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/wire/codec"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequest) Reply {
+func (h *Handlers) describeConfigs(c *pipeline.Context, request *kmsg.DescribeConfigsRequest) pipeline.Reply {
 	for i := range request.Resources {
 		in := &request.Resources[i]
 		if !describable(in.ResourceType) {
-			return Respond(describeConfigsError(request, kerr.InvalidRequest.Description))
+			return pipeline.Respond(describeConfigsError(request, kerr.InvalidRequest.Description))
 		}
 	}
 	response := kmsg.NewPtrDescribeConfigsResponse()
-	size := h.newResponseSize()
+	size := h.NewResponseSize()
 	for i := range request.Resources {
 		in := &request.Resources[i]
 		out := kmsg.DescribeConfigsResponseResource{ResourceType: in.ResourceType, ResourceName: in.ResourceName}
@@ -51,14 +52,14 @@ func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequ
 		out.Configs = make([]kmsg.DescribeConfigsResponseResourceConfig, len(entries))
 		for j := range entries {
 			out.Configs[j] = describedConfig(&entries[j], request)
-			size.add(describedConfigBytes(&out.Configs[j]))
+			size.Add(describedConfigBytes(&out.Configs[j]))
 		}
-		if size.over() {
-			return size.tooLarge()
+		if size.Over() {
+			return size.TooLarge()
 		}
 		response.Resources = append(response.Resources, out)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // checkValueLengths rejects a static config that is longer than a protocol string. Dynamic configs
@@ -95,10 +96,10 @@ func describeConfigsError(request *kmsg.DescribeConfigsRequest, message string) 
 }
 
 // describeResource finds the configs of one resource.
-func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestResource) ([]config.Entry, *metadata.Error) {
+func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfigsRequestResource) ([]config.Entry, *metadata.Error) {
 	snapshot, image, name, wanted := h.Config(), h.Controller.Image(), in.ResourceName, config.Wanted(in.ConfigNames)
 	resource := metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: name}
-	if denied := c.requireConfig(acl.DescribeConfigs, resource); denied != nil {
+	if denied := c.RequireConfig(acl.DescribeConfigs, resource); denied != nil {
 		return nil, denied
 	}
 	own := image.Configs(resource)

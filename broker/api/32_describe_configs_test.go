@@ -8,6 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/broker/wire/apitest"
 )
 
 func describeConfigs(version int16, resources ...kmsg.DescribeConfigsRequestResource) *kmsg.DescribeConfigsRequest {
@@ -22,13 +24,13 @@ func resource(kind int8, name string, keys ...string) kmsg.DescribeConfigsReques
 
 // V26: topic and broker configs in every version, with and without synonyms, documentation and a filter.
 func TestV26_DescribeConfigs(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, map[string]string{"ssl.keystore.password": "s3cret"}), "PLAINTEXT")()
-	w.mustCreate(topicRequest("connect-configs", 1, 1, "cleanup.policy", "compact"))
+	w := apitest.ServeOn(t, adminHandlers(t, map[string]string{"ssl.keystore.password": "s3cret"}), "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("connect-configs", 1, 1, "cleanup.policy", "compact"))
 	for version := int16(1); version <= 4; version++ {
 		request := describeConfigs(version, resource(2, "connect-configs"), resource(4, "1"), resource(2, "connect-configs", "retention.ms", "none"))
 		for _, asked := range []bool{false, true} {
 			request.IncludeSynonyms, request.IncludeDocumentation = asked, asked && version >= 3
-			answer := ask[*kmsg.DescribeConfigsResponse](w, request).Resources
+			answer := apitest.Ask[*kmsg.DescribeConfigsResponse](w, request).Resources
 			topic, broker := byName(answer[0]), byName(answer[1])
 			if len(topic) != 37 || len(broker) < 350 || len(answer[2].Configs) != 1 {
 				t.Fatalf("version %d: %d, %d and %d configs", version, len(topic), len(broker), len(answer[2].Configs))
@@ -87,8 +89,8 @@ func byName(r kmsg.DescribeConfigsResponseResource) map[string]kmsg.DescribeConf
 
 // V26: unknown resources get Kafka 4.4.0's messages, and the request's others are still described.
 func TestV26_UnknownResources(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
-	answer := ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4,
+	w := apitest.ServeOn(t, adminHandlers(t, nil), "PLAINTEXT")()
+	answer := apitest.Ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4,
 		resource(2, "nope"), resource(4, "7"), resource(4, "x"), resource(8, ""), resource(8, "7"), resource(32, ""), resource(16, ""), resource(2, "a b"),
 		resource(2, ""), resource(4, ""), resource(32, "g"), resource(16, "m"), resource(8, "1")))
 	want := []string{
@@ -113,7 +115,7 @@ func TestV26_UnknownResources(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	for _, r := range ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(4, "1"), resource(99, "x"))).Resources {
+	for _, r := range apitest.Ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(4, "1"), resource(99, "x"))).Resources {
 		if r.ErrorCode != 42 || nullable(r.ErrorMessage) != kerr.InvalidRequest.Description {
 			t.Errorf("%+v", r)
 		}
@@ -122,8 +124,8 @@ func TestV26_UnknownResources(t *testing.T) {
 
 // A static config can be longer than a protocol string. Only the resource that includes it fails.
 func TestDescribeConfigs_ValueTooLong(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, map[string]string{"ssl.provider": strings.Repeat("x", 1<<15)}), "PLAINTEXT")()
-	got := ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(4, "1"), resource(4, "1", "node.id"))).Resources
+	w := apitest.ServeOn(t, adminHandlers(t, map[string]string{"ssl.provider": strings.Repeat("x", 1<<15)}), "PLAINTEXT")()
+	got := apitest.Ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(4, "1"), resource(4, "1", "node.id"))).Resources
 	const want = "The value of ssl.provider is longer than 32767 bytes. Request the other configs by name."
 	if all := got[0]; all.ErrorCode != kerr.UnknownServerError.Code || *all.ErrorMessage != want || len(all.Configs) != 0 {
 		t.Errorf("all configs: error %d, %q, %d configs", all.ErrorCode, *all.ErrorMessage, len(all.Configs))
@@ -135,12 +137,12 @@ func TestDescribeConfigs_ValueTooLong(t *testing.T) {
 
 // An overridden static value is sent only as a synonym, so it fails only a request for synonyms.
 func TestDescribeConfigs_SynonymTooLong(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, map[string]string{"log.retention.ms": strings.Repeat("0", 1<<15) + "1"}), "PLAINTEXT")()
-	w.mustCreate(topicRequest("t", 1, 1, "retention.ms", "5"))
+	w := apitest.ServeOn(t, adminHandlers(t, map[string]string{"log.retention.ms": strings.Repeat("0", 1<<15) + "1"}), "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("t", 1, 1, "retention.ms", "5"))
 	for synonyms, want := range map[bool]int16{false: 0, true: kerr.UnknownServerError.Code} {
 		request := describeConfigs(4, resource(2, "t", "retention.ms"))
 		request.IncludeSynonyms = synonyms
-		if got := ask[*kmsg.DescribeConfigsResponse](w, request).Resources[0].ErrorCode; got != want {
+		if got := apitest.Ask[*kmsg.DescribeConfigsResponse](w, request).Resources[0].ErrorCode; got != want {
 			t.Errorf("synonyms %v: error %d, want %d", synonyms, got, want)
 		}
 	}

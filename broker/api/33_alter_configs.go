@@ -10,14 +10,15 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) alterConfigs(c *Context, request *kmsg.AlterConfigsRequest) Reply {
+func (h *Handlers) alterConfigs(c *pipeline.Context, request *kmsg.AlterConfigsRequest) pipeline.Reply {
 	return h.alterOnBroker(c, replacementOf(request))
 }
 
-func (h *Handlers) alterConfigsOfCluster(c *Context, request *kmsg.AlterConfigsRequest) Reply {
+func (h *Handlers) alterConfigsOfCluster(c *pipeline.Context, request *kmsg.AlterConfigsRequest) pipeline.Reply {
 	return h.alterOnController(c, replacementOf(request))
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/topicpartition"
 	"sluice/replication/partition"
@@ -29,10 +30,10 @@ import (
 //
 // KIPs: 113, 858.
 
-func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLogDirsRequest) Reply {
+func (h *Handlers) alterReplicaLogDirs(c *pipeline.Context, request *kmsg.AlterReplicaLogDirsRequest) pipeline.Reply {
 	order, wanted := requestedMoves(request)
 	response := kmsg.NewPtrAlterReplicaLogDirsResponse()
-	denied := c.requireCluster(acl.Alter)
+	denied := c.RequireCluster(acl.Alter)
 	at := map[string]int{}
 	for _, asked := range order {
 		i, known := at[asked.Topic]
@@ -43,15 +44,15 @@ func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLog
 		}
 		p := kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: asked.Partition}
 		if denied != nil {
-			p.ErrorCode = c.code(denied)
+			p.ErrorCode = c.Code(denied)
 		} else if err := h.Replicas.MoveReplica(asked.Topic, asked.Partition, wanted[asked]); err != nil {
 			p.ErrorCode = moveCode(c, err)
 		} else {
-			c.auditChange(acl.Topic, asked.Topic, "started moving partition %d to %s", asked.Partition, wanted[asked])
+			c.AuditChange(acl.Topic, asked.Topic, "started moving partition %d to %s", asked.Partition, wanted[asked])
 		}
 		response.Topics[i].Partitions = append(response.Topics[i].Partitions, p)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // requestedMoves returns the distinct replicas of a request and the last directory given for
@@ -73,9 +74,9 @@ func requestedMoves(request *kmsg.AlterReplicaLogDirsRequest) (order []topicpart
 }
 
 // moveCode maps the error of a rejected move. This API has its own code for a missing replica.
-func moveCode(c *Context, err error) int16 {
+func moveCode(c *pipeline.Context, err error) int16 {
 	if elsewhere := (*partition.NotLeader)(nil); errors.As(err, &elsewhere) {
 		return kerr.ReplicaNotAvailable.Code
 	}
-	return c.code(err)
+	return c.Code(err)
 }

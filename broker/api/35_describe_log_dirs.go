@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/contract/topicpartition"
 	"sluice/replication/partition"
 )
@@ -18,21 +19,21 @@ import (
 //
 // Differences from Apache Kafka: unknown volume sizes are -1.
 
-func (h *Handlers) describeLogDirs(c *Context, request *kmsg.DescribeLogDirsRequest) Reply {
+func (h *Handlers) describeLogDirs(c *pipeline.Context, request *kmsg.DescribeLogDirsRequest) pipeline.Reply {
 	response := kmsg.NewPtrDescribeLogDirsResponse()
 	asked := requestedReplicas(request)
 	for _, dir := range h.Replicas.LogDirs() {
 		d := kmsg.NewDescribeLogDirsResponseDir()
 		d.Dir = dir.Path
 		if dir.Err != nil {
-			d.ErrorCode = c.code(dir.Err)
+			d.ErrorCode = c.Code(dir.Err)
 		} else {
 			d.TotalBytes, d.UsableBytes, d.IsCordoned = dir.TotalBytes, dir.UsableBytes, dir.Cordoned
 			d.Topics = describeReplicas(dir.Replicas, asked)
 		}
 		response.Dirs = append(response.Dirs, d)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // requestedReplicas returns the partitions that the request names, or nil for all.

@@ -11,23 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/security/authn"
 )
 
-func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRequest) Reply {
-	session := c.session()
+func (h *Handlers) saslAuthenticate(c *pipeline.Context, request *kmsg.SASLAuthenticateRequest) pipeline.Reply {
+	session := c.Session()
 	if session == nil || session.Authenticated() {
-		return Respond(failed(request, kerr.IllegalSaslState.Code, new("SaslAuthenticate request received after successful authentication")))
+		return pipeline.Respond(pipeline.Failed(request, kerr.IllegalSaslState.Code, new("SaslAuthenticate request received after successful authentication")))
 	}
-	challenge, err := c.stepLogin(session, request.SASLAuthBytes)
-	if authn.Retriable(err) || errors.Is(err, errLoginDropped) {
-		return NoReply()
+	challenge, err := c.StepLogin(session, request.SASLAuthBytes)
+	if authn.Retriable(err) || errors.Is(err, pipeline.ErrLoginDropped) {
+		return pipeline.NoReply()
 	}
 	if err != nil {
-		return Respond(failed(request, kerr.SaslAuthenticationFailed.Code, new(session.Message(err))))
+		return pipeline.Respond(pipeline.Failed(request, kerr.SaslAuthenticationFailed.Code, new(session.Message(err))))
 	}
 	lifetime := session.Lifetime() + time.Millisecond - 1 // round up, because 0 means no limit
-	return Respond(&kmsg.SASLAuthenticateResponse{
+	return pipeline.Respond(&kmsg.SASLAuthenticateResponse{
 		ErrorMessage: new(""), SASLAuthBytes: challenge, SessionLifetimeMillis: lifetime.Milliseconds(),
 	})
 }

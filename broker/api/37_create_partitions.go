@@ -9,13 +9,14 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) createPartitions(c *Context, request *kmsg.CreatePartitionsRequest) Reply {
+func (h *Handlers) createPartitions(c *pipeline.Context, request *kmsg.CreatePartitionsRequest) pipeline.Reply {
 	planned := *request
 	planned.ValidateOnly = false // left to withinMemory
-	op := metadata.CreatePartitionsWithin(&planned, c.mutationQuota(3))
+	op := metadata.CreatePartitionsWithin(&planned, c.MutationQuota(3))
 	return h.change(c, request, int64(request.TimeoutMillis), h.withinMemory(op, request.ValidateOnly))
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/security/authn"
 	"sluice/internal/contract/queuewire"
@@ -22,8 +23,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) createDelegationToken(c *Context, request *kmsg.CreateDelegationTokenRequest) Reply {
-	requester := c.subject().Principal
+func (h *Handlers) createDelegationToken(c *pipeline.Context, request *kmsg.CreateDelegationTokenRequest) pipeline.Reply {
+	requester := c.Subject().Principal
 	owner := requester
 	if name := request.OwnerPrincipalName; name != nil && *name != "" {
 		owner = acl.Principal{Type: *cmp.Or(request.OwnerPrincipalType, new("")), Name: *name}
@@ -33,36 +34,36 @@ func (h *Handlers) createDelegationToken(c *Context, request *kmsg.CreateDelegat
 		r.TokenRequesterPrincipalType, r.TokenRequesterPrincipalName = requester.Type, requester.Name
 		return r
 	}
-	if refusal := c.checkTokenRequest(request, owner); refusal != nil {
-		return Respond(named(&kmsg.CreateDelegationTokenResponse{
+	if refusal := checkTokenRequest(c, request, owner); refusal != nil {
+		return pipeline.Respond(named(&kmsg.CreateDelegationTokenResponse{
 			ErrorCode: refusal.Code, IssueTimestamp: noTokenTimestamp, ExpiryTimestamp: noTokenTimestamp, MaxTimestamp: noTokenTimestamp,
 		}))
 	}
-	if !c.onController() {
+	if !onController(c) {
 		return h.passTokenRequest(c, request)
 	}
 	token := logrecord.DelegationTokenRecord{Owner: owner.String(), Requester: requester.String()}
 	for _, renewer := range request.Renewers {
 		token.Renewers = append(token.Renewers, acl.UserNamed(renewer.PrincipalName).String())
 	}
-	return c.async(func() kmsg.Response {
+	return c.Async(func() kmsg.Response {
 		response, err := h.issueToken(c, token, request)
 		if err != nil {
-			response = &kmsg.CreateDelegationTokenResponse{ErrorCode: c.code(err)}
+			response = &kmsg.CreateDelegationTokenResponse{ErrorCode: c.Code(err)}
 		}
 		return named(response)
 	})
 }
 
-func (c *Context) checkTokenRequest(request *kmsg.CreateDelegationTokenRequest, owner acl.Principal) *kerr.Error {
+func checkTokenRequest(c *pipeline.Context, request *kmsg.CreateDelegationTokenRequest, owner acl.Principal) *kerr.Error {
 	switch {
-	case !c.mayUseTokenAPIs():
+	case !mayUseTokenAPIs(c):
 		return kerr.DelegationTokenRequestNotAllowed
 	case isAccessKey(&request.UnknownTags): // it outlasts the operator's limits, so it needs the right to create a user
-		if !c.authorize(acl.Alter, acl.Cluster, acl.ClusterName) {
+		if !c.Authorize(acl.Alter, acl.Cluster, acl.ClusterName) {
 			return kerr.DelegationTokenAuthorizationFailed
 		}
-	case owner != c.subject().Principal && !c.authorize(acl.CreateTokens, acl.User, owner.String()):
+	case owner != c.Subject().Principal && !c.Authorize(acl.CreateTokens, acl.User, owner.String()):
 		return kerr.DelegationTokenAuthorizationFailed
 	}
 	if slices.ContainsFunc(request.Renewers, func(r kmsg.CreateDelegationTokenRequestRenewer) bool { return r.PrincipalType != "User" }) {
@@ -71,7 +72,7 @@ func (c *Context) checkTokenRequest(request *kmsg.CreateDelegationTokenRequest, 
 	return nil
 }
 
-func (h *Handlers) issueToken(c *Context, token logrecord.DelegationTokenRecord, request *kmsg.CreateDelegationTokenRequest) (*kmsg.CreateDelegationTokenResponse, error) {
+func (h *Handlers) issueToken(c *pipeline.Context, token logrecord.DelegationTokenRecord, request *kmsg.CreateDelegationTokenRequest) (*kmsg.CreateDelegationTokenResponse, error) {
 	s := h.Config().DelegationTokens()
 	if s.Secret == "" {
 		return nil, &metadata.Error{Code: kerr.DelegationTokenAuthDisabled.Code}

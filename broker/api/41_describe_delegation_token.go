@@ -13,34 +13,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/security/authn"
 	"sluice/protocol/logrecord"
 )
 
-func (h *Handlers) describeDelegationToken(c *Context, request *kmsg.DescribeDelegationTokenRequest) Reply {
+func (h *Handlers) describeDelegationToken(c *pipeline.Context, request *kmsg.DescribeDelegationTokenRequest) pipeline.Reply {
 	secret := h.Config().DelegationTokens().Secret
 	switch {
-	case !c.mayUseTokenAPIs():
-		return Respond(failed(request, kerr.DelegationTokenRequestNotAllowed.Code, nil))
+	case !mayUseTokenAPIs(c):
+		return pipeline.Respond(pipeline.Failed(request, kerr.DelegationTokenRequestNotAllowed.Code, nil))
 	case secret == "":
-		return Respond(failed(request, kerr.DelegationTokenAuthDisabled.Code, nil))
+		return pipeline.Respond(pipeline.Failed(request, kerr.DelegationTokenAuthDisabled.Code, nil))
 	}
 	wanted := map[string]bool{}
 	for _, owner := range request.Owners {
 		wanted[acl.Principal{Type: owner.PrincipalType, Name: owner.PrincipalName}.String()] = true
 	}
-	response, client := kmsg.NewPtrDescribeDelegationTokenResponse(), c.subject().Principal.String()
+	response, client := kmsg.NewPtrDescribeDelegationTokenResponse(), c.Subject().Principal.String()
 	for token := range h.Controller.Image().DelegationTokens() {
 		parties := append([]string{token.Owner, token.Requester}, token.Renewers...)
 		if request.Owners != nil && !slices.ContainsFunc(parties, func(party string) bool { return wanted[party] }) {
 			continue
 		}
-		if slices.Contains(parties, client) || c.may(acl.Describe, acl.DelegationToken, token.TokenID) || c.may(acl.DescribeTokens, acl.User, token.Owner) {
+		if slices.Contains(parties, client) || c.May(acl.Describe, acl.DelegationToken, token.TokenID) || c.May(acl.DescribeTokens, acl.User, token.Owner) {
 			response.TokenDetails = append(response.TokenDetails, describeToken(token, secret))
 		}
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 func describeToken(token *logrecord.DelegationTokenRecord, secret string) kmsg.DescribeDelegationTokenResponseTokenDetail {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -21,7 +22,7 @@ import (
 // Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by
 // partition. The groups of a queue need queuewire.DeletesProgress.
 
-func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) Reply {
+func (h *Handlers) deleteGroups(c *pipeline.Context, request *kmsg.DeleteGroupsRequest) pipeline.Reply {
 	reply, complete := c.Pending()
 	ids, deliberate := distinct(request.Groups), queuewire.Get[queuewire.DeletesProgress](&request.UnknownTags) != nil
 	results := make([]kmsg.DeleteGroupsResponseGroup, len(ids))
@@ -30,14 +31,14 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 		response.Groups = results
 		for _, g := range results {
 			if g.ErrorCode == 0 {
-				c.auditChange(acl.Group, g.Group, "deleted")
+				c.AuditChange(acl.Group, g.Group, "deleted")
 			}
 		}
 		complete(response)
 	})
 	for i, id := range ids {
-		if err := c.require(acl.Delete, acl.Group, id); err != nil {
-			results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: c.code(err)}
+		if err := c.Require(acl.Delete, acl.Group, id); err != nil {
+			results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: c.Code(err)}
 			all.done()
 			continue
 		}
@@ -57,13 +58,13 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 		}, func(err error) {
 			if err == nil && hasShareState && h.ShareOffsets != nil { // the machine has refused
 				go func() {
-					results[i].ErrorCode = c.code(h.ShareOffsets.DeleteGroup(id))
+					results[i].ErrorCode = c.Code(h.ShareOffsets.DeleteGroup(id))
 					all.done()
 				}()
 				return
 			}
 			if err != nil {
-				results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: c.code(err)}
+				results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: c.Code(err)}
 			}
 			all.done()
 		})

@@ -11,11 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/contract/electwire"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) electLeaders(c *Context, request *kmsg.ElectLeadersRequest) Reply {
+func (h *Handlers) electLeaders(c *pipeline.Context, request *kmsg.ElectLeadersRequest) pipeline.Reply {
 	op := metadata.ElectLeaders(request)
 	if leaders, ok := designatedLeaders(request); ok {
 		op = metadata.ElectDesignated(request, leaders)

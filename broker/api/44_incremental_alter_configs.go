@@ -12,14 +12,15 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) incrementalAlterConfigs(c *Context, request *kmsg.IncrementalAlterConfigsRequest) Reply {
+func (h *Handlers) incrementalAlterConfigs(c *pipeline.Context, request *kmsg.IncrementalAlterConfigsRequest) pipeline.Reply {
 	return h.alterOnBroker(c, incrementOf(request))
 }
 
-func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.IncrementalAlterConfigsRequest) Reply {
+func (h *Handlers) incrementalAlterConfigsOfCluster(c *pipeline.Context, request *kmsg.IncrementalAlterConfigsRequest) pipeline.Reply {
 	return h.alterOnController(c, incrementOf(request))
 }
 

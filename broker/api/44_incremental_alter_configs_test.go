@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/broker/wire/apitest"
 	"sluice/replication/metadata"
 )
 
@@ -37,12 +38,12 @@ func altered(kind int8, name string, edits ...edit) kmsg.IncrementalAlterConfigs
 	return r
 }
 
-func (w wire) alter(version int16, resources ...kmsg.IncrementalAlterConfigsRequestResource) []string {
-	w.t.Helper()
+func alter(w apitest.Wire, version int16, resources ...kmsg.IncrementalAlterConfigsRequestResource) []string {
+	w.T.Helper()
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	request.Version, request.Resources = version, resources
 	var got []string
-	for _, r := range ask[*kmsg.IncrementalAlterConfigsResponse](w, request).Resources {
+	for _, r := range apitest.Ask[*kmsg.IncrementalAlterConfigsResponse](w, request).Resources {
 		got = append(got, fmt.Sprint(int8(r.ResourceType), " ", r.ResourceName, " ", r.ErrorCode, " ", nullable(r.ErrorMessage)))
 	}
 	return got
@@ -52,8 +53,8 @@ func (w wire) alter(version int16, resources ...kmsg.IncrementalAlterConfigsRequ
 // changes.
 func TestV26_BadAlters(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("t", 1, 1, "retention.ms", "5"))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("t", 1, 1, "retention.ms", "5"))
 	for version := int16(0); version <= 1; version++ {
 		for _, c := range []struct {
 			edits []edit
@@ -66,7 +67,7 @@ func TestV26_BadAlters(t *testing.T) {
 			{[]edit{{set, "retention.ms", "null"}, {set, "segment.ms", "null"}}, "2 t 42 Null value not supported for : retention.ms, segment.ms"},
 			{[]edit{{set, "retention.ms", "1"}, {remove, "retention.ms", ""}}, "2 t 42 Error due to duplicate config keys"},
 		} {
-			if diff := cmp.Diff([]string{c.want}, w.alter(version, altered(2, "t", c.edits...))); diff != "" {
+			if diff := cmp.Diff([]string{c.want}, alter(w, version, altered(2, "t", c.edits...))); diff != "" {
 				t.Errorf("version %d: %s", version, diff)
 			}
 		}
@@ -79,20 +80,20 @@ func TestV26_BadAlters(t *testing.T) {
 // V08: a topic's new limit applies immediately.
 func TestV08_LimitChangesWithoutRestart(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("t", 1, 1, "max.message.bytes", "10000"))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("t", 1, 1, "max.message.bytes", "10000"))
 	if got := h.TopicConfig("t").MaxMessageBytes; got != 10000 {
 		t.Errorf("created with %d", got)
 	}
-	w.alter(1, altered(2, "t", edit{set, "max.message.bytes", "20000"}))
+	alter(w, 1, altered(2, "t", edit{set, "max.message.bytes", "20000"}))
 	if got := h.TopicConfig("t").MaxMessageBytes; got != 20000 {
 		t.Errorf("raised to %d", got)
 	}
-	w.alter(1, altered(2, "t", edit{remove, "max.message.bytes", ""}))
+	alter(w, 1, altered(2, "t", edit{remove, "max.message.bytes", ""}))
 	if got := h.TopicConfig("t").MaxMessageBytes; got != 1048588 {
 		t.Errorf("reset to %d", got)
 	}
-	w.alter(1, altered(4, "", edit{set, "message.max.bytes", "30000"}))
+	alter(w, 1, altered(4, "", edit{set, "message.max.bytes", "30000"}))
 	if got := h.TopicConfig("t").MaxMessageBytes; got != 30000 {
 		t.Errorf("the cluster's default is %d", got)
 	}
@@ -101,8 +102,8 @@ func TestV08_LimitChangesWithoutRestart(t *testing.T) {
 // APPEND and SUBTRACT work on the list configs of topics and brokers.
 func TestIncrementalAlterConfigs_Lists(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("t", 1, 1))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("t", 1, 1))
 	ok := func(got []string) {
 		t.Helper()
 		for _, r := range got {
@@ -111,11 +112,11 @@ func TestIncrementalAlterConfigs_Lists(t *testing.T) {
 			}
 		}
 	}
-	ok(w.alter(1, altered(2, "t", edit{add, "cleanup.policy", "compact"}), altered(4, "1", edit{add, "log.cleanup.policy", "compact"})))
+	ok(alter(w, 1, altered(2, "t", edit{add, "cleanup.policy", "compact"}), altered(4, "1", edit{add, "log.cleanup.policy", "compact"})))
 	if c := h.TopicConfig("t"); !c.CleanupPolicyCompact || !c.CleanupPolicyDelete {
 		t.Errorf("%+v", c)
 	}
-	ok(w.alter(1, altered(2, "t", edit{subtract, "cleanup.policy", "delete"})))
+	ok(alter(w, 1, altered(2, "t", edit{subtract, "cleanup.policy", "delete"})))
 	if c := h.TopicConfig("t"); !c.CleanupPolicyCompact || c.CleanupPolicyDelete {
 		t.Errorf("%+v", c)
 	}
@@ -125,9 +126,9 @@ func TestIncrementalAlterConfigs_Lists(t *testing.T) {
 // and only valid resources change.
 func TestIncrementalAlterConfigs_Brokers(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("t", 1, 1))
-	got := w.alter(1,
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("t", 1, 1))
+	got := alter(w, 1,
 		altered(4, "1", edit{set, "num.partitions", "3"}),
 		altered(2, "t", edit{set, "retention.ms", "7"}),
 		altered(4, "2", edit{set, "log.retention.ms", "3"}),
@@ -169,21 +170,21 @@ func TestIncrementalAlterConfigs_Brokers(t *testing.T) {
 		{edit{add, "num.io.threads", "x"}, "4 1 40 Config value append is not allowed for config key: num.io.threads"},
 		{edit{9, "num.io.threads", "x"}, "4 1 42 Unknown operations type 9"},
 	} {
-		if diff := cmp.Diff([]string{c.want}, w.alter(1, altered(4, "1", c.e))); diff != "" {
+		if diff := cmp.Diff([]string{c.want}, alter(w, 1, altered(4, "1", c.e))); diff != "" {
 			t.Error(diff)
 		}
 	}
 	list := kmsg.NewPtrListConfigResourcesRequest()
 	list.Version = 1
 	var names []string
-	for _, r := range ask[*kmsg.ListConfigResourcesResponse](w, list).ConfigResources {
+	for _, r := range apitest.Ask[*kmsg.ListConfigResourcesResponse](w, list).ConfigResources {
 		names = append(names, fmt.Sprint(r.Type, " ", r.Name))
 	}
 	if diff := cmp.Diff([]string{"32 g", "8 1", "4 1", "2 t"}, names); diff != "" {
 		t.Error(diff)
 	}
 	list.ResourceTypes = []int8{2, 99}
-	if got := ask[*kmsg.ListConfigResourcesResponse](w, list); got.ErrorCode != 35 || got.ConfigResources != nil {
+	if got := apitest.Ask[*kmsg.ListConfigResourcesResponse](w, list); got.ErrorCode != 35 || got.ConfigResources != nil {
 		t.Errorf("%+v", got)
 	}
 }
@@ -199,7 +200,7 @@ func TestIncrementalAlterConfigs_LogLevels(t *testing.T) {
 	h := adminHandlers(t, nil)
 	levels := logLevels{"root": "INFO"}
 	h.LogLevels = levels
-	w := serveOn(t, h, "PLAINTEXT")()
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
 	for _, c := range []struct {
 		e    edit
 		want string
@@ -209,11 +210,11 @@ func TestIncrementalAlterConfigs_LogLevels(t *testing.T) {
 		{edit{remove, "root", ""}, "8 1 42 Removing the log level of the root logger is not allowed"},
 		{edit{add, "root", "INFO"}, "8 1 42 APPEND operation is not allowed for the BROKER_LOGGER resource"},
 	} {
-		if diff := cmp.Diff([]string{c.want}, w.alter(1, altered(8, "1", c.e))); diff != "" {
+		if diff := cmp.Diff([]string{c.want}, alter(w, 1, altered(8, "1", c.e))); diff != "" {
 			t.Error(diff)
 		}
 	}
-	got := ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(8, "1"))).Resources[0].Configs
+	got := apitest.Ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(8, "1"))).Resources[0].Configs
 	if len(got) != 1 || got[0].Name != "root" || *got[0].Value != "DEBUG" || got[0].Source != 6 || got[0].ReadOnly {
 		t.Errorf("%+v", got)
 	}
@@ -222,8 +223,8 @@ func TestIncrementalAlterConfigs_LogLevels(t *testing.T) {
 // AlterConfigs replaces everything, in every version.
 func TestAlterConfigs_Replaces(t *testing.T) {
 	h := adminHandlers(t, nil)
-	w := serveOn(t, h, "PLAINTEXT")()
-	w.mustCreate(topicRequest("t", 1, 1, "retention.ms", "5", "segment.ms", "6"))
+	w := apitest.ServeOn(t, h, "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("t", 1, 1, "retention.ms", "5", "segment.ms", "6"))
 	for version := int16(0); version <= 2; version++ {
 		request := kmsg.NewPtrAlterConfigsRequest()
 		request.Version = version
@@ -240,7 +241,7 @@ func TestAlterConfigs_Replaces(t *testing.T) {
 			request.Resources = append(request.Resources, in)
 		}
 		var got []string
-		for _, r := range ask[*kmsg.AlterConfigsResponse](w, request).Resources {
+		for _, r := range apitest.Ask[*kmsg.AlterConfigsResponse](w, request).Resources {
 			got = append(got, fmt.Sprint(int8(r.ResourceType), " ", r.ResourceName, " ", r.ErrorCode, " ", nullable(r.ErrorMessage)))
 		}
 		want := []string{`2 t 0 \N`, "2 none 3 The topic 'none' does not exist.", `4 1 0 \N`, "4  42 Cannot update these configs dynamically: [num.partitions]", "8 1 42 Unknown resource type 8"}

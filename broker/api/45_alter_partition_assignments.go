@@ -11,10 +11,11 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) alterPartitionAssignments(c *Context, request *kmsg.AlterPartitionAssignmentsRequest) Reply {
+func (h *Handlers) alterPartitionAssignments(c *pipeline.Context, request *kmsg.AlterPartitionAssignmentsRequest) pipeline.Reply {
 	return h.change(c, request, int64(request.TimeoutMillis), metadata.AlterPartitionReassignments(request))
 }
 

@@ -11,10 +11,11 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) listPartitionReassignments(c *Context, request *kmsg.ListPartitionReassignmentsRequest) Reply {
+func (h *Handlers) listPartitionReassignments(c *pipeline.Context, request *kmsg.ListPartitionReassignmentsRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.ListPartitionReassignments(request))
 }
 

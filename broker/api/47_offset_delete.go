@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -19,15 +20,15 @@ import (
 // Differences from Apache Kafka: results are in the order of the request; Kafka puts rejected
 // topics first.
 
-func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) Reply {
+func (h *Handlers) offsetDelete(c *pipeline.Context, request *kmsg.OffsetDeleteRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.OffsetDeleteResponse)
 	if request.Group == "" {
 		response.ErrorCode = kerr.InvalidGroupID.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	if h.recordsRedrives(request.Group) {
 		response.ErrorCode = kerr.NonEmptyGroup.Code
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	known := *request
 	known.Topics = nil
@@ -46,7 +47,7 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 		var place []*kmsg.OffsetDeleteResponseTopicPartition
 		for j, p := range asked {
 			results[j].Partition = p.Partition
-			if !c.authorize(acl.Read, acl.Topic, t.Topic) {
+			if !c.Authorize(acl.Read, acl.Topic, t.Topic) {
 				results[j].ErrorCode = kerr.TopicAuthorizationFailed.Code
 				continue
 			}
@@ -69,7 +70,7 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 		return effects, err
 	}, func(err error) {
 		if err != nil {
-			response.ErrorCode = c.code(err)
+			response.ErrorCode = c.Code(err)
 			complete(response)
 			return
 		}
@@ -78,7 +79,7 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 				result.ErrorCode = deleted.Topics[i].Partitions[j].ErrorCode
 			}
 			if slices.ContainsFunc(place, func(p *kmsg.OffsetDeleteResponseTopicPartition) bool { return p.ErrorCode == 0 }) {
-				c.auditChange(acl.Group, known.Group, "deleted offsets of topic %s", known.Topics[i].Topic)
+				c.AuditChange(acl.Group, known.Group, "deleted offsets of topic %s", known.Topics[i].Topic)
 			}
 		}
 		response.Topics = topics

@@ -13,13 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) describeClientQuotas(c *Context, request *kmsg.DescribeClientQuotasRequest) Reply {
+func (h *Handlers) describeClientQuotas(c *pipeline.Context, request *kmsg.DescribeClientQuotasRequest) pipeline.Reply {
 	filter, err := newQuotaFilter(request.Components)
 	if err != nil {
-		return Respond(c.failed(request, err))
+		return pipeline.Respond(c.Failed(request, err))
 	}
 	response := &kmsg.DescribeClientQuotasResponse{ErrorMessage: new(""), Entries: []kmsg.DescribeClientQuotasResponseEntry{}}
 	for q := range h.Controller.Image().ClientQuotas() {
@@ -35,7 +36,7 @@ func (h *Handlers) describeClientQuotas(c *Context, request *kmsg.DescribeClient
 		}
 		response.Entries = append(response.Entries, entry)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // quotaKeyOrder is the order in which Kafka's hash map yields these three. Tests of clients assert it.

@@ -13,11 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/security/quota"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) alterClientQuotas(c *Context, request *kmsg.AlterClientQuotasRequest) Reply {
+func (h *Handlers) alterClientQuotas(c *pipeline.Context, request *kmsg.AlterClientQuotasRequest) pipeline.Reply {
 	var hosts []string
 	for _, entry := range request.Entries {
 		for _, part := range entry.Entity {
@@ -26,14 +27,14 @@ func (h *Handlers) alterClientQuotas(c *Context, request *kmsg.AlterClientQuotas
 			}
 		}
 	}
-	return c.async(func() kmsg.Response {
+	return c.Async(func() kmsg.Response {
 		valid := map[string]bool{}
 		for host := range quota.Resolve(c, hosts) { // here, because the controller must not wait for DNS
 			valid[host] = true
 		}
 		response, err := h.do(c, defaultTimeoutMs, metadata.AlterClientQuotas(request, valid))
 		if err != nil {
-			return c.failed(request, err)
+			return c.Failed(request, err)
 		}
 		return response
 	})

@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/scram"
 )
 
-func (h *Handlers) describeUserScramCredentials(_ *Context, request *kmsg.DescribeUserSCRAMCredentialsRequest) Reply {
+func (h *Handlers) describeUserScramCredentials(_ *pipeline.Context, request *kmsg.DescribeUserSCRAMCredentialsRequest) pipeline.Reply {
 	image := h.Controller.Image()
 	mentions := map[string]int{}
 	for _, user := range request.Users {
@@ -46,7 +47,7 @@ func (h *Handlers) describeUserScramCredentials(_ *Context, request *kmsg.Descri
 		}
 		response.Results = append(response.Results, result)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // describeUserScramCredentialsDenied repeats the error for each user, unnamed, as Kafka does.

@@ -10,10 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) alterUserScramCredentials(c *Context, request *kmsg.AlterUserSCRAMCredentialsRequest) Reply {
+func (h *Handlers) alterUserScramCredentials(c *pipeline.Context, request *kmsg.AlterUserSCRAMCredentialsRequest) pipeline.Reply {
 	for i := range request.Upsertions { // after a timeout, the operation can outlive the frame buffer
 		u := &request.Upsertions[i]
 		u.Salt, u.SaltedPassword = slices.Clone(u.Salt), slices.Clone(u.SaltedPassword)

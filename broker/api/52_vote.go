@@ -5,6 +5,12 @@ package api
 // Versions 0–2, for controllers only: 1 adds directory ids and the address of the leader (KIP-853),
 // 2 pre-votes.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) vote(c *Context, request *kmsg.VoteRequest) Reply { return h.inQuorum(c, request) }
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) vote(c *pipeline.Context, request *kmsg.VoteRequest) pipeline.Reply {
+	return h.inQuorum(c, request)
+}

@@ -4,8 +4,12 @@ package api
 //
 // Versions 0–1, for controllers only: 1 adds directory ids and the address of the leader (KIP-853).
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) beginQuorumEpoch(c *Context, request *kmsg.BeginQuorumEpochRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) beginQuorumEpoch(c *pipeline.Context, request *kmsg.BeginQuorumEpochRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

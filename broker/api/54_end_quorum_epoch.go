@@ -7,8 +7,12 @@ package api
 // Differences from Apache Kafka: a notified voter grants the first pre-vote request
 // immediately. Kafka's voters first wait for their own timeout, which delays the election.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) endQuorumEpoch(c *Context, request *kmsg.EndQuorumEpochRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) endQuorumEpoch(c *pipeline.Context, request *kmsg.EndQuorumEpochRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

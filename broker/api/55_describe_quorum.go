@@ -8,8 +8,12 @@ package api
 //
 // Differences from Apache Kafka: a tagged field names the controllers that are no super users, if any.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) describeQuorum(c *Context, request *kmsg.DescribeQuorumRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) describeQuorum(c *pipeline.Context, request *kmsg.DescribeQuorumRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

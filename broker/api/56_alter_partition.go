@@ -8,9 +8,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) alterPartition(c *Context, request *kmsg.AlterPartitionRequest) Reply {
+func (h *Handlers) alterPartition(c *pipeline.Context, request *kmsg.AlterPartitionRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.AlterPartition(request))
 }

@@ -11,9 +11,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) updateFeatures(c *Context, request *kmsg.UpdateFeaturesRequest) Reply {
+func (h *Handlers) updateFeatures(c *pipeline.Context, request *kmsg.UpdateFeaturesRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.UpdateFeatures(request))
 }

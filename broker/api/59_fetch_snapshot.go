@@ -5,8 +5,12 @@ package api
 // Versions 0–1, for controllers only: 1 adds the fetcher's directory id and the leader's address
 // (KIP-853).
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) fetchSnapshot(c *Context, request *kmsg.FetchSnapshotRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) fetchSnapshot(c *pipeline.Context, request *kmsg.FetchSnapshotRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

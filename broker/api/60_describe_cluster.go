@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 )
 
@@ -23,18 +24,18 @@ const (
 	controllerEndpoints int8 = 2
 )
 
-func (h *Handlers) describeCluster(c *Context, request *kmsg.DescribeClusterRequest) Reply {
+func (h *Handlers) describeCluster(c *pipeline.Context, request *kmsg.DescribeClusterRequest) pipeline.Reply {
 	response := kmsg.NewPtrDescribeClusterResponse()
-	refuse := func(code *kerr.Error, format string, args ...any) Reply {
+	refuse := func(code *kerr.Error, format string, args ...any) pipeline.Reply {
 		if request.Version == 0 {
 			code = kerr.InvalidRequest
 		}
 		message := fmt.Sprintf(format, args...)
 		response.ErrorCode, response.ErrorMessage = code.Code, &message
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	own, ownName, otherName := brokerEndpoints, "BROKER", "CONTROLLER"
-	if h.Kind == ControllerListener {
+	if h.Kind == pipeline.ControllerListener {
 		own, ownName, otherName = controllerEndpoints, otherName, ownName
 	}
 	switch {
@@ -44,14 +45,14 @@ func (h *Handlers) describeCluster(c *Context, request *kmsg.DescribeClusterRequ
 	default:
 		return refuse(kerr.UnsupportedEndpointType, "Unsupported endpoint type %d", request.EndpointType)
 	}
-	if h.Kind == ControllerListener {
+	if h.Kind == pipeline.ControllerListener {
 		return h.describeControllers(c, request, response)
 	}
 	v := h.clusterView(c)
 	response.EndpointType = brokerEndpoints
 	response.ClusterID = v.image.ClusterID()
 	response.ControllerID = v.controller()
-	response.ClusterAuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
+	response.ClusterAuthorizedOperations = c.Operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	for b := range v.image.Brokers() {
 		host, port, ok := v.endpoint(b)
 		if !ok || b.Fenced && !request.IncludeFencedBrokers {
@@ -63,20 +64,20 @@ func (h *Handlers) describeCluster(c *Context, request *kmsg.DescribeClusterRequ
 		}
 		response.Brokers = append(response.Brokers, out)
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // describeControllers lists the registered controllers with their endpoints on the request's
 // listener.
-func (h *Handlers) describeControllers(c *Context, request *kmsg.DescribeClusterRequest, response *kmsg.DescribeClusterResponse) Reply {
+func (h *Handlers) describeControllers(c *pipeline.Context, request *kmsg.DescribeClusterRequest, response *kmsg.DescribeClusterResponse) pipeline.Reply {
 	image := h.Controller.Image()
 	response.EndpointType, response.ClusterID = controllerEndpoints, image.ClusterID()
 	response.ControllerID = int32(image.ControllerID())
-	response.ClusterAuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
+	response.ClusterAuthorizedOperations = c.Operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	for controller := range image.Controllers() {
 		if at, ok := controller.Endpoints[c.Listener]; ok {
 			response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(controller.ID), Host: at.Host, Port: int32(at.Port)})
 		}
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/replication/metadata"
 	"sluice/storage/producer"
@@ -14,10 +15,10 @@ import (
 //
 // Differences from Apache Kafka: producers are sorted by id.
 
-func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducersRequest) Reply {
+func (h *Handlers) describeProducers(c *pipeline.Context, request *kmsg.DescribeProducersRequest) pipeline.Reply {
 	image := h.Controller.Image()
 	response := kmsg.NewPtrDescribeProducersResponse()
-	size := h.newResponseSize()
+	size := h.NewResponseSize()
 	response.Topics = make([]kmsg.DescribeProducersResponseTopic, len(request.Topics))
 	for i := range request.Topics {
 		asked, answered := &request.Topics[i], &response.Topics[i]
@@ -33,23 +34,23 @@ func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducers
 				continue
 			}
 			producers, err := h.activeProducers(asked.Topic, index, c.NowMs)
-			a.ErrorCode = c.code(err)
-			if !size.add(elementBytes * (1 + len(producers))) {
-				return size.tooLarge()
+			a.ErrorCode = c.Code(err)
+			if !size.Add(pipeline.ElementBytes * (1 + len(producers))) {
+				return size.TooLarge()
 			}
 			a.ActiveProducers = describeEach(producers)
 		}
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }
 
 // topicError returns the topic-level error, or 0.
-func (h *Handlers) topicError(c *Context, image *metadata.Image, topic string) (code int16, message *string) {
+func (h *Handlers) topicError(c *pipeline.Context, image *metadata.Image, topic string) (code int16, message *string) {
 	if err := metadata.ValidateTopicName(topic); err != nil {
 		return err.Code, &err.Message
 	}
-	if err := c.require(acl.Read, acl.Topic, topic); err != nil {
-		return c.errorFor(err)
+	if err := c.Require(acl.Read, acl.Topic, topic); err != nil {
+		return c.ErrorFor(err)
 	}
 	if _, ok := image.Topic(topic); !ok {
 		return kerr.UnknownTopicOrPartition.Code, &kerr.UnknownTopicOrPartition.Description

@@ -11,9 +11,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) brokerRegistration(c *Context, request *kmsg.BrokerRegistrationRequest) Reply {
+func (h *Handlers) brokerRegistration(c *pipeline.Context, request *kmsg.BrokerRegistrationRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.RegisterBroker(request))
 }

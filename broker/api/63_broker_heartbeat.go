@@ -13,9 +13,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) brokerHeartbeat(c *Context, request *kmsg.BrokerHeartbeatRequest) Reply {
+func (h *Handlers) brokerHeartbeat(c *pipeline.Context, request *kmsg.BrokerHeartbeatRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.BrokerHeartbeat(request))
 }

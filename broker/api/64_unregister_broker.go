@@ -7,9 +7,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) unregisterBroker(c *Context, request *kmsg.UnregisterBrokerRequest) Reply {
+func (h *Handlers) unregisterBroker(c *pipeline.Context, request *kmsg.UnregisterBrokerRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.UnregisterBroker(request))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
@@ -15,26 +16,26 @@ import (
 //
 // Differences from Apache Kafka: none.
 
-func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransactionsRequest) Reply {
+func (h *Handlers) describeTransactions(c *pipeline.Context, request *kmsg.DescribeTransactionsRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.DescribeTransactionsResponse)
 	response.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, len(request.TransactionalIDs))
 	reply, complete := c.PendingReply()
-	size := h.newResponseSize()
+	size := h.NewResponseSize()
 	all := newCountdown(len(request.TransactionalIDs), func() {
-		if size.over() {
-			complete(size.tooLarge())
+		if size.Over() {
+			complete(size.TooLarge())
 			return
 		}
-		complete(Respond(response))
+		complete(pipeline.Respond(response))
 	})
 	for i, id := range request.TransactionalIDs {
 		described := &response.TransactionStates[i]
 		fail := func(err error) {
 			*described = kmsg.NewDescribeTransactionsResponseTransactionState()
-			described.TransactionalID, described.ErrorCode = id, c.code(err)
+			described.TransactionalID, described.ErrorCode = id, c.Code(err)
 			all.done()
 		}
-		if err := c.require(acl.Describe, acl.TransactionalID, id); err != nil {
+		if err := c.Require(acl.Describe, acl.TransactionalID, id); err != nil {
 			fail(err)
 			continue
 		}
@@ -43,9 +44,9 @@ func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransa
 			continue
 		}
 		h.txns.Submit(id, func(m *txn.Machine, _ int64) (machine.Effects, error) {
-			if !size.over() {
+			if !size.Over() {
 				*described = m.Describe(id)
-				size.add(describedTransactionBytes(described))
+				size.Add(describedTransactionBytes(described))
 			}
 			return machine.Effects{}, nil
 		}, func(err error) {
@@ -54,7 +55,7 @@ func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransa
 				return
 			}
 			described.Topics = slices.DeleteFunc(described.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
-				return !c.may(acl.Describe, acl.Topic, t.Topic)
+				return !c.May(acl.Describe, acl.Topic, t.Topic)
 			})
 			all.done()
 		})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
 )
@@ -18,20 +19,20 @@ import (
 //
 // Differences from Apache Kafka: none.
 
-func (h *Handlers) listTransactions(c *Context, request *kmsg.ListTransactionsRequest) Reply {
+func (h *Handlers) listTransactions(c *pipeline.Context, request *kmsg.ListTransactionsRequest) pipeline.Reply {
 	response := request.ResponseKind().(*kmsg.ListTransactionsResponse)
 	filter, unknown, err := txn.NewFilter(request)
 	if err != nil {
-		response.ErrorCode = c.code(err)
-		return Respond(response)
+		response.ErrorCode = c.Code(err)
+		return pipeline.Respond(response)
 	}
 	response.UnknownStateFilters = unknown
 	reply, complete := c.Pending()
 	type state = kmsg.ListTransactionsResponseTransactionState
 	list := func(m *txn.Machine, nowMs int64) []state { return m.List(nowMs, filter) }
 	listAll(h.Transactions, list, func(listed []state, err error) {
-		response.ErrorCode = c.code(err)
-		response.TransactionStates = slices.DeleteFunc(listed, func(t state) bool { return !c.may(acl.Describe, acl.TransactionalID, t.TransactionalID) })
+		response.ErrorCode = c.Code(err)
+		response.TransactionStates = slices.DeleteFunc(listed, func(t state) bool { return !c.May(acl.Describe, acl.TransactionalID, t.TransactionalID) })
 		complete(response)
 	})
 	return reply

@@ -7,9 +7,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) allocateProducerIDs(c *Context, request *kmsg.AllocateProducerIDsRequest) Reply {
+func (h *Handlers) allocateProducerIDs(c *pipeline.Context, request *kmsg.AllocateProducerIDsRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.AllocateProducerIDs(request))
 }

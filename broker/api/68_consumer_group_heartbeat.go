@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -22,25 +23,25 @@ import (
 // Differences from Apache Kafka: a static member may rejoin under its own member ID. The response to
 // a new regex asks for the next heartbeat within 100 ms. Subscriptions have limits (docs/reference/limits.md).
 
-func (h *Handlers) consumerGroupHeartbeat(c *Context, request *kmsg.ConsumerGroupHeartbeatRequest) Reply {
+func (h *Handlers) consumerGroupHeartbeat(c *pipeline.Context, request *kmsg.ConsumerGroupHeartbeatRequest) pipeline.Reply {
 	if !h.consumerGroupsEnabled() {
-		return Respond(&kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.UnsupportedVersion.Code})
+		return pipeline.Respond(&kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.UnsupportedVersion.Code})
 	}
-	if err := c.requireTopics(acl.Describe, slices.Values(request.SubscribedTopicNames)); err != nil {
-		return Respond(failed(request, c.code(err), nil))
+	if err := c.RequireTopics(acl.Describe, slices.Values(request.SubscribedTopicNames)); err != nil {
+		return pipeline.Respond(pipeline.Failed(request, c.Code(err), nil))
 	}
 	heartbeat := &group.ConsumerHeartbeatRequest{
 		ConsumerGroupHeartbeatRequest: request,
 		ClientID:                      c.ClientID,
 		ClientHost:                    clientHost(c.RemoteAddr),
 	}
-	if !c.unrestricted() {
-		heartbeat.Viewer = topicViewer{h.Authorizer, c.subject()}
+	if !c.Unrestricted() {
+		heartbeat.Viewer = topicViewer{h.Authorizer, c.Subject()}
 	}
 	assignors, _ := h.Config().ConsumerAssignors()
 	response := heartbeat.Refusal(assignors)
 	if response != nil {
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	if request.MemberID == "" {
 		heartbeat.NewMemberID = newMemberID()
@@ -51,7 +52,7 @@ func (h *Handlers) consumerGroupHeartbeat(c *Context, request *kmsg.ConsumerGrou
 		return effects, nil
 	}, func(err error) {
 		if err != nil {
-			response = &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: c.code(err)}
+			response = &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: c.Code(err)}
 		}
 		if response.ErrorCode == kerr.GroupIDNotFound.Code {
 			h.hintAtQueue(request.Group, heartbeat.ClientID, heartbeat.ClientHost)

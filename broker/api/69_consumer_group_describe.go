@@ -4,6 +4,9 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/api/pipeline"
+	"sluice/broker/coordinator/group"
 )
 
 // ConsumerGroupDescribe, versions 0 to 1: the epochs, members and assignments of consumer groups.
@@ -14,11 +17,11 @@ import (
 //
 // Differences from Apache Kafka: results are in request order; Kafka groups them by partition.
 
-func (h *Handlers) consumerGroupDescribe(c *Context, request *kmsg.ConsumerGroupDescribeRequest) Reply {
+func (h *Handlers) consumerGroupDescribe(c *pipeline.Context, request *kmsg.ConsumerGroupDescribeRequest) pipeline.Reply {
 	type result = kmsg.ConsumerGroupDescribeResponseGroup
 	return groupDescriber[result]{
 		enabled: h.consumerGroupsEnabled(), includeOperations: request.IncludeAuthorizedOperations,
-		describe: c.describeConsumerGroup,
+		describe: func(m *group.Machine, id string) result { return describeConsumerGroup(c, m, id) },
 		fields: func(g *result) groupFields {
 			return groupFields{&g.Group, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}
 		},
@@ -26,19 +29,19 @@ func (h *Handlers) consumerGroupDescribe(c *Context, request *kmsg.ConsumerGroup
 		respond: func(groups []result) kmsg.Response { return &kmsg.ConsumerGroupDescribeResponse{Groups: groups} },
 		topics:  consumerGroupTopics,
 		hidden:  hiddenAssignment,
-	}.serve(c, request.Groups)
+	}.serve(h, c, request.Groups)
 }
 
 func describedConsumerGroupBytes(g *kmsg.ConsumerGroupDescribeResponseGroup) int {
-	n := elementBytes + len(g.Group) + textBytes(g.ErrorMessage)
+	n := pipeline.ElementBytes + len(g.Group) + pipeline.TextBytes(g.ErrorMessage)
 	for i := range g.Members {
 		m := &g.Members[i]
-		n += 3*elementBytes + len(m.MemberID) + len(m.ClientID) + len(m.ClientHost) + textBytes(m.InstanceID, m.RackID, m.SubscribedTopicRegex)
+		n += 3*pipeline.ElementBytes + len(m.MemberID) + len(m.ClientID) + len(m.ClientHost) + pipeline.TextBytes(m.InstanceID, m.RackID, m.SubscribedTopicRegex)
 		for _, topic := range m.SubscribedTopics {
 			n += 1 + len(topic)
 		}
 		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
-			n += elementBytes + len(t.Topic) + 4*len(t.Partitions)
+			n += pipeline.ElementBytes + len(t.Topic) + 4*len(t.Partitions)
 		}
 	}
 	return n

@@ -8,9 +8,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) controllerRegistration(c *Context, request *kmsg.ControllerRegistrationRequest) Reply {
+func (h *Handlers) controllerRegistration(c *pipeline.Context, request *kmsg.ControllerRegistrationRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.ControllerRegistration(request))
 }

@@ -13,20 +13,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/telemetry"
 	"sluice/protocol/uuid"
 )
 
-func (h *Handlers) getTelemetrySubscriptions(c *Context, request *kmsg.GetTelemetrySubscriptionsRequest) Reply {
-	return Respond(h.Telemetry.Subscriptions(c.telemetryClient(request.ClientInstanceID)))
+func (h *Handlers) getTelemetrySubscriptions(c *pipeline.Context, request *kmsg.GetTelemetrySubscriptionsRequest) pipeline.Reply {
+	return pipeline.Respond(h.Telemetry.Subscriptions(telemetryClient(c, request.ClientInstanceID)))
 }
 
 func isTelemetry(key int16) bool {
 	return key == kmsg.GetTelemetrySubscriptions.Int16() || key == kmsg.PushTelemetry.Int16()
 }
 
-func (c *Context) telemetryClient(instance uuid.UUID) telemetry.Client {
-	subject := c.subject()
+func telemetryClient(c *pipeline.Context, instance uuid.UUID) telemetry.Client {
+	subject := c.Subject()
 	client := telemetry.Client{
 		Instance: instance, ID: c.ClientID, Principal: subject.Principal.String(), Host: subject.Host.String(),
 		SoftwareName: c.ClientSoftwareName, SoftwareVersion: c.ClientSoftwareVersion,

@@ -5,12 +5,16 @@ package api
 // Version 0. The payload is OpenTelemetry's MetricsData. One that does not parse gets INVALID_RECORD;
 // in Kafka that depends on the plugin.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) pushTelemetry(c *Context, request *kmsg.PushTelemetryRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) pushTelemetry(c *pipeline.Context, request *kmsg.PushTelemetryRequest) pipeline.Reply {
 	response := kmsg.NewPtrPushTelemetryResponse()
-	if refusal := h.Telemetry.Push(c.telemetryClient(request.ClientInstanceID), request); refusal != nil {
+	if refusal := h.Telemetry.Push(telemetryClient(c, request.ClientInstanceID), request); refusal != nil {
 		response.ErrorCode = refusal.Code
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }

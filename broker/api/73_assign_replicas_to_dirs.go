@@ -11,9 +11,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) assignReplicasToDirs(c *Context, request *kmsg.AssignReplicasToDirsRequest) Reply {
+func (h *Handlers) assignReplicasToDirs(c *pipeline.Context, request *kmsg.AssignReplicasToDirsRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.AssignReplicasToDirs(request))
 }

@@ -15,10 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) listConfigResources(c *Context, request *kmsg.ListConfigResourcesRequest) Reply {
+func (h *Handlers) listConfigResources(c *pipeline.Context, request *kmsg.ListConfigResourcesRequest) pipeline.Reply {
 	response := kmsg.NewPtrListConfigResourcesResponse()
 	served := []int8{int8(metadata.GroupResource), int8(metadata.ClientMetricsResource), int8(metadata.BrokerLoggerResource), int8(metadata.BrokerResource), int8(metadata.TopicResource)}
 	wanted := request.ResourceTypes
@@ -29,7 +30,7 @@ func (h *Handlers) listConfigResources(c *Context, request *kmsg.ListConfigResou
 	for _, t := range wanted {
 		if !slices.Contains(served, t) {
 			response.ErrorCode = kerr.UnsupportedVersion.Code
-			return Respond(response)
+			return pipeline.Respond(response)
 		}
 	}
 	add := func(t metadata.ResourceType, name string) {
@@ -61,5 +62,5 @@ func (h *Handlers) listConfigResources(c *Context, request *kmsg.ListConfigResou
 			}
 		}
 	}
-	return Respond(response)
+	return pipeline.Respond(response)
 }

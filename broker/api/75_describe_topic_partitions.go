@@ -13,12 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/owntopic"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) describeTopicPartitions(c *Context, request *kmsg.DescribeTopicPartitionsRequest) Reply {
+func (h *Handlers) describeTopicPartitions(c *pipeline.Context, request *kmsg.DescribeTopicPartitionsRequest) pipeline.Reply {
 	cursor := request.Cursor
 	from := ""
 	if cursor != nil {
@@ -39,19 +40,19 @@ func (h *Handlers) describeTopicPartitions(c *Context, request *kmsg.DescribeTop
 		}
 	}
 	if cursor != nil && (cursor.Partition < 0 || !all && !slices.Contains(names, cursor.Topic)) {
-		return Respond(describeTopicPartitionsError(request, kerr.InvalidRequest))
+		return pipeline.Respond(describeTopicPartitionsError(request, kerr.InvalidRequest))
 	}
 	if all {
 		for t := range p.image.TopicsFrom(from) {
-			if c.may(acl.Describe, acl.Topic, t.Name) && !p.add(t.Name, t) {
+			if c.May(acl.Describe, acl.Topic, t.Name) && !p.add(t.Name, t) {
 				break
 			}
 		}
-		return Respond(p.response)
+		return pipeline.Respond(p.response)
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	denied := removeDenied(&names, func(name string) bool { return c.authorize(acl.Describe, acl.Topic, name) })
+	denied := removeDenied(&names, func(name string) bool { return c.Authorize(acl.Describe, acl.Topic, name) })
 	for _, name := range names {
 		t, _ := p.image.Topic(name)
 		if !p.add(name, t) {
@@ -63,7 +64,7 @@ func (h *Handlers) describeTopicPartitions(c *Context, request *kmsg.DescribeTop
 		t.ErrorCode, t.Topic = kerr.TopicAuthorizationFailed.Code, &name
 		p.response.Topics = append(p.response.Topics, t)
 	}
-	return Respond(p.response)
+	return pipeline.Respond(p.response)
 }
 
 func describeTopicPartitionsError(request *kmsg.DescribeTopicPartitionsRequest, code *kerr.Error) kmsg.Response {
@@ -79,7 +80,7 @@ func describeTopicPartitionsError(request *kmsg.DescribeTopicPartitionsRequest, 
 // partitionPage fills one response up to its limit.
 type partitionPage struct {
 	clusterView
-	context  *Context
+	context  *pipeline.Context
 	response *kmsg.DescribeTopicPartitionsResponse
 	cursor   *kmsg.DescribeTopicPartitionsRequestCursor // nil for the first page
 	left     int64                                      // partitions that still fit
@@ -92,7 +93,7 @@ func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 		return false
 	}
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, owntopic.IsCoordinated(name), p.context.operations(true, acl.Topic, name)
+	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, owntopic.IsCoordinated(name), p.context.Operations(true, acl.Topic, name)
 	if t == nil {
 		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		if metadata.ValidateTopicName(name) != nil {

@@ -6,19 +6,21 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/broker/wire/apitest"
 )
 
 // Pages of any size cover all partitions without a gap.
 func TestDescribeTopicPartitions_Pages(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, map[string]string{"max.request.partition.size.limit": "4"}), "PLAINTEXT")()
-	w.mustCreate(topicRequest("a", 3, 1), topicRequest("b", 5, 1), topicRequest("c", 1, 1))
+	w := apitest.ServeOn(t, adminHandlers(t, map[string]string{"max.request.partition.size.limit": "4"}), "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("a", 3, 1), apitest.TopicRequest("b", 5, 1), apitest.TopicRequest("c", 1, 1))
 	every := []string{"a-0", "a-1", "a-2", "b-0", "b-1", "b-2", "b-3", "b-4", "c-0"}
 	for _, limit := range []int32{-1, 1, 2, 3, 4, 1000} {
 		request := kmsg.NewPtrDescribeTopicPartitionsRequest()
 		request.ResponsePartitionLimit = limit
 		var got []string
 		for {
-			answer := ask[*kmsg.DescribeTopicPartitionsResponse](w, request)
+			answer := apitest.Ask[*kmsg.DescribeTopicPartitionsResponse](w, request)
 			inPage := 0
 			for _, topic := range answer.Topics {
 				if topic.ErrorCode != 0 || topic.AuthorizedOperations != 3576 || topic.TopicID == noID {
@@ -49,15 +51,15 @@ func TestDescribeTopicPartitions_Pages(t *testing.T) {
 // Named topics are sorted and deduplicated, unknown ones get an error, and the cursor must name one
 // of them.
 func TestDescribeTopicPartitions_ByName(t *testing.T) {
-	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
-	w.mustCreate(topicRequest("a", 1, 1), topicRequest("b", 1, 1))
+	w := apitest.ServeOn(t, adminHandlers(t, nil), "PLAINTEXT")()
+	mustCreate(w, apitest.TopicRequest("a", 1, 1), apitest.TopicRequest("b", 1, 1))
 	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	request.ResponsePartitionLimit = 100
 	for _, name := range []string{"b", "nope", "a", "b", "no name"} {
 		request.Topics = append(request.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
 	}
 	answers := func() (got []string) {
-		for _, topic := range ask[*kmsg.DescribeTopicPartitionsResponse](w, request).Topics {
+		for _, topic := range apitest.Ask[*kmsg.DescribeTopicPartitionsResponse](w, request).Topics {
 			got = append(got, fmt.Sprint(*topic.Topic, " ", topic.ErrorCode, " ", len(topic.Partitions)))
 		}
 		return got

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 )
 
@@ -10,7 +11,7 @@ import (
 //
 // Differences from Apache Kafka: results are in request order; Kafka groups them by partition.
 
-func (h *Handlers) shareGroupDescribe(c *Context, request *kmsg.ShareGroupDescribeRequest) Reply {
+func (h *Handlers) shareGroupDescribe(c *pipeline.Context, request *kmsg.ShareGroupDescribeRequest) pipeline.Reply {
 	type result = kmsg.ShareGroupDescribeResponseGroup
 	return groupDescriber[result]{
 		enabled: h.shareGroupsEnabled(c), includeOperations: request.IncludeAuthorizedOperations,
@@ -22,19 +23,19 @@ func (h *Handlers) shareGroupDescribe(c *Context, request *kmsg.ShareGroupDescri
 		respond: func(groups []result) kmsg.Response { return &kmsg.ShareGroupDescribeResponse{Groups: groups} },
 		topics:  shareGroupTopics,
 		hidden:  hiddenAssignment,
-	}.serve(c, request.GroupIDs)
+	}.serve(h, c, request.GroupIDs)
 }
 
 func describedShareGroupBytes(g *kmsg.ShareGroupDescribeResponseGroup) int {
-	n := elementBytes + len(g.GroupID) + textBytes(g.ErrorMessage)
+	n := pipeline.ElementBytes + len(g.GroupID) + pipeline.TextBytes(g.ErrorMessage)
 	for i := range g.Members {
 		m := &g.Members[i]
-		n += 3*elementBytes + len(m.ClientID) + textBytes(m.RackID)
+		n += 3*pipeline.ElementBytes + len(m.ClientID) + pipeline.TextBytes(m.RackID)
 		for _, topic := range m.SubscribedTopicNames {
 			n += 1 + len(topic)
 		}
 		for _, t := range m.Assignment.TopicPartitions {
-			n += elementBytes + len(t.Topic) + 4*len(t.Partitions)
+			n += pipeline.ElementBytes + len(t.Topic) + 4*len(t.Partitions)
 		}
 	}
 	return n

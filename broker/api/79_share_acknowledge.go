@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/share"
 	"sluice/internal/contract/kafkaerr"
 )
@@ -15,16 +16,16 @@ import (
 // A partition's acknowledgements apply together or not at all, except that a queue applies the
 // others beside one that comes after its lock. Success means that they are saved.
 
-func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRequest) Reply {
+func (h *Handlers) shareAcknowledge(c *pipeline.Context, request *kmsg.ShareAcknowledgeRequest) pipeline.Reply {
 	if err := h.checkShareMember(c, request.GroupID, request.MemberID); err != nil {
-		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.code(err)})
+		return pipeline.Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.Code(err)})
 	}
 	if request.ShareSessionEpoch == share.OpenEpoch {
-		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: kerr.InvalidShareSessionEpoch.Code})
+		return pipeline.Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: kerr.InvalidShareSessionEpoch.Code})
 	}
 	session, _, err := h.Shares.Begin(c.Context, share.SessionRequest{Group: *request.GroupID, Member: *request.MemberID, Epoch: request.ShareSessionEpoch})
 	if err != nil {
-		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.code(err)})
+		return pipeline.Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.Code(err)})
 	}
 	parts, settings := &shareParts{}, h.Shares.Settings(*request.GroupID)
 	for _, t := range request.Topics {
@@ -39,21 +40,21 @@ func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRe
 	if request.ShareSessionEpoch == share.CloseEpoch {
 		session.Close()
 	}
-	return c.async(func() kmsg.Response {
+	return c.Async(func() kmsg.Response {
 		parts.awaitSaved()
-		c.reportRefusedAcks(*request.GroupID, parts)
-		return c.shareAcknowledgeResponse(parts, settings.LockDurationMs)
+		reportRefusedAcks(c, *request.GroupID, parts)
+		return shareAcknowledgeResponse(c, parts, settings.LockDurationMs)
 	})
 }
 
-func (c *Context) shareAcknowledgeResponse(parts *shareParts, lockMs int32) kmsg.Response {
+func shareAcknowledgeResponse(c *pipeline.Context, parts *shareParts, lockMs int32) kmsg.Response {
 	response := &kmsg.ShareAcknowledgeResponse{AcquisitionLockTimeoutMillis: lockMs}
 	var nodes []kmsg.ShareFetchResponseNodeEndpoint
 	for _, topic := range parts.topics {
 		t := kmsg.ShareAcknowledgeResponseTopic{TopicID: topic[0].Topic}
 		for _, p := range topic {
-			result := kmsg.ShareAcknowledgeResponseTopicPartition{Partition: p.Index, ErrorCode: c.code(p.ackErr), ErrorMessage: kafkaerr.Message(p.ackErr)}
-			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = c.leaderHint(p.ID, p.ackErr, &nodes)
+			result := kmsg.ShareAcknowledgeResponseTopicPartition{Partition: p.Index, ErrorCode: c.Code(p.ackErr), ErrorMessage: kafkaerr.Message(p.ackErr)}
+			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = leaderHint(c, p.ID, p.ackErr, &nodes)
 			t.Partitions = append(t.Partitions, result)
 		}
 		response.Topics = append(response.Topics, t)

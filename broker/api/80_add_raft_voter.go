@@ -4,8 +4,12 @@ package api
 //
 // Versions 0–1: 1 can respond before the change is committed.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) addRaftVoter(c *Context, request *kmsg.AddRaftVoterRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) addRaftVoter(c *pipeline.Context, request *kmsg.AddRaftVoterRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

@@ -6,8 +6,12 @@ package api
 //
 // Differences from Apache Kafka: the last voter cannot be removed.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) removeRaftVoter(c *Context, request *kmsg.RemoveRaftVoterRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) removeRaftVoter(c *pipeline.Context, request *kmsg.RemoveRaftVoterRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

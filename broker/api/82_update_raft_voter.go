@@ -5,8 +5,12 @@ package api
 //
 // Version 0, for controllers only.
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-func (h *Handlers) updateRaftVoter(c *Context, request *kmsg.UpdateRaftVoterRequest) Reply {
+	"sluice/broker/api/pipeline"
+)
+
+func (h *Handlers) updateRaftVoter(c *pipeline.Context, request *kmsg.UpdateRaftVoterRequest) pipeline.Reply {
 	return h.inQuorum(c, request)
 }

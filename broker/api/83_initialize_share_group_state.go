@@ -3,12 +3,13 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/sharestate"
 )
 
 // InitializeShareGroupState, version 0: the group coordinator creates or resets share partitions.
 
-func (h *Handlers) initializeShareGroupState(c *Context, request *kmsg.InitializeShareGroupStateRequest) Reply {
+func (h *Handlers) initializeShareGroupState(c *pipeline.Context, request *kmsg.InitializeShareGroupStateRequest) pipeline.Reply {
 	call, response := &stateCall{op: sharestate.Initialize, group: request.GroupID}, &kmsg.InitializeShareGroupStateResponse{}
 	for _, t := range request.Topics {
 		call.emptyTopic = call.emptyTopic || len(t.Partitions) == 0

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/sharestate"
 	"sluice/protocol/logrecord"
 )
@@ -10,7 +11,7 @@ import (
 // ReadShareGroupState, version 0: a partition leader loads share partitions and fences earlier
 // leaders.
 
-func (h *Handlers) readShareGroupState(c *Context, request *kmsg.ReadShareGroupStateRequest) Reply {
+func (h *Handlers) readShareGroupState(c *pipeline.Context, request *kmsg.ReadShareGroupStateRequest) pipeline.Reply {
 	call, response := &stateCall{op: sharestate.Read, group: request.GroupID}, &kmsg.ReadShareGroupStateResponse{}
 	for _, t := range request.Topics {
 		call.emptyTopic = call.emptyTopic || len(t.Partitions) == 0

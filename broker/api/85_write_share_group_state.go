@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/sharestate"
 	"sluice/protocol/logrecord"
 )
@@ -11,7 +12,7 @@ import (
 //
 // 1: the count of finished records, for lag (KIP-1226).
 
-func (h *Handlers) writeShareGroupState(c *Context, request *kmsg.WriteShareGroupStateRequest) Reply {
+func (h *Handlers) writeShareGroupState(c *pipeline.Context, request *kmsg.WriteShareGroupStateRequest) pipeline.Reply {
 	call, response := &stateCall{op: sharestate.Write, group: request.GroupID}, &kmsg.WriteShareGroupStateResponse{}
 	for _, t := range request.Topics {
 		call.emptyTopic = call.emptyTopic || len(t.Partitions) == 0

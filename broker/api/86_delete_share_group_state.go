@@ -3,12 +3,13 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/sharestate"
 )
 
 // DeleteShareGroupState, version 0: the group coordinator deletes share partitions.
 
-func (h *Handlers) deleteShareGroupState(c *Context, request *kmsg.DeleteShareGroupStateRequest) Reply {
+func (h *Handlers) deleteShareGroupState(c *pipeline.Context, request *kmsg.DeleteShareGroupStateRequest) pipeline.Reply {
 	call, response := &stateCall{op: sharestate.Delete, group: request.GroupID}, &kmsg.DeleteShareGroupStateResponse{}
 	for _, t := range request.Topics {
 		call.emptyTopic = call.emptyTopic || len(t.Partitions) == 0

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/sharestate"
 )
 
@@ -10,7 +11,7 @@ import (
 //
 // 1: the count of finished records, for lag (KIP-1226).
 
-func (h *Handlers) readShareGroupStateSummary(c *Context, request *kmsg.ReadShareGroupStateSummaryRequest) Reply {
+func (h *Handlers) readShareGroupStateSummary(c *pipeline.Context, request *kmsg.ReadShareGroupStateSummaryRequest) pipeline.Reply {
 	call, response := &stateCall{op: sharestate.Summarize, group: request.GroupID}, &kmsg.ReadShareGroupStateSummaryResponse{}
 	for _, t := range request.Topics {
 		call.emptyTopic = call.emptyTopic || len(t.Partitions) == 0

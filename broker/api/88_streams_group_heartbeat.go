@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -28,12 +29,12 @@ import (
 // reports other tasks than it was assigned is sent its assignment again. Topologies have limits
 // (docs/reference/limits.md).
 
-func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupHeartbeatRequest) Reply {
+func (h *Handlers) streamsGroupHeartbeat(c *pipeline.Context, request *kmsg.StreamsGroupHeartbeatRequest) pipeline.Reply {
 	if !h.streamsGroupsEnabled() {
-		return Respond(group.StreamsHeartbeatError(kerr.UnsupportedVersion.Code, nil))
+		return pipeline.Respond(group.StreamsHeartbeatError(kerr.UnsupportedVersion.Code, nil))
 	}
-	if err := c.require(acl.Read, acl.Group, request.Group); err != nil {
-		return Respond(group.StreamsHeartbeatError(c.code(err), nil))
+	if err := c.Require(acl.Read, acl.Group, request.Group); err != nil {
+		return pipeline.Respond(group.StreamsHeartbeatError(c.Code(err), nil))
 	}
 	heartbeat := &group.StreamsHeartbeatRequest{
 		StreamsGroupHeartbeatRequest: request,
@@ -41,13 +42,13 @@ func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupH
 		ClientHost:                   clientHost(c.RemoteAddr),
 	}
 	if problem := topologyTopicsProblem(heartbeat); problem != "" {
-		return Respond(group.StreamsHeartbeatError(kerr.StreamsInvalidTopology.Code, &problem))
+		return pipeline.Respond(group.StreamsHeartbeatError(kerr.StreamsInvalidTopology.Code, &problem))
 	}
-	if err := c.requireTopics(acl.Describe, heartbeat.Topics()); err != nil {
-		return Respond(group.StreamsHeartbeatError(c.code(err), nil))
+	if err := c.RequireTopics(acl.Describe, heartbeat.Topics()); err != nil {
+		return pipeline.Respond(group.StreamsHeartbeatError(c.Code(err), nil))
 	}
 	if refusal := heartbeat.Refusal(); refusal != nil {
-		return Respond(refusal)
+		return pipeline.Respond(refusal)
 	}
 	reply, complete := c.Pending()
 	var result group.StreamsHeartbeatResult
@@ -56,7 +57,7 @@ func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupH
 		return effects, nil
 	}, func(err error) {
 		if err != nil {
-			complete(group.StreamsHeartbeatError(c.code(err), nil))
+			complete(group.StreamsHeartbeatError(c.Code(err), nil))
 			return
 		}
 		if len(result.MissingTopics) > 0 {
@@ -87,10 +88,10 @@ func topologyTopicsProblem(heartbeat *group.StreamsHeartbeatRequest) string {
 }
 
 // createStreamsTopics starts creating the missing internal topics, if the client may create them all.
-func (h *Handlers) createStreamsTopics(c *Context, groupID string, result group.StreamsHeartbeatResult) {
+func (h *Handlers) createStreamsTopics(c *pipeline.Context, groupID string, result group.StreamsHeartbeatResult) {
 	var denied []string
 	for _, t := range result.MissingTopics {
-		if !c.authorizeCreate(t.Topic) {
+		if !authorizeCreate(c, t.Topic) {
 			denied = append(denied, t.Topic)
 		}
 	}

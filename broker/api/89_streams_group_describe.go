@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 )
 
@@ -14,7 +15,7 @@ import (
 //
 // Differences from Apache Kafka: results are in request order; Kafka groups them by partition.
 
-func (h *Handlers) streamsGroupDescribe(c *Context, request *kmsg.StreamsGroupDescribeRequest) Reply {
+func (h *Handlers) streamsGroupDescribe(c *pipeline.Context, request *kmsg.StreamsGroupDescribeRequest) pipeline.Reply {
 	type result = kmsg.StreamsGroupDescribeResponseGroup
 	return groupDescriber[result]{
 		enabled: h.streamsGroupsEnabled(), includeOperations: request.IncludeAuthorizedOperations,
@@ -26,12 +27,12 @@ func (h *Handlers) streamsGroupDescribe(c *Context, request *kmsg.StreamsGroupDe
 		},
 		size: func(g *result) int {
 			alone := kmsg.StreamsGroupDescribeResponse{Version: request.Version, Groups: []result{*g}}
-			return elementBytes*(1+len(g.Members)) + len(alone.AppendTo(nil))
+			return pipeline.ElementBytes*(1+len(g.Members)) + len(alone.AppendTo(nil))
 		},
 		respond: func(groups []result) kmsg.Response { return &kmsg.StreamsGroupDescribeResponse{Groups: groups} },
 		topics:  streamsGroupTopics,
 		hidden:  "The described group uses topics that the client is not authorized to describe.",
-	}.serve(c, request.Groups)
+	}.serve(h, c, request.Groups)
 }
 
 func streamsGroupTopics(g *kmsg.StreamsGroupDescribeResponseGroup) (topics []string) {

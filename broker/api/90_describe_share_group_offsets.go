@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/share/persister"
 	"sluice/internal/broker/sharestate"
@@ -19,35 +20,35 @@ import (
 // Differences from Apache Kafka: the start offset includes the last acknowledgement; Kafka's trails
 // by one write. An unavailable share coordinator is an error, not start offset -1.
 
-func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest) Reply {
-	return c.asyncReply(func() Reply {
-		size := h.newResponseSize()
+func (h *Handlers) describeShareGroupOffsets(c *pipeline.Context, request *kmsg.DescribeShareGroupOffsetsRequest) pipeline.Reply {
+	return c.AsyncReply(func() pipeline.Reply {
+		size := h.NewResponseSize()
 		response := &kmsg.DescribeShareGroupOffsetsResponse{}
 		for i, asked := range request.Groups {
 			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
 			topics, err := h.shareTopicsToDescribe(c, asked)
-			g.ErrorCode, g.ErrorMessage = c.errorFor(err)
+			g.ErrorCode, g.ErrorMessage = c.ErrorFor(err)
 			if g.ErrorCode == kerr.GroupAuthorizationFailed.Code {
 				g.ErrorMessage = nil // as in Kafka
 			}
 			for _, t := range topics {
-				if !size.add(len(t.Name) + elementBytes*(1+len(t.Partitions))) {
-					return size.tooLarge()
+				if !size.Add(len(t.Name) + pipeline.ElementBytes*(1+len(t.Partitions))) {
+					return size.TooLarge()
 				}
 				g.Topics = append(g.Topics, h.describeShareTopic(c, asked.GroupID, t))
 			}
 			h.inspectQueue(c, request, i, &g)
 			response.Groups = append(response.Groups, g)
 		}
-		return Respond(response)
+		return pipeline.Respond(response)
 	})
 }
 
-func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []logrecord.ShareTopic, err error) {
+func (h *Handlers) shareTopicsToDescribe(c *pipeline.Context, asked kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []logrecord.ShareTopic, err error) {
 	if !h.shareGroupsEnabled(c) {
 		return nil, kerr.UnsupportedVersion
 	}
-	if err := c.require(acl.Describe, acl.Group, asked.GroupID); err != nil {
+	if err := c.Require(acl.Describe, acl.Group, asked.GroupID); err != nil {
 		return nil, err
 	}
 	if asked.Topics == nil {
@@ -56,7 +57,7 @@ func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGro
 			return nil, err
 		}
 		return slices.DeleteFunc(topics, func(t logrecord.ShareTopic) bool {
-			return h.topicName(t.ID) == "" || !c.may(acl.Describe, acl.Topic, t.Name)
+			return h.TopicName(t.ID) == "" || !c.May(acl.Describe, acl.Topic, t.Name)
 		}), nil
 	}
 	for _, t := range asked.Topics {
@@ -66,13 +67,13 @@ func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGro
 	return topics, nil
 }
 
-func (h *Handlers) describeShareTopic(c *Context, groupID string, t logrecord.ShareTopic) kmsg.DescribeShareGroupOffsetsResponseGroupTopic {
+func (h *Handlers) describeShareTopic(c *pipeline.Context, groupID string, t logrecord.ShareTopic) kmsg.DescribeShareGroupOffsetsResponseGroupTopic {
 	results := make([]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, len(t.Partitions))
-	if err := c.require(acl.Describe, acl.Topic, t.Name); err != nil {
+	if err := c.Require(acl.Describe, acl.Topic, t.Name); err != nil {
 		for i, index := range t.Partitions {
 			p := &results[i]
 			p.Partition, p.StartOffset, p.Lag = index, -1, -1
-			p.ErrorCode, p.ErrorMessage = c.errorFor(err)
+			p.ErrorCode, p.ErrorMessage = c.ErrorFor(err)
 		}
 		return kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Name, Partitions: results}
 	}
@@ -82,7 +83,7 @@ func (h *Handlers) describeShareTopic(c *Context, groupID string, t logrecord.Sh
 		calls.Go(func() error {
 			state, lag, err := h.ShareOffsets.Describe(ctx, sharestate.Key{Group: groupID, Topic: t.ID, Partition: index})
 			p := kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: index, StartOffset: state.StartOffset, LeaderEpoch: state.LeaderEpoch, Lag: lag}
-			p.ErrorCode, p.ErrorMessage = c.errorFor(err)
+			p.ErrorCode, p.ErrorMessage = c.ErrorFor(err)
 			results[i] = p
 			return err
 		})

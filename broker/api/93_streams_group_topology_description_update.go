@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 )
@@ -16,14 +17,14 @@ import (
 // Differences from Apache Kafka: whichever class is named, the coordinator keeps the description in
 // memory, up to 1 MiB for each group. A new coordinator requests it again.
 
-func (h *Handlers) streamsGroupTopologyDescriptionUpdate(c *Context, request *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) Reply {
+func (h *Handlers) streamsGroupTopologyDescriptionUpdate(c *pipeline.Context, request *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) pipeline.Reply {
 	response := &kmsg.StreamsGroupTopologyDescriptionUpdateResponse{ErrorCode: kerr.UnsupportedVersion.Code}
 	if !h.streamsGroupsEnabled() {
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	if !h.Config().StreamsGroup(nil).KeepDescriptions {
 		response.ErrorMessage = new("The broker has no streams group topology description plugin configured.")
-		return Respond(response)
+		return pipeline.Respond(response)
 	}
 	reply, complete := c.Pending()
 	h.submitGroup(request.Group, func(m *group.Machine, _ int64) (machine.Effects, error) {
@@ -31,7 +32,7 @@ func (h *Handlers) streamsGroupTopologyDescriptionUpdate(c *Context, request *km
 		return machine.Effects{}, nil
 	}, func(err error) {
 		if err != nil {
-			response = &kmsg.StreamsGroupTopologyDescriptionUpdateResponse{ErrorCode: c.code(err)}
+			response = &kmsg.StreamsGroupTopologyDescriptionUpdateResponse{ErrorCode: c.Code(err)}
 		}
 		complete(response)
 	})

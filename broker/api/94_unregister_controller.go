@@ -7,9 +7,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
-func (h *Handlers) unregisterController(c *Context, request *kmsg.UnregisterControllerRequest) Reply {
+func (h *Handlers) unregisterController(c *pipeline.Context, request *kmsg.UnregisterControllerRequest) pipeline.Reply {
 	return h.change(c, request, defaultTimeoutMs, metadata.UnregisterController(request))
 }

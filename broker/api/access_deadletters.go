@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
@@ -14,7 +15,7 @@ import (
 
 // authorizeDeadLetters checks a change of a group's dead-letter topic. The brokers write the letters
 // without ACLs, so anybody with a group could otherwise write to another queue's topic.
-func (h *Handlers) authorizeDeadLetters(c *Context, r *alteredResource) *metadata.Error {
+func (h *Handlers) authorizeDeadLetters(c *pipeline.Context, r *alteredResource) *metadata.Error {
 	if r.Type != metadata.GroupResource {
 		return nil
 	}
@@ -25,12 +26,12 @@ func (h *Handlers) authorizeDeadLetters(c *Context, r *alteredResource) *metadat
 		}
 		// The group's configs are parsed without the spaces and control characters around a value.
 		topic := strings.TrimFunc(*e.value, func(c rune) bool { return c <= ' ' })
-		if h.isOpenToDeadLetters(image, topic, r.Name) || c.may(acl.AlterConfigs, acl.Topic, topic) {
+		if h.isOpenToDeadLetters(image, topic, r.Name) || c.May(acl.AlterConfigs, acl.Topic, topic) {
 			continue
 		}
 		_, exists := image.Topic(topic)
-		mayCreate := !exists && (c.may(acl.Create, acl.Topic, topic) || c.mayCluster(acl.Create))
-		if mayCreate || c.authorize(acl.Write, acl.Topic, topic) {
+		mayCreate := !exists && (c.May(acl.Create, acl.Topic, topic) || c.MayCluster(acl.Create))
+		if mayCreate || c.Authorize(acl.Write, acl.Topic, topic) {
 			continue
 		}
 		return &metadata.Error{Code: kerr.TopicAuthorizationFailed.Code, Message: fmt.Sprintf(

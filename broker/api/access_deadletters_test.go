@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
 )
@@ -37,15 +38,15 @@ func TestDeadLetters_NeedARightOrTheOwnersConsent(t *testing.T) {
 		expect := func(want int16, kind metadata.ResourceType, resource string, edits ...edit) {
 			request := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
 			request.Resources = append(request.Resources, altered(int8(kind), resource, edits...))
-			if got := ask[*kmsg.IncrementalAlterConfigsResponse](serveOn(t, h, "PLAINTEXT")(), request).Resources[0]; got.ErrorCode != want {
+			if got := apitest.Ask[*kmsg.IncrementalAlterConfigsResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), request).Resources[0]; got.ErrorCode != want {
 				t.Errorf("%s: %v got code %d (%s), want %d", name, edits, got.ErrorCode, nullable(got.ErrorMessage), want)
 			}
 		}
 		expect(0, metadata.GroupResource, "red", edit{set, toA.name, c.before})
 		expect(0, metadata.TopicResource, "a", edit{set, queuewire.Owner, c.owner}, edit{set, queuewire.DeadLetterSources, c.sources})
-		h.Authorizer = allowing(onGroup, c.right.On(acl.Topic, "a"))
+		h.Authorizer = apitest.Allowing(onGroup, c.right.On(acl.Topic, "a"))
 		expect(c.want, metadata.GroupResource, "red", c.change)
-		h.Authorizer = allowing(acl.AlterConfigs.On(acl.Topic, "b"))
+		h.Authorizer = apitest.Allowing(acl.AlterConfigs.On(acl.Topic, "b"))
 		expect(kerr.InvalidConfig.Code, metadata.TopicResource, "b", toA) // only a group has that config
 	}
 }
@@ -66,10 +67,10 @@ func TestDeadLetters_ForAMissingTopicNeedARight(t *testing.T) {
 		"no topic":                   {" ", "false", acl.Read.On(acl.Topic, "a"), 0},
 	} {
 		h := adminHandlers(t, map[string]string{"errors.deadletterqueue.auto.create.topics.enable": c.autoCreate})
-		h.Authorizer = allowing(acl.AlterConfigs.On(acl.Group, "red"), c.right)
+		h.Authorizer = apitest.Allowing(acl.AlterConfigs.On(acl.Group, "red"), c.right)
 		request := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
 		request.Resources = append(request.Resources, altered(int8(metadata.GroupResource), "red", edit{set, queuewire.DeadLetterTopic, c.topic}))
-		if got := ask[*kmsg.IncrementalAlterConfigsResponse](serveOn(t, h, "PLAINTEXT")(), request).Resources[0]; got.ErrorCode != c.want {
+		if got := apitest.Ask[*kmsg.IncrementalAlterConfigsResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), request).Resources[0]; got.ErrorCode != c.want {
 			t.Errorf("%s: got code %d (%s), want %d", name, got.ErrorCode, nullable(got.ErrorMessage), c.want)
 		}
 	}

@@ -1,109 +1,57 @@
 package api
 
 import (
-	"errors"
-	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/config"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/authz"
 	"sluice/internal/broker/wire/apitest"
+	"sluice/protocol/uuid"
 )
 
-func TestRows_DeclareTheirAccessRule(t *testing.T) {
-	for _, row := range rows {
-		if rule, declared := row.access(BrokerListener); !declared || rule.doc == "" {
-			t.Errorf("%s has no entry in accessRules", row.name)
-		}
-	}
-}
-
-func TestCheckAccess(t *testing.T) {
-	static, _, err := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: map[string]string{"early.start.listeners": "early"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	root := Principal{Type: "User", Name: "root"}
-	const served = replyPending
-	for name, c := range map[string]struct {
-		key       kmsg.Key
-		origin    origin
-		principal Principal
-		listener  string
-		loaded    bool
-		want      replyKind
-	}{
-		"internal":                    {kmsg.Vote, originInternal, internalPrincipal, "", false, served},
-		"envelope naming the node":    {kmsg.Vote, originForwarded, internalPrincipal, "EARLY", true, replyRespond},
-		"API without a rule":          {kmsg.LeaderAndISR, originNetwork, root, "EARLY", true, replyHangup},
-		"login while loading":         {kmsg.SASLHandshake, originNetwork, Anonymous, "EARLY", false, served},
-		"client while loading":        {kmsg.DescribeConfigs, originNetwork, Anonymous, "EARLY", false, replyHangup},
-		"super user while loading":    {kmsg.Vote, originNetwork, root, "EARLY", false, served},
-		"late listener while loading": {kmsg.Vote, originNetwork, root, "LATE", false, replyHangup},
-		"late listener":               {kmsg.Vote, originNetwork, root, "LATE", true, served},
-	} {
-		h := &Handlers{Deps: Deps{
-			Config:     func() *config.Broker { return static },
-			Authorizer: authz.New(acl.Policy{SuperUsers: []acl.Principal{acl.UserNamed("root")}, AllowIfNoACL: !c.loaded}, nil),
-		}}
-		if c.loaded {
-			h.Authorizer.Load(func() *acl.Index { return new(acl.Index) })
-		}
-		reply, handled := checkAccess(&Context{
-			handlers: h, row: &row{key: int16(c.key), failed: failed}, origin: c.origin, Principal: c.principal, Listener: c.listener,
-		}, inbound{request: c.key.Request()})
-		if handled != (c.want != served) || handled && reply.kind != c.want {
-			t.Errorf("%s: handled %v with %+v", name, handled, reply)
-		}
-	}
-}
-
-// TestHandlers_ConsultTheAuthorizer probes the APIs in these lists.
-func TestAccess_ChecksInHandlersAreListed(t *testing.T) {
-	for kind, listed := range map[ListenerKind][]kmsg.Key{BrokerListener: apitest.CheckedOnBrokers, ControllerListener: apitest.CheckedOnControllers} {
-		var checked []kmsg.Key
-		for _, r := range rows {
-			if rule, _ := r.access(kind); r.listeners&kind != 0 && rule.byHandler {
-				checked = append(checked, kmsg.Key(r.key))
-			}
-		}
-		if diff := cmp.Diff(slices.Sorted(slices.Values(checked)), slices.Sorted(slices.Values(listed))); diff != "" {
-			t.Errorf("listener kind %d (-rules +apitest):\n%s", kind, diff)
-		}
-	}
-}
-
-func TestOnGroup_RejectsANullGroupID(t *testing.T) {
-	c := anonymousClient(securedHandlers(t))
-	if err := accessRules[kmsg.ShareFetch].check(c, new(kmsg.ShareFetchRequest)); !errors.Is(err, kerr.InvalidRequest) {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestDenial_TakesTheFormThatTheRuleNames(t *testing.T) {
-	w := serveOn(t, securedHandlers(t), "PLAINTEXT")()
+	w := apitest.ServeOn(t, securedHandlers(t), "PLAINTEXT")()
 	denied := kerr.ClusterAuthorizationFailed.Code
 	request := acl.Everything().DescribeRequest()
 	request.Version = 3
-	acls := ask[*kmsg.DescribeACLsResponse](w, request)
+	acls := apitest.Ask[*kmsg.DescribeACLsResponse](w, request)
 	if acls.ErrorCode != denied || nullable(acls.ErrorMessage) != "Request DescribeACLs needs DESCRIBE permission." {
 		t.Errorf("DescribeACLs: error %d, %s", acls.ErrorCode, nullable(acls.ErrorMessage))
 	}
-	quotas := ask[*kmsg.DescribeClientQuotasResponse](w, new(kmsg.DescribeClientQuotasRequest))
+	quotas := apitest.Ask[*kmsg.DescribeClientQuotasResponse](w, new(kmsg.DescribeClientQuotasRequest))
 	if quotas.ErrorCode != denied || quotas.ErrorMessage != nil {
 		t.Errorf("DescribeClientQuotas: error %d, %s", quotas.ErrorCode, nullable(quotas.ErrorMessage))
 	}
 }
 
-func TestReportScreened_LeavesAHangupAlone(t *testing.T) {
-	c := &Context{amend: func(kmsg.Response) { t.Error("a response that does not exist was amended") }}
-	var path replyPath
-	if reply := reportScreened(c, Hangup("a bug"), path); reply.kind != replyHangup {
-		t.Errorf("got %+v", reply)
+// createInternally creates topics on the node's own behalf, which needs no ACL.
+func createInternally(t *testing.T, h *Handlers, topics ...kmsg.CreateTopicsRequestTopic) {
+	t.Helper()
+	response, err := h.ToController(t.Context(), apitest.CreateTopics(topics...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, created := range response.(*kmsg.CreateTopicsResponse).Topics {
+		if created.ErrorCode != 0 {
+			t.Fatalf("creating %s: error %d", created.Topic, created.ErrorCode)
+		}
 	}
 }
+
+// securedHandlers have the topics a and b, and allow anonymous clients only these actions.
+func securedHandlers(t *testing.T, allowed ...acl.Action) *Handlers {
+	t.Helper()
+	h := adminHandlers(t, nil)
+	createInternally(t, h, apitest.TopicRequest("a", 1, 1), apitest.TopicRequest("b", 1, 1))
+	h.Authorizer = apitest.Allowing(allowed...)
+	return h
+}
+
+func idOfTopic(h *Handlers, name string) uuid.UUID {
+	topic, _ := h.Controller.Image().Topic(name)
+	return topic.ID
+}
+
+var unknownTopicID = uuid.UUID{0xff}

@@ -1,15 +1,14 @@
 package api
 
 import (
-	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/autocreate"
-	"sluice/internal/broker/backend"
 	"sluice/replication/metadata"
 )
 
@@ -25,9 +24,9 @@ func removeDenied[E any](entries *[]E, allowed func(E) bool) (denied []E) {
 	return denied
 }
 
-func screenListOffsets(c *Context, request *kmsg.ListOffsetsRequest) func(*kmsg.ListOffsetsResponse) {
+func screenListOffsets(c *pipeline.Context, request *kmsg.ListOffsetsRequest) func(*kmsg.ListOffsetsResponse) {
 	denied := removeDenied(&request.Topics, func(t kmsg.ListOffsetsRequestTopic) bool {
-		return c.authorize(acl.Describe, acl.Topic, t.Topic)
+		return c.Authorize(acl.Describe, acl.Topic, t.Topic)
 	})
 	return func(response *kmsg.ListOffsetsResponse) {
 		for _, t := range denied {
@@ -43,17 +42,17 @@ func screenListOffsets(c *Context, request *kmsg.ListOffsetsRequest) func(*kmsg.
 }
 
 // authorizeCreate checks that the client may create a topic, directly or through the broker.
-func (c *Context) authorizeCreate(topic string) bool {
-	return c.mayCluster(acl.Create) || c.authorize(acl.Create, acl.Topic, topic)
+func authorizeCreate(c *pipeline.Context, topic string) bool {
+	return c.MayCluster(acl.Create) || c.Authorize(acl.Create, acl.Topic, topic)
 }
 
-func screenCreateTopics(c *Context, request *kmsg.CreateTopicsRequest) func(*kmsg.CreateTopicsResponse) {
+func screenCreateTopics(c *pipeline.Context, request *kmsg.CreateTopicsRequest) func(*kmsg.CreateTopicsResponse) {
 	denied := removeDenied(&request.Topics, func(t kmsg.CreateTopicsRequestTopic) bool {
-		return t.Topic == metadata.ClusterMetadataTopic || c.authorizeCreate(t.Topic) // the metadata topic can never be created
+		return t.Topic == metadata.ClusterMetadataTopic || authorizeCreate(c, t.Topic) // the metadata topic can never be created
 	})
 	return func(response *kmsg.CreateTopicsResponse) {
 		for i := range response.Topics {
-			if t := &response.Topics[i]; t.ErrorCode == 0 && !c.may(acl.DescribeConfigs, acl.Topic, t.Topic) {
+			if t := &response.Topics[i]; t.ErrorCode == 0 && !c.May(acl.DescribeConfigs, acl.Topic, t.Topic) {
 				t.ConfigErrorCode, t.Configs = kerr.TopicAuthorizationFailed.Code, []kmsg.CreateTopicsResponseTopicConfig{}
 				t.NumPartitions, t.ReplicationFactor = -1, -1
 			}
@@ -63,9 +62,9 @@ func screenCreateTopics(c *Context, request *kmsg.CreateTopicsRequest) func(*kms
 	}
 }
 
-func screenCreatePartitions(c *Context, request *kmsg.CreatePartitionsRequest) func(*kmsg.CreatePartitionsResponse) {
+func screenCreatePartitions(c *pipeline.Context, request *kmsg.CreatePartitionsRequest) func(*kmsg.CreatePartitionsResponse) {
 	denied := removeDenied(&request.Topics, func(t kmsg.CreatePartitionsRequestTopic) bool {
-		return c.authorize(acl.Alter, acl.Topic, t.Topic)
+		return c.Authorize(acl.Alter, acl.Topic, t.Topic)
 	})
 	return func(response *kmsg.CreatePartitionsResponse) {
 		for _, t := range denied {
@@ -74,17 +73,17 @@ func screenCreatePartitions(c *Context, request *kmsg.CreatePartitionsRequest) f
 	}
 }
 
-func screenDeleteTopics(c *Context, request *kmsg.DeleteTopicsRequest) func(*kmsg.DeleteTopicsResponse) {
+func screenDeleteTopics(c *pipeline.Context, request *kmsg.DeleteTopicsRequest) func(*kmsg.DeleteTopicsResponse) {
 	var denied []kmsg.DeleteTopicsResponseTopic
 	refused := func(t kmsg.DeleteTopicsRequestTopic) bool {
-		name, err := c.checkDeletion(t)
+		name, err := checkDeletion(c, t)
 		if err != nil {
-			code, message := c.errorFor(err)
+			code, message := c.ErrorFor(err)
 			denied = append(denied, kmsg.DeleteTopicsResponseTopic{Topic: name, TopicID: t.TopicID, ErrorCode: code, ErrorMessage: message})
 		}
 		return err != nil
 	}
-	if !c.mayCluster(acl.Delete) {
+	if !c.MayCluster(acl.Delete) {
 		request.Topics = slices.DeleteFunc(request.Topics, refused)
 		request.TopicNames = slices.DeleteFunc(request.TopicNames, func(name string) bool {
 			return refused(kmsg.DeleteTopicsRequestTopic{Topic: &name})
@@ -95,74 +94,33 @@ func screenDeleteTopics(c *Context, request *kmsg.DeleteTopicsRequest) func(*kms
 
 // checkDeletion returns why the client may not delete a topic, and the name to report. Without
 // DESCRIBE, the client learns neither whether a name exists nor the name behind an ID.
-func (c *Context) checkDeletion(t kmsg.DeleteTopicsRequestTopic) (*string, error) {
+func checkDeletion(c *pipeline.Context, t kmsg.DeleteTopicsRequestTopic) (*string, error) {
 	if (t.Topic == nil) == (t.TopicID == [16]byte{}) {
 		return nil, nil // the controller rejects an entry with both or neither
 	}
 	if t.Topic == nil {
-		name := c.handlers.topicName(t.TopicID)
+		name := c.Node().TopicName(t.TopicID)
 		if name == "" {
 			return nil, kerr.UnknownTopicID
 		}
-		if c.may(acl.Describe, acl.Topic, name) {
+		if c.May(acl.Describe, acl.Topic, name) {
 			t.Topic = &name
 		}
-		return t.Topic, c.require(acl.Delete, acl.Topic, name)
+		return t.Topic, c.Require(acl.Delete, acl.Topic, name)
 	}
-	err := c.require(acl.Delete, acl.Topic, *t.Topic)
+	err := c.Require(acl.Delete, acl.Topic, *t.Topic)
 	if err == nil {
-		return t.Topic, c.require(acl.Describe, acl.Topic, *t.Topic)
+		return t.Topic, c.Require(acl.Describe, acl.Topic, *t.Topic)
 	}
-	if _, exists := c.handlers.Controller.Image().Topic(*t.Topic); !exists && c.may(acl.Describe, acl.Topic, *t.Topic) {
+	if _, exists := c.Node().Controller.Image().Topic(*t.Topic); !exists && c.May(acl.Describe, acl.Topic, *t.Topic) {
 		err = kerr.UnknownTopicOrPartition
 	}
 	return t.Topic, err
 }
 
-// topicCreatorFor is topicCreator for topics that a client causes to be created. It forwards the
-// client's identity if the controller must authorize, audit or throttle that client.
-func (h *Handlers) topicCreatorFor(c *Context) autocreate.Creator {
+// topicCreatorFor is topicCreator for topics that a client causes to be created.
+func (h *Handlers) topicCreatorFor(c *pipeline.Context) autocreate.Creator {
 	creator := h.topicCreator()
-	if c.origin != originInternal && (h.Authorizer != nil || h.Audit != nil || c.mutationQuota(0) != nil) {
-		creator.Channel = backend.ChannelFunc(func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-			return h.pass(&Context{
-				Context: ctx, Principal: c.Principal, RemoteAddr: c.RemoteAddr, ClientID: c.ClientID,
-				Key: request.Key(), Version: request.GetVersion(), handlers: h,
-			}, request)
-		})
-	}
+	creator.Channel = h.ChannelFor(c)
 	return creator
-}
-
-// fetchAccess remembers a fetch's last decision, because a topic's partitions are usually adjacent.
-type fetchAccess struct {
-	image   *metadata.Image
-	topic   string
-	allowed bool
-}
-
-// authorized checks one partition of a fetch, and sets its error if it is denied. Sessions do not
-// cache the decision: ACLs change, and any client can name a session's ID.
-func (f *fetchCall) authorized(part *fetchPart) bool {
-	if f.context.unrestricted() {
-		return true
-	}
-	action := acl.ClusterAction.OnCluster()
-	if replicaID(f.request) < 0 {
-		action = acl.Read.On(acl.Topic, part.partition.Topic)
-		if action.Name == "" && f.context.Version >= 13 {
-			t, exists := f.image.TopicByID(part.partition.Key.TopicID)
-			if !exists {
-				return true // find reports UNKNOWN_TOPIC_ID, from the same image
-			}
-			action.Name = t.Name
-		}
-	}
-	if f.access.image != f.image || f.access.topic != action.Name {
-		f.access = fetchAccess{f.image, action.Name, f.context.authorize(action.Operation, action.Type, action.Name)}
-	}
-	if !f.access.allowed {
-		part.code, part.listsAborted = kerr.TopicAuthorizationFailed.Code, true
-	}
-	return f.access.allowed
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
 	"sluice/internal/contract/mirror"
@@ -62,13 +63,13 @@ func undecided[R any](resources []R, verdicts []*verdict) (left []R) {
 	return left
 }
 
-func (h *Handlers) alterOnBroker(c *Context, a *alteration) Reply {
-	return a.finish(c, h.preprocess(c, a), func(left kmsg.Request, _ metadata.Op) (kmsg.Response, error) { return h.pass(c, left) })
+func (h *Handlers) alterOnBroker(c *pipeline.Context, a *alteration) pipeline.Reply {
+	return a.finish(c, h.preprocess(c, a), func(left kmsg.Request, _ metadata.Op) (kmsg.Response, error) { return h.Pass(c, left) })
 }
 
 // preprocess returns a verdict for each resource that is rejected or, for a logger, applied locally.
 // Resources with a nil verdict go to the controller.
-func (h *Handlers) preprocess(c *Context, a *alteration) []*verdict {
+func (h *Handlers) preprocess(c *pipeline.Context, a *alteration) []*verdict {
 	named := a.mentions()
 	verdicts := make([]*verdict, len(a.resources))
 	for i := range a.resources {
@@ -134,10 +135,10 @@ func (r *alteredResource) checkShape(incremental bool) *metadata.Error {
 
 // checkBrokerConfigs validates the per-broker or cluster-wide dynamic configs that the change would
 // produce.
-func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incremental bool) *metadata.Error {
+func (h *Handlers) checkBrokerConfigs(c *pipeline.Context, r *alteredResource, incremental bool) *metadata.Error {
 	// The controller authorizes too, but validation opens the files that the request names.
-	if err := c.requireCluster(acl.AlterConfigs); err != nil {
-		return &metadata.Error{Code: c.code(err)}
+	if err := c.RequireCluster(acl.AlterConfigs); err != nil {
+		return &metadata.Error{Code: c.Code(err)}
 	}
 	if denied := r.authorizeMirrors(c); denied != nil {
 		return denied
@@ -189,11 +190,11 @@ func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incrementa
 
 // authorizeMirrors demands ALTER on the cluster for a change of a mirror. The brokers dial the address that
 // it names, and copy what they find there as a super user.
-func (r *alteredResource) authorizeMirrors(c *Context) *metadata.Error {
+func (r *alteredResource) authorizeMirrors(c *pipeline.Context) *metadata.Error {
 	if r.Type != metadata.BrokerResource || !slices.ContainsFunc(r.edits, func(e configEdit) bool { return mirror.IsKey(e.name) }) {
 		return nil
 	}
-	return c.requireConfig(acl.Alter, r.ConfigResource)
+	return c.RequireConfig(acl.Alter, r.ConfigResource)
 }
 
 // apply makes the edit in a set of broker configs.
@@ -238,9 +239,9 @@ func (e *configEdit) apply(configs map[string]string) *metadata.Error {
 const rootLogger = "root"
 
 // alterLoggers sets the requested log levels atomically.
-func (h *Handlers) alterLoggers(c *Context, needs acl.Operation, r *alteredResource, validateOnly bool) *metadata.Error {
-	if err := c.requireCluster(needs); err != nil {
-		return &metadata.Error{Code: c.code(err)}
+func (h *Handlers) alterLoggers(c *pipeline.Context, needs acl.Operation, r *alteredResource, validateOnly bool) *metadata.Error {
+	if err := c.RequireCluster(needs); err != nil {
+		return &metadata.Error{Code: c.Code(err)}
 	}
 	id, err := strconv.ParseInt(r.Name, 10, 32)
 	if err != nil {
@@ -267,7 +268,7 @@ func (h *Handlers) alterLoggers(c *Context, needs acl.Operation, r *alteredResou
 			level = *e.value
 		}
 		h.LogLevels.Set(e.name, level)
-		c.auditChange(acl.Cluster, acl.ClusterName, "set logger %s of node %d to %s", e.name, id, cmp.Or(level, "its default"))
+		c.AuditChange(acl.Cluster, acl.ClusterName, "set logger %s of node %d to %s", e.name, id, cmp.Or(level, "its default"))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/replication/metadata"
 )
@@ -17,7 +18,7 @@ import (
 // operation. The forwarding broker has already done the broker-side validation. Both sides build their
 // response here.
 
-func (h *Handlers) alterOnController(c *Context, a *alteration) Reply {
+func (h *Handlers) alterOnController(c *pipeline.Context, a *alteration) pipeline.Reply {
 	named := a.mentions()
 	verdicts := make([]*verdict, len(a.resources))
 	for i := range a.resources {
@@ -29,7 +30,7 @@ func (h *Handlers) alterOnController(c *Context, a *alteration) Reply {
 		case named[r.ConfigResource] > 1:
 			verdicts[i] = &verdict{invalidRequest("Duplicate resource.")}
 		default:
-			denied := cmp.Or(c.requireConfig(acl.AlterConfigs, r.ConfigResource), r.authorizeMirrors(c), h.authorizeDeadLetters(c, r))
+			denied := cmp.Or(c.RequireConfig(acl.AlterConfigs, r.ConfigResource), r.authorizeMirrors(c), h.authorizeDeadLetters(c, r))
 			if denied != nil {
 				verdicts[i] = &verdict{denied}
 			}
@@ -39,15 +40,15 @@ func (h *Handlers) alterOnController(c *Context, a *alteration) Reply {
 }
 
 // finish has the controller change the resources that have no verdict, if any, and responds.
-func (a *alteration) finish(c *Context, verdicts []*verdict, change func(kmsg.Request, metadata.Op) (kmsg.Response, error)) Reply {
+func (a *alteration) finish(c *pipeline.Context, verdicts []*verdict, change func(kmsg.Request, metadata.Op) (kmsg.Response, error)) pipeline.Reply {
 	switch left := undecided(a.resources, verdicts); {
 	case len(left) == 0:
-		return Respond(a.response(c, verdicts, nil, nil))
+		return pipeline.Respond(a.response(c, verdicts, nil, nil))
 	case slices.ContainsFunc(left, alteredResource.hasUnknownOperation): // as in Kafka, it fails them all
-		return Respond(a.response(c, verdicts, nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
+		return pipeline.Respond(a.response(c, verdicts, nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
 	}
 	request, op := a.remainder(verdicts)
-	return c.async(func() kmsg.Response {
+	return c.Async(func() kmsg.Response {
 		changed, err := change(request, op)
 		return a.response(c, verdicts, changed, err)
 	})
@@ -63,7 +64,7 @@ func (r alteredResource) hasUnknownOperation() bool {
 type alterResult = kmsg.IncrementalAlterConfigsResponseResource
 
 // response merges the local verdicts with the controller's response or error.
-func (a *alteration) response(c *Context, verdicts []*verdict, fromController kmsg.Response, err error) kmsg.Response {
+func (a *alteration) response(c *pipeline.Context, verdicts []*verdict, fromController kmsg.Response, err error) kmsg.Response {
 	var changed, results []alterResult
 	if err == nil {
 		changed = alterResultsOf(fromController)
@@ -74,11 +75,11 @@ func (a *alteration) response(c *Context, verdicts []*verdict, fromController km
 		case v != nil:
 			out.ErrorCode, out.ErrorMessage = v.answer()
 		case err != nil:
-			out.ErrorCode, out.ErrorMessage = c.errorFor(err)
+			out.ErrorCode, out.ErrorMessage = c.ErrorFor(err)
 		case len(changed) > 0: // the controller's results are in request order
 			out, changed = changed[0], changed[1:]
 		default:
-			out.ErrorCode, out.ErrorMessage = c.errorFor(errors.New("the controller's response is missing a resource"))
+			out.ErrorCode, out.ErrorMessage = c.ErrorFor(errors.New("the controller's response is missing a resource"))
 		}
 		results = append(results, out)
 	}

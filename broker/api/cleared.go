@@ -4,36 +4,8 @@ package api
 // as that offset. Package cleared says why.
 
 import (
-	"errors"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"sluice/protocol/record"
-	"sluice/replication/partition"
-	"sluice/storage/partlog"
 )
-
-// readPastCleared repeats a consumer's failed read from the end of the cleared records, if the read
-// began among them. Otherwise it returns the failure.
-func (f *fetchCall) readPastCleared(part *fetchPart, q partition.ReadQuery, failure error) error {
-	p := part.partition
-	// A follower must see the error, to start its log again at the leader's start.
-	for f.follower == partition.NoBroker && q.Offset >= 0 && isOutOfRange(failure) {
-		removed := f.handlers.Cleared.Removed(part.replica.TopicID(), p.Key.Index, part.replica.LogStartOffset())
-		if removed <= q.Offset {
-			break
-		}
-		p.ResumedAt = removed
-		q.Offset = removed
-		q.LastFetchedEpoch = record.NoLeaderEpoch // that epoch may end below the new offset
-		part.result, part.slice, failure = part.replica.Read(q)
-	}
-	return failure
-}
-
-func isOutOfRange(err error) bool {
-	return errors.As(err, new(*partition.OffsetOutOfRange)) || errors.As(err, new(*partlog.OffsetOutOfRange))
-}
 
 // raiseCleared reports a committed offset among the cleared records as their end, so that no tool
 // counts them as lag.

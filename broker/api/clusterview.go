@@ -1,10 +1,10 @@
 package api
 
 import (
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/backend"
 	"sluice/internal/broker/peer/noderpc"
 	"sluice/replication/metadata"
-	"sluice/replication/partition"
 )
 
 // clusterView is one metadata image as seen from a connection's listener.
@@ -18,8 +18,8 @@ type clusterView struct {
 	relayed  bool // the client is inside a node, and addresses brokers by ID
 }
 
-func (h *Handlers) clusterView(c *Context) clusterView {
-	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener, relayed: c.origin == originDelegated}
+func (h *Handlers) clusterView(c *pipeline.Context) clusterView {
+	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener, relayed: c.IsDelegated()}
 	a := backend.Arrival{Listener: c.Listener, Local: c.LocalAddr, Remote: c.RemoteAddr}
 	if c.Request != nil {
 		a.ServerName = c.Request.Conn.ServerName()
@@ -85,26 +85,4 @@ func (v *clusterView) controller() int32 {
 		}
 	}
 	return -1
-}
-
-// listenerAddress is an unfenced broker's address on a listener.
-func listenerAddress(image *metadata.Image, listener string, id partition.BrokerID) (endpoint metadata.Endpoint, rack *string, ok bool) {
-	broker, ok := image.Broker(metadata.BrokerID(id))
-	if !ok || broker.Fenced {
-		return endpoint, nil, false
-	}
-	endpoint, ok = broker.Endpoints[listener]
-	if broker.Rack != "" {
-		rack = &broker.Rack
-	}
-	return endpoint, rack, ok
-}
-
-// leaderAddress is the address to give this client in a leader hint.
-func (c *Context) leaderAddress(image *metadata.Image, id partition.BrokerID) (endpoint metadata.Endpoint, rack *string, ok bool) {
-	endpoint, rack, ok = listenerAddress(image, c.Listener, id)
-	if c.origin == originDelegated {
-		endpoint.Host, endpoint.Port = noderpc.Host(int32(id)), noderpc.Port
-	}
-	return endpoint, rack, ok
 }

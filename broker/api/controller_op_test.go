@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/replication/metadata"
 )
 
@@ -19,15 +20,15 @@ func (faultyController) Do(context.Context, metadata.Op) (kmsg.Response, error) 
 func TestAsync_PanicClosesOneConnection(t *testing.T) {
 	h := frontHandlers()
 	h.Controller = faultyController{oneImage{h.Controller.Image()}}
-	dial := serve(t, h, server.Limits{})
+	dial := apitest.Serve(t, h, server.Limits{})
 	bystander := dial()
 	asking := dial()
 	request := kmsg.NewPtrCreatePartitionsRequest()
 	request.TimeoutMillis = 1000
-	asking.send(kmsg.CreatePartitions, 0, 1, request.AppendTo(nil))
-	if !asking.closed() {
+	asking.Send(kmsg.CreatePartitions, 0, 1, request.AppendTo(nil))
+	if !asking.Closed() {
 		t.Error("the connection is not closed")
 	}
-	bystander.send(kmsg.ApiVersions, 3, 1, apiVersionsBody(3, nil))
-	bystander.apiVersionsResponse(3, 1)
+	bystander.Send(kmsg.ApiVersions, 3, 1, apitest.ApiVersionsBody(3, nil))
+	bystander.ApiVersionsResponse(3, 1)
 }

@@ -5,17 +5,14 @@ package api
 import (
 	"fmt"
 	"net"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
-
-// milliseconds converts a request timeout, treating negative values as zero.
-func milliseconds(ms int32) time.Duration { return time.Duration(max(ms, 0)) * time.Millisecond }
 
 // clientHost formats a client's address as Kafka does.
 func clientHost(a net.Addr) string {
@@ -39,8 +36,8 @@ func hasUnknown(t acl.ResourceType, pattern acl.PatternType, op acl.Operation, p
 	return t == 0 || pattern == 0 || op == 0 || permission == 0
 }
 
-func unknownACLElement(c *Context) Reply {
-	return unreadable("malformed %s request: it contains UNKNOWN elements", c.row.name)
+func unknownACLElement(c *pipeline.Context) pipeline.Reply {
+	return pipeline.Unreadable("malformed %s request: it contains UNKNOWN elements", c.Row().Name)
 }
 
 // topicLayout returns a topic's ID and partition count, or zeros if it does not exist.

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/internal/broker/security/authn"
 	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
@@ -16,36 +17,36 @@ const noTokenTimestamp = -1
 
 // mayUseTokenAPIs reports whether the client has logged in by other means than a token, which could
 // otherwise extend its own life.
-func (c *Context) mayUseTokenAPIs() bool {
-	return !c.Principal.TokenAuthenticated && c.Principal != Anonymous
+func mayUseTokenAPIs(c *pipeline.Context) bool {
+	return !c.Principal.TokenAuthenticated && c.Principal != pipeline.Anonymous
 }
 
 func isAccessKey(request *kmsg.Tags) bool { return queuewire.Get[queuewire.AccessKey](request) != nil }
 
 // passTokenRequest forwards a request that a broker has checked. The controller checks it again.
-func (h *Handlers) passTokenRequest(c *Context, request kmsg.Request) Reply {
-	return c.async(func() kmsg.Response {
-		response, err := h.pass(c, request)
+func (h *Handlers) passTokenRequest(c *pipeline.Context, request kmsg.Request) pipeline.Reply {
+	return c.Async(func() kmsg.Response {
+		response, err := h.Pass(c, request)
 		if err != nil {
-			return c.failed(request, err)
+			return c.Failed(request, err)
 		}
 		return response
 	})
 }
 
 // onController reports whether a request needs no forwarding.
-func (c *Context) onController() bool {
-	return c.handlers.Kind == ControllerListener || c.origin == originForwarded
+func onController(c *pipeline.Context) bool {
+	return c.Node().Kind == pipeline.ControllerListener || c.IsForwarded()
 }
 
 // changeToken runs an operation on the token with the given HMAC.
-func (h *Handlers) changeToken(c *Context, request kmsg.Request, mac []byte, op func(id, principal string) metadata.Op) Reply {
-	if !c.onController() {
+func (h *Handlers) changeToken(c *pipeline.Context, request kmsg.Request, mac []byte, op func(id, principal string) metadata.Op) pipeline.Reply {
+	if !onController(c) {
 		return h.passTokenRequest(c, request)
 	}
 	secret := h.Config().DelegationTokens().Secret
 	if secret == "" {
-		return Respond(failed(request, kerr.DelegationTokenAuthDisabled.Code, nil))
+		return pipeline.Respond(pipeline.Failed(request, kerr.DelegationTokenAuthDisabled.Code, nil))
 	}
 	id := "" // no token has it, but only the active controller may say so
 	for token := range h.Controller.Image().DelegationTokens() {
@@ -54,7 +55,7 @@ func (h *Handlers) changeToken(c *Context, request kmsg.Request, mac []byte, op 
 			break
 		}
 	}
-	return h.change(c, request, defaultTimeoutMs, op(id, c.subject().Principal.String()))
+	return h.change(c, request, defaultTimeoutMs, op(id, c.Subject().Principal.String()))
 }
 
 // cappedPeriod limits a requested period. A period that is not positive asks for the limit.

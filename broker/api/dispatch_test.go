@@ -20,10 +20,10 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
 	"sluice/protocol/frame"
 	"sluice/replication/metadata"
 )
@@ -39,117 +39,32 @@ func (o oneImage) Do(context.Context, metadata.Op) (kmsg.Response, error) {
 // frontHandlers are handlers that can serve ApiVersions only.
 func frontHandlers() *Handlers {
 	machine := metadata.NewMachine(metadata.Settings{ClusterID: "cluster-1"})
-	return New(Deps{
-		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
-		NodeID:     7,
-		NowMs:      func() int64 { return 1 },
-		Metrics:    metrics.New(""),
-		Controller: oneImage{machine.Image()},
-		Features:   []metadata.Feature{{Name: "zeta.version", Min: 0, Max: 2}, {Name: "metadata.version", Min: 7, Max: 33}},
-	})
-}
-
-// wire is a raw client of handlers behind a real server.
-type wire struct {
-	t testing.TB
-	net.Conn
-}
-
-// serve starts a server and returns a dialler.
-func serve(t testing.TB, d server.Dispatcher, limits server.Limits) (dial func() wire) {
-	t.Helper()
-	s := server.New(server.Options{Dispatcher: d, Limits: limits, Listeners: []server.ListenerConfig{{Name: "PLAINTEXT", Addresses: []string{"127.0.0.1:0"}}}})
-	if err := s.Listen(); err != nil {
-		t.Fatal(err)
-	}
-	s.Serve()
-	t.Cleanup(func() { s.Shutdown(context.Background()) })
-	return func() wire {
-		conn, err := net.Dial("tcp", s.Addrs("PLAINTEXT")[0].String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { conn.Close() })
-		conn.SetDeadline(time.Now().Add(20 * time.Second))
-		return wire{t, conn}
-	}
-}
-
-func (w wire) send(key kmsg.Key, version int16, correlation int32, body []byte) {
-	w.t.Helper()
-	client := "tester"
-	b := frame.AppendRequestHeader(make([]byte, 4), frame.RequestHeader{Key: int16(key), Version: version, CorrelationID: correlation, ClientID: &client})
-	b = append(b, body...)
-	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
-	if _, err := w.Write(b); err != nil {
-		w.t.Fatal(err)
-	}
-}
-
-func (w wire) receive() []byte {
-	w.t.Helper()
-	var size [4]byte
-	if _, err := io.ReadFull(w, size[:]); err != nil {
-		w.t.Fatal("reading a response:", err)
-	}
-	b := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(w, b); err != nil {
-		w.t.Fatal("reading a response:", err)
-	}
-	return b
-}
-
-// closed reports whether the server closed the connection without a response.
-func (w wire) closed() bool {
-	n, err := w.Read(make([]byte, 1))
-	return n == 0 && err != nil && !os.IsTimeout(err)
-}
-
-// apiVersionsResponse reads a response with header version 0.
-func (w wire) apiVersionsResponse(version int16, correlation int32) *kmsg.ApiVersionsResponse {
-	w.t.Helper()
-	b := w.receive()
-	if got := int32(binary.BigEndian.Uint32(b)); got != correlation {
-		w.t.Fatalf("correlation id %d, want %d", got, correlation)
-	}
-	response := kmsg.NewPtrApiVersionsResponse()
-	response.SetVersion(version)
-	if err := response.ReadFrom(b[4:]); err != nil {
-		w.t.Fatal(err)
-	}
-	return response
-}
-
-func apiVersionsBody(version int16, change func(*kmsg.ApiVersionsRequest)) []byte {
-	request := kmsg.NewPtrApiVersionsRequest()
-	request.SetVersion(version)
-	request.ClientSoftwareName, request.ClientSoftwareVersion = "tester", "1.0"
-	if change != nil {
-		change(request)
-	}
-	return request.AppendTo(nil)
+	return New(
+		pipeline.Node{NodeID: 7, NowMs: func() int64 { return 1 }, Metrics: metrics.New(""), Controller: oneImage{machine.Image()}},
+		Deps{Features: []metadata.Feature{{Name: "zeta.version", Min: 0, Max: 2}, {Name: "metadata.version", Min: 7, Max: 33}}},
+	)
 }
 
 // V01: an unknown ApiVersions version gets a version 0 response with error 35 and the range of key
 // 18, and the connection stays open. The bytes are those that Kafka 4.4.0 sends.
 func TestV01_ApiVersionsNewerThanTheBroker(t *testing.T) {
-	w := serve(t, frontHandlers(), server.Limits{})()
-	w.send(kmsg.ApiVersions, 127, 1, apiVersionsBody(5, func(r *kmsg.ApiVersionsRequest) { r.UnknownTags.Set(99, []byte("later")) }))
+	w := apitest.Serve(t, frontHandlers(), server.Limits{})()
+	w.Send(kmsg.ApiVersions, 127, 1, apitest.ApiVersionsBody(5, func(r *kmsg.ApiVersionsRequest) { r.UnknownTags.Set(99, []byte("later")) }))
 	want := []byte{0, 0, 0, 1, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 5}
-	if got := w.receive(); !bytes.Equal(got, want) {
+	if got := w.Receive(); !bytes.Equal(got, want) {
 		t.Fatalf("answer to version 127:\n%x, want\n%x", got, want)
 	}
-	w.send(kmsg.ApiVersions, -1, 2, nil)
+	w.Send(kmsg.ApiVersions, -1, 2, nil)
 	want[3] = 2
-	if got := w.receive(); !bytes.Equal(got, want) {
+	if got := w.Receive(); !bytes.Equal(got, want) {
 		t.Fatalf("answer to version -1:\n%x, want\n%x", got, want)
 	}
-	w.send(kmsg.ApiVersions, 3, 3, apiVersionsBody(3, func(r *kmsg.ApiVersionsRequest) { r.UnknownTags.Set(99, []byte("later")) }))
-	if r := w.apiVersionsResponse(3, 3); r.ErrorCode != 0 || len(r.ApiKeys) != servedToClients() {
+	w.Send(kmsg.ApiVersions, 3, 3, apitest.ApiVersionsBody(3, func(r *kmsg.ApiVersionsRequest) { r.UnknownTags.Set(99, []byte("later")) }))
+	if r := w.ApiVersionsResponse(3, 3); r.ErrorCode != 0 || len(r.ApiKeys) != servedToClients() {
 		t.Errorf("version 3: error %d, %d keys", r.ErrorCode, len(r.ApiKeys))
 	}
-	w.send(kmsg.ApiVersions, 0, 4, []byte("bytes after the body are ignored"))
-	if r := w.apiVersionsResponse(0, 4); r.ErrorCode != 0 || len(r.ApiKeys) != servedToClients() {
+	w.Send(kmsg.ApiVersions, 0, 4, []byte("bytes after the body are ignored"))
+	if r := w.ApiVersionsResponse(0, 4); r.ErrorCode != 0 || len(r.ApiKeys) != servedToClients() {
 		t.Errorf("version 0: error %d, %d keys", r.ErrorCode, len(r.ApiKeys))
 	}
 }
@@ -180,11 +95,11 @@ func TestV01_ApiVersionsRequestIsChecked(t *testing.T) {
 		{"x", "1", text("cluster-1"), -1, 42},
 		{"x", "1", nil, 7, 42},
 	} {
-		w := serve(t, frontHandlers(), server.Limits{})()
-		w.send(kmsg.ApiVersions, 5, 1, apiVersionsBody(5, func(r *kmsg.ApiVersionsRequest) {
+		w := apitest.Serve(t, frontHandlers(), server.Limits{})()
+		w.Send(kmsg.ApiVersions, 5, 1, apitest.ApiVersionsBody(5, func(r *kmsg.ApiVersionsRequest) {
 			r.ClientSoftwareName, r.ClientSoftwareVersion, r.ClusterID, r.NodeID = test.name, test.version, test.cluster, test.node
 		}))
-		if r := w.apiVersionsResponse(5, 1); r.ErrorCode != test.want || (len(r.ApiKeys) > 0) != (test.want == 0) {
+		if r := w.ApiVersionsResponse(5, 1); r.ErrorCode != test.want || (len(r.ApiKeys) > 0) != (test.want == 0) {
 			t.Errorf("%+v: error %d and %d keys", test, r.ErrorCode, len(r.ApiKeys))
 		}
 	}
@@ -193,7 +108,7 @@ func TestV01_ApiVersionsRequestIsChecked(t *testing.T) {
 // Features are sorted. Those with minimum level 0 are omitted before version 4, whose clients
 // cannot parse them.
 func TestApiVersions_Features(t *testing.T) {
-	w := serve(t, frontHandlers(), server.Limits{})()
+	w := apitest.Serve(t, frontHandlers(), server.Limits{})()
 	names := func(r *kmsg.ApiVersionsResponse) (names []string) {
 		for _, f := range r.SupportedFeatures {
 			names = append(names, fmt.Sprintf("%s %d-%d", f.Name, f.MinVersion, f.MaxVersion))
@@ -201,8 +116,8 @@ func TestApiVersions_Features(t *testing.T) {
 		return names
 	}
 	for version, want := range map[int16][]string{3: {"metadata.version 7-33"}, 4: {"metadata.version 7-33", "zeta.version 0-2"}} {
-		w.send(kmsg.ApiVersions, version, 1, apiVersionsBody(version, nil))
-		r := w.apiVersionsResponse(version, 1)
+		w.Send(kmsg.ApiVersions, version, 1, apitest.ApiVersionsBody(version, nil))
+		r := w.ApiVersionsResponse(version, 1)
 		if diff := cmp.Diff(want, names(r)); diff != "" {
 			t.Errorf("version %d: %s", version, diff)
 		}
@@ -215,8 +130,8 @@ func TestApiVersions_Features(t *testing.T) {
 // servedToClients returns the number of APIs advertised to clients.
 func servedToClients() int {
 	n := 0
-	for _, row := range indexRows(rows, BrokerListener) {
-		if row != nil && !isTelemetry(row.key) { // there is no subscription
+	for _, row := range Rows() {
+		if row.Listeners&pipeline.BrokerListener != 0 && !isTelemetry(row.Key) { // there is no subscription
 			n++
 		}
 	}
@@ -225,41 +140,41 @@ func servedToClients() int {
 
 // Every row is for one key, matches its handler's request, and covers the versions of Apache Kafka 4.4.0.
 func TestTable(t *testing.T) {
-	for kind, all := range map[ListenerKind]map[int16][2]int16{BrokerListener: kafka440, ControllerListener: kafka440Controllers} {
+	for kind, all := range map[pipeline.ListenerKind]map[int16][2]int16{pipeline.BrokerListener: kafka440, pipeline.ControllerListener: kafka440Controllers} {
 		testTable(t, kind, all)
 	}
 }
 
-func testTable(t *testing.T, kind ListenerKind, all map[int16][2]int16) {
+func testTable(t *testing.T, kind pipeline.ListenerKind, all map[int16][2]int16) {
 	seen := map[int16]bool{}
-	for _, row := range rows {
-		if row.listeners&kind == 0 {
+	for _, row := range Rows() {
+		if row.Listeners&kind == 0 {
 			continue
 		}
-		if seen[row.key] {
-			t.Errorf("%s has two rows", row.name)
+		if seen[row.Key] {
+			t.Errorf("%s has two rows", row.Name)
 		}
-		seen[row.key] = true
-		kafka, ok := all[row.key]
+		seen[row.Key] = true
+		kafka, ok := all[row.Key]
 		if !ok {
-			t.Errorf("%s is not an API of such a listener of Kafka 4.4", row.name)
+			t.Errorf("%s is not an API of such a listener of Kafka 4.4", row.Name)
 		}
-		switch kmsg.Key(row.key) { // served from version 0, for old clients
+		switch kmsg.Key(row.Key) { // served from version 0, for old clients
 		case kmsg.ListOffsets, kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DescribeConfigs:
 			kafka[0] = 0
 		case kmsg.Fetch:
-			if kind == BrokerListener {
+			if kind == pipeline.BrokerListener {
 				kafka[0] = 0
 			}
 		}
-		if row.min != kafka[0] || row.max != kafka[1] {
-			t.Errorf("%s: versions %d to %d, want %d to %d", row.name, row.min, row.max, kafka[0], kafka[1])
+		if row.Min != kafka[0] || row.Max != kafka[1] {
+			t.Errorf("%s: versions %d to %d, want %d to %d", row.Name, row.Min, row.Max, kafka[0], kafka[1])
 		}
-		if _, err := os.Stat(row.file()); err != nil {
-			t.Errorf("%s: %v", row.name, err)
+		if _, err := os.Stat(file(&row)); err != nil {
+			t.Errorf("%s: %v", row.Name, err)
 		}
-		if request := row.newRequest(); request.Key() != row.key {
-			t.Errorf("%s: the handler takes %T", row.name, request)
+		if request := row.NewRequest(); request.Key() != row.Key {
+			t.Errorf("%s: the handler takes %T", row.Name, request)
 		}
 	}
 }
@@ -295,12 +210,12 @@ func TestDispatch_Hangups(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := wire{t, conn}
+		w := apitest.Wire{T: t, Conn: conn}
 		w.SetDeadline(time.Now().Add(20 * time.Second))
-		w.send(kmsg.ApiVersions, 3, 1, apiVersionsBody(3, nil))
-		w.apiVersionsResponse(3, 1)
-		w.send(test.key, test.version, 1, test.body)
-		if !w.closed() {
+		w.Send(kmsg.ApiVersions, 3, 1, apitest.ApiVersionsBody(3, nil))
+		w.ApiVersionsResponse(3, 1)
+		w.Send(test.key, test.version, 1, test.body)
+		if !w.Closed() {
 			t.Errorf("key %d version %d: the connection is not closed", test.key, test.version)
 		}
 		conn.Close()
@@ -315,33 +230,17 @@ func TestDispatch_Hangups(t *testing.T) {
 	}
 }
 
-// capture returns an empty request of a live connection, to be filled with bodies.
-func capture(t testing.TB) *server.Request {
-	t.Helper()
-	captured := make(chan *server.Request, 1)
-	dial := serve(t, dispatcherFunc(func(r *server.Request) server.Reply {
-		captured <- &server.Request{Conn: r.Conn}
-		return server.None()
-	}), server.Limits{QueuedBytes: 1 << 50})
-	dial().send(kmsg.ApiVersions, 0, 1, nil)
-	return <-captured
-}
-
-type dispatcherFunc func(*server.Request) server.Reply
-
-func (f dispatcherFunc) Dispatch(r *server.Request) server.Reply { return f(r) }
-
 // V33: a million tagged fields are refused rather than turned into a map.
 func TestV33_MillionTaggedFields(t *testing.T) {
-	body := apiVersionsBody(3, nil)
+	body := apitest.ApiVersionsBody(3, nil)
 	body = binary.AppendUvarint(body[:len(body)-1], 1_000_000)
 	for tag := range uint64(1_000_000) {
 		body = append(binary.AppendUvarint(body, tag), 0)
 	}
-	dial := serve(t, frontHandlers(), server.Limits{})
+	dial := apitest.Serve(t, frontHandlers(), server.Limits{})
 	w := dial()
-	w.send(kmsg.ApiVersions, 3, 1, body)
-	if !w.closed() {
+	w.Send(kmsg.ApiVersions, 3, 1, body)
+	if !w.Closed() {
 		t.Error("the connection is not closed")
 	}
 	var m runtime.MemStats
@@ -364,35 +263,9 @@ func TestDoc_IsFresh(t *testing.T) {
 	}
 }
 
-// For any key, version and body, a request is decoded or rejected in bounded memory, without a panic.
-func FuzzDispatch(f *testing.F) {
-	r := capture(f)
-	table := make([]row, len(rows))
-	for i, row := range rows {
-		row.call = func(*Handlers, *Context, kmsg.Request) Reply { return NoReply() }
-		table[i] = row
-		request := kmsg.RequestForKey(row.key)
-		request.SetVersion(row.max)
-		f.Add(row.key, row.max, request.AppendTo(nil))
-	}
-	f.Add(int16(18), int16(127), []byte{1, 2, 3})
-	h := frontHandlers()
-	h.table = indexRows(table, BrokerListener)
-	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
-		fresh := server.Request{Conn: r.Conn, Header: frame.RequestHeader{Key: key, Version: version}, Body: body}
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		h.Dispatch(&fresh)
-		runtime.ReadMemStats(&after)
-		if spent := int(after.TotalAlloc - before.TotalAlloc); spent > 2*codec.MemoryLimit(len(body)) {
-			t.Errorf("%d bytes allocated for %d", spent, len(body))
-		}
-	})
-}
-
 // BenchmarkApiVersions measures a small request end to end: socket, dispatch, handler, response.
 func BenchmarkApiVersions(b *testing.B) {
-	w := serve(b, frontHandlers(), server.Limits{})()
+	w := apitest.Serve(b, frontHandlers(), server.Limits{})()
 	w.SetDeadline(time.Time{})
 	client := "tester"
 	request := frame.AppendRequestHeader(make([]byte, 4), frame.RequestHeader{Key: 18, Version: 127, ClientID: &client})

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/api/pipeline"
 )
 
 // WriteDoc writes docs/reference/apis.md: the supported APIs by key, then the unsupported ones.
@@ -19,25 +21,27 @@ func WriteDoc(w io.Writer) error {
 	b.WriteString("Brokers serve clients and each other; controllers serve nodes and tools (`--bootstrap-controller`).\n")
 	b.WriteString("Any broker accepts a forwarded API and passes it to the active controller.\n\n")
 	b.WriteString("| key | API | versions | served by | [ACLs](../operate/acls.md) | handler |\n|---:|---|---|---|---|---|\n")
-	ordered := slices.Clone(rows)
-	slices.SortStableFunc(ordered, func(a, b row) int { return cmp.Compare(a.key, b.key) })
+	ordered := Rows()
+	slices.SortStableFunc(ordered, func(a, b pipeline.Row) int { return cmp.Compare(a.Key, b.Key) })
 	for i := range ordered {
 		row := &ordered[i]
-		if i+1 < len(ordered) && ordered[i+1].key == row.key {
-			ordered[i+1].listeners |= row.listeners // two handlers, one API
-			ordered[i+1].min = min(ordered[i+1].min, row.min)
+		if i+1 < len(ordered) && ordered[i+1].Key == row.Key {
+			ordered[i+1].Listeners |= row.Listeners // two handlers, one API
+			ordered[i+1].Min = min(ordered[i+1].Min, row.Min)
 			continue
 		}
-		versions := fmt.Sprintf("%d–%d", row.min, row.max)
-		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | `broker/api/%s` |\n", row.key, row.name, versions, row.servedBy(), row.accessDoc(), row.file())
+		versions := fmt.Sprintf("%d–%d", row.Min, row.Max)
+		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | `broker/api/%s` |\n", row.Key, row.Name, versions, servedBy(row), row.AccessDoc(), file(row))
 	}
 	var missing []string
-	brokers, controllers := indexRows(rows, BrokerListener), indexRows(rows, ControllerListener)
-	for key := range brokers {
-		_, ofBrokers := kafka440[int16(key)]
-		_, ofControllers := kafka440Controllers[int16(key)]
-		if ofBrokers && brokers[key] == nil || ofControllers && controllers[key] == nil {
-			missing = append(missing, fmt.Sprintf("%s (%d)", kmsg.NameForKey(int16(key)), key))
+	serves := func(key int16, kind pipeline.ListenerKind) bool {
+		return slices.ContainsFunc(Rows(), func(r pipeline.Row) bool { return r.Key == key && r.Listeners&kind != 0 })
+	}
+	for key := range int16(kmsg.MaxKey + 1) {
+		_, ofBrokers := kafka440[key]
+		_, ofControllers := kafka440Controllers[key]
+		if ofBrokers && !serves(key, pipeline.BrokerListener) || ofControllers && !serves(key, pipeline.ControllerListener) {
+			missing = append(missing, fmt.Sprintf("%s (%d)", kmsg.NameForKey(key), key))
 		}
 	}
 	if len(missing) > 0 {
@@ -47,31 +51,27 @@ func WriteDoc(w io.Writer) error {
 	return err
 }
 
-func (r *row) accessDoc() string {
-	broker, _ := r.access(BrokerListener)
-	if controller, _ := r.access(ControllerListener); controller.doc != broker.doc {
-		return broker.doc + ". On controllers: " + controller.doc
-	}
-	return broker.doc
-}
-
-func (r *row) servedBy() string {
+func servedBy(r *pipeline.Row) string {
 	switch {
-	case r.forward:
+	case r.Forward:
 		return "both, forwarded"
-	case r.listeners == BrokerListener|ControllerListener:
+	case r.Listeners == pipeline.BrokerListener|pipeline.ControllerListener:
 		return "both"
-	case r.listeners == ControllerListener:
+	case r.Listeners == pipeline.ControllerListener:
 		return "controllers"
 	}
 	return "brokers"
 }
 
-// file is the name of the handler's file: the key in two digits and the name in snake case.
-func (r *row) file() string {
+// file is the name of the handler's file: the key in two digits and the name in snake case. The two
+// APIs that carry records have a package each.
+func file(r *pipeline.Row) string {
+	if key := kmsg.Key(r.Key); key == kmsg.Produce || key == kmsg.Fetch {
+		return strings.ToLower(r.Name) + "/doc.go"
+	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%02d", r.key)
-	for _, letter := range strings.NewReplacer("ID", "Id", "ACL", "Acl", "SASL", "Sasl", "SCRAM", "Scram").Replace(r.name) {
+	fmt.Fprintf(&b, "%02d", r.Key)
+	for _, letter := range strings.NewReplacer("ID", "Id", "ACL", "Acl", "SASL", "Sasl", "SCRAM", "Scram").Replace(r.Name) {
 		if letter >= 'A' && letter <= 'Z' {
 			b.WriteByte('_')
 		}

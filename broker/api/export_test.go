@@ -1,28 +1,41 @@
 package api
 
 import (
-	"context"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/api/pipeline"
+	"sluice/broker/api/pipeline/pipelinetest"
 )
 
-// Serve calls a handler without a connection, for benchmarks. The handler must respond immediately.
-func (h *Handlers) Serve(request kmsg.Request) Reply {
-	c := &Context{Context: context.Background(), Key: request.Key(), Version: request.GetVersion(), NowMs: h.NowMs(), handlers: h}
-	c.row, c.origin = h.table.find(c.Key), originInternal
-	return h.invoke(c, inbound{request: request})
+// Reroute applies the changes that a test has made to the dependencies.
+func (h *Handlers) Reroute() { h.route() }
+
+// anonymousContext returns the context of a request from the network.
+func anonymousContext(t testing.TB, h *Handlers) *pipeline.Context {
+	defer h.route()
+	return pipelinetest.CapturedContext(t, h.Pipeline)
 }
 
-// Finish releases a reply as the server does after writing it, and returns its bytes of file ranges.
-func (r Reply) Finish() (fromFiles int64) {
-	if r.raw == nil {
-		return 0
+// Direct returns a function that serves a Produce or Fetch without a connection, for benchmarks. It releases
+// the response as the server does after writing it, and returns its bytes of file ranges.
+func (h *Handlers) Direct(t testing.TB) func(kmsg.Request) (fromFiles int64) {
+	c := anonymousContext(t, h)
+	c.Request = nil
+	return func(request kmsg.Request) (fromFiles int64) {
+		c.Key, c.Version = request.Key(), request.GetVersion()
+		var reply pipeline.Reply
+		switch r := request.(type) {
+		case *kmsg.ProduceRequest:
+			reply = h.producing.Serve(c, r)
+		case *kmsg.FetchRequest:
+			reply = h.fetching.Serve(c, r)
+		}
+		for _, s := range reply.Segments() {
+			fromFiles += s.Length
+		}
+		reply.Discard()
+		return fromFiles
 	}
-	for i := range r.raw.segments {
-		fromFiles += r.raw.segments[i].Length
-	}
-	if r.raw.Done != nil {
-		r.raw.Done()
-	}
-	return fromFiles
 }

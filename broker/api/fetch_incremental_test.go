@@ -39,6 +39,7 @@ const scanAll, skipIdle = true, false
 func (w *partitionsWorld) spy(fullScan bool) *spiedReplicas {
 	s := &spiedReplicas{worldReplicas: worldReplicas{w.set}, fullScan: fullScan}
 	w.handlers.Replicas = s
+	w.handlers.Reroute()
 	return s
 }
 

@@ -55,14 +55,6 @@ func (c *countdown) done() {
 	}
 }
 
-// topicName returns the name of the topic with an id, or "".
-func (h *Handlers) topicName(id [16]byte) string {
-	if t, ok := h.Controller.Image().TopicByID(uuid.UUID(id)); ok {
-		return t.Name
-	}
-	return ""
-}
-
 func (h *Handlers) consumerGroupsEnabled() bool {
 	return h.Controller.Image().FeatureLevel(group.Feature) >= 1 && h.Config().GroupProtocolEnabled("consumer")
 }

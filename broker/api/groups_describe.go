@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -38,16 +39,16 @@ type groupFields struct {
 	operations *int32
 }
 
-func (d groupDescriber[G]) serve(c *Context, ids []string) Reply {
+func (d groupDescriber[G]) serve(h *Handlers, c *pipeline.Context, ids []string) pipeline.Reply {
 	reply, complete := c.PendingReply()
-	size := c.handlers.newResponseSize()
+	size := c.Node().NewResponseSize()
 	results := make([]G, len(ids))
 	all := newCountdown(len(ids), func() {
-		if size.over() {
-			complete(size.tooLarge())
+		if size.Over() {
+			complete(size.TooLarge())
 			return
 		}
-		complete(Respond(d.respond(results)))
+		complete(pipeline.Respond(d.respond(results)))
 	})
 	for i, id := range ids {
 		done := func(err error) {
@@ -58,10 +59,10 @@ func (d groupDescriber[G]) serve(c *Context, ids []string) Reply {
 			done(err)
 			continue
 		}
-		c.handlers.submitGroup(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
-			if !size.over() {
+		h.submitGroup(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
+			if !size.Over() {
 				results[i] = d.describe(m, id)
-				size.add(d.size(&results[i]))
+				size.Add(d.size(&results[i]))
 			}
 			return machine.Effects{}, nil
 		}, done)
@@ -69,11 +70,11 @@ func (d groupDescriber[G]) serve(c *Context, ids []string) Reply {
 	return reply
 }
 
-func (d groupDescriber[G]) check(c *Context, id string) error {
+func (d groupDescriber[G]) check(c *pipeline.Context, id string) error {
 	if !d.enabled {
 		return kerr.UnsupportedVersion
 	}
-	err := c.require(acl.Describe, acl.Group, id)
+	err := c.Require(acl.Describe, acl.Group, id)
 	if id == "" && !d.allowEmptyID {
 		return cmp.Or[error](err, kerr.InvalidGroupID)
 	}
@@ -81,15 +82,15 @@ func (d groupDescriber[G]) check(c *Context, id string) error {
 }
 
 // finish adds the authorized operations to a result, or replaces it with an error.
-func (d groupDescriber[G]) finish(c *Context, result *G, id string, err error) {
+func (d groupDescriber[G]) finish(c *pipeline.Context, result *G, id string, err error) {
 	var message *string
-	if err == nil && d.topics != nil && !c.unrestricted() {
-		err, message = c.requireTopics(acl.Describe, slices.Values(d.topics(result))), &d.hidden
+	if err == nil && d.topics != nil && !c.Unrestricted() {
+		err, message = c.RequireTopics(acl.Describe, slices.Values(d.topics(result))), &d.hidden
 	}
 	if f := d.fields(result); err != nil {
 		*result = *new(G)
-		*f.id, *f.code, *f.message, *f.operations = id, c.code(err), message, operationsOmitted
+		*f.id, *f.code, *f.message, *f.operations = id, c.Code(err), message, pipeline.OperationsOmitted
 	} else if *f.code == 0 {
-		*f.operations = c.operations(d.includeOperations, acl.Group, id)
+		*f.operations = c.Operations(d.includeOperations, acl.Group, id)
 	}
 }

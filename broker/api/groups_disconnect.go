@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/server"
@@ -16,7 +17,7 @@ type groupConnection struct {
 
 // watchMember tells the machine which connection a member uses, and later that its client has closed
 // it. It runs inside the operation of the member's request, so the close cannot overtake that.
-func (h *Handlers) watchMember(c *Context, m *group.Machine, groupID, memberID string) {
+func (h *Handlers) watchMember(c *pipeline.Context, m *group.Machine, groupID, memberID string) {
 	if h.DisconnectGraceMs == 0 || c.Request == nil {
 		return
 	}

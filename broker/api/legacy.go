@@ -1,39 +1,16 @@
 package api
 
 // The versions that Kafka 4.0 removed (KIP-896) use the same handlers as the current ones. This
-// file and legacy_fetch.go hold what differs; docs/guides/old-clients.md describes the behavior.
+// file, fetch/legacy.go and upconvert in package produce hold what differs; docs/guides/old-clients.md describes the behavior.
 
 import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/config"
-	"sluice/internal/broker/wire/messageset"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
-
-// firstProduceWithBatches is the first version of Produce that requires message format v2.
-const firstProduceWithBatches = 3
-
-// conversionSlots limits the process's concurrent conversions, and so their working memory. A
-// holder never waits for a client.
-var conversionSlots = make(chan struct{}, 4)
-
-func acquireConversionSlot() (release func()) {
-	conversionSlots <- struct{}{}
-	return func() { <-conversionSlots }
-}
-
-// upconvert turns an old producer's message set into a batch, and returns other input unchanged.
-func (p *produceCall) upconvert(records []byte, settings *config.Topic) ([]byte, error) {
-	if p.context.Version >= firstProduceWithBatches || !messageset.Is(records) {
-		return records, nil
-	}
-	defer acquireConversionSlot()()
-	return messageset.ToBatch(records, settings.MaxMessageBytes)
-}
 
 // The special timestamps of ListOffsets that version 0 relies on.
 const (

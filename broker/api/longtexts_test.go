@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/broker/wire/codec"
 )
 
@@ -60,12 +61,12 @@ func TestJoinGroup_LongNames(t *testing.T) {
 func TestDispatch_UnencodableResponse(t *testing.T) {
 	h := frontHandlers()
 	h.Features[1].Name = strings.Repeat("x", codec.MaxStringBytes+1) // listed from version 3
-	dial := serve(t, h, server.Limits{})
+	dial := apitest.Serve(t, h, server.Limits{})
 	bystander, asking := dial(), dial()
-	asking.send(kmsg.ApiVersions, 3, 1, apiVersionsBody(3, nil))
-	if !asking.closed() {
+	asking.Send(kmsg.ApiVersions, 3, 1, apitest.ApiVersionsBody(3, nil))
+	if !asking.Closed() {
 		t.Error("the connection is not closed")
 	}
-	bystander.send(kmsg.ApiVersions, 0, 1, apiVersionsBody(0, nil))
-	bystander.apiVersionsResponse(0, 1)
+	bystander.Send(kmsg.ApiVersions, 0, 1, apitest.ApiVersionsBody(0, nil))
+	bystander.ApiVersionsResponse(0, 1)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/server"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/wire/codec"
@@ -75,53 +76,52 @@ func (m *metadataBuilder) sharesTopics(request *kmsg.MetadataRequest) bool {
 	if !asksForAllTopics(request) || m.version < firstSharedMetadata || m.withOperations {
 		return false
 	}
-	if c.injection != nil || c.span != nil { // a fault and the trace need the decoded response
+	if c.NeedsDecodedResponse() {
 		return false
 	}
 	for t := range m.image.Topics() {
-		if !c.may(acl.Describe, acl.Topic, t.Name) {
+		if !c.May(acl.Describe, acl.Topic, t.Name) {
 			return false
 		}
 	}
 	return true
 }
 
-func (h *Handlers) sharedMetadata(m *metadataBuilder, request *kmsg.MetadataRequest, encodedBytes int64) Reply {
+func (h *Handlers) sharedMetadata(m *metadataBuilder, request *kmsg.MetadataRequest, encodedBytes int64) pipeline.Reply {
 	c := m.context
 	before, after, err := splitAtTopics(m.withoutTopics(request))
 	if err != nil {
-		return Hangup(err.Error())
+		return pipeline.Hangup(err.Error())
 	}
-	c.endBurst() // before it joins: the write may block, and others would wait for this build
+	c.EndBurst() // before it joins: the write may block, and others would wait for this build
 	key := topicListKey{image: m.image, version: m.version, listener: m.listener, reached: m.reached}
 	list, first := h.topicLists.join(key)
 	leave := func() { h.Responses.Release(h.topicLists.leave(key)) }
-	endWait := c.beginWait()
+	endWait := c.BeginWait()
 	if first {
 		// guard: after a panic, the request must still leave the list.
-		c.guard(func() Reply {
+		c.Guard(func() pipeline.Reply {
 			h.buildTopicList(m, list, encodedBytes)
-			return Reply{}
+			return pipeline.Reply{}
 		})
 	}
 	<-list.built
 	endWait()
 	if list.encoded == nil {
 		leave()
-		return Hangup("no memory for the list of all topics became free in time")
+		return pipeline.Hangup("no memory for the list of all topics became free in time")
 	}
-	reply := rawWithFailures([]server.Segment{{Bytes: before}, {Bytes: list.encoded}, {Bytes: after}}, list.failures, leave)
-	reply.raw.reserved = h.Responses
-	return reply
+	reply := pipeline.RawWithFailures([]server.Segment{{Bytes: before}, {Bytes: list.encoded}, {Bytes: after}}, list.failures, leave)
+	return reply.ReservedIn(h.Responses)
 }
 
 func (h *Handlers) buildTopicList(m *metadataBuilder, list *topicList, encodedBytes int64) {
 	defer close(list.built)
 	// The list belongs to no user, or all its readers would wait for the first one's other responses.
-	if m.context.Request.Reserve(h.Responses, encodedBytes*buildFactor) != nil {
+	if m.context.Request.Reserve(h.Responses, encodedBytes*pipeline.BuildFactor) != nil {
 		return
 	}
-	defer h.Responses.Release(encodedBytes * buildFactor)
+	defer h.Responses.Release(encodedBytes * pipeline.BuildFactor)
 	m.reserve(m.image.TopicCount())
 	for t := range m.image.Topics() {
 		m.add(t)

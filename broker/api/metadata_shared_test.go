@@ -6,9 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
+	"sluice/broker/server"
 	"sluice/internal/auth/acl"
 	"sluice/internal/base/memory"
-	"sluice/internal/broker/testhook/trace"
+	"sluice/internal/broker/wire/apitest"
 )
 
 // withLargeTopic returns handlers whose list of all topics is large enough to be shared.
@@ -16,8 +18,8 @@ func withLargeTopic(t *testing.T) *Handlers {
 	t.Helper()
 	h := adminHandlers(t, nil)
 	h.Responses = memory.NewPool(1 << 30)
-	createInternally(t, h, topicRequest("large", 3000, 1), topicRequest("small", 1, 1))
-	if bytes := metadataBytes(h.Controller.Image(), new(kmsg.MetadataRequest)); bytes <= smallResponseBytes {
+	createInternally(t, h, apitest.TopicRequest("large", 3000, 1), apitest.TopicRequest("small", 1, 1))
+	if bytes := metadataBytes(h.Controller.Image(), new(kmsg.MetadataRequest)); bytes <= pipeline.SmallResponseBytes {
 		t.Fatalf("the list of all topics has only %d bytes", bytes)
 	}
 	return h
@@ -32,8 +34,8 @@ func listedTopics(response *kmsg.MetadataResponse) (names []string) {
 
 func TestMetadata_ALargeListOmitsHiddenTopics(t *testing.T) {
 	h := withLargeTopic(t)
-	h.Authorizer = allowing(acl.Describe.On(acl.Topic, "large"))
-	response := ask[*kmsg.MetadataResponse](serveOn(t, h, "PLAINTEXT")(), metadataRequest(12))
+	h.Authorizer = apitest.Allowing(acl.Describe.On(acl.Topic, "large"))
+	response := apitest.Ask[*kmsg.MetadataResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), metadataRequest(12))
 	if got := listedTopics(response); !slices.Equal(got, []string{"large"}) {
 		t.Errorf("the client sees %q", got)
 	}
@@ -42,21 +44,15 @@ func TestMetadata_ALargeListOmitsHiddenTopics(t *testing.T) {
 func TestMetadata_SharesOnlyThePlainListOfAllTopics(t *testing.T) {
 	h := withLargeTopic(t)
 	for name, c := range map[string]struct {
-		request   *kmsg.MetadataRequest
-		injection *injection
-		span      *trace.Span
-		want      bool
+		request *kmsg.MetadataRequest
+		want    bool
 	}{
 		"all topics":              {request: metadataRequest(3), want: true},
 		"one topic":               {request: metadataRequest(3, "large")},
 		"without a throttle time": {request: metadataRequest(2)},
 		"with operations":         {request: &kmsg.MetadataRequest{Version: 8, IncludeTopicAuthorizedOperations: true}},
-		"hit by a fault":          {request: metadataRequest(3), injection: new(injection)},
-		"traced":                  {request: metadataRequest(3), span: new(trace.Span)},
 	} {
-		client := anonymousClient(h)
-		client.injection = c.injection
-		client.span = c.span
+		client := anonymousContext(t, h)
 		if m := h.newMetadataBuilder(client, c.request); m.sharesTopics(c.request) != c.want {
 			t.Errorf("%s: the list is shared: %t", name, !c.want)
 		}
@@ -67,14 +63,14 @@ func TestMetadata_AListThatGetsNoMemoryClosesTheConnection(t *testing.T) {
 	h := withLargeTopic(t)
 	full := h.Responses.Limit()
 	h.Responses.Charge(full)
-	s, dial := startServer(t, h, "PLAINTEXT")
+	s, dial := apitest.StartServer(t, h, "PLAINTEXT", server.Limits{})
 	w := dial()
-	w.sendRequest(metadataRequest(12))
-	spinUntil(func() bool { return h.Responses.Waiting() == 1 })
+	w.SendRequest(metadataRequest(12))
+	apitest.SpinUntil(func() bool { return h.Responses.Waiting() == 1 })
 	if err := s.Shutdown(t.Context()); err != nil { // ends the wait
 		t.Fatal(err)
 	}
-	if !w.closed() {
+	if !w.Closed() {
 		t.Error("the client got a response")
 	}
 	if h.Responses.Used() != full || len(h.topicLists.byKey) > 0 {

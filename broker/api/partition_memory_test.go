@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/base/memory"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/logrecord"
 )
 
@@ -14,14 +15,14 @@ func TestCreateTopics_RefusesOnlyWhatTheMemoryCannotHold(t *testing.T) {
 	h := adminHandlers(t, nil)
 	h.Memory = memory.NewAccountant(0)
 	h.Memory.Pool(memory.Partitions).SetLimit(10 * memory.ReplicaBytes)
-	c := serveOn(t, h, "PLAINTEXT")()
+	c := apitest.ServeOn(t, h, "PLAINTEXT")()
 	create := func(name string, partitions int32, want int16) {
 		t.Helper()
 		request := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{
 			{Topic: name, NumPartitions: partitions, ReplicationFactor: 1},
 		}}
 		for _, request.ValidateOnly = range []bool{true, false} {
-			if got := ask[*kmsg.CreateTopicsResponse](c, request).Topics[0]; got.ErrorCode != want {
+			if got := apitest.Ask[*kmsg.CreateTopicsResponse](c, request).Topics[0]; got.ErrorCode != want {
 				t.Errorf("%s with %d partitions, dry run %t: error %d, want %d", name, partitions, request.ValidateOnly, got.ErrorCode, want)
 			}
 		}
@@ -33,7 +34,7 @@ func TestCreateTopics_RefusesOnlyWhatTheMemoryCannotHold(t *testing.T) {
 	create("a", 6, kerr.TopicAlreadyExists.Code)
 	more := &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: 60_000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 7}}}
 	for _, more.ValidateOnly = range []bool{true, false} {
-		if got := ask[*kmsg.CreatePartitionsResponse](c, more).Topics[0]; got.ErrorCode != kerr.PolicyViolation.Code {
+		if got := apitest.Ask[*kmsg.CreatePartitionsResponse](c, more).Topics[0]; got.ErrorCode != kerr.PolicyViolation.Code {
 			t.Errorf("another partition, dry run %t: error %d", more.ValidateOnly, got.ErrorCode)
 		}
 	}

@@ -31,6 +31,7 @@ func BenchmarkProduce(b *testing.B) {
 			frame := request.AppendTo(nil)
 			copied := make([]byte, len(frame))
 			b.SetBytes(int64(len(frame)))
+			serve := w.handlers.Direct(b)
 			b.ReportAllocs()
 			for b.Loop() {
 				copy(copied, frame)
@@ -39,7 +40,7 @@ func BenchmarkProduce(b *testing.B) {
 				if err := q.ReadFrom(copied); err != nil {
 					b.Fatal(err)
 				}
-				w.handlers.Serve(q).Finish()
+				serve(q)
 			}
 		})
 	}
@@ -66,10 +67,11 @@ func BenchmarkFetch(b *testing.B) {
 				q.SessionEpoch = 0
 				session := ask[*kmsg.FetchResponse](c, q).SessionID
 				next := incremental(session, 0, 500, 1)
+				serve := w.handlers.Direct(b)
 				b.ReportAllocs()
 				for b.Loop() {
 					next.SessionEpoch++
-					if got := w.handlers.Serve(next).Finish(); got < int64(1024*news) {
+					if got := serve(next); got < int64(1024*news) {
 						b.Fatalf("%d bytes of records", got)
 					}
 				}

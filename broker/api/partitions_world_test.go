@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/api"
+	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
@@ -109,11 +110,10 @@ func (w *partitionsWorld) start() {
 	w.image.Store(w.machine.Image())
 	w.set.Apply(metadata.DeltaBetween(metadata.NewMachine(metadata.Settings{}).Image(), w.machine.Image()))
 	session := int32(0)
-	w.handlers = api.New(api.Deps{
-		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
-		NodeID: 1, Log: zap.NewNop(), NowMs: nowMs,
-		Config: func() *config.Broker { return w.broker }, TopicConfig: w.topic,
-		Controller: (*worldController)(w), Replicas: worldReplicas{w.set}, Waiting: w.waiting,
+	w.handlers = api.New(pipeline.Node{
+		NodeID: 1, Log: zap.NewNop(), NowMs: nowMs, Config: func() *config.Broker { return w.broker }, Controller: (*worldController)(w),
+	}, api.Deps{
+		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{}, TopicConfig: w.topic, Replicas: worldReplicas{w.set}, Waiting: w.waiting,
 		Sessions: fetchsession.New(w.broker.MaxIncrementalFetchSessionCacheSlots, func() int32 { session++; return session }),
 	})
 	w.network = &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}

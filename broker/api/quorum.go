@@ -1,19 +1,24 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/api/pipeline"
+	"sluice/internal/auth/acl"
+)
 
 // inQuorum passes a request to the quorum asynchronously, since it may wait for the request's
 // timeout.
-func (h *Handlers) inQuorum(c *Context, request kmsg.Request) Reply {
-	h.checkControllerLogin(c)
-	return c.async(func() kmsg.Response {
+func (h *Handlers) inQuorum(c *pipeline.Context, request kmsg.Request) pipeline.Reply {
+	h.CheckControllerLogin(c)
+	return c.Async(func() kmsg.Response {
 		response, err := h.Quorum.Serve(c, request, c.Listener)
 		if err != nil {
-			return c.failed(request, err)
+			return c.Failed(request, err)
 		}
-		c.auditVoterChange(request, response)
+		auditVoterChange(c, request, response)
 		if described, ok := response.(*kmsg.DescribeQuorumResponse); ok && h.Authorizer != nil {
-			h.unprivilegedControllers().AddTo(described)
+			h.UnprivilegedControllers().AddTo(described)
 		}
 		return response
 	})
@@ -35,4 +40,23 @@ func metadataFetchDenied(untyped kmsg.Request, code int16, _ *string) kmsg.Respo
 		response.Topics = append(response.Topics, topic)
 	}
 	return response
+}
+
+// auditVoterChange records a successful change to the quorum's voters.
+func auditVoterChange(c *pipeline.Context, request kmsg.Request, response kmsg.Response) {
+	switch r := request.(type) {
+	case *kmsg.AddRaftVoterRequest:
+		if response.(*kmsg.AddRaftVoterResponse).ErrorCode == 0 {
+			c.AuditChange(acl.Cluster, acl.ClusterName, "added voter %d", r.VoterID)
+		}
+	case *kmsg.RemoveRaftVoterRequest:
+		if response.(*kmsg.RemoveRaftVoterResponse).ErrorCode == 0 {
+			c.AuditChange(acl.Cluster, acl.ClusterName, "removed voter %d", r.VoterID)
+		}
+	}
+}
+
+// fetchMetadata serves the followers and observers of the metadata quorum.
+func (h *Handlers) fetchMetadata(c *pipeline.Context, request *kmsg.FetchRequest) pipeline.Reply {
+	return h.inQuorum(c, request)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/replication/metadata"
 )
 
@@ -39,11 +40,11 @@ func topicMetadataBytes(t *metadata.Topic) int64 {
 	return int64(bytes)
 }
 
-func describeConfigsBytes(_ *Handlers, request *kmsg.DescribeConfigsRequest) (bytes int64) {
+func (h *Handlers) describeConfigsBytes(request *kmsg.DescribeConfigsRequest) (bytes int64) {
 	const topicConfigs, nodeConfigs, documentationBytes = 48, 512, 256
-	each := int64(elementBytes)
+	each := int64(pipeline.ElementBytes)
 	if request.IncludeSynonyms {
-		each += elementBytes
+		each += pipeline.ElementBytes
 	}
 	if request.IncludeDocumentation {
 		each += documentationBytes
@@ -59,28 +60,28 @@ func describeConfigsBytes(_ *Handlers, request *kmsg.DescribeConfigsRequest) (by
 		}
 		bytes += int64(configs) * each
 	}
-	return min(bytes, maxResponseBytes)
+	return min(bytes, pipeline.MaxResponseBytes)
 }
 
 // describeLogDirsBytes ignores the partitions that the request names, because the handler lists all
 // replicas first.
-func describeLogDirsBytes(h *Handlers, _ *kmsg.DescribeLogDirsRequest) int64 {
+func (h *Handlers) describeLogDirsBytes(_ *kmsg.DescribeLogDirsRequest) int64 {
 	const replicaBytes = 24
 	return replicaBytes * h.countPartitions(func(p *metadata.Partition) bool { return slices.Contains(p.Replicas, h.NodeID) })
 }
 
-func electLeadersBytes(h *Handlers, request *kmsg.ElectLeadersRequest) int64 {
+func (h *Handlers) electLeadersBytes(request *kmsg.ElectLeadersRequest) int64 {
 	if request.Topics != nil {
 		return 0 // it grows with the request
 	}
-	return elementBytes * h.countPartitions(func(p *metadata.Partition) bool { return len(p.Replicas) == 0 || p.Leader != p.Replicas[0] })
+	return pipeline.ElementBytes * h.countPartitions(func(p *metadata.Partition) bool { return len(p.Replicas) == 0 || p.Leader != p.Replicas[0] })
 }
 
-func listPartitionReassignmentsBytes(h *Handlers, request *kmsg.ListPartitionReassignmentsRequest) int64 {
+func (h *Handlers) listPartitionReassignmentsBytes(request *kmsg.ListPartitionReassignmentsRequest) int64 {
 	if request.Topics != nil {
 		return 0 // it grows with the request
 	}
-	return elementBytes * h.countPartitions(func(p *metadata.Partition) bool { return len(p.Adding)+len(p.Removing) > 0 })
+	return pipeline.ElementBytes * h.countPartitions(func(p *metadata.Partition) bool { return len(p.Adding)+len(p.Removing) > 0 })
 }
 
 func (h *Handlers) countPartitions(counts func(*metadata.Partition) bool) (n int64) {
@@ -90,6 +91,43 @@ func (h *Handlers) countPartitions(counts func(*metadata.Partition) bool) (n int
 				n++
 			}
 		}
+	}
+	return n
+}
+
+func describedGroupBytes(g *kmsg.DescribeGroupsResponseGroup) int {
+	n := pipeline.ElementBytes + len(g.Group)
+	for i := range g.Members {
+		m := &g.Members[i]
+		n += 2*pipeline.ElementBytes + len(m.MemberID) + len(m.ClientID) + len(m.ClientHost) + len(m.ProtocolMetadata) + len(m.MemberAssignment) + pipeline.TextBytes(m.InstanceID)
+	}
+	return n
+}
+
+func fetchedOffsetsBytes(g *kmsg.OffsetFetchResponseGroup) int {
+	n := pipeline.ElementBytes + len(g.Group)
+	for i := range g.Topics {
+		n += pipeline.ElementBytes + len(g.Topics[i].Topic)
+		for j := range g.Topics[i].Partitions {
+			n += pipeline.ElementBytes + pipeline.TextBytes(g.Topics[i].Partitions[j].Metadata)
+		}
+	}
+	return n
+}
+
+func describedTransactionBytes(t *kmsg.DescribeTransactionsResponseTransactionState) int {
+	const partitionBytes = 4
+	n := pipeline.ElementBytes + len(t.TransactionalID)
+	for i := range t.Topics {
+		n += pipeline.ElementBytes + len(t.Topics[i].Topic) + partitionBytes*len(t.Topics[i].Partitions)
+	}
+	return n
+}
+
+func describedConfigBytes(c *kmsg.DescribeConfigsResponseResourceConfig) int {
+	n := 2*pipeline.ElementBytes + len(c.Name) + pipeline.TextBytes(c.Value, c.Documentation)
+	for i := range c.ConfigSynonyms {
+		n += pipeline.ElementBytes + len(c.ConfigSynonyms[i].Name) + pipeline.TextBytes(c.ConfigSynonyms[i].Value)
 	}
 	return n
 }

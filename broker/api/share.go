@@ -9,13 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/share"
 	"sluice/internal/broker/share/delivery"
 	"sluice/internal/broker/share/persister"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/internal/broker/testhook/target"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )
@@ -23,12 +24,12 @@ import (
 // maxShareMemberID is the length of the longest member ID of a share group, in characters.
 const maxShareMemberID = 36
 
-func (h *Handlers) shareGroupsEnabled(c *Context) bool {
-	return h.Shares != nil && c.shownLevel(group.ShareFeature, h.Controller.Image().FeatureLevel(group.ShareFeature)) >= 1
+func (h *Handlers) shareGroupsEnabled(c *pipeline.Context) bool {
+	return h.Shares != nil && c.Offers(group.ShareFeature)
 }
 
 // checkShareMember performs the first checks of a request from a share consumer.
-func (h *Handlers) checkShareMember(c *Context, groupID, memberID *string) error {
+func (h *Handlers) checkShareMember(c *pipeline.Context, groupID, memberID *string) error {
 	switch {
 	case !h.shareGroupsEnabled(c):
 		return kerr.UnsupportedVersion
@@ -39,11 +40,11 @@ func (h *Handlers) checkShareMember(c *Context, groupID, memberID *string) error
 }
 
 // checkShareGroup performs the first checks of an administrative request.
-func (h *Handlers) checkShareGroup(c *Context, op acl.Operation, groupID string) error {
+func (h *Handlers) checkShareGroup(c *pipeline.Context, op acl.Operation, groupID string) error {
 	switch {
 	case !h.shareGroupsEnabled(c):
 		return kerr.UnsupportedVersion
-	case !c.authorize(op, acl.Group, groupID):
+	case !c.Authorize(op, acl.Group, groupID):
 		return kerr.GroupAuthorizationFailed
 	case groupID == "":
 		return kerr.InvalidGroupID
@@ -53,14 +54,8 @@ func (h *Handlers) checkShareGroup(c *Context, op acl.Operation, groupID string)
 
 // requireSharePartition checks the right to fetch or acknowledge, then applies an injected fault.
 // Sessions do not cache the result.
-func (c *Context) requireSharePartition(id share.ID) error {
-	return cmp.Or(c.requireTopicID(acl.Read, id.Topic), c.injectedShareError(id))
-}
-
-// detailedError is errorFor, but prefers a message that is attached to err.
-func (c *Context) detailedError(err error) (int16, *string) {
-	code, message := c.errorFor(err)
-	return code, cmp.Or(kafkaerr.Message(err), message)
+func requireSharePartition(c *pipeline.Context, id share.ID) error {
+	return cmp.Or(c.RequireTopicID(acl.Read, id.Topic), c.InjectedShareError(id))
 }
 
 // sharePart is one partition of a ShareFetch or ShareAcknowledge request and its response.
@@ -103,11 +98,11 @@ func (p *sharePart) addAck(first, last int64, types []int8) {
 }
 
 // acknowledge applies the acknowledgements. It runs on the connection's reader, to keep their order.
-func (s *shareParts) acknowledge(c *Context, session *share.Session, settings config.ShareDelivery, mayRenew bool) {
+func (s *shareParts) acknowledge(c *pipeline.Context, session *share.Session, settings config.ShareDelivery, mayRenew bool) {
 	for id, p := range s.byID {
-		p.ackErr = c.requireSharePartition(id)
+		p.ackErr = requireSharePartition(c, id)
 		if p.ackErr == nil {
-			_, _, p.ackErr = persister.Locate(c.handlers.Controller.Image(), id.Topic, id.Index)
+			_, _, p.ackErr = persister.Locate(c.Node().Controller.Image(), id.Topic, id.Index)
 		}
 		if !errors.Is(p.ackErr, kerr.UnknownTopicID) && !delivery.WellFormed(p.acks, mayRenew) {
 			p.ackErr = kerr.InvalidRequest
@@ -129,19 +124,31 @@ func (s *shareParts) awaitSaved() {
 }
 
 // leaderHint returns the partition's leader if err says that it has moved, and adds its address.
-func (c *Context) leaderHint(id share.ID, err error, nodes *[]kmsg.ShareFetchResponseNodeEndpoint) (leader, epoch int32) {
+func leaderHint(c *pipeline.Context, id share.ID, err error, nodes *[]kmsg.ShareFetchResponseNodeEndpoint) (leader, epoch int32) {
 	if !errors.Is(err, kerr.NotLeaderForPartition) {
 		return 0, 0
 	}
-	image := c.handlers.Controller.Image()
+	image := c.Node().Controller.Image()
 	_, at, err := persister.Locate(image, id.Topic, id.Index)
 	if err != nil {
 		return -1, -1
 	}
 	leader = int32(at.Leader)
 	listed := slices.ContainsFunc(*nodes, func(n kmsg.ShareFetchResponseNodeEndpoint) bool { return n.NodeID == leader })
-	if endpoint, rack, ok := c.leaderAddress(image, partition.BrokerID(leader)); ok && !listed && at.Leader != c.handlers.NodeID {
+	if endpoint, rack, ok := c.LeaderAddress(image, partition.BrokerID(leader)); ok && !listed && at.Leader != c.Node().NodeID {
 		*nodes = append(*nodes, kmsg.ShareFetchResponseNodeEndpoint{NodeID: leader, Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
 	}
 	return leader, int32(at.LeaderEpoch)
+}
+
+// shareSessionTargets returns the partitions of a ShareFetch's session, which the request need not repeat.
+func (h *Handlers) shareSessionTargets(c *pipeline.Context, request kmsg.Request) (targets []target.Target) {
+	r, isShareFetch := request.(*kmsg.ShareFetchRequest)
+	if !isShareFetch || h.checkShareMember(c, r.GroupID, r.MemberID) != nil {
+		return nil
+	}
+	for _, id := range h.Shares.SessionPartitions(*r.GroupID, *r.MemberID) {
+		targets = append(targets, target.Target{Group: *r.GroupID, Topic: h.TopicName(id.Topic), Partition: id.Index})
+	}
+	return targets
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/fetch"
+	"sluice/broker/api/pipeline"
 	"sluice/broker/server"
 	"sluice/internal/contract/kafkaerr"
 )
@@ -21,8 +23,8 @@ type shareFetchBody struct {
 // noTaggedFields ends every structure of the response.
 const noTaggedFields = 0
 
-func (c *Context) encodeShareFetch(parts *shareParts, lockMs int32) Reply {
-	dst := kbin.AppendInt32(make([]byte, 0, minResponseBytes), 0) // throttle time
+func encodeShareFetch(c *pipeline.Context, parts *shareParts, lockMs int32) pipeline.Reply {
+	dst := kbin.AppendInt32(make([]byte, 0, pipeline.MinResponseBytes), 0) // throttle time
 	dst = kbin.AppendCompactNullableString(kbin.AppendInt16(dst, 0), nil)
 	b := shareFetchBody{encoded: kbin.AppendCompactArrayLen(kbin.AppendInt32(dst, lockMs), len(parts.topics))}
 	for _, topic := range parts.topics {
@@ -38,30 +40,30 @@ func (c *Context) encodeShareFetch(parts *shareParts, lockMs int32) Reply {
 		dst = append(kbin.AppendCompactNullableString(kbin.AppendInt32(dst, n.Port), n.Rack), noTaggedFields)
 	}
 	segments := append(b.segments, server.Segment{Bytes: append(dst, noTaggedFields)})
-	return rawWithFailures(segments, b.failed, func() {
+	return pipeline.RawWithFailures(segments, b.failed, func() {
 		for _, p := range parts.byID {
 			p.Close()
 		}
 	})
 }
 
-func (b *shareFetchBody) addPartition(c *Context, p *sharePart) {
+func (b *shareFetchBody) addPartition(c *pipeline.Context, p *sharePart) {
 	dst := kbin.AppendInt32(b.encoded, p.Index)
 	for _, err := range []error{p.Err, p.ackErr} {
-		code := c.code(err)
+		code := c.Code(err)
 		dst = kbin.AppendCompactNullableString(kbin.AppendInt16(dst, code), kafkaerr.Message(err))
 		if code != 0 {
 			b.failed = append(b.failed, code)
 		}
 	}
-	leader, epoch := c.leaderHint(p.ID, cmp.Or(p.Err, p.ackErr), &b.nodes)
+	leader, epoch := leaderHint(c, p.ID, cmp.Or(p.Err, p.ackErr), &b.nodes)
 	dst = append(kbin.AppendInt32(kbin.AppendInt32(dst, leader), epoch), noTaggedFields)
 	dst = kbin.AppendUvarint(dst, uint32(p.Bytes())+1)
 	if len(p.Excerpts) > 0 {
 		b.segments = append(b.segments, server.Segment{Bytes: dst}, server.Segment{Bytes: p.Excerpts})
 		dst = dst[len(dst):]
 	} else if p.Records.Bytes > 0 {
-		b.segments = append(b.segments, server.Segment{Bytes: dst}, segmentOf(&p.Records))
+		b.segments = append(b.segments, server.Segment{Bytes: dst}, fetch.SegmentOf(&p.Records))
 		dst = dst[len(dst):]
 	}
 	dst = kbin.AppendCompactArrayLen(dst, len(p.Grants))

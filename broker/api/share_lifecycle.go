@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -26,11 +27,11 @@ import (
 )
 
 // topicsOp returns the operation of a CreateTopics or DeleteTopics request, joined with the change of
-// its queuewire.WithConfigs, if it has one. strictSince is that of mutationQuota.
-func (h *Handlers) topicsOp(c *Context, tags *kmsg.Tags, strictSince int16, within func(metadata.MutationQuota) metadata.Op) metadata.Op {
+// its queuewire.WithConfigs, if it has one. strictSince is that of MutationQuota.
+func (h *Handlers) topicsOp(c *pipeline.Context, tags *kmsg.Tags, strictSince int16, within func(metadata.MutationQuota) metadata.Op) metadata.Op {
 	with := queuewire.Get[queuewire.WithConfigs](tags)
 	if with == nil {
-		return within(c.mutationQuota(strictSince))
+		return within(c.MutationQuota(strictSince))
 	}
 	alter, rejected := h.admitGroupConfigs(c, with.GroupChange)
 	if rejected != nil {
@@ -38,18 +39,18 @@ func (h *Handlers) topicsOp(c *Context, tags *kmsg.Tags, strictSince int16, with
 	}
 	// The quota delays the client instead of refusing a topic. If the first topic used it up, the
 	// second would otherwise fail every attempt.
-	return allOrNothing(metadata.IncrementalAlterConfigs(alter), within(c.mutationQuota(math.MaxInt16)), with.Topics)
+	return allOrNothing(metadata.IncrementalAlterConfigs(alter), within(c.MutationQuota(math.MaxInt16)), with.Topics)
 }
 
 // admitGroupConfigs authorizes a change as IncrementalAlterConfigs does.
-func (h *Handlers) admitGroupConfigs(c *Context, change queuewire.GroupChange) (*kmsg.IncrementalAlterConfigsRequest, *metadata.Error) {
+func (h *Handlers) admitGroupConfigs(c *pipeline.Context, change queuewire.GroupChange) (*kmsg.IncrementalAlterConfigsRequest, *metadata.Error) {
 	// The limits of a request do not reach into its tagged field, and a record cannot hold a longer name.
 	if len(change.Group) > math.MaxInt16 || len(change.Configs) > queuewire.MaxConfigs {
 		return nil, invalidRequest("A group may have a name of %d bytes, and %d configs.", math.MaxInt16, queuewire.MaxConfigs)
 	}
 	alter := change.Request()
 	r := &incrementOf(alter).resources[0]
-	return alter, cmp.Or(c.requireConfig(acl.AlterConfigs, r.ConfigResource), h.authorizeDeadLetters(c, r))
+	return alter, cmp.Or(c.RequireConfig(acl.AlterConfigs, r.ConfigResource), h.authorizeDeadLetters(c, r))
 }
 
 // allOrNothing returns the records of both operations, if the configs and count topics succeed.
@@ -120,11 +121,11 @@ func (h *Handlers) startQueue(name string, start *queuewire.Start, offsets map[s
 }
 
 // explainNoTopics adds a queuewire.NoTopics to a group that was described without topics.
-func (h *Handlers) explainNoTopics(c *Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
+func (h *Handlers) explainNoTopics(c *pipeline.Context, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
 	found, err := shareadmin.Find(h.ShareOffsets, g.GroupID)
-	g.ErrorCode, g.ErrorMessage = c.errorFor(err)
+	g.ErrorCode, g.ErrorMessage = c.ErrorFor(err)
 	hidden := slices.ContainsFunc(found.Topics, func(t logrecord.ShareTopic) bool {
-		return h.topicName(t.ID) != "" && !c.may(acl.Describe, acl.Topic, t.Name)
+		return h.TopicName(t.ID) != "" && !c.May(acl.Describe, acl.Topic, t.Name)
 	})
 	queuewire.Put(&g.UnknownTags, queuewire.NoTopics{
 		Hidden: hidden, NoGroup: !found.Exists, Taken: found.Taken, Emptied: found.Exists && !found.HasState,

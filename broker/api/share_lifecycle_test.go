@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/auth/acl"
+	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/contract/queuewire"
 	"sluice/replication/metadata"
 )
@@ -36,11 +37,11 @@ func TestCreateTopics_WithConfigsChangesAllOrNothing(t *testing.T) {
 	} {
 		h := securedHandlers(t, acl.AlterConfigs.On(acl.Group, "q"), acl.Create.On(acl.Topic, "x"), acl.Create.On(acl.Topic, "y"))
 		before := h.Controller.Image().TopicCount()
-		r := createTopics(topicRequest("x", 1, 1), topicRequest("y", 1, 1))
+		r := apitest.CreateTopics(apitest.TopicRequest("x", 1, 1), apitest.TopicRequest("y", 1, 1))
 		w := with{Topics: 2, GroupChange: queuewire.GroupChange{Group: []byte("q"), Configs: map[string][]byte{queuewire.Enable: []byte("true")}}}
 		c.change(r, &w)
 		queuewire.Put(&r.UnknownTags, w)
-		response := ask[*kmsg.CreateTopicsResponse](serveOn(t, h, "PLAINTEXT")(), r)
+		response := apitest.Ask[*kmsg.CreateTopicsResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), r)
 		image := h.Controller.Image()
 		got := fmt.Sprint([]int16{response.Topics[0].ErrorCode, response.Topics[1].ErrorCode},
 			queuewire.Get[queuewire.ConfigsIncluded](&response.UnknownTags) != nil, image.TopicCount()-before,

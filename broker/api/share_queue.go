@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
@@ -26,7 +27,7 @@ const maxPeekedRecords = 100_000
 // inspectQueue adds a status to each partition that was described without an error, if the request
 // asks for it. Only a request for a single group lists records, which keeps the response within
 // maxPeekedRecords.
-func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest, index int, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
+func (h *Handlers) inspectQueue(c *pipeline.Context, request *kmsg.DescribeShareGroupOffsetsRequest, index int, g *kmsg.DescribeShareGroupOffsetsResponseGroup) {
 	inspect := queuewire.Get[queuewire.Inspect](&request.Groups[index].UnknownTags)
 	if inspect == nil || inspect.Peek != 0 && len(request.Groups) != 1 {
 		return
@@ -57,21 +58,21 @@ func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffs
 	_ = calls.Wait() // each partition carries its own error
 	for i, key := range keys {
 		p := results[key]
-		p.ErrorCode, p.ErrorMessage = c.detailedError(errs[i])
+		p.ErrorCode, p.ErrorMessage = c.DetailedError(errs[i])
 		if errs[i] == nil {
-			c.reportHold(&statuses[i])
+			reportHold(c, &statuses[i])
 			queuewire.Put(&p.UnknownTags, statuses[i])
 		}
 	}
 }
 
 // reportHold turns Status.HeldBy into a problem, which names the group if the client may describe it.
-func (c *Context) reportHold(status *queuewire.Status) {
+func reportHold(c *pipeline.Context, status *queuewire.Status) {
 	if status.HeldBy == nil {
 		return
 	}
 	holder := "another group"
-	if id := string(status.HeldBy); c.may(acl.Describe, acl.Group, id) {
+	if id := string(status.HeldBy); c.May(acl.Describe, acl.Group, id) {
 		holder = fmt.Sprintf("group %q", id)
 	}
 	status.HeldBy = nil
@@ -87,7 +88,7 @@ func (h *Handlers) hintAtQueue(groupID, clientID, clientHost string) {
 }
 
 // moveShareOffsets starts, resets or purges partitions, and returns the outcome for each topic.
-func (h *Handlers) moveShareOffsets(c *Context, request *kmsg.AlterShareGroupOffsetsRequest, offsets map[sharestate.Key]int64) (map[uuid.UUID]error, error) {
+func (h *Handlers) moveShareOffsets(c *pipeline.Context, request *kmsg.AlterShareGroupOffsetsRequest, offsets map[sharestate.Key]int64) (map[uuid.UUID]error, error) {
 	if len(request.Topics) == 1 {
 		if start := queuewire.Get[queuewire.Start](&request.Topics[0].UnknownTags); start != nil {
 			return h.startQueue(request.GroupID, start, offsets)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/share/persister"
@@ -46,19 +47,19 @@ func (call *stateCall) add(topic uuid.UUID, index int32, s sharestate.State, res
 
 // runStateCall sends response once every partition is filled in. As in Kafka, a request without a
 // group, or with a topic that has no partitions, gets an empty response.
-func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Request, response kmsg.Response) Reply {
-	denied := c.requireCluster(acl.ClusterAction)
+func (h *Handlers) runStateCall(c *pipeline.Context, call *stateCall, request kmsg.Request, response kmsg.Response) pipeline.Reply {
+	denied := c.RequireCluster(acl.ClusterAction)
 	if denied == nil && (call.group == "" || call.emptyTopic) {
-		return Respond(request.ResponseKind())
+		return pipeline.Respond(request.ResponseKind())
 	}
 	reply, complete := c.PendingReply()
-	size := h.newResponseSize()
+	size := h.NewResponseSize()
 	all := newCountdown(len(call.requests), func() {
-		if size.over() {
-			complete(size.tooLarge())
+		if size.Over() {
+			complete(size.TooLarge())
 			return
 		}
-		complete(Respond(response))
+		complete(pipeline.Respond(response))
 	})
 	topic, exists := h.Controller.Image().Topic(owntopic.ShareState)
 	for i, r := range call.requests {
@@ -68,13 +69,13 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 				state = sharestate.State{Completed: -1}
 			}
 			if err != nil && denied == nil && kafkaerr.Message(err) == nil {
-				code, message := c.errorFor(machine.OperationError(err))
+				code, message := c.ErrorFor(machine.OperationError(err))
 				if message != nil {
 					message = new(stateFailurePrefixes[call.op] + *message)
 				}
 				err = kafkaerr.FromResponse(code, message)
 			}
-			if code, message := c.detailedError(err); call.op != sharestate.Read || size.add(elementBytes*(len(state.Batches)+len(state.Leases))) {
+			if code, message := c.DetailedError(err); call.op != sharestate.Read || size.Add(pipeline.ElementBytes*(len(state.Batches)+len(state.Leases))) {
 				call.results[i](state, code, message)
 			}
 			all.done()
@@ -86,7 +87,7 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 		h.ShareStates.Submit(persister.StatePartition(topic, r.Key), func(m *sharestate.Machine, nowMs int64) (effects machine.Effects, err error) {
 			state, effects, err = m.Do(nowMs, r)
 			// The message distinguishes the machine's rejection from a log failure with the same code.
-			return effects, kafkaerr.FromResponse(c.detailedError(err))
+			return effects, kafkaerr.FromResponse(c.DetailedError(err))
 		}, done)
 	}
 	return reply

@@ -1,235 +1,141 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"slices"
 
-// rows is the only list of APIs. It drives dispatch, ApiVersions, fuzzing and docs/reference/apis.md. Version
-// ranges are inclusive and fully supported. Rows default to broker listeners.
-var rows = []row{
-	//     key               min max  handler, and what bounds its response
-	route(kmsg.Metadata, 0, 13, (*Handlers).metadata, reservedByHandler),
-	route(kmsg.Produce, 0, 13, (*Handlers).produce, likeRequest).pipelined(),
-	route(kmsg.Fetch, 0, 18, (*Handlers).fetch, ofRecords),
-	route(kmsg.ListOffsets, 0, 11, (*Handlers).listOffsets, likeRequest),
-	route(kmsg.OffsetCommit, 0, 10, (*Handlers).offsetCommit, likeRequest).pipelined(),
-	route(kmsg.OffsetFetch, 0, 10, (*Handlers).offsetFetch, measured),
-	route(kmsg.FindCoordinator, 0, 6, (*Handlers).findCoordinator, likeRequest),
-	route(kmsg.JoinGroup, 0, 9, (*Handlers).joinGroup, ofOwnState),
-	route(kmsg.Heartbeat, 0, 4, (*Handlers).heartbeat, likeRequest),
-	route(kmsg.LeaveGroup, 0, 5, (*Handlers).leaveGroup, likeRequest),
-	route(kmsg.SyncGroup, 0, 5, (*Handlers).syncGroup, ofOwnState),
-	route(kmsg.DescribeGroups, 0, 6, (*Handlers).describeGroups, measured),
-	route(kmsg.ListGroups, 0, 5, (*Handlers).listGroups, measured),
-	route(kmsg.ConsumerGroupHeartbeat, 0, 1, (*Handlers).consumerGroupHeartbeat, ofOwnState),
-	route(kmsg.ConsumerGroupDescribe, 0, 1, (*Handlers).consumerGroupDescribe, measured),
-	route(kmsg.StreamsGroupHeartbeat, 0, 1, (*Handlers).streamsGroupHeartbeat, ofOwnState),
-	route(kmsg.StreamsGroupDescribe, 0, 1, (*Handlers).streamsGroupDescribe, measured),
-	route(kmsg.StreamsGroupTopologyDescriptionUpdate, 0, 0, (*Handlers).streamsGroupTopologyDescriptionUpdate, likeRequest),
-	route(kmsg.DeleteRecords, 0, 2, (*Handlers).deleteRecords, likeRequest),
-	route(kmsg.InitProducerID, 0, 5, (*Handlers).initProducerID, likeRequest),
-	route(kmsg.AddPartitionsToTxn, 0, 5, (*Handlers).addPartitionsToTxn, likeRequest).pipelined(),
-	route(kmsg.AddOffsetsToTxn, 0, 4, (*Handlers).addOffsetsToTxn, likeRequest),
-	route(kmsg.EndTxn, 0, 5, (*Handlers).endTxn, likeRequest),
-	route(kmsg.WriteTxnMarkers, 1, 2, (*Handlers).writeTxnMarkers, likeRequest).pipelined(),
-	route(kmsg.TxnOffsetCommit, 0, 6, (*Handlers).txnOffsetCommit, likeRequest),
-	route(kmsg.DescribeTransactions, 0, 0, (*Handlers).describeTransactions, measured),
-	route(kmsg.ListTransactions, 0, 2, (*Handlers).listTransactions, measured),
-	route(kmsg.OffsetForLeaderEpoch, 2, 4, (*Handlers).offsetForLeaderEpoch, likeRequest),
-	route(kmsg.AlterReplicaLogDirs, 1, 2, (*Handlers).alterReplicaLogDirs, likeRequest),
-	route(kmsg.DescribeLogDirs, 1, 5, (*Handlers).describeLogDirs, estimated(describeLogDirsBytes)),
-	route(kmsg.DescribeProducers, 0, 0, (*Handlers).describeProducers, measured),
-	route(kmsg.ApiVersions, 0, 5, (*Handlers).apiVersions, likeRequest).on(BrokerListener | ControllerListener),
-	route(kmsg.CreateTopics, 0, 7, (*Handlers).createTopics, likeRequest).forwarded(createTopicsFailed),
-	route(kmsg.DeleteTopics, 0, 6, (*Handlers).deleteTopics, likeRequest).forwarded(deleteTopicsFailed),
-	route(kmsg.DescribeConfigs, 0, 4, (*Handlers).describeConfigs, estimated(describeConfigsBytes)).on(BrokerListener | ControllerListener),
-	route(kmsg.AlterConfigs, 0, 2, (*Handlers).alterConfigs, likeRequest),
-	route(kmsg.AlterConfigs, 0, 2, (*Handlers).alterConfigsOfCluster, likeRequest).on(ControllerListener).enveloped(),
-	route(kmsg.CreatePartitions, 0, 3, (*Handlers).createPartitions, likeRequest).forwarded(createPartitionsFailed),
-	route(kmsg.DeleteGroups, 0, 3, (*Handlers).deleteGroups, likeRequest),
-	route(kmsg.ElectLeaders, 0, 2, (*Handlers).electLeaders, estimated(electLeadersBytes)).forwarded(electLeadersFailed),
-	route(kmsg.AlterPartitionAssignments, 0, 1, (*Handlers).alterPartitionAssignments, likeRequest).forwarded(alterPartitionAssignmentsFailed),
-	route(kmsg.ListPartitionReassignments, 0, 0, (*Handlers).listPartitionReassignments, estimated(listPartitionReassignmentsBytes)).forwarded(listPartitionReassignmentsFailed),
-	route(kmsg.UpdateFeatures, 0, 2, (*Handlers).updateFeatures, likeRequest).forwarded(nil),
-	route(kmsg.IncrementalAlterConfigs, 0, 1, (*Handlers).incrementalAlterConfigs, likeRequest),
-	route(kmsg.IncrementalAlterConfigs, 0, 1, (*Handlers).incrementalAlterConfigsOfCluster, likeRequest).on(ControllerListener).enveloped(),
-	route(kmsg.OffsetDelete, 0, 0, (*Handlers).offsetDelete, likeRequest),
-	route(kmsg.DescribeCluster, 0, 2, (*Handlers).describeCluster, likeRequest).on(BrokerListener | ControllerListener),
-	route(kmsg.UnregisterBroker, 0, 0, (*Handlers).unregisterBroker, likeRequest).forwarded(nil),
-	route(kmsg.UnregisterController, 0, 0, (*Handlers).unregisterController, likeRequest).forwarded(nil),
-	route(kmsg.ListConfigResources, 0, 1, (*Handlers).listConfigResources, measured),
-	route(kmsg.DescribeTopicPartitions, 0, 0, (*Handlers).describeTopicPartitions, measured),
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	// Share groups.
-	route(kmsg.ShareGroupHeartbeat, 1, 1, (*Handlers).shareGroupHeartbeat, ofOwnState),
-	route(kmsg.ShareGroupDescribe, 1, 1, (*Handlers).shareGroupDescribe, measured),
-	route(kmsg.ShareFetch, 1, 2, (*Handlers).shareFetch, ofRecords).pipelined(),
-	route(kmsg.ShareAcknowledge, 1, 2, (*Handlers).shareAcknowledge, likeRequest).pipelined(),
-	route(kmsg.DescribeShareGroupOffsets, 0, 1, (*Handlers).describeShareGroupOffsets, measured),
-	route(kmsg.AlterShareGroupOffsets, 0, 0, (*Handlers).alterShareGroupOffsets, likeRequest),
-	route(kmsg.DeleteShareGroupOffsets, 0, 0, (*Handlers).deleteShareGroupOffsets, likeRequest),
-	route(kmsg.InitializeShareGroupState, 0, 0, (*Handlers).initializeShareGroupState, likeRequest).pipelined(),
-	route(kmsg.ReadShareGroupState, 0, 0, (*Handlers).readShareGroupState, ofOwnState).pipelined(),
-	route(kmsg.WriteShareGroupState, 0, 1, (*Handlers).writeShareGroupState, likeRequest).pipelined(),
-	route(kmsg.DeleteShareGroupState, 0, 0, (*Handlers).deleteShareGroupState, likeRequest).pipelined(),
-	route(kmsg.ReadShareGroupStateSummary, 0, 1, (*Handlers).readShareGroupStateSummary, likeRequest).pipelined(),
-
-	// Authentication.
-	route(kmsg.SASLHandshake, 0, 1, (*Handlers).saslHandshake, likeRequest).on(BrokerListener | ControllerListener),
-	route(kmsg.SASLAuthenticate, 0, 2, (*Handlers).saslAuthenticate, likeRequest).on(BrokerListener | ControllerListener),
-	route(kmsg.DescribeUserSCRAMCredentials, 0, 0, (*Handlers).describeUserScramCredentials, measured).on(BrokerListener | ControllerListener),
-	route(kmsg.AlterUserSCRAMCredentials, 0, 0, (*Handlers).alterUserScramCredentials, likeRequest).forwarded(alterUserScramCredentialsFailed),
-	route(kmsg.CreateDelegationToken, 1, 3, (*Handlers).createDelegationToken, likeRequest).on(BrokerListener | ControllerListener).enveloped(),
-	route(kmsg.RenewDelegationToken, 1, 2, (*Handlers).renewDelegationToken, likeRequest).on(BrokerListener | ControllerListener).enveloped(),
-	route(kmsg.ExpireDelegationToken, 1, 2, (*Handlers).expireDelegationToken, likeRequest).on(BrokerListener | ControllerListener).enveloped(),
-	route(kmsg.DescribeDelegationToken, 1, 3, (*Handlers).describeDelegationToken, measured).on(BrokerListener | ControllerListener),
-
-	// Client telemetry.
-	route(kmsg.GetTelemetrySubscriptions, 0, 0, (*Handlers).getTelemetrySubscriptions, likeRequest),
-	route(kmsg.PushTelemetry, 0, 0, (*Handlers).pushTelemetry, likeRequest),
-
-	// Quotas.
-	route(kmsg.DescribeClientQuotas, 0, 1, (*Handlers).describeClientQuotas, measured),
-	route(kmsg.AlterClientQuotas, 0, 1, (*Handlers).alterClientQuotas, likeRequest).forwarded(alterClientQuotasFailed),
-
-	// ACLs.
-	route(kmsg.DescribeACLs, 1, 3, (*Handlers).describeACLs, measured).on(BrokerListener | ControllerListener),
-	route(kmsg.CreateACLs, 1, 3, (*Handlers).createACLs, likeRequest).forwarded(createACLsFailed),
-	route(kmsg.DeleteACLs, 1, 3, (*Handlers).deleteACLs, ofOwnState).forwarded(deleteACLsFailed),
-
-	// The metadata quorum.
-	route(kmsg.Fetch, 4, 18, (*Handlers).fetchMetadata, ofRecords).on(ControllerListener),
-	route(kmsg.Vote, 0, 2, (*Handlers).vote, likeRequest).on(ControllerListener),
-	route(kmsg.BeginQuorumEpoch, 0, 1, (*Handlers).beginQuorumEpoch, likeRequest).on(ControllerListener),
-	route(kmsg.EndQuorumEpoch, 0, 1, (*Handlers).endQuorumEpoch, likeRequest).on(ControllerListener),
-	route(kmsg.DescribeQuorum, 0, 2, (*Handlers).describeQuorum, likeRequest).forwarded(nil),
-	route(kmsg.FetchSnapshot, 0, 1, (*Handlers).fetchSnapshot, ofRecords).on(ControllerListener),
-	route(kmsg.AddRaftVoter, 0, 1, (*Handlers).addRaftVoter, likeRequest).forwarded(nil),
-	route(kmsg.RemoveRaftVoter, 0, 0, (*Handlers).removeRaftVoter, likeRequest).forwarded(nil),
-	route(kmsg.UpdateRaftVoter, 0, 0, (*Handlers).updateRaftVoter, likeRequest).on(ControllerListener),
-
-	// For the nodes of the cluster.
-	route(kmsg.Envelope, 0, 0, (*Handlers).envelope, ofForwarded).on(ControllerListener),
-	route(kmsg.BrokerRegistration, 0, 4, (*Handlers).brokerRegistration, likeRequest).on(ControllerListener),
-	route(kmsg.BrokerHeartbeat, 0, 2, (*Handlers).brokerHeartbeat, likeRequest).on(ControllerListener),
-	route(kmsg.ControllerRegistration, 0, 0, (*Handlers).controllerRegistration, likeRequest).on(ControllerListener),
-	route(kmsg.AssignReplicasToDirs, 0, 0, (*Handlers).assignReplicasToDirs, likeRequest).on(ControllerListener),
-	route(kmsg.AlterPartition, 2, 3, (*Handlers).alterPartition, likeRequest).on(ControllerListener),
-	route(kmsg.AllocateProducerIDs, 0, 0, (*Handlers).allocateProducerIDs, likeRequest).on(ControllerListener),
-}
-
-// ListenerKind is a set of kinds of listeners.
-type ListenerKind uint8
-
-const (
-	BrokerListener     ListenerKind = 1 << iota // for clients and other brokers
-	ControllerListener                          // named in controller.listener.names
+	"sluice/broker/api/pipeline"
+	"sluice/internal/broker/peer/noderpc"
 )
 
-// row is one API.
-type row struct {
-	key        int16
-	name       string
-	min, max   int16               // versions served, inclusive
-	listeners  ListenerKind        // that serve it
-	newRequest func() kmsg.Request // allocates the handler's request type
-	call       func(*Handlers, *Context, kmsg.Request) Reply
-	response   responseRule
+// rows returns the only list of APIs. It drives dispatch, ApiVersions, fuzzing and docs/reference/apis.md. Version
+// ranges are inclusive and fully supported. Rows default to broker listeners.
+func (h *Handlers) rows() []pipeline.Row {
+	rows := []pipeline.Row{
+		//     key               min max  handler, and what bounds its response
+		pipeline.NewRow(kmsg.Metadata, 0, 13, h.metadata, pipeline.ReservedByHandler),
+		pipeline.NewRow(kmsg.Produce, 0, 13, h.producing.Serve, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.Fetch, 0, 18, h.fetching.Serve, pipeline.OfRecords),
+		pipeline.NewRow(kmsg.ListOffsets, 0, 11, h.listOffsets, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.OffsetCommit, 0, 10, h.offsetCommit, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.OffsetFetch, 0, 10, h.offsetFetch, pipeline.Measured),
+		pipeline.NewRow(kmsg.FindCoordinator, 0, 6, h.findCoordinator, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.JoinGroup, 0, 9, h.joinGroup, pipeline.OfOwnState),
+		pipeline.NewRow(kmsg.Heartbeat, 0, 4, h.heartbeat, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.LeaveGroup, 0, 5, h.leaveGroup, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.SyncGroup, 0, 5, h.syncGroup, pipeline.OfOwnState),
+		pipeline.NewRow(kmsg.DescribeGroups, 0, 6, h.describeGroups, pipeline.Measured),
+		pipeline.NewRow(kmsg.ListGroups, 0, 5, h.listGroups, pipeline.Measured),
+		pipeline.NewRow(kmsg.ConsumerGroupHeartbeat, 0, 1, h.consumerGroupHeartbeat, pipeline.OfOwnState),
+		pipeline.NewRow(kmsg.ConsumerGroupDescribe, 0, 1, h.consumerGroupDescribe, pipeline.Measured),
+		pipeline.NewRow(kmsg.StreamsGroupHeartbeat, 0, 1, h.streamsGroupHeartbeat, pipeline.OfOwnState),
+		pipeline.NewRow(kmsg.StreamsGroupDescribe, 0, 1, h.streamsGroupDescribe, pipeline.Measured),
+		pipeline.NewRow(kmsg.StreamsGroupTopologyDescriptionUpdate, 0, 0, h.streamsGroupTopologyDescriptionUpdate, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.DeleteRecords, 0, 2, h.deleteRecords, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.InitProducerID, 0, 5, h.initProducerID, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.AddPartitionsToTxn, 0, 5, h.addPartitionsToTxn, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.AddOffsetsToTxn, 0, 4, h.addOffsetsToTxn, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.EndTxn, 0, 5, h.endTxn, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.WriteTxnMarkers, 1, 2, h.writeTxnMarkers, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.TxnOffsetCommit, 0, 6, h.txnOffsetCommit, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.DescribeTransactions, 0, 0, h.describeTransactions, pipeline.Measured),
+		pipeline.NewRow(kmsg.ListTransactions, 0, 2, h.listTransactions, pipeline.Measured),
+		pipeline.NewRow(kmsg.OffsetForLeaderEpoch, 2, 4, h.offsetForLeaderEpoch, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.AlterReplicaLogDirs, 1, 2, h.alterReplicaLogDirs, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.DescribeLogDirs, 1, 5, h.describeLogDirs, pipeline.Estimated(h.describeLogDirsBytes)),
+		pipeline.NewRow(kmsg.DescribeProducers, 0, 0, h.describeProducers, pipeline.Measured),
+		pipeline.NewRow(kmsg.ApiVersions, 0, 5, h.apiVersions, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.CreateTopics, 0, 7, h.createTopics, pipeline.LikeRequest).Forwarded(createTopicsFailed),
+		pipeline.NewRow(kmsg.DeleteTopics, 0, 6, h.deleteTopics, pipeline.LikeRequest).Forwarded(deleteTopicsFailed),
+		pipeline.NewRow(kmsg.DescribeConfigs, 0, 4, h.describeConfigs, pipeline.Estimated(h.describeConfigsBytes)).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.AlterConfigs, 0, 2, h.alterConfigs, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.AlterConfigs, 0, 2, h.alterConfigsOfCluster, pipeline.LikeRequest).On(pipeline.ControllerListener).Enveloped(),
+		pipeline.NewRow(kmsg.CreatePartitions, 0, 3, h.createPartitions, pipeline.LikeRequest).Forwarded(createPartitionsFailed),
+		pipeline.NewRow(kmsg.DeleteGroups, 0, 3, h.deleteGroups, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.ElectLeaders, 0, 2, h.electLeaders, pipeline.Estimated(h.electLeadersBytes)).Forwarded(electLeadersFailed),
+		pipeline.NewRow(kmsg.AlterPartitionAssignments, 0, 1, h.alterPartitionAssignments, pipeline.LikeRequest).Forwarded(alterPartitionAssignmentsFailed),
+		pipeline.NewRow(kmsg.ListPartitionReassignments, 0, 0, h.listPartitionReassignments, pipeline.Estimated(h.listPartitionReassignmentsBytes)).Forwarded(listPartitionReassignmentsFailed),
+		pipeline.NewRow(kmsg.UpdateFeatures, 0, 2, h.updateFeatures, pipeline.LikeRequest).Forwarded(nil),
+		pipeline.NewRow(kmsg.IncrementalAlterConfigs, 0, 1, h.incrementalAlterConfigs, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.IncrementalAlterConfigs, 0, 1, h.incrementalAlterConfigsOfCluster, pipeline.LikeRequest).On(pipeline.ControllerListener).Enveloped(),
+		pipeline.NewRow(kmsg.OffsetDelete, 0, 0, h.offsetDelete, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.DescribeCluster, 0, 2, h.describeCluster, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.UnregisterBroker, 0, 0, h.unregisterBroker, pipeline.LikeRequest).Forwarded(nil),
+		pipeline.NewRow(kmsg.UnregisterController, 0, 0, h.unregisterController, pipeline.LikeRequest).Forwarded(nil),
+		pipeline.NewRow(kmsg.ListConfigResources, 0, 1, h.listConfigResources, pipeline.Measured),
+		pipeline.NewRow(kmsg.DescribeTopicPartitions, 0, 0, h.describeTopicPartitions, pipeline.Measured),
 
-	// forward makes a broker send the request to the active controller in an Envelope. The same row
-	// handles it there.
-	forward bool
-	// fromEnvelope allows the request inside an Envelope.
-	fromEnvelope bool
-	// overlaps lets the request start while earlier ones on its connection are pending.
-	overlaps bool
-	// failed builds the response for a request-level error.
-	failed func(request kmsg.Request, code int16, message *string) kmsg.Response
-}
+		// Share groups.
+		pipeline.NewRow(kmsg.ShareGroupHeartbeat, 1, 1, h.shareGroupHeartbeat, pipeline.OfOwnState),
+		pipeline.NewRow(kmsg.ShareGroupDescribe, 1, 1, h.shareGroupDescribe, pipeline.Measured),
+		pipeline.NewRow(kmsg.ShareFetch, 1, 2, h.shareFetch, pipeline.OfRecords).Pipelined(),
+		pipeline.NewRow(kmsg.ShareAcknowledge, 1, 2, h.shareAcknowledge, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.DescribeShareGroupOffsets, 0, 1, h.describeShareGroupOffsets, pipeline.Measured),
+		pipeline.NewRow(kmsg.AlterShareGroupOffsets, 0, 0, h.alterShareGroupOffsets, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.DeleteShareGroupOffsets, 0, 0, h.deleteShareGroupOffsets, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.InitializeShareGroupState, 0, 0, h.initializeShareGroupState, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.ReadShareGroupState, 0, 0, h.readShareGroupState, pipeline.OfOwnState).Pipelined(),
+		pipeline.NewRow(kmsg.WriteShareGroupState, 0, 1, h.writeShareGroupState, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.DeleteShareGroupState, 0, 0, h.deleteShareGroupState, pipeline.LikeRequest).Pipelined(),
+		pipeline.NewRow(kmsg.ReadShareGroupStateSummary, 0, 1, h.readShareGroupStateSummary, pipeline.LikeRequest).Pipelined(),
 
-// route creates a row. The handler receives only its own request type, in versions min to max.
-// Taking the type from the handler instead of kmsg.RequestForKey lets the linker drop unsupported
-// APIs.
-func route[T any, Q interface {
-	*T
-	kmsg.Request
-	Default()
-}](key kmsg.Key, min, max int16, handler func(*Handlers, *Context, Q) Reply, response responseRule) row {
-	return row{
-		key: int16(key), name: key.Name(), min: min, max: max,
-		listeners: BrokerListener, response: response,
-		newRequest: func() kmsg.Request {
-			request := Q(new(T))
-			request.Default()
-			return request
-		},
-		failed: failed,
-		call: func(h *Handlers, c *Context, request kmsg.Request) Reply {
-			return handler(h, c, request.(Q))
-		},
+		// Authentication.
+		pipeline.NewRow(kmsg.SASLHandshake, 0, 1, h.saslHandshake, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.SASLAuthenticate, 0, 2, h.saslAuthenticate, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.DescribeUserSCRAMCredentials, 0, 0, h.describeUserScramCredentials, pipeline.Measured).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.AlterUserSCRAMCredentials, 0, 0, h.alterUserScramCredentials, pipeline.LikeRequest).Forwarded(alterUserScramCredentialsFailed),
+		pipeline.NewRow(kmsg.CreateDelegationToken, 1, 3, h.createDelegationToken, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener).Enveloped(),
+		pipeline.NewRow(kmsg.RenewDelegationToken, 1, 2, h.renewDelegationToken, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener).Enveloped(),
+		pipeline.NewRow(kmsg.ExpireDelegationToken, 1, 2, h.expireDelegationToken, pipeline.LikeRequest).On(pipeline.BrokerListener | pipeline.ControllerListener).Enveloped(),
+		pipeline.NewRow(kmsg.DescribeDelegationToken, 1, 3, h.describeDelegationToken, pipeline.Measured).On(pipeline.BrokerListener | pipeline.ControllerListener),
+
+		// Client telemetry.
+		pipeline.NewRow(kmsg.GetTelemetrySubscriptions, 0, 0, h.getTelemetrySubscriptions, pipeline.LikeRequest),
+		pipeline.NewRow(kmsg.PushTelemetry, 0, 0, h.pushTelemetry, pipeline.LikeRequest),
+
+		// Quotas.
+		pipeline.NewRow(kmsg.DescribeClientQuotas, 0, 1, h.describeClientQuotas, pipeline.Measured),
+		pipeline.NewRow(kmsg.AlterClientQuotas, 0, 1, h.alterClientQuotas, pipeline.LikeRequest).Forwarded(alterClientQuotasFailed),
+
+		// ACLs.
+		pipeline.NewRow(kmsg.DescribeACLs, 1, 3, h.describeACLs, pipeline.Measured).On(pipeline.BrokerListener | pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.CreateACLs, 1, 3, h.createACLs, pipeline.LikeRequest).Forwarded(createACLsFailed),
+		pipeline.NewRow(kmsg.DeleteACLs, 1, 3, h.deleteACLs, pipeline.OfOwnState).Forwarded(deleteACLsFailed),
+
+		// The metadata quorum.
+		pipeline.NewRow(kmsg.Fetch, 4, 18, h.fetchMetadata, pipeline.OfRecords).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.Vote, 0, 2, h.vote, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.BeginQuorumEpoch, 0, 1, h.beginQuorumEpoch, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.EndQuorumEpoch, 0, 1, h.endQuorumEpoch, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.DescribeQuorum, 0, 2, h.describeQuorum, pipeline.LikeRequest).Forwarded(nil),
+		pipeline.NewRow(kmsg.FetchSnapshot, 0, 1, h.fetchSnapshot, pipeline.OfRecords).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.AddRaftVoter, 0, 1, h.addRaftVoter, pipeline.LikeRequest).Forwarded(nil),
+		pipeline.NewRow(kmsg.RemoveRaftVoter, 0, 0, h.removeRaftVoter, pipeline.LikeRequest).Forwarded(nil),
+		pipeline.NewRow(kmsg.UpdateRaftVoter, 0, 0, h.updateRaftVoter, pipeline.LikeRequest).On(pipeline.ControllerListener),
+
+		// For the nodes of the cluster.
+		pipeline.NewRow(kmsg.Envelope, 0, 0, h.envelope, pipeline.OfForwarded).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.BrokerRegistration, 0, 4, h.brokerRegistration, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.BrokerHeartbeat, 0, 2, h.brokerHeartbeat, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.ControllerRegistration, 0, 0, h.controllerRegistration, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.AssignReplicasToDirs, 0, 0, h.assignReplicasToDirs, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.AlterPartition, 2, 3, h.alterPartition, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		pipeline.NewRow(kmsg.AllocateProducerIDs, 0, 0, h.allocateProducerIDs, pipeline.LikeRequest).On(pipeline.ControllerListener),
+		// Clients see neither this one nor a difference in ApiVersions.
+		pipeline.NewRow(noderpc.Key, 0, 0, h.callee.Serve, pipeline.OfForwarded).On(pipeline.BrokerListener | pipeline.ControllerListener).Named(noderpc.Name).Pipelined(),
 	}
-}
-
-// on sets the listener kinds that serve the row.
-func (r row) on(listeners ListenerKind) row {
-	r.listeners = listeners
-	return r
-}
-
-// named names a row whose key kmsg does not know.
-func (r row) named(name string) row {
-	r.name = name
-	return r
-}
-
-// enveloped allows the request inside an Envelope.
-func (r row) enveloped() row {
-	r.fromEnvelope = true
-	return r
-}
-
-// pipelined exempts an API from waiting for the earlier requests of its connection. That suits
-// requests whose throughput matters and whose response reports only their own outcome.
-func (r row) pipelined() row {
-	r.overlaps = true
-	return r
-}
-
-// forwarded marks an API that only the active controller handles. failed builds error responses
-// that need more than a top-level code.
-func (r row) forwarded(failed func(request kmsg.Request, code int16, message *string) kmsg.Response) row {
-	r = r.on(BrokerListener | ControllerListener).enveloped()
-	r.forward = true
-	if failed != nil {
-		r.failed = failed
-	}
-	return r
-}
-
-// index finds rows by API key.
-type index []*row
-
-// indexRows builds the index for one listener kind.
-func indexRows(rows []row, kind ListenerKind) index {
-	table := make(index, kmsg.MaxKey+1)
-	for i := range rows {
-		if rows[i].listeners&kind != 0 {
-			table[rows[i].key] = &rows[i]
+	for i, r := range rows {
+		rule := accessRules[kmsg.Key(r.Key)]
+		rows[i] = r.Requiring(rule, rule)
+		if own, differs := controllerAccessRules[kmsg.Key(r.Key)]; differs {
+			rows[i] = r.Requiring(rule, own)
 		}
 	}
-	return table
+	return rows
 }
 
-// find returns nil for a key that has no row.
-func (t index) find(key int16) *row {
-	if key < 0 || int(key) >= len(t) {
-		return nil
-	}
-	return t[key]
-}
-
-// findOrPrivate is find, and also knows NodeCall.
-func (t index) findOrPrivate(key int16) *row {
-	if key == nodeCallRow.key {
-		return &nodeCallRow
-	}
-	return t.find(key)
+// Rows returns the rows of Kafka's APIs, to be read but not served.
+func Rows() []pipeline.Row {
+	return slices.DeleteFunc(new(Handlers).rows(), func(r pipeline.Row) bool { return r.Key > kmsg.MaxKey })
 }

@@ -63,23 +63,23 @@ var bans = []ban{
 	{
 		from: []string{"internal/broker/service", "internal/broker/share/...", "internal/addon/balancer/...", "internal/addon/bucket/...",
 			"internal/addon/doctor/...", "internal/addon/mirror/..."},
-		to:  []string{"internal/broker/node/...", "broker/api"},
+		to:  []string{"internal/broker/node/...", "broker/api/..."},
 		why: "a service gets what it needs from its options",
 	},
 	{
-		from: []string{"internal/addon/...", "internal/broker/addon"}, to: []string{"internal/broker/node", "broker/api"},
+		from: []string{"internal/addon/...", "internal/broker/addon"}, to: []string{"internal/broker/node", "broker/api/..."},
 		why: "an add-on gets what it needs from its addon.Host",
 	},
 	{
-		from: []string{"broker/api"}, to: []string{"internal/broker/node/...", "replication/replica", "replication/controller"},
+		from: []string{"broker/api/..."}, to: []string{"internal/broker/node/...", "replication/replica", "replication/controller"},
 		why: "handlers use the interfaces of internal/broker/backend",
 	},
 	{
-		from: []string{"broker/api"}, to: []string{"internal/client"},
+		from: []string{"broker/api/..."}, to: []string{"internal/client"},
 		why: "what handlers and clients agree on belongs in internal/contract",
 	},
 	{
-		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"internal/broker/node/...", "broker/api"},
+		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"internal/broker/node/...", "broker/api/..."},
 		why: "the node and the handlers are built from these packages",
 	},
 	{
@@ -140,7 +140,7 @@ var pure = []string{
 // All others take the time or a clock as an argument, so tests can move it.
 var systemTime = []string{
 	// Programs and clients.
-	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest/...", "internal/assembly/fixture",
+	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest/...", "internal/broker/wire/apitest", "internal/assembly/fixture",
 	"internal/addon/doctor/...", "internal/addon/mirror/mirrors", "internal/addon/queue",
 	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
 	"internal/addon/registry/schemas", "internal/addon/setup/provision",

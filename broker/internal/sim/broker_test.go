@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api"
+	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
@@ -301,10 +302,10 @@ func (b *broker) serveClients() {
 		"min.insync.replicas": strconv.Itoa(b.minInSync), "message.timestamp.after.max.ms": strconv.Itoa(math.MaxInt64), // clocks jump
 	})
 	session := int32(0)
-	b.handlers = api.New(api.Deps{
-		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{},
-		NodeID: metadata.BrokerID(b.id), Log: b.log, NowMs: b.wallMs, Config: func() *config.Broker { return loaded },
-		TopicConfig: func(string) *config.Topic { return topic }, Controller: metadataView{b.node}, Features: b.features(),
+	b.handlers = api.New(pipeline.Node{
+		NodeID: metadata.BrokerID(b.id), Log: b.log, NowMs: b.wallMs, Config: func() *config.Broker { return loaded }, Controller: metadataView{b.node},
+	}, api.Deps{
+		ProducerChecks: apitest.NoLoss{}, OffsetChecks: apitest.NoLoss{}, TopicConfig: func(string) *config.Topic { return topic }, Features: b.features(),
 		Replicas: replicas{b.set, b.harm.replica}, Waiting: b.waiting, Sessions: fetchsession.New(100, func() int32 { session++; return session }),
 		Transactions: b.coordinator,
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/api"
+	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
 	"sluice/internal/broker/wire/apitest"
 	"sluice/internal/broker/wire/codec"
@@ -178,7 +178,7 @@ func TestHandlers_ConsultTheAuthorizer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := startSecuredNode(t)
-		for kind, keys := range map[api.ListenerKind][]kmsg.Key{api.BrokerListener: apitest.CheckedOnBrokers, api.ControllerListener: apitest.CheckedOnControllers} {
+		for kind, keys := range map[pipeline.ListenerKind][]kmsg.Key{pipeline.BrokerListener: apitest.CheckedOnBrokers, pipeline.ControllerListener: apitest.CheckedOnControllers} {
 			served := n.succeed(n.alice[kind], &kmsg.ApiVersionsRequest{}).(*kmsg.ApiVersionsResponse).ApiKeys
 			for _, key := range keys {
 				i := slices.IndexFunc(served, func(s kmsg.ApiVersionsResponseApiKey) bool { return s.ApiKey == key.Int16() })
@@ -198,7 +198,7 @@ func TestHandlers_ConsultTheAuthorizer(t *testing.T) {
 type securedNode struct {
 	*brokertest.Separate
 	admin   net.Conn
-	alice   map[api.ListenerKind]net.Conn
+	alice   map[pipeline.ListenerKind]net.Conn
 	topicID [16]byte
 }
 
@@ -211,7 +211,7 @@ func startSecuredNode(t *testing.T) *securedNode {
 	})
 	n.StartNodes()
 	n.admin = n.logIn("node0:9092", "admin")
-	n.alice = map[api.ListenerKind]net.Conn{api.BrokerListener: n.logIn("node0:9092", "alice"), api.ControllerListener: n.logIn("node0:9093", "alice")}
+	n.alice = map[pipeline.ListenerKind]net.Conn{pipeline.BrokerListener: n.logIn("node0:9092", "alice"), pipeline.ControllerListener: n.logIn("node0:9093", "alice")}
 	n.addACLs(acl.Allow, acl.All.OnCluster())
 	for _, kind := range []acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID, acl.DelegationToken, acl.User} {
 		n.addACLs(acl.Allow, acl.All.On(kind, "*"))
@@ -228,7 +228,7 @@ func startSecuredNode(t *testing.T) *securedNode {
 	share.GroupID = "share"
 	n.succeed(n.admin, share)
 	for _, member := range []string{"member1", "member2"} { // a session for each version of ShareAcknowledge
-		n.succeed(n.alice[api.BrokerListener], &kmsg.ShareFetchRequest{Version: 1, GroupID: new("t"), MemberID: &member})
+		n.succeed(n.alice[pipeline.BrokerListener], &kmsg.ShareFetchRequest{Version: 1, GroupID: new("t"), MemberID: &member})
 	}
 	return n
 }
@@ -281,7 +281,7 @@ func (n *securedNode) addACLs(permission acl.Permission, actions ...acl.Action) 
 }
 
 // probe sends an API's requests, in every version, while alice is denied one right.
-func (n *securedNode) probe(kind api.ListenerKind, served kmsg.ApiVersionsResponseApiKey, d demand) {
+func (n *securedNode) probe(kind pipeline.ListenerKind, served kmsg.ApiVersionsResponseApiKey, d demand) {
 	key := kmsg.Key(served.ApiKey)
 	each := func(check func(version int16, response kmsg.Response, errs []error)) {
 		for version := max(served.MinVersion, d.since); version <= served.MaxVersion && (d.until == 0 || version <= d.until); version++ {

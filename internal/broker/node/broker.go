@@ -254,12 +254,12 @@ func (n *Node) inspect(quorum inspect.Quorum) *inspect.Node {
 
 // serveClients creates the client handlers and starts accepting connections.
 func (n *Node) serveClients() error {
-	deps := n.sharedDeps()
-	deps.Channel = n.channel
+	node, deps := n.sharedDeps()
+	node.Channel, node.ControllerVersion = n.channel, n.channel.MaxVersion
 	deps.Telemetry = n.telemetry
-	deps.Faults = n.options.Test.Faults
+	node.Faults = n.options.Test.Faults
 	deps.Cleared = n.options.Test.Cleared
-	deps.Fetching = n.options.Test.Fetching
+	node.Fetching = n.options.Test.Fetching
 	deps.TopicPeers = n.newPeers("topic-propagation")
 	deps.Peers = n.newPeers("transaction-partitions")
 	deps.Replicas, deps.ProducerChecks, deps.OffsetChecks = replicaTable{n.replicas}, n.producerChecks, n.offsetChecks
@@ -274,18 +274,18 @@ func (n *Node) serveClients() error {
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
 	empty := n.controller.Image().TopicCount() == 0
 	deps.NewCluster = func() bool { return empty }
-	deps.Activity = &n.activity
-	deps.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
+	node.Activity = &n.activity
+	node.Kafka = kafkaversion.BrokerOf(n.static.KafkaVersion())
 	deps.DisconnectGraceMs = n.static.GroupDisconnectGraceMs(n.options.Dev)
-	deps.Refusals = n.refusals
-	deps.SetupDone = n.options.Prepared
+	node.Refusals = n.refusals
+	node.SetupDone = n.options.Prepared
 	deps.SchemaValidator = n.schemaValidator()
 	deps.AppendedAt = n.appendedAt
 	deps.Calls[noderpc.Unread] = n.inspected.UnreadHandler()
 	deps.Calls[noderpc.Heartbeat] = heartbeat.Handler(n.groups)
 	maps.Copy(deps.Calls, n.lossCalls())
 	deps.CheckSSL = n.tls.Check
-	n.clients.handlers.Handlers = api.New(deps)
+	n.clients.handlers.Handlers = api.New(node, deps)
 	n.closers = append(n.closers, func() error {
 		n.waiting.Close()
 		return nil

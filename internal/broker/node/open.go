@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/broker/api"
+	"sluice/broker/api/pipeline"
 	"sluice/broker/metrics"
 	"sluice/internal/base/memory"
 	"sluice/internal/broker/node/advertise"
@@ -136,12 +137,12 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 	}
 	var handlers *api.Handlers
 	if n.static.IsController {
-		deps := n.sharedDeps()
-		deps.Kind, deps.Quorum = api.ControllerListener, clusterController{n.controller}
+		node, deps := n.sharedDeps()
+		node.Kind, deps.Quorum = pipeline.ControllerListener, clusterController{n.controller}
 		if pulses != nil {
 			deps.Pulse = pulses.Serve
 		}
-		handlers = api.New(deps)
+		handlers = api.New(node, deps)
 		n.channel.Local = handlers.Call
 	}
 	n.goRun(background, "the metadata log", func(ctx context.Context) error {
@@ -168,23 +169,14 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 }
 
 // sharedDeps returns the dependencies common to broker and controller handlers.
-func (n *Node) sharedDeps() api.Deps {
-	return api.Deps{
-		NodeID: n.nodeID(), Log: n.log, NowMs: n.clock.NowMs, Clock: n.clock,
-		Config:      n.settings.Broker,
-		TopicConfig: n.settings.Topic,
-		SASL:        n.sasl,
-		Quotas:      n.quotas,
-		Authorizer:  n.authorizer,
-		Audit:       n.audit,
-		Metrics:     n.metrics,
-		Responses:   n.memory.Pool(memory.Responses),
-		Memory:      n.memory,
-		Controller:  clusterController{n.controller}, KRaftVersion: n.controller.KRaftVersion,
-		Features:  feature.Served(),
-		Reports:   n.reports,
-		Calls:     n.callTable(),
-		Trace:     n.options.Test.Trace,
-		LogLevels: liveconfig.NewLogLevels(n.options.LogLevel),
+func (n *Node) sharedDeps() (pipeline.Node, api.Deps) {
+	node := pipeline.Node{
+		NodeID: n.nodeID(), Log: n.log, NowMs: n.clock.NowMs, Clock: n.clock, Config: n.settings.Broker, Metrics: n.metrics,
+		Controller: clusterController{n.controller}, Responses: n.memory.Pool(memory.Responses), Memory: n.memory,
+		SASL: n.sasl, Quotas: n.quotas, Authorizer: n.authorizer, Audit: n.audit, Trace: n.options.Test.Trace,
+	}
+	return node, api.Deps{
+		TopicConfig: n.settings.Topic, KRaftVersion: n.controller.KRaftVersion, Features: feature.Served(),
+		Reports: n.reports, Calls: n.callTable(), LogLevels: liveconfig.NewLogLevels(n.options.LogLevel),
 	}
 }

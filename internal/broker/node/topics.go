@@ -18,8 +18,8 @@ func (n *Node) CreateTopics(ctx context.Context, request *kmsg.CreateTopicsReque
 	if err != nil || n.role == nil {
 		return response, err
 	}
-	deps := &n.clients.handlers.Deps
-	creator := autocreate.Creator{Controller: deps.Controller, Replicas: deps.Replicas}
-	creator.AwaitPropagation(ctx, n.nodeID(), deps.TopicPeers, request, response)
+	h := n.clients.handlers.Handlers
+	creator := autocreate.Creator{Controller: h.Controller, Replicas: h.Replicas}
+	creator.AwaitPropagation(ctx, n.nodeID(), h.TopicPeers, request, response)
 	return response, nil
 }

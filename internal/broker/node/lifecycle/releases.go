@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/broker/backend"
+	"sluice/internal/broker/peer/noderpc"
 	"sluice/internal/broker/service"
 	"sluice/internal/contract/report"
 	"sluice/replication/metadata"
@@ -61,11 +62,11 @@ func (p PeerReleases) ask(ctx context.Context, id metadata.BrokerID) (release st
 			configs[c.Name] = *cmp.Or(c.Value, new(""))
 		}
 	}
-	release, err = report.Version.Read(configs)
-	if err != nil && report.InstanceID.In(configs) != "" {
-		return "0.3 or earlier" // those report only their instance
+	// A node inside a test's process has no version either, but it proves its calls.
+	if without, found := p.Image().BrokerWithout(noderpc.ProofFeature); found && without == id && report.InstanceID.In(configs) != "" {
+		return cmp.Or(report.Version.In(configs), "0.3 or earlier")
 	}
-	return release
+	return report.Version.In(configs)
 }
 
 func isTooOld(release string) bool {
