@@ -65,7 +65,7 @@ export LONG_MODELS := ^Test(MirrorModel|MirrorMigrationModel|RecoverModel|Operat
 # The linter vets the code, so the tests do not.
 .PHONY: test
 test: ## check formatting and run the unit tests
-	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l cmd broker protocol storage replication internal compat-tests tools) && \
+	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l cmd addon broker client protocol storage replication internal compat-tests tools) && \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go test -vet=off -skip '$(LONG_MODELS)' ./...
 
@@ -89,11 +89,11 @@ mutate: ## list the decisions that no test checks, in the functions that differ 
 RACE_PACKAGES := ./...
 # The packages that import sync or context, and those whose tests start whole brokers.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
-WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/internal\/brokertest/ { print $$1 }')
+WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/broker\/brokertest/ { print $$1 }')
 # Whole brokers link every add-on, and are slow under the race detector. So CI checks the broker's own
 # concurrent packages, and a release also the other ones and the whole brokers of one package.
 RACE_PLAIN = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT))
-OUTSIDE_BROKER = $(addprefix $(shell go list -m)/,cmd/% examples/% internal/addon/% internal/assembly% internal/client%)
+OUTSIDE_BROKER = $(addprefix $(shell go list -m)/,cmd/% examples/% addon/% broker/assembly% client%)
 RACE_SHORT_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(RACE_PLAIN))
 RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests
 # By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.
@@ -165,7 +165,7 @@ charts: ## draw the charts of docs/reference/performance.md from its tables; nee
 
 .PHONY: console-types
 console-types: ## regenerate the front end's types from the routes of /api/v1
-	UPDATE_CONSOLE_TYPES=1 go test -vet=off -count=1 ./internal/addon/console/tests -run TestConsoleTypes
+	UPDATE_CONSOLE_TYPES=1 go test -vet=off -count=1 ./addon/console/tests -run TestConsoleTypes
 
 SCREENSHOTS := live-light tour-dark columns-light stuck-light queue-dark schema-dark
 .PHONY: console-screenshots

@@ -15,11 +15,11 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
-	"sluice/internal/brokertest"
+	"sluice/protocol/codec"
 )
 
 // guarded is a queue on a broker that allows whatever has no ACL, so that an anonymous client can

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestAdminFallback(t *testing.T) {

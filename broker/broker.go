@@ -12,13 +12,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/assembly"
-	"sluice/internal/assembly/adminport"
-	"sluice/internal/assembly/fixture"
-	"sluice/internal/assembly/host"
-	"sluice/internal/assembly/standin"
-	"sluice/internal/assembly/testctl"
-	"sluice/internal/broker/node/feature"
+	"sluice/broker/assembly"
+	"sluice/broker/assembly/adminport"
+	"sluice/broker/assembly/fixture"
+	"sluice/broker/assembly/host"
+	"sluice/broker/assembly/standin"
+	"sluice/broker/assembly/testctl"
+	"sluice/broker/node/feature"
 	"sluice/replication/metadata"
 )
 

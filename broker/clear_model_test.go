@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	queueclient "sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
+	queueclient "sluice/addon/queue"
+	"sluice/broker/brokertest"
 )
 
 var clearSeeds = flag.Uint64("clear.seeds", 2, "runs of TestClear_Model")

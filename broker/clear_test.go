@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	queueclient "sluice/addon/queue"
 	"sluice/broker"
-	queueclient "sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 	"sluice/protocol/record"
 )
 

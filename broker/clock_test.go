@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker/assembly/standin"
 	"sluice/broker/memnet"
-	"sluice/internal/assembly/standin"
-	"sluice/internal/base/clock"
+	"sluice/internal/clock"
 )
 
 // TestClock_DrivesDataTimers advances only the injected clock. Retention, offset expiry and the

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/broker/assembly/standin"
 	"sluice/broker/memnet"
-	"sluice/internal/assembly/standin"
 	"sluice/storage/vfs"
 )
 

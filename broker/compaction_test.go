@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/brokertest"
+	"sluice/addon/doctor/health"
+	"sluice/broker/brokertest"
 	"sluice/storage/checkpoint"
 )
 

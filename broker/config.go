@@ -12,12 +12,12 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/addon/console/demo"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
-	"sluice/internal/addon/console/demo"
-	"sluice/internal/broker/node"
-	"sluice/internal/broker/node/listener"
-	"sluice/internal/broker/security/authn"
+	"sluice/broker/node"
+	"sluice/broker/node/listener"
+	"sluice/broker/security/authn"
 )
 
 // Config configures one node. With only Dev and Ephemeral set, it describes an in-memory broker on

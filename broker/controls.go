@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"sluice/internal/assembly/testctl"
-	"sluice/internal/assembly/testctl/snapshot"
-	"sluice/internal/broker/testhook/fault"
-	"sluice/internal/broker/testhook/trace"
+	"sluice/broker/assembly/testctl"
+	"sluice/broker/assembly/testctl/snapshot"
+	"sluice/broker/testhook/fault"
+	"sluice/broker/testhook/trace"
 )
 
 // Controls lets a test inject faults, stop and isolate nodes, advance the clock, save and restore

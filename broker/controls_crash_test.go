@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker/assembly/standin"
 	"sluice/broker/memnet"
-	"sluice/internal/assembly/standin"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // lab adds the test controls' faults to a brokertest.Lab.

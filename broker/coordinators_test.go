@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker/assembly/standin"
 	"sluice/broker/memnet"
-	"sluice/internal/assembly/standin"
 	"sluice/replication/partition"
 	"sluice/storage/vfs"
 )

@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/journal"

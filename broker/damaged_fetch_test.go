@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	queues "sluice/internal/addon/queue"
+	queues "sluice/addon/queue"
 	"sluice/protocol/record"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"maps"
 
-	"sluice/internal/addon/console/demo"
+	"sluice/addon/console/demo"
 )
 
 // Demo is the cluster of `sluice demo`: three in-memory nodes with sample traffic, whose console

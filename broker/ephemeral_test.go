@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestEphemeral_BehavesLikeAFullDisk(t *testing.T) {

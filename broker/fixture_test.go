@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // fixtureCall returns the status and the body of the response.

@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/broker/node"
-	"sluice/internal/broker/node/datadir"
+	"sluice/broker/node"
+	"sluice/broker/node/datadir"
 	"sluice/storage/vfs"
 )
 

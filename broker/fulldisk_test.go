@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	queueclient "sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
+	queueclient "sluice/addon/queue"
+	"sluice/broker/brokertest"
 	"sluice/storage/vfs"
 )
 

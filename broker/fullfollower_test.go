@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )

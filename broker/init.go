@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/addon/setup"
-	"sluice/internal/addon/sqs/elasticmq"
+	"sluice/addon/setup"
+	"sluice/addon/sqs/elasticmq"
 )
 
 // readInit returns the file that Init names, or nil. A set-up file may have any name, so that format

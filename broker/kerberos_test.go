@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/internal/auth/kerberos"
 	"sluice/internal/auth/kerberos/kerberostest"
-	"sluice/internal/brokertest"
 )
 
 // startKerberosCluster starts three nodes that use only GSSAPI, by Kafka's defaults, on every listener.

@@ -15,13 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/doctor/health"
+	queues "sluice/addon/queue"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
-	"sluice/internal/addon/doctor/health"
-	queues "sluice/internal/addon/queue"
+	"sluice/client/quorum"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/brokertest"
-	"sluice/internal/client/quorum"
 )
 
 // fillEachBroker writes one record to each partition of topic t, which has one on every broker.

@@ -8,10 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/addon/recovery/nodedisk"
-	"sluice/internal/addon/recovery/plan"
-	"sluice/internal/assembly/standin"
-	"sluice/internal/broker/node"
+	"sluice/addon/recovery/nodedisk"
+	"sluice/addon/recovery/plan"
+	"sluice/broker/assembly/standin"
+	"sluice/broker/node"
 	"sluice/storage/vfs"
 )
 

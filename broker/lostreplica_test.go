@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/brokertest"
-	"sluice/internal/brokertest/newwork"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/newwork"
 )
 
 var auditedLogs = []string{newwork.Topic, newwork.Queue, newwork.SQSQueue, "__consumer_offsets", "__transaction_state", "__share_group_state"}

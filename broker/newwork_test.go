@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
-	"sluice/internal/brokertest/newwork"
-	"sluice/internal/contract/queuewire"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/newwork"
+	"sluice/protocol/ext/queuewire"
 )
 
 // The audit must not pass by itself.

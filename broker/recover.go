@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/internal/addon/recovery/nodedisk"
-	"sluice/internal/addon/recovery/plan"
+	"sluice/addon/recovery/nodedisk"
+	"sluice/addon/recovery/plan"
 )
 
 // NodeRecovery is the part of `sluice recover` that reads and changes one node's disks. Programs should run

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // The settings that `redpanda start` relies on: a registry on two ports, and Redpanda's probes.

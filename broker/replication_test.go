@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // threeNodes configures nodes 0 to 2, with both roles and short timeouts.

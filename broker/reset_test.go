@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // TestReset_ClientsContinue repeatedly resets a broker under a producer, a group and an open

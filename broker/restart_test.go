@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // startThreeNodes starts a cluster that can crash, with Kafka's default timeouts.

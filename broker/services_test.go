@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/addon/doctor/health"
 	"sluice/broker"
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/report"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/report"
 )
 
 // runners returns the brokers, among those given, on which each background service works.

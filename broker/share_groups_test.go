@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/broker/share/delivery"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/broker/share/delivery"
 )
 
 // queue is topic t and share group g, which starts at the earliest offset.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestShareGroups_JoinIsAssignedAtOnceInTheDevProfile(t *testing.T) {

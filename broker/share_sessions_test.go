@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/share/delivery"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/broker/share/delivery"
 )
 
 // KAFKA-21344: a consumer that acknowledges after each poll advances the session epoch by two.

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
+	"sluice/client/access"
 	"sluice/internal/auth/oauth"
-	"sluice/internal/brokertest"
-	"sluice/internal/client/access"
 )
 
 func startWithLogins(t *testing.T, overrides map[string]string) *brokertest.Cluster {

@@ -13,7 +13,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/broker/txnflow"
+	"sluice/broker/txnflow"
 	"sluice/protocol/record"
 )
 

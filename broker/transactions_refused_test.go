@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 )
 

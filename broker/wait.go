@@ -7,12 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
-	"sluice/internal/addon/records/await"
-	"sluice/internal/addon/records/pipeline"
-	"sluice/internal/addon/records/recordfilter"
-	"sluice/internal/addon/registry/schemas"
-	"sluice/internal/client"
-	"sluice/internal/contract/waitwire"
+	"sluice/addon/records/await"
+	"sluice/addon/records/pipeline"
+	"sluice/addon/records/recordfilter"
+	"sluice/addon/registry/schemas"
+	"sluice/client"
+	"sluice/protocol/ext/waitwire"
 )
 
 // WaitForGroup returns once a group has committed every record of its topics. If ctx ends first, the

@@ -6,9 +6,9 @@ import (
 
 	"sluice/broker/api/fetch"
 	"sluice/broker/api/pipeline"
-	"sluice/internal/contract/electwire"
-	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/ext/electwire"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

@@ -27,7 +27,7 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/backend"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/coordinator/group"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )

@@ -9,10 +9,10 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/coordinator/sharestate"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/sharestate"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 )
 
 // FindCoordinator, versions 0 to 6.

@@ -11,7 +11,7 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 )
 
 // JoinGroup, versions 0 to 9.

@@ -8,7 +8,7 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 

@@ -23,9 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/peer/noderpc"
 	"sluice/broker/server"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
 	"sluice/replication/metadata"
 )
 

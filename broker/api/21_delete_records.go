@@ -5,12 +5,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/delayed"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/backend"
-	"sluice/internal/contract/owntopic"
-	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 // DeleteRecords, versions 0 to 2.

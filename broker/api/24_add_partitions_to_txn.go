@@ -8,13 +8,13 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/api/produce"
+	"sluice/broker/backend"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/backend"
-	"sluice/internal/contract/losswire"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/losswire"
+	"sluice/protocol/ext/owntopic"
 )
 
 // AddPartitionsToTxn, versions 0 to 5.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/txnflow"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/txnflow"
-	"sluice/internal/contract/losswire"
+	"sluice/protocol/ext/losswire"
 )
 
 // WriteTxnMarkers, versions 1 to 2.

@@ -9,11 +9,11 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/api/produce"
+	"sluice/broker/backend"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/txnflow"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/txnflow"
 	"sluice/protocol/record"
 )
 

@@ -25,7 +25,7 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 	"sluice/replication/metadata"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

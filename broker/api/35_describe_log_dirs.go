@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/contract/topicpartition"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

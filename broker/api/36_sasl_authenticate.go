@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/security/authn"
+	"sluice/broker/security/authn"
 )
 
 func (h *Handlers) saslAuthenticate(c *pipeline.Context, request *kmsg.SASLAuthenticateRequest) pipeline.Reply {

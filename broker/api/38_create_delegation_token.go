@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/security/authn"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/authn"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"

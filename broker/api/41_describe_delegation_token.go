@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/security/authn"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/authn"
 	"sluice/protocol/logrecord"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 )
 
 // DeleteGroups, versions 0 to 3.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/contract/electwire"
+	"sluice/protocol/ext/electwire"
 	"sluice/replication/metadata"
 )
 

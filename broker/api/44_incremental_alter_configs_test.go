@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/wire/apitest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/replication/metadata"
 )
 

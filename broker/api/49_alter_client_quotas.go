@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/security/quota"
+	"sluice/broker/security/quota"
 	"sluice/replication/metadata"
 )
 

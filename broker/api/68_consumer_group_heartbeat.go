@@ -9,8 +9,8 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/security/authz"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/authz"
 )
 
 // ConsumerGroupHeartbeat, versions 0 to 1: joins, stays in or leaves a consumer group (KIP-848).

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/telemetry"
+	"sluice/broker/metrics/telemetry"
 	"sluice/protocol/uuid"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/replication/metadata"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/wire/apitest"
+	"sluice/broker/brokertest/apitest"
 )
 
 // Pages of any size cover all partitions without a gap.

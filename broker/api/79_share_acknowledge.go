@@ -5,8 +5,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/share"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/broker/share"
+	"sluice/protocol/kafkaerr"
 )
 
 // ShareAcknowledge, versions 1 to 2: acknowledges records, and may close the share session.

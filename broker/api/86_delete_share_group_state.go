@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/sharestate"
+	"sluice/broker/coordinator/sharestate"
 )
 
 // DeleteShareGroupState, version 0: the group coordinator deletes share partitions.

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/sharestate"
+	"sluice/broker/coordinator/sharestate"
 )
 
 // ReadShareGroupStateSummary, versions 0 to 1: the epochs and start offsets of share partitions.

@@ -12,7 +12,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/replication/metadata"
 )
 

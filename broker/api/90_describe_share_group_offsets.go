@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/coordinator/sharestate"
+	"sluice/broker/share/persister"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/share/persister"
-	"sluice/internal/broker/sharestate"
 	"sluice/protocol/logrecord"
 )
 

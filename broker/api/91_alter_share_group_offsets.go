@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/coordinator/sharestate"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/sharestate"
 )
 
 // AlterShareGroupOffsets, version 0: sets start offsets of a share group without members, which

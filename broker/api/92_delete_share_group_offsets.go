@@ -8,7 +8,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/kafkaerr"
 )
 
 // DeleteShareGroupOffsets, version 0: deletes the state that a share group without members has for

@@ -5,8 +5,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/peer/noderpc"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/peer/noderpc"
 	"sluice/replication/metadata"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 

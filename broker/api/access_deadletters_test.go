@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 

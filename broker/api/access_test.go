@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/uuid"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/api/autocreate"
 	"sluice/broker/api/pipeline"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/autocreate"
 	"sluice/replication/metadata"
 )
 

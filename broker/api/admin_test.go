@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )

@@ -13,7 +13,7 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/mirror"
+	"sluice/protocol/ext/mirror"
 	"sluice/replication/metadata"
 )
 

@@ -2,8 +2,8 @@ package api
 
 import (
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/peer/noderpc"
+	"sluice/broker/backend"
+	"sluice/broker/peer/noderpc"
 	"sluice/replication/metadata"
 )
 

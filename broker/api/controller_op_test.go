@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/replication/metadata"
 )
 

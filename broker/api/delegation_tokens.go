@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/security/authn"
-	"sluice/internal/contract/queuewire"
+	"sluice/broker/security/authn"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 

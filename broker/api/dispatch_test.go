@@ -21,9 +21,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/frame"
 	"sluice/replication/metadata"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/base/clock"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/security/quota"
+	"sluice/broker/backend"
+	"sluice/broker/security/quota"
+	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"

@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/backend"
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/server"
-	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/storage/partlog"

@@ -5,8 +5,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/refusal"
-	"sluice/internal/contract/report"
+	"sluice/broker/api/refusal"
+	"sluice/protocol/ext/report"
 )
 
 // reportRefusedProducer reports a producer that gets no ID, and so never sends its records.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/wire/messageset"
+	"sluice/protocol/messageset"
 	"sluice/protocol/uuid"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 )
 
 // A member id contains the client id, which can have the maximum string length. A member whose id

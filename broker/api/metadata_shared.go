@@ -11,7 +11,7 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/server"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 	"sluice/replication/metadata"
 )
 

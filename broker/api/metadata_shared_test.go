@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
 	"sluice/internal/auth/acl"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/memory"
 )
 
 // withLargeTopic returns handlers whose list of all topics is large enough to be shared.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/base/memory"
-	"sluice/internal/contract/owntopic"
+	"sluice/internal/memory"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )

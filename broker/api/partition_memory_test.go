@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/broker/brokertest/apitest"
+	"sluice/internal/memory"
 	"sluice/protocol/logrecord"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/testhook/fault"
+	"sluice/broker/testhook/fault"
 	"sluice/protocol/compress"
 	"sluice/protocol/uuid"
 	"sluice/storage/vfs"

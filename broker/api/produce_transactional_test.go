@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/backend"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/broker/backend"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/metrics"
-	"sluice/internal/broker/testhook/fault"
+	"sluice/broker/testhook/fault"
 	"sluice/storage/journal"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/memory"
 )
 
 // largeCluster has a topic whose metadata is not small, and a share for responses that the caller holds.

@@ -9,7 +9,7 @@ import (
 	"sluice/broker/api/fetch"
 	"sluice/broker/api/pipeline"
 	"sluice/broker/server"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/kafkaerr"
 )
 
 // shareFetchBody encodes a ShareFetch response by hand, because kmsg would copy the records.

@@ -11,10 +11,10 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/coordinator/sharestate"
+	"sluice/broker/share/persister"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/share/persister"
-	"sluice/internal/broker/sharestate"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/uuid"
 )
 

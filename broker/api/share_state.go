@@ -8,11 +8,11 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/coordinator/sharestate"
+	"sluice/broker/share/persister"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/share/persister"
-	"sluice/internal/broker/sharestate"
-	"sluice/internal/contract/kafkaerr"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/kafkaerr"
 	"sluice/protocol/uuid"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/peer/noderpc"
+	"sluice/broker/peer/noderpc"
 )
 
 // rows returns the only list of APIs. It drives dispatch, ApiVersions, fuzzing and docs/reference/apis.md. Version

@@ -7,7 +7,7 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
-	"sluice/internal/contract/waitwire"
+	"sluice/protocol/ext/waitwire"
 )
 
 // describeConsumerGroup tells a wait that a group is assigning while its regexes may match a new topic.

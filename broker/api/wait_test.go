@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/testhook/fetching"
+	"sluice/broker/testhook/fetching"
 )
 
 // continueSession sends an empty incremental fetch on a new connection.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 	"sluice/protocol/uuid"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // LongestWaitMs caps durations at a hundred years. Kafka accepts MaxInt64 for "never", which would

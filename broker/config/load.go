@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/contract/isr"
+	"sluice/replication/isr"
 )
 
 // Sources are the inputs of Load, in order of precedence: Overrides, Env, File, Profile. A higher

@@ -1,8 +1,8 @@
 package config
 
 import (
-	"sluice/internal/contract/mirror"
-	"sluice/internal/contract/mirror/definition"
+	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/mirror/definition"
 )
 
 var mirrorTopicRows = []Row{

@@ -1,6 +1,6 @@
 package config
 
-import "sluice/internal/contract/owntopic"
+import "sluice/protocol/ext/owntopic"
 
 var ownTopicRows = []Row{
 	{Name: owntopic.ProtectionKey, Type: Boolean, Default: "true", Internal: true,

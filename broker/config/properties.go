@@ -3,7 +3,7 @@ package config
 import (
 	"io"
 
-	"sluice/internal/base/properties"
+	"sluice/internal/properties"
 )
 
 // PropertiesBytesMax is the size limit of a properties file.

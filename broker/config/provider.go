@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/base/properties"
-	"sluice/internal/base/textfile"
+	"sluice/internal/properties"
+	"sluice/internal/textfile"
 )
 
 // providerReference matches ${provider:key} and ${provider:path:key}.

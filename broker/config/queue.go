@@ -3,8 +3,8 @@ package config
 import (
 	"fmt"
 
-	"sluice/internal/base/memory"
-	"sluice/internal/contract/queuewire"
+	"sluice/internal/memory"
+	"sluice/protocol/ext/queuewire"
 )
 
 // Queue holds the queue features of one share group. A zero duration or an empty name turns its

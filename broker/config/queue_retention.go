@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
-	"sluice/internal/contract/owntopic"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 

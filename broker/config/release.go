@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/contract/isr"
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
+	"sluice/replication/isr"
 )
 
 const (

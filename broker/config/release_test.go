@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
 )
 
 func loadRelease(t *testing.T, pairs ...string) (*Broker, string) {

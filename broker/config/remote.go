@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/contract/bucket"
+	"sluice/protocol/ext/bucket"
 )
 
 // TieredStorageKey is the config that names the object store.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/internal/contract/bucket"
+	"sluice/protocol/ext/bucket"
 )
 
 func aivenSettings(changes map[string]string) map[string]string {

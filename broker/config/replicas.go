@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"sluice/internal/contract/isr"
+	"sluice/replication/isr"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
 )
 
 // Type is a config's value type, numbered as in DescribeConfigs.

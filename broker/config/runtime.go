@@ -3,7 +3,7 @@ package config
 import (
 	"cmp"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // AdminLookupClientID is the client ID with which commands request a node's admin port. Faults and the trace

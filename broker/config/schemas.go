@@ -3,7 +3,7 @@ package config
 import (
 	"cmp"
 
-	"sluice/internal/contract/schemawire"
+	"sluice/protocol/schemawire"
 )
 
 // SchemaRegistryAddress returns sluice.schema.registry.address.

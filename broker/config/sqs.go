@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 )
 
 // SQSAddress returns sluice.sqs.address.

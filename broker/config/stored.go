@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
 )
 
 // TopicWithoutEffect returns those of a topic's stored overrides that the release has removed or finds invalid.

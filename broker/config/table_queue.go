@@ -1,8 +1,8 @@
 package config
 
 import (
-	"sluice/internal/broker/share/route"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/ext/route"
 )
 
 // Apache Kafka has none of these configs. They are Internal, so DescribeConfigs lists them only when

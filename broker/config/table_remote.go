@@ -3,7 +3,7 @@ package config
 import (
 	"strconv"
 
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 )
 
 // Reasons why a config of tiered storage is ignored.

@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"sluice/internal/contract/schemawire"
+	"sluice/protocol/schemawire"
 )
 
 // Apache Kafka has none of these configs. They are Internal, like those of queues.

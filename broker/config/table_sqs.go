@@ -1,6 +1,6 @@
 package config
 
-import "sluice/internal/contract/queuewire"
+import "sluice/protocol/ext/queuewire"
 
 // Apache Kafka has none of these configs. They are Internal, like those of queues.
 

@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"sluice/internal/contract/mirror"
+	"sluice/protocol/ext/mirror"
 )
 
 // Topic returns the snapshot of a topic with the given overrides. Overrides that are no longer

@@ -3,8 +3,8 @@ package config
 import (
 	"strings"
 
-	"sluice/internal/base/spelling"
-	"sluice/internal/contract/kafkaversion"
+	"sluice/internal/spelling"
+	"sluice/protocol/kafkaversion"
 )
 
 // noAdvice is the result of unknownKey for a key that resembles no config.

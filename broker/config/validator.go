@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // value is a parsed config value.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"sluice/internal/broker/golden"
+	"sluice/broker/coordinator/golden"
 )
 
 // Batches are those that Apache Kafka 4.4.0 writes for the same records, byte for byte, header and all.

@@ -23,7 +23,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/base/clock"
+	"sluice/internal/clock"
 	"sluice/protocol/record"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/base/clock"
+	"sluice/internal/clock"
 )
 
 // Key identifies a piece of state that operations can watch. Keys are never reused.

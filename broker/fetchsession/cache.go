@@ -14,7 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // Errors of Begin and Enter, each with one Kafka code.

@@ -3,7 +3,7 @@ package fetchsession
 import (
 	"testing"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 func TestCache_ConsumersStayWithinTheirMemory(t *testing.T) {

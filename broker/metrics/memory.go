@@ -1,6 +1,6 @@
 package metrics
 
-import "sluice/internal/base/memory"
+import "sluice/internal/memory"
 
 // SetMemory names the accountant of the node's memory.
 func (b *Broker) SetMemory(a *memory.Accountant) { b.memory.Store(a) }

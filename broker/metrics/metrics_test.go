@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/base/memory"
-	"sluice/internal/contract/queuewire"
+	"sluice/internal/memory"
+	"sluice/protocol/ext/queuewire"
 )
 
 // populated is a broker with something in each metric.

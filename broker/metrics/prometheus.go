@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/common/expfmt"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 const (

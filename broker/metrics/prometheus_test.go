@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 func scrape(h http.Handler) *httptest.ResponseRecorder {

@@ -3,7 +3,7 @@ package metrics
 import (
 	"fmt"
 
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 )
 
 // Share is the state of share-group delivery on this broker. Counts are of records since the start.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // A sheet holds the series of metrics that have the same labels: a column for each metric, and a

@@ -6,7 +6,7 @@ package server
 import (
 	"bytes"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // largeFrame is the length above which a frame is charged to the budget for large requests.

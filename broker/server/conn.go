@@ -22,7 +22,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/broker/wire/inuse"
+	"sluice/broker/server/inuse"
 )
 
 // readBufferBytes is the largest read buffer that a connection holds while it waits for input.

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // The memory of a connection without its requests and responses: a goroutine's stack, the state and a

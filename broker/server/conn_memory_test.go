@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // On a node with one listener, the newcomer may be a follower or the operator.

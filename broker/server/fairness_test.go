@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 	"sluice/protocol/frame"
 )
 

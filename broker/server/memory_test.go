@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // startPiped serves one listener in a synctest bubble, with a single turn for logins.

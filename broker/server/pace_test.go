@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // sendSlowly sends a request at 40 kB per second of fake time.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 	"sluice/protocol/frame"
 )
 

@@ -3,7 +3,7 @@ package server
 import (
 	"io"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // Response is an encoded response: Head, then Segments.

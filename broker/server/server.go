@@ -19,7 +19,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // Limits bound the resources that clients can use. A zero field takes the default in its comment.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 // ConnSnapshot describes an open connection. ClientID and Software are untrusted client input.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // These tests damage node 0, take the next step from the error of its start, and follow it.

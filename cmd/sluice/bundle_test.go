@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // planted is part of every secret and record of the test.

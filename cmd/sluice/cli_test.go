@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/base/properties"
-	"sluice/internal/client"
+	"sluice/client"
+	"sluice/internal/properties"
 	"sluice/protocol/record"
 )
 

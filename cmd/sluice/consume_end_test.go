@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/brokertest"
 )
 
 type writeFunc func([]byte) (int, error)

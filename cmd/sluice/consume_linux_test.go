@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/cmd/sluice/internal/cli/kafkatool"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
 )
 
 func TestRecordsCannotDriveATerminal(t *testing.T) {

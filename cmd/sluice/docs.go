@@ -5,11 +5,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/addon/setup"
 	"sluice/broker/api"
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/addon/setup"
 )
 
 // references are the pages of docs/ that are computed from the program's tables.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/dump"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/command/dump"
 	"sluice/storage/vfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/base/properties"
+	"sluice/internal/properties"
 	"sluice/protocol/uuid"
 )
 

@@ -16,8 +16,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/internal/imageenv"
-	"sluice/internal/base/retry"
+	"sluice/cmd/sluice/internal/standin/imageenv"
+	"sluice/internal/retry"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/cmd/sluice/internal/cli/kafkatool"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
 )
 
 // A large max.request.size admits a large line, and must not gather small ones into a large batch.

@@ -7,8 +7,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/internal/auth/kerberos/kerberostest"
-	"sluice/internal/brokertest"
 )
 
 // The script has a KDC, and a broker with only GSSAPI whose rules admit alice but not bob.

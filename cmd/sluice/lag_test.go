@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/internal/cli/kafkatool"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
 )
 
 // A group has read 3,000 of 20,000 records, all from one of six partitions.

@@ -16,7 +16,7 @@ import (
 
 // Each script has a SASL_SSL broker with ACLs, the super user admin, and an identity provider.
 func TestLoginCommands(t *testing.T) {
-	stores, err := filepath.Abs("../../broker/ssl/testdata")
+	stores, err := filepath.Abs("../../broker/security/ssl/testdata")
 	if err != nil {
 		t.Fatal(err)
 	}

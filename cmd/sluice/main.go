@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/kafkatool"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/redpanda"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
+	"sluice/cmd/sluice/internal/standin/redpanda"
 )
 
 func main() {

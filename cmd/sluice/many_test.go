@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/brokertest"
-	"sluice/internal/client"
+	"sluice/broker/brokertest"
+	"sluice/client"
 )
 
 // A command reads many names in batches, and must print what it prints for each of them alone.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"sluice/broker/node/liveheap"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/node/liveheap"
+	"sluice/internal/memory"
 )
 
 // tuning is how serve adjusts the Go runtime. docs/reference/limits.md describes each part.

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // wantInternalReplicas uses both coordinators and checks their topics.

@@ -11,7 +11,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/base/properties"
+	"sluice/internal/properties"
 )
 
 func newRecoverQuorumCommand() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/brokertest"
 )
 
 func runRecover(args ...string) (string, int) {

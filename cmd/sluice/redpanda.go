@@ -17,8 +17,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/internal/redpanda"
-	"sluice/internal/base/textfile"
+	"sluice/cmd/sluice/internal/standin/redpanda"
+	"sluice/internal/textfile"
 	"sluice/protocol/uuid"
 )
 

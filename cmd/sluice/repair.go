@@ -13,7 +13,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/repair"
+	"sluice/cmd/sluice/internal/command/repair"
 	"sluice/storage/vfs"
 )
 

@@ -17,11 +17,11 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
+	"sluice/broker/assembly/fixture"
+	"sluice/broker/assembly/standin"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/assembly/fixture"
-	"sluice/internal/assembly/standin"
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 type runFlags struct {

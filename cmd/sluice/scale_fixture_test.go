@@ -16,11 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"sluice/addon/queue"
+	"sluice/addon/queue/jobtext"
 	"sluice/broker"
-	"sluice/internal/addon/queue"
-	"sluice/internal/addon/queue/jobtext"
-	"sluice/internal/base/retry"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/internal/retry"
 )
 
 // scaleConfig keeps members and transactions alive without heartbeats. bucket may be empty.

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/internal/cli/kafkatool"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
 )
 
 const scaleScript = "testdata/scale/script"

@@ -21,12 +21,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/addon/mirror/mirrors"
 	"sluice/broker"
-	"sluice/cmd/sluice/internal/cli/kafkatool"
-	"sluice/internal/addon/mirror/mirrors"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/mirror"
-	"sluice/internal/contract/mirror/definition"
+	"sluice/broker/brokertest"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
+	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/mirror/definition"
 )
 
 var scaleN = flag.Int("scale.n", 0, "run TestScale with `N` and 10 N of each thing")

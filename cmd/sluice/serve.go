@@ -23,13 +23,13 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"sluice/broker"
+	"sluice/broker/assembly/standin"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/restore"
-	"sluice/cmd/sluice/internal/redpanda"
-	"sluice/internal/assembly/standin"
-	"sluice/internal/base/memory"
-	"sluice/internal/base/properties"
-	"sluice/internal/base/units"
+	"sluice/cmd/sluice/internal/command/restore"
+	"sluice/cmd/sluice/internal/standin/redpanda"
+	"sluice/internal/memory"
+	"sluice/internal/properties"
+	"sluice/internal/units"
 )
 
 // stopTimeout limits the wait for in-flight requests on SIGTERM. It leaves time to finish shutting

@@ -20,8 +20,8 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"sluice/broker"
-	"sluice/internal/assembly/fixture"
-	"sluice/internal/assembly/standin"
+	"sluice/broker/assembly/fixture"
+	"sluice/broker/assembly/standin"
 )
 
 const anyLocalPort = "127.0.0.1:0"

@@ -16,14 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	bucketaddon "sluice/addon/bucket"
+	"sluice/addon/bucket/layout"
+	"sluice/addon/bucket/objstore"
+	"sluice/addon/queue"
 	"sluice/broker"
-	bucketaddon "sluice/internal/addon/bucket"
-	"sluice/internal/addon/bucket/layout"
-	"sluice/internal/addon/bucket/objstore"
-	"sluice/internal/addon/queue"
-	"sluice/internal/assembly/standin"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/bucket"
+	"sluice/broker/assembly/standin"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/bucket"
 	"sluice/storage/vfs"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/broker"
-	"sluice/internal/base/retry"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/internal/retry"
 )
 
 // startWithStalledBucket returns a broker whose topic t has its first record only in tiered storage, in an

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/brokertest"
 )
 
 // offlineCommands contact no broker, so they need no --timeout. The hooks of "kubernetes" run only in
@@ -42,7 +42,7 @@ var timeoutArguments = map[string]string{
 	"schema get": "s", "schema register": "s -t avro " + anyFile, "schema check": "s -t avro " + anyFile, "schema delete": "s",
 	"mirror create": "m --from 127.0.0.1:1 --topics t", "mirror describe": "m", "mirror alter": "m", "mirror pause": "m",
 	"mirror resume": "m", "mirror stop": "m", "mirror delete": "m", "mirror verify": "m", "mirror rejoin": "m",
-	"apply":      "../../internal/addon/setup/testdata/topics.yaml",
+	"apply":      "../../addon/setup/testdata/topics.yaml",
 	"config get": "topic t", "config set": "topic t retention.ms=1", "config delete": "topic t retention.ms",
 	"quota set": "--user u producer_byte_rate=1", "quota delete": "--user u",
 	"user create": "u --password-file " + anyFile, "user set-password": "u --password-file " + anyFile, "user delete": "u",

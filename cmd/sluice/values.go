@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sluice/internal/base/timespan"
-	"sluice/internal/base/units"
+	"sluice/internal/timespan"
+	"sluice/internal/units"
 )
 
 // rewritten is a flag value whose text is translated into pflag's notation first.

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/access"
 	"sluice/internal/auth/acl"
-	"sluice/internal/brokertest"
-	"sluice/internal/client/access"
 )
 
 func TestWaitInSync_NamesHiddenTopics(t *testing.T) {

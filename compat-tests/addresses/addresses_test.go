@@ -93,7 +93,7 @@ func TestAddresses_ConfiguredOnesWin(t *testing.T) {
 // TestAddresses_ServerName: clients that speak TLS are told the name by which they have asked for the broker, and on which port it serves them.
 func TestAddresses_ServerName(t *testing.T) {
 	const name = "broker.test" // what the certificate is for
-	certificates, err := filepath.Abs("../../broker/ssl/testdata")
+	certificates, err := filepath.Abs("../../broker/security/ssl/testdata")
 	if err != nil {
 		t.Fatal(err)
 	}

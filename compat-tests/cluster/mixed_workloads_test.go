@@ -18,11 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"sluice/addon/queue"
 	txnhistory "sluice/compat-tests/eos/history"
 	"sluice/compat-tests/eos/txnclient"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 )
 
 // tieredConfigs leave only the active segment on the disks.

@@ -31,7 +31,7 @@ var clientTLS *tls.Config
 // super user, because the election precedes the ACLs.
 func secured(t *testing.T, l sluicetest.Layout) sluicetest.Layout {
 	t.Helper()
-	stores, pathErr := filepath.Abs("../../broker/ssl/testdata")
+	stores, pathErr := filepath.Abs("../../broker/security/ssl/testdata")
 	authority, err := os.ReadFile(stores + "/authority.pem")
 	if err := cmp.Or(pathErr, err); err != nil {
 		t.Fatal(err)

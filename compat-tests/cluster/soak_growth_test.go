@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/addon/bucket/objstore"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/bucket/objstore"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/addon/bucket/layout"
+	"sluice/addon/bucket/layout"
 )
 
 // uploadLimit is how long a leader of a tiered partition takes to upload: more than twice log.roll.ms.

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { diff } from '../../internal/addon/console/web/lib/diff.js'
-import { bytes, decimal, duration, integer, timestamp, totalLag } from '../../internal/addon/console/web/lib/format.js'
-import { advance, rate } from '../../internal/addon/console/web/live/model.js'
-import { fromHex, fromNumber, indentJSON, toNumber, toText } from '../../internal/addon/console/web/records/codec.js'
-import { fieldsOf, parseJSON, pathOf, unescaped } from '../../internal/addon/console/web/records/json.js'
+import { diff } from '../../addon/console/web/lib/diff.js'
+import { bytes, decimal, duration, integer, timestamp, totalLag } from '../../addon/console/web/lib/format.js'
+import { advance, rate } from '../../addon/console/web/live/model.js'
+import { fromHex, fromNumber, indentJSON, toNumber, toText } from '../../addon/console/web/records/codec.js'
+import { fieldsOf, parseJSON, pathOf, unescaped } from '../../addon/console/web/records/json.js'
 
 test('JSON is indented as JSON.stringify would, but keeps its numbers', () => {
   const value = { 'a":': ['x\\', {}, [], null, { b: '{,}' }], c: -1.5 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { ROUTES } from '../../internal/addon/console/web/routes.js'
+import { ROUTES } from '../../addon/console/web/routes.js'
 import { withSluice } from './fixture.mjs'
 import { PAGES, until } from './harness.mjs'
 

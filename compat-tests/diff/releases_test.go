@@ -46,7 +46,7 @@ func startRelease(t *testing.T, version string) [2]string {
 	return addresses
 }
 
-// TestReleases_Table checks every row of internal/contract/kafkaversion against what that release of Kafka
+// TestReleases_Table checks every row of protocol/kafkaversion against what that release of Kafka
 // was recorded to offer: the APIs, the features, and the names and defaults of the configs.
 func TestReleases_Table(t *testing.T) {
 	recorded := readOffers(t)

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/broker/brokertest/newwork"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/brokertest/newwork"
 )
 
 var power = flag.Bool("power", false, "run TestPowerFailure, which needs root, loop devices, mkfs.ext4 and mkfs.xfs")

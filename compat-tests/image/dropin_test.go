@@ -112,7 +112,7 @@ func TestImage_TLS(t *testing.T) {
 	} {
 		t.Run(family, func(t *testing.T) {
 			root := newRoot(t)
-			if err := os.CopyFS(filepath.Join(root, "etc/kafka/secrets"), os.DirFS("../../broker/ssl/testdata")); err != nil {
+			if err := os.CopyFS(filepath.Join(root, "etc/kafka/secrets"), os.DirFS("../../broker/security/ssl/testdata")); err != nil {
 				t.Fatal(err)
 			}
 			c := run(t, root, strings.Fields(env), "sh", "-ec", `cd /etc/kafka/secrets; echo opensesame > pass

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/queue"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
 )
 
 // Run the benchmarks with -benchtime 1x. README.md has the method.

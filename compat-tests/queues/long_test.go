@@ -12,9 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/queue"
+	"sluice/addon/queue/jobtext"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
-	"sluice/internal/addon/queue/jobtext"
 )
 
 // The default outlasts franz-go's idle connection, and the poll interval of Java and librdkafka. Java

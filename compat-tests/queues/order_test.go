@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/queue"
+	"sluice/addon/queue/jobtext"
+	"sluice/broker/share/ordertest"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
-	"sluice/internal/addon/queue/jobtext"
-	"sluice/internal/broker/share/ordertest"
 )
 
 // orderKeys is so many that a job of 50 ms for each takes several times orderLock. Two first polls from

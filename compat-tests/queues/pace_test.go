@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/queue"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
 )
 
 // startBacklog starts a binary, or the broker under test for "", with a backlog in FIFO queue q.

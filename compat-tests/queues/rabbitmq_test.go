@@ -16,8 +16,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/queue"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
 )
 
 // rabbitPrefix returns $RABBITMQ_PREFIX, which is /usr for Debian's package, or else installs

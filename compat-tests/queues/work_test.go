@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/addon/queue"
+	"sluice/addon/queue/jobtext"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue"
-	"sluice/internal/addon/queue/jobtext"
 )
 
 // gatedJob runs until the file $0/open exists, and then exits with the code in its job's header. It

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"sluice/addon/registry/schema"
+	"sluice/addon/registry/schema/format"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/registry/schema"
-	"sluice/internal/addon/registry/schema/format"
-	"sluice/internal/contract/schemawire"
+	"sluice/protocol/schemawire"
 )
 
 const rounds = 7

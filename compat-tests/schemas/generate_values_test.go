@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/addon/registry/schema"
+	"sluice/addon/registry/schema"
 )
 
 // A sampleValue is a value as a user may write it, and what it means.

@@ -15,9 +15,9 @@ import (
 	validator "github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/avro"
 
+	"sluice/addon/registry/schema"
+	"sluice/addon/registry/schema/format"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/registry/schema"
-	"sluice/internal/addon/registry/schema/format"
 )
 
 func mustParse(t *testing.T, typ schema.Type, text string) schema.Schema {

@@ -18,9 +18,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"sluice/internal/addon/records/recordfilter"
-	"sluice/internal/addon/registry/schema"
-	"sluice/internal/addon/registry/schema/protobuf"
+	"sluice/addon/records/recordfilter"
+	"sluice/addon/registry/schema"
+	"sluice/addon/registry/schema/protobuf"
 )
 
 // A container holds one value: its type around a %s, its JSON around a %s, and a filter's path to the value.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/brokertest/newwork"
+	"sluice/broker/brokertest/newwork"
 )
 
 // Work is an application that a test starts before a failure, and audits after the recovery.

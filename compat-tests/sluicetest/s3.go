@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/addon/bucket/objstore"
-	"sluice/internal/contract/bucket"
+	"sluice/addon/bucket/objstore"
+	"sluice/protocol/ext/bucket"
 	"sluice/storage/vfs"
 )
 

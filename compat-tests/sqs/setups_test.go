@@ -42,7 +42,7 @@ func TestTerraform(t *testing.T) {
 }
 
 func TestElasticMQ_DeclaresTheSameQueues(t *testing.T) {
-	file := must(filepath.Abs("../../internal/addon/sqs/elasticmq/testdata/elasticmq.conf"))(t)
+	file := must(filepath.Abs("../../addon/sqs/elasticmq/testdata/elasticmq.conf"))(t)
 	t.Setenv("ORDERS_DELAY", "7s")
 	url, _ := startElasticMQ(t, "-Dconfig.file="+file)
 	theirs := endpoint{url: url}.client(password)

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/bucket/objstore"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/bucket/objstore"
 )
 
 func keys(t testing.TB, store objstore.Store, prefix string) (all []string) {

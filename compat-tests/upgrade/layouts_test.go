@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"sluice/broker/brokertest/newwork"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/brokertest/newwork"
 )
 
 var settings = []string{

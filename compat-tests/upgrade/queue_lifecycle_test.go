@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/addon/queue/lifecycletest"
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/addon/queue/lifecycletest"
 )
 
 var queueSeeds = flag.Uint64("queue-seeds", 10, "rounds of TestQueueLifecycle for each release of the controller")

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest/newwork"
+	"sluice/broker/brokertest/newwork"
 )
 
 // state is the set of facts that clients can observe about a cluster's stored data.

@@ -21,7 +21,7 @@ func layerOf(name string) int {
 
 // addonOf returns the add-on to which a package belongs, or "".
 func addonOf(name string) string {
-	rest, isAddon := strings.CutPrefix(strings.TrimPrefix(name, module+"/"), "internal/addon/")
+	rest, isAddon := strings.CutPrefix(strings.TrimPrefix(name, module+"/"), "addon/")
 	if !isAddon {
 		return ""
 	}
@@ -79,17 +79,17 @@ func TestImports(t *testing.T) {
 
 func TestImports_Refused(t *testing.T) {
 	for from, path := range map[string]string{
-		"internal/client/groups":     module + "/broker/config",
-		"internal/base/clock":        module + "/protocol/record",
-		"replication/replica":        module + "/internal/addon/bucket/layout",
-		"internal/addon/bucket/tier": module + "/internal/broker/node",
-		"cmd/sluice":                 module + "/internal/brokertest",
-		"broker/coordinator":         module + "/internal/addon/queue",
-		"internal/addon/registry":    module + "/internal/addon/sqs",
-		"internal/broker/share":      module + "/broker",
-		"storage/partlog":            "net/http",
-		"broker/config":              "github.com/minio/minio-go/v7",
-		"broker":                     "example.com/unknown",
+		"client/groups":       module + "/broker/config",
+		"internal/clock":      module + "/protocol/record",
+		"replication/replica": module + "/addon/bucket/layout",
+		"addon/bucket/tier":   module + "/broker/node",
+		"cmd/sluice":          module + "/broker/brokertest",
+		"broker/coordinator":  module + "/addon/queue",
+		"addon/registry":      module + "/addon/sqs",
+		"broker/share":        module + "/broker",
+		"storage/partlog":     "net/http",
+		"broker/config":       "github.com/minio/minio-go/v7",
+		"broker":              "example.com/unknown",
 	} {
 		if refusal(from, path) == "" {
 			t.Errorf("%s may import %s", from, path)

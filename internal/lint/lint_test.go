@@ -216,7 +216,7 @@ func TestHandlerFiles(t *testing.T) {
 	}
 }
 
-var documented = regexp.MustCompile("`((?:cmd|broker|protocol|storage|replication|internal|compat-tests|docs)/[^`\\s]+)`")
+var documented = regexp.MustCompile("`((?:cmd|addon|broker|client|protocol|storage|replication|internal|compat-tests|docs)/[^`\\s]+)`")
 
 // TestArchitecturePaths checks that every path in docs/develop/architecture.md exists.
 func TestArchitecturePaths(t *testing.T) {

@@ -15,43 +15,43 @@ type layer struct {
 // layers go from top to bottom. A package belongs to the first layer that lists it, and imports only
 // from that layer and those below.
 var layers = []layer{
-	{"test support", []string{"internal/brokertest/...", "internal/broker/golden"}},
+	{"test support", []string{"broker/brokertest/...", "broker/coordinator/golden"}},
 	{"programs", []string{"cmd/...", "examples/...", "packaging/stage"}},
-	{"assembly", []string{"broker", "broker/internal/...", "internal/assembly/..."}},
+	{"assembly", []string{"broker", "broker/internal/...", "broker/assembly/..."}},
 	{"broker", []string{
-		"broker/...", "internal/broker/...",
+		"broker/...", "broker/...",
 		// The parts of the add-ons that run in a node.
-		"internal/addon/balancer/...", "internal/addon/bucket", "internal/addon/bucket/restore/...", "internal/addon/bucket/tier/...",
-		"internal/addon/console/...", "internal/addon/doctor/findings", "internal/addon/recovery/nodedisk", "internal/addon/sqs/...",
-		"internal/addon/mirror/mirroring", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
-		"internal/addon/mirror/login", "internal/addon/mirror/plan", "internal/addon/mirror/schemagate",
-		"internal/addon/registry", "internal/addon/registry/catalog", "internal/addon/registry/requestjson",
-		"internal/addon/registry/store", "internal/addon/registry/validate", "internal/addon/setup/initial",
+		"addon/balancer/...", "addon/bucket", "addon/bucket/restore/...", "addon/bucket/tier/...",
+		"addon/console/...", "addon/doctor/findings", "addon/recovery/nodedisk", "addon/sqs/...",
+		"addon/mirror/mirroring", "addon/mirror/cursor", "addon/mirror/fetchplan",
+		"addon/mirror/login", "addon/mirror/plan", "addon/mirror/schemagate",
+		"addon/registry", "addon/registry/catalog", "addon/registry/requestjson",
+		"addon/registry/store", "addon/registry/validate", "addon/setup/initial",
 	}},
 	// Client-side code works with any cluster, or with a bucket alone.
-	{"client side", []string{"internal/client/...", "internal/addon/..."}},
+	{"client side", []string{"client/...", "addon/..."}},
 	{"replication", []string{"replication/..."}},
 	{"storage", []string{"storage/..."}},
-	{"protocol", []string{"protocol/...", "internal/contract/..."}},
+	{"protocol", []string{"protocol/...", "protocol/ext/..."}},
 	{"security", []string{"internal/auth/..."}},
-	{"basics", []string{"internal/base/...", "internal/lint"}},
+	{"basics", []string{"internal/...", "internal/lint"}},
 }
 
-// addonImports gives the add-ons, which are the folders of internal/addon, that a package may import. The
+// addonImports gives the add-ons, which are the folders of addon, that a package may import. The
 // layers down to "assembly" may import any, and an add-on its own packages. The broker has no entry.
 var addonImports = map[string][]string{
-	"internal/addon/bucket/...":   {"registry"},
-	"internal/addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry"},
-	"internal/addon/doctor/...":   {"mirror"},
-	"internal/addon/mirror/...":   {"bucket", "registry"},
-	"internal/addon/records/...":  {"queue", "registry"},
-	"internal/addon/recovery/...": {"bucket", "doctor"},
-	"internal/addon/setup/...":    {"mirror", "queue", "records", "registry"},
-	"internal/addon/sqs/...":      {"queue", "setup"},
+	"addon/bucket/...":   {"registry"},
+	"addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry"},
+	"addon/doctor/...":   {"mirror"},
+	"addon/mirror/...":   {"bucket", "registry"},
+	"addon/records/...":  {"queue", "registry"},
+	"addon/recovery/...": {"bucket", "doctor"},
+	"addon/setup/...":    {"mirror", "queue", "records", "registry"},
+	"addon/sqs/...":      {"queue", "setup"},
 }
 
 // testsOnWholeProduct are the packages below the assembly whose tests start brokers with all add-ons.
-var testsOnWholeProduct = []string{"internal/client/tests"}
+var testsOnWholeProduct = []string{"client/tests"}
 
 // A ban forbids imports that the layers would allow.
 type ban struct {
@@ -61,25 +61,25 @@ type ban struct {
 
 var bans = []ban{
 	{
-		from: []string{"internal/broker/service", "internal/broker/share/...", "internal/addon/balancer/...", "internal/addon/bucket/...",
-			"internal/addon/doctor/...", "internal/addon/mirror/..."},
-		to:  []string{"internal/broker/node/...", "broker/api/..."},
+		from: []string{"broker/service", "broker/share/...", "addon/balancer/...", "addon/bucket/...",
+			"addon/doctor/...", "addon/mirror/..."},
+		to:  []string{"broker/node/...", "broker/api/..."},
 		why: "a service gets what it needs from its options",
 	},
 	{
-		from: []string{"internal/addon/...", "internal/broker/addon"}, to: []string{"internal/broker/node", "broker/api/..."},
+		from: []string{"addon/...", "broker/addon"}, to: []string{"broker/node", "broker/api/..."},
 		why: "an add-on gets what it needs from its addon.Host",
 	},
 	{
-		from: []string{"broker/api/..."}, to: []string{"internal/broker/node/...", "replication/replica", "replication/controller"},
-		why: "handlers use the interfaces of internal/broker/backend",
+		from: []string{"broker/api/..."}, to: []string{"broker/node/...", "replication/replica", "replication/controller"},
+		why: "handlers use the interfaces of broker/backend",
 	},
 	{
-		from: []string{"broker/api/..."}, to: []string{"internal/client"},
-		why: "what handlers and clients agree on belongs in internal/contract",
+		from: []string{"broker/api/..."}, to: []string{"client"},
+		why: "what handlers and clients agree on belongs in protocol/ext",
 	},
 	{
-		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"internal/broker/node/...", "broker/api/..."},
+		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"broker/node/...", "broker/api/..."},
 		why: "the node and the handlers are built from these packages",
 	},
 	{
@@ -94,43 +94,43 @@ var commonModules = []string{"github.com/go-json-experiment/json/...", "github.c
 // moduleOwners gives the packages that may import each other module, so that replacing one is a
 // local change and few test binaries link it.
 var moduleOwners = map[string][]string{
-	"github.com/KimMachineGun/automemlimit/...":   {"internal/base/memory"},
-	"github.com/brianvoe/gofakeit/v7/data":        {"internal/addon/records/sample"},
-	"github.com/bufbuild/protocompile/...":        {"internal/addon/registry/schema/protobuf"},
-	"github.com/go-jose/go-jose/...":              {"internal/broker/security/authn/bearer", "internal/auth/oauth/oauthtest"},
-	"github.com/itchyny/gojq/...":                 {"internal/addon/records/recordfilter"},
+	"github.com/KimMachineGun/automemlimit/...":   {"internal/memory"},
+	"github.com/brianvoe/gofakeit/v7/data":        {"addon/records/sample"},
+	"github.com/bufbuild/protocompile/...":        {"addon/registry/schema/protobuf"},
+	"github.com/go-jose/go-jose/...":              {"broker/security/authn/bearer", "internal/auth/oauth/oauthtest"},
+	"github.com/itchyny/gojq/...":                 {"addon/records/recordfilter"},
 	"github.com/jcmturner/...":                    {"internal/auth/kerberos/..."},
-	"github.com/jellydator/ttlcache/...":          {"internal/base/lru"},
+	"github.com/jellydator/ttlcache/...":          {"internal/lru"},
 	"github.com/klauspost/compress/...":           {"protocol/compress"},
-	"github.com/minio/minio-go/...":               {"internal/addon/bucket/objstore"},
-	"github.com/pavlo-v-chernykh/keystore-go/...": {"broker/ssl"},
+	"github.com/minio/minio-go/...":               {"addon/bucket/objstore"},
+	"github.com/pavlo-v-chernykh/keystore-go/...": {"broker/security/ssl"},
 	"github.com/pierrec/lz4/...":                  {"protocol/compress"},
 	"github.com/prometheus/...":                   {"broker/metrics"},
 	"github.com/spf13/...":                        {"cmd/..."},
-	"github.com/youmark/pkcs8/...":                {"broker/ssl"},
-	"go.yaml.in/yaml/...":                         {"cmd/sluice/internal/redpanda", "internal/addon/setup"},
+	"github.com/youmark/pkcs8/...":                {"broker/security/ssl"},
+	"go.yaml.in/yaml/...":                         {"cmd/sluice/internal/standin/redpanda", "addon/setup"},
 	"golang.org/x/crypto/...":                     {"internal/auth/kerberos"},
 	"golang.org/x/oauth2/...":                     {"internal/auth/oauth"},
 	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice", "storage/vfs"},
 	"golang.org/x/term":                           {"cmd/sluice/internal/cli/output"},
 	"golang.org/x/text/...":                       {"cmd/sluice/internal/cli/output"},
-	"golang.org/x/time/...":                       {"cmd/sluice/internal/cli/record", "internal/addon/records/replay"},
-	"google.golang.org/protobuf/...":              {"internal/broker/telemetry", "internal/addon/registry/schema/protobuf"},
-	"gopkg.in/ini.v1/...":                         {"internal/addon/bucket/objstore"},
-	"software.sslmate.com/src/go-pkcs12/...":      {"broker/ssl"},
+	"golang.org/x/time/...":                       {"cmd/sluice/internal/command/record", "addon/records/replay"},
+	"google.golang.org/protobuf/...":              {"broker/metrics/telemetry", "addon/registry/schema/protobuf"},
+	"gopkg.in/ini.v1/...":                         {"addon/bucket/objstore"},
+	"software.sslmate.com/src/go-pkcs12/...":      {"broker/security/ssl"},
 }
 
 // pure lists the deterministic packages: no I/O, goroutines, clocks, locks or randomness.
 var pure = []string{
 	"broker/coordinator/group", "broker/coordinator/internal/...", "broker/coordinator/machine", "broker/coordinator/txn",
-	"internal/addon/balancer/auto", "internal/addon/bucket/catalog", "internal/addon/bucket/grace",
-	"internal/addon/bucket/restore/logplan", "internal/addon/bucket/restore/plan", "internal/addon/bucket/tier/ownership",
-	"internal/addon/bucket/tier/policy", "internal/addon/mirror/cursor", "internal/addon/mirror/fetchplan",
-	"internal/addon/mirror/plan", "internal/addon/mirror/schemagate", "internal/addon/mirror/status", "internal/addon/recovery/plan",
-	"internal/addon/registry/catalog", "internal/addon/sqs/hocon", "internal/auth/acl", "internal/broker/movejournal", "internal/broker/node/liveness",
-	"internal/broker/share/delivery", "internal/broker/share/route", "internal/broker/sharestate",
-	"internal/client/balance", "internal/contract/batchscan", "internal/contract/idepoch", "internal/contract/kafkaerr", "internal/contract/losswire",
-	"internal/contract/mirror", "internal/contract/owntopic", "internal/contract/report", "internal/contract/topicpartition",
+	"addon/balancer/auto", "addon/bucket/catalog", "addon/bucket/grace",
+	"addon/bucket/restore/logplan", "addon/bucket/restore/plan", "addon/bucket/tier/ownership",
+	"addon/bucket/tier/policy", "addon/mirror/cursor", "addon/mirror/fetchplan",
+	"addon/mirror/plan", "addon/mirror/schemagate", "addon/mirror/status", "addon/recovery/plan",
+	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movejournal", "broker/node/liveness",
+	"broker/share/delivery", "protocol/ext/route", "broker/coordinator/sharestate",
+	"client/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",
+	"protocol/ext/mirror", "protocol/ext/owntopic", "protocol/ext/report", "protocol/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/btree", "replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
@@ -140,19 +140,19 @@ var pure = []string{
 // All others take the time or a clock as an argument, so tests can move it.
 var systemTime = []string{
 	// Programs and clients.
-	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest/...", "internal/broker/wire/apitest", "internal/assembly/fixture",
-	"internal/addon/doctor/...", "internal/addon/mirror/mirrors", "internal/addon/queue",
-	"internal/addon/records/await", "internal/addon/records/replay", "internal/addon/recovery/...",
-	"internal/addon/registry/schemas", "internal/addon/setup/provision",
+	"cmd/...", "examples/...", "client/...", "broker/brokertest/...", "broker/brokertest/apitest", "broker/assembly/fixture",
+	"addon/doctor/...", "addon/mirror/mirrors", "addon/queue",
+	"addon/records/await", "addon/records/replay", "addon/recovery/...",
+	"addon/registry/schemas", "addon/setup/provision",
 	// Other systems keep real time.
-	"internal/addon/bucket/objstore", "internal/addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "broker/ssl",
+	"addon/bucket/objstore", "addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "broker/security/ssl",
 	// Failure detection, sockets and requests between nodes.
-	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/base/memory", "internal/base/progress", "internal/broker/web",
-	"internal/broker/node/...", "internal/broker/peer/localclient", "internal/broker/peer/outage", "internal/broker/topiclog",
-	"internal/broker/service", "internal/addon/balancer", "internal/addon/bucket/restore",
+	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/memory", "internal/progress", "broker/web",
+	"broker/node/...", "broker/peer/localclient", "broker/peer/outage", "broker/peer/topiclog",
+	"broker/service", "addon/balancer", "addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.
-	"internal/broker/activity", "internal/addon/console/...", "internal/assembly/testctl/...", "internal/broker/testhook/...",
-	"internal/addon/registry", "internal/broker/web/login", "internal/broker/web/route",
-	"internal/base/clock", "protocol/compress",
+	"broker/metrics/activity", "addon/console/...", "broker/assembly/testctl/...", "broker/testhook/...",
+	"addon/registry", "broker/web/login", "broker/web/route",
+	"internal/clock", "protocol/compress",
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 func packZeros(t *testing.T, c Codec, size int) []byte {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 const (

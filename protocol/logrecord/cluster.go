@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // The types of records in the cluster metadata log.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // The record types in __consumer_offsets that hold the state of a consumer group (KIP-848).

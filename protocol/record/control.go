@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/uuid"
 )
 

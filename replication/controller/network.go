@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/base/progress"
+	"sluice/internal/progress"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )

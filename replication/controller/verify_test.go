@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/contract/idepoch"
+	"sluice/protocol/ext/idepoch"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/base/progress"
-	"sluice/internal/base/wake"
+	"sluice/internal/progress"
+	"sluice/internal/wake"
 	"sluice/replication/metadata"
 	"sluice/replication/pull"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/contract/owntopic"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/replication/internal/btree"
 )

@@ -10,9 +10,9 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/internal/contract/isr"
 	"sluice/protocol/logrecord"
 	"sluice/replication/internal/btree"
+	"sluice/replication/isr"
 )
 
 // Features that describe a node in its registration. They are never finalized.

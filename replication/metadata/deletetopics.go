@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )

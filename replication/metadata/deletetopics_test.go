@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 )
 

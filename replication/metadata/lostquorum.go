@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"sluice/internal/contract/isr"
 	"sluice/protocol/logrecord"
 	"sluice/replication/internal/btree"
+	"sluice/replication/isr"
 )
 
 // The operations in this file are part of the recovery from a lost quorum.

@@ -10,8 +10,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/contract/isr"
 	"sluice/protocol/uuid"
+	"sluice/replication/isr"
 )
 
 // TestMachine checks responses and records against Kafka's controller, one subject per script.

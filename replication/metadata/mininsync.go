@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/contract/isr"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/replication/internal/btree"
+	"sluice/replication/isr"
 )
 
 // sourceDefault is TopicConfig.Source for a value that nobody has set.

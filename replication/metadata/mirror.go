@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/contract/mirror"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/btree"

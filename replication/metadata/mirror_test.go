@@ -3,7 +3,7 @@ package metadata
 import (
 	"testing"
 
-	"sluice/internal/contract/mirror"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/logrecord"
 	"sluice/replication/internal/btree"
 )

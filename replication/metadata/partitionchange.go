@@ -3,10 +3,10 @@ package metadata
 import (
 	"slices"
 
-	"sluice/internal/contract/isr"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/isr"
 )
 
 // Followers truncate to their leader's log, so an election loses whatever the new leader lacks. The

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/replication/internal/btree"
 )

@@ -5,8 +5,8 @@ package metadata
 import (
 	"slices"
 
-	"sluice/internal/contract/idepoch"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/idepoch"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 )
 

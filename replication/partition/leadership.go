@@ -1,9 +1,9 @@
 package partition
 
 import (
-	"sluice/internal/base/assert"
-	"sluice/internal/contract/isr"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
+	"sluice/replication/isr"
 )
 
 // Registration is one partition's state in the cluster metadata.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
 )
 

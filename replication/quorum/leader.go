@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
 )
 

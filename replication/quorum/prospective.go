@@ -1,6 +1,6 @@
 package quorum
 
-import "sluice/internal/base/assert"
+import "sluice/internal/assert"
 
 // prospective collects pre-votes without bumping the epoch, so that a partitioned voter cannot
 // disrupt a healthy leader (KIP-996).

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
 )
 

@@ -3,7 +3,7 @@ package quorum
 import (
 	"math"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
 )
 

@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"sluice/internal/contract/commitkey"
 	"sluice/protocol/record"
+	"sluice/replication/commitkey"
 	"sluice/replication/partition"
 )
 

@@ -5,7 +5,7 @@ package replica
 // package afterloss. No other change of leader is reported, because a false alarm can repeat records.
 
 import (
-	"sluice/internal/contract/losswire"
+	"sluice/protocol/ext/losswire"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )

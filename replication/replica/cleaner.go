@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"
 )

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/base/clock"
+	"sluice/internal/clock"
 	"sluice/storage/partlog"
 )
 

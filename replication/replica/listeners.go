@@ -5,8 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/contract/commitkey"
 	"sluice/protocol/record"
+	"sluice/replication/commitkey"
 )
 
 // listeners holds the OnCommit callbacks. Most replicas have none, and pay one atomic load per

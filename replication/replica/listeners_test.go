@@ -3,9 +3,9 @@ package replica
 import (
 	"testing"
 
-	"sluice/internal/contract/commitkey"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
+	"sluice/replication/commitkey"
 	"sluice/storage/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/base/rate"
-	"sluice/internal/base/wake"
+	"sluice/internal/rate"
+	"sluice/internal/wake"
 	"sluice/protocol/record"
 	"sluice/replication/internal/removal"
 	"sluice/replication/partition"

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"sluice/internal/base/rate"
+	"sluice/internal/rate"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"

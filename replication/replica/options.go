@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/base/clock"
-	"sluice/internal/base/memory"
-	"sluice/internal/contract/losswire"
+	"sluice/internal/clock"
+	"sluice/internal/memory"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"

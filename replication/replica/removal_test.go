@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"sluice/internal/base/rate"
+	"sluice/internal/rate"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/replication/internal/removal"

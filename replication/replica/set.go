@@ -6,11 +6,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/base/clock"
-	"sluice/internal/base/rate"
-	"sluice/internal/base/wake"
-	"sluice/internal/contract/commitkey"
+	"sluice/internal/clock"
+	"sluice/internal/rate"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
+	"sluice/replication/commitkey"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"
 	"sluice/replication/metadata"

@@ -6,9 +6,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/contract/commitkey"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/commitkey"
 	"sluice/replication/partition"
 	"sluice/storage/journal"
 	"sluice/storage/partlog"

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/base/rate"
-	"sluice/internal/contract/losswire"
+	"sluice/internal/rate"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/base/progress"
+	"sluice/internal/progress"
 	"sluice/protocol/frame"
 )
 

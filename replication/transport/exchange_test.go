@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap/zaptest"
 
-	"sluice/internal/base/progress"
+	"sluice/internal/progress"
 )
 
 // A caller that reads its own response is still interrupted, and never gets a late response as the

@@ -3,7 +3,7 @@ package checkpoint
 import (
 	"errors"
 
-	"sluice/internal/base/properties"
+	"sluice/internal/properties"
 )
 
 // Property is one key and its value.

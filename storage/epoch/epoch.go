@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"

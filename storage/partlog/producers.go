@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 )

@@ -11,8 +11,8 @@ import (
 	"path"
 	"slices"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 	"sluice/storage/producer"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/storage/vfs"
 )
 

@@ -3,8 +3,8 @@ package segment
 import (
 	"fmt"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 )
 
 // Damage is a range of a segment's log file that holds no valid batch.

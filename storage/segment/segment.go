@@ -11,7 +11,7 @@ import (
 	"path"
 	"sync/atomic"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/record"
 	"sluice/storage/vfs"
 )

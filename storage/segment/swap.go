@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/storage/vfs"
 )
 

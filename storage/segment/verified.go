@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 	"sluice/storage/vfs"
 )
 

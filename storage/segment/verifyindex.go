@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"sluice/internal/contract/batchscan"
+	"sluice/storage/batchscan"
 )
 
 // IndexesMatch reports whether the offset and time indexes agree with a run of consecutive valid

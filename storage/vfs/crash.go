@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // CrashConfig selects the crash that CrashClone simulates.

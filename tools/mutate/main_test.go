@@ -159,18 +159,18 @@ func TestRun_ChangedAddOn(t *testing.T) {
 	commitAll(t)
 	expect(t, "-since HEAD", 0, "no source file differs from HEAD")
 
-	write(t, "internal/addon/a/p/p.go", unused)
-	write(t, "internal/addon/a/q/q.go", strings.Replace(unused, "package p", "package q", 1))
+	write(t, "addon/a/p/p.go", unused)
+	write(t, "addon/a/q/q.go", strings.Replace(unused, "package p", "package q", 1))
 	write(t, "cmd/sluice/main_test.go", "package main\n")
-	write(t, "internal/addon/a/atest/atest.go", strings.Replace(unused, "package p", "package atest", 1))
-	write(t, "internal/addon/a/tests/a_test.go", `package tests
+	write(t, "addon/a/atest/atest.go", strings.Replace(unused, "package p", "package atest", 1))
+	write(t, "addon/a/tests/a_test.go", `package tests
 
 import (
 	"syscall"
 	"testing"
 
-	"sample/internal/addon/a/p"
-	"sample/internal/addon/a/q"
+	"sample/addon/a/p"
+	"sample/addon/a/q"
 )
 
 func TestBoth(t *testing.T) {
@@ -188,14 +188,14 @@ func TestBoth(t *testing.T) {
 }
 `)
 	const survives, killed = "1 mutants, 0 killed, 0 explained, 1 unexplained\n", "1 mutants, 1 killed, 0 explained, 0 unexplained\n"
-	const first = "internal/addon/a/p/p.go:4: survived: Unused: {on => false}\ninternal/addon/a/p: " + survives
+	const first = "addon/a/p/p.go:4: survived: Unused: {on => false}\naddon/a/p: " + survives
 	var out strings.Builder
 	status := run(t.Context(), strings.Fields("-since HEAD -outer"), &out)
-	if want := first + "internal/addon/a/q: " + killed; status != 1 || out.String() != want {
+	if want := first + "addon/a/q: " + killed; status != 1 || out.String() != want {
 		t.Errorf("status %d, want 1; got\n%swant\n%s", status, &out, want)
 	}
-	expect(t, "-since HEAD -resume", 1, "internal/addon/a/q: "+survives)
-	expect(t, "-since HEAD -outer -skip Both", 1, "internal/addon/a/q: "+survives)
+	expect(t, "-since HEAD -resume", 1, "addon/a/q: "+survives)
+	expect(t, "-since HEAD -outer -skip Both", 1, "addon/a/q: "+survives)
 }
 
 func TestWithoutPassed(t *testing.T) {
@@ -209,13 +209,13 @@ func TestWithoutPassed(t *testing.T) {
 
 func TestOuterTestsOf(t *testing.T) {
 	for dir, want := range map[string]string{
-		"internal/addon/queue":          "internal/addon/queue/tests cmd/sluice",
-		"internal/addon/bucket/tier":    "internal/addon/bucket/tests cmd/sluice",
-		"internal/client/logread":       "internal/client/tests cmd/sluice",
-		"internal/broker/share":         "broker/internal/tests broker",
-		"cmd/sluice/internal/cli/topic": "cmd/sluice",
-		"cmd/sluice":                    "",
-		"broker/coordinator/txn":        "",
+		"addon/queue":                       "addon/queue/tests cmd/sluice",
+		"addon/bucket/tier":                 "addon/bucket/tests cmd/sluice",
+		"protocol/logread":                  "client/tests cmd/sluice",
+		"broker/share":                      "broker/internal/tests broker",
+		"cmd/sluice/internal/command/topic": "cmd/sluice",
+		"cmd/sluice":                        "",
+		"broker/coordinator/txn":            "",
 	} {
 		if got := strings.Join(outerTestsOf(dir), " "); got != want {
 			t.Errorf("%s: %q, want %q", dir, got, want)

@@ -17,9 +17,9 @@ var outerTests = []struct {
 	packages *regexp.Regexp
 	dirs     []string // $1 stands for the first submatch
 }{
-	{regexp.MustCompile(`^(internal/addon/[^/]+|internal/client)(/.*)?$`), []string{"$1/tests", "cmd/sluice"}},
-	{regexp.MustCompile(`^(broker/api|broker/server|internal/broker/.*)$`), []string{"broker/internal/tests", "broker"}},
-	{regexp.MustCompile(`^internal/assembly(/.*)?$`), []string{"broker"}},
+	{regexp.MustCompile(`^(addon/[^/]+|client)(/.*)?$`), []string{"$1/tests", "cmd/sluice"}},
+	{regexp.MustCompile(`^(broker/api|broker/server|broker/.*)$`), []string{"broker/internal/tests", "broker"}},
+	{regexp.MustCompile(`^broker/assembly(/.*)?$`), []string{"broker"}},
 	{regexp.MustCompile(`^cmd/sluice/.*$`), []string{"cmd/sluice"}},
 }
 

@@ -8,10 +8,10 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/api/pipeline/pipelinetest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/fetchsession"
+	"sluice/broker/security/authz"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/authz"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/uuid"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"sluice/broker/fetchsession"
-	"sluice/internal/contract/topicpartition"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/fetchsession"
 	"sluice/broker/server"
-	"sluice/internal/broker/backend"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )

@@ -5,10 +5,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/testhook/cleared"
+	"sluice/broker/testhook/cleared"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/wire/messageset"
+	"sluice/protocol/messageset"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

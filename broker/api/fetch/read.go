@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/backend"
 	"sluice/broker/fetchsession"
-	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"

@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/backend"
+	"sluice/internal/memory"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -11,8 +11,8 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/api/produce"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/peer/noderpc"
+	"sluice/broker/backend"
+	"sluice/broker/peer/noderpc"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -12,11 +12,11 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
+	"sluice/broker/security/quota"
+	"sluice/broker/share"
+	"sluice/broker/share/jobcall"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/quota"
-	"sluice/internal/broker/share"
-	"sluice/internal/broker/share/jobcall"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/kafkaerr"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

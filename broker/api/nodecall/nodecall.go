@@ -12,11 +12,11 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/api/produce"
 	"sluice/broker/coordinator/group"
+	"sluice/broker/peer/noderpc"
+	"sluice/broker/share"
+	"sluice/broker/share/shareadmin"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/share"
-	"sluice/internal/broker/share/shareadmin"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/kafkaerr"
 )
 
 var errConsoleOff = kafkaerr.New(kerr.PolicyViolation, "The broker has sluice.console.access=off.")

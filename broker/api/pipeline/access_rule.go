@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/kafkaerr"
 )
 
 // An AccessRule states the rights that an API requires. The pipeline enforces check and screen.

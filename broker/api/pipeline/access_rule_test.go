@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
+	"sluice/broker/security/authz"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/authz"
-	"sluice/internal/broker/wire/apitest"
 )
 
 func TestRows_DeclareTheirAccessRule(t *testing.T) {

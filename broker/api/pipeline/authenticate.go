@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/security/authn"
+	"sluice/broker/security/authn/bearer"
 	"sluice/broker/server"
-	"sluice/internal/broker/security/authn"
-	"sluice/internal/broker/security/authn/bearer"
 )
 
 // peer is the authentication state of a connection.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/security/audit"
+	"sluice/broker/security/authz"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/security/audit"
-	"sluice/internal/broker/security/authz"
 	"sluice/replication/metadata"
 )
 

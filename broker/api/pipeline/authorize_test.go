@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/apitest"
 	"sluice/protocol/uuid"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 )
 
 // Call runs an in-process request against the controller APIs and waits for the response. Version

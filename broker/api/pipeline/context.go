@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/backend"
+	"sluice/broker/peer/noderpc"
+	"sluice/broker/security/authz"
 	"sluice/broker/server"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/security/authz"
-	"sluice/internal/broker/testhook/trace"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/broker/testhook/trace"
+	"sluice/protocol/kafkaerr"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/peer/noderpc"
 	"sluice/broker/server"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 	"sluice/protocol/frame"
 )
 

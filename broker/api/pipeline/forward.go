@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/broker/backend"
+	"sluice/broker/backend"
 	"sluice/protocol/frame"
 	"sluice/replication/metadata"
 )

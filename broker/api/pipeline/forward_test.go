@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/base/clock"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/security/audit"
-	"sluice/internal/broker/security/quota"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/broker/backend"
+	"sluice/broker/brokertest/apitest"
+	"sluice/broker/security/audit"
+	"sluice/broker/security/quota"
+	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )

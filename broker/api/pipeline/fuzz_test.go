@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 	"sluice/protocol/frame"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"sluice/broker/api"
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
-	"sluice/internal/broker/wire/apitest"
 )
 
 // The tests of the package run with the real handlers, which they cannot import themselves.

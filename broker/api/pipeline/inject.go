@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/share"
-	"sluice/internal/broker/testhook/fault"
-	"sluice/internal/broker/testhook/target"
+	"sluice/broker/share"
+	"sluice/broker/testhook/fault"
+	"sluice/broker/testhook/target"
 	"sluice/replication/metadata"
 )
 

@@ -3,8 +3,8 @@ package pipeline
 import (
 	"testing"
 
-	"sluice/internal/broker/testhook/fault"
-	"sluice/internal/broker/testhook/trace"
+	"sluice/broker/testhook/fault"
+	"sluice/broker/testhook/trace"
 )
 
 // idleControlStages returns a function that passes a request through only the controls' stages.

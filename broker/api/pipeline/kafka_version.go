@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/auth/acl"
-	"sluice/internal/contract/kafkaversion"
-	"sluice/internal/contract/waitwire"
+	"sluice/protocol/ext/waitwire"
+	"sluice/protocol/kafkaversion"
 )
 
 // Kafka returns the release of Kafka that this request's client gets, or nil if none limits it. A node

@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/peer/noderpc"
+	"sluice/broker/security/authz"
+	"sluice/broker/security/quota"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/security/authz"
-	"sluice/internal/broker/security/quota"
-	"sluice/internal/broker/wire/codec"
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/codec"
 	"sluice/protocol/frame"
+	"sluice/protocol/kafkaerr"
 )
 
 // nested returns the Context for a request inside c's. It shares c's connection and frame buffer.

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/backend"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 )
 
 // insertStage adds a stage after decoding, and before forwarding and authorization.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/peer/noderpc"
+	"sluice/broker/security/quota"
 	"sluice/broker/server"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/security/quota"
 	"sluice/replication/metadata"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/broker/api/refusal"
 	"sluice/broker/server"
-	"sluice/internal/broker/refusal"
-	"sluice/internal/contract/report"
+	"sluice/protocol/ext/report"
 	"sluice/protocol/frame"
 )
 

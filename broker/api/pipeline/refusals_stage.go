@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/refusal"
-	"sluice/internal/contract/report"
+	"sluice/broker/api/refusal"
+	"sluice/protocol/ext/report"
 )
 
 // unattended describes a request that a client sends in the background, where no caller sees its errors.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/base/clock"
-	"sluice/internal/broker/refusal"
+	"sluice/broker/api/refusal"
+	"sluice/internal/clock"
 )
 
 // A new API must be in unattendedOf, or have a reason here.

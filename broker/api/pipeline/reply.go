@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/wire/codec"
+	"sluice/internal/memory"
+	"sluice/protocol/codec"
 )
 
 // Reply is the outcome of a request: a response, the promise of one, no response, or a closed

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/memory"
 )
 
 // An API that lists or describes things must reserve its response, unless this test says why not.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/memory"
 )
 
 func TestResponses_WithOwnStateWaitForMemoryBeforeTheyAreEncoded(t *testing.T) {

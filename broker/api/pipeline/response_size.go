@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/wire/codec"
+	"sluice/protocol/codec"
 )
 
 // MaxResponseBytes limits amplification: a small request can name one large group or broker a million

@@ -3,7 +3,7 @@ package pipeline
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/peer/noderpc"
+	"sluice/broker/peer/noderpc"
 )
 
 // ListenerKind is a set of kinds of listeners.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/wire/codec"
+	"sluice/broker/peer/noderpc"
+	"sluice/protocol/codec"
 )
 
 // logRequest writes the request log, at debug level.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/internal/broker/testhook/trace"
-	"sluice/internal/contract/waitwire"
+	"sluice/broker/testhook/trace"
+	"sluice/protocol/ext/waitwire"
 )
 
 // peerClientID matches the client IDs of brokers' connections to each other.

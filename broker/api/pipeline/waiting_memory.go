@@ -3,7 +3,7 @@ package pipeline
 // A request that waits has released its frame, but keeps state for each of its partitions.
 
 import (
-	"sluice/internal/base/memory"
+	"sluice/internal/memory"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/backend"
+	"sluice/broker/backend"
 	"sluice/protocol/record"
 	"sluice/storage/producer"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/share"
-	"sluice/internal/contract/queuewire"
+	"sluice/broker/share"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/record"
 )
 

@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
+	"sluice/broker/share"
+	"sluice/broker/txnflow"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/share"
-	"sluice/internal/broker/txnflow"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

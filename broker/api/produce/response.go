@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/refusal"
-	"sluice/internal/contract/report"
+	"sluice/broker/api/refusal"
+	"sluice/broker/backend"
+	"sluice/protocol/ext/report"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/config"
-	"sluice/internal/broker/backend"
 	"sluice/protocol/record"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/broker/txnflow"
-	"sluice/internal/contract/owntopic"
+	"sluice/broker/txnflow"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/record"
 )
 

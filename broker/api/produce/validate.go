@@ -9,9 +9,9 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/messageset"
-	"sluice/internal/contract/owntopic"
 	"sluice/protocol/compress"
+	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/messageset"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
-	"sluice/internal/base/memory"
-	"sluice/internal/broker/backend"
-	"sluice/internal/contract/commitkey"
+	"sluice/internal/memory"
+	"sluice/replication/commitkey"
 	"sluice/replication/partition"
 )
 

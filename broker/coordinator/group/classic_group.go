@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // consumerProtocolType is the protocol type of consumers, whose metadata the coordinator can read.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 )
 
 // A protocol is a name that a member offers and its metadata, such as a consumer's subscription.

@@ -3,7 +3,7 @@ package group
 import (
 	"iter"
 
-	"sluice/internal/contract/losswire"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )

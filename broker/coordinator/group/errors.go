@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/internal/contract/kafkaerr"
+	"sluice/protocol/kafkaerr"
 )
 
 // codeOf is the Kafka error code of an error made by this package: a *kerr.Error, or nil.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"sluice/broker/coordinator/golden"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/broker/golden"
 	"sluice/protocol/record"
 )
 

@@ -3,7 +3,7 @@ package group
 import (
 	"sluice/broker/coordinator/internal/timerheap"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 )
 
 // Topic is the internal topic that holds groups and offsets.

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 )
 
 // An IdleOffset has been unused for Config.OffsetsRetentionMs.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/losswire"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 )
 
 func (h *harness) wantOffset(group, topic string, partition int32, offset int64) {

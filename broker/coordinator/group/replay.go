@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/base/assert"
+	"sluice/internal/assert"
 	"sluice/protocol/logrecord"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/losswire"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )

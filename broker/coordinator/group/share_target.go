@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"sluice/broker/coordinator/internal/assignor"
-	"sluice/internal/contract/queuewire"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
 )
 

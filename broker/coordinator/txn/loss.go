@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/losswire"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"sluice/broker/coordinator/internal/timerheap"
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/contract/owntopic"
+	"sluice/protocol/ext/owntopic"
 )
 
 // Topic is the internal topic that holds the state of transactional ids.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
-	"sluice/internal/base/assert"
-	"sluice/internal/contract/losswire"
+	"sluice/internal/assert"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 )

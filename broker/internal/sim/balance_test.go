@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/balancer/auto"
-	"sluice/internal/broker/movejournal"
-	"sluice/internal/client/balance"
+	"sluice/addon/balancer/auto"
+	"sluice/client/balance"
 	"sluice/replication/metadata"
+	"sluice/replication/movejournal"
 )
 
 var (
@@ -23,7 +23,7 @@ var (
 
 const balanceTickMs = 100
 
-// balancers runs an auto.Machine on every broker. It mirrors internal/addon/balancer without blocking.
+// balancers runs an auto.Machine on every broker. It mirrors addon/balancer without blocking.
 type balancers struct {
 	*world
 	settings auto.Settings

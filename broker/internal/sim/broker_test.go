@@ -12,15 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/bucket/tier"
 	"sluice/broker/api"
 	"sluice/broker/api/pipeline"
+	"sluice/broker/backend"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/internal/addon/bucket/tier"
-	"sluice/internal/base/rate"
-	"sluice/internal/broker/backend"
-	"sluice/internal/broker/wire/apitest"
+	"sluice/internal/rate"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -33,7 +33,7 @@ import (
 )
 
 // broker is a node's broker role: replicas, fetchers and request handlers. Its registration and
-// shutdown mirror internal/broker/node/lifecycle without blocking.
+// shutdown mirror broker/node/lifecycle without blocking.
 type broker struct {
 	*node
 	set         *replica.Set

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/broker/backend"
+	"sluice/broker/backend"
 	"sluice/replication/metadata"
 	"sluice/replication/pull"
 	"sluice/storage/logdir"

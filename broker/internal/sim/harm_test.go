@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/internal/broker/backend"
+	"sluice/broker/backend"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/replication/pull"

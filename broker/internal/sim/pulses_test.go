@@ -3,7 +3,7 @@ package sim
 import (
 	"math"
 
-	"sluice/internal/broker/node/liveness"
+	"sluice/broker/node/liveness"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/bucket/catalog"
-	"sluice/internal/addon/bucket/layout"
-	"sluice/internal/addon/bucket/objstore"
+	"sluice/addon/bucket/catalog"
+	"sluice/addon/bucket/layout"
+	"sluice/addon/bucket/objstore"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"

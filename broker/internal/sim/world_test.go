@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 
-	"sluice/internal/addon/bucket/catalog"
+	"sluice/addon/bucket/catalog"
 	"sluice/replication/metadata"
 )
 

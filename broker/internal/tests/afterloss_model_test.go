@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/brokertest/newwork"
+	"sluice/broker/brokertest/newwork"
 )
 
 var powerSeeds = flag.Uint64("power-seeds", 6, "runs of each TestPowerFailures_Model")

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
-	"sluice/internal/broker/afterloss"
-	"sluice/internal/brokertest"
+	"sluice/broker/afterloss"
+	"sluice/broker/brokertest"
 	"sluice/storage/vfs"
 )
 

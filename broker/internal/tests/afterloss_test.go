@@ -19,10 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"sluice/broker/ssl"
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
+	"sluice/addon/doctor/health"
+	"sluice/addon/queue"
+	"sluice/broker/brokertest"
+	"sluice/broker/security/ssl"
 )
 
 const (

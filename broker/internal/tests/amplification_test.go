@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // arraysIn returns the path of each array in a struct, at any depth.

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
-	"sluice/internal/brokertest"
+	"sluice/protocol/codec"
 	"sluice/protocol/frame"
 	"sluice/protocol/record"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 const day = 24 * time.Hour

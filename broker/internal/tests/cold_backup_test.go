@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/idepoch"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/idepoch"
 )
 
 func TestColdBackup_ARestoreReusesNoProducerID(t *testing.T) {

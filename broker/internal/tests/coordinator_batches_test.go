@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/owntopic"
+	"sluice/addon/doctor/health"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/owntopic"
 )
 
 // smallBatches make ordinary operations exceed a batch.

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/owntopic"
+	"sluice/addon/queue"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/owntopic"
 )
 
 const minISRKey = "min.insync.replicas"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestStart_RemovesOnlyTheLogsOfDeletedTopics(t *testing.T) {

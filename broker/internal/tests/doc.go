@@ -1,4 +1,4 @@
-// Package tests tests the broker's services from outside, on clusters from internal/brokertest. A
+// Package tests tests the broker's services from outside, on clusters from broker/brokertest. A
 // file's name begins with its subject, such as refusals or share. Each add-on has its own such package.
 //
 // They share one package because each test binary links the whole broker, and because a test beside

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func commitEverywhere(c *brokertest.Cluster, group, topic string, partitions int32, at int64, metadata string) {

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/doctor/health"
+	"sluice/addon/queue"
 	"sluice/broker"
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
-	"sluice/internal/client"
-	"sluice/internal/contract/kafkaversion"
-	"sluice/internal/contract/waitwire"
+	"sluice/broker/brokertest"
+	"sluice/client"
+	"sluice/protocol/ext/waitwire"
 	"sluice/protocol/frame"
+	"sluice/protocol/kafkaversion"
 )
 
 func advertised(c *brokertest.Cluster) *kmsg.ApiVersionsResponse {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 // A manualMember of the classic group g sends only what a test tells it to, so closing its client

@@ -19,11 +19,11 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
-	"sluice/internal/broker/peer/localclient"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/brokertest"
+	"sluice/broker/peer/localclient"
+	"sluice/broker/peer/noderpc"
 	"sluice/protocol/record"
 	"sluice/replication/transport"
 )

@@ -15,12 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
+	"sluice/broker/peer/noderpc"
 	"sluice/internal/auth/acl"
-	"sluice/internal/broker/peer/noderpc"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/broker/wire/codec"
-	"sluice/internal/brokertest"
+	"sluice/protocol/codec"
 	"sluice/protocol/frame"
 	"sluice/replication/transport"
 )

@@ -16,14 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/broker/node/datadir"
+	"sluice/client/access"
+	"sluice/client/balance"
+	"sluice/client/reassign"
 	"sluice/internal/auth/scram"
-	"sluice/internal/base/retry"
-	"sluice/internal/broker/node/datadir"
-	"sluice/internal/brokertest"
-	"sluice/internal/client/access"
-	"sluice/internal/client/balance"
-	"sluice/internal/client/reassign"
+	"sluice/internal/retry"
 )
 
 // site has three voters and a further broker. Its nodes log in as in docs/operate/authentication.md.

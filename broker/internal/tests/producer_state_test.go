@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/brokertest"
+	"sluice/addon/doctor/health"
+	"sluice/broker/brokertest"
 	"sluice/protocol/record"
 )
 

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/broker/memnet"
-	"sluice/internal/brokertest"
 )
 
 // A fixture sends its first control when it reads "ready", possibly before the node runs again.

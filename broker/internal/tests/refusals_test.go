@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"sluice/addon/doctor/health"
 	"sluice/broker"
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/report"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/report"
 )
 
 const refusalLine = "refused a client's request"

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"sluice/broker"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestRefusedLogins_OnAListenerWithoutSASL(t *testing.T) {
@@ -50,7 +50,7 @@ func TestRefusedConnections_AboveTheLimitOfAnAddress(t *testing.T) {
 
 func TestRefusedConnections_ForTLS(t *testing.T) {
 	t.Parallel()
-	const keys = "../../ssl/testdata/"
+	const keys = "../../security/ssl/testdata/"
 	config := broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9094,CONTROLLER://localhost:9093", "ssl.client.auth": "required",
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT", "controller.listener.names": "CONTROLLER",

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestRefusedConsumers(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
+	"sluice/addon/queue"
+	"sluice/broker/brokertest"
 	"sluice/replication/metadata"
 )
 

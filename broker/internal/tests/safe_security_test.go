@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
 )
 
 func TestDynamicSASLConfig_IsRefusedWhereItWouldMislead(t *testing.T) {

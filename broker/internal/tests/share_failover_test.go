@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
+	"sluice/addon/queue"
+	"sluice/broker/brokertest"
 )
 
 var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers")

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/queuewire"
+	"sluice/addon/queue"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/queuewire"
 )
 
 func TestQueue_LockOfTwelveHours(t *testing.T) {

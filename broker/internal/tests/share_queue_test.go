@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/queue"
-	"sluice/internal/addon/queue/jobtext"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/queuewire"
+	"sluice/addon/queue"
+	"sluice/addon/queue/jobtext"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/queuewire"
 )
 
 const (

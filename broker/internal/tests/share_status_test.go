@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/doctor/health"
-	"sluice/internal/addon/queue"
-	"sluice/internal/addon/queue/jobtext"
-	"sluice/internal/brokertest"
-	"sluice/internal/client/groups"
-	"sluice/internal/contract/queuewire"
+	"sluice/addon/doctor/health"
+	"sluice/addon/queue"
+	"sluice/addon/queue/jobtext"
+	"sluice/broker/brokertest"
+	"sluice/client/groups"
+	"sluice/protocol/ext/queuewire"
 )
 
 func TestStatus_OpenTransaction(t *testing.T) {

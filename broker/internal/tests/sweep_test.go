@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/addon/queue"
-	"sluice/internal/brokertest"
-	"sluice/internal/contract/queuewire"
+	"sluice/addon/queue"
+	"sluice/broker/brokertest"
+	"sluice/protocol/ext/queuewire"
 )
 
 func at(offset int64) kadm.Offsets { return kadm.Offsets{"t": {0: {Topic: "t", At: offset}}} }

@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/internal/broker/telemetry"
-	"sluice/internal/broker/wire/apitest"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/broker/brokertest/apitest"
+	"sluice/broker/metrics/telemetry"
 	"sluice/protocol/compress"
 )
 

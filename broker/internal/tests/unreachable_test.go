@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/broker/ssl"
-	"sluice/internal/brokertest"
+	"sluice/broker/brokertest"
+	"sluice/broker/security/ssl"
 )
 
 const unreachableLine = "cannot reach another node"

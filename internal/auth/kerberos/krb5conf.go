@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/base/java"
+	"sluice/internal/java"
 )
 
 // Sluice takes the settings of krb5.conf that it uses and skips the rest. The parser of gokrb5 is not

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"sluice/internal/base/textfile"
+	"sluice/internal/textfile"
 )
 
 const (

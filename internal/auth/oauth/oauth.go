@@ -19,7 +19,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
-	"sluice/internal/base/textfile"
+	"sluice/internal/textfile"
 )
 
 const (

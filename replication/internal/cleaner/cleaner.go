@@ -17,8 +17,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/base/clock"
-	"sluice/internal/base/memory"
+	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/storage/compact"
 	"sluice/storage/partlog"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"hash/crc64"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 )
 
 // Page is one replica's response to a read_committed fetch.

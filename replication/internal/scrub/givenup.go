@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
+	"sluice/storage/batchscan"
 	"sluice/storage/checkpoint"
 )
 

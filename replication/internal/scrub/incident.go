@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/replication/partition"
+	"sluice/storage/batchscan"
 	"sluice/storage/segment"
 )
 

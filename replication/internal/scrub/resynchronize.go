@@ -8,10 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/replication/internal/compare"
 	"sluice/replication/partition"
+	"sluice/storage/batchscan"
 	"sluice/storage/partlog"
 	"sluice/storage/segment"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
+	"sluice/storage/batchscan"
 	"sluice/storage/checkpoint"
 )
 

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/base/progress"
-	"sluice/internal/contract/batchscan"
+	"sluice/internal/progress"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
+	"sluice/storage/batchscan"
 	"sluice/storage/partlog"
 	"sluice/storage/vfs"
 )

@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/contract/batchscan"
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 	"sluice/storage/partlog"
 )
 

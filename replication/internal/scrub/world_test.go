@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/internal/base/clock"
+	"sluice/internal/clock"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"

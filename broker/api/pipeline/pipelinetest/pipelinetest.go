@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
+	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
-	"sluice/internal/broker/wire/apitest"
 )
 
 // CapturedContext returns the context of an anonymous client's request to p, whose table it replaces. The

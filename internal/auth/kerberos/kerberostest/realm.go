@@ -18,7 +18,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"sluice/internal/base/java"
+	"sluice/internal/java"
 )
 
 // Name is the name of the realm.

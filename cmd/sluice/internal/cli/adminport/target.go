@@ -21,7 +21,7 @@ import (
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/contract/report"
+	"sluice/protocol/ext/report"
 )
 
 // DefaultAddress is the admin port that is used when the user names no cluster.

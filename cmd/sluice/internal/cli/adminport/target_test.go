@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/brokertest"
 )
 
 func TestCheckDefaults_RefusesTwoBrokers(t *testing.T) {

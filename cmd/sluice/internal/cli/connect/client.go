@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"sluice/internal/base/progress"
-	"sluice/internal/client"
+	"sluice/client"
+	"sluice/internal/progress"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/base/properties"
+	"sluice/internal/properties"
 )
 
 // Contexts are the user's named connections. The file has the properties format, NAME.KEY=VALUE,

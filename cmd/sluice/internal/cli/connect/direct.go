@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/client"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client"
 )
 
 // ControllerEndpoints is the endpoint type with which DescribeCluster lists controllers (KIP-919).

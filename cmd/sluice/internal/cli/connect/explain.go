@@ -17,13 +17,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/client"
+	"sluice/client/offsets"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/auth/credentials"
 	"sluice/internal/auth/oauth"
-	"sluice/internal/base/units"
-	"sluice/internal/client"
-	"sluice/internal/client/offsets"
+	"sluice/internal/units"
 )
 
 // errTimeout is the cause of an expired Bound context.
@@ -221,7 +221,7 @@ func (c *Client) Refused(attempt string, err error, message string) error {
 	return Coded(client.Failed(attempt, code, output.Clean(message)))
 }
 
-// Failure adds advice and an exit code to an error from the packages of internal/client.
+// Failure adds advice and an exit code to an error from the packages of client.
 func Failure(c *Client, err error) error {
 	if missing, ok := errors.AsType[*offsets.MissingError](err); ok {
 		if missing.Partitions == 0 {

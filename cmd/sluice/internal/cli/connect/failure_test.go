@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/client"
+	"sluice/client/offsets"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client"
-	"sluice/internal/client/offsets"
 )
 
 func TestFailure(t *testing.T) {

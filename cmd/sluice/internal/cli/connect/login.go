@@ -14,7 +14,7 @@ import (
 	"sluice/internal/auth/credentials"
 	"sluice/internal/auth/kerberos"
 	"sluice/internal/auth/oauth"
-	"sluice/internal/base/textfile"
+	"sluice/internal/textfile"
 )
 
 // defaultMechanism returns the mechanism that the other settings imply, or "" for no login.

@@ -3,7 +3,7 @@ package connect
 import (
 	"context"
 
-	"sluice/internal/client/offsets"
+	"sluice/client/offsets"
 )
 
 // Range is the start (inclusive) and end (exclusive) offset of a partition.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"sluice/client/offsets"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/offsets"
 )
 
 // Position is a place in each of several partitions.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/client/offsets"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client/offsets"
 )
 
 // TestParsePosition reads every way of writing a position, at noon of New Year's Day in a zone an hour east.

@@ -3,7 +3,7 @@ package connect
 import (
 	"context"
 
-	"sluice/internal/addon/records/recordjson"
+	"sluice/addon/records/recordjson"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
 )
 
 // ReleaseOf is Release for a response that may list features. The highest metadata.version tells apart

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/contract/kafkaversion"
+	"sluice/protocol/kafkaversion"
 )
 
 func TestReleaseOf_NamesEveryRelease(t *testing.T) {

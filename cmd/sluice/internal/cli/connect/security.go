@@ -8,7 +8,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/auth/credentials"
-	"sluice/internal/base/textfile"
+	"sluice/internal/textfile"
 )
 
 // maxCredentialBytes limits a certificate, key or password file.

@@ -12,7 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/auth/credentials"
-	"sluice/internal/contract/mirror/definition"
+	"sluice/protocol/ext/mirror/definition"
 )
 
 // asSource turns the names of the connection's flags and variables into those of the source's.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"sluice/internal/base/timespan"
+	"sluice/internal/timespan"
 )
 
 // defaultTimeout is the default of --timeout.

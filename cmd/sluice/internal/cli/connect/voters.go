@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/client"
+	"sluice/client/quorum"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/client"
-	"sluice/internal/client/quorum"
 )
 
 // VoterClient sends requests to the active controller.

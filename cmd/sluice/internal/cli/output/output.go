@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/base/units"
+	"sluice/internal/units"
 )
 
 // Format is the value of -o. The zero value is text.

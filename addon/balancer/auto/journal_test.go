@@ -1,0 +1,21 @@
+package auto
+
+import (
+	"strings"
+	"testing"
+
+	"sluice/client/balance"
+	"sluice/replication/movejournal"
+)
+
+func TestRound_JournalFitsAConfig(t *testing.T) {
+	var moves []balance.Move
+	for i := range int32(balance.MaxSteps) {
+		moves = append(moves, balance.Move{Placement: balance.Placement{Topic: strings.Repeat("t", 249), Partition: i, Before: []int32{1, 2}, Replicas: []int32{3, 4}}})
+	}
+	var r Round
+	r.add(moves)
+	if bytes := len(r.journal.String()); bytes > movejournal.MaxBytes || len(r.moves) < 50 || len(r.journal) != 2*len(r.moves) {
+		t.Errorf("%d moves with %d entries in %d bytes", len(r.moves), len(r.journal), bytes)
+	}
+}

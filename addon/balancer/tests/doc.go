@@ -1,0 +1,2 @@
+// Package tests tests automatic balancing on clusters from broker/brokertest.
+package tests

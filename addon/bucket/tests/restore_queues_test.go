@@ -1,0 +1,123 @@
+package tests
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/addon/bucket/backup"
+	"sluice/addon/queue"
+	"sluice/client"
+	"sluice/internal/retry"
+	"sluice/protocol/ext/queuewire"
+)
+
+func TestRestoredQueue_IsNotStartedByAPollingWorker(t *testing.T) {
+	restoreBesidePoller(t, func(*restoreWorld) {})
+}
+
+func TestRestoredQueue_GetsItsOffsetsFromARepeatedRestore(t *testing.T) {
+	restoreBesidePoller(t, func(w *restoreWorld) {
+		ctx, interrupt := context.WithTimeout(w.Context(), time.Millisecond) // the restore pauses once it has created the topic
+		defer interrupt()
+		w.ask(ctx, "admin", backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}}, "")
+		w.sleep(time.Minute)
+		w.Must(w.Queues.DeleteProgress(w.Context(), "jobs"))
+		topics, err := w.Admin.ListTopics(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(topics["jobs"].Partitions[0].Leader, "-1")
+	})
+}
+
+func restoreBesidePoller(t *testing.T, before func(*restoreWorld)) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a, b, c]}]")
+		queues := queue.NewClient(w.Kafka)
+		w.Must(queues.Purge(w.Context(), "jobs"))
+		w.fill("jobs", "d")
+		w.sleep(time.Minute)
+		w.deleteTopic("jobs")
+		w.settle()
+		before(w)
+
+		ctx, stop := context.WithCancel(w.Context())
+		defer stop()
+		var polling sync.WaitGroup
+		polling.Go(func() {
+			for range retry.Every(5 * time.Millisecond).Loop(ctx) {
+				kafka := w.Client() // without cached metadata, as in an SQS request
+				attempt, cancel := context.WithTimeout(ctx, 5*time.Millisecond)
+				_ = queue.NewClient(kafka).TryStart(attempt, "jobs") // fails while the partition has no leader
+				cancel()
+				kafka.Close()
+			}
+		})
+		w.Equal(w.restore("jobs").Failures, "[]")
+		stop()
+		polling.Wait()
+		jobs, err := queues.Describe(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(jobs.Total(), "1")
+	})
+}
+
+func TestRecreatedQueue_IsNamedBeforeTheFirstStep(t *testing.T) {
+	runRestore(t, 1, func(w *restoreWorld) {
+		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a]}]")
+		w.settle()
+		queues := queue.NewClient(w.Kafka)
+		dryRun := backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}, DryRun: true}
+		deleteTopic := func() {
+			w.Must(w.Admin.DeleteTopic(w.Context(), "jobs"))
+			w.settle()
+		}
+		deleteTopic()
+		w.Equal(w.command(dryRun).Notes, "[]") // the queue still has its own settings
+
+		w.Must(queues.Delete(w.Context(), "jobs"))
+		w.apply("queues: [{name: jobs, ttl: 1m}]")
+		refused := w.restore("jobs")
+		w.Contains(refused.Failures, "`sluice copy dlq.jobs dlq.jobs-saved`")
+		w.Contains(refused.Failures, "`sluice queue delete jobs`")
+		w.Contains(refused.Failures, "--state "+refused.State.Key)
+
+		deleteTopic()
+		w.Contains(w.command(dryRun).Notes, "sluice.share.ttl.ms")
+		if report, _ := w.ask(w.Context(), "admin", backup.Request{Selection: dryRun.Selection}, "queue jobs keeps settings"); report != nil {
+			w.Error("only the final report names the settings")
+		}
+		w.Equal(w.restore("jobs").Failures, "[]")
+
+		w.Must(queues.Delete(w.Context(), "jobs"))
+		w.settle()
+		report := w.command(backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}, State: refused.State.Key}})
+		w.Equal(append(report.Notes, report.Failures...), "[]")
+		w.Equal(w.committed("jobs", 0), "[0=a]")
+	})
+}
+
+// The queue's configs return first, and must not keep the group from returning.
+func TestRestore_AClassicGroupWithAQueuesName(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: events, configs: {" + tiered + "}, values: [a, b]}]")
+		var offsets kadm.Offsets
+		offsets.Add(kadm.Offset{Topic: "events", At: 1, LeaderEpoch: -1, Metadata: "kept"})
+		w.Must(w.Admin.CommitAllOffsets(w.Context(), "jobs", offsets))
+		w.Must(client.AlterConfigs(w.Context(), w.Kafka, kmsg.ConfigResourceTypeGroupConfig, "jobs", client.ConfigChange{Name: queuewire.Enable, Value: new("true")}))
+		w.settle()
+		w.deleteTopic("events")
+		w.settle()
+		_ = w.Queues.DeleteProgress(w.Context(), "jobs") // it may have gone with its only topic
+		w.Equal(w.restore("events").Failures, "[]")
+		restored, err := w.Admin.FetchOffsets(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(restored["events"][0].At, "1")
+		w.Equal(restored["events"][0].Metadata, "kept")
+	})
+}

@@ -1,0 +1,48 @@
+package tier
+
+import (
+	"slices"
+
+	"sluice/addon/bucket/catalog"
+)
+
+// minMemoryMs is the least time for which the catalog remembers a deletion. A replica that restarts may
+// have an older log start offset, and needs the catalog to correct it until it has checkpointed a newer one,
+// which it does every minute.
+const minMemoryMs = 2 * 60_000
+
+// trim forgets old deletions. On the partitions of the topic that this broker leads, it also deletes the
+// records before the first one that a replay still needs. Deleting only a prefix keeps every reader right,
+// including Kafka and earlier releases: they ignore an update of a segment that they do not know.
+func (j *journal) trim(mayDelete bool) {
+	o := &j.service.o
+	nowMs := o.Clock.NowMs()
+	beforeMs := nowMs - j.service.aheadMs(nowMs) - max(o.Config().DeleteGraceMs, minMemoryMs)
+	j.mu.RLock()
+	topicID, shards := j.topicID, slices.Clone(j.shards)
+	j.mu.RUnlock()
+	for _, s := range shards {
+		neededFrom := j.forget(s, beforeMs)
+		r, err := o.Replicas.GetByID(topicID, s.index)
+		if err == nil && mayDelete && neededFrom > r.LogStartOffset() {
+			_, _, _ = r.DeleteRecords(neededFrom) // a follower refuses, and a disk's failure is the replica's to report
+		}
+	}
+}
+
+// forget returns the first offset of a shard that a replay needs, or 0 while that is unknown.
+func (j *journal) forget(s *shard, beforeMs int64) (neededFrom int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var forgotten []catalog.Key
+	neededFrom = s.catalog.Forget(beforeMs, func(k catalog.Key) { forgotten = append(forgotten, k) })
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, k := range forgotten {
+		delete(s.partitions, k)
+	}
+	if !s.loaded {
+		return 0
+	}
+	return min(neededFrom, s.firstSkipped, s.position)
+}

@@ -1,0 +1,61 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"sluice/addon/bucket/tier"
+	"sluice/addon/console/history"
+	"sluice/broker/addon"
+	coordinator "sluice/broker/coordinator/group"
+	"sluice/broker/peer/noderpc"
+	"sluice/broker/service"
+	"sluice/internal/clock"
+)
+
+// LevelOf returns what the console may do on a node. access is sluice.console.access.
+func LevelOf(access string, dev bool) Level {
+	level := Metadata
+	if dev {
+		level = Write
+	}
+	return cmp.Or(Level(access), level)
+}
+
+// Parts returns what a broker runs for the consoles of all nodes, which their admin ports serve. With
+// the console off that is nothing, so the broker serves no other node's either. tiered returns nil
+// without tiered storage.
+func Parts(host addon.Host, tiered func() *tier.Service) addon.Parts {
+	env := host.Environment()
+	if LevelOf(env.Static.ConsoleAccess, env.Dev) == Off {
+		return addon.Parts{}
+	}
+	var past history.Store
+	var broker *addon.Broker // set by Open, which precedes the other functions: controllers refuse the call
+	serve := func(_ context.Context, query []byte) ([]byte, error) {
+		m := broker.Monitor
+		return Reporter{
+			Image: host.Image, Replicas: broker.Replicas, Activity: m.Activity, Connections: m.Connections,
+			History: &past, Tiered: tiered(), Telemetry: m.Telemetry,
+		}.Report(query)
+	}
+	return addon.Parts{
+		Open: func(b *addon.Broker) error {
+			broker = b
+			return nil
+		},
+		Services: func() []service.Service {
+			m := broker.Monitor
+			recorder := &Recorder{
+				History: &past, ID: env.ID, Image: host.Image, Replicas: broker.Replicas, Metrics: m.Metrics,
+				Commits: m.NewCommitFeed(), Shares: m.Shares.AppendBacklogs, Lull: m.NewLull(),
+			}
+			return []service.Service{{Name: "console-history", Clock: clock.System(), Step: recorder.Step}}
+		},
+		Calls: noderpc.Table{noderpc.Report: serve},
+		Rebalanced: func(r coordinator.Rebalance) {
+			past.Rebalanced(history.Rebalance{TimeMs: time.Now().UnixMilli(), Group: r.Group, Cause: r.Cause})
+		},
+	}
+}

@@ -1,0 +1,106 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/addon/queue"
+	"sluice/addon/records/replay"
+	"sluice/addon/registry/schemas"
+	"sluice/broker/web"
+	kafkaclient "sluice/client"
+)
+
+// statusOfError lists the Kafka errors that withStatus does not classify by rule.
+var statusOfError = map[int16]int{
+	kerr.UnknownTopicOrPartition.Code: http.StatusNotFound,
+	kerr.GroupIDNotFound.Code:         http.StatusNotFound,
+	kerr.ResourceNotFound.Code:        http.StatusNotFound,
+	kerr.TransactionalIDNotFound.Code: http.StatusNotFound,
+	kerr.TopicAlreadyExists.Code:      http.StatusConflict,
+	kerr.NonEmptyGroup.Code:           http.StatusConflict,
+	kerr.UnknownServerError.Code:      http.StatusInternalServerError,
+}
+
+// withStatus gives a Kafka error the matching HTTP status.
+func withStatus(err error) error {
+	if errors.As(err, new(*schemas.IncompatibleError)) {
+		return web.Errorf(http.StatusConflict, "%w", err)
+	}
+	if failed, ok := errors.AsType[*schemas.Error](err); ok {
+		return withRegistryStatus(err, failed)
+	}
+	kafka, ok := errors.AsType[*kerr.Error](err)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(*kgo.ErrFirstReadEOF)):
+		return errors.New("a broker did not respond")
+	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter), errors.Is(err, queue.ErrNoOriginal):
+		return web.Errorf(http.StatusNotFound, "%w", err)
+	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered),
+		errors.Is(err, queue.ErrNotStarted), errors.Is(err, kafkaclient.ErrRecreated), errors.Is(err, replay.ErrTooFewPartitions):
+		return web.Errorf(http.StatusConflict, "%w", err)
+	case !ok:
+		return err
+	case statusOfError[kafka.Code] != 0:
+		return web.Errorf(statusOfError[kafka.Code], "%w", err)
+	case isDenial(err):
+		return web.Errorf(http.StatusForbidden, "%w", err)
+	case kafka.Retriable:
+		return err
+	}
+	return badRequest("%w", err)
+}
+
+func isDenial(err error) bool {
+	kafka, ok := errors.AsType[*kerr.Error](err)
+	return ok && strings.HasSuffix(kafka.Message, "_AUTHORIZATION_FAILED")
+}
+
+func badRequest(format string, args ...any) error {
+	return web.Errorf(http.StatusBadRequest, format, args...)
+}
+
+// errUnreachable returns nil if no broker is missing.
+func errUnreachable(missing []int32) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("broker %d did not respond", missing[0])
+}
+
+// explain replaces the generic description of a Kafka error with a specific message, if there is one.
+func explain(err error, message string) error {
+	kafka, ok := errors.AsType[*kerr.Error](err)
+	if !ok || message == "" {
+		return err
+	}
+	specific := *kafka
+	specific.Description = message
+	return &specific
+}
+
+func explainf(err error, format string, args ...any) error {
+	return explain(err, fmt.Sprintf(format, args...))
+}
+
+// errorOf returns the error of a response, or nil for code 0.
+func errorOf(code int16, message *string) error {
+	return explain(kerr.ErrorForCode(code), textOf(message))
+}
+
+// refusal reduces an error of the client library to the Kafka error with the broker's message: the
+// page already shows what the user attempted.
+func refusal(err error) error {
+	if failed, ok := errors.AsType[*kafkaclient.Error](err); ok {
+		return explain(failed.Err, failed.Message)
+	}
+	return err
+}
+
+func textOf(s *string) string { return kafkaclient.Text(s) }

@@ -1,0 +1,27 @@
+package console
+
+import (
+	"context"
+	"net/http"
+
+	"sluice/broker/web"
+)
+
+// A call that reads records holds several copies of a fetch, so few run at a time. Downloads have their own
+// limit, because they last as long as their clients like.
+const (
+	maxExports = 8
+	maxReads   = 8
+)
+
+// enter waits up to requestTimeout for a place among running, and returns the function that frees it.
+func enter(ctx context.Context, running chan struct{}) (leave func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	select {
+	case running <- struct{}{}:
+		return func() { <-running }, nil
+	case <-ctx.Done():
+		return nil, web.Errorf(http.StatusTooManyRequests, "%d such requests are already reading records; try again later", cap(running))
+	}
+}

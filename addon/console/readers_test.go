@@ -1,0 +1,27 @@
+package console
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/broker/web"
+)
+
+func TestEnter_WaitsForAPlaceAndThenAsksForARetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		running := make(chan struct{}, 1)
+		leave, err := enter(t.Context(), running)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(requestTimeout/2, leave)
+		if _, err := enter(t.Context(), running); err != nil {
+			t.Fatal("a free place is refused:", err)
+		}
+		if _, err := enter(t.Context(), running); err == nil || web.StatusOf(err, 0) != http.StatusTooManyRequests {
+			t.Errorf("without a place: %v", err)
+		}
+	})
+}

@@ -1,0 +1,2 @@
+// Package tests tests the console on clusters from broker/brokertest.
+package tests

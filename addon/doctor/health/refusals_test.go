@@ -1,0 +1,37 @@
+package health
+
+import (
+	"fmt"
+	"testing"
+
+	"sluice/protocol/ext/report"
+)
+
+func reporting(reported report.Refusals) Broker {
+	return Broker{Configs: report.OfRefusals.Configs(reported)}
+}
+
+func TestRefusals_AreMergedAndLimited(t *testing.T) {
+	lost := report.Refusal{
+		Kind: report.RefusedRecords, ClientID: "app", User: "alice", Host: "127.0.0.1", Topic: "t", Error: "MESSAGE_TOO_LARGE",
+		Reason: "too large", Setting: "max.message.bytes", Unanswered: true, Count: 1, AgeMs: 61_500,
+	}
+	busy := report.Refusals{More: 3}
+	for i := range maxRefusalFindings {
+		busy.Latest = append(busy.Latest, report.Refusal{Kind: report.RefusedOffsets, Group: fmt.Sprint(i), Count: 100})
+	}
+	var got findings
+	one := reporting(report.Refusals{Latest: []report.Refusal{lost}})
+	checkRefusals(Cluster{Brokers: []Broker{reporting(busy), one, one, {}}}, &got)
+	if len(got) != maxRefusalFindings+1 {
+		t.Fatalf("got %v", got)
+	}
+	const want = `client "app" of user "alice" at 127.0.0.1 could not write to topic "t" (MESSAGE_TOO_LARGE, 2 times, last 1m1s ago): ` +
+		"too large; max.message.bytes decides; with acks=0 the producer was not told"
+	if got[0].Code != "records-refused" || got[0].Problem != want || got[1].Code != "offsets-refused" {
+		t.Errorf("got %v", got[:2])
+	}
+	if last := got[maxRefusalFindings]; last.Problem != "the brokers report 4 more refusals" {
+		t.Errorf("got %v", last)
+	}
+}

@@ -1,0 +1,2 @@
+// Package tests tests mirrors on clusters from broker/brokertest.
+package tests

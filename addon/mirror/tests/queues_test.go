@@ -1,0 +1,85 @@
+package tests
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/addon/mirror/mirrors"
+	"sluice/addon/queue"
+	"sluice/client"
+	"sluice/protocol/ext/queuewire"
+)
+
+// A rehearsal finishes jobs on the copy. That must neither delete them nor count after the stop.
+func TestMirrorAudit_Queues(t *testing.T) {
+	t.Parallel()
+	for _, force := range []bool{false, true} {
+		runMirror(t, 1, func(l mirrorLink) {
+			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1, DeleteOnAck: true, MaxDeliveries: 7})
+			sendEach(l.source, "jobs", "a", "b")
+			l.create(".*")
+			l.Pass(time.Minute)
+			l.Equal(l.verify(false).Findings, "[group jobs has unfinished records, whose delivery counts begin again here]")
+			l.Equal(topicConfig(l.Cluster, "jobs", queuewire.DeleteOnAck), "true")
+			l.Equal(queue.SpecOf(l.Counts("jobs", "ready=2")).MaxDeliveries, "7")
+			rehearsal := l.Worker("jobs", "jobs")
+			l.Take(rehearsal, "a b", kgo.AckAccept)
+			l.Pass(time.Minute)
+			rehearsal.Close()
+			l.Pass(time.Minute)
+			l.switchOver(mirrors.Stop{Force: force})
+			l.Take(l.Worker("jobs", "jobs"), "a b", kgo.AckAccept)
+		})
+	}
+}
+
+// A delayed job holds the start offset, so the later ones are finished only in the share coordinator's state.
+func TestMirrorAudit_FinishedJobsStayFinished(t *testing.T) {
+	t.Parallel()
+	for _, force := range []bool{false, true} {
+		runMirror(t, 3, func(l mirrorLink) {
+			l.source.CreateQueue(queue.Spec{Name: "jobs", Partitions: 1})
+			sendEach(l.source, "jobs", "later delay-ms=3600000", "a", "b")
+			l.create(".*")
+			l.Pass(20 * time.Second)
+			l.Counts("jobs", "ready=2 delayed=1") // the leader has now loaded the state
+			worker := l.source.Worker("jobs", "jobs")
+			l.source.Take(worker, "a b", kgo.AckAccept)
+			worker.Close()
+			l.source.Send("jobs", "c")
+			l.Pass(time.Minute)
+			rehearsal := l.Worker("jobs", "jobs")
+			l.Take(rehearsal, "c", kgo.AckAccept)
+			rehearsal.Close()
+			l.Pass(20 * time.Second)
+			l.Equal(l.verify(false).Findings, "[group jobs has unfinished records, whose delivery counts begin again here]")
+			l.source.Counts("jobs", "ready=1 delayed=1")
+			l.switchOver(mirrors.Stop{Force: force})
+			l.Take(l.Worker("jobs", "jobs"), "c", kgo.AckAccept)
+			l.Counts("jobs", "delayed=1")
+		})
+	}
+}
+
+// A queue's configs under that name must not keep the mirror from copying the group.
+func TestMirror_AClassicGroupWithAQueuesName(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateQueue(queue.Spec{Name: "other", Partitions: 1})
+		sendEach(l.source, "other", "a", "b")
+		var offsets kadm.Offsets
+		offsets.AddOffset("other", 0, 1, -1)
+		l.Must(l.source.Admin.CommitAllOffsets(l.Context(), "jobs", offsets))
+		asQueue := client.ConfigChange{Name: queuewire.Enable, Value: new("true")}
+		l.Must(client.AlterConfigs(l.Context(), l.source.Kafka, kmsg.ConfigResourceTypeGroupConfig, "jobs", asQueue))
+		l.create(".*")
+		l.Pass(time.Minute)
+		copied, err := l.Admin.FetchOffsets(l.Context(), "jobs")
+		l.Must(err)
+		l.Equal(copied["other"][0].At, "1")
+	})
+}

@@ -1,0 +1,102 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/addon/registry/schemas"
+	"sluice/client"
+	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/schemawire"
+)
+
+// inheritedConfigs are those that a new target needs to hold the source's records as long as that does.
+var inheritedConfigs = []string{"cleanup.policy", "retention.ms", "max.message.bytes", "delete.retention.ms", "min.compaction.lag.ms"}
+
+// ErrTooFewPartitions means that KeepPartition cannot be honoured.
+var ErrTooFewPartitions = errors.New("the target has fewer partitions than the source")
+
+func (j Job) openTarget(ctx context.Context, source *client.Leaders, s *State) (*writer, error) {
+	if owntopic.Is(j.Target.Name) {
+		return nil, fmt.Errorf("the brokers keep their own state in %s, so it cannot be the target", j.Target.Name)
+	}
+	w := &writer{Leaders: j.leadersOf(j.Target)}
+	err := w.Open(ctx, &s.TargetID)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.TargetID == "" {
+		if j.DryRun {
+			j.Note("the topic " + j.Target.Name + " would be created like " + j.Source.Name)
+			w.sequences = make([]int32, source.Partitions())
+			return w, nil
+		}
+		if err := j.createTarget(ctx, source.Partitions()); err != nil {
+			return nil, err
+		}
+		err = w.Retry(ctx, func(ctx context.Context) error { return w.Open(ctx, &s.TargetID) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range s.Ranges {
+		if j.KeepPartition && r.Next < r.End && int(r.Partition) >= w.Partitions() {
+			return nil, fmt.Errorf("%w: %s has no partition %d", ErrTooFewPartitions, w.Name, r.Partition)
+		}
+	}
+	w.sequences = make([]int32, w.Partitions())
+	w.batchBytes.Store(firstBatchBytes)
+	err = w.Retry(ctx, func(ctx context.Context) (err error) {
+		w.configs = client.VisibleConfigs(ctx, w.Kafka, w.Name)
+		if j.DryRun {
+			w.producer = kmsg.NewPtrInitProducerIDResponse() // for the batches that are only measured
+			return nil
+		}
+		w.producer, err = kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, w.Kafka)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(w.producer.ErrorCode)
+	})
+	if w.configs["message.timestamp.type"] == "LogAppendTime" && !j.NewTimestamps {
+		j.Note("the topic " + w.Name + " replaces the timestamps, because its message.timestamp.type is LogAppendTime")
+	}
+	return w, client.Failed("get a producer ID", err, "")
+}
+
+func (j Job) createTarget(ctx context.Context, partitions int) error {
+	ctx, cancel := context.WithTimeout(ctx, j.Patience)
+	defer cancel()
+	source := client.VisibleConfigs(ctx, j.Source.Kafka, j.Source.Name)
+	configs := map[string]*string{}
+	names, omitted := inheritedConfigs, []string{schemas.Key.Config(), schemas.Value.Config(), schemawire.ContextConfig}
+	if j.Source.Kafka == j.Target.Kafka { // another cluster may not know these
+		names = slices.Concat(names, omitted)
+		omitted = nil
+	}
+	for _, name := range names {
+		if value := source[name]; value != "" {
+			configs[name] = &value
+		}
+	}
+	created, err := kadm.NewClient(j.Target.Kafka).CreateTopic(ctx, int32(partitions), -1, configs, j.Target.Name)
+	switch err = cmp.Or(err, created.Err); {
+	case errors.Is(err, kerr.TopicAlreadyExists):
+		return nil
+	case err == nil:
+		j.Note("created the topic " + j.Target.Name + " like " + j.Source.Name)
+		for _, name := range omitted {
+			switch {
+			case name == schemawire.ContextConfig && schemas.TopicContext(source) != "":
+				j.Note("the topic " + j.Target.Name + " lacks the source's " + name + ": set it there if the records keep their schema IDs")
+			case name != schemawire.ContextConfig && source[name] != "":
+				j.Note("the topic " + j.Target.Name + " lacks the source's " + name + ": attach the schema there, or read it with a schema file")
+			}
+		}
+	}
+	return client.Failed("create the topic "+j.Target.Name, err, created.ErrMessage)
+}

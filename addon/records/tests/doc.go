@@ -1,0 +1,2 @@
+// Package tests tests copies of records and waits for them on clusters from broker/brokertest.
+package tests

@@ -1,0 +1,2 @@
+// Package tests tests the schema registry on clusters from broker/brokertest.
+package tests

@@ -1,0 +1,172 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/addon/setup"
+	"sluice/client"
+	"sluice/client/retention"
+)
+
+// A configKind is a type of resource that has configs.
+type configKind struct {
+	noun     string
+	resource kmsg.ConfigResourceType
+	source   kmsg.ConfigSource // of the configs that are set on the resource itself
+}
+
+var (
+	topicKind         = configKind{"topic", kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig}
+	groupKind         = configKind{"group", kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig}
+	clientMetricsKind = configKind{"client-metrics", kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigSourceClientMetricsConfig}
+	brokerKind        = configKind{"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig}
+	allBrokersKind    = configKind{"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicDefaultBrokerConfig}
+)
+
+func (k configKind) onWire(name string) string {
+	if k == allBrokersKind {
+		return ""
+	}
+	return name
+}
+
+// ownConfigs returns the configs that are set on a resource itself, and the keys of those that are secret.
+func ownConfigs(ctx context.Context, to kmsg.Requestor, k configKind, name string) (configs map[string]string, secret []string, _ error) {
+	attempt := fmt.Sprintf("describe the configs of %s %s", k.noun, name)
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: k.resource, ResourceName: k.onWire(name)}}}
+	response, err := request.RequestWith(ctx, to)
+	if err != nil {
+		return nil, nil, client.Failed(attempt, err, "")
+	}
+	configs = map[string]string{}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, client.Refused(attempt, r.ErrorCode, r.ErrorMessage))
+		for _, e := range r.Configs {
+			switch {
+			case e.Source != k.source:
+			case e.Value != nil:
+				configs[e.Name] = *e.Value
+			case e.IsSensitive:
+				secret = append(secret, e.Name)
+			}
+		}
+	}
+	return configs, secret, err
+}
+
+func (c Cluster) brokerIDs(ctx context.Context) (ids []string, _ error) {
+	brokers, err := kadm.NewClient(c.Kafka).ListBrokers(ctx)
+	for _, id := range brokers.NodeIDs() {
+		ids = append(ids, strconv.Itoa(int(id)))
+	}
+	return ids, client.Failed("list the brokers", err, "")
+}
+
+func (p *planner) broker(ctx context.Context, b setup.Resource) error {
+	if b.Name == setup.DefaultBroker {
+		return p.resource(allBrokersKind)(ctx, b)
+	}
+	ids, err := p.brokerIDs(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(ids, b.Name) {
+		p.skip(b.Place, "the configs of broker %s are left out, because no running broker has that ID", b.Name)
+		return nil
+	}
+	return p.resource(brokerKind)(ctx, b)
+}
+
+// resource plans the configs that differ. A secret counts as equal if it is set.
+func (p *planner) resource(k configKind) func(context.Context, setup.Resource) error {
+	return func(ctx context.Context, r setup.Resource) error {
+		if len(r.Configs) == 0 {
+			return nil
+		}
+		current, secret, err := ownConfigs(ctx, p.configReader(k), k, r.Name)
+		if err != nil {
+			return err
+		}
+		var changes []client.ConfigChange
+		shown := map[string]string{}
+		for _, key := range slices.Sorted(maps.Keys(r.Configs)) {
+			if have, set := current[key]; set && client.SameValue(have, r.Configs[key]) || slices.Contains(secret, key) && !p.SetPasswords {
+				continue
+			}
+			changes = append(changes, client.ConfigChange{Name: key, Value: new(r.Configs[key])})
+			shown[key] = r.Configs[key]
+			if secretKey.MatchString(key) {
+				shown[key] = "(secret)"
+			}
+		}
+		if len(changes) == 0 {
+			return nil
+		}
+		p.add(r.Place, Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: pairs(shown)},
+			func(ctx context.Context, c *connection) error {
+				return client.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
+			})
+		if err := client.ValidateConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...); err != nil {
+			return err
+		}
+		p.forecast(ctx, k, r.Name, changes)
+		return nil
+	}
+}
+
+// forecast adds the records that changes of configs delete to the plan.
+func (p *planner) forecast(ctx context.Context, k configKind, name string, changes []client.ConfigChange) {
+	if k == groupKind || k == clientMetricsKind {
+		return
+	}
+	change := retention.Change{Source: k.source, Topic: name}
+	for _, c := range changes {
+		change.Configs = append(change.Configs, kadm.AlterConfig{Name: c.Name, Value: c.Value})
+	}
+	found, all := retention.Check(ctx, p.Kafka, change), &p.plan.Retention
+	all.Unknown = cmp.Or(all.Unknown, found.Unknown)
+	for _, l := range found.Losses {
+		if k != topicKind {
+			l = p.inheritedPart(l)
+		}
+		if !l.IsEmpty() {
+			all.Losses = append(all.Losses, l)
+		}
+	}
+}
+
+// inheritedPart returns what is left of the loss from a broker's config once the topic has the file's configs.
+// Without it, a file that exempts a topic from a shorter default would be refused although it deletes nothing.
+func (p *planner) inheritedPart(l retention.Loss) retention.Loss {
+	declared := p.declaredTopics[l.Topic]
+	if declared == nil {
+		return l
+	}
+	configs := declared.Configs
+	if policy, set := configs["cleanup.policy"]; set && !strings.Contains(policy, "delete") {
+		return retention.Loss{}
+	}
+	if _, set := configs["cleanup.policy"]; set {
+		l.Compacted = 0
+	}
+	if _, set := configs["retention.ms"]; set {
+		l.Offsets = 0
+	}
+	if _, set := configs["retention.bytes"]; set {
+		l.Bytes = 0
+	}
+	return l
+}
+
+// secretKey matches the broker configs whose values must stay out of logs.
+var secretKey = regexp.MustCompile(`password|secret|jaas\.config$|keystore\.key$`)

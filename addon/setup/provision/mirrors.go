@@ -1,0 +1,65 @@
+package provision
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/addon/mirror/mirrors"
+	"sluice/addon/setup"
+	"sluice/protocol/ext/mirror/definition"
+)
+
+// mirror leaves an existing mirror's goal and start time alone: the first is the operator's, and the second may
+// be relative. It does not wait for the source, so a broker starts while that is unreachable.
+func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
+	spec, err := m.Spec(time.Now())
+	if err != nil {
+		return err
+	}
+	existing, err := mirrors.Describe(ctx, p.Kafka, m.Name)
+	if errors.Is(err, mirrors.ErrNotFound) {
+		source, err := m.Source(p.Environ)
+		p.add(m.Place, Step{Action: "create", Kind: "mirror", Name: m.Name, Detail: "from " + strings.Join(m.From, ",")}, func(ctx context.Context, _ *connection) error {
+			return ignore(mirrors.Create(ctx, p.Kafka, m.Name, source, spec), mirrors.ErrExists)
+		})
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	if existing.Switch != nil {
+		p.note(m.Place, "mirror %s has switched over, and copies nothing any more", m.Name)
+		return nil
+	}
+	spec.StartMs = existing.Spec.StartMs
+	spec.Stage = existing.Spec.Stage // a file has none
+	spec.LiftFences = existing.Spec.LiftFences
+	if m.ExcludeGroups == nil { // otherwise the mirror would set back a group that a command has excluded
+		spec.ExcludeGroups = existing.Spec.ExcludeGroups
+	}
+	if m.FollowPurges == "" { // otherwise the copies would delete records that a command has told them to keep
+		spec.FollowPurges = existing.Spec.FollowPurges
+	}
+	change := mirrors.Change{Spec: &spec}
+	var changed []string
+	if !change.Shows(existing) {
+		changed = append(changed, "what it copies")
+	}
+	if p.SetPasswords || !slices.Equal(m.From, existing.Seeds) || definition.WithoutSecrets(m.Registry) != existing.Registry {
+		source, err := m.Source(p.Environ)
+		if err != nil {
+			return err
+		}
+		change.Source = &source
+		changed = append(changed, "its source and login")
+	}
+	if len(changed) > 0 {
+		p.add(m.Place, Step{Action: "update", Kind: "mirror", Name: m.Name, Detail: strings.Join(changed, ", ")}, func(ctx context.Context, _ *connection) error {
+			return mirrors.Alter(ctx, p.Kafka, existing, change)
+		})
+	}
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package tests tests the SQS endpoint on clusters from broker/brokertest.
+package tests

@@ -1,0 +1,51 @@
+// Package afterloss keeps new work right after a log has lost its newest records.
+//
+// An unclean election, damage, or a crash of a topic that does not sync cuts a log. Other logs still refer
+// to the part that is gone, and new records reuse its offsets and epochs. This table has every such
+// reference. Add a row, with its check, when a log begins to store another.
+//
+//	stored in               refers to                      checked by
+//	a share state           offsets of the topic           share.LostFrom
+//	a share state           the group's epoch              group.shareGroup.catchUpEpoch
+//	a share group           its partitions' states         share.sharePartition.readState
+//	a committed offset      an offset of the topic         Offsets, group.Machine.CheckOffsets
+//	a member's position     an offset and a leader epoch   LostEpochs, group.op.lowerIfLost
+//	an open transaction     the coordinator's transaction  Transactions, judge
+//	a decided commit        its batches in the partitions  entry.follows
+//	a complete transaction  its markers in the partitions  entry.findEnd
+//	a producer's batches    an epoch of the coordinator    txn.Machine.CheckProducers, entry.isReissued
+//	a producer's batches    a block of producer IDs        package idepoch; the metadata log is flushed
+//	a record                a schema ID                    package idepoch
+//	a checkpoint            an offset of its log           replica.audit
+//	a remembered takeover   a log's end, a topic ID        Offsets.load, group.Machine.CheckOffsets
+//	an SQS receipt          a record                       package sqs, by the record's content
+//
+// The bucket and the mirror check their own references, in addon:
+//
+//	stored in               refers to                      checked by
+//	a remote segment        offsets and leader epochs      catalog.Lineage
+//	a remote segment        a topic ID, a metadata offset  policy.Moment
+//	a remote segment        objects in the bucket          tier.Service.confirm, tier.Service.audit
+//	a remote segment        producer IDs                   restore.Service.skipIDs
+//	a log's tiered offsets  remote segments                partlog.MissingHead, tier.Service.audit
+//	a grace object          offsets and leader epochs      grace.Record.History, logplan.Undelete
+//	a start mark            a log start offset             backup.Head.reportMissingStart
+//	a backup's state        the ends of internal logs      restore.Service.checkInternalLogs
+//	a backup's state        groups' offsets                backup.Survey.Rewind
+//	a backup's state        remote segments                backup.Survey.reportMissingEnds
+//	a backup's state        a topic's leader epoch         backup.Survey.reportReusedOffsets
+//	a backup's state        schema IDs                     plan.InternalLogs.SchemaLoss
+//	a backup's copy         offsets, epochs and objects    logcopy.renewal
+//	a backup's head         a replica's log                logplan.Stored.Compare
+//	the metadata's claim    a term in the bucket           ownership.Next
+//	a mirror's progress     the source's log               cursor.Cursor.EpochEnded
+//	a mirror's progress     the copy's log                 mirroring.partitionCopy.doubtfulEnd
+//	a mirror's progress     cluster and topic IDs          status.OtherCluster, status.Recreated
+//	a mirror's cut          remote segments and copies     mirror.Cut.Shortens
+//	a mirrored offset       the copy's log                 plan.Logs.clamp
+//
+// A false alarm would be worse than the fault, so each check acts only on a contradiction between two
+// logs. A coordinator that does not answer, or that runs Kafka or release 0.8, proves nothing.
+//
+// Concurrency: Transactions and Offsets are safe for concurrent use, and each has one goroutine in Step.
+package afterloss

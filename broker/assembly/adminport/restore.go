@@ -1,0 +1,23 @@
+package adminport
+
+import (
+	"context"
+
+	"sluice/addon/bucket/backup"
+	"sluice/broker/web/guard"
+	"sluice/broker/web/route"
+)
+
+// restoreRoute deletes no topic, so delete.topic.enable=false must not forbid it.
+func (p *Port) restoreRoute() route.Route {
+	return route.Stream("POST /restore", guard.Write, "Restore topics or the cluster from tiered storage",
+		func(ctx context.Context, request backup.Request, events *route.Events[backup.RestoreEvent]) error {
+			report, err := p.slot.Node().Restore(ctx, request, func(step string) {
+				_ = events.Send(backup.RestoreEvent{Progress: step}) // a caller that has gone also ends ctx
+			})
+			if err != nil {
+				return err
+			}
+			return events.Send(backup.RestoreEvent{Report: report})
+		})
+}

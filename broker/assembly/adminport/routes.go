@@ -1,0 +1,73 @@
+package adminport
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/assembly"
+	"sluice/broker/metrics"
+	"sluice/broker/web/diagnostics"
+	"sluice/broker/web/guard"
+	"sluice/broker/web/route"
+)
+
+// Dialect is the form of the JSON API.
+var Dialect = route.Dialect{Title: "Sluice admin API", Prefix: "/api/v1", ContentType: "application/json", ErrorBody: route.NewProblem}
+
+// Routes is the table of routes under /api/v1.
+func (p *Port) Routes() []route.Route {
+	routes := slices.Concat(p.controls.Routes(), p.newConsole().Routes())
+	routes = append(routes, p.restoreRoute())
+	if p.options.Demo != nil {
+		routes = append(routes, p.options.Demo.Routes()...)
+	}
+	return routes
+}
+
+// mountRoutes adds the routes outside /api/v1 to those that package admin serves itself.
+func (p *Port) mountRoutes(g guard.Guard) {
+	p.server.Handle("GET /instance", http.HandlerFunc(p.serveInstance)) // a random id: no cluster data
+	// These two and the metrics need no login, and so ask Guard.CheckNames.
+	p.server.Handle("GET /can-stop", http.HandlerFunc(p.serveCanStop))
+	p.server.Handle("GET /in-sync", http.HandlerFunc(p.serveInSync))
+	p.server.Handle("GET /v1/brokers", http.HandlerFunc(p.serveRedpandaBrokers))
+	p.server.Handle("GET /v1/cluster/health_overview", http.HandlerFunc(p.serveRedpandaHealth))
+	p.server.Handle(diagnostics.Pattern, g.Require(guard.Read, p.diagnostics()))
+	p.server.Handle("POST /reset", g.Require(guard.Destroy, http.HandlerFunc(p.serveReset)))
+	p.server.Handle("GET /reset/preview", g.Require(guard.Destroy, http.HandlerFunc(p.servePreviewReset)))
+	g.MountSessions(p.server.Handle)
+	p.newConsole().Mount(p.server.Handle)
+}
+
+// scrapeHandler serves the metrics of one run of the node.
+type scrapeHandler struct {
+	node *assembly.Node
+	http.Handler
+}
+
+func (p *Port) serveMetrics(w http.ResponseWriter, r *http.Request) {
+	n, handler := p.slot.Node(), p.scrape.Load()
+	if handler == nil || handler.node != n {
+		handler = &scrapeHandler{n, n.Metrics().Handler()}
+		p.scrape.Store(handler)
+	}
+	if err := p.guard.CheckNames(r); err != nil {
+		// A node that is starting cannot check logins yet, and a controller has no names that alerts need.
+		if n.Settings().IsBroker && n.Serving() == nil {
+			p.warnOfScraper.Do(func() {
+				p.slot.Options().Log.Warn("a scraper gets only sums for the node, so alerts on topics and groups cannot fire; "+
+					"give it a login, or set sluice.metrics.public=true", zap.String("scraper", r.RemoteAddr), zap.Error(err))
+			})
+		}
+		r = metrics.WithoutNames(r)
+	}
+	handler.ServeHTTP(w, r)
+}
+
+func (p *Port) serveInstance(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(map[string]string{"id": p.slot.InstanceID()}) // fails only if the caller is gone
+}

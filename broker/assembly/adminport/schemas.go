@@ -1,0 +1,62 @@
+package adminport
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"sluice/addon/console"
+	"sluice/addon/registry/schemas"
+	"sluice/broker/security/audit"
+	"sluice/broker/web/guard"
+	"sluice/internal/auth/acl"
+)
+
+// externalRegistryTimeout limits one request to an external schema registry.
+const externalRegistryTimeout = 5 * time.Second
+
+// consoleRegistry returns the external registry if one is configured, and otherwise the built-in
+// one of a node in this process, or nil.
+func (p *Port) consoleRegistry(caller guard.Caller) (*console.Registry, error) {
+	if address, userInfo := p.slot.Options().Static.ConsoleSchemaRegistry(); address != "" {
+		return externalRegistry(address, userInfo)
+	}
+	for _, n := range p.slot.Nodes() {
+		if n.SchemaRegistryAddress() != "" && n.Serving() == nil {
+			client, err := n.Registry.Client(audit.Actor{Principal: acl.UserNamed(caller.User), Host: caller.Addr, Listener: "console"})
+			return &console.Registry{Client: client}, err
+		}
+	}
+	return nil, nil
+}
+
+// checkExternalRegistry finds mistakes in the configs at the start. Its errors do not quote them,
+// since they may hold a password.
+func checkExternalRegistry(address, userInfo string) error {
+	parsed, err := url.Parse(address)
+	switch {
+	case address == "":
+		return nil
+	case err != nil || parsed.Host == "" || parsed.Scheme != "http" && parsed.Scheme != "https":
+		return errors.New("sluice.console.schema.registry.url must be a URL such as http://registry:8081")
+	case parsed.User != nil:
+		return errors.New("sluice.console.schema.registry.url must not hold a login, which DescribeConfigs would reveal: set sluice.console.schema.registry.user.info")
+	case userInfo != "" && !strings.Contains(userInfo, ":"):
+		return errors.New("sluice.console.schema.registry.user.info must be USER:PASSWORD")
+	}
+	return nil
+}
+
+func externalRegistry(address, userInfo string) (*console.Registry, error) {
+	options := schemas.Options{URL: address, HTTP: &http.Client{Timeout: externalRegistryTimeout}}
+	if user, password, given := strings.Cut(userInfo, ":"); given {
+		options.Authorize = func(r *http.Request) error {
+			r.SetBasicAuth(user, password)
+			return nil
+		}
+	}
+	client, err := schemas.New(options)
+	return &console.Registry{Client: client, External: true}, err
+}

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+
+	"sluice/broker/delayed"
+	"sluice/broker/node/listener"
+	"sluice/replication/metadata"
+	"sluice/replication/movejournal"
+)
+
+// apply applies a metadata delta. Settings go first because the other components read them, and services
+// last because they use the others.
+func (n *Node) apply(d *metadata.Delta) {
+	n.applied.Lock()
+	defer n.applied.Unlock()
+	n.applied.image = d.Next
+	if d.SecurityChanged {
+		n.quotas.Apply(d.Next.ClientQuotas())
+	}
+	brokerChanged := n.settings.Apply(d)
+	if brokerChanged {
+		n.resizeShares()
+		for _, f := range n.listenerGroups() {
+			f.server.SetLimits(listener.Limits(n.settings.Broker()))
+		}
+	}
+	if n.role == nil {
+		return
+	}
+	if brokerChanged {
+		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
+	}
+	n.countReplicasLocked(d)
+	n.producerChecks.Apply(d)
+	n.offsetChecks.Apply(d)
+	n.replicas.Apply(d)
+	for _, a := range n.addons {
+		if a.Apply != nil {
+			a.Apply(d)
+		}
+	}
+	n.followReplicas(d)
+	n.peerClients.disconnectFenced(d)
+	n.deleted.Apply(d)
+	for _, t := range d.TopicsDeleted {
+		n.metrics.ForgetTopic(t.Name)
+	}
+	n.waiting.Changed(delayed.Metadata)
+	n.replication.Run(d.Next, n.static, n.log)
+	n.services.Apply(d.Next)
+}
+
+// appliedImage returns the metadata that all components have applied.
+func (n *Node) appliedImage() *metadata.Image {
+	n.applied.Lock()
+	defer n.applied.Unlock()
+	return n.applied.image
+}
+
+// followReplicas applies a delta to the components that need open replicas: fetchers and
+// coordinators.
+func (n *Node) followReplicas(d *metadata.Delta) {
+	n.fetchers.Apply(movejournal.ThrottleChanges(d))
+	n.groups.Apply(d)
+	n.transactions.Apply(d)
+	n.shareStates.Apply(d)
+	n.shares.Apply(d)
+}
+
+// followOpened calls followReplicas for replicas whose creation was delayed by a full disk.
+func (n *Node) followOpened(opened []metadata.TopicChange) {
+	n.applied.Lock()
+	defer n.applied.Unlock()
+	d := &metadata.Delta{Prev: n.applied.image, Next: n.applied.image}
+	for _, c := range opened {
+		if t, ok := n.applied.image.TopicByID(c.Topic.ID); ok {
+			d.TopicsChanged = append(d.TopicsChanged, metadata.TopicChange{Topic: t, Partitions: c.Partitions})
+		}
+	}
+	n.followReplicas(d)
+}
+
+// AwaitMetadata returns when the node has applied the metadata up to offset, or has stopped.
+func (n *Node) AwaitMetadata(ctx context.Context, offset int64) error {
+	return n.controller.AwaitApplied(ctx, offset)
+}
+
+// ForgetDeletedTopics lets clients recreate the recently deleted topics by using them.
+func (n *Node) ForgetDeletedTopics() {
+	if n.role != nil {
+		n.deleted.Clear()
+	}
+}

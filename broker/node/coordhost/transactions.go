@@ -1,0 +1,101 @@
+package coordhost
+
+import (
+	"go.uber.org/zap"
+
+	"sluice/broker/coordinator"
+	"sluice/broker/coordinator/machine"
+	"sluice/broker/coordinator/txn"
+	"sluice/broker/node/feature"
+	"sluice/broker/txnflow"
+	"sluice/internal/assert"
+	"sluice/protocol/compress"
+	"sluice/protocol/ext/losswire"
+	"sluice/protocol/record"
+	"sluice/replication/metadata"
+)
+
+// Transactions is the transaction coordinator of this node.
+type Transactions struct {
+	*coordinator.Runtime[*txn.Machine]
+	leadership  *leadership
+	markers     txnflow.CheckedWriter
+	producerIDs *txnflow.ProducerIDs
+	log         *zap.Logger
+}
+
+// NewTransactions returns a transaction coordinator with no partitions loaded.
+func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow.ProducerIDs) *Transactions {
+	t := &Transactions{markers: markers, producerIDs: producerIDs, log: n.Log}
+	machineConfig := func() *txn.Config {
+		b := n.Settings.Broker()
+		return &txn.Config{
+			MaxTimeoutMs:        b.TransactionMaxTimeoutMs,
+			TimeoutCheckMs:      b.TransactionTimeoutCheckMs,
+			IDExpirationMs:      b.TransactionalIDExpirationMs,
+			IDExpirationCheckMs: b.TransactionalIDExpirationIntervalMs,
+			TransactionVersion:  n.Image().FeatureLevel(feature.TransactionVersion),
+		}
+	}
+	t.Runtime = coordinator.New(coordinator.Options[*txn.Machine]{
+		Topic:          txn.Topic,
+		New:            func(int32) *txn.Machine { return txn.New(machineConfig) },
+		Outside:        t.execute,
+		Clock:          n.Clock,
+		WriteTimeoutMs: func() int64 { return txnflow.CommitTimeout.Milliseconds() },
+		LoadBytes:      n.Settings.Static().TransactionStateLogLoadBufferSize,
+		BaseSequence:   record.NoSequence,
+		Inline:         true,
+		Batching:       n.batching(txn.Topic, compress.None),
+		Log:            n.Log,
+	})
+	t.leadership = &leadership{Node: n, topic: txn.Topic, runtime: t}
+	return t
+}
+
+// Apply follows leadership changes.
+func (t *Transactions) Apply(d *metadata.Delta) { t.leadership.apply(d) }
+
+// execute performs a side effect that a partition's state machine has requested.
+func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, request any) {
+	switch request := request.(type) {
+	case txn.Markers:
+		t.writeMarkers(partition, epoch, request)
+	case txn.ProducerIDNeeded:
+		t.fetchProducerID(partition, request.TransactionalID)
+	default:
+		assert.That(false, "unexpected transaction coordinator request %T", request)
+	}
+}
+
+func (t *Transactions) writeMarkers(partition int32, epoch record.LeaderEpoch, request txn.Markers) {
+	t.markers.CarryOut(request, epoch, func(retry txn.Partitions, located []losswire.Position) {
+		t.Report(partition, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+			m.MarkersLocated(request.TransactionalID, request.Attempt, located)
+			return m.MarkersWritten(nowMs, request.TransactionalID, request.Attempt, retry), nil
+		}, t.logFailure("failed to complete transaction; retrying", request.TransactionalID, partition))
+	})
+}
+
+// fetchProducerID obtains the new producer ID needed to abort a timed-out transaction whose
+// producer has exhausted its epochs.
+func (t *Transactions) fetchProducerID(partition int32, transactionalID string) {
+	t.producerIDs.Await(func(id record.ProducerID, err error) {
+		if err != nil {
+			return // ProducerIDs has logged the error, and the state machine retries
+		}
+		t.Report(partition, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+			return m.AbortTimedOut(nowMs, transactionalID, id)
+		}, t.logFailure("failed to abort timed-out transaction; retrying", transactionalID, partition))
+	})
+}
+
+// logFailure returns a callback that logs a failed operation. The state machine retries it, or the
+// partition's next leader does.
+func (t *Transactions) logFailure(message, transactionalID string, partition int32) func(error) {
+	return func(err error) {
+		if err != nil {
+			t.log.Warn(message, zap.String("transactional_id", transactionalID), zap.Int32("partition", partition), zap.Error(err))
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"errors"
+	"sync"
+
+	"sluice/broker/node/kraft"
+	"sluice/broker/node/lifecycle"
+	"sluice/replication/metadata"
+	"sluice/replication/transport"
+)
+
+// newPulses returns nil if fast failover is off.
+func (n *Node) newPulses() *lifecycle.Pulses {
+	if n.static.FailoverTimeoutMs == 0 {
+		return nil
+	}
+	client := transport.New(n.transportOptions(n.peerClientID("pulses"), kraft.Listener(n.static)))
+	n.closers = append(n.closers, client.Close)
+	return lifecycle.NewPulses(n.nodeID(), n.clusterID, n.static.FailoverTimeoutMs, client, monotonicMs(), n.log)
+}
+
+// peerClients are the clients that newPeers has made. The start adds to them while metadata is
+// already being applied.
+type peerClients struct {
+	mu  sync.Mutex
+	all []*transport.Client
+}
+
+func (p *peerClients) add(c *transport.Client) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.all = append(p.all, c)
+}
+
+var errFenced = errors.New("the broker has been fenced")
+
+// disconnectFenced fails the requests to the brokers that d fences. If such a broker has vanished,
+// a transaction's markers would otherwise wait for their timeout before they go to the new leader.
+// A broker in a controlled shutdown still responds.
+func (p *peerClients) disconnectFenced(d *metadata.Delta) {
+	p.mu.Lock()
+	clients := p.all
+	p.mu.Unlock()
+	for _, id := range d.BrokersChanged {
+		before, was := d.Prev.Broker(id)
+		after, is := d.Next.Broker(id)
+		if !was || !is || before.Fenced || !after.Fenced || after.InControlledShutdown {
+			continue
+		}
+		for _, c := range clients {
+			c.Disconnect(int32(id), errFenced)
+		}
+	}
+}

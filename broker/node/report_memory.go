@@ -1,0 +1,36 @@
+package node
+
+import (
+	"sluice/broker/node/liveheap"
+	"sluice/internal/memory"
+	"sluice/protocol/ext/report"
+)
+
+func (n *Node) reportMemory() report.Memory {
+	r := report.Memory{NearLimit: n.lastHeap.get(n.heapNearLimit)}
+	if schemas := n.memory.Pool(memory.Schemas); schemas.Used() >= schemas.Limit() {
+		r.FullRegistryBytes = schemas.Used()
+	}
+	return r
+}
+
+// heapNearLimit returns nil while the process has enough memory.
+func (n *Node) heapNearLimit() *report.Heap {
+	usage := liveheap.Measure(n.transientBytesOfProcess)
+	if !usage.NearLimit() {
+		return nil
+	}
+	groups, transactionalIDs := n.inspected.Coordinated()
+	return &report.Heap{
+		RetainedBytes: usage.RetainedBytes, LimitBytes: usage.LimitBytes,
+		Partitions: n.memory.Pool(memory.Partitions).Used() / memory.ReplicaBytes, Groups: groups, TransactionalIDs: transactionalIDs,
+	}
+}
+
+func (n *Node) transientBytesOfProcess() int64 {
+	bytes := memory.DecompressionPool().Used()
+	for _, neighbour := range n.options.Neighbours() {
+		bytes += memory.TransientBytes(neighbour.memory)
+	}
+	return bytes
+}

@@ -1,0 +1,104 @@
+package node
+
+// The reports for which a node reads its disks or opens connections.
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"go.uber.org/zap"
+	"golang.org/x/sync/singleflight"
+
+	"sluice/broker/node/datadir"
+	"sluice/broker/node/inspect"
+	"sluice/protocol/ext/report"
+	"sluice/replication/transport"
+)
+
+// reuseFor limits how often clients can make a node read its key stores or open connections.
+const reuseFor = 500 * time.Millisecond
+
+// recent is a costly result that callers share for reuseFor.
+type recent[T any] struct {
+	computing singleflight.Group
+	// Only the function that computing runs uses these.
+	value T
+	at    time.Time // when value was finished; zero before the first
+}
+
+func (r *recent[T]) get(compute func() T) T {
+	value, _, _ := r.computing.Do("", func() (any, error) {
+		if r.at.IsZero() || time.Since(r.at) >= reuseFor {
+			r.value = compute()
+			r.at = time.Now()
+		}
+		return r.value, nil
+	})
+	return value.(T)
+}
+
+func (n *Node) reportSelf() *report.Node {
+	self := n.lastReport.get(n.inspectSelf)
+	self.Producers = n.producerReport()
+	self.SkippedConfigs = n.lastSkipped.get(func() *report.SkippedConfigs { return inspect.SkippedConfigs(n.static, n.controller.Image()) })
+	self.Backup = n.lastBackup.get(n.reportBackup)
+	self.NowMs = n.clock.NowMs()
+	return &self
+}
+
+func (n *Node) reportBackup() *report.Backup {
+	for _, a := range n.addons {
+		if a.Backup != nil && n.role != nil {
+			return a.Backup()
+		}
+	}
+	return nil
+}
+
+// serveHealth needs only the metadata log to be open. It leaves out the backups, which each broker
+// reports itself.
+func (n *Node) serveHealth(context.Context, []byte) ([]byte, error) {
+	self := n.lastReport.get(n.inspectSelf)
+	self.NowMs = n.clock.NowMs()
+	return json.Marshal(self)
+}
+
+func (n *Node) inspectSelf() report.Node {
+	now := time.Now()
+	self := report.Node{
+		ID: n.ID(), ClusterID: n.clusterID, Controller: n.static.IsController, Active: n.controller.Active(), Dev: n.options.Dev,
+		Certificates: n.tls.Certificates(now),
+	}
+	for _, v := range n.controller.Voters() {
+		self.Voters = append(self.Voters, report.NewVoter(v.ID, v.DirectoryID))
+	}
+	for _, cause := range n.tls.ReloadErrors() {
+		self.Renewals = append(self.Renewals, inspect.Shorten(cause))
+	}
+	for _, err := range []error{n.tls.CheckRestart(n.static, now), datadir.CheckRestart(n.fs, n.static, n.options.Ephemeral)} {
+		if err != nil {
+			self.StartErrors = append(self.StartErrors, inspect.Shorten(err.Error()))
+		}
+	}
+	return self
+}
+
+func (n *Node) reportContacts() []report.Contact {
+	return n.lastContacts.get(func() []report.Contact {
+		contacts := inspect.Contacts{
+			Static: n.static, Image: n.controller.Image(), Voters: n.controller.Voters(), Prove: n.prove, NowMs: n.clock.NowMs,
+			Transport: func(listener string) transport.Options {
+				o := n.transportOptions(n.peerClientID("contact"), listener)
+				o.Log = zap.NewNop() // the findings have the errors
+				o.Connecting = nil
+				return o
+			},
+		}
+		return report.FitContacts(contacts.Try(context.Background()))
+	})
+}
+
+func (n *Node) reportStrays() report.Strays {
+	return n.lastStrays.get(func() report.Strays { return inspect.Strays(n.fs, n.replicas.Directories()) })
+}

@@ -1,0 +1,186 @@
+package share
+
+import (
+	"context"
+	"reflect"
+
+	"sluice/broker/backend"
+	"sluice/broker/config"
+	"sluice/broker/coordinator/sharestate"
+	"sluice/broker/share/delivery"
+	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/record"
+	"sluice/replication/metadata"
+)
+
+// queueState is the part of a sharePartition that only queues use. sharePartition.mu guards it.
+type queueState struct {
+	// queue is nil for a plain share group, and whenever the window is. configureLocked replaces it
+	// when the features or the isolation level change.
+	queue *delivery.Queue
+	// settings are the group's as of the last configureLocked.
+	settings config.ShareDelivery
+	// readable is the highest end offset seen at the group's isolation level. withQueue raises it,
+	// and a new queue starts from 0, because its isolation level may be stricter.
+	readable int64
+	// highWatermark is the highest one seen. Under read_committed, the offsets from readable up to
+	// it wait for a transaction.
+	highWatermark int64
+	// flowingAtMs is when withQueue last saw readable advance or reach the high watermark.
+	flowingAtMs int64
+	// unsavedLost counts the unfinished records that have left the log and whose end is not saved.
+	// A stale window cannot tell them from records that an administrator has skipped, so only the
+	// save, which such a window fails, reports them. A new window clears it.
+	unsavedLost int64
+	// clearedTo is the cleared offset for which skipClearedLocked has last replaced the queue.
+	clearedTo int64
+	scanning  bool // the scan goroutine is running; spawnLocked sets and clears it
+	// The errors of the last scan and of the last write of lossless dead letters. A success clears
+	// them, and so does having no dead letter to write.
+	scanErr, deadLetterErr error
+	indexBytes             int64 // its part of the leader's and the group's; accountLocked keeps them in step
+	retention              retention
+	// recheckAtMs is IdleInterval after the last comparison with the saved state. recheckSkipped
+	// means that Refresh has left that out since then, so a receive must make up for it.
+	recheckAtMs    int64
+	recheckSkipped bool
+}
+
+// QueueSettings returns a group's queue features, or nil if it has none.
+func (l *Leader) QueueSettings(groupID string) *config.Queue {
+	return l.Config().Queue(l.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: groupID}))
+}
+
+// IsPartOf reports whether a group reads a partition, or writes its dead letters to the topic. It may
+// ask the share coordinator.
+func (l *Leader) IsPartOf(ctx context.Context, groupID, topic string, id ID) (bool, error) {
+	overrides := l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
+	if l.Settings(groupID).DeadLetterTopic == topic && l.Config().AcceptsDeadLetters(overrides) {
+		return true, nil
+	}
+	state, err := l.State.Do(ctx, sharestate.Request{Op: sharestate.Summarize, Key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index}})
+	return err == nil && (state.StateEpoch > 0 || state.StartOffset >= 0), err
+}
+
+// configureLocked rebuilds the queue if the group's configs require it. The records' locks are kept.
+func (p *sharePartition) configureLocked(w *delivery.Window) {
+	features, before := p.leader.QueueSettings(p.key.Group), p.settings
+	p.settings = p.leader.Settings(p.key.Group)
+	switch {
+	case features == nil:
+		p.queue = w.Watch(nil)
+	case p.queue == nil, before.ReadCommitted != p.settings.ReadCommitted, !reflect.DeepEqual(*features, p.queue.Policy.Queue):
+		p.queue = w.Watch(delivery.NewPolicy(*features, p.key.Group, p.topic))
+		p.readable = 0
+		p.flowingAtMs = p.leader.nowMs()
+	}
+}
+
+// queueRulesLocked returns the rules of the queue. Joining a group does not need READ on the topic, so
+// with an authorizer only a fetch may have undelivered records copied to the dead-letter topic.
+func (p *sharePartition) queueRulesLocked(forFetch bool) delivery.Rules {
+	rules := rulesOf(p.settings)
+	rules.HoldExpired = !forFetch && p.leader.Config().AuthorizerClassName != ""
+	rules.Receiving = forFetch
+	return rules
+}
+
+// advanceLocked brings the queue up to date.
+func (p *sharePartition) advanceLocked(forFetch bool) {
+	if p.queue != nil {
+		l := p.leader
+		events := p.queue.Advance(l.Clock.NowMs(), p.queueRulesLocked(forFetch))
+		if events != (delivery.Events{}) {
+			p.unsavedLost += events.Lost
+			l.duplicates.Add(events.Duplicates)
+			l.expired.Add(events.Expired)
+			l.forgottenIDs.Add(events.ForgottenIDs)
+		}
+	}
+	p.accountLocked()
+}
+
+func (p *sharePartition) scheduleQueueLocked() {
+	p.advanceLocked(false)
+	l, q := p.leader, p.queue
+	if q == nil {
+		return
+	}
+	if atMs, ok := q.WakeAt(); ok {
+		p.armLocked(l.nowMs() + min(atMs-l.Clock.NowMs(), queuewire.MaxDurationMs))
+	}
+	if p.scanning {
+		return
+	}
+	if scan, ok := q.NextScan(p.readable, p.pressure()); ok {
+		committed := p.settings.ReadCommitted
+		p.spawnLocked(&p.scanning, func() { p.lookAhead(q, scan, committed) })
+	}
+}
+
+// withQueue updates a loaded queue with the log's bounds and calls f under the lock. It reports
+// whether it did.
+func (p *sharePartition) withQueue(f func(*delivery.Queue)) (called bool, err error) {
+	p.mu.Lock()
+	q, committed := p.queue, p.settings.ReadCommitted
+	p.mu.Unlock()
+	if q == nil {
+		return false, p.failure()
+	}
+	// The replica is asked without p.mu, because it wakes fetches, which take p.mu.
+	end, err := p.replica.Readable(p.query(0, 0, committed))
+	if err != nil {
+		return false, replicaError(err)
+	}
+	highWatermark := end
+	if committed {
+		highWatermark, err = p.replica.Readable(p.query(0, 0, false))
+		if err != nil {
+			return false, replicaError(err)
+		}
+	}
+	logStart := p.replica.LogStartOffset()
+	p.update(func(*delivery.Window) {
+		if p.queue != q {
+			return // end may be for another isolation level
+		}
+		p.skipClearedLocked(logStart)
+		q = p.queue
+		q.Trim(logStart)
+		if end > p.readable || end == highWatermark {
+			p.flowingAtMs = p.leader.nowMs()
+		}
+		p.highWatermark = max(p.highWatermark, highWatermark)
+		p.readable = max(p.readable, end)
+		f(q)
+		called = true
+	})
+	return called, p.failure()
+}
+
+// Preload loads a queue's partition, so that it has counts and expires records without consumers.
+// It stays loaded until the leadership, the queue features or the group end.
+func (l *Leader) Preload(groupID string, id ID) error {
+	_, err := l.open(l.ctx, groupID, id)
+	return err
+}
+
+// Position returns the first offset that a share group without a saved start offset would read.
+// That is where its loaded partition has started, or else where share.auto.offset.reset points now.
+func (l *Leader) Position(groupID string, id ID, replica backend.Replica, epoch record.LeaderEpoch) (int64, error) {
+	// The reset comes first: a partition that is loaded after the check below resolves a later one.
+	offset, err := offsetAt(replica, epoch, l.Settings(groupID).ResetTimestamp(l.logNowMs()))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	g := l.groups[groupID]
+	if g == nil || g.partitions[id] == nil {
+		return offset, err
+	}
+	p := g.partitions[id]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.window == nil {
+		return 0, err // it is loading, and may have chosen any offset
+	}
+	return min(offset, p.window.StartOffset()), err
+}

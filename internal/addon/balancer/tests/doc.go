@@ -1,2 +1,0 @@
-// Package tests tests automatic balancing on clusters from internal/brokertest.
-package tests

@@ -1,2 +1,0 @@
-// Package tests tests the console on clusters from internal/brokertest.
-package tests

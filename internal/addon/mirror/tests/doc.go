@@ -1,2 +1,0 @@
-// Package tests tests mirrors on clusters from internal/brokertest.
-package tests

@@ -1,2 +1,0 @@
-// Package tests tests queues and their client on clusters from internal/brokertest.
-package tests

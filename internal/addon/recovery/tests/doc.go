@@ -1,2 +1,0 @@
-// Package tests tests `sluice recover` and the other procedures after a loss on clusters from internal/brokertest.
-package tests

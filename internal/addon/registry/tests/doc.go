@@ -1,2 +1,0 @@
-// Package tests tests the schema registry on clusters from internal/brokertest.
-package tests

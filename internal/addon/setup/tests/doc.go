@@ -1,2 +1,0 @@
-// Package tests tests set-up files on clusters from internal/brokertest.
-package tests

@@ -1,2 +1,0 @@
-// Package tests tests the SQS endpoint on clusters from internal/brokertest.
-package tests
