@@ -4,9 +4,9 @@ import (
 	"sluice/broker/addon"
 	"sluice/broker/metrics"
 	"sluice/broker/service"
-	"sluice/client/balance"
 	"sluice/internal/clock"
 	"sluice/protocol/ext/report"
+	"sluice/replication/balance"
 	"sluice/replication/metadata"
 )
 

@@ -21,10 +21,10 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/broker/service"
-	"sluice/client/balance"
 	"sluice/internal/clock"
 	"sluice/internal/retry"
 	"sluice/protocol/kafkaerr"
+	"sluice/replication/balance"
 	"sluice/replication/metadata"
 	"sluice/replication/movejournal"
 )

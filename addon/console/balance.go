@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/client/balance"
 	"sluice/client/reassign"
+	"sluice/replication/balance"
 )
 
 // maxPlannedMoves is the number of moves that the console lists.

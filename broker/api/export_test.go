@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/broker/api/pipeline/pipelinetest"
+	"sluice/broker/brokertest/pipelinetest"
 )
 
 // Reroute applies the changes that a test has made to the dependencies.

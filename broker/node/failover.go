@@ -4,7 +4,6 @@ import (
 	"errors"
 	"sync"
 
-	"sluice/broker/node/kraft"
 	"sluice/broker/node/lifecycle"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
@@ -15,7 +14,7 @@ func (n *Node) newPulses() *lifecycle.Pulses {
 	if n.static.FailoverTimeoutMs == 0 {
 		return nil
 	}
-	client := transport.New(n.transportOptions(n.peerClientID("pulses"), kraft.Listener(n.static)))
+	client := transport.New(n.transportOptions(n.peerClientID("pulses"), n.static.ControllerListenerName()))
 	n.closers = append(n.closers, client.Close)
 	return lifecycle.NewPulses(n.nodeID(), n.clusterID, n.static.FailoverTimeoutMs, client, monotonicMs(), n.log)
 }

@@ -129,7 +129,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		return err
 	}
 	n.closers = append(n.closers, n.controller.Close)
-	remote := transport.New(n.transportOptions(n.peerClientID("controller-channel"), kraft.Listener(n.static)))
+	remote := transport.New(n.transportOptions(n.peerClientID("controller-channel"), n.static.ControllerListenerName()))
 	n.closers = append(n.closers, remote.Close)
 	n.channel = &lifecycle.Channel{
 		NodeID: n.static.NodeID, Quorum: n.controller, Remote: remote,

@@ -11,7 +11,6 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
-	"sluice/broker/node/kraft"
 	"sluice/replication/transport"
 )
 
@@ -22,7 +21,7 @@ const standaloneTimeout = 3 * time.Second
 // node leads. A second quorum would serve an empty cluster to the same clients. A server that cannot be
 // asked proves nothing.
 func CheckStandalone(ctx context.Context, o Options, clusterID string) error {
-	if !kraft.HasPeers(o.Static) {
+	if !o.Static.HasOtherControllers() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, standaloneTimeout)
@@ -35,7 +34,7 @@ func CheckStandalone(ctx context.Context, o Options, clusterID string) error {
 	asking, ctx := errgroup.WithContext(ctx)
 	for _, address := range o.Static.ControllerQuorumBootstrapServers {
 		asking.Go(func() error {
-			client := transport.New(transport.Options{ClientID: "sluice-format", Dial: self.Dialer(kraft.Listener(o.Static)), Log: o.Log})
+			client := transport.New(transport.Options{ClientID: "sluice-format", Dial: self.Dialer(o.Static.ControllerListenerName()), Log: o.Log})
 			defer func() { _ = client.Close() }() // the result is known by then
 			// If the leader was this node, the quorum may have been lost with it.
 			if leader := leaderKnownAt(ctx, client, address, clusterID); leader >= 0 && leader != o.Static.NodeID {

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
-	"sluice/client/balance"
 	"sluice/protocol/topicpartition"
+	"sluice/replication/balance"
 )
 
 // logDirsTimeout keeps one silent broker from using up the time for reading the whole cluster.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/client/balance"
+	"sluice/replication/balance"
 )
 
 // AnyDir stands in a plan for a log directory that the broker chooses.

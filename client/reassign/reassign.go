@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
-	"sluice/client/balance"
+	"sluice/replication/balance"
 )
 
 // Moves are the reassignments in progress, by topic and partition.

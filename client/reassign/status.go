@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/client"
-	"sluice/client/balance"
 	"sluice/protocol/ext/report"
+	"sluice/replication/balance"
 )
 
 // ReadBalancer returns the status of the broker in charge of balancing, and marks the brokers in c

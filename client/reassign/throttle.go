@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
-	"sluice/client/balance"
+	"sluice/replication/balance"
 )
 
 // The throttle configs: rates per broker (KIP-73, KIP-113), and the throttled replicas per topic.

@@ -15,8 +15,19 @@ func matches(patterns []string, path string) bool {
 	})
 }
 
-func layerOf(name string) int {
-	return slices.IndexFunc(layers, func(l layer) bool { return matches(l.packages, name) })
+func layerOf(name string) (layer int) {
+	layer = -1
+	for i, pattern := range layers {
+		if matches([]string{pattern}, name) && (layer < 0 || len(pattern) > len(layers[layer])) {
+			layer = i
+		}
+	}
+	return layer
+}
+
+// inBroker reports whether a package is part of Kafka's broker, below the entrance and the add-ons.
+func inBroker(name string) bool {
+	return strings.HasPrefix(name, "broker/") && layerOf(name) > layerOf(entrance)
 }
 
 // addonOf returns the add-on to which a package belongs, or "".
@@ -35,7 +46,7 @@ func mayImportAddon(from, addon string) bool {
 			return true
 		}
 	}
-	return addonOf(from) == addon || layerOf(from) <= layerOf("broker")
+	return addonOf(from) == addon || layerOf(from) <= layerOf(entrance)
 }
 
 // refusal returns why a package may not import a path, or "".
@@ -47,7 +58,10 @@ func refusal(from, path string) string {
 		}
 	}
 	if ours && layerOf(to) < layerOf(from) {
-		return "the layer " + layers[layerOf(to)].name + " is above the layer " + layers[layerOf(from)].name
+		return layers[layerOf(to)] + " is above " + layers[layerOf(from)]
+	}
+	if inBroker(from) && matches([]string{"client/..."}, to) {
+		return "what the broker and clients agree on belongs in protocol"
 	}
 	if addon := addonOf(to); addon != "" && !mayImportAddon(from, addon) {
 		return "addonImports does not give it the add-on " + addon
@@ -86,6 +100,7 @@ func TestImports_Refused(t *testing.T) {
 		"cmd/sluice":          module + "/broker/brokertest",
 		"broker/coordinator":  module + "/addon/queue",
 		"addon/registry":      module + "/addon/sqs",
+		"broker/api":          module + "/client",
 		"broker/share":        module + "/broker",
 		"storage/partlog":     "net/http",
 		"broker/config":       "github.com/minio/minio-go/v7",
@@ -100,10 +115,7 @@ func TestImports_Refused(t *testing.T) {
 // TestRules rejects a pattern without a package, which would let a new package of that name skip review.
 func TestRules(t *testing.T) {
 	packages := listPackages(t)
-	patterns := slices.Concat(pure, systemTime, slices.Concat(slices.Collect(maps.Values(moduleOwners))...))
-	for _, l := range layers {
-		patterns = append(patterns, l.packages...)
-	}
+	patterns := slices.Concat(layers, pure, systemTime, slices.Concat(slices.Collect(maps.Values(moduleOwners))...))
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(packages, func(p goPackage) bool { return matches([]string{pattern}, p.name()) }) {
 			t.Errorf("internal/lint/rules.go names %s, which does not exist", pattern)
@@ -150,7 +162,7 @@ func TestBroker_LinksNoAddon(t *testing.T) {
 		return nil
 	}
 	for _, p := range byPath {
-		if addonOf(p.name()) != "" || layerOf(p.name()) <= layerOf("broker") || matches(testsOnWholeProduct, p.name()) {
+		if addonOf(p.name()) != "" || layerOf(p.name()) <= layerOf(entrance) || matches(testsOnWholeProduct, p.name()) {
 			continue
 		}
 		if way := wayToAddon(slices.Concat(p.Imports, p.TestImports, p.XTestImports), map[string]bool{}); way != nil {

@@ -154,7 +154,7 @@ var kafkaNames = []string{"AppendInfo", "OffsetAndMetadata"}
 // assert is for internal invariants.
 func TestPanics(t *testing.T) {
 	for _, p := range listPackages(t) {
-		if !slices.Contains([]string{"assembly", "broker", "replication", "storage", "protocol"}, layers[max(layerOf(p.name()), 0)].name) {
+		if !matches([]string{"broker/...", "replication/...", "storage/...", "protocol/..."}, p.name()) || matches([]string{"broker/brokertest/..."}, p.name()) {
 			continue
 		}
 		eachFile(t, p, func(file string, fset *token.FileSet, tree *ast.File) {

@@ -6,39 +6,27 @@
 // a test may import anything, except that those of the broker link no add-on.
 package lint
 
-// A layer is a named set of packages.
-type layer struct {
-	name     string
-	packages []string
-}
+import "strings"
 
-// layers go from top to bottom. A package belongs to the first layer that lists it, and imports only
-// from that layer and those below.
-var layers = []layer{
-	{"test support", []string{"broker/brokertest/...", "broker/coordinator/golden"}},
-	{"programs", []string{"cmd/...", "examples/...", "packaging/stage"}},
-	{"assembly", []string{"broker", "broker/internal/...", "broker/assembly/..."}},
-	{"broker", []string{
-		"broker/...", "broker/...",
-		// The parts of the add-ons that run in a node.
-		"addon/balancer/...", "addon/bucket", "addon/bucket/restore/...", "addon/bucket/tier/...",
-		"addon/console/...", "addon/doctor/findings", "addon/recovery/nodedisk", "addon/sqs/...",
-		"addon/mirror/mirroring", "addon/mirror/cursor", "addon/mirror/fetchplan",
-		"addon/mirror/login", "addon/mirror/plan", "addon/mirror/schemagate",
-		"addon/registry", "addon/registry/catalog", "addon/registry/requestjson",
-		"addon/registry/store", "addon/registry/validate", "addon/setup/initial",
-	}},
-	// Client-side code works with any cluster, or with a bucket alone.
-	{"client side", []string{"client/...", "addon/..."}},
-	{"replication", []string{"replication/..."}},
-	{"storage", []string{"storage/..."}},
-	{"protocol", []string{"protocol/...", "protocol/ext/..."}},
-	{"security", []string{"internal/auth/..."}},
-	{"basics", []string{"internal/...", "internal/lint"}},
-}
+// layers go from top to bottom. A package belongs to the longest pattern that it matches, and imports only
+// from that layer and those after it. So the folder of a package gives its place.
+var layers = strings.Fields(`
+	broker/brokertest/... broker/coordinator/golden
+	examples/... packaging/stage cmd/...
+	cmd/sluice/internal/standin/... cmd/sluice/internal/command/... cmd/sluice/internal/cli/...
+	broker/internal/... broker broker/assembly/...
+	addon/...
+	broker/node/... broker/addon broker/api/... broker/web/... broker/share/... broker/afterloss broker/txnflow
+	broker/testhook/... broker/peer/... broker/security/... broker/backend broker/metrics/... broker/coordinator/...
+	broker/fetchsession broker/delayed broker/server/... broker/service broker/config broker/memnet
+	client/...
+	replication/... storage/... protocol/... internal/...`)
+
+// entrance is the last layer that links add-ons.
+const entrance = "broker/assembly"
 
 // addonImports gives the add-ons, which are the folders of addon, that a package may import. The
-// layers down to "assembly" may import any, and an add-on its own packages. The broker has no entry.
+// layers down to the entrance may import any, and an add-on its own packages. The broker has no entry.
 var addonImports = map[string][]string{
 	"addon/bucket/...":   {"registry"},
 	"addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry"},
@@ -60,32 +48,9 @@ type ban struct {
 }
 
 var bans = []ban{
-	{
-		from: []string{"broker/service", "broker/share/...", "addon/balancer/...", "addon/bucket/...",
-			"addon/doctor/...", "addon/mirror/..."},
-		to:  []string{"broker/node/...", "broker/api/..."},
-		why: "a service gets what it needs from its options",
-	},
-	{
-		from: []string{"addon/...", "broker/addon"}, to: []string{"broker/node", "broker/api/..."},
-		why: "an add-on gets what it needs from its addon.Host",
-	},
-	{
-		from: []string{"broker/api/..."}, to: []string{"broker/node/...", "replication/replica", "replication/controller"},
-		why: "handlers use the interfaces of broker/backend",
-	},
-	{
-		from: []string{"broker/api/..."}, to: []string{"client"},
-		why: "what handlers and clients agree on belongs in protocol/ext",
-	},
-	{
-		from: []string{"broker/config", "broker/coordinator/...", "broker/server"}, to: []string{"broker/node/...", "broker/api/..."},
-		why: "the node and the handlers are built from these packages",
-	},
-	{
-		from: []string{"storage/...", "protocol/..."}, to: []string{"net/..."},
-		why: "only drivers use the network",
-	},
+	{[]string{"addon/..."}, []string{"broker/node", "broker/api", "broker/api/pipeline"}, "an add-on gets what it needs from its addon.Host"},
+	{[]string{"broker/api/..."}, []string{"replication/replica", "replication/controller"}, "handlers use the interfaces of broker/backend"},
+	{[]string{"storage/...", "protocol/codec", "protocol/frame", "protocol/record"}, []string{"net/..."}, "only drivers use the network"},
 }
 
 // commonModules are the third-party modules that any package may import.
@@ -129,7 +94,7 @@ var pure = []string{
 	"addon/mirror/plan", "addon/mirror/schemagate", "addon/mirror/status", "addon/recovery/plan",
 	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movejournal", "broker/node/liveness",
 	"broker/share/delivery", "protocol/ext/route", "broker/coordinator/sharestate",
-	"client/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",
+	"replication/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",
 	"protocol/ext/mirror", "protocol/ext/owntopic", "protocol/ext/report", "protocol/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/btree", "replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",

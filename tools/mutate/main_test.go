@@ -211,7 +211,7 @@ func TestOuterTestsOf(t *testing.T) {
 	for dir, want := range map[string]string{
 		"addon/queue":                       "addon/queue/tests cmd/sluice",
 		"addon/bucket/tier":                 "addon/bucket/tests cmd/sluice",
-		"protocol/logread":                  "client/tests cmd/sluice",
+		"client/groups":                     "client/tests cmd/sluice",
 		"broker/share":                      "broker/internal/tests broker",
 		"cmd/sluice/internal/command/topic": "cmd/sluice",
 		"cmd/sluice":                        "",

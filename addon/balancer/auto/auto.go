@@ -22,8 +22,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/client/balance"
 	"sluice/protocol/topicpartition"
+	"sluice/replication/balance"
 	"sluice/replication/metadata"
 	"sluice/replication/movejournal"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/client/balance"
+	"sluice/replication/balance"
 	"sluice/replication/movejournal"
 )
 

@@ -19,8 +19,8 @@ import (
 	queues "sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
-	"sluice/client/balance"
 	"sluice/client/reassign"
+	"sluice/replication/balance"
 )
 
 // balanceLab watches the balancer of a cluster that runs in virtual time.

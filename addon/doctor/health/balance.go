@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"sluice/client/balance"
 	"sluice/protocol/ext/report"
+	"sluice/replication/balance"
 )
 
 // checkBalancer finds what keeps automatic balancing from its work. Only the broker in charge reports any.

@@ -9,8 +9,8 @@ import (
 
 	"sluice/addon/mirror/status"
 	"sluice/client"
-	"sluice/client/balance"
 	"sluice/protocol/ext/report"
+	"sluice/replication/balance"
 	"sluice/replication/isr"
 )
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker/node/kraft"
 	"sluice/broker/peer/noderpc"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
@@ -44,7 +43,7 @@ type members map[metadata.BrokerID][]address
 // members lists the voters and the registered nodes. A controller listener comes first, because it is
 // also served while the node waits for a quorum.
 func (n Node) members(image *metadata.Image, voters quorum.VoterSet) members {
-	all, controllers := members{}, kraft.Listener(n.Config)
+	all, controllers := members{}, n.Config.ControllerListenerName()
 	add := func(id metadata.BrokerID, a address) {
 		if !slices.Contains(all[id], a) {
 			all[id] = append(all[id], a)
@@ -112,7 +111,7 @@ func (n Node) optionsWith(log controller.LogFiles) (controller.Options, error) {
 func (n Node) parseAddress(text string) (a address, valid bool) {
 	host, digits, err := net.SplitHostPort(text)
 	port, portErr := strconv.Atoi(digits)
-	return address{kraft.Listener(n.Config), host, port}, err == nil && portErr == nil
+	return address{n.Config.ControllerListenerName(), host, port}, err == nil && portErr == nil
 }
 
 // askAll asks all other members at once. It returns the reports, and why each other member has sent none.

@@ -24,7 +24,6 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/node/advertise"
 	"sluice/broker/node/datadir"
-	"sluice/broker/node/kraft"
 	"sluice/broker/security/ssl"
 	"sluice/protocol/ext/idepoch"
 	"sluice/protocol/kafkaerr"
@@ -163,7 +162,7 @@ func (n Node) id() metadata.BrokerID { return metadata.BrokerID(n.Config.NodeID)
 // ownAddress returns what the first controller listener advertises, or "".
 func (n Node) ownAddress() string {
 	for _, l := range advertise.ControllerEndpoints(n.Config, n.Config.Listeners) {
-		if l.Name == kraft.Listener(n.Config) {
+		if l.Name == n.Config.ControllerListenerName() {
 			return address{host: l.Host, port: l.Port}.String()
 		}
 	}

@@ -241,7 +241,7 @@ func (s *Survey) isHeard(a address) bool {
 
 func (s *Survey) controllerAddress(id metadata.BrokerID) string {
 	for _, a := range s.members[id] {
-		if a.listener == kraft.Listener(s.node.Config) {
+		if a.listener == s.node.Config.ControllerListenerName() {
 			return a.String()
 		}
 	}
@@ -290,7 +290,7 @@ func (s *Survey) Brokers() (addresses []string) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.members)) {
 		for _, a := range s.members[id] {
-			if a.listener != kraft.Listener(s.node.Config) && !slices.Contains(addresses, a.String()) {
+			if a.listener != s.node.Config.ControllerListenerName() && !slices.Contains(addresses, a.String()) {
 				addresses = append(addresses, a.String())
 			}
 		}

@@ -14,7 +14,6 @@ import (
 	"sluice/addon/bucket/restore"
 	"sluice/addon/recovery/plan"
 	"sluice/broker/node/datadir"
-	"sluice/broker/node/kraft"
 	"sluice/broker/peer/noderpc"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
@@ -64,7 +63,7 @@ func (s *Survey) Do(ctx context.Context, step plan.Step) (err error) {
 func (s *Survey) format() error {
 	n, clusterID := s.node, s.clusterID
 	// Only meta.properties has the ID. A node with peers would shut itself out with a new one.
-	if clusterID == "" && !kraft.HasPeers(n.Config) && len(s.Site.Others) == 0 {
+	if clusterID == "" && !n.Config.HasOtherControllers() && len(s.Site.Others) == 0 {
 		fresh, err := uuid.New(rand.Reader)
 		if err != nil {
 			return err

@@ -18,10 +18,10 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/service"
-	"sluice/client/balance"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/kafkaerr"
 	"sluice/protocol/uuid"
+	"sluice/replication/balance"
 	"sluice/replication/isr"
 	"sluice/replication/metadata"
 )

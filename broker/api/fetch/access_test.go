@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
-	"sluice/broker/api/pipeline/pipelinetest"
 	"sluice/broker/brokertest/apitest"
+	"sluice/broker/brokertest/pipelinetest"
 	"sluice/broker/fetchsession"
 	"sluice/broker/security/authz"
 	"sluice/internal/auth/acl"

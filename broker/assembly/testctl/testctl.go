@@ -19,7 +19,6 @@ import (
 
 	"sluice/broker/assembly"
 	"sluice/broker/assembly/host"
-	"sluice/broker/node/kraft"
 	"sluice/broker/testhook/cleared"
 	"sluice/broker/testhook/fault"
 	"sluice/broker/testhook/fetching"
@@ -129,7 +128,7 @@ func (c *Controls) checkWholeCluster() error {
 	for range n.Image().Brokers() {
 		brokers++
 	}
-	if !n.IsBroker() || brokers > len(c.slots) || o.ClusterSize == 0 && kraft.HasPeers(o.Static) {
+	if !n.IsBroker() || brokers > len(c.slots) || o.ClusterSize == 0 && o.Static.HasOtherControllers() {
 		return conflictf("this control needs all nodes in one process: run a single node, or use --nodes")
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/balancer/auto"
-	"sluice/client/balance"
+	"sluice/replication/balance"
 	"sluice/replication/metadata"
 	"sluice/replication/movejournal"
 )

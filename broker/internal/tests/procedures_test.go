@@ -20,10 +20,10 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/node/datadir"
 	"sluice/client/access"
-	"sluice/client/balance"
 	"sluice/client/reassign"
 	"sluice/internal/auth/scram"
 	"sluice/internal/retry"
+	"sluice/replication/balance"
 )
 
 // site has three voters and a further broker. Its nodes log in as in docs/operate/authentication.md.

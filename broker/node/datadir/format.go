@@ -96,7 +96,7 @@ func formatOptions(c *config.Broker, fsys vfs.FS, f Formatting) (controller.Form
 	case f.Standalone:
 		o.Voters, err = kraft.StandaloneVoter(c)
 	case f.InitialControllers != "":
-		o.Voters, err = kraft.ParseInitialControllers(f.InitialControllers, kraft.Listener(c))
+		o.Voters, err = kraft.ParseInitialControllers(f.InitialControllers, c.ControllerListenerName())
 	case c.IsController && !static && !f.NoInitialControllers:
 		return o, errors.New("controller.quorum.voters is not set on this controller: add --standalone if the cluster begins with this controller alone, else --initial-controllers or --no-initial-controllers")
 	}
@@ -149,12 +149,12 @@ func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broke
 		return err
 	}
 	standalone := c.IsController && !kraft.Static(c)
-	if standalone && kraft.HasPeers(c) { // a second quorum would split the cluster
+	if standalone && c.HasOtherControllers() { // a second quorum would split the cluster
 		return fmt.Errorf("the data directory is not formatted, and this controller is one of several without controller.quorum.voters: %s", howToFormat(fsys, dirs, c))
 	}
 	clusterID := opening.ClusterID
 	if clusterID == "" {
-		if kraft.HasPeers(c) {
+		if c.HasOtherControllers() {
 			return errNeedsClusterID
 		}
 		id, err := uuid.New(rand.Reader)

@@ -41,14 +41,14 @@ func howToFormat(fsys vfs.FS, dirs []string, c *config.Broker) string {
 	}
 	for _, dir := range dirs {
 		if m, err := checkpoint.ReadMetaProperties(fsys, dir); err == nil {
-			if kraft.HasPeers(c) {
+			if c.HasOtherControllers() {
 				create = join
 			}
 			return fmt.Sprintf("if it had data, mount its volume or %s; if it is new, run `%s%s%s --ignore-formatted`", runRecover, command, m.ClusterID, create)
 		}
 	}
 	rejoin := fmt.Sprintf("after the loss of its disks, %s; to join an existing cluster, run `%sID%s`, where %s", runRecover, command, join, whereIsTheClusterID)
-	if !kraft.HasPeers(c) {
+	if !c.HasOtherControllers() {
 		return fmt.Sprintf("for a new cluster, run `%s\"$(sluice random-uuid)\"%s`; %s", command, create, rejoin)
 	}
 	if join != "" {
@@ -63,7 +63,7 @@ var errNeedsClusterID = errors.New("the data directory is not formatted, and thi
 	whereIsTheClusterID + "; for a new cluster, give every node the same id from `sluice random-uuid`")
 
 // canRejoin reports whether other controllers may have the metadata log.
-func canRejoin(c *config.Broker) bool { return kraft.HasPeers(c) || !kraft.Static(c) }
+func canRejoin(c *config.Broker) bool { return c.HasOtherControllers() || !kraft.Static(c) }
 
 // missingLogError explains a controller that is formatted but has no metadata log.
 func missingLogError(c *config.Broker, dirs []string, metadataDir string) error {
@@ -72,7 +72,7 @@ func missingLogError(c *config.Broker, dirs []string, metadataDir string) error 
 		steps = append(steps, fmt.Sprintf("if other controllers are running and have a leader, create the empty file `%s/%s` and start again: "+
 			"this node then copies the log from them and keeps its partitions", metadataDir, rejoinMarker))
 	}
-	if !kraft.HasPeers(c) {
+	if !c.HasOtherControllers() {
 		steps = append(steps, fmt.Sprintf("if this is the only controller, restore that directory from a backup, "+
 			"or move `%s` away and start again to create a new, empty cluster", strings.Join(withMetadataDir(dirs, metadataDir), "` and `")))
 	}

@@ -51,7 +51,7 @@ func (c Contacts) Try(ctx context.Context) []report.Contact {
 
 // controllers lists every address under which this broker knows another controller.
 func (c Contacts) controllers() (all []report.Contact) {
-	listener := kraft.Listener(c.Static)
+	listener := c.Static.ControllerListenerName()
 	var own []string // a node never dials itself
 	add := func(origin report.Origin, id int32, host string, port uint16) {
 		address := net.JoinHostPort(host, strconv.Itoa(int(port)))
@@ -103,7 +103,7 @@ func (c Contacts) peers() (all []report.Contact) {
 func (c Contacts) try(ctx context.Context, contact *report.Contact) {
 	host, digits, _ := net.SplitHostPort(contact.Address) // the start has validated the bootstrap servers
 	port, _ := strconv.Atoi(digits)
-	listener, proof := kraft.Listener(c.Static), noderpc.Proof{}
+	listener, proof := c.Static.ControllerListenerName(), noderpc.Proof{}
 	if contact.Origin == report.FromBrokers {
 		listener, proof = c.Static.InterBrokerListenerName, c.Prove(contact.ID)
 	}

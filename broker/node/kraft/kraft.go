@@ -23,23 +23,9 @@ func Members(c *config.Broker) (voters []transport.Node, bootstrapServers []stri
 	return voters, c.ControllerQuorumBootstrapServers
 }
 
-// Listener returns the name of the listener used to reach controllers, or "" if there is none.
-func Listener(c *config.Broker) string {
-	if len(c.ControllerListenerNames) == 0 {
-		return ""
-	}
-	return c.ControllerListenerNames[0]
-}
-
 // Static reports whether the voters come from the configuration rather than the metadata log.
 func Static(c *config.Broker) bool {
 	return len(c.ControllerQuorumVoters) > 0 || len(c.ControllerQuorumBootstrapServers) == 0
-}
-
-// HasPeers reports whether the configuration proves that another node is a controller. A single
-// bootstrap server proves nothing: it may be this node.
-func HasPeers(c *config.Broker) bool {
-	return !c.IsController || len(c.ControllerQuorumVoters) > 1 || len(c.ControllerQuorumBootstrapServers) > 1
 }
 
 // Options returns the controller options that follow from the configuration. endpoints are this
@@ -49,7 +35,7 @@ func Options(c *config.Broker, clusterID string, endpoints []config.Listener) co
 	o := controller.Options{
 		Controller: c.IsController, AutoJoin: c.ControllerQuorumAutoJoin,
 		Voters: voters, BootstrapServers: bootstrapServers,
-		Listener: Listener(c), Timing: quorumTiming(c), Snapshots: snapshotPolicy(c),
+		Listener: c.ControllerListenerName(), Timing: quorumTiming(c), Snapshots: snapshotPolicy(c),
 		Machine: metadata.Settings{
 			ClusterID:                 clusterID,
 			NodeID:                    metadata.BrokerID(c.NodeID),

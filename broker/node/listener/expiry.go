@@ -12,7 +12,6 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/metrics"
-	"sluice/broker/node/kraft"
 	"sluice/broker/security/ssl"
 	"sluice/protocol/ext/report"
 )
@@ -83,9 +82,9 @@ func (s TLS) CheckRestart(static *config.Broker, now time.Time) error {
 		return err
 	}
 	// OpenTLS has verified the chain of the inter-broker listener.
-	name := strings.ToUpper(kraft.Listener(static))
+	name := strings.ToUpper(static.ControllerListenerName())
 	source := next.sources[name]
-	if source == nil || !kraft.HasPeers(static) {
+	if source == nil || !static.HasOtherControllers() {
 		return nil
 	}
 	for _, c := range source.Certificates() {

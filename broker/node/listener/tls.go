@@ -11,7 +11,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/node/kraft"
 	"sluice/broker/security/authn"
 	"sluice/broker/security/ssl"
 	"sluice/broker/server"
@@ -55,7 +54,7 @@ func OpenTLS(current func() *config.Broker, environ []string, nowMs func() int64
 			}
 		}
 	}
-	controllers := strings.ToUpper(kraft.Listener(c))
+	controllers := strings.ToUpper(c.ControllerListenerName())
 	if s.sources[controllers] == nil && c.ControllerSecurityProtocol.UsesTLS() {
 		return s, open(controllers, false)
 	}

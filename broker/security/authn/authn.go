@@ -19,7 +19,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/node/kraft"
 	"sluice/broker/security/audit"
 	"sluice/broker/security/authn/bearer"
 	"sluice/broker/security/username"
@@ -134,9 +133,9 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 			return nil, fmt.Errorf("listener %s: sasl.mechanism.inter.broker.protocol: %w", name, err)
 		}
 	}
-	if name := strings.ToUpper(kraft.Listener(c)); c.ControllerSecurityProtocol.UsesSASL() {
+	if name := strings.ToUpper(c.ControllerListenerName()); c.ControllerSecurityProtocol.UsesSASL() {
 		mechanism := c.SASL(name).ControllerMechanism
-		if scram.Named(mechanism).Valid() && c.IsController && kraft.HasPeers(c) {
+		if scram.Named(mechanism).Valid() && c.IsController && c.HasOtherControllers() {
 			return nil, errors.New("sasl.mechanism.controller.protocol: controllers cannot use SCRAM with each other, " +
 				"because they must elect a leader before they can read the credentials: use PLAIN, OAUTHBEARER or client certificates")
 		}
@@ -149,7 +148,7 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 
 func (a *Authenticator) addLogin(o Options, listener, mechanism string) (err error) {
 	a.logins[listener], err = o.newLogin(listener, mechanism)
-	if err != nil || !scram.Named(mechanism).Valid() || !kraft.HasPeers(o.Config) {
+	if err != nil || !scram.Named(mechanism).Valid() || !o.Config.HasOtherControllers() {
 		return err
 	}
 	modules, err := o.loginModules(listener, mechanism)

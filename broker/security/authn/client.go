@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	scramclient "github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"sluice/broker/node/kraft"
 	"sluice/broker/security/ssl"
 	"sluice/internal/auth/scram"
 	"sluice/internal/clock"
@@ -43,7 +42,7 @@ func (o Options) newLogin(listener, mechanism string) (sasl.Mechanism, error) {
 	var missing error
 	if user == "" || password == "" {
 		missing = fmt.Errorf("%s needs the options username and password to log in to other nodes", o.Config.Mechanism(listener, mechanism).JAASKey)
-		if kraft.HasPeers(o.Config) {
+		if o.Config.HasOtherControllers() {
 			return nil, missing
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/node/kraft"
 	"sluice/broker/security/authn/bearer"
 	"sluice/broker/security/ssl"
 	"sluice/internal/auth/oauth"
@@ -92,7 +91,7 @@ func (o Options) newBearerLogin(listener string, modules []java.LoginModule) (sa
 	options := bearerOptions(modules)
 	source, err := o.tokenSource(o.Config.OAuth(listener), options)
 	if err != nil {
-		if kraft.HasPeers(o.Config) {
+		if o.Config.HasOtherControllers() {
 			return nil, err
 		}
 		source = func(context.Context) (string, error) { return "", err } // matters once a broker joins

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/client/balance"
 	"sluice/client/reassign"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/replication/balance"
 )
 
 func newBalanceCommand() *cobra.Command {

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"io"
 
-	"sluice/client/balance"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/units"
+	"sluice/replication/balance"
 )
 
 // printPlan is the output of --dry-run.

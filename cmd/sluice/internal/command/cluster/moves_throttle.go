@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/client/balance"
 	"sluice/client/reassign"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/replication/balance"
 )
 
 // warnOfThrottle names a throttle that this run will leave alone. An interrupted run may have set it, but

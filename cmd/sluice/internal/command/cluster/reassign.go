@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/client/balance"
 	"sluice/client/reassign"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/units"
 	"sluice/protocol/topicpartition"
+	"sluice/replication/balance"
 )
 
 func newReassignCommand() *cobra.Command {

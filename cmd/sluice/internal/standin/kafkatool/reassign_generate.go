@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/client/balance"
 	"sluice/client/reassign"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/replication/balance"
 )
 
 func (t *reassignTool) generate(ctx context.Context, c *connect.Client) error {
