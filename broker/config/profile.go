@@ -101,12 +101,12 @@ Unless their replication factor is set, internal topics get one replica per regi
 With three replicas the transaction log requires two in the ISR. For the first 15 s after it is ready, a node with
 both roles waits for as many brokers as there are static voters before it creates them.
 
-In every profile, they then [grow with the cluster](durability.md#default-replicas).
+In every profile, they then [grow with the cluster](../operate/durability.md#default-replicas).
 
 ## Differences from Kafka in every profile
 
 - Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../guides/addresses.md).
-- Unless they are set, a new topic gets up to three replicas, and three need two in sync: [Default replicas](durability.md#default-replicas).
+- Unless they are set, a new topic gets up to three replicas, and three need two in sync: [Default replicas](../operate/durability.md#default-replicas).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)
 	return out.Flush()

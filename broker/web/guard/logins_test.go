@@ -32,7 +32,7 @@ const (
 	withACLs = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin;User:ANONYMOUS "
 )
 
-// The limits that docs/reference/limits.md states.
+// The limits that docs/reference/security.md states.
 const maxSessionsPerUser = 16
 
 // port is an admin port on which every user has the same password.
