@@ -47,5 +47,37 @@
 // A false alarm would be worse than the fault, so each check acts only on a contradiction between two
 // logs. A coordinator that does not answer, or that runs Kafka or release 0.8, proves nothing.
 //
+// # Repairs
+//
+//	lost                                 repair
+//	records that a share group has had   it continues with the records that replace them
+//	records that a group has read        the coordinator lowers the offset to the log's end
+//	a transaction's marker               the leader writes it again if the coordinator knows it, or aborts
+//	the coordinator's transaction        the leader aborts it, and its producer is fenced
+//	the end of a commit                  the coordinator commits again, after a later transaction's abort
+//	a producer's latest epochs           its producers are fenced, and the next gets a new producer ID
+//	a share group's first state          it starts again by share.auto.offset.reset
+//	a share group's latest epochs        its coordinator catches up with the share coordinator
+//
+// # What the checks cannot see
+//
+// Before transaction version 2, no batch says which of a producer's transactions it belongs to:
+//
+//   - After the forced election of a coordinator's replica that lacks an abort, the producer's next
+//     commit can include the aborted records, until the transaction's timeout.
+//   - A repeated commit can include the next transaction in a partition whose start the coordinator has
+//     not stored: without partition verification, after a change of coordinator during the transaction,
+//     and beyond about 1,000 partitions.
+//
+// librdkafka commits its old position until it has delivered a new record. The coordinator recognizes
+// that position by its leader epoch, and stores the end of the surviving log instead:
+//
+//   - A member that always commits the same epoch, and has run through the loss, can have its first
+//     commit lowered too.
+//   - A tool's reset can look like the commit of a consumer that assigns itself partitions. Such an offset
+//     is lowered only if it is beyond the log's end when the first new record arrives.
+//   - The coordinator misses the position if its broker has yet to hear of the takeover, or has restarted
+//     since it last did.
+//
 // Concurrency: Transactions and Offsets are safe for concurrent use, and each has one goroutine in Step.
 package afterloss
