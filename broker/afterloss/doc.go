@@ -45,7 +45,28 @@
 //	a mirrored offset       the copy's log                 plan.Logs.clamp
 //
 // A false alarm would be worse than the fault, so each check acts only on a contradiction between two
-// logs. A coordinator that does not answer, or that runs Kafka or release 0.8, proves nothing.
+// logs. A coordinator that does not answer, or that runs Kafka, proves nothing.
+//
+// Each repair needs this evidence:
+//
+//   - Cut a share state: it names a record beyond the end of the leader epoch in which it was saved.
+//   - Lower an offset: A member has committed it, or it has a leader epoch. It is older than the first
+//     record after a takeover, it is beyond the log's end at that time, and the takeover follows a
+//     possible loss.
+//   - Lower a member's later commit: it is beyond the end of its own leader epoch, which such a
+//     takeover has ended, the member had joined by then, and the group has not moved on in that epoch.
+//   - End a transaction: it is still open after the current coordinator has said that it is over, or
+//     after all coordinators have denied its producer.
+//   - Keep a transaction out of a repeated commit: its first sequence is beyond those that were
+//     verified for the committed transaction. A group's offsets have none, so there the log has an
+//     earlier batch of the producer after that verification.
+//   - Replace a producer ID: A partition has an epoch that the coordinator has not issued, or batches
+//     in an epoch that it has just issued and not verified there.
+//
+// A client may commit any number, so the two repairs of offsets also need a possible loss. The
+// controller knows of an unclean election, and marks the partition until its leader has reported
+// (KIP-704). Only the replica knows of the other events. So unlike Kafka's, the controller does not
+// mark the return of the last leader, which follows every crash of a single node.
 //
 // # Repairs
 //

@@ -1,7 +1,7 @@
 package api
 
 // The versions that Kafka 4.0 removed (KIP-896) use the same handlers as the current ones. This
-// file, fetch/legacy.go and upconvert in package produce hold what differs; docs/guides/old-clients.md describes the behavior.
+// file, fetch/legacy.go and upconvert in package produce hold what differs; docs/guides/kafka-versions.md describes the behavior.
 
 import (
 	"slices"

@@ -105,7 +105,7 @@ In every profile, they then [grow with the cluster](../operate/durability.md#def
 
 ## Differences from Kafka in every profile
 
-- Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../guides/addresses.md).
+- Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../start/usage.md#addresses).
 - Unless they are set, a new topic gets up to three replicas, and three need two in sync: [Default replicas](../operate/durability.md#default-replicas).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)

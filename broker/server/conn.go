@@ -9,6 +9,13 @@
 // responses, so a simple request needs no handoff. The goroutine that completes a Pending writes it
 // inline if it is small and the write does not block. Otherwise a temporary writer goroutine runs
 // until no response is ready. queue.writing ensures a single writer.
+//
+// When many connections are ready, each yields before it writes, so the broker serves all their
+// requests and then writes all their responses. That keeps each phase's code in the processor's caches.
+// A connection that finds itself alone stops yielding.
+//
+// Small Produce batches of a burst share one file write for each partition. Only the first is checked
+// against the producer state, and the others must continue it, so a failed write has no state to undo.
 package server
 
 import (

@@ -51,7 +51,7 @@ func TestInstallEveryFault(t *testing.T) {
 // must pass. With -rounds 0, each kind comes once.
 func TestEveryFault(t *testing.T) {
 	if !*everyFault {
-		t.Skip("not asked for: docs/develop/testing.md has the command")
+		t.Skip("not asked for: compat-tests/README.md has the command")
 	}
 	n := &nemesis{network: newNetwork(t, *nodes)}
 	hosts := n.hosts()

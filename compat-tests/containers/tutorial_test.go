@@ -8,13 +8,13 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
-// testTutorial follows docs/start/compose.md.
+// testTutorial follows docs/start/container.md.
 func (e *engine) testTutorial(t *testing.T) {
 	const (
 		app    = "examples/first/go"
 		broker = "first_kafka_1"
 	)
-	page := sluicetest.ReadPage(t, filepath.Join(checkout, "docs/start/compose.md"))
+	page := sluicetest.ReadPage(t, filepath.Join(checkout, "docs/start/container.md"))
 	e.removeContainersAfter(t)
 
 	// The stand-in for the Go image needs mounts, so the test makes the equivalent builds itself.

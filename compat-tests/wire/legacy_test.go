@@ -18,7 +18,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// legacyDifferences pins Kafka's and Sluice's results where docs/guides/old-clients.md says they differ.
+// legacyDifferences pins Kafka's and Sluice's results where docs/guides/kafka-versions.md says they differ.
 var legacyDifferences = map[string][2]string{
 	"3 offsets of CreateTime at 1001": {"error 0, []", "error 0, [4 0]"},
 	"commit and fetch offset v0":      {"errors 35 and 35, offset -1", "errors 0 and 0, offset 3"},

@@ -1,4 +1,4 @@
-# The first application and its broker. See docs/start/compose.md.
+# The first application and its broker. See docs/start/container.md.
 services:
   kafka:
     image: sluice

@@ -7,6 +7,38 @@
 //
 // Concurrency: everything is safe for concurrent use. To rule out deadlocks, a goroutine never waits for
 // a pool in which it holds memory, and waits for pools only in the order of their constants.
+//
+// # How requests are counted
+//
+// The shares requests and controller_requests are each divided into four classes:
+//
+//   - requests up to 2 MiB, and responses that have no other share: 1/2
+//   - larger requests: 6/16
+//   - followers' requests, and those with which brokers verify or end transactions, up to 2 MiB: 1/16
+//     of queued.max.request.bytes, by default 1/128 of the memory
+//   - requests before a login: the same
+//
+// Half of each class is reserved, so that running producers do not queue behind stalled connections or
+// another user, and no request starves. Requests up to 4 KiB never wait, and each class admits one
+// request that is larger than the class. A request keeps its memory until it is complete, so half of
+// the reserve admits only uploads that have proved quick. To measure that, a waiting connection reads
+// up to 64 KiB ahead, in the connections' share.
+//
+// No share counts the decoded form of a request up to 32 KiB, the 80 KiB with which a TLS connection
+// sends records, or the kernel's socket buffers. On Linux, the kernel queues about 128 KiB for a TLS
+// connection beyond the bytes in flight, unless socket.send.buffer.bytes gives the buffer a size.
+//
+// # How responses are counted
+//
+// A response above 64 KiB that lists topics, configs, groups, offsets, transactions, producers, ACLs or
+// users reserves six times its size before it is built, and keeps its buffer until it is sent.
+// Concurrent Metadata requests for all topics share one response, from version 3, if their clients may
+// describe every topic. Some responses have a size that is known only once they are built. The broker
+// builds four of those at a time, and builds a large one again if it has had to wait for memory.
+//
+// A JoinGroup, SyncGroup or DeleteAcls response above 64 KiB reserves twice its size before it is
+// encoded. Assignments in heartbeats, and a controller's response to a forwarded request, are counted
+// with the requests once they are built.
 package memory
 
 import (

@@ -5,6 +5,34 @@
 // source's batches to the partitions that it leads. One broker's Supervisor does everything else: it creates
 // and marks the topics, copies configs, offsets, ACLs and schemas, and conducts the stop. They agree through
 // the marks in the metadata and the stored state, never through memory, so each can move on its own.
+//
+// Agreement: the leader stores where each of the source's epochs begins. A source never truncates
+// within an epoch, so the logs can part only where that epoch changes or a connection breaks. There the
+// leader checks that the source's epoch reaches the last copied offset, and that its batch there is the
+// same. Going back finds the common prefix from the same epochs.
+//
+// Lost markers: compaction removes a marker only after all records of its transaction. So before the
+// leader passes a hole with a transaction open, it asks whether the source still has one of those
+// records. If not, they were aborted or replaced, and it writes an abort marker into the hole.
+//
+// State: a mirror's settings are the cluster configs sluice.mirrors.NAME.*, and its phase is the topic
+// config sluice.mirror. A leader reads its epoch and the phase from one metadata image, so none copies
+// after another has begun to seal.
+//
+// Rewinds: going back, a rejoin, the repair of a diverged copy and a new copy after missed deletions
+// all discard records in the same steps. The supervisor stores a plan and marks the topic, and every
+// replica confirms the plan. Until then a pause or a forced stop gives the plan up. Afterwards it must
+// be finished, because a replica may have discarded records.
+//
+// Audit: only the brokers have the source's login, so the supervisor audits. A client asks by a name in
+// DescribeConfigs, sluice.mirror.audit.NAME.ID, which stores nothing. A stage and a rejoin are the
+// field stage of the spec config.
+//
+// Credentials share one config with the source's address, so a new address needs the secret again. It
+// holds contents, never paths, so a caller cannot make a broker read its files. It may instead name a
+// login file (loginFile), which lists the addresses that may get its secrets; a config provider's
+// reference would have no such list. Brokers act on what a source says as a super user, which is why
+// changing a mirror needs ALTER on the cluster.
 package mirroring
 
 import (

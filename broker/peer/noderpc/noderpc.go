@@ -5,7 +5,7 @@
 // receiver authorizes it once, by CLUSTER_ACTION on the cluster and on a broker also by a Proof, and
 // applies no client quota to it.
 // ApiVersions lists the API only to nodes, so a sender knows before it sends whether its peer
-// serves calls. compat.go has the substitutes for peers that do not.
+// serves calls.
 //
 // Nodes of different releases exchange calls, so a method's number and payload never change. JSON
 // payloads may gain fields. A receiver refuses an unknown method with UNSUPPORTED_VERSION.

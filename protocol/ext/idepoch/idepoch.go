@@ -4,6 +4,28 @@
 // The IDs are divided into epochs, and every loss begins the next. The metadata's next producer ID says
 // which is current, so a state, a snapshot and an earlier release all carry the epoch without knowing it.
 //
+// An epoch begins at each of these events. It follows the highest producer ID in what the parentheses
+// name.
+//
+//   - A new cluster starts on another's bucket (that cluster's last state).
+//   - A restore uses another cluster's state, brings schemas back, or takes the bucket over (the state
+//     and the segments).
+//   - _schemas gets a leader that was not in sync, or its last leader has a new disk (the metadata).
+//   - A replica of _schemas that is known to lack records is about to lead (the metadata).
+//   - The quorum is recovered, or the only controller discards damaged metadata (the metadata that is
+//     left).
+//   - A mirror is stopped by force, or deleted while it copies (the metadata, and the copies).
+//   - A mirror that copies no schemas reaches its source, or stops (none, which ends only epoch 0; at
+//     the stop, the copies).
+//
+// A restore of all disks looks like a restart. So when a whole cluster starts, the next producer ID
+// moves on by one for each millisecond since the metadata's last change. That begins no epoch, which
+// would skip schema IDs at every restart.
+//
+// A cluster that starts without any data has no trace of its predecessor. That is routine in
+// development, so a cluster that the dev profile formats starts at a random producer ID in the first
+// half of epoch 0. Any other starts at 0, as Kafka does.
+//
 // The functions are pure.
 package idepoch
 

@@ -3,6 +3,22 @@
 //
 // A view may be stale, and its broker may have lost the leadership without knowing. No decision then
 // removes a record that the present leader still serves; docs/develop/decisions has the reasons.
+//
+// Every deletion needs this evidence:
+//
+//   - A local segment: finished copies with this log's leader epochs cover it, and the replica has just
+//     found their objects.
+//   - A failed upload: its uploader has never sent the manifest, so nobody can finish it.
+//   - An expired segment, finished or not: it lies below the checkpointed log start offset, or all its
+//     records are older than retention.ms.
+//   - A segment that a mirror has discarded: it lies within the discarded offsets, and is from before
+//     the rewind's leader epoch.
+//   - The copies of a deleted topic: the broker's metadata is at least as new as the uploader's was.
+//
+// That a segment is unfinished is no evidence. The catalog can lose the record that finished it, and a
+// restore can write that record at any time. That other segments cover its offsets is none either,
+// because the store may have lost those. The price is an unused segment for each interrupted upload,
+// until its records are deleted.
 package policy
 
 import (
