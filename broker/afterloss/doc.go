@@ -50,7 +50,7 @@
 // Each repair needs this evidence:
 //
 //   - Cut a share state: it names a record beyond the end of the leader epoch in which it was saved.
-//   - Lower an offset: A member has committed it, or it has a leader epoch. It is older than the first
+//   - Lower an offset: a member has committed it, or it has a leader epoch. It is older than the first
 //     record after a takeover, it is beyond the log's end at that time, and the takeover follows a
 //     possible loss.
 //   - Lower a member's later commit: it is beyond the end of its own leader epoch, which such a
@@ -60,7 +60,7 @@
 //   - Keep a transaction out of a repeated commit: its first sequence is beyond those that were
 //     verified for the committed transaction. A group's offsets have none, so there the log has an
 //     earlier batch of the producer after that verification.
-//   - Replace a producer ID: A partition has an epoch that the coordinator has not issued, or batches
+//   - Replace a producer ID: a partition has an epoch that the coordinator has not issued, or batches
 //     in an epoch that it has just issued and not verified there.
 //
 // A client may commit any number, so the two repairs of offsets also need a possible loss. The
