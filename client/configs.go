@@ -14,11 +14,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/ext/report"
 )
 
+// BuiltInRetentionMs is the retention.ms that VisibleConfigs leaves out. It counts from a record's arrival.
+const BuiltInRetentionMs = "604800000"
+
 // VisibleConfigs returns a topic's effective configs, for a caller that can do without them. It returns
-// none if the topic is missing, the user may not see them, or a request fails. It leaves out a
-// retention.ms that nobody has set, because setting it to the same value has another meaning.
+// none if the topic is missing, the user may not see them, or a request fails. It leaves out
+// retention.ms if the broker says that it is built in, because the same value has another meaning once set.
 func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]string {
 	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
 	// before Kafka 2.3 report no operations.
@@ -32,17 +37,38 @@ func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[strin
 	configs := map[string]string{}
 	for _, resource := range described {
 		for _, config := range resource.Configs {
-			if !IsBuiltInRetention(config) {
-				configs[config.Key] = config.MaybeValue()
-			}
+			configs[config.Key] = config.MaybeValue()
 		}
+	}
+	dropBuiltInRetention(ctx, cl, configs, kmsg.ConfigResourceTypeTopic, topic)
+	return configs
+}
+
+// NewTopicConfigs is VisibleConfigs for a topic that is about to be created with that many replicas, or -1,
+// and with no configs of its own.
+func NewTopicConfigs(ctx context.Context, cl *kgo.Client, topic string, replicas int16) map[string]string {
+	admin := kadm.NewClient(cl)
+	validated, _ := admin.ValidateCreateTopics(ctx, -1, replicas, nil, topic)
+	configs := map[string]string{}
+	for key, config := range validated[topic].Configs {
+		configs[key] = config.MaybeValue()
+	}
+	if cluster, err := admin.BrokerMetadata(ctx); err == nil && len(cluster.Brokers) > 0 {
+		dropBuiltInRetention(ctx, cl, configs, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(cluster.Brokers[0].NodeID)))
 	}
 	return configs
 }
 
-// IsBuiltInRetention reports whether a topic's config is a retention.ms that nobody has set.
-func IsBuiltInRetention(c kadm.Config) bool {
-	return c.Key == "retention.ms" && c.Source == kmsg.ConfigSourceDefaultConfig
+// dropBuiltInRetention asks the broker, because a config's source does not tell. Without a response the
+// retention counts as set, which promises less.
+func dropBuiltInRetention(ctx context.Context, cl *kgo.Client, configs map[string]string, kind kmsg.ConfigResourceType, name string) {
+	if configs["retention.ms"] != BuiltInRetentionMs {
+		return
+	}
+	reports, _ := namedConfigs(ctx, cl, "describe the retention", kind, name, report.OfBuiltInRetention.Names())
+	if report.OfBuiltInRetention.In(reports) {
+		delete(configs, "retention.ms")
+	}
 }
 
 // IsCompacted reports whether a topic with these configs is compacted.
@@ -50,15 +76,20 @@ func IsCompacted(configs map[string]string) bool {
 	return strings.Contains(configs["cleanup.policy"], "compact")
 }
 
-// Outlives reports whether a record of that age is beyond the retention time of a topic with these configs.
+// Outlives reports whether a record of that age is beyond a retention time that somebody has set for a topic
+// with these configs.
 func Outlives(configs map[string]string, age time.Duration) bool {
-	const builtInMs = "604800000"
-	retentionMs, err := strconv.ParseInt(cmp.Or(configs["retention.ms"], builtInMs), 10, 64)
-	return err == nil && retentionMs >= 0 && age.Milliseconds() > retentionMs && strings.Contains(configs["cleanup.policy"], "delete")
+	return isBeyond(configs["retention.ms"], configs, age)
+}
+
+func isBeyond(retentionMs string, configs map[string]string, age time.Duration) bool {
+	limit, err := strconv.ParseInt(retentionMs, 10, 64)
+	return err == nil && limit >= 0 && age.Milliseconds() > limit && strings.Contains(configs["cleanup.policy"], "delete")
 }
 
 func expiresOnArrival(configs map[string]string, age time.Duration) bool {
-	return Outlives(configs, age) && configs["message.timestamp.type"] != "LogAppendTime"
+	retentionMs := cmp.Or(configs["retention.ms"], BuiltInRetentionMs)
+	return isBeyond(retentionMs, configs, age) && configs["message.timestamp.type"] != "LogAppendTime"
 }
 
 // ErrExpired is the error of CheckExpiry.
@@ -81,7 +112,7 @@ func ExpiryWarning(topic string, configs map[string]string, age time.Duration) s
 		return ""
 	}
 	if configs["retention.ms"] == "" {
-		return fmt.Sprintf("some timestamps are older than the default retention of %s: Sluice keeps those records for a week from now, and Kafka for minutes", topic)
+		return fmt.Sprintf("some timestamps are older than the default retention of %s, which keeps those records for a week from now", topic)
 	}
 	return fmt.Sprintf("some timestamps are older than the retention.ms of %s (%s), so it may delete those records within minutes", topic, configs["retention.ms"])
 }
@@ -89,9 +120,11 @@ func ExpiryWarning(topic string, configs map[string]string, age time.Duration) s
 // BrokerConfigs returns the named configs of one broker, which may be reports (package report). attempt
 // says in an error what the caller wanted. It needs DESCRIBE_CONFIGS on the cluster.
 func BrokerConfigs(ctx context.Context, to kmsg.Requestor, attempt string, broker int32, names ...string) (map[string]string, error) {
-	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(broker)), ConfigNames: names,
-	}}}
+	return namedConfigs(ctx, to, attempt, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), names)
+}
+
+func namedConfigs(ctx context.Context, to kmsg.Requestor, attempt string, kind kmsg.ConfigResourceType, resource string, names []string) (map[string]string, error) {
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: resource, ConfigNames: names}}}
 	response, err := request.RequestWith(ctx, to)
 	if err != nil {
 		return nil, Failed(attempt, err, "")

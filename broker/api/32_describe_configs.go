@@ -26,6 +26,7 @@ import (
 	"sluice/broker/config"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/codec"
+	"sluice/protocol/ext/report"
 	"sluice/replication/metadata"
 )
 
@@ -112,7 +113,9 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 		if !exists {
 			return nil, &metadata.Error{Code: kerr.UnknownTopicOrPartition.Code}
 		}
-		return snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, wanted), t.ReplicationFactor()), nil
+		entries := snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, wanted), t.ReplicationFactor())
+		builtIn := report.OfBuiltInRetention.From(func() bool { return snapshot.RetentionIsBuiltIn(own) })
+		return append(entries, describeReports(builtIn(wanted))...), nil
 	case metadata.BrokerResource:
 		if name == "" {
 			return snapshot.HideUnsetMinISR(snapshot.DescribeClusterDefault(wanted), len(slices.Collect(image.Brokers()))), nil
@@ -120,7 +123,7 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 		if rejected := h.checkBrokerName(name, "Unexpected broker id, expected %d or empty string, but received %s"); rejected != nil {
 			return nil, rejected
 		}
-		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.DefaultReplicas()), h.describeReports(wanted)...), nil
+		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.DefaultReplicas()), describeReports(h.Reports.Describe(wanted))...), nil
 	case metadata.BrokerLoggerResource:
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")
@@ -142,9 +145,8 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 	}
 }
 
-// describeReports returns the reports that a request names, as read-only configs.
-func (h *Handlers) describeReports(wanted []string) (entries []config.Entry) {
-	reports := h.Reports.Describe(wanted)
+// describeReports returns reports as read-only configs.
+func describeReports(reports map[string]string) (entries []config.Entry) {
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		entries = append(entries, config.Entry{Name: name, Value: new(reports[name]), Type: config.String, Source: config.SourceStatic, ReadOnly: true})
 	}

@@ -50,8 +50,7 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		FollowerReplicationThrottledReplicas: v.list("follower.replication.throttled.replicas"),
 		LeaderReplicationThrottledReplicas:   v.list("leader.replication.throttled.replicas"),
 	}
-	_, ownRetention := overrides["retention.ms"]
-	t.RetentionIsBuiltIn = !ownRetention && !slices.ContainsFunc(logRetentionSynonyms, func(s Synonym) bool { return b.IsSet(s.Name) })
+	t.RetentionIsBuiltIn = b.RetentionIsBuiltIn(overrides)
 	if internal := v.get("internal.segment.bytes", Int); !internal.null {
 		t.SegmentBytes = int(internal.number)
 	}
@@ -95,4 +94,10 @@ func (b *Broker) inherited(row *Row) value {
 		return v
 	}
 	return row.defaultValue()
+}
+
+// RetentionIsBuiltIn reports whether neither the broker nor a topic with these overrides sets a retention time.
+func (b *Broker) RetentionIsBuiltIn(overrides map[string]string) bool {
+	_, own := overrides["retention.ms"]
+	return !own && !slices.ContainsFunc(logRetentionSynonyms, func(s Synonym) bool { return b.IsSet(s.Name) })
 }

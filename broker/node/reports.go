@@ -35,6 +35,7 @@ func (n *Node) reportTable() report.Table {
 			report.OfStaleOffsets.From(n.reportStaleOffsets),
 			report.OfMemory.From(n.reportMemory),
 			report.OfSCRAMLogins.From(func() []string { return authn.SCRAMLogins(n.sasl) }),
+			report.OfBuiltInRetention.From(func() bool { return n.settings.Broker().RetentionIsBuiltIn(nil) }),
 			report.OfStrays.From(n.reportStrays),
 			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),
 		)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -81,6 +82,14 @@ func (j Job) createTarget(ctx context.Context, partitions int) error {
 	for _, name := range names {
 		if value := source[name]; value != "" {
 			configs[name] = &value
+		}
+	}
+	// The built-in retention is passed on by leaving it unset, unless the target's default is shorter.
+	if source["cleanup.policy"] != "" && source["retention.ms"] == "" {
+		inherited := client.NewTopicConfigs(ctx, j.Target.Kafka, j.Target.Name, -1)
+		inherited["cleanup.policy"] = source["cleanup.policy"]
+		if client.Outlives(inherited, 7*24*time.Hour) {
+			configs["retention.ms"] = new(client.BuiltInRetentionMs)
 		}
 	}
 	created, err := kadm.NewClient(j.Target.Kafka).CreateTopic(ctx, int32(partitions), -1, configs, j.Target.Name)

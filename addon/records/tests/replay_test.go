@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -182,6 +183,7 @@ func TestCopyRefusesRecordsThatOnlyTheTargetWouldDelete(t *testing.T) {
 		"new timestamps":            {source: day, target: hour, age: 2 * time.Hour, change: func(j *replay.Job) { j.NewTimestamps = true }},
 		"from one retention ago":    {source: day, target: hour, age: time.Hour},
 		"expired in the source too": {source: hour, target: hour, age: 2 * time.Hour},
+		"a backfill":                {source: "cleanup.policy=delete", target: day, age: 200 * time.Hour, refused: true},
 		"the default retention":     {source: "retention.ms=-1", target: "cleanup.policy=delete", age: 200 * time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -198,6 +200,31 @@ func TestCopyRefusesRecordsThatOnlyTheTargetWouldDelete(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestCopyPassesOnARetentionThatIsSetInHours(t *testing.T) {
+	t.Parallel()
+	for setting, want := range map[string]string{
+		"log.retention.hours=8760": "31536000000", "log.retention.hours=-1": "-1", "log.retention.hours=168": "604800000", "num.partitions=1": "",
+	} {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			w.CreateTopic("t", 1)
+			w.Equal(client.VisibleConfigs(w.Context(), w.Kafka, "t")["retention.ms"], want)
+			w.Equal(client.NewTopicConfigs(w.Context(), w.Kafka, "u", -1)["retention.ms"] == "", strconv.FormatBool(want == ""))
+			w.Send("t", "a")
+			job, state := copyJob(w)
+			w.Must(job.Run(w.Context(), state))
+			described, err := w.Admin.DescribeTopicConfigs(w.Context(), "u")
+			w.Must(err)
+			own := ""
+			for _, c := range described[0].Configs {
+				if c.Key == "retention.ms" && c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+					own = c.MaybeValue()
+				}
+			}
+			w.Equal(own, want)
+		}, setting)
 	}
 }
 

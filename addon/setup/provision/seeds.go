@@ -181,12 +181,7 @@ func (s *seeding) noteExpiry(ctx context.Context, t setup.Topic, exists bool) {
 	if exists {
 		maps.Copy(configs, client.VisibleConfigs(ctx, s.Kafka, t.Name))
 	} else {
-		defaults, _ := s.admin.ValidateCreateTopics(ctx, -1, cmp.Or(t.Replicas, -1), nil, t.Name) // a warning can do without
-		for key, config := range defaults[t.Name].Configs {
-			if !client.IsBuiltInRetention(config) {
-				configs[key] = config.MaybeValue()
-			}
-		}
+		configs = client.NewTopicConfigs(ctx, s.Kafka, t.Name, cmp.Or(t.Replicas, -1))
 	}
 	for _, b := range s.file.Brokers {
 		if retention, set := b.Configs["log.retention.ms"]; set && b.Name == setup.DefaultBroker && !exists {

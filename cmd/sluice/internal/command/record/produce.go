@@ -234,6 +234,7 @@ func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	number := 0 // of the record being prepared
 	encoder.Warn = func(text string) { warn(cmd.ErrOrStderr(), fmt.Sprintf("record %d: %s", number, text)) }
 	keyed, timestamps := cmd.Flags().Changed("key"), &timestampCheck{warnings: cmd.ErrOrStderr(), configs: configs, allowExpired: o.allowExpired, began: time.Now()}
+	timestamps.create = func() map[string]string { return autoCreate(cmd.Context(), c, topic) }
 	placed := o.keys != "" || o.partition >= 0 // or the user has been warned
 	prepare := func(record recordjson.Decoded) error {
 		number++
@@ -266,7 +267,8 @@ const allowExpiredUsage = "also write the records that are older than the topic'
 // timestampCheck looks at the timestamps that the input gives its records.
 type timestampCheck struct {
 	warnings     io.Writer
-	configs      map[string]string // of the topic
+	configs      map[string]string        // of the topic; nil if it is missing or hidden
+	create       func() map[string]string // creates a missing topic, and returns its configs; nil once called
 	allowExpired bool
 	began        time.Time // a record that expires during a long run must not end it
 	warned       bool
@@ -278,6 +280,9 @@ func (t *timestampCheck) check(r *kgo.Record) error {
 	}
 	if err := client.CheckTimestamp(r.Timestamp); err != nil {
 		return err
+	}
+	if t.configs == nil && t.create != nil { // or a new topic would delete old records unnoticed
+		t.configs, t.create = t.create(), nil
 	}
 	if err := client.CheckExpiry(r.Topic, t.configs, t.began.Sub(r.Timestamp)); err != nil && !t.allowExpired {
 		return fmt.Errorf("%w; raise the retention, remove the timestamps, or give --allow-expired", err)
