@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/broker/api/autocreate"
 	"sluice/broker/coordinator"
 	"sluice/broker/peer/noderpc"
 	"sluice/broker/security/authn"
@@ -36,6 +37,7 @@ func (n *Node) reportTable() report.Table {
 			report.OfMemory.From(n.reportMemory),
 			report.OfSCRAMLogins.From(func() []string { return authn.SCRAMLogins(n.sasl) }),
 			report.OfBuiltInRetention.From(func() bool { return n.settings.Broker().RetentionIsBuiltIn(nil) }),
+			report.OfGrowingTopics.From(func() []string { return autocreate.GrowingTopics(n.settings.Broker()) }),
 			report.OfStrays.From(n.reportStrays),
 			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),
 		)

@@ -93,7 +93,7 @@ func checkUnderMinISR(c Cluster, f *findings) {
 	if all.Count > 0 {
 		f.add(Error, "under-min-isr",
 			counted(all.Count, "has", "have")+" fewer replicas in sync than min.insync.replicas, so writes with acks=all are rejected: "+some(all.First),
-			"start the missing brokers; a topic needs more replicas than its min.insync.replicas to stay writable while one is down")
+			"start the missing brokers, or run `sluice cluster drain ID` for those that are gone for good; a topic needs more replicas than its min.insync.replicas to stay writable while one is down")
 	}
 }
 

@@ -120,6 +120,11 @@ func (c Creator) alter(ctx context.Context, topics []kmsg.IncrementalAlterConfig
 	return nil
 }
 
+// GrowingTopics returns the internal topics to which Growth adds replicas. A drain may take those away again.
+func GrowingTopics(cfg *config.Broker) []string {
+	return slices.DeleteFunc(slices.Clone(owntopic.Names()), func(name string) bool { return !grows(name, cfg) })
+}
+
 // grows reports whether the operator has left the replication factor of an internal topic to the brokers.
 func grows(name string, cfg *config.Broker) bool {
 	switch remote := cfg.Remote(); {

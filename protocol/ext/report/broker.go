@@ -26,6 +26,8 @@ var (
 	OfSCRAMLogins = JSON[[]string]("sluice.scram.logins")
 	// OfUnderMinISR has the partitions that a broker leads, and in which it refuses acks=all.
 	OfUnderMinISR = JSON[Partitions]("sluice.under.min.isr.partitions")
+	// OfGrowingTopics has the internal topics whose replication factor follows the number of brokers.
+	OfGrowingTopics = JSON[[]string]("sluice.growing.topics")
 	// OfBuiltInRetention says that nobody has set the retention time, so that it counts from a record's
 	// arrival. A config's source cannot tell: it is "default" too if log.retention.hours is set. A topic
 	// has this report as well; a broker's is about new topics.

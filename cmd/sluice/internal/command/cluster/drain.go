@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,10 +32,10 @@ func newDrainCommand() *cobra.Command {
 those replicas move. The command shows its progress on standard error, and succeeds once the brokers
 are empty. It is safe to interrupt and to repeat. A broker that is down can be drained too.
 
-It changes nothing if too few brokers would remain. It fills no disk beyond the limit, keeps the
-racks apart, and chooses again if a destination is lost. It fails if no safe move is left. If the
-brokers are the last of a rack, it warns first, as --dry-run does. The cordon outlasts restarts, until
---undo.
+It changes nothing if too few brokers would remain, but internal topics that have grown with the
+cluster shrink with it. It fills no disk beyond the limit, keeps the racks apart, and chooses again
+if a destination is lost. It fails if no safe move is left. If the brokers are the last of a rack,
+it warns first, as --dry-run does. The cordon outlasts restarts, until --undo.
 
 --throttle replaces any replication throttle, and removes it at the end. --timeout limits each
 request, and --max-wait the whole command.`,
@@ -93,7 +94,9 @@ func parseBrokerIDs(args []string) (ids []int32, _ error) {
 // drain empties the brokers of its policy.
 type drain struct {
 	*mover
-	cannotCordon bool // set when the cluster refuses a cordon as unsupported
+	cannotCordon bool     // set when the cluster refuses a cordon as unsupported
+	shrunk       []string // those of growing that the user has been told about
+	growing      []string // the topics that lose replicas if too few brokers remain
 }
 
 // drained is what `sluice cluster drain` prints.
@@ -103,17 +106,23 @@ type drained struct {
 }
 
 func (d *drain) drain(ctx context.Context, w io.Writer) error {
-	if err := d.checkRemaining(); err != nil {
+	if err := cmp.Or(d.readGrowing(ctx), d.checkRemaining()); err != nil {
 		return err
 	}
 	if d.dryRun {
+		d.assume(d.shrinkage())
 		return d.printPlan(w, balance.Whole(d.cluster, d.policy))
 	}
-	d.prepare = d.cordon
+	d.prepare = func(ctx context.Context) error {
+		if err := d.cordon(ctx); err != nil {
+			return err
+		}
+		return d.shrink(ctx)
+	}
 	var obstacles []string
 	d.finished = func(last balance.Plan) bool {
 		obstacles = last.Obstacles
-		return d.isEmpty() || len(obstacles) > 0 && !d.watch.MayClear(d.cluster)
+		return d.isEmpty() || len(obstacles) > 0 && d.shrinkage() == nil && !d.watch.MayClear(d.cluster)
 	}
 	result, err := d.run(ctx)
 	if err != nil {
@@ -178,22 +187,33 @@ func (d *drain) checkBrokers() error {
 	return nil
 }
 
-// checkRemaining fails if the drain could not finish even with every other broker running.
-func (d *drain) checkRemaining() error {
-	leaves := func(id int32) bool { return slices.Contains(d.policy.Drain, id) }
-	remaining := 0
+func (d *drain) leaves(id int32) bool { return slices.Contains(d.policy.Drain, id) }
+
+// remaining returns the brokers that can hold replicas afterwards.
+func (d *drain) remaining() (ids []int32) {
 	for _, b := range d.cluster.Brokers {
-		if !b.Cordoned && !leaves(b.ID) {
-			remaining++
+		if !b.Cordoned && !d.leaves(b.ID) {
+			ids = append(ids, b.ID)
 		}
 	}
+	return ids
+}
+
+// isTooWide reports whether a partition must lose a replica, and has no other broker for it.
+func (d *drain) isTooWide(p balance.Partition, remaining int) bool {
+	return len(p.Replicas)-len(p.Removing) > remaining && slices.ContainsFunc(p.Replicas, d.leaves)
+}
+
+// checkRemaining fails if the drain could not finish even with every other broker running.
+func (d *drain) checkRemaining() error {
+	remaining := len(d.remaining())
 	if remaining == 0 {
 		return errors.New("no broker would remain for new replicas: add one first")
 	}
 	for _, p := range d.cluster.Partitions {
-		if factor := len(p.Replicas) - len(p.Removing); factor > remaining && slices.ContainsFunc(p.Replicas, leaves) {
+		if d.isTooWide(p, remaining) && !slices.Contains(d.growing, p.ID.Topic) {
 			return fmt.Errorf("%s has %s, but only %s would remain: add a broker, or lower the replication factor with `sluice cluster reassign start --replicas`",
-				p.ID.Topic, units.Count(factor, "replica"), units.Count(remaining, "broker"))
+				p.ID.Topic, units.Count(len(p.Replicas)-len(p.Removing), "replica"), units.Count(remaining, "broker"))
 		}
 	}
 	return nil
