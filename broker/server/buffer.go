@@ -3,8 +3,9 @@ package server
 import (
 	"math/bits"
 	"sync"
-	"sync/atomic"
 	"weak"
+
+	"sluice/internal/memory"
 )
 
 // Buffer is a byte slice from a pool of size classes.
@@ -14,39 +15,48 @@ type Buffer struct {
 
 const (
 	smallestClass = 9  // 512 bytes
-	largestClass  = 27 // 128 MiB, for the largest frame; larger buffers are left to the garbage collector
+	hugeClass     = 24 // 16 MiB
+	largestClass  = 27 // for the largest frame; larger buffers are left to the garbage collector
+	// largestBytes is the size of the largest class. It holds the 100 MiB that clients assume, where 128 MiB
+	// would not fit into a node of 256 MiB beside its partitions.
+	largestBytes = 101 << 20
 )
 
-var pools [largestClass - smallestClass]sync.Pool // for all classes but the largest
+var pools [hugeClass - smallestClass]sync.Pool
 
-// lastLargest is the free buffer of the largest class, unless the garbage collector has taken it. A
-// sync.Pool can miss a buffer that it keeps alive, and a node of 256 MiB cannot hold two of these.
-var lastLargest atomic.Pointer[weak.Pointer[Buffer]]
+// huge has the free buffers of the classes from hugeClass on, until the next garbage collection. A sync.Pool
+// would keep one of each class alive, which no budget counts, and can miss one that it keeps.
+var huge struct {
+	sync.Mutex
+	free [largestClass - hugeClass + 1][]weak.Pointer[Buffer]
+}
 
 // takeFree returns a free buffer of a class, or nil.
-func takeFree(class int) *Buffer {
-	if class < largestClass {
-		b, _ := pools[class-smallestClass].Get().(*Buffer)
+func takeFree(class int) (b *Buffer) {
+	if class < hugeClass {
+		b, _ = pools[class-smallestClass].Get().(*Buffer)
 		return b
 	}
-	last := lastLargest.Swap(nil)
-	if last == nil {
-		return nil
+	huge.Lock()
+	defer huge.Unlock()
+	for free := &huge.free[class-hugeClass]; b == nil && len(*free) > 0; *free = (*free)[:len(*free)-1] {
+		b = (*free)[len(*free)-1].Value()
 	}
-	return last.Value()
+	return b
 }
 
 // NewBuffer returns an empty buffer with room for at least size bytes. It may be grown with append.
 func NewBuffer(size int) *Buffer {
 	class := classOf(size)
-	if class > largestClass {
-		return &Buffer{B: make([]byte, 0, size)}
+	if size <= largestBytes {
+		if b := takeFree(class); b != nil {
+			return b
+		}
 	}
-	b := takeFree(class)
-	if b != nil {
-		return b
+	if class >= hugeClass {
+		memory.MakeRoom(int64(capacity(size)))
 	}
-	return &Buffer{B: make([]byte, 0, 1<<class)}
+	return &Buffer{B: make([]byte, 0, capacity(size))}
 }
 
 // classOf returns the smallest size class that holds size bytes.
@@ -54,10 +64,10 @@ func classOf(size int) int { return max(bits.Len(uint(max(size, 1)-1)), smallest
 
 // capacity returns the capacity of NewBuffer(size).
 func capacity(size int) int {
-	if class := classOf(size); class <= largestClass {
-		return 1 << class
+	if size > largestBytes {
+		return size
 	}
-	return size
+	return min(1<<classOf(size), largestBytes)
 }
 
 // Free returns the buffer to the pool. Neither it nor a slice of it may be used afterwards.
@@ -66,10 +76,15 @@ func (b *Buffer) Free() {
 	if class < smallestClass || class > largestClass {
 		return
 	}
-	b.B = b.B[: 0 : 1<<class]
-	if class == largestClass {
-		lastLargest.Store(new(weak.Make(b)))
+	if cap(b.B) >= largestBytes {
+		class = largestClass
+	}
+	b.B = b.B[:0:min(1<<class, largestBytes)]
+	if class < hugeClass {
+		pools[class-smallestClass].Put(b)
 		return
 	}
-	pools[class-smallestClass].Put(b)
+	huge.Lock()
+	defer huge.Unlock()
+	huge.free[class-hugeClass] = append(huge.free[class-hugeClass], weak.Make(b))
 }

@@ -2,7 +2,9 @@ package server
 
 import (
 	"runtime"
+	"runtime/debug"
 	"testing"
+	"weak"
 )
 
 func TestBuffer_TheLargestIsReusedWhileItTakesMemory(t *testing.T) {
@@ -16,5 +18,25 @@ func TestBuffer_TheLargestIsReusedWhileItTakesMemory(t *testing.T) {
 	}
 	if takeFree(largestClass) != nil {
 		t.Error("a buffer in use is still free")
+	}
+}
+
+// Frames of several sizes, one at a time, must not leave a buffer of each size behind.
+func TestBuffer_FreeHugeOnesGiveWayUnderAMemoryLimit(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(64 << 20))
+	var earlier []weak.Pointer[Buffer]
+	for _, mib := range []int{16, 32, 64} {
+		b := NewBuffer(mib << 20)
+		earlier = append(earlier, weak.Make(b))
+		b.Free()
+	}
+	if got := cap(NewBuffer(100 << 20).B); got != largestBytes {
+		t.Errorf("the largest frame takes %d bytes", got)
+	}
+	for i, b := range earlier {
+		if b.Value() != nil {
+			t.Errorf("free buffer %d still takes memory", i)
+		}
 	}
 }
