@@ -26,7 +26,7 @@ func (h *Handlers) withinMemory(op metadata.Op, validateOnly bool) metadata.Op {
 		held, limit := pool.Used()/memory.ReplicaBytes, pool.Limit()/memory.ReplicaBytes
 		if added > 0 && held+added > limit {
 			return metadata.Result{}, &metadata.Error{Code: kerr.PolicyViolation.Code, Message: fmt.Sprintf(
-				"Node %d would have %d partitions, and its memory of %d MiB holds %d. Add memory or brokers, or delete topics or schemas.",
+				"Node %d would have %d partitions, and its memory of %d MiB holds %d. Add memory or brokers, or delete topics, schemas or groups.",
 				h.NodeID, held+added, nodeMiB, limit)}
 		}
 		if validateOnly {

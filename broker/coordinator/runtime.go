@@ -24,6 +24,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/protocol/record"
 )
 
@@ -91,6 +92,9 @@ type Options[M Machine] struct {
 	// Inline runs an operation on an idle partition in the caller's goroutine, append included.
 	// That saves a goroutine switch for clients that send one request at a time.
 	Inline bool
+	// Memory is charged for the loaded machines, of which Bytes estimates one in constant time. Both may be nil.
+	Memory *memory.Pool
+	Bytes  func(M) int64
 	Log    *zap.Logger
 }
 

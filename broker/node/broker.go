@@ -192,7 +192,7 @@ func (n *Node) newScrubber() *replica.Scrubber {
 // openCoordinators creates the coordinators in dependency order: the marker writer needs the
 // group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
 func (n *Node) openCoordinators() {
-	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Dev: n.options.Dev}
+	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Memory: n.memory, Dev: n.options.Dev}
 	forGroups := node
 	forGroups.LostEpochEnd = n.lostEpochs.End
 	forGroups.Peers = n.newPeers("idle-offsets")

@@ -26,6 +26,8 @@ const (
 	SchemaCache
 	Partitions
 	Schemas
+	Groups
+	Transactions
 	shareCount
 )
 
@@ -86,6 +88,8 @@ var shares = [shareCount]struct {
 }{
 	Partitions:         {"partitions", stored, unlimited},
 	Schemas:            {"schemas", stored, 512 * mib},
+	Groups:             {"groups", stored, unlimited},
+	Transactions:       {"transactions", stored, unlimited},
 	Connections:        {"connections", lasting, unlimited},
 	Producers:          {"producers", lasting, unlimited},
 	QueueIndex:         {"queue_index", lasting, 512 * mib},

@@ -20,6 +20,9 @@ type Environment struct {
 	Share func(groupID string) ShareConfig
 	// DeadLetterTopic returns a share group's dead-letter topic, or "". Nil means that no group has one.
 	DeadLetterTopic func(groupID string) string
+	// Admit returns the error for the first commit of a group, or nil if the node has room for another. Nil
+	// admits all.
+	Admit func() error
 	// RejoinLostGroups tells a member whose group does not exist to join again, where Kafka returns
 	// GROUP_ID_NOT_FOUND. It suits a broker that often restarts without its data.
 	RejoinLostGroups bool
@@ -63,6 +66,9 @@ func (e Environment) withDefaults() Environment {
 	}
 	if e.Share == nil {
 		e.Share = defaultShareConfig
+	}
+	if e.Admit == nil {
+		e.Admit = func() error { return nil }
 	}
 	if e.DeadLetterTopic == nil {
 		e.DeadLetterTopic = func(string) string { return "" }

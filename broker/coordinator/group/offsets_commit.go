@@ -98,6 +98,9 @@ func (o *op) validateCommit(c committer) (fence partitionFence, err error) {
 	default:
 		err = kerr.IllegalGeneration
 	}
+	if err == nil && o.offsets.byGroup[c.group] == nil { // a group that has offsets never loses its progress
+		err = o.env.Admit()
+	}
 	if fence == nil {
 		fence = func(uuid.UUID, int32) error { return nil }
 	}

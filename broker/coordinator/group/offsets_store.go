@@ -47,6 +47,7 @@ type byTopic map[string]*byPartition
 type offsetStore struct {
 	byGroup map[string]byTopic
 	count   int
+	bytes   int64 // of byGroup, as estimated
 	// groupsOf has, for each topic in byGroup, the groups that have an offset in it.
 	groupsOf map[string]map[string]struct{}
 	// version rises whenever an offset appears, moves or is removed. versions has, for each key of
@@ -103,17 +104,20 @@ func (s *offsetStore) put(group, topic string, partition int32, c committedOffse
 	if topics == nil {
 		topics = byTopic{}
 		s.byGroup[group] = topics
+		s.bytes += int64(len(group))
 	}
 	partitions := topics[topic]
 	if partitions == nil {
 		partitions = &byPartition{}
 		topics[topic] = partitions
+		s.bytes += TopicBytes + int64(len(topic))
 		if s.groupsOf[topic] == nil {
 			s.groupsOf[topic] = map[string]struct{}{}
 		}
 		s.groupsOf[topic][group] = struct{}{}
 	}
 	previous := partitions.get(partition)
+	s.bytes += c.bytes() - previous.bytes()
 	if previous == nil {
 		s.count++
 	} else if previous.skipped != (skipped{}) {
@@ -144,10 +148,12 @@ func (s *offsetStore) noteChange(group string) {
 func (s *offsetStore) remove(group, topic string, partition int32) {
 	if topics := s.byGroup[group]; topics[topic].get(partition) != nil {
 		s.count--
+		s.bytes -= topics[topic].get(partition).bytes()
 		s.noteChange(group)
 		topics[topic].remove(partition)
 		if len(topics[topic].partitions) == 0 {
 			delete(topics, topic)
+			s.bytes -= TopicBytes + int64(len(topic))
 			delete(s.groupsOf[topic], group)
 		}
 		if len(s.groupsOf[topic]) == 0 {
@@ -155,6 +161,7 @@ func (s *offsetStore) remove(group, topic string, partition int32) {
 		}
 		if len(topics) == 0 {
 			delete(s.byGroup, group)
+			s.bytes -= int64(len(group))
 			delete(s.versions, group)
 		}
 	}

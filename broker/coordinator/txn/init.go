@@ -74,6 +74,11 @@ func (s *state) belongsTo(p machine.Producer) bool {
 
 // initNew is InitProducerID for a transactional id that is new, or was forgotten.
 func (m *Machine) initNew(nowMs int64, req InitRequest, token machine.Token) (machine.Effects, error) {
+	if admit := m.config().Admit; admit != nil {
+		if err := admit(); err != nil {
+			return machine.Effects{}, err
+		}
+	}
 	if req.NewProducerID < 0 {
 		return machine.Effects{}, ErrNeedProducerID
 	}

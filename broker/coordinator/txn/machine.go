@@ -19,6 +19,8 @@ type Config struct {
 	IDExpirationCheckMs int64 // transaction.remove.expired.transaction.cleanup.interval.ms
 	TransactionVersion  int16 // finalized level of the feature transaction.version
 	TimeoutCheckMs      int32 // transaction.abort.timed.out.transaction.cleanup.interval.ms; 0 for the default
+	// Admit returns the error for a new transactional id, or nil if the node has room for another. It may be nil.
+	Admit func() error
 }
 
 // ProducerIDNeeded is a request, in machine.Effects.Outside, for a producer id to abort a timed-out
@@ -33,6 +35,7 @@ type Machine struct {
 	config func() *Config
 
 	transactions map[string]*transaction
+	bytes        int64 // of transactions, as estimated
 	timers       timerheap.Heap[*transaction]
 	expiry       timer  // the next check for expired transactional ids
 	attempt      uint64 // of the latest Markers; it only increases
@@ -42,6 +45,12 @@ type Machine struct {
 func New(config func() *Config) *Machine {
 	return &Machine{config: config, transactions: map[string]*transaction{}}
 }
+
+// idBytes is the memory of an idle transactional id, without its text.
+const idBytes = 512
+
+// Bytes estimates the memory of the transactional ids.
+func (m *Machine) Bytes() int64 { return m.bytes }
 
 // Loaded resumes prepared transactions by rewriting their markers. Replay has set the timers of
 // ongoing ones.

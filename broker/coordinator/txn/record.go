@@ -135,6 +135,7 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 		if t != nil {
 			m.timers.Cancel(&t.timer)
 			delete(m.transactions, logged.id)
+			m.bytes -= idBytes + int64(len(logged.id))
 		}
 		return
 	}
@@ -142,6 +143,7 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 		t = &transaction{id: logged.id}
 		t.timer.Value = t
 		m.transactions[logged.id] = t
+		m.bytes += idBytes + int64(len(logged.id))
 	}
 	wasOngoing := t.state != nil && t.status == Ongoing
 	t.replay(t.state, logged.state)

@@ -15,6 +15,7 @@ import (
 	"sluice/broker/backend"
 	"sluice/broker/node/liveconfig"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -29,8 +30,9 @@ type Node struct {
 	Image    func() *metadata.Image
 	Clock    clock.Clock
 	Log      *zap.Logger
-	Dev      bool          // the node runs the dev profile
-	Peers    backend.Peers // only the group coordinator needs it
+	Memory   *memory.Accountant // nil is no limit
+	Dev      bool               // the node runs the dev profile
+	Peers    backend.Peers      // only the group coordinator needs it
 	// LostEpochEnd is that of group.Environment, and may be nil.
 	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (t losswire.Takeover, found bool)
 }

@@ -9,6 +9,7 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/memory"
 	"sluice/protocol/compress"
 	"sluice/replication/metadata"
 )
@@ -52,6 +53,7 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 	g := &Groups{log: n.Log, rebalanced: rebalanced, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
 	env := group.Environment{
 		Topics:           g.topics.Load,
+		Admit:            n.admission(memory.Groups, "groups"),
 		RejoinLostGroups: n.Dev,
 		LostEpochEnd:     n.LostEpochEnd,
 		Streams: func(id string) group.StreamsConfig {
@@ -79,6 +81,8 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 		WriteTimeoutMs: func() int64 { return n.Settings.Broker().OffsetsCommitTimeoutMs },
 		LoadBytes:      n.Settings.Static().OffsetsLoadBufferSize,
 		Batching:       batching,
+		Memory:         n.Memory.Pool(memory.Groups),
+		Bytes:          storedBytes[*group.Machine],
 		Log:            n.Log,
 	})
 	g.leadership = &leadership{Node: n, topic: group.Topic, runtime: g.Runtime}

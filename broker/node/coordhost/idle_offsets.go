@@ -23,9 +23,6 @@ import (
 	"sluice/replication/metadata"
 )
 
-// The memory of an empty group, of each of its topics and of each offset, without their texts.
-const idleGroupBytes, idleTopicBytes, idleOffsetBytes = 1024, 192, 64
-
 const (
 	startsPerRequest = 10_000
 	startsTimeout    = 10 * time.Second
@@ -91,12 +88,12 @@ func oldestBeyond(offsets []group.IdleOffset, limitBytes int64) map[string]bool 
 	for i, o := range offsets {
 		u, seen := groups[o.Group]
 		if !seen {
-			u.bytes = idleGroupBytes + int64(len(o.Group))
+			u.bytes = group.GroupBytes + int64(len(o.Group))
 		}
 		if !seen || offsets[i-1].Topic != o.Topic {
-			u.bytes += idleTopicBytes + int64(len(o.Topic))
+			u.bytes += group.TopicBytes + int64(len(o.Topic))
 		}
-		groups[o.Group] = use{max(u.sinceMs, o.SinceMs), u.bytes + idleOffsetBytes + int64(o.MetadataBytes)}
+		groups[o.Group] = use{max(u.sinceMs, o.SinceMs), u.bytes + group.OffsetBytes + int64(o.MetadataBytes)}
 	}
 	newestFirst := func(a, b string) int {
 		return cmp.Or(cmp.Compare(groups[b].sinceMs, groups[a].sinceMs), cmp.Compare(a, b))

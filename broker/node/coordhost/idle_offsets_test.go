@@ -17,7 +17,7 @@ func idle(id string, sinceMs int64, partitions int32) (offsets []group.IdleOffse
 }
 
 func TestOldestBeyond(t *testing.T) {
-	const one = idleGroupBytes + 1 + idleTopicBytes + 6 + idleOffsetBytes
+	const one = group.GroupBytes + 1 + group.TopicBytes + 6 + group.OffsetBytes
 	offsets := slices.Concat(idle("b", 2, 1), idle("a", 1, 1), idle("x", 9, 1000), idle("c", 3, 1))
 	for limit, want := range map[int64]string{1 << 20: "[]", 3 * one: "[x]", 3*one - 1: "[a x]", one: "[a b x]"} {
 		if got := fmt.Sprint(slices.Sorted(maps.Keys(oldestBeyond(offsets, limit)))); got != want {

@@ -9,6 +9,7 @@ import (
 	"sluice/broker/node/feature"
 	"sluice/broker/txnflow"
 	"sluice/internal/assert"
+	"sluice/internal/memory"
 	"sluice/protocol/compress"
 	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
@@ -27,9 +28,11 @@ type Transactions struct {
 // NewTransactions returns a transaction coordinator with no partitions loaded.
 func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow.ProducerIDs) *Transactions {
 	t := &Transactions{markers: markers, producerIDs: producerIDs, log: n.Log}
+	admit := n.admission(memory.Transactions, "transactional IDs")
 	machineConfig := func() *txn.Config {
 		b := n.Settings.Broker()
 		return &txn.Config{
+			Admit:               admit,
 			MaxTimeoutMs:        b.TransactionMaxTimeoutMs,
 			TimeoutCheckMs:      b.TransactionTimeoutCheckMs,
 			IDExpirationMs:      b.TransactionalIDExpirationMs,
@@ -46,6 +49,8 @@ func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow
 		LoadBytes:      n.Settings.Static().TransactionStateLogLoadBufferSize,
 		BaseSequence:   record.NoSequence,
 		Inline:         true,
+		Memory:         n.Memory.Pool(memory.Transactions),
+		Bytes:          storedBytes[*txn.Machine],
 		Batching:       n.batching(txn.Topic, compress.None),
 		Log:            n.Log,
 	})

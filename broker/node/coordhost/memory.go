@@ -1,0 +1,35 @@
+package coordhost
+
+// Offsets and transactional IDs outlive their clients by a week. Without a limit they would kill the node,
+// and again at each start. Expiring them early would make a group skip records, so new ones are refused.
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"sluice/internal/memory"
+)
+
+// storedBytes returns the charge for a machine. The accountant expects stored state to double once it is in
+// use, as a partition does, and a machine's estimate covers that already.
+func storedBytes[M interface{ Bytes() int64 }](m M) int64 { return m.Bytes() / 2 }
+
+// admission returns a function that fails while a share is full. what names the share's items, for the log.
+func (n Node) admission(share memory.Share, what string) func() error {
+	pool := n.Memory.Pool(share)
+	var quietUntil atomic.Int64
+	return func() error {
+		if pool == nil || pool.Used() < pool.Limit() {
+			return nil
+		}
+		if now := n.Clock.Elapsed(); int64(now) >= quietUntil.Load() {
+			quietUntil.Store(int64(now + time.Minute))
+			n.Log.Warn(what+" use all of their memory, so new ones are refused; add memory, or look for an application that takes a new ID at each start",
+				zap.Int64("limit_bytes", pool.Limit()))
+		}
+		return kerr.PolicyViolation
+	}
+}
