@@ -43,6 +43,7 @@ func (c *Copiers) Step(ctx context.Context) (service.Due, error) {
 	}
 	for _, name := range mirror.Names(configs) {
 		d, invalid := definition.Read(configs, name)
+		d = forCopying(d)
 		switch r := c.runs[name]; {
 		case r == nil:
 			c.start(ctx, newCopier(c.o, name), d, invalid)
@@ -54,6 +55,20 @@ func (c *Copiers) Step(ctx context.Context) (service.Due, error) {
 		}
 	}
 	return service.On(c.changed), nil
+}
+
+// forCopying removes the requests of a planned stop, which only the supervisor acts on. They change
+// several times during a stop. If each change began the copiers' checks again, a stop over a slow link
+// would never find them running.
+func forCopying(d definition.Definition) definition.Definition {
+	if d.Goal.Drains() {
+		d.Goal = mirror.Run
+	}
+	if d.Spec.Stage != nil && d.Spec.Stage.Goal.Drains() {
+		d.Spec.Stage = nil
+	}
+	d.Spec.LiftFences = false
+	return d
 }
 
 func (c *Copiers) start(ctx context.Context, one *copier, d definition.Definition, invalid error) {
@@ -99,7 +114,7 @@ func (c *Copiers) report(d definition.Definition, to *status.Report) {
 	c.mu.Lock()
 	r := c.runs[to.Name]
 	c.mu.Unlock()
-	if r != nil && reflect.DeepEqual(r.definition, d) {
+	if r != nil && reflect.DeepEqual(r.definition, forCopying(d)) {
 		r.copier.report(to)
 	}
 }
