@@ -206,6 +206,7 @@ type dialer struct {
 	config *tls.Config // nil for plaintext
 
 	rejection atomic.Pointer[string] // see Client.Rejection
+	transit   atomic.Int64           // see Client.TransitTime
 
 	mu       sync.Mutex
 	failures map[string]error // by HOST:PORT
@@ -231,7 +232,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	delete(d.failures, address)
 	d.reached = address
-	return &produceTap{Conn: progress.Conn(conn), rejected: func(reason string) { d.rejection.CompareAndSwap(nil, &reason) }}, nil
+	return &produceTap{Conn: progress.Conn(timedConn{conn, &d.transit}), rejected: func(reason string) { d.rejection.CompareAndSwap(nil, &reason) }}, nil
 }
 
 func (d *dialer) lastReached() string {

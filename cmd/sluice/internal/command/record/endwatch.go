@@ -33,14 +33,21 @@ type endWatch struct {
 	group     string
 	committed bool
 
-	progressAt time.Time // when --timeout last restarted
-	probedAt   time.Time // the last progress or probe, whichever is later
+	progressAt time.Time     // when --timeout last restarted
+	probedAt   time.Time     // the last progress or probe, whichever is later
+	transit    time.Duration // the client's TransitTime at progressAt
 }
 
 // progressed restarts the timeout.
 func (w *endWatch) progressed() {
 	w.progressAt = time.Now()
 	w.probedAt = time.Now()
+	w.transit = w.client.TransitTime()
+}
+
+// silence returns the time since the last progress, without that in which a response was arriving.
+func (w *endWatch) silence() time.Duration {
+	return time.Since(w.progressAt) - (w.client.TransitTime() - w.transit)
 }
 
 // idle is called after a poll without progress. It returns an error once --timeout has passed.
@@ -50,7 +57,7 @@ func (w *endWatch) idle(ctx context.Context) error {
 	}
 	err := w.probe(ctx)
 	w.probedAt = time.Now()
-	if w.remaining.done() || ctx.Err() != nil || time.Since(w.progressAt) < w.client.Timeout() {
+	if w.remaining.done() || ctx.Err() != nil || w.silence() < w.client.Timeout() {
 		return nil //nolint:nilerr // a failed probe is retried, and the caller reports cancellation
 	}
 	reason := fmt.Errorf("no progress for %v (--timeout)", w.client.Timeout())

@@ -134,7 +134,7 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 	sending, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var stalled stall
-	go stalled.watch(ctx, c.Timeout(), func() {
+	go stalled.watch(ctx, c.Timeout(), c.TransitTime, func() {
 		cancel(context.DeadlineExceeded)
 		c.Close() // fails the records in flight
 	})

@@ -318,7 +318,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 	ctx, cancel := context.WithCancelCause(cmd.Context())
 	defer cancel(nil)
 	var stalled stall
-	go stalled.watch(ctx, c.Timeout(), func() {
+	go stalled.watch(ctx, c.Timeout(), c.TransitTime, func() {
 		cancel(context.DeadlineExceeded)
 		c.Close() // fails the records in flight
 	})

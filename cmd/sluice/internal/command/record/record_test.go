@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/iotest"
@@ -32,13 +33,18 @@ func TestStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		happened := 0
 		var s stall
-		go s.watch(t.Context(), time.Minute, func() { happened++ })
+		var transit atomic.Int64
+		go s.watch(t.Context(), time.Minute, func() time.Duration { return time.Duration(transit.Load()) }, func() { happened++ })
 		time.Sleep(time.Hour)
 		s.sent.Add(1)
 		s.sent.Add(1)
 		time.Sleep(59 * time.Second)
 		s.answered.Add(1)
 		time.Sleep(59 * time.Second)
+		for range 100 { // a slow link
+			transit.Add(int64(time.Second))
+			time.Sleep(time.Second)
+		}
 		s.answered.Add(1)
 		time.Sleep(time.Hour)
 		if synctest.Wait(); happened != 0 {

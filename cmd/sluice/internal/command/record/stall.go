@@ -17,18 +17,23 @@ type stall struct {
 // stallChecks is how often a stall looks at its counts within the limit.
 const stallChecks = 20
 
-// watch calls happened when records are in flight and none is acknowledged within limit.
-func (s *stall) watch(ctx context.Context, limit time.Duration, happened func()) {
-	tick := time.NewTicker(max(limit/stallChecks, time.Millisecond))
+// watch calls happened when records are in flight and none is acknowledged within limit. What transit gains
+// meanwhile does not count: see connect.Client.TransitTime.
+func (s *stall) watch(ctx context.Context, limit time.Duration, transit func() time.Duration, happened func()) {
+	interval := max(limit/stallChecks, time.Millisecond)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for silent, before := 0, int64(0); silent <= stallChecks; silent++ {
+	// Counting ticks leaves out the time for which the process is suspended.
+	silence, before, transitBefore := time.Duration(0), int64(0), transit()
+	for silence-(transit()-transitBefore) <= limit {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
+		silence += interval
 		if answered := s.answered.Load(); answered != before || answered == s.sent.Load() {
-			silent, before = -1, answered
+			silence, before, transitBefore = 0, answered, transit()
 		}
 	}
 	happened()
