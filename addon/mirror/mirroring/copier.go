@@ -1,35 +1,27 @@
 package mirroring
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"sync"
-	"time"
-
-	"go.uber.org/zap"
 
 	"sluice/addon/mirror/status"
-	"sluice/broker/service"
 	"sluice/internal/rate"
-	"sluice/internal/retry"
 	"sluice/protocol/ext/mirror"
-	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
-)
-
-// quietFailures in a row are not shown if they usually pass, because each election causes some.
-const quietFailures = 3
-
-var (
-	backoff = retry.Policy{First: 100 * time.Millisecond, Max: 5 * time.Second}
-
-	errDeposed = errors.New("the partition has a later leader")
 )
 
 // copier is one broker's part of a mirror: the partitions that it leads. Its own goroutine follows the
 // metadata of both clusters, claims the partitions, routes each to a fetcher, and seals them. The fetchers
-// copy them. A goroutine takes a partition before it touches the cursor or the log, and releases it afterwards.
+// copy them.
+//
+// Work on a partition waits for the source and the disk, and a report must not wait with it. So a
+// partition has two parts, and a goroutine works on it in three steps:
+//
+//  1. take marks the partition as taken, under mu.
+//  2. The goroutine uses its ownedState and its log, without mu.
+//  3. release copies the results into its sharedState, under mu. Reports read only that part.
+//
+// Invariants: at most one goroutine has taken a partition. Nothing waits for a taken one: take skips it.
+// Of the two mutexes, Copiers.mu comes first.
 type copier struct {
 	o     *Options
 	name  string
@@ -46,7 +38,7 @@ func newCopier(o *Options, name string) *copier {
 	return &copier{o: o, name: name, store: newStore(o.State, name)}
 }
 
-// reset makes every partition begin with its checks.
+// reset makes every partition compare its log with the source again. No partition may be taken.
 func (c *copier) reset(goal mirror.Goal) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,9 +51,9 @@ func (c *copier) reset(goal mirror.Goal) {
 	}
 }
 
-// follow makes the copies those that this broker leads in an image. It reports false while the replicas have
-// not caught up with that image. A copy has its epoch and its mark from the same image, so no leader copies
-// after an earlier one has begun to seal.
+// follow replaces the copies by the partitions that this broker leads in an image. It reports false while the
+// replicas have not caught up with that image. A copy takes its epoch and its mark from the same image.
+// Otherwise a new leader with an old mark could go on copying after an earlier one has begun to seal.
 func (c *copier) follow(image *metadata.Image) (complete bool) {
 	topics := markedTopics(image, c.name)
 	c.mu.Lock()
@@ -88,7 +80,8 @@ func (c *copier) follow(image *metadata.Image) (complete bool) {
 			// A rewind changes the log and the stored progress, so the copy begins again with its claim.
 			rewinds := p != nil && (p.mark.Phase == mirror.Rewinding) != (t.mark.Phase == mirror.Rewinding)
 			if p == nil || p.epoch != state.LeaderEpoch || p.replica != r || rewinds {
-				p = &partitionCopy{partitionID: id, name: t.Name, epoch: state.LeaderEpoch, replica: r, sourceEnd: -1}
+				p = &partitionCopy{partitionID: id, name: t.Name, epoch: state.LeaderEpoch, replica: r}
+				p.sourceEnd = -1
 				p.condition.State = status.Starting
 			}
 			p.mark = t.mark
@@ -112,7 +105,7 @@ func (c *copier) take(wanted func(*partitionCopy) bool) (taken []*partitionCopy)
 	return taken
 }
 
-// release publishes what the owner of the copies has learnt.
+// release ends the caller's ownership of the copies, and shows their progress to the reports.
 func (c *copier) release(copies []*partitionCopy) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,143 +126,6 @@ func (c *copier) release(copies []*partitionCopy) {
 			c.showLocked(p, now)
 		}
 	}
-}
-
-// fail drops the cursors of copies that the caller has taken. They begin again after a pause.
-func (c *copier) fail(err error, copies ...*partitionCopy) {
-	why := conditionOf(err)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, p := range copies {
-		if p.cursor != nil && p.cursor.SourceEnd >= 0 {
-			p.sourceEnd = p.cursor.SourceEnd
-		}
-		p.cursor, p.route = nil, nil
-		p.failures++
-		p.failedAt = p.replica.LogEndOffset()
-		p.retryAt = c.o.Clock.Elapsed() + backoff.Pause(p.failures)
-		final := p.shown.Diverged != "" // no later failure replaces that state
-		lasting := !why.State.Passes() || p.failures > quietFailures
-		if lasting && !final && !errors.Is(err, context.Canceled) {
-			c.showLocked(p, why)
-		}
-	}
-}
-
-func (c *copier) showLocked(p *partitionCopy, now status.Condition) {
-	if now.State != p.condition.State && now.State.NeedsOperator() { // the supervisor logs the others, once
-		c.o.Log.Error("mirror has halted a partition", zap.String("mirror", c.name), zap.String("topic", p.name), zap.Int32("partition", p.index),
-			zap.String("state", string(now.State)), zap.String("reason", now.Detail), zap.String("next_step", now.State.NextStep(c.name)))
-	}
-	c.setConditionLocked(p, now)
-}
-
-func (c *copier) setConditionLocked(p *partitionCopy, now status.Condition) {
-	if !p.condition.State.Failed() {
-		p.failingSince = c.o.Clock.Elapsed()
-	}
-	p.condition = now
-}
-
-// failures returns the partitions that are not being copied.
-func (c *copier) failures() (all []service.ItemFailure) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, p := range c.copies {
-		if p.condition.State.Failed() {
-			err := fmt.Errorf("copy of %s-%d by mirror %s: %w", p.name, p.index, c.name, p.condition)
-			all = append(all, service.ItemFailure{Err: err, Failing: c.o.Clock.Elapsed() - p.failingSince})
-		}
-	}
-	return all
-}
-
-func byTopic(copies []*partitionCopy) map[uuid.UUID][]*partitionCopy {
-	topics := map[uuid.UUID][]*partitionCopy{}
-	for _, p := range copies {
-		topics[p.topic] = append(topics[p.topic], p)
-	}
-	return topics
-}
-
-// write stores an entry for each copy, with one update for each topic, and returns the copies that it has
-// stored. entry gets the one in the table, and may run several times. The other copies have failed.
-func (c *copier) write(ctx context.Context, copies []*partitionCopy, entry func(*partitionCopy, storedPartition) storedPartition) (written []*partitionCopy) {
-	var down error // spares each further topic the wait for the same failure
-	for id, ofTopic := range byTopic(copies) {
-		var stored *storedTopic
-		err := down
-		if err == nil {
-			err = c.store.updateTopic(ctx, id, func(t *storedTopic) error {
-				for _, p := range ofTopic {
-					if t.Partitions[p.index].LeaderEpoch > p.epoch {
-						return errDeposed
-					}
-					next := entry(p, t.Partitions[p.index])
-					next.LeaderEpoch = p.epoch
-					t.Partitions[p.index] = next
-				}
-				stored = t
-				return nil
-			})
-		}
-		for _, p := range ofTopic {
-			p.unsure = err != nil
-			if err == nil {
-				p.stored = stored.Partitions[p.index]
-				p.sourceConfigs = stored.Configs
-				p.savedMs = p.stored.CaughtUpMs
-				written = append(written, p)
-			}
-		}
-		if err != nil {
-			c.fail(err, ofTopic...)
-		}
-		if !errors.Is(err, errDeposed) {
-			down = err
-		}
-	}
-	return written
-}
-
-// claim reads the progress of the partitions that this broker has begun to lead.
-func (c *copier) claim(ctx context.Context) {
-	copies := c.take(func(p *partitionCopy) bool { return !p.claimed && p.mark.Phase != mirror.Rewinding })
-	defer c.release(copies)
-	claimed := c.write(ctx, copies, func(p *partitionCopy, old storedPartition) storedPartition {
-		if !old.Begun { // the entry may have been lost, and the log restored
-			old.CopiedSince = p.epoch
-		}
-		return old
-	})
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, p := range claimed {
-		p.claimed = true
-		if p.stored.Diverged != "" {
-			c.setConditionLocked(p, status.Diverged.Because("%s", p.stored.Diverged))
-		}
-	}
-}
-
-func (c *copier) seal(ctx context.Context) {
-	copies := c.take(func(p *partitionCopy) bool { return p.claimed && p.mark.Phase == mirror.Sealing })
-	defer c.release(copies)
-	var changed []*partitionCopy
-	for _, p := range copies {
-		p.cursor = nil
-		if !p.unsure { // otherwise the last step is not stored yet, and the next must wait for that
-			stepped, err := p.seal(p.sourceEnd, c.o.NowMs())
-			if err != nil {
-				c.fail(err, p)
-			}
-			if !stepped {
-				continue
-			}
-		}
-		changed = append(changed, p)
-	}
-	c.write(ctx, changed, func(p *partitionCopy, _ storedPartition) storedPartition { return p.stored })
 }
 
 func (c *copier) report(r *status.Report) {

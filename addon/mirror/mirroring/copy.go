@@ -33,16 +33,26 @@ type partitionID struct {
 	index int32
 }
 
-// partitionCopy is a mirrored partition during one leader epoch of this broker.
+// partitionCopy is a mirrored partition during one leader epoch of this broker. Its own fields are
+// constant, apart from claimed. Its two parts have different guards; see copier.
 type partitionCopy struct {
 	partitionID
 	name    string
 	epoch   record.LeaderEpoch
 	replica *replica.Replica
 
-	// The copier's mutex guards these.
+	// claimed means that stored has been read, and that no earlier leader can change it. Only the copier's own
+	// goroutine changes it, and no fetcher takes a copy without it.
+	claimed bool
+
+	sharedState
+	ownedState
+}
+
+// sharedState is what any goroutine may use while it holds the copier's mutex.
+type sharedState struct {
 	mark      mirror.Mark
-	taken     bool          // by the goroutine that owns the fields below
+	taken     bool          // a goroutine owns the ownedState
 	route     *route        // nil until the source's metadata has been read after the last failure
 	failures  int           // in a row
 	failedAt  int64         // the log's end at the last one
@@ -51,12 +61,11 @@ type partitionCopy struct {
 	// failingSince is when condition became a failed one. It means nothing in other states.
 	failingSince time.Duration
 	sourceEnd    int64           // the source's last known high watermark, or -1
-	shown        cursor.Progress // a copy of stored.Progress
+	shown        cursor.Progress // stored.Progress as of the last release
+}
 
-	// claimed means that stored has been read, and that no earlier leader can change it. Only the copier's own
-	// goroutine changes it, and no fetcher takes a copy without it.
-	claimed bool
-
+// ownedState is what only the goroutine that has taken the copy may use. It needs no mutex.
+type ownedState struct {
 	stored     storedPartition // as in the table, apart from a later CaughtUpMs
 	savedMs    int64           // the CaughtUpMs in the table
 	unsure     bool            // a write has failed, so the table may differ from stored
