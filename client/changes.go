@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/progress"
 )
 
 // changesPerBatch is well below MaxChanges, so that one request ends within a command's timeout.
@@ -38,7 +40,7 @@ func InBatches[T any](ctx context.Context, items []T, changesEach int, send func
 			size = len(batch) / 2
 		default:
 			items = items[len(batch):]
-			Progressed(ctx)
+			progress.Made(ctx)
 		}
 	}
 	return nil

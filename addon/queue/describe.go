@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"sluice/client"
+	"sluice/internal/progress"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -92,7 +92,7 @@ func (c *Client) DescribeAll(ctx context.Context, names []string) ([]Description
 		calls.Go(func() error {
 			described[i], errs[i] = c.Describe(ctx, name)
 			if errs[i] == nil && described[i].Error == "" { // a slow failure must not prolong the command
-				client.Progressed(ctx)
+				progress.Made(ctx)
 			}
 			return nil
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
+	"sluice/internal/progress"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -40,7 +41,7 @@ func (c *Client) Prefetch(ctx context.Context, names []string) *Client {
 		if !p.read(ctx, c, batch) {
 			break
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	return &Client{kafka: c.kafka, admin: c.admin, known: p}
 }

@@ -47,8 +47,8 @@ func (c *Client) startWarning(ctx context.Context, s Spec, from *position) strin
 	return fmt.Sprintf(format, "the "+units.Count(records, "record"), topic)
 }
 
-// progress is how far a queue has got in one partition: logStart <= start <= end.
-type progress struct {
+// partitionProgress is how far a queue has got in one partition: logStart <= start <= end.
+type partitionProgress struct {
 	topic                string
 	partition            int32
 	logStart, start, end int64
@@ -56,17 +56,17 @@ type progress struct {
 }
 
 // finishedFrom returns the most finished records that there can be from an offset on.
-func (p progress) finishedFrom(offset int64) int64 {
+func (p partitionProgress) finishedFrom(offset int64) int64 {
 	return max(0, min(p.end-offset, p.end-min(offset, p.start)-p.waiting))
 }
 
 // waitingBefore returns the most unfinished records that there can be before an offset.
-func (p progress) waitingBefore(offset int64) int64 { return max(0, min(p.waiting, offset-p.start)) }
+func (p partitionProgress) waitingBefore(offset int64) int64 { return max(0, min(p.waiting, offset-p.start)) }
 
 // progressOf returns nothing for a group that is not a queue, as far as the caller may know. A queue that
 // is not started has progress only for a reset: it counts as started at the first record of each
 // partition that the reset moves.
-func (c *Client) progressOf(ctx context.Context, name string, reset []groups.Move) ([]progress, error) {
+func (c *Client) progressOf(ctx context.Context, name string, reset []groups.Move) ([]partitionProgress, error) {
 	if _, err := c.settings(ctx, name); err != nil {
 		return nil, nil //nolint:nilerr // a warning would mislead the users of other share groups
 	}
@@ -84,13 +84,13 @@ func (c *Client) progressOf(ctx context.Context, name string, reset []groups.Mov
 	starts, startsErr := offsetsOf(c.admin.ListStartOffsets(ctx, topicsOf(partitions)...))
 	ends, endsErr := offsetsOf(c.admin.ListEndOffsets(ctx, topicsOf(partitions)...))
 	err = cmp.Or(startsErr, endsErr)
-	var all []progress
+	var all []partitionProgress
 	for _, p := range partitions {
 		logStart, end, waiting := starts[p.Topic][p.Partition].At, ends[p.Topic][p.Partition].At, p.Total()
 		if r.notStarted {
 			waiting = max(0, end-logStart)
 		}
-		all = append(all, progress{p.Topic, p.Partition, logStart, max(logStart, p.StartOffset), end, waiting})
+		all = append(all, partitionProgress{p.Topic, p.Partition, logStart, max(logStart, p.StartOffset), end, waiting})
 		err = cmp.Or(err, p.err)
 	}
 	return all, err

@@ -13,6 +13,7 @@ import (
 
 	"sluice/client"
 	"sluice/internal/auth/acl"
+	"sluice/internal/progress"
 )
 
 // batchSize keeps a request below the controller's limit of 10,000 records.
@@ -35,7 +36,7 @@ func MatchingACLs(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter) 
 			return nil, err
 		}
 		all = append(all, bindings...)
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	slices.SortFunc(all, acl.Binding.Compare)
 	return slices.Compact(all), nil
@@ -61,7 +62,7 @@ func CreateACLs(ctx context.Context, cl kmsg.Requestor, bindings []acl.Binding) 
 			}
 			refused = cmp.Or(refused, client.Refused("add an ACL", r.ErrorCode, r.ErrorMessage))
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	return created, refused
 }
@@ -104,7 +105,7 @@ func sendDeletions(ctx context.Context, cl kmsg.Requestor, filters []acl.Filter)
 				refused = cmp.Or(refused, client.Refused("remove an ACL", m.ErrorCode, m.ErrorMessage))
 			}
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	return deleted, refused
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
+	"sluice/internal/progress"
 	"sluice/protocol/logread"
 	"sluice/protocol/topicpartition"
 )
@@ -50,7 +51,7 @@ func denseEnds(ctx context.Context, cl *kgo.Client, ranges Ranges, n int64, view
 			if !markDense(ctx, cl.Broker(int(leader)), fetches, n, dense) {
 				break
 			}
-			client.Progressed(ctx)
+			progress.Made(ctx)
 		}
 	}
 	return dense

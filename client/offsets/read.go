@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"sluice/client"
+	"sluice/internal/progress"
 	"sluice/internal/retry"
 	"sluice/protocol/logread"
 )
@@ -47,7 +48,7 @@ func findByReading(ctx context.Context, cl *kgo.Client, ranges Ranges, purpose s
 			readers.Go(func() error {
 				offset, err := find(ctx, reader{leaders, open, partition}, r)
 				if err == nil {
-					client.Progressed(ctx)
+					progress.Made(ctx)
 				}
 				mu.Lock()
 				defer mu.Unlock()

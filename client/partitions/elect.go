@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
+	"sluice/internal/progress"
 )
 
 // Election is the result of a leader election in one partition.
@@ -34,7 +35,7 @@ func Elect(ctx context.Context, cl kmsg.Requestor, partitions kadm.TopicsSet, un
 		if err != nil {
 			return results, err
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	return results, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
+	"sluice/internal/progress"
 	"sluice/replication/balance"
 )
 
@@ -74,7 +75,7 @@ func alterInChunks(ctx context.Context, wanted kadm.AlterPartitionAssignmentsReq
 		if err != nil {
 			return all, err
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 		for topic, responses := range altered {
 			maps.Copy(responses, all[topic])
 			all[topic] = responses

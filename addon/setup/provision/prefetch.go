@@ -12,6 +12,7 @@ import (
 	"sluice/client"
 	"sluice/client/access"
 	"sluice/internal/auth/acl"
+	"sluice/internal/progress"
 )
 
 // prefetched spares the plan of a large file a request for each entry. Only planning may use it: the
@@ -31,7 +32,7 @@ type prefetched struct {
 }
 
 func (p *planner) prefetch(ctx context.Context) {
-	ctx, cancel := client.WithProgressTimeout(ctx, p.Timeout, context.DeadlineExceeded)
+	ctx, cancel := progress.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	var topics, groups, queues []string
 	created := slices.Clone(p.file.Topics)

@@ -26,9 +26,9 @@ import (
 	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
-	"sluice/client"
 	"sluice/client/retention"
 	"sluice/internal/auth/acl"
+	"sluice/internal/progress"
 	"sluice/internal/retry"
 )
 
@@ -220,7 +220,7 @@ func (p *planner) skip(place setup.Place, format string, args ...any) {
 
 // retry repeats an idempotent operation while metadata propagates or a leader moves, within the timeout.
 func (c Cluster) retry(ctx context.Context, operation func(context.Context) error) error {
-	ctx, cancel := client.WithProgressTimeout(ctx, c.Timeout, context.DeadlineExceeded)
+	ctx, cancel := progress.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	return retry.Every(retryBackoff).Do(ctx, kerr.IsRetriable, func() error { return operation(ctx) })
 }

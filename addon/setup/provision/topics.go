@@ -13,6 +13,7 @@ import (
 	"sluice/addon/setup"
 	"sluice/client"
 	"sluice/client/reassign"
+	"sluice/internal/progress"
 	"sluice/internal/shell"
 	"sluice/internal/units"
 	"sluice/protocol/ext/queuewire"
@@ -189,7 +190,7 @@ func (c *connection) growTopic(ctx context.Context, t setup.Topic, have int, val
 			return client.Failed("add partitions to topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
 		}
 		have = next
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	return nil
 }

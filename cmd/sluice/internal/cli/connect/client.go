@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"sluice/client"
 	"sluice/internal/progress"
 )
 
@@ -193,9 +192,9 @@ func (c *Client) options() ([]kgo.Opt, error) {
 	return options, nil
 }
 
-// Bound returns a context with the timeout for one request. client.Progressed starts it again.
+// Bound returns a context with the timeout for one request. progress.Made starts it again.
 func (c *Client) Bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	return client.WithProgressTimeout(ctx, c.timeout, errTimeout)
+	return progress.WithTimeoutCause(ctx, c.timeout, errTimeout)
 }
 
 // Timeout returns the request timeout.

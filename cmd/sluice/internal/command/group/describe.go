@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/client"
 	"sluice/client/groups"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/clock"
+	"sluice/internal/progress"
 	"sluice/internal/units"
 )
 
@@ -153,7 +153,7 @@ func findWithLag(ctx context.Context, c *connect.Client, known groups.Prefetch, 
 		}
 	}
 	known.ReadLag(ctx, c.Client, g)
-	client.Progressed(ctx)
+	progress.Made(ctx)
 	return g, nil
 }
 

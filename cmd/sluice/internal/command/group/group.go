@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/queue"
-	"sluice/client"
 	"sluice/client/groups"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/progress"
 	"sluice/internal/shell"
 	"sluice/protocol/ext/queuewire"
 )
@@ -118,7 +118,7 @@ func findGroup(ctx context.Context, c *connect.Client, id string) (*groups.Group
 	if err != nil {
 		return nil, connect.Failure(c, err)
 	}
-	client.Progressed(ctx) // a command may name any number of groups
+	progress.Made(ctx) // a command may name any number of groups
 	if !g.Exists() {
 		return nil, refusedGroup(c, "describe", id, kerr.GroupIDNotFound, "")
 	}

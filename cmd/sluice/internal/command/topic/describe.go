@@ -19,6 +19,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/command/config"
+	"sluice/internal/progress"
 	"sluice/internal/units"
 )
 
@@ -71,7 +72,7 @@ leader does not respond.`,
 						errs = append(errs, err)
 						continue
 					}
-					client.Progressed(ctx)
+					progress.Made(ctx)
 					described = append(described, d)
 				}
 			}

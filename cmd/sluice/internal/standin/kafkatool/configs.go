@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/command/security"
+	"sluice/internal/progress"
 )
 
 // entityType is a kind of resource with dynamic configs.
@@ -82,7 +83,7 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 		default:
 			t.print(kind, name, configs)
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	return nil
 }

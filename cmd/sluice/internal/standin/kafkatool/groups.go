@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/client"
 	"sluice/client/groups"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/progress"
 )
 
 // anyValue is the value of --state or --type without a list.
@@ -197,7 +197,7 @@ func (t *groupsTool) load(ctx context.Context, c *connect.Client, id string) (g 
 	if err != nil {
 		return nil, err
 	}
-	client.Progressed(ctx)
+	progress.Made(ctx)
 	for _, p := range g.Partitions {
 		err = cmp.Or(err, p.Err)
 	}

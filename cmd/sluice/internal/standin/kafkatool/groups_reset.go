@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"sluice/addon/queue"
-	"sluice/client"
 	"sluice/client/groups"
 	"sluice/client/offsets"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/progress"
 	"sluice/internal/textfile"
 )
 
@@ -70,7 +70,7 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client) error {
 			return c.Refused("reset the group "+p.group.ID, err, "")
 		}
 		output.Warn(t.Err, warning)
-		client.Progressed(ctx)
+		progress.Made(ctx)
 	}
 	if !t.execute && !t.dryRun {
 		fmt.Fprintln(t.Err, "WARN: nothing was changed, because --execute is missing.")

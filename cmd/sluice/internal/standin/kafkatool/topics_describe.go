@@ -15,6 +15,7 @@ import (
 	"sluice/client/reassign"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/progress"
 	"sluice/protocol/uuid"
 	"sluice/replication/isr"
 )
@@ -60,7 +61,7 @@ func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
 			if err := cmp.Or(kerr.ErrorForCode(topics[name].ErrorCode), err); err != nil {
 				return t.fail(err)
 			}
-			client.Progressed(ctx)
+			progress.Made(ctx)
 			t.printTopic(name, topics[name], configs, filters)
 		}
 	}
@@ -124,7 +125,7 @@ func describePartitions(ctx context.Context, c *connect.Client, names []string, 
 		if response.NextCursor == nil {
 			return topics, nil
 		}
-		client.Progressed(ctx)
+		progress.Made(ctx)
 		request.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: response.NextCursor.Topic, Partition: response.NextCursor.Partition}
 	}
 }
