@@ -8,8 +8,10 @@ import (
 
 func (n *Node) reportMemory() report.Memory {
 	r := report.Memory{NearLimit: n.lastHeap.get(n.heapNearLimit)}
-	if schemas := n.memory.Pool(memory.Schemas); schemas.Used() >= schemas.Limit() {
-		r.FullRegistryBytes = schemas.Used()
+	full := func(s memory.Share) bool { return n.memory.Pool(s).Used() >= n.memory.Pool(s).Limit() }
+	r.FullGroups, r.FullTransactions = full(memory.Groups), full(memory.Transactions)
+	if full(memory.Schemas) {
+		r.FullRegistryBytes = n.memory.Pool(memory.Schemas).Used()
 	}
 	return r
 }

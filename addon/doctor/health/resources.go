@@ -31,6 +31,16 @@ func checkMemory(c Cluster, f *findings) {
 					units.Count(h.Partitions, "partition"), units.Count(h.Groups, "group"), units.Count(h.TransactionalIDs, "transactional ID")),
 				"add memory, or delete unused topics and groups; look for an application that takes a new group ID or transactional ID at each start")
 		}
+		if m.FullGroups {
+			f.add(Error, "groups-full",
+				fmt.Sprintf("groups use all of their memory on broker %d, so a new group cannot commit offsets (POLICY_VIOLATION)", b.ID),
+				"delete unused groups with `sluice group delete`, or add memory; look for an application that takes a new group ID at each start")
+		}
+		if m.FullTransactions {
+			f.add(Error, "transactions-full",
+				fmt.Sprintf("transactional IDs use all of their memory on broker %d, so new ones are refused (POLICY_VIOLATION)", b.ID),
+				"lower transactional.id.expiration.ms, or add memory; look for an application that takes a new transactional ID at each start")
+		}
 		if m.FullRegistryBytes > 0 {
 			f.add(Warning, "registry-full",
 				fmt.Sprintf("the schema registry on broker %d is full at %s, so it refuses new schemas", b.ID, size(m.FullRegistryBytes)),

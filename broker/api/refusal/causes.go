@@ -61,6 +61,9 @@ func causeOf(kind report.RefusalKind, code int16, err error) cause {
 			change: "lower max.poll.records in the worker, or set that config of the group above the time that the jobs of one poll take",
 		}
 	}
+	if code == kerr.PolicyViolation.Code && kind == report.RefusedOffsets {
+		return cause{reason: "the broker has no memory for another group", change: "delete unused groups, or add memory"}
+	}
 	c := causeOfCode(kind, kerr.TypedErrorForCode(code))
 	// Such a message says more than the code, which stands for several causes.
 	if worded, ok := errors.AsType[Worded](err); ok {

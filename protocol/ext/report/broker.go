@@ -112,6 +112,9 @@ type Strays struct {
 type Memory struct {
 	NearLimit         *Heap `json:"nearLimit,omitempty"`
 	FullRegistryBytes int64 `json:"fullRegistryBytes,omitempty"` // of the schemas, once no more fit
+	// FullGroups and FullTransactions say that the broker refuses new groups, or new transactional IDs.
+	FullGroups       bool `json:"fullGroups,omitempty"`
+	FullTransactions bool `json:"fullTransactions,omitempty"`
 }
 
 // Heap is the memory that a broker's process cannot free, with the counts that usually explain it.
