@@ -57,8 +57,9 @@ const (
 const (
 	// SeriesBytes is what a scrape takes from the share Scrapes for each series that it holds.
 	SeriesBytes = 128
-	// ReplicaBytes is what a replica takes from the share Partitions. It is the live heap of an empty one.
-	ReplicaBytes = 2300
+	// ReplicaBytes is what a replica takes from the share Partitions. It is half of the resident memory of one
+	// that has records. With less, the largest request would not fit beside a node's partitions.
+	ReplicaBytes = 2800
 	// ItemsPerNode is how many of the largest responses or decompressed batches fill a node's physical
 	// memory or cgroup.
 	ItemsPerNode = 4

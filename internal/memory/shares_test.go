@@ -186,7 +186,7 @@ func TestShares_AddUpToTheMemory(t *testing.T) {
 			}
 		}
 	}
-	if partitions := Partitions.Of(256*mib) / ReplicaBytes; partitions < 17_000 {
+	if partitions := Partitions.Of(256*mib) / ReplicaBytes; partitions < 14_000 {
 		t.Errorf("the smallest recommended node holds only %d partitions", partitions)
 	}
 }
