@@ -16,10 +16,7 @@ import (
 	"sluice/broker/assembly/adminport"
 	"sluice/broker/assembly/fixture"
 	"sluice/broker/assembly/host"
-	"sluice/broker/assembly/standin"
 	"sluice/broker/assembly/testctl"
-	"sluice/broker/node/feature"
-	"sluice/replication/metadata"
 )
 
 // Broker is a handle on one node: a broker, a controller, or both (process.roles). It stays valid
@@ -52,16 +49,14 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	if file != nil || configs[0].Drill != "" || len(configs) > 1 {
 		prepared = make(chan struct{})
 	}
-	hooks := standin.From(ctx)
+	hooks := configs[0].Hooks
 	specs := make([]host.Spec, len(configs))
 	for i, c := range configs {
-		static, err := c.load()
+		o, err := c.NodeOptions()
 		if err != nil {
 			return nil, err
 		}
-		o := c.nodeOptions(static)
 		o.Prepared = prepared
-		hooks.Apply(&o)
 		specs[i] = host.Spec{Prebound: c.bound, Options: assembly.Options{Options: o, Setup: file, Drill: c.Drill != "", DrillAt: c.DrillAt}}
 	}
 	h := host.New(specs)
@@ -74,7 +69,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 	for i, slot := range h.Slots() {
 		c := configs[i]
 		nodes[i] = &Broker{host: h, slot: slot, controls: controls, log: log}
-		port := adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: c.demo}
+		port := adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: hooks.Demo}
 		if hooks.FixtureKey != "" {
 			port.Fixture = fixture.New(fixture.Options{Key: hooks.FixtureKey, Waits: nodes[i], Node: slot.FreshestNode, Log: log})
 		}
@@ -143,6 +138,3 @@ func (b *Broker) Reset(ctx context.Context) error { return b.controls.impl.Reset
 //
 // Clear requires Config.Dev, and all nodes of the cluster in this process.
 func (b *Broker) Clear(ctx context.Context) error { return b.controls.impl.Clear(ctx, b.slot) }
-
-// Features returns the feature levels (KIP-584) that this build supports.
-func Features() []metadata.Feature { return feature.Served() }

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker/assembly/standin"
+	"sluice/broker/assembly/hooks"
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
 )
@@ -26,8 +26,9 @@ func TestClock_DrivesDataTimers(t *testing.T) {
 			}
 		}
 		ctx, network, adjustable := t.Context(), new(memnet.Network), clock.NewAdjustable()
-		b, err := Start(standin.With(ctx, standin.Hooks{Clock: adjustable}), Config{
-			Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{"offsets.retention.minutes": "10080"},
+		b, err := Start(ctx, Config{
+			Hooks: hooks.Hooks{Clock: adjustable},
+			Dev:   true, Ephemeral: true, Network: network, Overrides: map[string]string{"offsets.retention.minutes": "10080"},
 		})
 		check(err)
 		defer b.Stop(context.Background())

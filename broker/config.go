@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/addon/console/demo"
+	"sluice/broker/assembly/hooks"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
 	"sluice/broker/node"
@@ -100,27 +100,37 @@ type Config struct {
 	// the BROKER_LOGGER resource.
 	LogLevel *zap.AtomicLevel
 
+	// Hooks are for the commands and tests of this module, and can change in any release.
+	Hooks hooks.Hooks
+
 	profile map[string]string       // overrides of the dev profile for a node of a Cluster
 	nodes   int                     // in this process, for a node of a Cluster; otherwise 0
 	bound   map[string]net.Listener // listeners bound in advance, by configured address
-	demo    *demo.Demo              // serves the guided tour, for a node of a Demo
 }
 
 // User is an account of a development broker.
 type User struct{ Name, Password string }
 
-// nodeOptions describes the node without its add-ons. static is the result of load.
-func (c Config) nodeOptions(static *config.Broker) node.Options {
+// NodeOptions merges and checks the settings, and describes the node without its add-ons. It is for this
+// module's commands, and can change in any release.
+func (c Config) NodeOptions() (node.Options, error) {
+	c.Log = cmp.Or(c.Log, zap.NewNop())
+	static, err := c.load()
+	if err != nil {
+		return node.Options{}, err
+	}
 	var users []authn.StaticUser
 	for _, u := range c.Users {
 		users = append(users, authn.StaticUser(u))
 	}
-	return node.Options{
+	o := node.Options{
 		Static: static, Dev: c.Dev, AutoFormat: c.AutoFormat, Ephemeral: c.Ephemeral, ClusterSize: c.nodes,
 		ClusterID: c.ClusterID, Version: c.Version, Environ: c.Environment, Users: users,
 		PublishedPort: c.PublishedPort, ForwardedPort: int(c.ForwardedPort), Log: c.Log, LogLevel: c.LogLevel,
 		Listen: c.listen, Dial: c.dial(), MemoryNetwork: c.Network != nil,
 	}
+	c.Hooks.Apply(&o)
+	return o, nil
 }
 
 // listen binds an address of the network that the broker is on.

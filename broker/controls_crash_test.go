@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker/assembly/standin"
+	"sluice/broker/assembly/hooks"
 	"sluice/broker/memnet"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -30,8 +30,7 @@ func TestControls_PowerFailureDuringRestore(t *testing.T) {
 				}
 			}
 			start := func(disk vfs.FS) (*Broker, func(context.Context) error) {
-				ctx := standin.With(ctx, standin.Hooks{Disk: disk})
-				c := Config{Dev: true, DataDir: "/data", ClusterID: "MkU3OEVBNTcwNTJENDM2Qg", Network: new(memnet.Network)}
+				c := Config{Hooks: hooks.Hooks{Disk: disk}, Dev: true, DataDir: "/data", ClusterID: "MkU3OEVBNTcwNTJENDM2Qg", Network: new(memnet.Network)}
 				if nodes == 1 {
 					b, err := Start(ctx, c)
 					check(err)

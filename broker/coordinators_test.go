@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker/assembly/standin"
+	"sluice/broker/assembly/hooks"
 	"sluice/broker/memnet"
 	"sluice/replication/partition"
 	"sluice/storage/vfs"
@@ -39,8 +39,9 @@ func TestFullDisk_CoordinatesLater(t *testing.T) {
 	t.Parallel()
 	network, disk := new(memnet.Network), &fullDisk{FS: vfs.NewMem()}
 	disk.free.Store(1 << 29)
-	b, err := Start(standin.With(t.Context(), standin.Hooks{Disk: disk}), Config{
-		Dev: true, DataDir: "/data", Network: network, Listen: "node:9092",
+	b, err := Start(t.Context(), Config{
+		Hooks: hooks.Hooks{Disk: disk},
+		Dev:   true, DataDir: "/data", Network: network, Listen: "node:9092",
 		Overrides: map[string]string{"log.segment.delete.delay.ms": "100"}, // how often the broker looks for space
 	})
 	if err != nil {

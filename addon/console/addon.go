@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"sluice/addon/bucket/tier"
+	"sluice/addon/console/call"
 	"sluice/addon/console/history"
+	"sluice/addon/console/report"
 	"sluice/broker/addon"
 	coordinator "sluice/broker/coordinator/group"
 	"sluice/broker/peer/noderpc"
@@ -15,12 +17,12 @@ import (
 )
 
 // LevelOf returns what the console may do on a node. access is sluice.console.access.
-func LevelOf(access string, dev bool) Level {
-	level := Metadata
+func LevelOf(access string, dev bool) call.Level {
+	level := call.Metadata
 	if dev {
-		level = Write
+		level = call.Write
 	}
-	return cmp.Or(Level(access), level)
+	return cmp.Or(call.Level(access), level)
 }
 
 // Parts returns what a broker runs for the consoles of all nodes, which their admin ports serve. With
@@ -28,14 +30,14 @@ func LevelOf(access string, dev bool) Level {
 // without tiered storage.
 func Parts(host addon.Host, tiered func() *tier.Service) addon.Parts {
 	env := host.Environment()
-	if LevelOf(env.Static.ConsoleAccess, env.Dev) == Off {
+	if LevelOf(env.Static.ConsoleAccess, env.Dev) == call.Off {
 		return addon.Parts{}
 	}
 	var past history.Store
 	var broker *addon.Broker // set by Open, which precedes the other functions: controllers refuse the call
 	serve := func(_ context.Context, query []byte) ([]byte, error) {
 		m := broker.Monitor
-		return Reporter{
+		return report.Reporter{
 			Image: host.Image, Replicas: broker.Replicas, Activity: m.Activity, Connections: m.Connections,
 			History: &past, Tiered: tiered(), Telemetry: m.Telemetry,
 		}.Report(query)
@@ -47,7 +49,7 @@ func Parts(host addon.Host, tiered func() *tier.Service) addon.Parts {
 		},
 		Services: func() []service.Service {
 			m := broker.Monitor
-			recorder := &Recorder{
+			recorder := &report.Recorder{
 				History: &past, ID: env.ID, Image: host.Image, Replicas: broker.Replicas, Metrics: m.Metrics,
 				Commits: m.NewCommitFeed(), Shares: m.Shares.AppendBacklogs, Lull: m.NewLull(),
 			}

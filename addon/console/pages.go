@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"path"
 	"time"
+
+	"sluice/addon/console/call"
 )
 
 //go:embed web/index.html web/*.svg web/*.js web/*/*.js web/css
@@ -29,8 +31,8 @@ var contentTypes = map[string]string{
 }
 
 // Mount adds the pages to the admin server. They hold no cluster data, so they need no login.
-func (c Console) Mount(handle func(pattern string, h http.Handler)) {
-	if c.Level != Off {
+func Mount(c call.Console, handle func(pattern string, h http.Handler)) {
+	if c.Level != call.Off {
 		handle("GET /{$}", http.HandlerFunc(serveFile))
 		handle("GET /console/{file...}", http.HandlerFunc(serveFile))
 	}

@@ -37,7 +37,6 @@ import (
 	"sluice/addon/queue/jobtext"
 	"sluice/broker"
 	"sluice/broker/assembly"
-	"sluice/broker/assembly/standin"
 	"sluice/broker/memnet"
 )
 
@@ -115,7 +114,8 @@ func RunAsFixture(t *testing.T, nodes int, config broker.Config, test func(*Clus
 	synctest.Test(t, func(t *testing.T) {
 		config.Network = new(memnet.Network)
 		config.Admin = "localhost:0"
-		c, err := start(standin.With(t.Context(), standin.Hooks{FixtureKey: "key"}), t, nodes, config)
+		config.Hooks.FixtureKey = "key"
+		c, err := start(t.Context(), t, nodes, config)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -154,9 +154,7 @@ func start(ctx context.Context, t *testing.T, nodes int, config broker.Config) (
 		config.Log = c.observe()
 	}
 	config = withDefaults(config)
-	hooks := standin.From(ctx)
-	hooks.Started = c.follow
-	ctx = standin.With(ctx, hooks)
+	config.Hooks.Started = c.follow
 	if nodes == 1 {
 		node, err := broker.Start(ctx, config)
 		if err != nil {

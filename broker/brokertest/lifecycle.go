@@ -11,7 +11,6 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/assembly"
-	"sluice/broker/assembly/standin"
 	"sluice/broker/security/ssl"
 	"sluice/storage/vfs"
 )
@@ -68,11 +67,10 @@ func (s *Separate) launch(ctx context.Context, ids []int32) {
 			continue
 		}
 		var result started
-		hooks := s.hooks(id)
-		hooks.Started = func(latest func() []*assembly.Node) { result.internals = latest()[0] }
-		config := s.Config(id)
+		config := s.ConfigOnMachine(id)
+		config.Hooks.Started = func(latest func() []*assembly.Node) { result.internals = latest()[0] }
 		config.Properties = maps.Clone(config.Properties) // the test may change them while the node starts
-		ctx, abort := context.WithCancel(standin.With(ctx, hooks))
+		ctx, abort := context.WithCancel(ctx)
 		starting := make(chan started, 1)
 		s.runs[s.index(id)] = run{starting: starting, abort: abort}
 		go func() {
@@ -82,27 +80,24 @@ func (s *Separate) launch(ctx context.Context, ids []int32) {
 	}
 }
 
-func (s *Separate) hooks(id int32) standin.Hooks {
-	route := s.Route
-	hooks := standin.Hooks{Route: func(dial ssl.Dialer) ssl.Dialer {
+// ConfigOnMachine is Config with the node's disk and connections, as a command on its machine has them.
+func (s *Separate) ConfigOnMachine(id int32) broker.Config {
+	config, route := s.Config(id), s.Route
+	config.Hooks.Route = func(dial ssl.Dialer) ssl.Dialer {
 		dial = s.links.Dialer(id, dial)
 		if route != nil {
 			return route(dial)
 		}
 		return dial
-	}}
+	}
 	switch {
 	case s.Mount != nil:
-		hooks.Disk = s.Mount(id, s.Disks[s.index(id)])
+		config.Hooks.Disk = s.Mount(id, s.Disks[s.index(id)])
 	case s.Disks != nil:
-		hooks.Disk = s.Disks[s.index(id)]
+		config.Hooks.Disk = s.Disks[s.index(id)]
 	}
-	return hooks
+	return config
 }
-
-// ContextOf returns the context in which a recovery function of package broker has a node's disk and
-// connections, as a command on its machine does.
-func (s *Separate) ContextOf(id int32) context.Context { return standin.With(s.Context(), s.hooks(id)) }
 
 // reap waits for the end of a node's start, and returns its error.
 func (s *Separate) reap(id int32) error {

@@ -6,11 +6,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/local"
+	"sluice/cmd/sluice/internal/command/about"
 	"sluice/cmd/sluice/internal/command/apply"
 	"sluice/cmd/sluice/internal/command/cluster"
 	"sluice/cmd/sluice/internal/command/config"
 	"sluice/cmd/sluice/internal/command/control"
 	"sluice/cmd/sluice/internal/command/doctor"
+	"sluice/cmd/sluice/internal/command/dump"
+	"sluice/cmd/sluice/internal/command/format"
 	"sluice/cmd/sluice/internal/command/group"
 	"sluice/cmd/sluice/internal/command/kubernetes"
 	"sluice/cmd/sluice/internal/command/migrate"
@@ -19,11 +23,14 @@ import (
 	"sluice/cmd/sluice/internal/command/queue"
 	"sluice/cmd/sluice/internal/command/record"
 	"sluice/cmd/sluice/internal/command/recovery"
+	"sluice/cmd/sluice/internal/command/repair"
 	"sluice/cmd/sluice/internal/command/restore"
 	"sluice/cmd/sluice/internal/command/schema"
 	"sluice/cmd/sluice/internal/command/security"
+	"sluice/cmd/sluice/internal/command/serve"
 	"sluice/cmd/sluice/internal/command/topic"
 	"sluice/cmd/sluice/internal/command/transaction"
+	"sluice/cmd/sluice/internal/docgen"
 )
 
 // A command is one of the root's children, before its flags are declared.
@@ -35,14 +42,14 @@ type command struct {
 // commands returns all commands but serve, in the order of the reference.
 func commands() []command {
 	return []command{
-		{"run", newRunCommand},
-		{"demo", newDemoCommand},
-		{"format", newFormatCommand},
-		{"random-uuid", newRandomUUIDCommand},
-		{"dump", newDumpCommand},
-		{"repair", newRepairCommand},
-		{"recover", func() *cobra.Command { return recovery.NewCommand(parseSettings) }},
-		{"recover-quorum", newRecoverQuorumCommand},
+		{"run", serve.NewRunCommand},
+		{"demo", serve.NewDemoCommand},
+		{"format", format.NewCommand},
+		{"random-uuid", format.NewRandomUUIDCommand},
+		{"dump", dump.NewCommand},
+		{"repair", repair.NewCommand},
+		{"recover", func() *cobra.Command { return recovery.NewCommand(local.ParseSettings) }},
+		{"recover-quorum", recovery.NewQuorumCommand},
 		{"restore", restore.NewCommand},
 		{"reset", control.NewResetCommand},
 		{"fault", control.NewFaultCommand},
@@ -69,11 +76,11 @@ func commands() []command {
 		{"mirror", mirror.NewCommand},
 		{"migrate", migrate.NewCommand},
 		{"perf", record.NewPerfCommand},
-		{"doctor", func() *cobra.Command { return doctor.NewCommand(programVersion()) }},
+		{"doctor", func() *cobra.Command { return doctor.NewCommand(about.Version()) }},
 		{"wait", probe.NewWaitCommand},
 		{"context", connect.NewContextCommand},
-		{"docs", newDocsCommand},
-		{"version", newVersionCommand},
+		{"docs", docgen.NewCommand},
+		{"version", about.NewCommand},
 		{"kubernetes", kubernetes.NewCommand},
 	}
 }

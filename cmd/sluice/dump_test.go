@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"sluice/cmd/sluice/internal/command/dump"
 )
 
 // The scripts print files that Apache Kafka 4.4.0 wrote, whole and damaged. UPDATE_SCRIPTS=1 writes what is printed into them, to be read
@@ -45,7 +47,7 @@ func dumpScript(ts *testscript.TestScript, neg bool, args []string) {
 		}
 	}
 	var stdout, stderr bytes.Buffer
-	cmd := newDumpCommand()
+	cmd := dump.NewCommand()
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetOut(&stdout)
 	cmd.SetErr(&stderr)

@@ -16,17 +16,23 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/command/about"
+	"sluice/cmd/sluice/internal/command/serve"
 	"sluice/cmd/sluice/internal/standin/kafkatool"
 	"sluice/cmd/sluice/internal/standin/redpanda"
 )
 
+// version is set by the Makefile.
+var version string
+
 func main() {
+	about.Stamp = version
 	cobra.EnableCommandSorting = false // list commands in order of typical use
 	process := kafkatool.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Environ: os.Environ(), Start: time.Now(), Sluice: execute}
 	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
 		os.Exit(code)
 	}
-	rpk := redpanda.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: readRedpandaAddresses, Start: startRedpanda}
+	rpk := redpanda.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: serve.ReadRedpandaAddresses, Start: serve.StartRedpanda}
 	if code, isRPK := redpanda.RunRPK(context.Background(), os.Args, rpk); isRPK {
 		os.Exit(code)
 	}
@@ -45,7 +51,7 @@ func execute(args ...string) error {
 }
 
 func newRootCommandFor(args []string) *cobra.Command {
-	serve := newServeCommand()
+	serve := serve.NewCommand()
 	var asksVersion bool
 	root := &cobra.Command{
 		Use:   "sluice",
@@ -57,7 +63,7 @@ one node on localhost:9092, with a web console on http://localhost:9644.`,
 		SilenceUsage:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if asksVersion {
-				return printVersion(cmd, output.Text)
+				return about.Print(cmd, output.Text)
 			}
 			return serve.RunE(cmd, args)
 		},

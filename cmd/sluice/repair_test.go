@@ -11,6 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/cmd/sluice/internal/cli/local"
+	"sluice/cmd/sluice/internal/command/dump"
+	"sluice/cmd/sluice/internal/command/repair"
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
 	"sluice/storage/vfs"
@@ -58,37 +61,37 @@ func wantOffline(t *testing.T, cmd *cobra.Command, succeeds bool, text string, a
 
 func TestVerify_NodeDirectories(t *testing.T) {
 	data, file := damagedNode(t, "t-0")
-	wantOffline(t, newDumpCommand(), false, file, "--verify", data)
-	wantOffline(t, newDumpCommand(), false, `"places": [`, "--verify", "-o", "json", data)
-	wantOffline(t, newDumpCommand(), false, "needs --verify", "-o", "json", file)
+	wantOffline(t, dump.NewCommand(), false, file, "--verify", data)
+	wantOffline(t, dump.NewCommand(), false, `"places": [`, "--verify", "-o", "json", data)
+	wantOffline(t, dump.NewCommand(), false, "needs --verify", "-o", "json", file)
 	if err := os.Link(filepath.Join(data, "node2", "meta.properties"), filepath.Join(data, "meta.properties")); err != nil {
 		t.Fatal(err)
 	}
-	wantOffline(t, newDumpCommand(), false, file, "--verify", data)
+	wantOffline(t, dump.NewCommand(), false, file, "--verify", data)
 }
 
 func TestRepair(t *testing.T) {
 	data, file := damagedNode(t, "t-0")
-	wantOffline(t, newRepairCommand(), false, "--undecided=drop", "--apply", data)
-	wantOffline(t, newRepairCommand(), false, "must be drop or keep", "--apply", "--undecided=x", data)
-	wantOffline(t, newRepairCommand(), false, "offsets 1 to 1 are unreadable in this replica", "--undecided=keep", data)
-	wantOffline(t, newRepairCommand(), false, "\"undecidedTransactions\": true,\n    \"repaired\": false", "-o", "json", data)
-	wantOffline(t, newRepairCommand(), false, "neither a log directory", t.TempDir())
+	wantOffline(t, repair.NewCommand(), false, "--undecided=drop", "--apply", data)
+	wantOffline(t, repair.NewCommand(), false, "must be drop or keep", "--apply", "--undecided=x", data)
+	wantOffline(t, repair.NewCommand(), false, "offsets 1 to 1 are unreadable in this replica", "--undecided=keep", data)
+	wantOffline(t, repair.NewCommand(), false, "\"undecidedTransactions\": true,\n    \"repaired\": false", "-o", "json", data)
+	wantOffline(t, repair.NewCommand(), false, "neither a log directory", t.TempDir())
 
 	lock, err := vfs.OS().Lock(filepath.ToSlash(filepath.Join(data, "node2", ".lock")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffline(t, newRepairCommand(), false, "stop the broker", "--apply", "--undecided=keep", filepath.Dir(file))
+	wantOffline(t, repair.NewCommand(), false, "stop the broker", "--apply", "--undecided=keep", filepath.Dir(file))
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
 	}
-	wantOffline(t, newRepairCommand(), true, "repaired", "--apply", "--undecided=keep", filepath.Dir(file))
-	wantOffline(t, newRepairCommand(), true, "1 of 1 logs were intact", data)
-	wantOffline(t, newDumpCommand(), true, "1 records, 0 faults", "--verify", data)
+	wantOffline(t, repair.NewCommand(), true, "repaired", "--apply", "--undecided=keep", filepath.Dir(file))
+	wantOffline(t, repair.NewCommand(), true, "1 of 1 logs were intact", data)
+	wantOffline(t, dump.NewCommand(), true, "1 records, 0 faults", "--verify", data)
 }
 
 func TestRepair_LeavesTheMetadataLog(t *testing.T) {
-	data, _ := damagedNode(t, metadataTopic+"-0")
-	wantOffline(t, newRepairCommand(), false, "allows no gaps", "--apply", "--undecided=drop", data)
+	data, _ := damagedNode(t, local.MetadataTopic+"-0")
+	wantOffline(t, repair.NewCommand(), false, "allows no gaps", "--apply", "--undecided=drop", data)
 }

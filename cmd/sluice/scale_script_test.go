@@ -136,7 +136,7 @@ func TestScaleScript_IsComplete(t *testing.T) {
 // services that are on.
 func countServices(t *testing.T) (services int) {
 	for _, pattern := range []string{"broker/node/services.go", "addon/*/addon.go", "addon/*/*/addon.go"} {
-		files, _ := filepath.Glob("../../internal/" + pattern) // the patterns are valid
+		files, _ := filepath.Glob("../../" + pattern) // the patterns are valid
 		for _, file := range files {
 			source, err := os.ReadFile(file)
 			if err != nil {

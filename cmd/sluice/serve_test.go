@@ -15,11 +15,12 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/command/serve"
 )
 
 // hang is a program that was asked to stop and does not come to an end, as a broker that recovers large logs.
 func hang() {
-	asked, _ := untilSignal(context.Background(), zap.NewNop())
+	asked, _ := serve.UntilSignal(context.Background(), zap.NewNop())
 	fmt.Println("runs")
 	<-asked.Done()
 	fmt.Println("asked")

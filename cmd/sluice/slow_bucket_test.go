@@ -21,7 +21,7 @@ import (
 	"sluice/addon/bucket/objstore"
 	"sluice/addon/queue"
 	"sluice/broker"
-	"sluice/broker/assembly/standin"
+	"sluice/broker/assembly/hooks"
 	"sluice/broker/brokertest"
 	"sluice/protocol/ext/bucket"
 	"sluice/storage/vfs"
@@ -159,8 +159,9 @@ func startSlowSite(t *testing.T) *slowSite {
 	location, err := bucket.ParseLocation(url)
 	s.check(err)
 	slowStores.Store(location.Dir, s.downloads)
-	s.node, err = broker.Start(standin.With(t.Context(), standin.Hooks{FixtureKey: "key"}), broker.Config{
-		Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", TieredStorage: url, Overrides: map[string]string{
+	s.node, err = broker.Start(t.Context(), broker.Config{
+		Hooks: hooks.Hooks{FixtureKey: "key"},
+		Dev:   true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", TieredStorage: url, Overrides: map[string]string{
 			"rlmm.config.remote.log.metadata.topic.num.partitions": "1", "remote.log.manager.task.interval.ms": "200",
 			"log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "0", "remote.fetch.max.wait.ms": "100",
 			"remote.log.reader.threads": "50", "sluice.admin.unrestricted": "true", "group.share.min.heartbeat.interval.ms": "200",

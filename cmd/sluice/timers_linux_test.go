@@ -10,13 +10,15 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"sluice/cmd/sluice/internal/command/serve"
 )
 
 func init() { programs["timers"] = timers }
 
 // timers coarsens the timers, and prints the slack of all threads.
 func timers() {
-	if err := coarsenTimers(); err != nil {
+	if err := serve.CoarsenTimers(); err != nil {
 		fmt.Println(err)
 	}
 	// The runtime ends the process if the threads' results differ.
@@ -30,7 +32,7 @@ func TestCoarsenTimers(t *testing.T) {
 		slack     uintptr // of who starts the program; 0 for the usual one
 		wantSlack int
 	}{
-		{name: "as usual", wantSlack: coarseTimerSlack},
+		{name: "as usual", wantSlack: serve.CoarseTimerSlack},
 		{name: "chosen by who starts it", slack: 70_000, wantSlack: 70_000},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // usage prints a command's usage. Unlike cobra's default, it keeps commands in definition order and
@@ -50,22 +51,13 @@ func writeCommands(b *strings.Builder, cmd *cobra.Command) {
 	}
 }
 
-const omittedAnnotation = "sluice_omitted_from_help"
-
-// omitFromHelp keeps a flag in the shell's completions, which Hidden would not.
-func omitFromHelp(f *pflag.Flag) { f.Annotations = map[string][]string{omittedAnnotation: {}} }
-
-func isInHelp(f *pflag.Flag) bool {
-	return f.Name != "help" && !f.Hidden && f.Annotations[omittedAnnotation] == nil
-}
-
 func splitFlags(cmd *cobra.Command) (own, connection *pflag.FlagSet) {
 	own, connection = pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	own.SortFlags = false
 	connection.SortFlags = false
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		switch {
-		case !isInHelp(f):
+		case !output.IsInHelp(f):
 		case f.Annotations[connect.Annotation] != nil:
 			connection.AddFlag(f)
 		default:

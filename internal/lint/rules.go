@@ -12,9 +12,9 @@ import "strings"
 // from that layer and those after it. So the folder of a package gives its place.
 var layers = strings.Fields(`
 	broker/brokertest/... broker/coordinator/golden
-	examples/... packaging/stage cmd/...
+	examples/... packaging/stage cmd/... cmd/sluice/internal/command/format cmd/sluice/internal/command/serve
 	cmd/sluice/internal/standin/... cmd/sluice/internal/command/... cmd/sluice/internal/cli/...
-	broker/internal/... broker broker/assembly/...
+	broker/internal/... broker/manage broker broker/assembly/...
 	addon/...
 	broker/node/... broker/addon broker/api/... broker/web/... broker/share/... broker/afterloss broker/txnflow
 	broker/testhook/... broker/peer/... broker/security/... broker/backend broker/metrics/... broker/coordinator/...
@@ -76,7 +76,7 @@ var moduleOwners = map[string][]string{
 	"go.yaml.in/yaml/...":                         {"cmd/sluice/internal/standin/redpanda", "addon/setup"},
 	"golang.org/x/crypto/...":                     {"internal/auth/kerberos"},
 	"golang.org/x/oauth2/...":                     {"internal/auth/oauth"},
-	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice", "storage/vfs"},
+	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice/internal/cli/child", "cmd/sluice/internal/command/serve", "storage/vfs"},
 	"golang.org/x/term":                           {"cmd/sluice/internal/cli/output"},
 	"golang.org/x/text/...":                       {"cmd/sluice/internal/cli/output"},
 	"golang.org/x/time/...":                       {"cmd/sluice/internal/command/record", "addon/records/replay"},

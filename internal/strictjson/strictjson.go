@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 var (
@@ -24,7 +25,8 @@ var (
 	ErrRepeatedField = errors.New("is given twice")
 )
 
-var strict = json.JoinOptions(json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true))
+// Names match in any letter case, but "keep-clients" is not "keep_clients".
+var strict = json.JoinOptions(json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true), jsonv1.MatchCaseSensitiveDelimiter(true))
 
 // Unmarshal decodes exactly one JSON value into v. If v has a slice or a map, the caller first
 // applies Limits to data.

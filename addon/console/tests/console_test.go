@@ -157,7 +157,7 @@ func TestQueueChanges_CountSkippedAndRepeatedJobs(t *testing.T) {
 		for _, step := range []struct{ preview, change, want string }{
 			{`POST queue/preview?queue=q {"topic":"events"}`, `POST queue?queue=q {"topic":"events"}`, "queue q starts at the end, and skips the 2 records"},
 			{
-				`POST group/offsets/effect?group=q {"topic":"events","to":"offset","at":"1"}`,
+				`POST group/offsets/preview?group=q {"topic":"events","to":"offset","at":"1"}`,
 				`PUT group/offsets?group=q {"topic":"events","to":"offset","at":"1"}`, "run up to 1 finished or skipped record",
 			},
 			{"GET group/deletion?group=q", "DELETE group?group=q", "runs up to 1 finished or skipped record"},

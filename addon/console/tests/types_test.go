@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sluice/broker"
+	"sluice/broker/manage"
 	"sluice/broker/memnet"
 )
 
@@ -22,7 +23,7 @@ func TestConsoleTypes(t *testing.T) {
 	t.Parallel()
 	const prefix = "/api/v1"
 	network := new(memnet.Network)
-	demo, err := broker.StartDemo(t.Context(), broker.Config{Network: network, Listen: "localhost:0", Admin: "localhost:0"}) // it has every route
+	demo, err := manage.StartDemo(t.Context(), broker.Config{Network: network, Listen: "localhost:0", Admin: "localhost:0"}) // it has every route
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -68,8 +68,7 @@ export type Routes = {
   'POST /clock/advance': ClockStatus
   'POST /console/acl': Empty
   'POST /console/configs/losses': string[]
-  'POST /console/group/offsets/effect': QueueEffect
-  'POST /console/group/offsets/preview': OffsetMove[]
+  'POST /console/group/offsets/preview': ResetPreview
   'POST /console/mirror/pause': Empty
   'POST /console/mirror/rejoin': Empty
   'POST /console/mirror/resume': Empty
@@ -805,6 +804,11 @@ export type Report = {
   unreadable?: string[]
   users: number
   verified?: boolean
+}
+
+export type ResetPreview = {
+  moves: OffsetMove[]
+  warning?: string
 }
 
 export type RestoreEvent = {

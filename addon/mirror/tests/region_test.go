@@ -21,6 +21,7 @@ import (
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/broker/manage"
 	"sluice/broker/node/datadir"
 	"sluice/protocol/uuid"
 )
@@ -148,7 +149,7 @@ func (r *region) recoverFrom(l loss, nodes []int32) {
 	}
 	for _, id := range struck {
 		r.Halt(id)
-		node, err := broker.OpenNodeRecovery(r.ContextOf(id), r.Config(id), broker.NodeRecoveryOptions{})
+		node, err := manage.OpenNodeRecovery(r.Context(), r.ConfigOnMachine(id), manage.NodeRecoveryOptions{})
 		r.Must(err)
 		run(node)
 		r.Launch(id)

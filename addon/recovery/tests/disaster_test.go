@@ -17,8 +17,8 @@ import (
 	"sluice/addon/bucket/backup"
 	"sluice/addon/recovery"
 	"sluice/addon/recovery/plan"
-	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/broker/manage"
 	"sluice/storage/checkpoint"
 )
 
@@ -104,12 +104,12 @@ func (d *disaster) emptyBucket() {
 // anywhere is the node of a command without --config.
 const anywhere = 0
 
-func (d *disaster) onNode(id int32) (*broker.NodeRecovery, error) {
+func (d *disaster) onNode(id int32) (*manage.NodeRecovery, error) {
 	var reports [][]byte
 	for _, report := range d.reports {
 		reports = append(reports, report)
 	}
-	return broker.OpenNodeRecovery(d.ContextOf(id), d.Config(id), broker.NodeRecoveryOptions{Reports: reports, At: d.at})
+	return manage.OpenNodeRecovery(d.Context(), d.ConfigOnMachine(id), manage.NodeRecoveryOptions{Reports: reports, At: d.at})
 }
 
 // command runs `sluice recover` once.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/broker/manage"
 	"sluice/client/partitions"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
@@ -35,10 +35,10 @@ func (s *site) wantValues(topic string, want ...string) {
 	}
 }
 
-func (s *site) wantRefusal(id int32, loss broker.QuorumLoss, want string) {
+func (s *site) wantRefusal(id int32, loss manage.QuorumLoss, want string) {
 	s.Helper()
 	before := metadataFiles(s.Separate, id)
-	if _, err := broker.RecoverFromQuorumLoss(s.ContextOf(id), s.Config(id), loss); !strings.Contains(fmt.Sprint(err), want) {
+	if _, err := manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(id), loss); !strings.Contains(fmt.Sprint(err), want) {
 		s.Fatalf("got %v, want %q", err, want)
 	}
 	if fmt.Sprint(before) != fmt.Sprint(metadataFiles(s.Separate, id)) {
@@ -66,11 +66,11 @@ func TestRecoverQuorum_FromABrokerThatIsAhead(t *testing.T) {
 		t.Run(fmt.Sprint("static ", static), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := staleSurvivor(t, static)
-				loss := broker.QuorumLoss{Lost: []int32{2, 3}, Apply: true}
-				s.wantRefusal(1, broker.QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true, AcceptLoss: true}, "node 4 has newer metadata")
-				s.wantRefusal(1, broker.QuorumLoss{Lost: []int32{2, 3, 4}, Apply: true, AcceptLoss: true}, "node 4 has reported its logs, so it is not lost")
+				loss := manage.QuorumLoss{Lost: []int32{2, 3}, Apply: true}
+				s.wantRefusal(1, manage.QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true, AcceptLoss: true}, "node 4 has newer metadata")
+				s.wantRefusal(1, manage.QuorumLoss{Lost: []int32{2, 3, 4}, Apply: true, AcceptLoss: true}, "node 4 has reported its logs, so it is not lost")
 				s.Must(s.copyMetadataLog(4, 1))
-				_, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+				_, err := manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(1), loss)
 				s.Must(err)
 				s.run(1)
 				s.replace(2, 3)
@@ -85,9 +85,9 @@ func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := staleSurvivor(t, false)
 		s.Crash(4)
-		loss := broker.QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
+		loss := manage.QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
 		s.wantRefusal(1, loss, "node 4 does not answer")
-		report, err := broker.SurvivorReport(s.ContextOf(4), s.Config(4))
+		report, err := manage.SurvivorReport(s.Context(), s.ConfigOnMachine(4))
 		s.Must(err)
 		loss.Reports = [][]byte{report}
 		s.wantRefusal(1, loss, "node 4 has newer metadata")
@@ -97,12 +97,12 @@ func TestRecoverQuorum_WithAStoppedSurvivor(t *testing.T) {
 		s.wantRefusal(1, loss, "is from the cluster")
 
 		// Without node 4, its record is at risk. Node 4 names it again before it gives it up.
-		loss = broker.QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true}
-		if r, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss); !errors.Is(err, broker.ErrRecoveryLoses) || !slices.Equal(r.AtRisk, []string{"t-0"}) {
+		loss = manage.QuorumLoss{Lost: loss.Lost, Skip: []int32{4}, Apply: true}
+		if r, err := manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(1), loss); !errors.Is(err, manage.ErrRecoveryLoses) || !slices.Equal(r.AtRisk, []string{"t-0"}) {
 			t.Fatalf("got %+v, %v", r, err)
 		}
 		loss.AcceptLoss = true
-		_, err = broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+		_, err = manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(1), loss)
 		s.Must(err)
 		s.Must(s.consentToDiscard(4, ""))
 		s.wantExit(4, "no other controller answers")
@@ -145,10 +145,10 @@ func TestRecoverQuorum_AfterAPartialRestore(t *testing.T) {
 			s.Settle(15 * time.Second)
 		}
 		s.lose(2, 3)
-		loss := broker.QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
+		loss := manage.QuorumLoss{Lost: []int32{2, 3}, Apply: true, AcceptLoss: true}
 		s.wantRefusal(1, loss, "node 4 has another history")
 		loss.Skip = []int32{4}
-		_, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+		_, err := manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(1), loss)
 		s.Must(err)
 		s.run(1)
 		s.replace(2, 3)
@@ -175,9 +175,9 @@ func TestRecoverQuorum_PrefersTheLongerLogToTheISR(t *testing.T) {
 		s.CutPower(nil, 2, 3, 4) // so only the journal has the record
 		s.lose(2, 3)
 		s.Must(s.copyMetadataLog(1, 4))
-		report, err := broker.SurvivorReport(s.ContextOf(4), s.Config(4))
+		report, err := manage.SurvivorReport(s.Context(), s.ConfigOnMachine(4))
 		s.Must(err)
-		_, err = broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), broker.QuorumLoss{Lost: []int32{2, 3}, Reports: [][]byte{report}, Apply: true})
+		_, err = manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(1), manage.QuorumLoss{Lost: []int32{2, 3}, Reports: [][]byte{report}, Apply: true})
 		s.Must(err)
 		s.run(1)
 		s.replace(2, 3)
@@ -221,8 +221,8 @@ func TestRecoverQuorum_AsksOverSecuredListeners(t *testing.T) {
 		s.Settle(time.Second)
 		s.lose(2, 3)
 		s.Settle(10 * time.Second)
-		loss := broker.QuorumLoss{Lost: []int32{2, 3}}
-		r, err := broker.RecoverFromQuorumLoss(s.ContextOf(1), s.Config(1), loss)
+		loss := manage.QuorumLoss{Lost: []int32{2, 3}}
+		r, err := manage.RecoverFromQuorumLoss(s.Context(), s.ConfigOnMachine(1), loss)
 		if !slices.Equal(r.Consulted, []int32{4}) && !strings.Contains(fmt.Sprint(err), "node 4 has newer metadata") {
 			t.Errorf("got %+v, %v", r, err)
 		}

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/broker/manage"
 	"sluice/client/partitions"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
@@ -300,9 +300,9 @@ func nodeIn(match []string) int32 {
 
 // recoverOn recovers the quorum on a stopped controller as the refusals advise, and reports success.
 func (o *operator) recoverOn(id int32, lost []int32) bool {
-	loss := broker.QuorumLoss{Lost: lost, Apply: true}
+	loss := manage.QuorumLoss{Lost: lost, Apply: true}
 	for range 8 {
-		r, err := broker.RecoverFromQuorumLoss(o.ContextOf(id), o.Config(id), loss)
+		r, err := manage.RecoverFromQuorumLoss(o.Context(), o.ConfigOnMachine(id), loss)
 		o.Logf("  recover on node %d: offline %v, at risk %v: %v", id, r.Offline, r.AtRisk, err)
 		silent, newer := silentNode.FindAllStringSubmatch(fmt.Sprint(err), -1), newerNode.FindStringSubmatch(fmt.Sprint(err))
 		switch {
@@ -312,7 +312,7 @@ func (o *operator) recoverOn(id int32, lost []int32) bool {
 				o.excuse(modelTopics, append(r.Consulted, id))
 			}
 			return true
-		case errors.Is(err, broker.ErrRecoveryLoses):
+		case errors.Is(err, manage.ErrRecoveryLoses):
 			var topics []string
 			for _, partition := range slices.Concat(r.Offline, r.AtRisk) {
 				topics = append(topics, strings.TrimSuffix(partition, "-0"))
@@ -326,7 +326,7 @@ func (o *operator) recoverOn(id int32, lost []int32) bool {
 					loss.Skip = append(loss.Skip, other)
 					continue
 				}
-				report, err := broker.SurvivorReport(o.ContextOf(other), o.Config(other))
+				report, err := manage.SurvivorReport(o.Context(), o.ConfigOnMachine(other))
 				o.Must(err)
 				loss.Reports = append(loss.Reports, report)
 			}

@@ -2,22 +2,23 @@ package adminport
 
 import (
 	"sluice/addon/console"
+	"sluice/addon/console/call"
 )
 
-func (p *Port) newConsole() console.Console {
+func (p *Port) newConsole() call.Console {
 	o := p.slot.Options()
-	return console.Console{
+	return call.Console{
 		Level: console.LevelOf(o.Static.ConsoleAccess, o.Dev), Version: o.Version,
 		Node: p.consoleNode, Registry: p.consoleRegistry, Controls: p.controls.Enabled() == nil, Tour: p.options.Demo != nil,
 	}
 }
 
-func (p *Port) consoleNode() (console.Node, error) {
+func (p *Port) consoleNode() (call.Node, error) {
 	best, err := p.slot.FreshestNode()
 	if err != nil {
-		return console.Node{}, err
+		return call.Node{}, err
 	}
-	node := console.Node{ID: best.ID(), Image: best.Image(), Brokers: best.LocalClients(), Restore: best.Restore, ClockOffsetMs: p.controls.Clock().OffsetMs}
+	node := call.Node{ID: best.ID(), Image: best.Image(), Brokers: best.LocalClients(), Restore: best.Restore, ClockOffsetMs: p.controls.Clock().OffsetMs}
 	if tiered := best.Bucket.Tiered(); tiered != nil {
 		node.Store = tiered.Store()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/addon/console"
 	"sluice/broker/assembly"
 	"sluice/broker/metrics"
 	"sluice/broker/web/diagnostics"
@@ -19,7 +20,7 @@ var Dialect = route.Dialect{Title: "Sluice admin API", Prefix: "/api/v1", Conten
 
 // Routes is the table of routes under /api/v1.
 func (p *Port) Routes() []route.Route {
-	routes := slices.Concat(p.controls.Routes(), p.newConsole().Routes())
+	routes := slices.Concat(p.controls.Routes(), console.Routes(p.newConsole()))
 	routes = append(routes, p.restoreRoute())
 	if p.options.Demo != nil {
 		routes = append(routes, p.options.Demo.Routes()...)
@@ -39,7 +40,7 @@ func (p *Port) mountRoutes(g guard.Guard) {
 	p.server.Handle("POST /reset", g.Require(guard.Destroy, http.HandlerFunc(p.serveReset)))
 	p.server.Handle("GET /reset/preview", g.Require(guard.Destroy, http.HandlerFunc(p.servePreviewReset)))
 	g.MountSessions(p.server.Handle)
-	p.newConsole().Mount(p.server.Handle)
+	console.Mount(p.newConsole(), p.server.Handle)
 }
 
 // scrapeHandler serves the metrics of one run of the node.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/addon/console"
+	"sluice/addon/console/call"
 	"sluice/addon/registry/schemas"
 	"sluice/broker/security/audit"
 	"sluice/broker/web/guard"
@@ -19,14 +19,14 @@ const externalRegistryTimeout = 5 * time.Second
 
 // consoleRegistry returns the external registry if one is configured, and otherwise the built-in
 // one of a node in this process, or nil.
-func (p *Port) consoleRegistry(caller guard.Caller) (*console.Registry, error) {
+func (p *Port) consoleRegistry(caller guard.Caller) (*call.Registry, error) {
 	if address, userInfo := p.slot.Options().Static.ConsoleSchemaRegistry(); address != "" {
 		return externalRegistry(address, userInfo)
 	}
 	for _, n := range p.slot.Nodes() {
 		if n.SchemaRegistryAddress() != "" && n.Serving() == nil {
 			client, err := n.Registry.Client(audit.Actor{Principal: acl.UserNamed(caller.User), Host: caller.Addr, Listener: "console"})
-			return &console.Registry{Client: client}, err
+			return &call.Registry{Client: client}, err
 		}
 	}
 	return nil, nil
@@ -49,7 +49,7 @@ func checkExternalRegistry(address, userInfo string) error {
 	return nil
 }
 
-func externalRegistry(address, userInfo string) (*console.Registry, error) {
+func externalRegistry(address, userInfo string) (*call.Registry, error) {
 	options := schemas.Options{URL: address, HTTP: &http.Client{Timeout: externalRegistryTimeout}}
 	if user, password, given := strings.Cut(userInfo, ":"); given {
 		options.Authorize = func(r *http.Request) error {
@@ -58,5 +58,5 @@ func externalRegistry(address, userInfo string) (*console.Registry, error) {
 		}
 	}
 	client, err := schemas.New(options)
-	return &console.Registry{Client: client, External: true}, err
+	return &call.Registry{Client: client, External: true}, err
 }

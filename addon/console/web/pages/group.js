@@ -152,7 +152,7 @@ const reset = (page, group, previews = new Map()) => ask(page, {
   ],
   async preview(values) {
     const request = resetRequest(group.name, values)
-    const [moves, effect] = await Promise.all([api('POST /console/group/offsets/preview', request), api('POST /console/group/offsets/effect', request)])
+    const { moves, ...effect } = await api('POST /console/group/offsets/preview', request)
     previews.set(JSON.stringify(request), moves.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
     return [warningOf(effect), movesTable(moves)]
   },

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/broker/node/feature"
 	"sluice/replication/metadata"
 )
 
@@ -46,7 +46,7 @@ func (r *report) checkFeatures(levels map[string]int16) {
 		r.add(blocker, "cluster", metadata.FeatureMetadataVersion, "the cluster does not use KRaft: mirror it, or migrate it from ZooKeeper with Kafka 3.9 first")
 	}
 	for name, level := range levels {
-		if err := metadata.CheckFeatureLevel(broker.Features(), name, level); err != nil {
+		if err := metadata.CheckFeatureLevel(feature.Served(), name, level); err != nil {
 			r.add(blocker, "cluster", name, err.Error())
 		}
 	}

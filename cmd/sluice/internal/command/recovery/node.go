@@ -12,6 +12,7 @@ import (
 
 	"sluice/addon/recovery/plan"
 	"sluice/broker"
+	"sluice/broker/manage"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/properties"
 )
@@ -51,7 +52,7 @@ func (f *nodeFlags) repeated() (arguments []string) {
 	return arguments
 }
 
-func (f *nodeFlags) open(ctx context.Context, bucket string, at time.Time, commands plan.Commands) (_ *broker.NodeRecovery, err error) {
+func (f *nodeFlags) open(ctx context.Context, bucket string, at time.Time, commands plan.Commands) (_ *manage.NodeRecovery, err error) {
 	// The parent would look like a new disk, and the plan would begin a cluster there.
 	if _, err := os.Stat(filepath.Join(f.data, "node1")); f.data != "" && err == nil {
 		return nil, exit.Usagef("%s has the nodes of `serve --nodes`: leave out --data, and name the running cluster with -b", f.data)
@@ -74,10 +75,10 @@ func (f *nodeFlags) open(ctx context.Context, bucket string, at time.Time, comma
 			return nil, err
 		}
 	}
-	return broker.OpenNodeRecovery(ctx, c, broker.NodeRecoveryOptions{Reports: reports, At: at, SCRAM: f.scram, Commands: commands})
+	return manage.OpenNodeRecovery(ctx, c, manage.NodeRecoveryOptions{Reports: reports, At: at, SCRAM: f.scram, Commands: commands})
 }
 
-func (f *nodeFlags) writeReport(cmd *cobra.Command, node *broker.NodeRecovery) error {
+func (f *nodeFlags) writeReport(cmd *cobra.Command, node *manage.NodeRecovery) error {
 	report, err := node.Report(cmd.Context())
 	if err != nil {
 		return err
@@ -89,7 +90,7 @@ func (f *nodeFlags) writeReport(cmd *cobra.Command, node *broker.NodeRecovery) e
 	return err
 }
 
-func skipIDs(cmd *cobra.Command, node *broker.NodeRecovery) error {
+func skipIDs(cmd *cobra.Command, node *manage.NodeRecovery) error {
 	if err := node.SkipIDs(cmd.Context()); err != nil {
 		return err
 	}

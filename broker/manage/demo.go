@@ -1,0 +1,50 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+
+	"sluice/broker"
+	"sluice/broker/security/ssl"
+
+	"sluice/addon/console/demo"
+)
+
+// Demo is the cluster of `sluice demo`: three in-memory nodes with sample traffic, whose console
+// offers a guided tour.
+type Demo struct {
+	*broker.Cluster
+	clients *demo.Demo
+}
+
+// StartDemo is StartCluster for a Demo. It implies c.Dev, c.Ephemeral and a schema registry, by
+// default on free ports.
+func StartDemo(ctx context.Context, c broker.Config) (*Demo, error) {
+	overrides := demo.BrokerConfigs()
+	maps.Copy(overrides, c.Overrides)
+	c.Dev, c.Ephemeral, c.Overrides, c.Hooks.Demo = true, true, overrides, demo.New()
+	if c.Overrides["sluice.schema.registry.address"] == "" {
+		c.SchemaRegistry = cmp.Or(c.SchemaRegistry, "localhost:0")
+	}
+	cluster, err := broker.StartCluster(ctx, c, 3)
+	if err != nil {
+		return nil, err
+	}
+	var dial ssl.Dialer
+	if c.Network != nil {
+		dial = c.Network.DialContext
+	}
+	d := &Demo{cluster, c.Hooks.Demo}
+	if err := d.clients.Start(ctx, cluster.Addresses(), cluster.Nodes()[0].SchemaRegistryURL(), dial); err != nil {
+		return nil, errors.Join(err, d.Stop(ctx))
+	}
+	return d, nil
+}
+
+// Stop ends the traffic and shuts down the nodes.
+func (d *Demo) Stop(ctx context.Context) error {
+	d.clients.Stop()
+	return d.Cluster.Stop(ctx)
+}

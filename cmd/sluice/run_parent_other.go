@@ -1,8 +1,0 @@
-//go:build !linux
-
-package main
-
-import "syscall"
-
-// endWithParent has no effect here, so a child outlives a parent that is killed.
-func endWithParent() *syscall.SysProcAttr { return nil }
