@@ -61,7 +61,9 @@ func (p partitionProgress) finishedFrom(offset int64) int64 {
 }
 
 // waitingBefore returns the most unfinished records that there can be before an offset.
-func (p partitionProgress) waitingBefore(offset int64) int64 { return max(0, min(p.waiting, offset-p.start)) }
+func (p partitionProgress) waitingBefore(offset int64) int64 {
+	return max(0, min(p.waiting, offset-p.start))
+}
 
 // progressOf returns nothing for a group that is not a queue, as far as the caller may know. A queue that
 // is not started has progress only for a reset: it counts as started at the first record of each
