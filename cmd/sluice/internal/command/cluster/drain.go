@@ -95,6 +95,7 @@ func parseBrokerIDs(args []string) (ids []int32, _ error) {
 type drain struct {
 	*mover
 	cannotCordon bool     // set when the cluster refuses a cordon as unsupported
+	shrinking    bool     // the latest reading assumes reassignments that may not have completed
 	shrunk       []string // those of growing that the user has been told about
 	growing      []string // the topics that lose replicas if too few brokers remain
 }
@@ -122,7 +123,7 @@ func (d *drain) drain(ctx context.Context, w io.Writer) error {
 	var obstacles []string
 	d.finished = func(last balance.Plan) bool {
 		obstacles = last.Obstacles
-		return d.isEmpty() || len(obstacles) > 0 && d.shrinkage() == nil && !d.watch.MayClear(d.cluster)
+		return !d.shrinking && (d.isEmpty() || len(obstacles) > 0 && !d.watch.MayClear(d.cluster))
 	}
 	result, err := d.run(ctx)
 	if err != nil {

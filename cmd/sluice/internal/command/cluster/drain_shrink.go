@@ -37,7 +37,8 @@ func (d *drain) shrinkage() (wanted kadm.AlterPartitionAssignmentsReq) {
 	return wanted
 }
 
-// assume changes the latest reading as if the partitions had shrunk, for the plan of a dry run.
+// assume changes the latest reading as if the partitions had shrunk, so that the plan leaves them alone.
+// It tells the user once for each topic.
 func (d *drain) assume(wanted kadm.AlterPartitionAssignmentsReq) {
 	for i := range d.cluster.Partitions {
 		p := &d.cluster.Partitions[i]
@@ -46,10 +47,6 @@ func (d *drain) assume(wanted kadm.AlterPartitionAssignmentsReq) {
 			p.ISR = slices.DeleteFunc(p.ISR, func(id int32) bool { return !slices.Contains(replicas, id) })
 		}
 	}
-	d.noteShrinkage(wanted)
-}
-
-func (d *drain) noteShrinkage(wanted kadm.AlterPartitionAssignmentsReq) {
 	for _, topic := range d.growing {
 		if wanted[topic] != nil && !slices.Contains(d.shrunk, topic) {
 			d.shrunk = append(d.shrunk, topic)
@@ -58,13 +55,13 @@ func (d *drain) noteShrinkage(wanted kadm.AlterPartitionAssignmentsReq) {
 	}
 }
 
-// shrink starts the reassignments, and reads the cluster again, so that the next plan starts from them.
+// shrink starts the reassignments.
 func (d *drain) shrink(ctx context.Context) error {
 	wanted := d.shrinkage()
-	if wanted == nil {
+	d.shrinking = wanted != nil
+	if !d.shrinking {
 		return nil
 	}
-	d.noteShrinkage(wanted)
 	altered, err := reassign.Alter(ctx, d.c.Client, wanted)
 	if err == nil {
 		err = altered.Error()
@@ -72,5 +69,6 @@ func (d *drain) shrink(ctx context.Context) error {
 	if err != nil {
 		return client.Failed("remove replicas of the internal topics", err, "")
 	}
-	return d.read(ctx)
+	d.assume(wanted) // a new reading might not show them yet
+	return nil
 }
