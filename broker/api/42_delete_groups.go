@@ -1,7 +1,7 @@
 package api
 
 import (
-	"slices"
+	"sluice/internal/brief"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +24,7 @@ import (
 
 func (h *Handlers) deleteGroups(c *pipeline.Context, request *kmsg.DeleteGroupsRequest) pipeline.Reply {
 	reply, complete := c.Pending()
-	ids, deliberate := distinct(request.Groups), queuewire.Get[queuewire.DeletesProgress](&request.UnknownTags) != nil
+	ids, deliberate := brief.Distinct(request.Groups), queuewire.Get[queuewire.DeletesProgress](&request.UnknownTags) != nil
 	results := make([]kmsg.DeleteGroupsResponseGroup, len(ids))
 	all := newCountdown(len(ids), func() {
 		response := request.ResponseKind().(*kmsg.DeleteGroupsResponse)
@@ -84,14 +84,4 @@ func hasOffsets(m *group.Machine, id string) bool {
 		return true
 	}
 	return false
-}
-
-// distinct removes duplicates, keeping the order.
-func distinct(names []string) []string {
-	seen := make(map[string]bool, len(names))
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		again := seen[name]
-		seen[name] = true
-		return again
-	})
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -119,10 +120,7 @@ func (b *Broker) ofListener(listener, key string) value {
 
 // explain rewrites a wire error message for the operator.
 func (r *Row) explain(why *Invalid) string {
-	message := why.Message
-	if _, reason, ok := strings.Cut(message, " for configuration "+r.Name+": "); ok {
-		message = reason
-	}
+	message := cmp.Or(why.reason, why.Message)
 	if r.Valid != nil && r.Valid.String() != "" {
 		return message + "; accepted: " + r.Type.String() + " " + r.Valid.String()
 	}

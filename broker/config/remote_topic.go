@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -69,7 +70,7 @@ func (v Validator) checkTiered(get func(key string) value) *Invalid {
 }
 
 func invalidNumber(key string, n int64, format string, args ...any) *Invalid {
-	return &Invalid{Key: key, Message: fmt.Sprintf("Invalid value %d for configuration %s: ", n, key) + fmt.Sprintf(format, args...)}
+	return invalid(key, strconv.FormatInt(n, 10), fmt.Sprintf(format, args...))
 }
 
 func checkLocalRetention(get func(string) value, unit string) *Invalid {

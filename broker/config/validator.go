@@ -22,7 +22,8 @@ func (b *Broker) Validator() Validator { return Validator{b} }
 // Invalid is a rejected value. Message is Kafka's text, which the client receives.
 type Invalid struct {
 	Key     string
-	Message string
+	Message string // as Kafka words it
+	reason  string // the end of Message, if its start only repeats the key and the value
 }
 
 func (e *Invalid) Error() string { return e.Message }

@@ -3,9 +3,10 @@ package config
 import (
 	"math"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
+
+	"sluice/internal/brief"
 
 	"sluice/internal/assert"
 )
@@ -24,7 +25,7 @@ func invalid(key, text, why string) *Invalid {
 	if why != "" {
 		message += ": " + why
 	}
-	return &Invalid{Key: key, Message: message}
+	return &Invalid{Key: key, Message: message, reason: why}
 }
 
 var commaBetween = regexp.MustCompile(`\s*,\s*`)
@@ -36,7 +37,7 @@ func (r *Row) parse(text string) (value, *Invalid) {
 		return v, why
 	}
 	if _, ok := r.Valid.(list); ok {
-		v.list = distinct(v.list)
+		v.list = brief.Distinct(v.list)
 	}
 	return v, r.check(v)
 }
@@ -55,16 +56,6 @@ func (r *Row) check(v value) *Invalid {
 		return nil
 	}
 	return r.Valid.check(r, v)
-}
-
-func distinct(members []string) []string {
-	kept := members[:0:0]
-	for _, m := range members {
-		if !slices.Contains(kept, m) {
-			kept = append(kept, m)
-		}
-	}
-	return kept
 }
 
 // read reads text as the row's type.

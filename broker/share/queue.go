@@ -1,5 +1,14 @@
 package share
 
+// A plain share group hands out records in order, and needs only their offsets. A queue must know a
+// record's delay, key and ID before it hands the record out, so it reads ahead of the consumers into an
+// index, the delivery.Queue. That core does no I/O. This file drives it:
+//
+//  1. configureLocked builds the index when the group's configs call for one.
+//  2. withQueue tells it where the log starts and ends.
+//  3. advanceLocked tells it the time, so that delays end and records expire.
+//  4. scheduleQueueLocked arms the timer for its next event, and starts the next read.
+
 import (
 	"context"
 	"reflect"
@@ -15,33 +24,38 @@ import (
 
 // queueState is the part of a sharePartition that only queues use. sharePartition.mu guards it.
 type queueState struct {
-	// queue is nil for a plain share group, and whenever the window is. configureLocked replaces it
-	// when the features or the isolation level change.
+	// queue is the index. It is nil for a plain share group, and while the partition is not loaded.
 	queue *delivery.Queue
-	// settings are the group's as of the last configureLocked.
+	// settings are the group's configs from which the index was built, to notice a change.
 	settings config.ShareDelivery
-	// readable is the highest end offset seen at the group's isolation level. withQueue raises it,
-	// and a new queue starts from 0, because its isolation level may be stricter.
-	readable int64
-	// highWatermark is the highest one seen. Under read_committed, the offsets from readable up to
-	// it wait for a transaction.
-	highWatermark int64
-	// flowingAtMs is when withQueue last saw readable advance or reach the high watermark.
+	// retention caches the topic's retention time.
+	retention retention
+	// indexBytes is the index's memory as it was last added to the totals of the group and the leader.
+	indexBytes int64
+
+	// The log's ends, which only rise. Invariant: readable <= highWatermark. Under read_committed, the
+	// offsets between them wait for an open transaction; otherwise they are equal.
+	readable, highWatermark int64
+	// flowingAtMs is the last time at which no transaction held the queue back: readable advanced, or
+	// equalled highWatermark. The status names a transaction that has done so for long.
 	flowingAtMs int64
-	// unsavedLost counts the unfinished records that have left the log and whose end is not saved.
-	// A stale window cannot tell them from records that an administrator has skipped, so only the
-	// save, which such a window fails, reports them. A new window clears it.
+
+	// unsavedLost counts unfinished records that have left the log and are not reported yet. They may be
+	// no loss: an administrator may have skipped them, in a state that this window has not loaded. A
+	// save fails in that case, so they are reported once one succeeds.
 	unsavedLost int64
-	// clearedTo is the cleared offset for which skipClearedLocked has last replaced the queue.
+	// clearedTo is the end of the records that a test's clear has removed. Each clear must replace the
+	// index once, or its deduplication IDs would suppress the next test's records.
 	clearedTo int64
-	scanning  bool // the scan goroutine is running; spawnLocked sets and clears it
-	// The errors of the last scan and of the last write of lossless dead letters. A success clears
-	// them, and so does having no dead letter to write.
+
+	scanning bool // a goroutine is reading ahead; there is at most one
+	// The errors of the last read ahead and of the last write of dead letters, for the status. Each is
+	// nil again after a success, or when nothing is left to write.
 	scanErr, deadLetterErr error
-	indexBytes             int64 // its part of the leader's and the group's; accountLocked keeps them in step
-	retention              retention
-	// recheckAtMs is IdleInterval after the last comparison with the saved state. recheckSkipped
-	// means that Refresh has left that out since then, so a receive must make up for it.
+
+	// An administrator can rewind an idle queue at the coordinator, which tells no leader. So the
+	// partition compares itself with the saved state: an empty one only from recheckAtMs, to keep idle
+	// queues cheap. recheckSkipped means that a comparison was left out, so the next receive makes one.
 	recheckAtMs    int64
 	recheckSkipped bool
 }
@@ -71,7 +85,7 @@ func (p *sharePartition) configureLocked(w *delivery.Window) {
 		p.queue = w.Watch(nil)
 	case p.queue == nil, before.ReadCommitted != p.settings.ReadCommitted, !reflect.DeepEqual(*features, p.queue.Policy.Queue):
 		p.queue = w.Watch(delivery.NewPolicy(*features, p.key.Group, p.topic))
-		p.readable = 0
+		p.readable = 0 // the new isolation level may be stricter
 		p.flowingAtMs = p.leader.nowMs()
 	}
 }
@@ -85,7 +99,7 @@ func (p *sharePartition) queueRulesLocked(forFetch bool) delivery.Rules {
 	return rules
 }
 
-// advanceLocked brings the queue up to date.
+// advanceLocked ends the delays and expires the records that are due by now, and counts what happened.
 func (p *sharePartition) advanceLocked(forFetch bool) {
 	if p.queue != nil {
 		l := p.leader
@@ -100,6 +114,7 @@ func (p *sharePartition) advanceLocked(forFetch bool) {
 	p.accountLocked()
 }
 
+// scheduleQueueLocked keeps the queue moving without a fetch: it arms the timer, and reads ahead.
 func (p *sharePartition) scheduleQueueLocked() {
 	p.advanceLocked(false)
 	l, q := p.leader, p.queue

@@ -4,11 +4,14 @@ package lru
 
 import (
 	"iter"
+	"slices"
 
-	"github.com/jellydator/ttlcache/v3"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"sluice/internal/assert"
 )
 
-// A Cache must not be changed during an iteration. It is an interface, so that only the callers of New
+// A Cache is not safe for concurrent use. It is an interface, so that only the callers of New
 // compile the generic code behind it.
 type Cache[K comparable, V any] interface {
 	// Get returns a key's value, and makes the key the newest.
@@ -18,34 +21,32 @@ type Cache[K comparable, V any] interface {
 	Delete(key K)
 	Clear()
 	Len() int
+	// NewestFirst iterates over a copy, so the loop may change the cache.
 	NewestFirst() iter.Seq2[K, V]
-	OldestFirst() iter.Seq2[K, V]
+	Oldest() (key K, value V, found bool)
 }
 
 // New returns an empty Cache for a positive number of keys.
-func New[K comparable, V any](capacity uint64) Cache[K, V] {
-	return &cache[K, V]{ttlcache.New(ttlcache.WithCapacity[K, V](capacity))}
+func New[K comparable, V any](capacity int) Cache[K, V] {
+	items, err := simplelru.NewLRU[K, V](capacity, nil)
+	assert.That(err == nil, "the capacity of a cache is positive")
+	return cache[K, V]{items}
 }
 
-type cache[K comparable, V any] struct{ items *ttlcache.Cache[K, V] }
+type cache[K comparable, V any] struct{ *simplelru.LRU[K, V] }
 
-func (c *cache[K, V]) Get(key K) (value V, found bool) {
-	item := c.items.Get(key)
-	if item == nil {
-		return value, false
-	}
-	return item.Value(), true
-}
+func (c cache[K, V]) Put(key K, value V)   { c.Add(key, value) }
+func (c cache[K, V]) Delete(key K)         { c.Remove(key) }
+func (c cache[K, V]) Clear()               { c.Purge() }
+func (c cache[K, V]) Oldest() (K, V, bool) { return c.GetOldest() }
 
-func (c *cache[K, V]) Put(key K, value V)           { c.items.Set(key, value, ttlcache.NoTTL) }
-func (c *cache[K, V]) Delete(key K)                 { c.items.Delete(key) }
-func (c *cache[K, V]) Clear()                       { c.items.DeleteAll() }
-func (c *cache[K, V]) Len() int                     { return c.items.Len() }
-func (c *cache[K, V]) NewestFirst() iter.Seq2[K, V] { return entries(c.items.Range) }
-func (c *cache[K, V]) OldestFirst() iter.Seq2[K, V] { return entries(c.items.RangeBackwards) }
-
-func entries[K comparable, V any](items iter.Seq[*ttlcache.Item[K, V]]) iter.Seq2[K, V] {
+func (c cache[K, V]) NewestFirst() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		items(func(item *ttlcache.Item[K, V]) bool { return yield(item.Key(), item.Value()) })
+		values := c.Values()
+		for i, key := range slices.Backward(c.Keys()) {
+			if !yield(key, values[i]) {
+				return
+			}
+		}
 	}
 }

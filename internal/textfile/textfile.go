@@ -2,17 +2,19 @@
 // through it, so that all of them accept the same forms.
 //
 // A UTF-8 byte order mark (BOM) is dropped, UTF-16 with a BOM becomes UTF-8, and CRLF becomes LF.
-// All other bytes pass through, whether or not they are valid UTF-8.
+// Malformed UTF-16 becomes U+FFFD. All other bytes pass through, whether or not they are valid UTF-8.
 package textfile
 
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // ErrTooLarge is returned for text that exceeds the caller's limit.
@@ -67,23 +69,22 @@ func (b *boundedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// NewReader decodes a stream. It returns each line as soon as the line is complete, so it suits
-// terminals and pipes, and it does not touch r before the first Read.
+// NewReader decodes a stream. It returns each line as soon as the line is complete, except that it waits
+// for the three bytes that could be a BOM. It does not touch r before the first Read.
 func NewReader(r io.Reader) io.Reader {
-	return &reader{in: bufio.NewReaderSize(r, 64<<10)}
+	const bufferBytes = 64 << 10 // the decoder alone would read a file in small pieces
+	decoded := transform.NewReader(bufio.NewReaderSize(r, bufferBytes), unicode.BOMOverride(transform.Nop))
+	return &reader{in: bufio.NewReaderSize(decoded, bufferBytes)}
 }
 
+// reader turns CRLF into LF.
 type reader struct {
-	in       *bufio.Reader
-	detected bool
-	line     []byte // decoded but not yet returned; points into in's buffer
-	err      error  // returned once line is empty
+	in   *bufio.Reader
+	line []byte // not yet returned; points into in's buffer
+	err  error  // returned once line is empty
 }
 
 func (r *reader) Read(p []byte) (int, error) {
-	if !r.detected {
-		r.detected, r.err = true, r.detectEncoding()
-	}
 	if len(r.line) == 0 && r.err == nil {
 		r.nextLine()
 	}
@@ -103,34 +104,4 @@ func (r *reader) nextLine() {
 	} else if text, crlf := bytes.CutSuffix(r.line, []byte("\r\n")); crlf {
 		r.line = append(text, '\n')
 	}
-}
-
-// detectEncoding consumes a BOM and selects the decoder that it calls for.
-func (r *reader) detectEncoding() error {
-	first, err := r.in.Peek(1)
-	if err != nil || first[0] < 0xef {
-		return err // do not wait for more input than a short first line has
-	}
-	start, err := r.in.Peek(4)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	switch {
-	case bytes.HasPrefix(start, []byte("\xef\xbb\xbf")):
-		_, err = r.in.Discard(3)
-		return err
-	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")):
-		return errors.New("UTF-32 is not supported: save the text as UTF-8")
-	case bytes.HasPrefix(start, []byte("\xff\xfe")):
-		return r.useUTF16(binary.LittleEndian)
-	case bytes.HasPrefix(start, []byte("\xfe\xff")):
-		return r.useUTF16(binary.BigEndian)
-	}
-	return nil
-}
-
-func (r *reader) useUTF16(order binary.ByteOrder) error {
-	_, err := r.in.Discard(2)
-	r.in = bufio.NewReader(&utf16Reader{in: r.in, order: order})
-	return err
 }

@@ -43,10 +43,7 @@ func FuzzNewReader(f *testing.F) {
 func TestReadAll_NamesTheCause(t *testing.T) {
 	for content, want := range map[string]string{
 		"a\x00=\x00":                    "UTF-16 without a byte order mark",
-		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
-		"\xff\xfea\x00b":                "not valid UTF-16",
-		"\xff\xfe\x3d\xd8":              "not valid UTF-16",
-		"\xfe\xff\xd8\x3d\x00a":         "not valid UTF-16",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "NUL bytes",
 		"123456789":                     "the limit is 8 bytes",
 	} {
 		if _, err := ReadAll(strings.NewReader(content), 8); err == nil || !strings.Contains(err.Error(), want) {
@@ -57,8 +54,14 @@ func TestReadAll_NamesTheCause(t *testing.T) {
 
 func TestNewReader_DoesNotReadPastALine(t *testing.T) {
 	later := strings.NewReader("later")
-	n, err := NewReader(io.MultiReader(strings.NewReader("a\n"), later)).Read(make([]byte, 16))
-	if n != 2 || err != nil || later.Len() != len("later") {
+	n, err := NewReader(io.MultiReader(strings.NewReader("ab\n"), later)).Read(make([]byte, 16))
+	if n != 3 || err != nil || later.Len() != len("later") {
 		t.Errorf("read %d bytes, %v; %d bytes left", n, err, later.Len())
+	}
+}
+
+func TestReadAll_ReplacesMalformedUTF16(t *testing.T) {
+	if got, err := ReadAll(strings.NewReader("\xfe\xff\xd8\x3d\x00a"), 8); string(got) != "\ufffda" || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }

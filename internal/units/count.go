@@ -3,14 +3,13 @@ package units
 import (
 	"fmt"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // Count returns n with the singular or the plural of a regular noun, such as "1 offset" or "2 offsets".
 func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return english.Plural(int(n), noun, "")
 }
 
 // Some lists at most limit names and counts the others, such as "a, b and 3 more".

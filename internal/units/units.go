@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"sluice/internal/timespan"
 )
 
@@ -81,14 +83,9 @@ func Config(key, text string) (string, error) {
 
 // FormatSize returns a number of bytes in a decimal unit, such as "1.5 MB".
 func FormatSize(n float64) string {
-	for _, unit := range []string{"B", "kB", "MB", "GB"} {
-		if n < 1000 {
-			if unit == "B" {
-				return fmt.Sprintf("%.0f B", n)
-			}
-			return fmt.Sprintf("%.1f %s", n, unit)
-		}
-		n /= 1000
+	if n < 1000 {
+		return fmt.Sprintf("%.0f B", n)
 	}
-	return fmt.Sprintf("%.1f TB", n)
+	value, prefix := humanize.ComputeSI(n)
+	return fmt.Sprintf("%.1f %sB", value, prefix)
 }

@@ -37,12 +37,13 @@ type mirrorFinding struct {
 	Text     string `json:"text"`
 	Loss     string `json:"loss" doc:"The ID by which a stop accepts it, or empty."`
 	Accepted bool   `json:"accepted"`
+	Fence    bool   `json:"fence,omitempty" doc:"It is a DENY that a stop with liftFences deletes."`
 }
 
 func newMirrorAudit(audit status.Audit) mirrorAudit {
 	a := mirrorAudit{Loses: audit.Loses, Topics: audit.Topics, Partitions: audit.Partitions, Groups: audit.Groups, Omitted: audit.Omitted}
 	for _, f := range audit.Findings {
-		a.Findings = append(a.Findings, mirrorFinding{string(f.Kind), f.String(), f.Loss, f.Accepted})
+		a.Findings = append(a.Findings, mirrorFinding{string(f.Kind), f.String(), f.Loss, f.Accepted, f.Fence})
 	}
 	return a
 }

@@ -81,7 +81,7 @@ func (p ACLPlan) findingsOf(v Verdict) (found []status.Finding) {
 		}
 		f := verdicts[v].kind.Found("ACL "+b.String(), "%s", detail)
 		f.Pinned = verdicts[v].pinned && i < pinnedDenials
-		f.OnlyHere = v == unknownThere
+		f.OnlyHere, f.Fence = v == unknownThere, v == keptFence
 		found = append(found, f)
 	}
 	if v == unknownThere {

@@ -31,6 +31,8 @@ type Finding struct {
 	Accepted bool   `json:"accepted,omitempty"`
 	// OnlyHere marks a topic, group, schema or ACL that the source does not show, as after a drill.
 	OnlyHere bool `json:"onlyHere,omitempty"`
+	// Fence marks a DENY that a stop deletes if it is asked to lift the fences.
+	Fence bool `json:"fence,omitempty"`
 	// Pinned makes Limited keep the finding. The caller bounds the number of such findings.
 	Pinned bool `json:"-"`
 	// Busy marks a partition whose copy has passed the end that the audit read on the source.

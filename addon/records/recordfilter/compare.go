@@ -112,3 +112,13 @@ func ordersKeyByValue(q *gojq.Query) bool {
 	n, err := strconv.ParseInt(q.Right.Term.Str.Str, 10, 64)
 	return err == nil && strconv.FormatInt(n, 10) == q.Right.Term.Str.Str
 }
+
+// namesOf returns the names of a path such as .a."b c", or false for any other query.
+func namesOf(q *gojq.Query) (names []string, isPath bool) {
+	if q.Term == nil || q.Term.Type != gojq.TermTypeIndex {
+		return nil, false
+	}
+	suffixes := suffixesOf(q.Term)
+	names = leadingNames(suffixes)
+	return names, len(names) == len(suffixes)
+}

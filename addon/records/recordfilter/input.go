@@ -5,9 +5,16 @@ import (
 	"context"
 	"errors"
 	"io"
+	"regexp"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var (
+	delimitedJSON = regexp.MustCompile(`^[ \t\r\n]*[{["]`)
+	// 47e1 is a JSON number too, but programs write a point or a sign with an exponent.
+	hexadecimal = regexp.MustCompile(`^[0-9]+[eE][0-9]+$`)
 )
 
 // decoder turns records into gojq's values, and pays for them. It reuses its buffers.
@@ -16,7 +23,6 @@ type decoder struct {
 	source bytes.Buffer // reads a document in place
 	tokens jsontext.Decoder
 	name   []byte // of the member being read
-	pruned []byte // the last result of prune
 }
 
 // record returns the projected part of a record.
@@ -49,31 +55,18 @@ func WithDecodedKey(r *kgo.Record, key []byte) *kgo.Record {
 
 // key leaves 4711, 47e1 and null as text: only a schema can say that they are anything else.
 func (d *decoder) key(r *kgo.Record, p *projection) any {
-	start := skipSpace(r.Key, 0)
-	delimited := isAt(r.Key, start, '{') || isAt(r.Key, start, '[') || isAt(r.Key, start, '"')
+	delimited := delimitedJSON.Match(r.Key)
 	if delimited || r.Context != nil && r.Context.Value(decodedKey{}) != nil {
 		return d.payload(r.Key, p)
 	}
 	return d.text(r.Key)
 }
 
-// isHexadecimal reports whether b is like 47e1. That is a JSON number too, but programs write a point
-// or a sign with an exponent.
-func isHexadecimal(b []byte) bool {
-	at := skipDigits(b, 0)
-	return (isAt(b, at, 'e') || isAt(b, at, 'E')) && skipDigits(b, at+1) == len(b)
-}
-
 func (d *decoder) payload(b []byte, p *projection) any {
-	if isHexadecimal(b) {
+	if hexadecimal.Match(b) {
 		return d.text(b)
 	}
-	document := b
-	if pruned, ok := prune(d.pruned[:0], b, p); ok {
-		d.pruned = pruned
-		document = pruned
-	}
-	if v, valid := d.json(document, p); valid {
+	if v, valid := d.json(b, p); valid {
 		return v
 	}
 	return d.text(b)

@@ -36,7 +36,6 @@ type Expression struct {
 	// strict runs first, and lenient only if that fails. It takes far more instructions.
 	strict, lenient *gojq.Code
 
-	direct condition   // equivalent to strict where it decides; nil for most of the language
 	fields *projection // the parts of a record that the expression can read
 	budget budget      // refilled for each record
 	input  decoder
@@ -76,7 +75,6 @@ func Compile(text string) (*Expression, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.direct = e.conditionOf(query) // last, because it runs literals, which meter has checked
 	return e, nil
 }
 
@@ -127,13 +125,6 @@ func (e *Expression) Text(ctx context.Context, r *kgo.Record) (string, error) {
 func (e *Expression) each(ctx context.Context, r *kgo.Record, yield func(any) bool) error {
 	e.budget = budget{Context: ctx, left: budgetUnits}
 	input := e.input.record(r, e.fields)
-	// No condition of MaxExpressionBytes can spend half of the budget, so gojq would finish too.
-	if e.direct != nil && e.budget.left > budgetUnits/2 && ctx.Err() == nil {
-		if holds, decided := e.direct(input); decided {
-			yield(holds)
-			return nil
-		}
-	}
 	err := e.run(e.strict, input, yield)
 	if err != nil && e.budget.Err() == nil {
 		return e.run(e.lenient, input, yield) // on the rest of the budget

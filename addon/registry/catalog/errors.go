@@ -53,6 +53,8 @@ func (c Code) Status() int {
 type Error struct {
 	Code    Code   `json:"error_code"`
 	Message string `json:"message"`
+	// NeedsContext means that an ID exists, but the request does not say in which context.
+	NeedsContext bool `json:"needs_context,omitempty"`
 }
 
 func (e *Error) Error() string { return e.Message }

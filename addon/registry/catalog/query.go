@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -162,7 +163,8 @@ func (c *Catalog) contextsWhere(test func(context string) bool) []string {
 }
 
 func idOfOtherContexts(id int32, contexts []string) error {
-	return Errorf(SchemaNotFound, "Schema %d not found. %s: %s", id, schema.OtherContext, schema.Abbreviate(strings.Join(contexts, ", ")))
+	message := fmt.Sprintf("Schema %d not found. Name its context, as in a registry URL that ends in /contexts/NAME: %s", id, schema.Abbreviate(strings.Join(contexts, ", ")))
+	return &Error{Code: SchemaNotFound, Message: message, NeedsContext: true}
 }
 
 // ByGUID is ByID for a GUID, across all contexts.

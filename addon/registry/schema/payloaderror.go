@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sluice/internal/brief"
 )
 
 // fieldError is a fault of a payload or document, with the place of the value. The place is
@@ -40,9 +42,5 @@ func inside(step string, err error) error {
 
 // Abbreviate shortens text from a schema or payload to a length that suits a message.
 func Abbreviate(text string) string {
-	const maxBytes = 200
-	if len(text) <= maxBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxBytes], "") + "..."
+	return brief.Text(text, 200)
 }

@@ -25,10 +25,6 @@ var ErrTooComplex = errors.New("schema is too complex")
 // A client can recognize it in a registry's message.
 const MissingImport = "no reference provides the import"
 
-// OtherContext precedes the contexts in the error for an ID that a request could mean in several, or only
-// in one that it does not name. A client can recognize it in a registry's message.
-const OtherContext = "Name its context, as in a registry URL that ends in /contexts/NAME"
-
 // MissingError is wrapped by the error of an Avro schema or a JSON Schema that needs another import.
 type MissingError struct {
 	// Name is what that import would have: the full name of a type, or the address in a $ref.

@@ -6,6 +6,7 @@ package schemas
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -117,6 +118,15 @@ func failed(err error, attempt string, args ...any) error {
 		e.Status, e.Code = response.StatusCode, response.ErrorCode
 	}
 	return e
+}
+
+// needsContext reports whether Sluice's registry has an ID, but not in the context of the request.
+func needsContext(err error) bool {
+	var body struct {
+		NeedsContext bool `json:"needs_context"`
+	}
+	response, ok := errors.AsType[*sr.ResponseError](err)
+	return ok && json.Unmarshal(response.Raw, &body) == nil && body.NeedsContext
 }
 
 // The registry's error codes that this package acts on.

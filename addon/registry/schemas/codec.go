@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -228,7 +227,7 @@ func (c *Codec) lookUp(ctx context.Context, n name) (entry, error) {
 	case err == nil:
 	case isRequest && !IsNotFound(err):
 		return entry{}, err
-	case v.Text == "" && strings.Contains(err.Error(), schema.OtherContext):
+	case v.Text == "" && needsContext(err):
 		e = entry{err: &RecordError{err}}
 	case v.Text == "":
 		e = entry{err: &RecordError{fmt.Errorf("%w with %s", ErrUnknownSchema, ref)}}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/brief"
 )
 
 const (
@@ -61,7 +63,7 @@ func (m *Monitor) Watched() bool { return m != nil && m.watched.Load() }
 
 // Produced counts a batch.
 func (m *Monitor) Produced(clientID, topic string, partition, records int32) {
-	key := Flow{ClientID: shorten(clientID), Topic: topic, Partition: partition}
+	key := Flow{ClientID: clientID[:min(len(clientID), maxClientIDBytes)], Topic: topic, Partition: partition}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := m.flows[key]
@@ -83,11 +85,9 @@ func (m *Monitor) Throttled(clientID string, ms int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.throttles != nil && len(m.throttles) < maxEntries {
-		m.throttles[strings.Clone(shorten(clientID))] = throttled{ms, until}
+		m.throttles[brief.Start(clientID, maxClientIDBytes)] = throttled{ms, until}
 	}
 }
-
-func shorten(clientID string) string { return clientID[:min(len(clientID), maxClientIDBytes)] }
 
 // Read returns the recent activity in no particular order, and starts or extends the recording.
 func (m *Monitor) Read() (flows []Flow, throttles []Throttle) {

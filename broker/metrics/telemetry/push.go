@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math"
 	"strings"
+
+	"sluice/internal/brief"
 )
 
 // maxNameBytes limits each text that a client has chosen, in a Push and in a forwarded label.
@@ -59,5 +61,5 @@ func summarize(c Client, payload []byte, nowMs int64) (*Push, error) {
 
 // shorten returns a valid copy of the start of a text. The text may be a view of a request's buffer.
 func shorten(text string) string {
-	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxNameBytes)], ""))
+	return brief.Start(text, maxNameBytes)
 }

@@ -7,7 +7,6 @@ package telemetry
 import (
 	"errors"
 	"io"
-	"maps"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -152,7 +151,7 @@ func (s *Service) LastPushes() (pushes []Push) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nowMs := s.elapsedMs()
-	for id, i := range maps.Collect(s.instances.NewestFirst()) {
+	for id, i := range s.instances.NewestFirst() {
 		switch {
 		case nowMs-i.seenMs > max(keptIntervals*int64(i.intervalMs), minKeptMs):
 			s.instances.Delete(id)

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/brief"
+
 	"sluice/broker/config"
 	"sluice/broker/node/kraft"
 	"sluice/broker/peer/noderpc"
@@ -137,8 +139,5 @@ const maxCauseBytes = 400
 
 // Shorten cuts a long error message.
 func Shorten(cause string) string {
-	if len(cause) <= maxCauseBytes {
-		return cause
-	}
-	return cause[:maxCauseBytes] + "..."
+	return brief.Text(cause, maxCauseBytes)
 }

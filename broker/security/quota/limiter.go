@@ -3,7 +3,6 @@ package quota
 import (
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"math"
 	"strings"
 	"sync"
@@ -57,7 +56,7 @@ func (l *limiter) setRules(r rules) {
 	l.rules.Store(&r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for g, s := range maps.Collect(l.sensors.NewestFirst()) {
+	for g, s := range l.sensors.NewestFirst() {
 		s.setLimit(r[s.rule])
 		if s.limit == 0 {
 			l.sensors.Delete(g)
@@ -94,14 +93,11 @@ func (l *limiter) sensorLocked(g group, now float64) *sensor {
 
 func (l *limiter) dropIdleLocked(now float64) {
 	idleSeconds := max(sensorIdleSeconds, l.window.seconds())
-	var idle []group // a deletion would end the iteration
-	for g, s := range l.sensors.OldestFirst() {
-		if now-s.usedAt < idleSeconds {
-			break
+	for {
+		g, s, found := l.sensors.Oldest()
+		if !found || now-s.usedAt < idleSeconds {
+			return
 		}
-		idle = append(idle, g)
-	}
-	for _, g := range idle {
 		l.sensors.Delete(g)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"sluice/internal/brief"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/peer/noderpc"
@@ -82,8 +84,5 @@ func appendList(dst []byte, v reflect.Value) []byte {
 }
 
 func shorten(s string) string {
-	if len(s) > maxStringBytes {
-		return s[:maxStringBytes] + "…"
-	}
-	return s
+	return brief.Text(s, maxStringBytes)
 }

@@ -109,7 +109,7 @@ const patterns = ({ topics }) => topics ? [topics] : []
 /** @param {Page} page @param {MirrorSummary} m @param {MirrorAudit} audit */
 function switchOver(page, m, audit) {
   const losses = audit.findings.map((f) => f.loss).filter(Boolean)
-  const hasFences = audit.findings.some((f) => f.text.includes('--lift-fences'))
+  const hasFences = audit.findings.some((f) => f.fence)
   ask(page, {
     title: `Switch ${m.name} over?`, verb: 'Switch over', wide: true, typed: m.name, details: h('div.stack', {}, ...auditView(audit)),
     text: 'Stop the clients on the source first. The topics become writable once the source is quiet and nothing is missing.',

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/brief"
+
 	"sluice/addon/registry/schema"
 	"sluice/addon/registry/schema/jsontree"
 	"sluice/internal/java"
@@ -37,7 +39,7 @@ func (p *parser) define(v *jsontree.Value, space string, k kind) (*node, error) 
 	for _, alias := range aliases {
 		n.aliases = append(n.aliases, qualify(alias, full.space))
 	}
-	n.aliases = distinct(n.aliases)
+	n.aliases = brief.Distinct(n.aliases)
 	return n, nil
 }
 
@@ -80,17 +82,7 @@ func (p *parser) parseAliases(v *jsontree.Value) ([]string, error) {
 		}
 		aliases = append(aliases, alias.Text)
 	}
-	return distinct(aliases), nil
-}
-
-// distinct removes repeated elements and keeps the order.
-func distinct[T comparable](list []T) []T {
-	seen := make(map[T]bool, len(list))
-	return slices.DeleteFunc(list, func(element T) bool {
-		repeated := seen[element]
-		seen[element] = true
-		return repeated
-	})
+	return brief.Distinct(aliases), nil
 }
 
 func (p *parser) parseRecord(v *jsontree.Value, space string) (*node, error) {

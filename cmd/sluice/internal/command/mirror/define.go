@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/addon/mirror/status"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -112,7 +114,7 @@ needs a pattern that begins with them.`,
 		if m.SourceCluster == "" && len(m.Problems) > 0 {
 			undone := s.request(ctx, func(ctx context.Context) error { return mirrors.Delete(ctx, s.Client.Client, s.name) })
 			reason := output.Clean(m.Problems[0].Detail)
-			if strings.Contains(reason, "SASL") {
+			if m.Problems[0].State == status.Denied {
 				reason += "; check --from-sasl-user, and --from-sasl-mechanism, which is PLAIN by default"
 			}
 			return errors.Join(fmt.Errorf("the brokers cannot mirror %s: %s", strings.Join(source.Seeds, ","), reason), undone)

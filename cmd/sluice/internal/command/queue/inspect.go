@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/brief"
+
 	"github.com/spf13/cobra"
 
 	"sluice/addon/queue"
@@ -225,15 +227,10 @@ func writePeeked(w io.Writer, rows []peeked, dead bool) error {
 		if row.BlockedBy != nil {
 			detail = fmt.Sprint("after offset ", *row.BlockedBy)
 		}
-		table.Row(m.Partition, m.Offset, m.State, m.Deliveries, detail, shorten(m.Key), shorten(m.Value))
+		table.Row(m.Partition, m.Offset, m.State, m.Deliveries, detail, brief.Text(m.Key, shownBytes), brief.Text(m.Value, shownBytes))
 	}
 	return table.Write(w)
 }
 
-func shorten(data []byte) string {
-	text := fmt.Sprintf("%.60s", data)
-	if len(text) < len(data) {
-		text += "..."
-	}
-	return strings.ToValidUTF8(text, "?")
-}
+// shownBytes is how much of a key or a value a table shows.
+const shownBytes = 60

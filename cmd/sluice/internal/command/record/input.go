@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"sluice/cmd/sluice/internal/cli/output"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/records/recordcsv"
@@ -123,7 +125,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 	if o.whole {
 		return o.openWhole(r), nil
 	}
-	if o.isText() {
+	if o.isText() && !output.IsTerminal(r) { // the decoder would hold back a first line of one character
 		r = textfile.NewReader(r)
 	}
 	if o.csv {
