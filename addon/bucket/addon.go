@@ -10,6 +10,8 @@ import (
 	"io"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
@@ -186,7 +188,7 @@ func (a *Addon) Retire(ctx context.Context, t *metadata.Topic, index int32, from
 	if a.tiered == nil || !a.broker.Topic(t.Name).Remote.Enable || tier.Generation(a.host.Image()).IsZero() {
 		return nil // without segments, the caller must not wait for the catalog
 	}
-	return a.tiered.Retire(ctx, catalog.Key{TopicID: t.ID, Index: index}, from, to, t.Partitions[index].LeaderEpoch)
+	return a.tiered.Retire(ctx, topicpartition.Key{TopicID: t.ID, Index: index}, from, to, t.Partitions[index].LeaderEpoch)
 }
 
 // Restore rebuilds topics, or the whole cluster, from tiered storage. The node must be serving.

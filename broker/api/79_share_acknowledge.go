@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/api/pipeline"
 	"sluice/broker/share"
 	"sluice/protocol/kafkaerr"
@@ -30,7 +32,7 @@ func (h *Handlers) shareAcknowledge(c *pipeline.Context, request *kmsg.ShareAckn
 	parts, settings := &shareParts{}, h.Shares.Settings(*request.GroupID)
 	for _, t := range request.Topics {
 		for _, p := range t.Partitions {
-			part := parts.get(share.ID{Topic: t.TopicID, Index: p.Partition})
+			part := parts.get(topicpartition.Key{TopicID: t.TopicID, Index: p.Partition})
 			for _, b := range p.AcknowledgementBatches {
 				part.addAck(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes)
 			}
@@ -51,10 +53,10 @@ func shareAcknowledgeResponse(c *pipeline.Context, parts *shareParts, lockMs int
 	response := &kmsg.ShareAcknowledgeResponse{AcquisitionLockTimeoutMillis: lockMs}
 	var nodes []kmsg.ShareFetchResponseNodeEndpoint
 	for _, topic := range parts.topics {
-		t := kmsg.ShareAcknowledgeResponseTopic{TopicID: topic[0].Topic}
+		t := kmsg.ShareAcknowledgeResponseTopic{TopicID: topic[0].TopicID}
 		for _, p := range topic {
 			result := kmsg.ShareAcknowledgeResponseTopicPartition{Partition: p.Index, ErrorCode: c.Code(p.ackErr), ErrorMessage: kafkaerr.Message(p.ackErr)}
-			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = leaderHint(c, p.ID, p.ackErr, &nodes)
+			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = leaderHint(c, p.Key, p.ackErr, &nodes)
 			t.Partitions = append(t.Partitions, result)
 		}
 		response.Topics = append(response.Topics, t)

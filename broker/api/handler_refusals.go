@@ -58,7 +58,7 @@ func reportRefusedTxnOffsets(c *pipeline.Context, group string, response *kmsg.T
 func reportRefusedAcks(c *pipeline.Context, group string, parts *shareParts) {
 	for id, p := range parts.byID {
 		if p.ackErr != nil && p.hadAcks {
-			c.ReportRefusal(refusal.Event{Kind: report.RefusedAcknowledgements, Topic: c.Node().TopicName(id.Topic), Group: group, Err: p.ackErr})
+			c.ReportRefusal(refusal.Event{Kind: report.RefusedAcknowledgements, Topic: c.Node().TopicName(id.TopicID), Group: group, Err: p.ackErr})
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -54,8 +56,8 @@ func (h *Handlers) checkShareGroup(c *pipeline.Context, op acl.Operation, groupI
 
 // requireSharePartition checks the right to fetch or acknowledge, then applies an injected fault.
 // Sessions do not cache the result.
-func requireSharePartition(c *pipeline.Context, id share.ID) error {
-	return cmp.Or(c.RequireTopicID(acl.Read, id.Topic), c.InjectedShareError(id))
+func requireSharePartition(c *pipeline.Context, id topicpartition.Key) error {
+	return cmp.Or(c.RequireTopicID(acl.Read, id.TopicID), c.InjectedShareError(id))
 }
 
 // sharePart is one partition of a ShareFetch or ShareAcknowledge request and its response.
@@ -71,22 +73,22 @@ type sharePart struct {
 type shareParts struct {
 	topics  [][]*sharePart
 	byTopic map[uuid.UUID]int
-	byID    map[share.ID]*sharePart
+	byID    map[topicpartition.Key]*sharePart
 }
 
-func (s *shareParts) get(id share.ID) *sharePart {
+func (s *shareParts) get(id topicpartition.Key) *sharePart {
 	if s.byID == nil {
-		s.byID = map[share.ID]*sharePart{}
+		s.byID = map[topicpartition.Key]*sharePart{}
 		s.byTopic = map[uuid.UUID]int{}
 	}
 	if s.byID[id] == nil {
-		i, known := s.byTopic[id.Topic]
+		i, known := s.byTopic[id.TopicID]
 		if !known {
 			i = len(s.topics)
-			s.byTopic[id.Topic] = i
+			s.byTopic[id.TopicID] = i
 			s.topics = append(s.topics, nil)
 		}
-		s.byID[id] = &sharePart{Fetched: share.Fetched{ID: id}}
+		s.byID[id] = &sharePart{Fetched: share.Fetched{Key: id}}
 		s.topics[i] = append(s.topics[i], s.byID[id])
 	}
 	return s.byID[id]
@@ -102,7 +104,7 @@ func (s *shareParts) acknowledge(c *pipeline.Context, session *share.Session, se
 	for id, p := range s.byID {
 		p.ackErr = requireSharePartition(c, id)
 		if p.ackErr == nil {
-			_, _, p.ackErr = persister.Locate(c.Node().Controller.Image(), id.Topic, id.Index)
+			_, _, p.ackErr = persister.Locate(c.Node().Controller.Image(), id.TopicID, id.Index)
 		}
 		if !errors.Is(p.ackErr, kerr.UnknownTopicID) && !delivery.WellFormed(p.acks, mayRenew) {
 			p.ackErr = kerr.InvalidRequest
@@ -124,12 +126,12 @@ func (s *shareParts) awaitSaved() {
 }
 
 // leaderHint returns the partition's leader if err says that it has moved, and adds its address.
-func leaderHint(c *pipeline.Context, id share.ID, err error, nodes *[]kmsg.ShareFetchResponseNodeEndpoint) (leader, epoch int32) {
+func leaderHint(c *pipeline.Context, id topicpartition.Key, err error, nodes *[]kmsg.ShareFetchResponseNodeEndpoint) (leader, epoch int32) {
 	if !errors.Is(err, kerr.NotLeaderForPartition) {
 		return 0, 0
 	}
 	image := c.Node().Controller.Image()
-	_, at, err := persister.Locate(image, id.Topic, id.Index)
+	_, at, err := persister.Locate(image, id.TopicID, id.Index)
 	if err != nil {
 		return -1, -1
 	}
@@ -148,7 +150,7 @@ func (h *Handlers) shareSessionTargets(c *pipeline.Context, request kmsg.Request
 		return nil
 	}
 	for _, id := range h.Shares.SessionPartitions(*r.GroupID, *r.MemberID) {
-		targets = append(targets, target.Target{Group: *r.GroupID, Topic: h.TopicName(id.Topic), Partition: id.Index})
+		targets = append(targets, target.Target{Group: *r.GroupID, Topic: h.TopicName(id.TopicID), Partition: id.Index})
 	}
 	return targets
 }

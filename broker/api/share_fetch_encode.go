@@ -28,7 +28,7 @@ func encodeShareFetch(c *pipeline.Context, parts *shareParts, lockMs int32) pipe
 	dst = kbin.AppendCompactNullableString(kbin.AppendInt16(dst, 0), nil)
 	b := shareFetchBody{encoded: kbin.AppendCompactArrayLen(kbin.AppendInt32(dst, lockMs), len(parts.topics))}
 	for _, topic := range parts.topics {
-		b.encoded = kbin.AppendCompactArrayLen(append(b.encoded, topic[0].Topic[:]...), len(topic))
+		b.encoded = kbin.AppendCompactArrayLen(append(b.encoded, topic[0].TopicID[:]...), len(topic))
 		for _, p := range topic {
 			b.addPartition(c, p)
 		}
@@ -56,7 +56,7 @@ func (b *shareFetchBody) addPartition(c *pipeline.Context, p *sharePart) {
 			b.failed = append(b.failed, code)
 		}
 	}
-	leader, epoch := leaderHint(c, p.ID, cmp.Or(p.Err, p.ackErr), &b.nodes)
+	leader, epoch := leaderHint(c, p.Key, cmp.Or(p.Err, p.ackErr), &b.nodes)
 	dst = append(kbin.AppendInt32(kbin.AppendInt32(dst, leader), epoch), noTaggedFields)
 	dst = kbin.AppendUvarint(dst, uint32(p.Bytes())+1)
 	if len(p.Excerpts) > 0 {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
@@ -26,12 +28,12 @@ type FetchRequest struct {
 	MinBytes, MaxBytes int64
 	MaxWait            time.Duration
 
-	Check func(ID) error // denies access to a partition; nil allows all
+	Check func(topicpartition.Key) error // denies access to a partition; nil allows all
 }
 
 // Fetched is the result for one partition.
 type Fetched struct {
-	ID
+	topicpartition.Key
 	Err      error
 	Grants   []delivery.Grant
 	Records  partlog.Slice // whole batches that cover Grants
@@ -79,8 +81,8 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 	keys := make([]delayed.Key, 0, 2*len(ids))
 	for i := range ids {
 		result := &f.results[i]
-		result.ID = ids[(turn%len(ids)+i)%len(ids)]
-		result.source, result.Err = f.open(result.ID)
+		result.Key = ids[(turn%len(ids)+i)%len(ids)]
+		result.source, result.Err = f.open(result.Key)
 		if result.Err == nil {
 			keys = append(keys, result.source.wakeKey, delayed.Key(result.source.replica.Serial()))
 		}
@@ -116,7 +118,7 @@ func (s *Session) passTurnLocked(turn int, results []Fetched) {
 }
 
 // open checks access first, so that a denied client cannot make the broker load a partition.
-func (f *fetch) open(id ID) (*sharePartition, error) {
+func (f *fetch) open(id topicpartition.Key) (*sharePartition, error) {
 	if f.Check != nil {
 		if err := f.Check(id); err != nil {
 			return nil, err

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/delayed"
@@ -36,7 +38,7 @@ func (c condition) Finish(delayed.Outcome) { close(c.done) }
 
 // visit loads a queue and calls step under its lock, after each change, until step returns true or
 // inspectTimeout passes. It fails only if it could not call step, or the partition has closed.
-func (l *Leader) visit(ctx context.Context, groupID string, id ID, step func(*sharePartition) (done bool)) error {
+func (l *Leader) visit(ctx context.Context, groupID string, id topicpartition.Key, step func(*sharePartition) (done bool)) error {
 	if l.QueueSettings(groupID) == nil {
 		return errNotAQueue
 	}
@@ -76,7 +78,7 @@ func (p *sharePartition) await(ctx context.Context, step func(*sharePartition) (
 
 // Inspect returns the status of a queue on a partition that this broker leads. It fails if it lists
 // fewer records than peek because it could not read the others.
-func (l *Leader) Inspect(ctx context.Context, groupID string, id ID, peek int) (status queuewire.Status, err error) {
+func (l *Leader) Inspect(ctx context.Context, groupID string, id topicpartition.Key, peek int) (status queuewire.Status, err error) {
 	// It waits for one look-ahead and one save only, because a busy queue never settles.
 	var target int64
 	var saved chan error
@@ -105,7 +107,7 @@ func (l *Leader) Inspect(ctx context.Context, groupID string, id ID, peek int) (
 }
 
 // Purge finishes a queue's readable records below an offset and waits until that is saved.
-func (l *Leader) Purge(ctx context.Context, groupID string, id ID, offset int64) error {
+func (l *Leader) Purge(ctx context.Context, groupID string, id topicpartition.Key, offset int64) error {
 	var saved chan error
 	err := l.visit(ctx, groupID, id, func(p *sharePartition) bool {
 		p.window.Truncate(min(offset, p.readable))

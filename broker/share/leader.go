@@ -19,6 +19,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
@@ -34,15 +36,8 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/wake"
-	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
-
-// ID identifies a topic partition.
-type ID struct {
-	Topic uuid.UUID
-	Index int32
-}
 
 // Options holds the dependencies of a Leader.
 type Options struct {
@@ -76,7 +71,7 @@ type Leader struct {
 	sizableQueues atomic.Int64 // the groups whose indexBytes are at least sizableBytes
 	indexMemory   *memory.Pool // constant; charged for indexBytes; nil without UseMemory
 
-	holds            atomic.Pointer[map[ID]Hold] // as of the last sweep; nil before it
+	holds            atomic.Pointer[map[topicpartition.Key]Hold] // as of the last sweep; nil before it
 	hints            hintLimiter
 	excerpts         excerpt.Cache
 	queuesConfigured wake.Signal
@@ -91,13 +86,13 @@ type Leader struct {
 // shareGroup keeps its partitions loaded while it has a session on this broker, or is a queue.
 // Leader.mu guards it.
 type shareGroup struct {
-	sessions   map[string]*Session    // by member ID; none of them is closed
-	partitions map[ID]*sharePartition // open adds one; a closed one stays until evict or open
-	users      map[ID]int             // the sessions that fetch each partition; never 0
-	indexBytes atomic.Int64           // the sum over the partitions that were opened in it; needs no lock
+	sessions   map[string]*Session                    // by member ID; none of them is closed
+	partitions map[topicpartition.Key]*sharePartition // open adds one; a closed one stays until evict or open
+	users      map[topicpartition.Key]int             // the sessions that fetch each partition; never 0
+	indexBytes atomic.Int64                           // the sum over the partitions that were opened in it; needs no lock
 }
 
-func (g *shareGroup) addUsers(id ID, n int) {
+func (g *shareGroup) addUsers(id topicpartition.Key, n int) {
 	g.users[id] += n
 	if p := g.partitions[id]; p != nil {
 		p.users.Store(int64(g.users[id]))
@@ -147,14 +142,14 @@ func (l *Leader) nowMs() int64 { return l.Clock.Elapsed().Milliseconds() }
 // groupLocked returns a group's entry, which it creates if needed.
 func (l *Leader) groupLocked(id string) *shareGroup {
 	if l.groups[id] == nil {
-		l.groups[id] = &shareGroup{sessions: map[string]*Session{}, partitions: map[ID]*sharePartition{}, users: map[ID]int{}}
+		l.groups[id] = &shareGroup{sessions: map[string]*Session{}, partitions: map[topicpartition.Key]*sharePartition{}, users: map[topicpartition.Key]int{}}
 	}
 	return l.groups[id]
 }
 
 // open returns a share partition, which may still be loading.
-func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartition, error) {
-	name, at, err := persister.Locate(l.Image(), id.Topic, id.Index)
+func (l *Leader) open(ctx context.Context, groupID string, id topicpartition.Key) (*sharePartition, error) {
+	name, at, err := persister.Locate(l.Image(), id.TopicID, id.Index)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +161,7 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 	defer l.mu.Unlock()
 	// The contexts are checked under the lock, so that a session that has just closed cannot load a
 	// partition that nobody would evict.
-	if at.Leader != l.NodeID || replica.TopicID() != id.Topic || l.ctx.Err() != nil || ctx.Err() != nil {
+	if at.Leader != l.NodeID || replica.TopicID() != id.TopicID || l.ctx.Err() != nil || ctx.Err() != nil {
 		return nil, kerr.NotLeaderForPartition
 	}
 	g := l.groupLocked(groupID)
@@ -178,7 +173,7 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 	}
 	l.lastKey++
 	p := &sharePartition{
-		leader: l, key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index},
+		leader: l, key: sharestate.Key{Group: groupID, Topic: id.TopicID, Partition: id.Index},
 		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey, groupIndexBytes: &g.indexBytes,
 	}
 	p.users.Store(int64(g.users[id]))
@@ -203,7 +198,7 @@ func replicaError(err error) error {
 func (l *Leader) evict(p *sharePartition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	g, id := l.groups[p.key.Group], ID{p.key.Topic, p.key.Partition}
+	g, id := l.groups[p.key.Group], topicpartition.Key{TopicID: p.key.Topic, Index: p.key.Partition}
 	if g == nil || g.partitions[id] != p {
 		return // already evicted or replaced
 	}

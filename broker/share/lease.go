@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/coordinator/sharestate"
 	"sluice/broker/delayed"
 	"sluice/broker/share/delivery"
@@ -125,7 +127,7 @@ func (l *Leader) openQueue(ctx context.Context, call *jobcall.Call, index int32)
 	if l.QueueSettings(call.Queue) == nil {
 		return nil, errNotAQueue
 	}
-	return l.open(ctx, call.Queue, ID{Topic: call.Topic, Index: index})
+	return l.open(ctx, call.Queue, topicpartition.Key{TopicID: call.Topic, Index: index})
 }
 
 // expireOverdue ends the locks whose timer is late, as on a busy machine, so that a call sees every

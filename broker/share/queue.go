@@ -13,6 +13,8 @@ import (
 	"context"
 	"reflect"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/backend"
 	"sluice/broker/config"
 	"sluice/broker/coordinator/sharestate"
@@ -67,12 +69,12 @@ func (l *Leader) QueueSettings(groupID string) *config.Queue {
 
 // IsPartOf reports whether a group reads a partition, or writes its dead letters to the topic. It may
 // ask the share coordinator.
-func (l *Leader) IsPartOf(ctx context.Context, groupID, topic string, id ID) (bool, error) {
+func (l *Leader) IsPartOf(ctx context.Context, groupID, topic string, id topicpartition.Key) (bool, error) {
 	overrides := l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
 	if l.Settings(groupID).DeadLetterTopic == topic && l.Config().AcceptsDeadLetters(overrides) {
 		return true, nil
 	}
-	state, err := l.State.Do(ctx, sharestate.Request{Op: sharestate.Summarize, Key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index}})
+	state, err := l.State.Do(ctx, sharestate.Request{Op: sharestate.Summarize, Key: sharestate.Key{Group: groupID, Topic: id.TopicID, Partition: id.Index}})
 	return err == nil && (state.StateEpoch > 0 || state.StartOffset >= 0), err
 }
 
@@ -175,14 +177,14 @@ func (p *sharePartition) withQueue(f func(*delivery.Queue)) (called bool, err er
 
 // Preload loads a queue's partition, so that it has counts and expires records without consumers.
 // It stays loaded until the leadership, the queue features or the group end.
-func (l *Leader) Preload(groupID string, id ID) error {
+func (l *Leader) Preload(groupID string, id topicpartition.Key) error {
 	_, err := l.open(l.ctx, groupID, id)
 	return err
 }
 
 // Position returns the first offset that a share group without a saved start offset would read.
 // That is where its loaded partition has started, or else where share.auto.offset.reset points now.
-func (l *Leader) Position(groupID string, id ID, replica backend.Replica, epoch record.LeaderEpoch) (int64, error) {
+func (l *Leader) Position(groupID string, id topicpartition.Key, replica backend.Replica, epoch record.LeaderEpoch) (int64, error) {
 	// The reset comes first: a partition that is loaded after the check below resolves a later one.
 	offset, err := offsetAt(replica, epoch, l.Settings(groupID).ResetTimestamp(l.logNowMs()))
 	l.mu.Lock()

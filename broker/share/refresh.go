@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/share/delivery"
 )
 
@@ -117,7 +119,7 @@ func (w *Lull) Lasts() bool {
 }
 
 // StartsBy reports whether a group's partition is loaded, and has finished nothing from an offset on.
-func (l *Leader) StartsBy(groupID string, id ID, offset int64) bool {
+func (l *Leader) StartsBy(groupID string, id topicpartition.Key, offset int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := l.groups[groupID]
@@ -172,7 +174,7 @@ func (l *Leader) recheckIfSkipped(p *sharePartition) {
 func (l *Leader) recheck(p *sharePartition) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if g := l.groups[p.key.Group]; g == nil || g.users[ID{p.key.Topic, p.key.Partition}] > 0 {
+	if g := l.groups[p.key.Group]; g == nil || g.users[topicpartition.Key{TopicID: p.key.Topic, Index: p.key.Partition}] > 0 {
 		return false
 	}
 	return p.update(func(*delivery.Window) {

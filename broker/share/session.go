@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
@@ -45,23 +47,23 @@ type Session struct {
 	turn        int             // where in partitions the next fetch starts, modulo their number; passTurnLocked sets it
 	// partitions is replaced or appended to, but never modified, so that a fetch can use it
 	// without the lock.
-	partitions []ID
-	has        map[ID]bool // the same partitions; each counts in shareGroup.users
+	partitions []topicpartition.Key
+	has        map[topicpartition.Key]bool // the same partitions; each counts in shareGroup.users
 }
 
 // SessionRequest is the session part of a ShareFetch or ShareAcknowledge request.
 type SessionRequest struct {
 	Group, Member string
 	Epoch         int32
-	Add, Forget   []ID
+	Add, Forget   []topicpartition.Key
 }
 
 // Begin opens or advances a session and returns the partitions that are new to it. An error leaves
 // an existing session untouched. After a request with CloseEpoch the caller must call Close.
-func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session, added []ID, err error) {
+func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session, added []topicpartition.Key, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var has map[ID]bool
+	var has map[topicpartition.Key]bool
 	if g := l.groups[r.Group]; g != nil && g.sessions[r.Member] != nil {
 		s = g.sessions[r.Member]
 		has = s.has
@@ -99,7 +101,7 @@ func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session
 }
 
 func (l *Leader) newSessionLocked(connection context.Context, r SessionRequest) *Session {
-	s := &Session{leader: l, group: r.Group, member: r.Member, has: map[ID]bool{}}
+	s := &Session{leader: l, group: r.Group, member: r.Member, has: map[topicpartition.Key]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.attachLocked(connection)
 	l.groupLocked(r.Group).sessions[r.Member] = s
@@ -107,7 +109,7 @@ func (l *Leader) newSessionLocked(connection context.Context, r SessionRequest) 
 	return s
 }
 
-func (s *Session) addLocked(ids []ID) (added []ID) {
+func (s *Session) addLocked(ids []topicpartition.Key) (added []topicpartition.Key) {
 	g := s.leader.groups[s.group]
 	for _, id := range ids {
 		if s.has[id] {
@@ -125,7 +127,7 @@ func (s *Session) addLocked(ids []ID) (added []ID) {
 	return added
 }
 
-func (s *Session) forgetLocked(ids []ID) {
+func (s *Session) forgetLocked(ids []topicpartition.Key) {
 	g := s.leader.groups[s.group]
 	for _, id := range ids {
 		if !s.has[id] {
@@ -136,7 +138,7 @@ func (s *Session) forgetLocked(ids []ID) {
 		g.addUsers(id, -1)
 	}
 	if len(s.has) < len(s.partitions) {
-		s.partitions = slices.DeleteFunc(slices.Clone(s.partitions), func(id ID) bool { return !s.has[id] })
+		s.partitions = slices.DeleteFunc(slices.Clone(s.partitions), func(id topicpartition.Key) bool { return !s.has[id] })
 	}
 }
 
@@ -161,7 +163,7 @@ func (s *Session) removeLocked() {
 }
 
 // SessionPartitions returns the partitions of a member's session, which the caller must not modify.
-func (l *Leader) SessionPartitions(group, member string) []ID {
+func (l *Leader) SessionPartitions(group, member string) []topicpartition.Key {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if g := l.groups[group]; g != nil && g.sessions[member] != nil {
@@ -206,7 +208,7 @@ func (s *Session) endLocked(disconnected bool) (loaded []*sharePartition) {
 }
 
 // Acknowledge applies well-formed acks. The channel receives the outcome once they are saved.
-func (s *Session) Acknowledge(settings config.ShareDelivery, id ID, acks []delivery.Ack) <-chan error {
+func (s *Session) Acknowledge(settings config.ShareDelivery, id topicpartition.Key, acks []delivery.Ack) <-chan error {
 	l, outcome := s.leader, make(chan error, 1)
 	var p *sharePartition
 	l.mu.Lock()
@@ -237,7 +239,7 @@ func (s *Session) Acknowledge(settings config.ShareDelivery, id ID, acks []deliv
 			return outcome
 		}
 	}
-	switch _, at, err := persister.Locate(l.Image(), id.Topic, id.Index); {
+	switch _, at, err := persister.Locate(l.Image(), id.TopicID, id.Index); {
 	case err == nil && at.Leader != l.NodeID:
 		outcome <- kerr.NotLeaderForPartition
 	case p != nil:

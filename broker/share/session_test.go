@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
@@ -14,13 +16,13 @@ import (
 	"sluice/replication/metadata"
 )
 
-func newSessions(t *testing.T) (*Leader, func(want error, member string, epoch int32, add, forget []ID) *Session) {
+func newSessions(t *testing.T) (*Leader, func(want error, member string, epoch int32, add, forget []topicpartition.Key) *Session) {
 	settings, _, err := config.Load(config.Sources{Profile: config.DevProfile()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	l := NewLeader(Options{Config: func() *config.Broker { return settings }, Image: metadata.NewMachine(metadata.Settings{}).Image, Clock: clock.System()})
-	return l, func(want error, member string, epoch int32, add, forget []ID) *Session {
+	return l, func(want error, member string, epoch int32, add, forget []topicpartition.Key) *Session {
 		t.Helper()
 		s, _, err := l.Begin(context.Background(), SessionRequest{Group: "g", Member: member, Epoch: epoch, Add: add, Forget: forget})
 		if !errors.Is(err, want) {
@@ -46,7 +48,7 @@ func TestSessions_CountLimit(t *testing.T) {
 
 func TestSessions_PartitionLimits(t *testing.T) {
 	_, begin := newSessions(t)
-	ids := make([]ID, maxPartitionsPerSession+1)
+	ids := make([]topicpartition.Key, maxPartitionsPerSession+1)
 	for i := range ids {
 		ids[i].Index = int32(i)
 	}
@@ -66,7 +68,7 @@ func TestSessions_EndWithTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newSessions(t)
 		connection, disconnect := context.WithCancel(t.Context())
-		_, _, err := l.Begin(connection, SessionRequest{Group: "g", Member: "m", Add: []ID{{}}})
+		_, _, err := l.Begin(connection, SessionRequest{Group: "g", Member: "m", Add: []topicpartition.Key{{}}})
 		disconnect()
 		if synctest.Wait(); err != nil || len(l.groups)+l.sessions+l.sessionPartitions != 0 {
 			t.Errorf("%d groups, %d sessions and %d partitions remain: %v", len(l.groups), l.sessions, l.sessionPartitions, err)

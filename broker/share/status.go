@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
@@ -43,9 +45,9 @@ type Hold struct {
 }
 
 // SetHolds replaces the holds that the status and the metrics report. The caller must not modify them.
-func (l *Leader) SetHolds(holds map[ID]Hold) { l.holds.Store(&holds) }
+func (l *Leader) SetHolds(holds map[topicpartition.Key]Hold) { l.holds.Store(&holds) }
 
-func (l *Leader) currentHolds() map[ID]Hold {
+func (l *Leader) currentHolds() map[topicpartition.Key]Hold {
 	if holds := l.holds.Load(); holds != nil {
 		return *holds
 	}
@@ -132,7 +134,7 @@ func (p *sharePartition) statusLocked(peek int) queuewire.Status {
 	}
 	p.queue.Explain(&status, p.queueRulesLocked(false), p.pressure())
 	p.checkRetentionLocked(&status)
-	if h, held := l.currentHolds()[ID{p.key.Topic, p.key.Partition}]; held && h.Group != p.key.Group && h.Offset < p.window.StartOffset() {
+	if h, held := l.currentHolds()[topicpartition.Key{TopicID: p.key.Topic, Index: p.key.Partition}]; held && h.Group != p.key.Group && h.Offset < p.window.StartOffset() {
 		status.HeldBy = []byte(h.Group)
 	}
 	return status

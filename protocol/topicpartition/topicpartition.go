@@ -1,6 +1,5 @@
-// Package topicpartition identifies a partition by its topic's name and its index. Code that must tell a
-// re-created topic from its predecessor uses the topic ID instead. The storage layer has the released type
-// checkpoint.TopicPartition, which converts to and from a Name.
+// Package topicpartition identifies a partition: a Name by its topic's name, and a Key by the topic's ID,
+// which tells a re-created topic from its predecessor.
 //
 // The functions are pure.
 package topicpartition
@@ -8,6 +7,8 @@ package topicpartition
 import (
 	"cmp"
 	"strconv"
+
+	"sluice/protocol/uuid"
 )
 
 // Name identifies a partition.
@@ -25,4 +26,15 @@ func (n Name) String() string { return n.Topic + "-" + strconv.Itoa(int(n.Partit
 // Compare orders by topic, then by partition.
 func (n Name) Compare(other Name) int {
 	return cmp.Or(cmp.Compare(n.Topic, other.Topic), cmp.Compare(n.Partition, other.Partition))
+}
+
+// Key identifies a partition of one incarnation of a topic.
+type Key struct {
+	TopicID uuid.UUID
+	Index   int32
+}
+
+// Compare orders by topic ID, then by index.
+func (k Key) Compare(other Key) int {
+	return cmp.Or(k.TopicID.Compare(other.TopicID), cmp.Compare(k.Index, other.Index))
 }

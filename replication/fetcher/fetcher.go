@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
@@ -66,10 +68,10 @@ type Set struct {
 	options  Options
 	fetchers int // loops for each leader
 	loops    map[loopKey]*Loop
-	at       map[pull.Key]loopKey // which loop has a partition
-	failed   atomic.Int64         // len(failures); reassignment clears a partition's failure
+	at       map[topicpartition.Key]loopKey // which loop has a partition
+	failed   atomic.Int64                   // len(failures); reassignment clears a partition's failure
 	mu       sync.Mutex
-	failures map[pull.Key]struct{} // guarded by mu
+	failures map[topicpartition.Key]struct{} // guarded by mu
 }
 
 // loopKey identifies a loop.
@@ -80,7 +82,7 @@ type loopKey struct {
 
 // New makes a set without loops.
 func New(o Options) *Set {
-	return &Set{options: o, fetchers: max(1, o.Settings().Fetchers), loops: map[loopKey]*Loop{}, at: map[pull.Key]loopKey{}, failures: map[pull.Key]struct{}{}}
+	return &Set{options: o, fetchers: max(1, o.Settings().Fetchers), loops: map[loopKey]*Loop{}, at: map[topicpartition.Key]loopKey{}, failures: map[topicpartition.Key]struct{}{}}
 }
 
 // Failed returns the number of partitions stopped by a non-retriable error.
@@ -135,7 +137,7 @@ func (s *Set) Apply(d *metadata.Delta) {
 	touched := map[*Loop][]func(*pull.Plan){}
 	for _, t := range d.TopicsDeleted {
 		for i := range t.Partitions {
-			s.leave(pull.Key{TopicID: t.ID, Index: int32(i)}, touched)
+			s.leave(topicpartition.Key{TopicID: t.ID, Index: int32(i)}, touched)
 		}
 	}
 	for _, t := range d.TopicsCreated {
@@ -167,7 +169,7 @@ func (s *Set) Apply(d *metadata.Delta) {
 
 // follow starts fetching a partition from its leader, if this broker is a follower.
 func (s *Set) follow(t *metadata.Topic, index int32, touched map[*Loop][]func(*pull.Plan)) {
-	p, key := &t.Partitions[index], pull.Key{TopicID: t.ID, Index: index}
+	p, key := &t.Partitions[index], topicpartition.Key{TopicID: t.ID, Index: index}
 	log := s.options.Replicas.Log(t.ID, index)
 	if p.Leader == metadata.NoBroker || p.Leader == s.options.NodeID || log == nil {
 		s.leave(key, touched)
@@ -194,7 +196,7 @@ func (s *Set) follow(t *metadata.Topic, index int32, touched map[*Loop][]func(*p
 }
 
 // leave stops fetching a partition. The replica rejects data from a request still in flight.
-func (s *Set) leave(key pull.Key, touched map[*Loop][]func(*pull.Plan)) {
+func (s *Set) leave(key topicpartition.Key, touched map[*Loop][]func(*pull.Plan)) {
 	at, ok := s.at[key]
 	if !ok {
 		return
@@ -205,7 +207,7 @@ func (s *Set) leave(key pull.Key, touched map[*Loop][]func(*pull.Plan)) {
 	touched[l] = append(touched[l], func(p *pull.Plan) { p.Remove(key) })
 }
 
-func (s *Set) clearFailure(key pull.Key) {
+func (s *Set) clearFailure(key topicpartition.Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, key)
@@ -213,7 +215,7 @@ func (s *Set) clearFailure(key pull.Key) {
 }
 
 // shard spreads the partitions of a topic evenly.
-func (s *Set) shard(k pull.Key) int {
+func (s *Set) shard(k topicpartition.Key) int {
 	sum := uint32(k.Index)
 	for _, b := range k.TopicID {
 		sum += uint32(b)
@@ -232,7 +234,7 @@ func (s *Set) throttle(d *metadata.Delta, touched map[*Loop][]func(*pull.Plan)) 
 			continue
 		}
 		for i := range t.Partitions {
-			if _, follows := s.at[pull.Key{TopicID: t.ID, Index: int32(i)}]; follows {
+			if _, follows := s.at[topicpartition.Key{TopicID: t.ID, Index: int32(i)}]; follows {
 				s.follow(t, int32(i), touched)
 			}
 		}

@@ -3,6 +3,8 @@ package metadata
 import (
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,7 +25,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 		}
 		resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 		var records []logrecord.ClusterRecord
-		offline := map[partitionKey]bool{}
+		offline := map[topicpartition.Key]bool{}
 		for _, in := range req.Directories {
 			out := kmsg.AssignReplicasToDirsResponseDirectory{ID: in.ID}
 			for _, topic := range in.Topics {
@@ -34,7 +36,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 						records = append(records, r)
 					}
 					if code == nil && !b.Online(in.ID) {
-						offline[partitionKey{topic.TopicID, p.Partition}] = true
+						offline[topicpartition.Key{TopicID: topic.TopicID, Index: p.Partition}] = true
 					}
 					assigned := kmsg.AssignReplicasToDirsResponseDirectoryTopicPartition{Partition: p.Partition}
 					if code != nil {
@@ -48,16 +50,11 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 		}
 		if len(offline) > 0 {
 			records = append(records, m.leaderChangesOf(leaderChange{remove: b.ID, add: NoBroker, unclean: NoBroker}, func(t *Topic, index int32) bool {
-				return offline[partitionKey{t.ID, index}]
+				return offline[topicpartition.Key{TopicID: t.ID, Index: index}]
 			})...)
 		}
 		return Result{Records: records, Response: resp, Splittable: true}, nil
 	}
-}
-
-type partitionKey struct {
-	topic uuid.UUID
-	index int32
 }
 
 func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, directory uuid.UUID) (logrecord.ClusterRecord, *kerr.Error) {

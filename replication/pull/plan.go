@@ -8,15 +8,15 @@
 package pull
 
 import (
-	"cmp"
 	"math"
 	"slices"
+
+	"sluice/protocol/topicpartition"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/assert"
 	"sluice/protocol/record"
-	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )
 
@@ -78,7 +78,7 @@ type Limits struct {
 
 // Event is a fetch problem of one partition.
 type Event struct {
-	Key
+	topicpartition.Key
 	Topic string
 	What  string
 	Err   error
@@ -88,22 +88,9 @@ type Event struct {
 	Failed bool
 }
 
-// Key names a partition.
-type Key struct {
-	TopicID uuid.UUID
-	Index   int32
-}
-
-func (k Key) compare(other Key) int {
-	if c := k.TopicID.Compare(other.TopicID); c != 0 {
-		return c
-	}
-	return cmp.Compare(k.Index, other.Index)
-}
-
 // Assignment is a partition to follow.
 type Assignment struct {
-	Key
+	topicpartition.Key
 	Topic       string
 	LeaderEpoch record.LeaderEpoch
 	Log         Log
@@ -154,22 +141,22 @@ type asked struct {
 // Plan is the state of one fetch loop. It is not safe for concurrent use.
 type Plan struct {
 	settings Settings
-	parts    map[Key]*part
+	parts    map[topicpartition.Key]*part
 	// Work queues, which may contain removed partitions: changed may need a session update, held
 	// are backing off, and offsets need ListOffsets.
 	changed, held, offsets []*part
 	releaseMs              int64 // no backoff in held ends earlier
 
-	throttled map[Key]*part // partitions that are subject to the throttle
+	throttled map[topicpartition.Key]*part // partitions that are subject to the throttle
 	// catchingUp caches those of them outside the ISR, until catchingUpMs or the next Assign.
 	catchingUp   []*part
 	catchingUpMs int64
 
-	session  map[Key]asked
-	gone     []Key // to remove from the session
-	id       int32 // of the session, 0: none
-	epoch    int32 // of the next request of the session; 0 begins one
-	failures int   // consecutive failed requests
+	session  map[topicpartition.Key]asked
+	gone     []topicpartition.Key // to remove from the session
+	id       int32                // of the session, 0: none
+	epoch    int32                // of the next request of the session; 0 begins one
+	failures int                  // consecutive failed requests
 	// pausedUntilMs is the end of the backoff after a failed request.
 	pausedUntilMs int64
 	// quietUntilMs is the earliest time for the next report of a refusal.
@@ -177,8 +164,8 @@ type Plan struct {
 	// latestMs is the time of the last call to Next or Answered.
 	latestMs int64
 
-	out      []Key // partitions of the in-flight ListOffsets request
-	awaiting bool  // a request is in flight
+	out      []topicpartition.Key // partitions of the in-flight ListOffsets request
+	awaiting bool                 // a request is in flight
 }
 
 // New returns a plan without partitions.
@@ -186,7 +173,7 @@ func New(s Settings) *Plan {
 	if s.Tell == nil {
 		s.Tell = func(Event) {}
 	}
-	return &Plan{settings: s, parts: map[Key]*part{}, throttled: map[Key]*part{}, session: map[Key]asked{}}
+	return &Plan{settings: s, parts: map[topicpartition.Key]*part{}, throttled: map[topicpartition.Key]*part{}, session: map[topicpartition.Key]asked{}}
 }
 
 // Len is the number of partitions.
@@ -212,7 +199,7 @@ func (p *Plan) Assign(a Assignment) {
 }
 
 // Remove ends the fetching of a partition.
-func (p *Plan) Remove(k Key) {
+func (p *Plan) Remove(k topicpartition.Key) {
 	if one := p.parts[k]; one != nil {
 		p.remove(one)
 	}
@@ -259,7 +246,7 @@ func (p *Plan) change(one *part) {
 }
 
 // forget queues a partition's removal from the session.
-func (p *Plan) forget(k Key) {
+func (p *Plan) forget(k topicpartition.Key) {
 	if _, ok := p.session[k]; ok {
 		p.gone = append(p.gone, k)
 	}
@@ -431,4 +418,4 @@ func (p *Plan) sorted() []*part {
 	return all
 }
 
-func byKey(a, b *part) int { return a.compare(b.Key) }
+func byKey(a, b *part) int { return a.Compare(b.Key) }

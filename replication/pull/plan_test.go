@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,7 +31,7 @@ type harness struct {
 	t       *testing.T
 	plan    *Plan
 	nowMs   int64
-	logs    map[Key]*epochLog
+	logs    map[topicpartition.Key]*epochLog
 	asked   kmsg.Request
 	told    []string
 	inSync  bool
@@ -124,9 +126,11 @@ func (l *epochLog) LocalEpochEnd(epoch record.LeaderEpoch) partition.EpochEnd {
 func (h *harness) tell(what string) { h.told = append(h.told, what) }
 
 // Exceeded and Took make the harness the throttle.
-func (h *harness) Exceeded(int64) bool        { return h.exceeds }
-func (h *harness) Took(bytes int, _ int64)    { h.tell(fmt.Sprintf("throttle: %d bytes", bytes)) }
-func key(name string, index int) Key          { return Key{TopicID: uuid.UUID{0: name[0]}, Index: int32(index)} }
+func (h *harness) Exceeded(int64) bool     { return h.exceeds }
+func (h *harness) Took(bytes int, _ int64) { h.tell(fmt.Sprintf("throttle: %d bytes", bytes)) }
+func key(name string, index int) topicpartition.Key {
+	return topicpartition.Key{TopicID: uuid.UUID{0: name[0]}, Index: int32(index)}
+}
 func topicName(id [16]byte) string            { return string(id[:1]) }
 func partName(id [16]byte, i int32) string    { return fmt.Sprintf("%s-%d", topicName(id), i) }
 func parsePart(s string) (name string, i int) { fmt.Sscanf(s, "%1s-%d", &name, &i); return name, i }
@@ -137,7 +141,7 @@ func (h *harness) run(d *datadriven.TestData) string {
 	h.told = nil
 	switch d.Cmd {
 	case "new":
-		h.nowMs, h.logs, h.inSync, h.exceeds = 1000, map[Key]*epochLog{}, false, false
+		h.nowMs, h.logs, h.inSync, h.exceeds = 1000, map[topicpartition.Key]*epochLog{}, false, false
 		h.plan = New(Settings{
 			Replica: 1, BrokerEpoch: func() partition.BrokerEpoch { return 70 }, Limits: func() Limits { return limits }, Throttle: h,
 			Tell: func(e Event) {

@@ -3,6 +3,8 @@ package pull
 import (
 	"errors"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -63,12 +65,12 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
-			p.fetchedPartition(Key{TopicID: uuid.UUID(t.TopicID), Index: t.Partitions[j].Partition}, &t.Partitions[j], nowMs)
+			p.fetchedPartition(topicpartition.Key{TopicID: uuid.UUID(t.TopicID), Index: t.Partitions[j].Partition}, &t.Partitions[j], nowMs)
 		}
 	}
 }
 
-func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
+func (p *Plan) fetchedPartition(k topicpartition.Key, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
 	one, was := p.parts[k], p.session[k]
 	if one == nil || one.state != fetching || one.heldUntilMs > 0 || was.leaderEpoch != one.LeaderEpoch || was.fetchOffset != one.fetchOffset {
 		return // reassigned since the request

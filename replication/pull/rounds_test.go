@@ -4,6 +4,8 @@ import (
 	"math"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,7 +19,7 @@ func following(s Settings, logs ...Log) *Plan {
 	s.Limits = func() Limits { return limits }
 	p := New(s)
 	for i, log := range logs {
-		p.Assign(Assignment{Key: Key{Index: int32(i)}, Log: log, Throttled: true, InSync: func() bool { return false }})
+		p.Assign(Assignment{Key: topicpartition.Key{Index: int32(i)}, Log: log, Throttled: true, InSync: func() bool { return false }})
 	}
 	return p
 }
@@ -79,7 +81,7 @@ func TestThrottle_ForgetsARemovedPartition(t *testing.T) {
 	p := following(Settings{}, &epochLog{})
 	p.holdThrottled(1) // finds the partition catching up, and still held as a new one
 	p.release(1)
-	p.Remove(Key{})
+	p.Remove(topicpartition.Key{})
 	p.holdThrottled(2)
 	if len(p.throttled) > 0 || len(p.held) > 0 {
 		t.Errorf("%d partitions are throttled, and %d held", len(p.throttled), len(p.held))

@@ -2,6 +2,8 @@ package pull
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/topicpartition"
 )
 
 // fetch builds a full fetch request for a new session, otherwise an incremental one. It returns nil
@@ -55,7 +57,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 // fetchVersion is the version that Kafka 4.4's followers use.
 const fetchVersion = 18
 
-func addPartition(request *kmsg.FetchRequest, k Key, a asked) {
+func addPartition(request *kmsg.FetchRequest, k topicpartition.Key, a asked) {
 	if n := len(request.Topics); n == 0 || request.Topics[n-1].TopicID != k.TopicID {
 		request.Topics = append(request.Topics, kmsg.FetchRequestTopic{TopicID: k.TopicID})
 	}
@@ -66,7 +68,7 @@ func addPartition(request *kmsg.FetchRequest, k Key, a asked) {
 	topic.Partitions = append(topic.Partitions, one)
 }
 
-func forgetPartition(request *kmsg.FetchRequest, k Key) {
+func forgetPartition(request *kmsg.FetchRequest, k topicpartition.Key) {
 	if n := len(request.ForgottenTopics); n == 0 || request.ForgottenTopics[n-1].TopicID != k.TopicID {
 		request.ForgottenTopics = append(request.ForgottenTopics, kmsg.FetchRequestForgottenTopic{TopicID: k.TopicID})
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -27,7 +29,7 @@ type assigner struct {
 	mu   sync.Mutex  // guards move.asked and unopened
 	// unopened has an entry for each replica whose log could not be created or opened.
 	// checkPlan adds it, renews it in each leader epoch, and drops it when the log is open.
-	unopened map[isrKey]epochSeen
+	unopened map[topicpartition.Key]epochSeen
 }
 
 // maxAssignments limits the replicas in one request.

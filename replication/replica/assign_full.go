@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -60,15 +62,15 @@ func (a *assigner) noteUnopened(p *plan) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.unopened == nil {
-		a.unopened = map[isrKey]epochSeen{}
+		a.unopened = map[topicpartition.Key]epochSeen{}
 	}
-	maps.DeleteFunc(a.unopened, func(key isrKey, _ epochSeen) bool {
-		_, exists := image.TopicByID(key.topic)
+	maps.DeleteFunc(a.unopened, func(key topicpartition.Key, _ epochSeen) bool {
+		_, exists := image.TopicByID(key.TopicID)
 		return !exists
 	})
 	for _, c := range p.changes {
 		for _, i := range c.partitions {
-			key, epoch := isrKey{c.topic.id, i}, c.registered.Partitions[i].LeaderEpoch
+			key, epoch := topicpartition.Key{TopicID: c.topic.id, Index: i}, c.registered.Partitions[i].LeaderEpoch
 			switch seen, known := a.unopened[key]; {
 			case !a.cannotOpen(c.topic, i):
 				delete(a.unopened, key)
@@ -110,6 +112,6 @@ func (a *assigner) yieldsUnopened(t *topic, index int32) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	seen, known := a.unopened[isrKey{t.id, index}]
+	seen, known := a.unopened[topicpartition.Key{TopicID: t.id, Index: index}]
 	return known && seen.epoch == p.LeaderEpoch && a.set.lagClockMs(a.set.options.NowMs())-seen.atMs >= leaderYieldsWithinMs
 }

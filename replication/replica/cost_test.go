@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
@@ -38,7 +40,7 @@ func TestCost(t *testing.T) {
 	records := slices.Repeat([]byte(one), batches)
 	response := &kmsg.FetchResponse{Version: 17, SessionID: 1, Topics: []kmsg.FetchResponseTopic{{TopicID: topicID(1)}}}
 	for i := range int32(partitions) {
-		plan.Assign(pull.Assignment{Key: pull.Key{TopicID: topicID(1), Index: i}, Topic: "t", Log: w.get("t", i), InSync: func() bool { return true }})
+		plan.Assign(pull.Assignment{Key: topicpartition.Key{TopicID: topicID(1), Index: i}, Topic: "t", Log: w.get("t", i), InSync: func() bool { return true }})
 		p := kmsg.NewFetchResponseTopicPartition()
 		p.Partition, p.RecordBatches = i, records
 		response.Topics[0].Partitions = append(response.Topics[0].Partitions, p)

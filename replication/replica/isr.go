@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -91,13 +93,8 @@ func (s *Set) brokerEpoch() partition.BrokerEpoch {
 // ISRRequest is an AlterPartition request and the proposals in it.
 type ISRRequest struct {
 	Request *kmsg.AlterPartitionRequest
-	changes map[isrKey]isrChange // still without a result
-	order   []isrKey
-}
-
-type isrKey struct {
-	topic uuid.UUID
-	index int32
+	changes map[topicpartition.Key]isrChange // still without a result
+	order   []topicpartition.Key
 }
 
 // NextISRRequest returns the queued proposals as one request, or nil. Call ISRAnswered before
@@ -111,7 +108,7 @@ func (u *isrUpdater) nextRequest() *ISRRequest {
 	queued := u.mu.queued
 	u.mu.queued = nil
 	u.mu.Unlock()
-	r := &ISRRequest{Request: kmsg.NewPtrAlterPartitionRequest(), changes: map[isrKey]isrChange{}}
+	r := &ISRRequest{Request: kmsg.NewPtrAlterPartitionRequest(), changes: map[topicpartition.Key]isrChange{}}
 	r.Request.Version = r.Request.MaxVersion()
 	r.Request.BrokerID, r.Request.BrokerEpoch = int32(u.set.options.NodeID), int64(u.set.brokerEpoch())
 	at := map[uuid.UUID]int{}
@@ -128,7 +125,7 @@ func (u *isrUpdater) nextRequest() *ISRRequest {
 		}
 		topic := &r.Request.Topics[i]
 		topic.Partitions = append(topic.Partitions, change.request())
-		key := isrKey{topic: id, index: change.replica.index}
+		key := topicpartition.Key{TopicID: id, Index: change.replica.index}
 		r.changes[key] = change
 		r.order = append(r.order, key)
 	}
@@ -175,7 +172,7 @@ func (u *isrUpdater) handleResponse(r *ISRRequest, response *kmsg.AlterPartition
 		t := &response.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			key := isrKey{topic: t.TopidID, index: p.Partition} // the field is misspelt in kmsg
+			key := topicpartition.Key{TopicID: t.TopidID, Index: p.Partition} // the field is misspelt in kmsg
 			change, ok := r.changes[key]
 			if !ok {
 				continue

@@ -9,6 +9,8 @@ import (
 	"math"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/objstore"
 	"sluice/protocol/uuid"
@@ -19,7 +21,7 @@ import (
 func CopiesPrefix(generation uuid.UUID) string { return prefixOf(generation) + "compacted/" }
 
 // ReadCopies returns the copies that a state names. It returns nil if the state is damaged.
-func ReadCopies(ctx context.Context, store objstore.Store, key string) (map[logcopy.ID]logcopy.Copy, error) {
+func ReadCopies(ctx context.Context, store objstore.Store, key string) (map[topicpartition.Key]logcopy.Copy, error) {
 	state, err := ReadState(ctx, store, key)
 	if permanent(err) {
 		return nil, nil
@@ -31,12 +33,12 @@ func ReadCopies(ctx context.Context, store objstore.Store, key string) (map[logc
 }
 
 // Copies returns the valid copies that the state names.
-func (s *State) Copies() map[logcopy.ID]logcopy.Copy {
-	copies := map[logcopy.ID]logcopy.Copy{}
+func (s *State) Copies() map[topicpartition.Key]logcopy.Copy {
+	copies := map[topicpartition.Key]logcopy.Copy{}
 	for _, t := range s.Topics {
 		for index, c := range t.Copies {
 			if c.Valid() {
-				copies[logcopy.ID{Topic: t.ID, Index: int32(index)}] = c
+				copies[topicpartition.Key{TopicID: t.ID, Index: int32(index)}] = c
 			}
 		}
 	}

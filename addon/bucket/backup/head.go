@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
 	"sluice/addon/bucket/layout"
@@ -114,7 +116,7 @@ func (h *Head) lineage(history []catalog.Epoch, end int64) (catalog.Lineage, err
 		}
 	}
 	lineage := catalog.Lineage{History: history, LogEndOffset: end}
-	copies.Publish(func(_ catalog.Key, p *catalog.Partition) { lineage.Remote = p })
+	copies.Publish(func(_ topicpartition.Key, p *catalog.Partition) { lineage.Remote = p })
 	return lineage, nil
 }
 

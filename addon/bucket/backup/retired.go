@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
 	"sluice/addon/bucket/objstore"
@@ -23,13 +25,13 @@ const maxGraceBytes = 64 << 20
 func gracePrefix(generation uuid.UUID) string { return prefixOf(generation) + "grace/" }
 
 // PutGrace stores a partition's record.
-func PutGrace(ctx context.Context, store objstore.Store, generation uuid.UUID, k catalog.Key, r grace.Record) error {
+func PutGrace(ctx context.Context, store objstore.Store, generation uuid.UUID, k topicpartition.Key, r grace.Record) error {
 	content, _ := json.Marshal(r) // cannot fail for these types
 	return objstore.PutBytes(ctx, store, markKey(gracePrefix(generation), k), content)
 }
 
 // ReadGrace returns a partition's record. A damaged one counts as none, so its period begins again.
-func ReadGrace(ctx context.Context, store objstore.Store, generation uuid.UUID, k catalog.Key) (r grace.Record, found bool, _ error) {
+func ReadGrace(ctx context.Context, store objstore.Store, generation uuid.UUID, k topicpartition.Key) (r grace.Record, found bool, _ error) {
 	key := markKey(gracePrefix(generation), k)
 	content, err := objstore.ReadAll(ctx, store, key, maxGraceBytes)
 	if err != nil && !permanent(err) {

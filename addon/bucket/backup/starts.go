@@ -10,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/addon/bucket/catalog"
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/grace"
 	"sluice/addon/bucket/objstore"
 	"sluice/protocol/uuid"
@@ -21,17 +22,17 @@ const maxStartBytes = 32
 func startsPrefix(generation uuid.UUID) string { return prefixOf(generation) + "starts/" }
 
 // MarkStart records that a partition's records before an offset have been deleted on purpose.
-func MarkStart(ctx context.Context, store objstore.Store, generation uuid.UUID, k catalog.Key, offset int64) error {
+func MarkStart(ctx context.Context, store objstore.Store, generation uuid.UUID, k topicpartition.Key, offset int64) error {
 	return objstore.PutBytes(ctx, store, markKey(startsPrefix(generation), k), fmt.Appendln(nil, offset))
 }
 
-func markKey(prefix string, k catalog.Key) string {
+func markKey(prefix string, k topicpartition.Key) string {
 	return fmt.Sprintf("%s%s/%d", prefix, k.TopicID, k.Index)
 }
 
 // mark names the object that MarkStart or PutGrace has written for a partition.
 type mark struct {
-	catalog.Key
+	topicpartition.Key
 	object string
 }
 
@@ -44,7 +45,7 @@ func listMarks(ctx context.Context, store objstore.Store, prefix string) (marks 
 		id, idErr := uuid.Parse(topic)
 		index, indexErr := strconv.ParseInt(partition, 10, 32)
 		if idErr == nil && indexErr == nil {
-			marks = append(marks, mark{catalog.Key{TopicID: id, Index: int32(index)}, o.Key})
+			marks = append(marks, mark{topicpartition.Key{TopicID: id, Index: int32(index)}, o.Key})
 		}
 	}
 	return marks, nil

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"golang.org/x/sync/errgroup"
 
 	"sluice/addon/bucket/catalog"
@@ -120,7 +122,7 @@ type Query struct {
 	// NewestOffsets leaves the groups where the state has them, also in each later Rewind.
 	NewestOffsets bool
 	// Cuts says where mirrors have rewound the cluster's logs. The heads leave out what they have discarded.
-	Cuts map[catalog.Key]mirror.Cut
+	Cuts map[topicpartition.Key]mirror.Cut
 	// Abandoned has the IDs of the uploads that the cluster has abandoned. The heads leave them out,
 	// because the cluster never reads them: a log that continued after one would have a hole.
 	Abandoned map[uuid.UUID]bool
@@ -129,7 +131,7 @@ type Query struct {
 }
 
 func (q Query) cutOf(t *Recoverable, index int32) mirror.Cut {
-	return q.Cuts[catalog.Key{TopicID: t.ID, Index: index}]
+	return q.Cuts[topicpartition.Key{TopicID: t.ID, Index: index}]
 }
 
 // Take surveys a store.

@@ -11,14 +11,16 @@ import (
 	"math"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
 
 // Catalog holds the state after the records of one partition of Topic. The zero value is empty.
 type Catalog struct {
-	partitions map[Key]*entry
-	changed    []Key // since Publish; the keys of the entries that are dirty
+	partitions map[topicpartition.Key]*entry
+	changed    []topicpartition.Key // since Publish; the keys of the entries that are dirty
 }
 
 type entry struct {
@@ -65,7 +67,7 @@ func (c *Catalog) add(s *Segment) {
 	e := c.partitions[s.Key]
 	if e == nil {
 		if c.partitions == nil {
-			c.partitions = map[Key]*entry{}
+			c.partitions = map[topicpartition.Key]*entry{}
 		}
 		e = &entry{topic: s.Topic, current: map[uuid.UUID]*Segment{}, list: &copyList{}}
 		c.partitions[s.Key] = e
@@ -114,7 +116,7 @@ func (c *Catalog) update(r *logrecord.RemoteSegmentUpdateRecord) {
 	}
 }
 
-func (c *Catalog) touch(k Key, e *entry) {
+func (c *Catalog) touch(k topicpartition.Key, e *entry) {
 	if !e.dirty {
 		e.dirty = true
 		c.changed = append(c.changed, k)
@@ -122,7 +124,7 @@ func (c *Catalog) touch(k Key, e *entry) {
 }
 
 // Publish calls f with each partition that has changed since the last call.
-func (c *Catalog) Publish(f func(Key, *Partition)) {
+func (c *Catalog) Publish(f func(topicpartition.Key, *Partition)) {
 	for _, k := range c.changed {
 		e := c.partitions[k]
 		e.list = e.list.update(e.finished, e.outdated, e.copied)
@@ -148,7 +150,7 @@ func (c *Catalog) Publish(f func(Key, *Partition)) {
 // Forget drops the partitions that have had no segment since a time, and calls forgotten with each. It
 // returns the first offset that a replay needs to find all segments, and the RetiredTo of the deletions
 // since that time. If no record is needed, that is math.MaxInt64. All changes must have been published.
-func (c *Catalog) Forget(beforeMs int64, forgotten func(Key)) (neededFrom int64) {
+func (c *Catalog) Forget(beforeMs int64, forgotten func(topicpartition.Key)) (neededFrom int64) {
 	neededFrom = math.MaxInt64
 	for k, e := range c.partitions {
 		if e.retired.endOffset > 0 && e.retired.atMs >= beforeMs {

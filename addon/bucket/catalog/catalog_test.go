@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -16,7 +18,7 @@ import (
 func TestShard_MatchesKafka(t *testing.T) {
 	id, _ := uuid.Parse("lZ6vvmajTWKDBUTV6SQAtQ")
 	for index, want := range map[int32]int32{0: 9, 1: 49, 2: 25, 42: 33} {
-		if got := (Key{id, index}).Shard(50); got != want {
+		if got := Shard(topicpartition.Key{TopicID: id, Index: index}, 50); got != want {
 			t.Errorf("partition %d is in shard %d, want %d", index, got, want)
 		}
 	}
@@ -35,7 +37,7 @@ func replay(t *testing.T, records ...logrecord.RemoteRecord) *Partition {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Publish(func(_ Key, p *Partition) { result = p })
+		c.Publish(func(_ topicpartition.Key, p *Partition) { result = p })
 	}
 	return result
 }
@@ -127,21 +129,21 @@ func TestLineage_Model(t *testing.T) {
 // replayer is a catalog and what it has published.
 type replayer struct {
 	Catalog
-	partitions map[Key]*Partition
+	partitions map[topicpartition.Key]*Partition
 }
 
 func (r *replayer) apply(t *testing.T, offset int, record logrecord.RemoteRecord) {
 	if err := r.Apply(int64(offset), record); err != nil {
 		t.Fatal(err)
 	}
-	r.Publish(func(k Key, p *Partition) { r.partitions[k] = p })
+	r.Publish(func(k topicpartition.Key, p *Partition) { r.partitions[k] = p })
 }
 
 // randomRecord announces a segment, or says anything about a recent one, as former leaders may.
 func randomRecord(random *rand.Rand, segments *[]Segment, nowMs int64) logrecord.RemoteRecord {
 	if len(*segments) == 0 || random.IntN(12) == 0 {
 		n := len(*segments)
-		s := Segment{Key: Key{Index: random.Int32N(3)}, ID: uuid.UUID{byte(n)}, StartOffset: int64(n), EndOffset: int64(n + 1 + random.IntN(3))}
+		s := Segment{Key: topicpartition.Key{Index: random.Int32N(3)}, ID: uuid.UUID{byte(n)}, StartOffset: int64(n), EndOffset: int64(n + 1 + random.IntN(3))}
 		*segments = append(*segments, s)
 		return s.Announcement()
 	}
@@ -166,9 +168,9 @@ func TestForget_Model(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		var segments []Segment
 		var log []logrecord.RemoteRecord // one each millisecond
-		whole, leader := replayer{partitions: map[Key]*Partition{}}, replayer{partitions: map[Key]*Partition{}}
+		whole, leader := replayer{partitions: map[topicpartition.Key]*Partition{}}, replayer{partitions: map[topicpartition.Key]*Partition{}}
 		start, forgetAt := 0, random.IntN(records)
-		retiredMs := map[Key]int{} // when RetiredTo last rose
+		retiredMs := map[topicpartition.Key]int{} // when RetiredTo last rose
 		for now := range records {
 			log = append(log, randomRecord(random, &segments, int64(now)))
 			before := maps.Clone(whole.partitions)
@@ -180,12 +182,12 @@ func TestForget_Model(t *testing.T) {
 			}
 			leader.apply(t, now, log[now])
 			if now == forgetAt {
-				needed := leader.Forget(int64(now-keepMs), func(k Key) { delete(leader.partitions, k) })
+				needed := leader.Forget(int64(now-keepMs), func(k topicpartition.Key) { delete(leader.partitions, k) })
 				start = max(0, int(min(needed, int64(now+1)))-random.IntN(2)*random.IntN(20))
 			}
 		}
 		trimmed += start
-		late := replayer{partitions: map[Key]*Partition{}}
+		late := replayer{partitions: map[topicpartition.Key]*Partition{}}
 		for offset := start; offset < records; offset++ {
 			late.apply(t, offset, log[offset])
 		}

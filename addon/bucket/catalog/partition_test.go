@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -59,8 +61,8 @@ func TestPartition_Model(t *testing.T) {
 			if random.IntN(3) == 0 {
 				continue
 			}
-			c.Publish(func(_ Key, next *Partition) { p = next })
-			published[p] = slices.SortedFunc(maps.Values(c.partitions[Key{}].current), ByStart)
+			c.Publish(func(_ topicpartition.Key, next *Partition) { p = next })
+			published[p] = slices.SortedFunc(maps.Values(c.partitions[topicpartition.Key{}].current), ByStart)
 			known := log[:len(log)-random.IntN(2)*random.IntN(len(log))] // as on a follower that lags
 			l := Lineage{Remote: p, History: epochsOf(known, random.IntN(2)*random.IntN(len(known))), LogEndOffset: int64(len(known))}
 			checkTotals(t, l, random.Int64N(l.LogEndOffset), random.Int64N(2*l.LogEndOffset))

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/partitioner"
@@ -17,20 +19,9 @@ import (
 // Topic is the topic that holds the records.
 const Topic = owntopic.Catalog
 
-// Key identifies a partition.
-type Key struct {
-	TopicID uuid.UUID
-	Index   int32
-}
-
-// Compare orders keys by topic id and index.
-func (k Key) Compare(other Key) int {
-	return cmp.Or(k.TopicID.Compare(other.TopicID), cmp.Compare(k.Index, other.Index))
-}
-
 // Shard returns the partition of Topic, out of n, that holds the key's records. It is Kafka's choice:
 // the default partitioner, applied to Java's Objects.hash of the id's halves and the index.
-func (k Key) Shard(n int32) int32 {
+func Shard(k topicpartition.Key, n int32) int32 {
 	fold := func(half []byte) uint32 { return binary.BigEndian.Uint32(half) ^ binary.BigEndian.Uint32(half[4:]) }
 	hash := uint32(1)
 	for _, x := range []uint32{fold(k.TopicID[8:]), fold(k.TopicID[:8]), uint32(k.Index)} {
@@ -55,7 +46,7 @@ type Epoch = epoch.Entry
 
 // Segment is one attempt to copy a range of a log. It is immutable once a catalog holds it.
 type Segment struct {
-	Key
+	topicpartition.Key
 	Topic string
 	ID    uuid.UUID
 
@@ -141,7 +132,9 @@ func (s *Segment) Transition(to State, brokerID int32, nowMs int64) logrecord.Re
 	}
 }
 
-func keyOf(id logrecord.RemoteSegmentID) Key { return Key{id.TopicID, id.Partition} }
+func keyOf(id logrecord.RemoteSegmentID) topicpartition.Key {
+	return topicpartition.Key{TopicID: id.TopicID, Index: id.Partition}
+}
 
 func announced(r *logrecord.RemoteSegmentRecord) *Segment {
 	s := &Segment{

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/objstore"
 	"sluice/protocol/record"
@@ -85,7 +87,7 @@ func (m *manifest) segment() *catalog.Segment {
 	}
 	p := d.SegmentID.TopicIDPartition
 	s := &catalog.Segment{
-		Key: catalog.Key{TopicID: p.TopicID, Index: p.TopicPartition.Partition}, Topic: p.TopicPartition.Topic, ID: d.SegmentID.ID,
+		Key: topicpartition.Key{TopicID: p.TopicID, Index: p.TopicPartition.Partition}, Topic: p.TopicPartition.Topic, ID: d.SegmentID.ID,
 		StartOffset: d.StartOffset, EndOffset: min(d.LastOffset, math.MaxInt64-1) + 1, MaxTimestampMs: d.MaxTimestampMs,
 		StartedMs: d.EventTimestampMs, BrokerID: d.BrokerID, Bytes: m.Chunks.FileBytes,
 		HasAborted: m.Indexes.Transaction != nil, State: catalog.Copied,

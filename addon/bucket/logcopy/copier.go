@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"golang.org/x/sync/errgroup"
 
 	"sluice/addon/bucket/objstore"
@@ -23,7 +25,7 @@ type Round struct {
 	Store  objstore.Store
 	Prefix string // of all parts
 	// Stored has the copies that the newest state names.
-	Stored map[ID]Copy
+	Stored map[topicpartition.Key]Copy
 	// PruneDelay is how long a part must have been absent from the newest state before it is deleted. It
 	// must outlast a round of another broker, which may be about to store a state that names the part.
 	PruneDelay time.Duration
@@ -37,7 +39,7 @@ type Round struct {
 // safe for concurrent use.
 type Copier struct {
 	// drafts has the partitions whose copy differs from the stored one, or should.
-	drafts map[ID]*draft
+	drafts map[topicpartition.Key]*draft
 	// unused has the parts that the newest state has not named since some round, by key.
 	unused map[string]*unusedPart
 }
@@ -49,15 +51,15 @@ type unusedPart struct {
 
 // Renew returns a copy for each source. One that could not be brought up to date is Behind, and the error
 // then says why, unless its rule is Keep. If ctx ends, the next round continues the work.
-func (c *Copier) Renew(ctx context.Context, round *Round, present Listing, sources []Source) (map[ID]Copy, error) {
-	drafts := make(map[ID]*draft, len(sources))
+func (c *Copier) Renew(ctx context.Context, round *Round, present Listing, sources []Source) (map[topicpartition.Key]Copy, error) {
+	drafts := make(map[topicpartition.Key]*draft, len(sources))
 	var first, last []*renewal // a long replacement must not hold up the other partitions in every round
 	for i, s := range sources {
-		stored, d := round.Stored[s.ID], c.drafts[s.ID]
+		stored, d := round.Stored[s.Key], c.drafts[s.Key]
 		if d == nil || !d.stored.same(stored) {
 			d = &draft{stored: stored, best: stored}
 		}
-		drafts[s.ID] = d
+		drafts[s.Key] = d
 		if r := (&renewal{&sources[i], round, d, present}); d.next == nil {
 			first = append(first, r)
 		} else {
@@ -77,15 +79,15 @@ func (c *Copier) Renew(ctx context.Context, round *Round, present Listing, sourc
 		})
 	}
 	_ = all.Wait() // the errors are in failures
-	copies := make(map[ID]Copy, len(renewals))
+	copies := make(map[topicpartition.Key]Copy, len(renewals))
 	for i, r := range renewals {
 		r.best.Behind = failures[i] != nil
 		if !r.best.Behind { // a failure must not hide a rewind that the copy has yet to follow
 			r.best.CheckedEpoch = r.LeaderEpoch
 		}
-		copies[r.ID] = r.best
+		copies[r.Key] = r.best
 		if errors.Is(failures[i], ErrLost) || failures[i] == nil && r.best.same(r.stored) {
-			delete(drafts, r.ID)
+			delete(drafts, r.Key)
 		}
 		if errors.Is(failures[i], ErrLost) && r.OnLoss == Keep {
 			failures[i] = nil
@@ -110,7 +112,7 @@ func summarize(failures []error) error {
 
 // Prune deletes the parts that no state names. states has the keys of all stored states, the newest
 // first, and named returns the copies of one.
-func (c *Copier) Prune(ctx context.Context, round *Round, present Listing, states []string, named func(state string) (map[ID]Copy, error)) error {
+func (c *Copier) Prune(ctx context.Context, round *Round, present Listing, states []string, named func(state string) (map[topicpartition.Key]Copy, error)) error {
 	now := round.Clock.Elapsed()
 	unfinished := c.unfinished(round)
 	c.noteUnused(round, present, unfinished, now)
@@ -150,7 +152,7 @@ func (c *Copier) Prune(ctx context.Context, round *Round, present Listing, state
 func (c *Copier) unfinished(round *Round) func(key string) bool {
 	dirs := map[string]bool{}
 	for id, d := range c.drafts {
-		dirs[id.dir(round.Prefix)] = d.stored.same(round.Stored[id])
+		dirs[dirOf(id, round.Prefix)] = d.stored.same(round.Stored[id])
 	}
 	return func(key string) bool {
 		dir, _ := path.Split(key)
@@ -174,7 +176,7 @@ func (c *Copier) noteUnused(round *Round, present Listing, unfinished func(key s
 	c.unused = unused
 }
 
-func keysOf(copies map[ID]Copy) map[string]bool {
+func keysOf(copies map[topicpartition.Key]Copy) map[string]bool {
 	keys := map[string]bool{}
 	for _, c := range copies {
 		for _, p := range c.Parts {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -89,15 +91,15 @@ func (b *bench) pace(_ context.Context, bytes int64) error {
 // round prunes, renews and stores a state. Two states are kept.
 func (b *bench) round() error {
 	b.Helper()
-	named, keys := map[string]map[ID]Copy{}, []string{}
+	named, keys := map[string]map[topicpartition.Key]Copy{}, []string{}
 	round := &Round{Store: b.store, Prefix: "p/", PruneDelay: time.Hour, Pace: b.pace, Clock: b.clock}
 	for _, c := range b.states {
 		keys = append(keys, fmt.Sprint(c))
-		named[fmt.Sprint(c)] = map[ID]Copy{{}: c}
+		named[fmt.Sprint(c)] = map[topicpartition.Key]Copy{{}: c}
 		round.Stored = named[keys[0]]
 	}
 	present := b.objects()
-	if err := b.copier.Prune(b.Context(), round, present, keys, func(key string) (map[ID]Copy, error) { return named[key], nil }); err != nil {
+	if err := b.copier.Prune(b.Context(), round, present, keys, func(key string) (map[topicpartition.Key]Copy, error) { return named[key], nil }); err != nil {
 		b.Fatal(err)
 	}
 	source := Source{Name: "t", LeaderEpoch: b.epoch, Request: b.request}
@@ -105,10 +107,10 @@ func (b *bench) round() error {
 		source.LogBytes += int64(len(batch))
 	}
 	copies, err := b.copier.Renew(b.Context(), round, present, []Source{source})
-	if c := copies[ID{}]; !c.Valid() || c.Behind != (err != nil) {
+	if c := copies[topicpartition.Key{}]; !c.Valid() || c.Behind != (err != nil) {
 		b.Fatalf("the copy is %+v after the error %v", c, err)
 	}
-	b.states = append([]Copy{copies[ID{}]}, b.states[:min(len(b.states), 1)]...)
+	b.states = append([]Copy{copies[topicpartition.Key{}]}, b.states[:min(len(b.states), 1)]...)
 	return err
 }
 
@@ -284,7 +286,7 @@ func TestPrune(t *testing.T) {
 	first := b.states[0]
 	b.write(10, "b")
 	b.expect(nil, "0a 1b")
-	if _, err := put(t.Context(), b.store, ID{}.dir("p/"), batchAt(0, 0, "another broker's", 1)); err != nil {
+	if _, err := put(t.Context(), b.store, dirOf(topicpartition.Key{}, "p/"), batchAt(0, 0, "another broker's", 1)); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {

@@ -174,7 +174,7 @@ func (r *renewal) add(ctx context.Context, c *Copy, batches []byte) error {
 	if err := r.Pace(ctx, int64(len(batches))); err != nil {
 		return err
 	}
-	part, err := put(ctx, r.Store, r.dir(r.Prefix), batches)
+	part, err := put(ctx, r.Store, dirOf(r.Key, r.Prefix), batches)
 	if err != nil {
 		return err
 	}

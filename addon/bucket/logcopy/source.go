@@ -5,28 +5,25 @@ import (
 	"context"
 	"fmt"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logread"
 	"sluice/protocol/record"
-	"sluice/protocol/uuid"
 )
 
 const fetchBytes = 4 << 20
 
-// ID identifies a partition.
-type ID struct {
-	Topic uuid.UUID
-	Index int32
-}
-
 // dir returns the directory of the partition's parts, below a prefix.
-func (id ID) dir(prefix string) string { return fmt.Sprintf("%s%s/%d/", prefix, id.Topic, id.Index) }
+func dirOf(id topicpartition.Key, prefix string) string {
+	return fmt.Sprintf("%s%s/%d/", prefix, id.TopicID, id.Index)
+}
 
 // Source is a partition to copy.
 type Source struct {
-	ID
+	topicpartition.Key
 	Name        string // of the topic
 	LeaderEpoch record.LeaderEpoch
 	LogBytes    int64 // the size of the leader's log, or -1 if it is unknown
@@ -50,7 +47,7 @@ const (
 // has removed the place at which the copy ends.
 func (s *Source) fetch(ctx context.Context, offset int64, lastEpoch record.LeaderEpoch) (*kmsg.FetchResponseTopicPartition, error) {
 	fetched, err := logread.Fetch{
-		Topic: s.Name, TopicID: s.Topic, Partition: s.Index, Offset: offset, LeaderEpoch: &s.LeaderEpoch, LastEpoch: &lastEpoch,
+		Topic: s.Name, TopicID: s.TopicID, Partition: s.Index, Offset: offset, LeaderEpoch: &s.LeaderEpoch, LastEpoch: &lastEpoch,
 		MaxBytes: fetchBytes, MaxResponseBytes: fetchBytes, Committed: true,
 	}.Send(ctx, s.Request)
 	if err != nil {

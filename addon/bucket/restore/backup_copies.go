@@ -14,12 +14,13 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/restore/plan"
 	"sluice/addon/bucket/tier"
@@ -92,7 +93,9 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 		return nil, err
 	}
 	states := stored.Keys()
-	named := func(key string) (map[logcopy.ID]logcopy.Copy, error) { return backup.ReadCopies(ctx, store, key) }
+	named := func(key string) (map[topicpartition.Key]logcopy.Copy, error) {
+		return backup.ReadCopies(ctx, store, key)
+	}
 	pruneErr := s.copies.Prune(ctx, round, present, states, named) // a failure must not stop the copying
 	limited, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
@@ -112,14 +115,14 @@ func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *meta
 
 // setLossRules tells the copier what to do if a log lacks records that its stored copy has. A mirror discards
 // records on purpose; after any other loss, the copy may be all that is left of them.
-func (s *Service) setLossRules(sources []logcopy.Source, image *metadata.Image, stored map[logcopy.ID]logcopy.Copy, state *backup.State, done settled) {
+func (s *Service) setLossRules(sources []logcopy.Source, image *metadata.Image, stored map[topicpartition.Key]logcopy.Copy, state *backup.State, done settled) {
 	cuts := cutsIn(image)
 	for i, source := range sources {
-		log := plan.CopiedLog{Stored: stored[source.ID], Mark: markOf(image, source.Name), GivenUp: done.copies[source.ID]}
-		log.Rewind = s.Truncations.lastOf(source.Topic, source.Index)
-		log.LastCut = cuts[catalog.Key{TopicID: source.Topic, Index: source.Index}]
+		log := plan.CopiedLog{Stored: stored[source.Key], Mark: markOf(image, source.Name), GivenUp: done.copies[source.Key]}
+		log.Rewind = s.Truncations.lastOf(source.TopicID, source.Index)
+		log.LastCut = cuts[topicpartition.Key{TopicID: source.TopicID, Index: source.Index}]
 		// A partition that has not responded has its end from before the loss.
-		if ends := state.Ends[source.Topic]; int(source.Index) < len(ends) && ends[source.Index].LeaderEpoch == int32(source.LeaderEpoch) {
+		if ends := state.Ends[source.TopicID]; int(source.Index) < len(ends) && ends[source.Index].LeaderEpoch == int32(source.LeaderEpoch) {
 			log.EndOffset = ends[source.Index].Offset
 		}
 		sources[i].OnLoss = log.OnLoss()
@@ -127,10 +130,10 @@ func (s *Service) setLossRules(sources []logcopy.Source, image *metadata.Image, 
 }
 
 // nameCopies puts each copy in its topic of the state.
-func nameCopies(state *backup.State, image *metadata.Image, copies map[logcopy.ID]logcopy.Copy) {
+func nameCopies(state *backup.State, image *metadata.Image, copies map[topicpartition.Key]logcopy.Copy) {
 	for i, t := range state.Topics {
 		for index := range t.Partitions {
-			if c, has := copies[logcopy.ID{Topic: t.ID, Index: index}]; has {
+			if c, has := copies[topicpartition.Key{TopicID: t.ID, Index: index}]; has {
 				c.Writable = markOf(image, t.Name).Mirror == ""
 				state.Topics[i].Copies = append(state.Topics[i].Copies, c)
 			}
@@ -191,7 +194,7 @@ func (s *Service) sources(ctx context.Context, admin *kadm.Client, image *metada
 	for _, t := range topics {
 		registered, _ := image.TopicByID(t.ID)
 		for index, p := range registered.Partitions {
-			source := logcopy.Source{ID: logcopy.ID{Topic: t.ID, Index: int32(index)}, Name: t.Name, LeaderEpoch: p.LeaderEpoch, LogBytes: -1}
+			source := logcopy.Source{Key: topicpartition.Key{TopicID: t.ID, Index: int32(index)}, Name: t.Name, LeaderEpoch: p.LeaderEpoch, LogBytes: -1}
 			if log, described := dirs[int32(p.Leader)].LookupPartition(t.Name, int32(index)); described {
 				source.LogBytes = log.Size
 			}

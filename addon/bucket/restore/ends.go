@@ -8,10 +8,11 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/restore/plan"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logread"
@@ -29,7 +30,9 @@ type ledPartition struct {
 	index int32
 }
 
-func (p ledPartition) key() catalog.Key { return catalog.Key{TopicID: p.topic.ID, Index: p.index} }
+func (p ledPartition) key() topicpartition.Key {
+	return topicpartition.Key{TopicID: p.topic.ID, Index: p.index}
+}
 
 func ledPartitions(topics iter.Seq[*metadata.Topic]) (led []ledPartition) {
 	for t := range topics {
@@ -54,7 +57,7 @@ func existing(image *metadata.Image, names ...string) iter.Seq[*metadata.Topic] 
 }
 
 // partitionOffsets has an offset for each partition whose leader has responded.
-type partitionOffsets map[catalog.Key]int64
+type partitionOffsets map[topicpartition.Key]int64
 
 // askLeaders calls ask for each broker, with the partitions that it leads. Unlike a client, it neither
 // waits for an election nor retries.
@@ -76,7 +79,7 @@ func askLeaders(ctx context.Context, partitions []ledPartition,
 			ask(ctx, leader, led, func(topic string, index int32, offset int64) {
 				mu.Lock()
 				defer mu.Unlock()
-				offsets[catalog.Key{TopicID: ids[topic], Index: index}] = offset
+				offsets[topicpartition.Key{TopicID: ids[topic], Index: index}] = offset
 			})
 		})
 	}

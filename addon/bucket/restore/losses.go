@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/restore/plan"
@@ -22,7 +24,7 @@ import (
 type settled struct {
 	groups  map[string]bool
 	schemas bool
-	copies  map[logcopy.ID]bool // plan.Plan.GiveUp
+	copies  map[topicpartition.Key]bool // plan.Plan.GiveUp
 	// refused has the restored offsets that groups have not taken. The next state keeps them as lost.
 	refused []backup.Group
 	// predecessor is the state of another generation that the restore has used, or nil.

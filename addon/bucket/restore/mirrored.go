@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/restore/plan"
@@ -19,11 +21,11 @@ func markOf(image *metadata.Image, topic string) mirror.Mark {
 	return mirror.MarkIn(topicConfigs(image, topic))
 }
 
-func cutsIn(image *metadata.Image) map[catalog.Key]mirror.Cut {
-	cuts := map[catalog.Key]mirror.Cut{}
+func cutsIn(image *metadata.Image) map[topicpartition.Key]mirror.Cut {
+	cuts := map[topicpartition.Key]mirror.Cut{}
 	for t := range image.Topics() {
 		for index, cut := range markOf(image, t.Name).Cuts.ByIndex() {
-			cuts[catalog.Key{TopicID: t.ID, Index: index}] = cut
+			cuts[topicpartition.Key{TopicID: t.ID, Index: index}] = cut
 		}
 	}
 	return cuts

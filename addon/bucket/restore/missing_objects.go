@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -18,7 +20,7 @@ import (
 )
 
 // findLostObjects returns, for a repair, all copies of each partition of which the store has lost one.
-func (r *run) findLostObjects(ctx context.Context) (map[catalog.Key][]plan.Copy, error) {
+func (r *run) findLostObjects(ctx context.Context) (map[topicpartition.Key][]plan.Copy, error) {
 	listed := r.Tiered.Segments()
 	if len(listed) == 0 || !r.Request.Repair {
 		return nil, nil
@@ -27,7 +29,7 @@ func (r *run) findLostObjects(ctx context.Context) (map[catalog.Key][]plan.Copy,
 	if err != nil {
 		return nil, err
 	}
-	copies := map[catalog.Key][]plan.Copy{}
+	copies := map[topicpartition.Key][]plan.Copy{}
 	for _, c := range listed {
 		if c.State != catalog.Copied {
 			continue
@@ -37,7 +39,7 @@ func (r *run) findLostObjects(ctx context.Context) (map[catalog.Key][]plan.Copy,
 		found.Archived = inventory[c.ID].Archived && layout.IsLoss(layout.Probe(ctx, r.Tiered.Store(), c))
 		copies[c.Key] = append(copies[c.Key], found)
 	}
-	maps.DeleteFunc(copies, func(_ catalog.Key, all []plan.Copy) bool {
+	maps.DeleteFunc(copies, func(_ topicpartition.Key, all []plan.Copy) bool {
 		return !slices.ContainsFunc(all, func(c plan.Copy) bool { return !c.Stored || c.Archived })
 	})
 	return copies, nil

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
@@ -90,12 +92,12 @@ func (s *Service) compareHistories(ctx context.Context, lost *lostOwnership, rep
 
 // leaderLogs returns ownership.TakeOver.Logs. It reads the log start offsets last, or records that retention
 // deletes meanwhile would seem to be lost.
-func (s *Service) leaderLogs(ctx context.Context) map[catalog.Key]ownership.Log {
+func (s *Service) leaderLogs(ctx context.Context) map[topicpartition.Key]ownership.Log {
 	led := ledPartitions(s.Image().Topics())
 	ends := s.listOffsets(ctx, led, logread.Latest)
 	localStarts := s.listOffsets(ctx, led, logread.EarliestLocal)
 	starts := s.listOffsets(ctx, led, logread.Earliest)
-	logs := map[catalog.Key]ownership.Log{}
+	logs := map[topicpartition.Key]ownership.Log{}
 	for k, localStart := range localStarts { // a 0 in the place of either other offset can only add damage
 		logs[k] = ownership.Log{StartOffset: starts[k], LocalStartOffset: localStart, HighWatermark: ends[k]}
 	}

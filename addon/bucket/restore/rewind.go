@@ -8,8 +8,9 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/catalog"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -43,7 +44,7 @@ func (r *run) rewind(ctx context.Context, surviving func(map[uuid.UUID][]backup.
 	return r.Store.Rewind(ctx, r.Tiered.Store(), func(earlier *backup.State) backup.Reach {
 		offsets := surviving(earlier.Ends)
 		return func(t *backup.Topic, index int32) (int64, bool) {
-			k := catalog.Key{TopicID: t.ID, Index: index}
+			k := topicpartition.Key{TopicID: t.ID, Index: index}
 			offset, known := offsets[k]
 			if end, isRestored := restored[k]; isRestored {
 				offset = min(offset, end)

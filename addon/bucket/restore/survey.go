@@ -10,6 +10,8 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"golang.org/x/sync/errgroup"
 
 	"sluice/addon/bucket/backup"
@@ -178,7 +180,9 @@ func (r *run) surveyPartitions(ctx context.Context) error {
 	return nil
 }
 
-func keyOf(h *backup.Head) catalog.Key { return catalog.Key{TopicID: h.Topic.ID, Index: h.Index} }
+func keyOf(h *backup.Head) topicpartition.Key {
+	return topicpartition.Key{TopicID: h.Topic.ID, Index: h.Index}
+}
 
 // headsOfCluster returns a head for each partition of the selected topics that exist.
 func (r *run) headsOfCluster() (heads []*backup.Head) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
@@ -57,7 +59,7 @@ func (s *Service) adopt(ctx context.Context, segments []*catalog.Segment, states
 }
 
 // currentRemote is Remote after reading the partition's part of the catalog to its end.
-func (s *Service) currentRemote(ctx context.Context, k catalog.Key) (*catalog.Partition, error) {
+func (s *Service) currentRemote(ctx context.Context, k topicpartition.Key) (*catalog.Partition, error) {
 	r, err := s.journal.routeOf(s.o.Image(), k)
 	if err == nil {
 		err = s.journal.catchUp(ctx, r)
@@ -134,7 +136,7 @@ func (c Catalog) Lacks(h *backup.Head, from, to int64) bool {
 }
 
 // Remote returns a partition's segments, as far as this broker has read the catalog.
-func (s *Service) Remote(k catalog.Key) *catalog.Partition {
+func (s *Service) Remote(k topicpartition.Key) *catalog.Partition {
 	remote, _ := s.journal.lookup(k)
 	return remote
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/protocol/uuid"
 )
@@ -22,7 +24,7 @@ func TestCopies_EachLostOneIsUploadedWithoutAnotherSearch(t *testing.T) {
 		if err := cmp.Or(listed.Apply(uploads, c.Announcement()), listed.Apply(uploads, c.Transition(catalog.Copied, 1, 0))); err != nil {
 			t.Fatal(err)
 		}
-		listed.Publish(func(_ catalog.Key, remote *catalog.Partition) { lineage.Remote = remote })
+		listed.Publish(func(_ topicpartition.Key, remote *catalog.Partition) { lineage.Remote = remote })
 		p.setFound(c, found)
 	}
 	for offset := range lineage.LogEndOffset {

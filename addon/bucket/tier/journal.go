@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -53,12 +55,12 @@ type shard struct {
 	firstSkipped int64
 
 	// What the catalog has published, guarded by journal.mu.
-	partitions map[catalog.Key]*catalog.Partition
+	partitions map[topicpartition.Key]*catalog.Partition
 	loaded     bool // position has reached loadTo
 }
 
 func newShard(index int32, position int64) *shard {
-	return &shard{index: index, position: position, loadTo: -1, firstSkipped: math.MaxInt64, partitions: map[catalog.Key]*catalog.Partition{}}
+	return &shard{index: index, position: position, loadTo: -1, firstSkipped: math.MaxInt64, partitions: map[topicpartition.Key]*catalog.Partition{}}
 }
 
 // follow starts again if the topic has been created or deleted.
@@ -81,17 +83,17 @@ func (j *journal) follow(image *metadata.Image) {
 	}
 }
 
-func (j *journal) shardLocked(k catalog.Key) *shard {
+func (j *journal) shardLocked(k topicpartition.Key) *shard {
 	if len(j.shards) == 0 {
 		return nil
 	}
-	return j.shards[k.Shard(int32(len(j.shards)))]
+	return j.shards[catalog.Shard(k, int32(len(j.shards)))]
 }
 
 var noSegments = &catalog.Partition{}
 
 // lookup returns a partition's remote segments. loaded is false while they may be incomplete.
-func (j *journal) lookup(k catalog.Key) (p *catalog.Partition, loaded bool) {
+func (j *journal) lookup(k topicpartition.Key) (p *catalog.Partition, loaded bool) {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
 	s := j.shardLocked(k)
@@ -112,10 +114,10 @@ func (j *journal) complete() bool {
 }
 
 // keys returns a new set of the partitions that have segments.
-func (j *journal) keys() map[catalog.Key]bool {
+func (j *journal) keys() map[topicpartition.Key]bool {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
-	keys := map[catalog.Key]bool{}
+	keys := map[topicpartition.Key]bool{}
 	for _, s := range j.shards {
 		for k, p := range s.partitions {
 			if p.Len() > 0 {
@@ -136,7 +138,7 @@ type route struct {
 var errNoTopic = errors.New(catalog.Topic + " does not exist or has no leader")
 
 // routeOf returns the route to the shard of a partition.
-func (j *journal) routeOf(image *metadata.Image, k catalog.Key) (route, error) {
+func (j *journal) routeOf(image *metadata.Image, k topicpartition.Key) (route, error) {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
 	t, exists := image.TopicByID(j.topicID)
@@ -147,7 +149,7 @@ func (j *journal) routeOf(image *metadata.Image, k catalog.Key) (route, error) {
 	return route{t, t.Partitions[s.index].Leader, []*shard{s}}, nil
 }
 
-func (j *journal) leaderOf(image *metadata.Image, k catalog.Key) metadata.BrokerID {
+func (j *journal) leaderOf(image *metadata.Image, k topicpartition.Key) metadata.BrokerID {
 	r, _ := j.routeOf(image, k) // without a route, the leader is NoBroker
 	return r.leader
 }
@@ -223,8 +225,8 @@ func (j *journal) apply(s *shard, batches []byte) (loaded bool, err error) {
 			err = j.applyBatchLocked(s, b)
 		}
 	}
-	published := map[catalog.Key]*catalog.Partition{}
-	s.catalog.Publish(func(k catalog.Key, p *catalog.Partition) { published[k] = p })
+	published := map[topicpartition.Key]*catalog.Partition{}
+	s.catalog.Publish(func(k topicpartition.Key, p *catalog.Partition) { published[k] = p })
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	maps.Copy(s.partitions, published)

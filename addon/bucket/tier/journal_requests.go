@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -38,7 +40,7 @@ func (j *journal) leader(r route) logread.Sender {
 
 // append commits records of one partition as a batch, and returns once the catalog shows their effect.
 // After an error they may still be committed.
-func (j *journal) append(ctx context.Context, k catalog.Key, records ...logrecord.RemoteRecord) error {
+func (j *journal) append(ctx context.Context, k topicpartition.Key, records ...logrecord.RemoteRecord) error {
 	r, err := j.routeOf(j.service.o.Image(), k)
 	if err != nil {
 		return err

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
@@ -117,7 +119,7 @@ func (s *Service) deleteObsolete(p *tracked) (progress bool, err error) {
 
 // markStart ignores a failure, because a full store must be able to delete. Without the mark, a survey
 // reports damage until the next state is stored.
-func (s *Service) markStart(k catalog.Key, offset int64) {
+func (s *Service) markStart(k topicpartition.Key, offset int64) {
 	if offset == 0 { // also for a partition that no longer exists
 		return
 	}
@@ -141,7 +143,7 @@ func (s *Service) mark(ctx context.Context, segments []*catalog.Segment, to cata
 // Retire begins the deletion of the segments that lie within offsets which a log has discarded on purpose
 // before a leader epoch. They get no grace period, in which they would pass for lost records. Retry it
 // after an error.
-func (s *Service) Retire(ctx context.Context, k catalog.Key, from, to int64, before record.LeaderEpoch) error {
+func (s *Service) Retire(ctx context.Context, k topicpartition.Key, from, to int64, before record.LeaderEpoch) error {
 	for { // a mark has no effect on an upload that finishes meanwhile
 		remote, err := s.currentRemote(ctx, k)
 		if err != nil {

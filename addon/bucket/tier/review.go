@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/tier/policy"
 	"sluice/addon/bucket/tier/reader"
@@ -18,7 +20,7 @@ import (
 
 // tracked is a partition that is tiered or has remote segments.
 type tracked struct {
-	key catalog.Key
+	key topicpartition.Key
 	// disabled is the last time that tiering was turned off, or nil.
 	disabled atomic.Pointer[disabling]
 	// unfinished is set by an upload that fails after it has sent its manifest, and cleared by one that succeeds.
@@ -49,7 +51,7 @@ type disabling struct {
 func (s *Service) noteDisabledLocked(t *metadata.Topic) {
 	d := &disabling{s.image.Offset(), s.o.Clock.Elapsed()}
 	for i := range t.Partitions {
-		s.trackLocked(catalog.Key{TopicID: t.ID, Index: int32(i)}).disabled.Store(d)
+		s.trackLocked(topicpartition.Key{TopicID: t.ID, Index: int32(i)}).disabled.Store(d)
 	}
 }
 

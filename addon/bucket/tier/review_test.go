@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/tier/policy"
 	"sluice/internal/clock"
@@ -45,7 +47,7 @@ func (l *longPartition) apply(r logrecord.RemoteRecord) {
 	if err := l.catalog.Apply(l.records, r); err != nil {
 		l.t.Fatal(err)
 	}
-	l.catalog.Publish(func(_ catalog.Key, p *catalog.Partition) { l.remote = p })
+	l.catalog.Publish(func(_ topicpartition.Key, p *catalog.Partition) { l.remote = p })
 }
 
 func TestUpload_AllocatesNoMoreInALongPartition(t *testing.T) {

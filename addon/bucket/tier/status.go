@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/tier/reader"
@@ -162,7 +164,7 @@ func (s *Service) AllSegments(ctx context.Context) ([]*catalog.Segment, error) {
 
 // Segments returns all remote segments that this broker knows, of any partition and in any state.
 func (s *Service) Segments() (all []*catalog.Segment) {
-	for _, k := range slices.SortedFunc(maps.Keys(s.journal.keys()), catalog.Key.Compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(s.journal.keys()), topicpartition.Key.Compare) {
 		remote, _ := s.journal.lookup(k)
 		all = append(all, remote.All()...)
 	}

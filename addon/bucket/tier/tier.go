@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
@@ -111,7 +113,7 @@ type Service struct {
 	tiered     map[uuid.UUID]bool // the topics of image with remote.storage.enable
 	audits     int                // rises when every partition must be audited again
 	held       bool               // the claim of image is Held
-	partitions map[catalog.Key]*tracked
+	partitions map[topicpartition.Key]*tracked
 	// altered has the topics whose tiering may have changed. Apply adds them, and the next Tick reviews and
 	// removes them. A review of all partitions for each would make the creation of many topics quadratic.
 	altered map[uuid.UUID]bool
@@ -127,7 +129,7 @@ func New(o Options) *Service {
 	if o.ReadOnly {
 		o.Store = objstore.ReadOnly(o.Store)
 	}
-	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, altered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
+	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, altered: map[uuid.UUID]bool{}, partitions: map[topicpartition.Key]*tracked{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.journal.service = s
 	s.copies = s.newQueue(task{"upload", s.upload, func(c Config) int { return c.CopyThreads }, &s.counts.uploadErrors})
@@ -319,7 +321,7 @@ func (s *Service) takeAlteredLocked(now time.Duration) (altered []*tracked) {
 		}
 		for i, p := range t.Partitions {
 			if slices.Contains(p.Replicas, s.o.NodeID) {
-				altered = append(altered, s.trackLocked(catalog.Key{TopicID: id, Index: int32(i)}))
+				altered = append(altered, s.trackLocked(topicpartition.Key{TopicID: id, Index: int32(i)}))
 			}
 		}
 	}
@@ -363,7 +365,7 @@ func (s *Service) reviewAll() {
 		t, _ := s.image.TopicByID(id)
 		for i, p := range t.Partitions {
 			if slices.Contains(p.Replicas, s.o.NodeID) {
-				keys[catalog.Key{TopicID: id, Index: int32(i)}] = true
+				keys[topicpartition.Key{TopicID: id, Index: int32(i)}] = true
 			}
 		}
 	}
@@ -373,7 +375,7 @@ func (s *Service) reviewAll() {
 		}
 	}
 	var all []*tracked
-	for _, k := range slices.SortedFunc(maps.Keys(keys), catalog.Key.Compare) {
+	for _, k := range slices.SortedFunc(maps.Keys(keys), topicpartition.Key.Compare) {
 		all = append(all, s.trackLocked(k))
 	}
 	s.mu.Unlock()
@@ -393,7 +395,7 @@ func (s *Service) forgetLocked(p *tracked) {
 	delete(s.partitions, p.key)
 }
 
-func (s *Service) trackLocked(k catalog.Key) *tracked {
+func (s *Service) trackLocked(k topicpartition.Key) *tracked {
 	if s.partitions[k] == nil {
 		s.partitions[k] = &tracked{key: k}
 	}

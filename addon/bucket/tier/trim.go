@@ -3,7 +3,7 @@ package tier
 import (
 	"slices"
 
-	"sluice/addon/bucket/catalog"
+	"sluice/protocol/topicpartition"
 )
 
 // minMemoryMs is the least time for which the catalog remembers a deletion. A replica that restarts may
@@ -34,8 +34,8 @@ func (j *journal) trim(mayDelete bool) {
 func (j *journal) forget(s *shard, beforeMs int64) (neededFrom int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var forgotten []catalog.Key
-	neededFrom = s.catalog.Forget(beforeMs, func(k catalog.Key) { forgotten = append(forgotten, k) })
+	var forgotten []topicpartition.Key
+	neededFrom = s.catalog.Forget(beforeMs, func(k topicpartition.Key) { forgotten = append(forgotten, k) })
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, k := range forgotten {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -226,11 +228,11 @@ func (s *Service) prepare(v *situation) (*partlog.Export, *layout.Upload, error)
 	if err != nil {
 		return nil, nil, err
 	}
-	return export, u, s.identify(&u.Segment, catalog.Key{TopicID: t.TopicID(), Index: t.Index()}, t.Topic())
+	return export, u, s.identify(&u.Segment, topicpartition.Key{TopicID: t.TopicID(), Index: t.Index()}, t.Topic())
 }
 
 // identify sets the fields of a new segment that do not follow from its batches.
-func (s *Service) identify(c *catalog.Segment, k catalog.Key, topic string) (err error) {
+func (s *Service) identify(c *catalog.Segment, k topicpartition.Key, topic string) (err error) {
 	c.Key = k
 	c.Topic = topic
 	c.BrokerID = int32(s.o.NodeID)

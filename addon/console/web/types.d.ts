@@ -483,6 +483,7 @@ export type MirrorFailure = {
 
 export type MirrorFinding = {
   accepted: boolean
+  fence?: boolean
   kind: string
   loss: string
   text: string

@@ -3,6 +3,8 @@ package mirroring
 import (
 	"sync"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/mirror/status"
 	"sluice/internal/rate"
 	"sluice/protocol/ext/mirror"
@@ -30,7 +32,7 @@ type copier struct {
 
 	mu     sync.Mutex // never held during a request or a write
 	goal   mirror.Goal
-	copies map[partitionID]*partitionCopy
+	copies map[topicpartition.Key]*partitionCopy
 	total  int // partitions that the mirror has on all brokers
 }
 
@@ -59,15 +61,15 @@ func (c *copier) follow(image *metadata.Image) (complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	previous := c.copies
-	c.copies, c.total, complete = map[partitionID]*partitionCopy{}, 0, true
+	c.copies, c.total, complete = map[topicpartition.Key]*partitionCopy{}, 0, true
 	for _, t := range topics {
 		c.total += len(t.Partitions)
 		for index, state := range t.Partitions {
 			if state.Leader != c.o.Self {
 				continue
 			}
-			id := partitionID{t.ID, int32(index)}
-			r, err := c.o.Replicas.GetByID(id.topic, id.index)
+			id := topicpartition.Key{TopicID: t.ID, Index: int32(index)}
+			r, err := c.o.Replicas.GetByID(id.TopicID, id.Index)
 			if err != nil {
 				complete = false
 				continue
@@ -80,7 +82,7 @@ func (c *copier) follow(image *metadata.Image) (complete bool) {
 			// A rewind changes the log and the stored progress, so the copy begins again with its claim.
 			rewinds := p != nil && (p.mark.Phase == mirror.Rewinding) != (t.mark.Phase == mirror.Rewinding)
 			if p == nil || p.epoch != state.LeaderEpoch || p.replica != r || rewinds {
-				p = &partitionCopy{partitionID: id, name: t.Name, epoch: state.LeaderEpoch, replica: r}
+				p = &partitionCopy{Key: id, name: t.Name, epoch: state.LeaderEpoch, replica: r}
 				p.sourceEnd = -1
 				p.condition.State = status.Starting
 			}

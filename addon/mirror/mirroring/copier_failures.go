@@ -43,7 +43,7 @@ func (c *copier) fail(err error, copies ...*partitionCopy) {
 
 func (c *copier) showLocked(p *partitionCopy, now status.Condition) {
 	if now.State != p.condition.State && now.State.NeedsOperator() { // the supervisor logs the others, once
-		c.o.Log.Error("mirror has halted a partition", zap.String("mirror", c.name), zap.String("topic", p.name), zap.Int32("partition", p.index),
+		c.o.Log.Error("mirror has halted a partition", zap.String("mirror", c.name), zap.String("topic", p.name), zap.Int32("partition", p.Index),
 			zap.String("state", string(now.State)), zap.String("reason", now.Detail), zap.String("next_step", now.State.NextStep(c.name)))
 	}
 	c.setConditionLocked(p, now)
@@ -62,7 +62,7 @@ func (c *copier) failures() (all []service.ItemFailure) {
 	defer c.mu.Unlock()
 	for _, p := range c.copies {
 		if p.condition.State.Failed() {
-			err := fmt.Errorf("copy of %s-%d by mirror %s: %w", p.name, p.index, c.name, p.condition)
+			err := fmt.Errorf("copy of %s-%d by mirror %s: %w", p.name, p.Index, c.name, p.condition)
 			all = append(all, service.ItemFailure{Err: err, Failing: c.o.Clock.Elapsed() - p.failingSince})
 		}
 	}

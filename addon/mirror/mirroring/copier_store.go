@@ -17,7 +17,7 @@ var errDeposed = errors.New("the partition has a later leader")
 func byTopic(copies []*partitionCopy) map[uuid.UUID][]*partitionCopy {
 	topics := map[uuid.UUID][]*partitionCopy{}
 	for _, p := range copies {
-		topics[p.topic] = append(topics[p.topic], p)
+		topics[p.TopicID] = append(topics[p.TopicID], p)
 	}
 	return topics
 }
@@ -32,12 +32,12 @@ func (c *copier) write(ctx context.Context, copies []*partitionCopy, entry func(
 		if err == nil {
 			err = c.store.updateTopic(ctx, id, func(t *storedTopic) error {
 				for _, p := range ofTopic {
-					if t.Partitions[p.index].LeaderEpoch > p.epoch {
+					if t.Partitions[p.Index].LeaderEpoch > p.epoch {
 						return errDeposed
 					}
-					next := entry(p, t.Partitions[p.index])
+					next := entry(p, t.Partitions[p.Index])
 					next.LeaderEpoch = p.epoch
-					t.Partitions[p.index] = next
+					t.Partitions[p.Index] = next
 				}
 				stored = t
 				return nil
@@ -46,7 +46,7 @@ func (c *copier) write(ctx context.Context, copies []*partitionCopy, entry func(
 		for _, p := range ofTopic {
 			p.unsure = err != nil
 			if err == nil {
-				p.stored = stored.Partitions[p.index]
+				p.stored = stored.Partitions[p.Index]
 				p.sourceConfigs = stored.Configs
 				p.savedMs = p.stored.CaughtUpMs
 				written = append(written, p)

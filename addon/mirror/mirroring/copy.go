@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/mirror/cursor"
 	"sluice/addon/mirror/plan"
 	"sluice/addon/mirror/status"
@@ -27,16 +29,10 @@ const (
 	windowBytes = 16 << 20
 )
 
-// partitionID names a local partition.
-type partitionID struct {
-	topic uuid.UUID
-	index int32
-}
-
 // partitionCopy is a mirrored partition during one leader epoch of this broker. Its own fields are
 // constant, apart from claimed. Its two parts have different guards; see copier.
 type partitionCopy struct {
-	partitionID
+	topicpartition.Key
 	name    string
 	epoch   record.LeaderEpoch
 	replica *replica.Replica
@@ -113,7 +109,7 @@ func (c *partitionCopy) prepare(d *definition.Definition, now time.Duration, now
 		return err
 	}
 	rules := cursor.Rules{
-		Partition: fmt.Sprint(c.partitionID), StartMs: d.Spec.StartMs, Accepted: d.Accepted,
+		Partition: fmt.Sprint(c.Key), StartMs: d.Spec.StartMs, Accepted: d.Accepted,
 		FollowPurges: d.Spec.FollowPurges, Checksums: c.sawDamage,
 	}
 	c.cursor = cursor.New(c.stored.Progress, log, rules)
@@ -247,7 +243,7 @@ func (c *partitionCopy) noteStopPoint(end, sourceEnd, nowMs int64) (changed bool
 // reportLocked describes the copy. The caller holds the copier's mutex.
 func (c *partitionCopy) reportLocked(goal mirror.Goal, nowMs int64) status.Partition {
 	p := status.Partition{
-		Topic: c.name, Index: c.index, LeaderEpoch: int32(c.epoch), Condition: c.condition,
+		Topic: c.name, Index: c.Index, LeaderEpoch: int32(c.epoch), Condition: c.condition,
 		End: c.replica.HighWatermark(), SourceEnd: c.sourceEnd, Skipped: c.shown.Skipped,
 	}
 	p.LagRecords = max(0, p.SourceEnd-max(p.End, c.shown.Start))

@@ -26,7 +26,7 @@ type awaited map[topicpartition.Name]*partitionCopy
 func await(copies []*partitionCopy) awaited {
 	all := make(awaited, len(copies))
 	for _, p := range copies {
-		all[topicpartition.Of(p.name, p.index)] = p
+		all[topicpartition.Of(p.name, p.Index)] = p
 	}
 	return all
 }
@@ -72,7 +72,7 @@ func (f *fetcher) listOffsets(ctx context.Context, copies []*partitionCopy) {
 	for _, ofTopic := range byTopic(copies) {
 		for _, p := range ofTopic {
 			lookups = append(lookups, logread.Lookup{
-				Topic: p.name, Partition: p.index, Timestamp: p.cursor.Next().At, LeaderEpoch: new(record.LeaderEpoch(p.route.epoch)),
+				Topic: p.name, Partition: p.Index, Timestamp: p.cursor.Next().At, LeaderEpoch: new(record.LeaderEpoch(p.route.epoch)),
 			})
 		}
 	}
@@ -104,7 +104,7 @@ func (f *fetcher) endEpochs(ctx context.Context, copies []*partitionCopy) {
 				continue
 			}
 			t.Partitions = append(t.Partitions, kmsg.OffsetForLeaderEpochRequestTopicPartition{
-				Partition: p.index, CurrentLeaderEpoch: p.route.epoch, LeaderEpoch: int32(p.cursor.Next().At),
+				Partition: p.Index, CurrentLeaderEpoch: p.route.epoch, LeaderEpoch: int32(p.cursor.Next().At),
 			})
 			asked = append(asked, p)
 		}
@@ -181,7 +181,7 @@ func (f *fetcher) fetchRequest(copies []*partitionCopy, wait time.Duration) *kms
 	wanted := make([]fetchplan.Want, len(copies))
 	for i, p := range copies {
 		wanted[i] = fetchplan.Want{
-			Partition: fetchplan.Partition{Topic: p.name, TopicID: p.route.topic, Index: p.index},
+			Partition: fetchplan.Partition{Topic: p.name, TopicID: p.route.topic, Index: p.Index},
 			Position:  fetchplan.Position{Offset: p.cursor.Next().At, LeaderEpoch: p.route.epoch, MaxBytes: f.size.Max()},
 		}
 	}

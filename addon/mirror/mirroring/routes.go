@@ -202,7 +202,7 @@ func (v sourceView) route(c *partitionCopy) (*route, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.index })
+	i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.Index })
 	if i < 0 {
 		return nil, status.Recreated.Because("the source's topic has only %d partitions", len(t.Partitions))
 	}

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/backup"
@@ -33,7 +35,7 @@ type adoption struct {
 	config  *config.Broker
 	known   *metadata.Image
 	brokers []metadata.BrokerID // that can take a replica, ascending
-	logs    map[metadata.BrokerID]map[partitionKey]replica.Copy
+	logs    map[metadata.BrokerID]map[topicpartition.Key]replica.Copy
 	topics  map[uuid.UUID]*foundTopic
 	// stored and outdated supply configs. stored may be nil.
 	stored   *backup.Survey
@@ -51,7 +53,7 @@ type foundTopic struct {
 func (s *Survey) newAdoption(known *metadata.Image, reports map[metadata.BrokerID]*Report) *adoption {
 	a := &adoption{
 		config: s.node.Config, known: known, outdated: new(metadata.Image),
-		logs: map[metadata.BrokerID]map[partitionKey]replica.Copy{}, topics: map[uuid.UUID]*foundTopic{},
+		logs: map[metadata.BrokerID]map[topicpartition.Key]replica.Copy{}, topics: map[uuid.UUID]*foundTopic{},
 	}
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		a.logs[id] = byPartition(reports[id].Copies)
@@ -147,7 +149,7 @@ func (a *adoption) shapeOf(t *foundTopic) backup.Topic {
 		holders := a.holders(t, index)
 		shape.Replicas = max(shape.Replicas, int16(len(holders)))
 		for _, id := range holders {
-			shape.LeaderEpoch = max(shape.LeaderEpoch, int32(a.logs[id][partitionKey{t.id, index}].Last.LeaderEpoch))
+			shape.LeaderEpoch = max(shape.LeaderEpoch, int32(a.logs[id][topicpartition.Key{TopicID: t.id, Index: index}].Last.LeaderEpoch))
 		}
 	}
 	if int(shape.Replicas) > len(a.brokers) {
@@ -160,7 +162,7 @@ func (a *adoption) shapeOf(t *foundTopic) backup.Topic {
 // holders returns the brokers that have a log of a partition, the most complete first.
 func (a *adoption) holders(t *foundTopic, index int32) (ids []metadata.BrokerID) {
 	var positions []partition.Position
-	key := partitionKey{t.id, index}
+	key := topicpartition.Key{TopicID: t.id, Index: index}
 	for _, id := range a.brokers {
 		if c, held := a.logs[id][key]; held {
 			ids = append(ids, id)

@@ -8,6 +8,8 @@ import (
 	"net"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/recovery/plan"
 	"sluice/broker/node/advertise"
 	"sluice/broker/node/datadir"
@@ -145,7 +147,7 @@ func addFiled(reports map[metadata.BrokerID]*Report, own *Report, files []*Repor
 
 // compareCopies returns what the reports show of each partition.
 func compareCopies(reports map[metadata.BrokerID]*Report) func(*metadata.Topic, int32) metadata.Copies {
-	held := map[metadata.BrokerID]map[partitionKey]replica.Copy{}
+	held := map[metadata.BrokerID]map[topicpartition.Key]replica.Copy{}
 	for id, r := range reports {
 		held[id] = byPartition(r.Copies)
 	}
@@ -153,7 +155,7 @@ func compareCopies(reports map[metadata.BrokerID]*Report) func(*metadata.Topic, 
 		p := &t.Partitions[index]
 		logs := map[metadata.BrokerID]plan.ReplicaLog{}
 		for _, id := range p.Replicas {
-			if c, ok := held[id][partitionKey{t.ID, index}]; ok {
+			if c, ok := held[id][topicpartition.Key{TopicID: t.ID, Index: index}]; ok {
 				logs[id] = plan.ReplicaLog{Position: c.Position(), Incomplete: c.Incomplete, Serving: reports[id].Serving}
 			}
 		}

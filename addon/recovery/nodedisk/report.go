@@ -17,6 +17,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
@@ -226,16 +228,13 @@ func onlyReplica(image *metadata.Image, c replica.Copy, broker metadata.BrokerID
 		slices.Equal(t.Partitions[c.Partition].Replicas, []metadata.BrokerID{broker})
 }
 
-type partitionKey struct {
-	topic uuid.UUID
-	index int32
+func keyOf(c replica.Copy) topicpartition.Key {
+	return topicpartition.Key{TopicID: c.TopicID, Index: c.Partition}
 }
 
-func keyOf(c replica.Copy) partitionKey { return partitionKey{c.TopicID, c.Partition} }
-
 // byPartition indexes one node's copies. Of the two that an interrupted move leaves, it takes the longer.
-func byPartition(copies []replica.Copy) map[partitionKey]replica.Copy {
-	indexed := make(map[partitionKey]replica.Copy, len(copies))
+func byPartition(copies []replica.Copy) map[topicpartition.Key]replica.Copy {
+	indexed := make(map[topicpartition.Key]replica.Copy, len(copies))
 	for _, c := range copies {
 		if other, twice := indexed[keyOf(c)]; !twice || c.Last.EndOffset > other.Last.EndOffset {
 			indexed[keyOf(c)] = c

@@ -7,13 +7,14 @@ import (
 	"cmp"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/security/quota"
-	"sluice/broker/share"
 	"sluice/broker/share/jobcall"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/kafkaerr"
@@ -145,7 +146,7 @@ func (h *Handler) receiveJobs(c *pipeline.Context, call *jobcall.Call) (jobcall.
 
 func (h *Handler) countJobs(c *pipeline.Context, call *jobcall.Call) (result jobcall.Result, err error) {
 	for _, index := range call.Partitions {
-		status, err := h.Shares.Inspect(c, call.Queue, share.ID{Topic: call.Topic, Index: index}, 0)
+		status, err := h.Shares.Inspect(c, call.Queue, topicpartition.Key{TopicID: call.Topic, Index: index}, 0)
 		if err != nil {
 			return result, err
 		}

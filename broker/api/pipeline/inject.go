@@ -5,10 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/share"
 	"sluice/broker/testhook/fault"
 	"sluice/broker/testhook/target"
 	"sluice/replication/metadata"
@@ -153,9 +154,9 @@ func (c *Context) removeFailing(request kmsg.Request) (serve bool) {
 }
 
 // InjectedShareError returns the error with which a fault fails a share partition, or nil.
-func (c *Context) InjectedShareError(id share.ID) error {
+func (c *Context) InjectedShareError(id topicpartition.Key) error {
 	i := c.injection
-	if i == nil || !i.Matches(target.Target{Group: i.Group, Topic: c.pipeline.TopicName(id.Topic), Partition: id.Index}) {
+	if i == nil || !i.Matches(target.Target{Group: i.Group, Topic: c.pipeline.TopicName(id.TopicID), Partition: id.Index}) {
 		return nil
 	}
 	return kerr.ErrorForCode(i.Code)

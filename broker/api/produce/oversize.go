@@ -8,10 +8,11 @@ import (
 	"math"
 	"strings"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/api/pipeline"
-	"sluice/broker/share"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/record"
 )
@@ -59,7 +60,7 @@ func (p *produceCall) redrivenQueue(w *produceWrite, records []byte) (string, er
 		return "", nil
 	}
 	p.beforeBlocking()
-	own, err := p.handler.Shares.IsPartOf(p.context, queue, w.topic, share.ID{Topic: w.replica.TopicID(), Index: w.answer.Partition})
+	own, err := p.handler.Shares.IsPartOf(p.context, queue, w.topic, topicpartition.Key{TopicID: w.replica.TopicID(), Index: w.answer.Partition})
 	if err != nil { // every client retries this code
 		return "", pipeline.Worded(kerr.NotEnoughReplicas, "Unable to find the topics of the queue: "+err.Error())
 	}

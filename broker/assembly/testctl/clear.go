@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/broker/assembly"
@@ -94,7 +96,7 @@ func (c *Controls) committedEnds(ctx context.Context) (cleared.Offsets, error) {
 			continue
 		}
 		for index := range t.Partitions {
-			p := cleared.Partition{Topic: t.ID, Index: int32(index)}
+			p := topicpartition.Key{TopicID: t.ID, Index: int32(index)}
 			end, err := c.committedEnd(ctx, p)
 			if err != nil {
 				return nil, fmt.Errorf("partition %s-%d: %w", t.Name, index, err)
@@ -109,10 +111,10 @@ func (c *Controls) committedEnds(ctx context.Context) (cleared.Offsets, error) {
 
 // committedEnd returns a partition's log end offset once the high watermark has reached it. The high
 // watermark alone would leave the records that were acknowledged with acks=1, or by an earlier leader.
-func (c *Controls) committedEnd(ctx context.Context, p cleared.Partition) (end int64, _ error) {
+func (c *Controls) committedEnd(ctx context.Context, p topicpartition.Key) (end int64, _ error) {
 	endEpoch := record.NoLeaderEpoch
 	err := pollUntil(ctx, func() error {
-		t, exists := c.newestImage().TopicByID(p.Topic)
+		t, exists := c.newestImage().TopicByID(p.TopicID)
 		if !exists {
 			end = 0
 			return nil
@@ -134,13 +136,13 @@ func (c *Controls) committedEnd(ctx context.Context, p cleared.Partition) (end i
 }
 
 // leaderReplica returns a partition's replica on a node, if that leads it.
-func (c *Controls) leaderReplica(p cleared.Partition, id metadata.BrokerID) (*replica.Replica, record.LeaderEpoch, error) {
+func (c *Controls) leaderReplica(p topicpartition.Key, id metadata.BrokerID) (*replica.Replica, record.LeaderEpoch, error) {
 	errNoLeader := errors.New("it has no leader")
 	s := c.slotOf(int32(id))
 	if s == nil || !s.Node().Running() {
 		return nil, record.NoLeaderEpoch, errNoLeader
 	}
-	r, err := s.Node().Replicas().GetByID(p.Topic, p.Index)
+	r, err := s.Node().Replicas().GetByID(p.TopicID, p.Index)
 	if err != nil {
 		return nil, record.NoLeaderEpoch, err
 	}
@@ -155,7 +157,7 @@ func (c *Controls) leaderReplica(p cleared.Partition, id metadata.BrokerID) (*re
 // consumers too, and would bring the records back if they were elected.
 func advanceStarts(n *assembly.Node, ends cleared.Offsets) (failures error) {
 	for p, end := range ends {
-		r, err := n.Replicas().GetByID(p.Topic, p.Index)
+		r, err := n.Replicas().GetByID(p.TopicID, p.Index)
 		if err != nil {
 			continue // the node has no such replica
 		}

@@ -7,29 +7,30 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/protocol/logrecord"
 )
 
 // partitionEpochs is a set of partitions, each with the member epoch at which it was assigned.
-type partitionEpochs map[assignor.Partition]int32
+type partitionEpochs map[topicpartition.Key]int32
 
-func (s partitionEpochs) has(p assignor.Partition) bool {
+func (s partitionEpochs) has(p topicpartition.Key) bool {
 	_, ok := s[p]
 	return ok
 }
 
-func (s partitionEpochs) sorted() []assignor.Partition {
-	return slices.SortedFunc(maps.Keys(s), assignor.Partition.Compare)
+func (s partitionEpochs) sorted() []topicpartition.Key {
+	return slices.SortedFunc(maps.Keys(s), topicpartition.Key.Compare)
 }
 
 func (s partitionEpochs) encode() []logrecord.AssignedTopic {
 	topics := groupByTopic(s.sorted())
 	for i, t := range topics {
 		for _, index := range t.Partitions {
-			topics[i].Epochs = append(topics[i].Epochs, s[assignor.Partition{Topic: t.ID, Index: index}])
+			topics[i].Epochs = append(topics[i].Epochs, s[topicpartition.Key{TopicID: t.ID, Index: index}])
 		}
 	}
 	return topics
@@ -44,13 +45,13 @@ func decodeEpochs(topics []logrecord.AssignedTopic, defaultEpoch int32) partitio
 			if len(t.Epochs) == len(t.Partitions) {
 				epoch = t.Epochs[i]
 			}
-			s[assignor.Partition{Topic: t.ID, Index: index}] = epoch
+			s[topicpartition.Key{TopicID: t.ID, Index: index}] = epoch
 		}
 	}
 	return s
 }
 
-func atEpoch(partitions []assignor.Partition, epoch int32) partitionEpochs {
+func atEpoch(partitions []topicpartition.Key, epoch int32) partitionEpochs {
 	s := make(partitionEpochs, len(partitions))
 	for _, p := range partitions {
 		s[p] = epoch
@@ -59,11 +60,11 @@ func atEpoch(partitions []assignor.Partition, epoch int32) partitionEpochs {
 }
 
 // groupByTopic converts sorted partitions to the form that records and responses use.
-func groupByTopic(sorted []assignor.Partition) []logrecord.AssignedTopic {
+func groupByTopic(sorted []topicpartition.Key) []logrecord.AssignedTopic {
 	var topics []logrecord.AssignedTopic
 	for i, p := range sorted {
-		if i == 0 || p.Topic != sorted[i-1].Topic {
-			topics = append(topics, logrecord.AssignedTopic{ID: p.Topic})
+		if i == 0 || p.TopicID != sorted[i-1].TopicID {
+			topics = append(topics, logrecord.AssignedTopic{ID: p.TopicID})
 		}
 		last := &topics[len(topics)-1]
 		last.Partitions = append(last.Partitions, p.Index)
@@ -72,7 +73,7 @@ func groupByTopic(sorted []assignor.Partition) []logrecord.AssignedTopic {
 }
 
 // named groups sorted partitions by topic and adds the topic names. It omits deleted topics.
-func (t *Topics) named(sorted []assignor.Partition) []kmsg.AssignmentTopicPartition {
+func (t *Topics) named(sorted []topicpartition.Key) []kmsg.AssignmentTopicPartition {
 	var named []kmsg.AssignmentTopicPartition
 	for _, assigned := range groupByTopic(sorted) {
 		if topic, ok := t.ByID(assigned.ID); ok {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"sluice/broker/coordinator/internal/assignor"
 )
 
 // During a migration, a consumer group also serves members of the classic protocol. It has no
@@ -121,7 +121,7 @@ func (g *consumerGroup) heartbeatAsClassic(o *op, req *kmsg.HeartbeatRequest) er
 		g.advanceEpoch(o, cause{})
 		g.updateTarget(o, new(o.env.Consumer(g.id)))
 	}
-	blocked := func(p assignor.Partition) bool { return g.isHeldByAnother(m, p) }
+	blocked := func(p topicpartition.Key) bool { return g.isHeldByAnother(m, p) }
 	if m.epoch < g.target.Epoch || m.state == memberUnrevoked ||
 		m.state == memberUnreleased && !slices.ContainsFunc(g.targets[m.id], blocked) {
 		return g.requestRejoin(o, m)

@@ -3,7 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/logrecord"
 )
 
@@ -37,7 +38,7 @@ func (t *Topics) ownership(s *kmsg.ConsumerMemberMetadata) ownership {
 }
 
 // encodeAssignment encodes sorted partitions in the version of the member's subscription.
-func (t *Topics) encodeAssignment(sorted []assignor.Partition, subscription []byte) []byte {
+func (t *Topics) encodeAssignment(sorted []topicpartition.Key, subscription []byte) []byte {
 	r := reader{b: subscription}
 	a := kmsg.ConsumerMemberAssignment{Version: min(max(r.int16(), 0), maxEmbeddedVersion)}
 	for _, topic := range t.named(sorted) {

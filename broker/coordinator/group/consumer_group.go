@@ -5,7 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -40,7 +41,7 @@ type consumerGroup struct {
 
 	// The recorded state. Only swap changes it.
 	current      logrecord.ConsumerGroupEpoch
-	targets      map[string][]assignor.Partition // by member ID; sorted
+	targets      map[string][]topicpartition.Key // by member ID; sorted
 	resolved     map[string]*logrecord.ResolvedRegex
 	legacyTopics logrecord.GroupStateValue // an obsolete record that is still to be deleted
 
@@ -52,7 +53,7 @@ type consumerGroup struct {
 	classicMembers int
 	// owners counts the members that hold each partition, as assigned or as revoking. A count
 	// exceeds one only while a compacted log is being replayed.
-	owners counter[assignor.Partition]
+	owners counter[topicpartition.Key]
 
 	// The state that a new coordinator starts without.
 	hashedVersion int64 // the Topics.Version that current.MetadataHash reflects
@@ -66,13 +67,13 @@ func newConsumerGroup(id string) *consumerGroup {
 	return &consumerGroup{
 		roster:        newRoster[*consumerMember](id, typeConsumer),
 		current:       logrecord.ConsumerGroupEpoch{Epoch: initialGroupEpoch},
-		targets:       map[string][]assignor.Partition{},
+		targets:       map[string][]topicpartition.Key{},
 		resolved:      map[string]*logrecord.ResolvedRegex{},
 		topics:        counter[string]{},
 		regexes:       counter[string]{},
 		assignors:     counter[string]{},
 		protocols:     counter[string]{},
-		owners:        counter[assignor.Partition]{},
+		owners:        counter[topicpartition.Key]{},
 		hashedVersion: noVersion,
 		regexRefresh:  regexRefresh{version: noVersion, backoff: timer{Value: func(*op) {}}},
 	}

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -79,7 +80,7 @@ type consumer struct {
 	topics             []string
 	regex              string
 	epoch              int32
-	owned              []assignor.Partition
+	owned              []topicpartition.Key
 }
 
 func (c *consumer) request() *ConsumerHeartbeatRequest {
@@ -110,7 +111,7 @@ func (c *consumer) accept(resp *kmsg.ConsumerGroupHeartbeatResponse) {
 	c.epoch, c.owned = resp.MemberEpoch, nil
 	for _, t := range resp.Assignment.Topics {
 		for _, index := range t.Partitions {
-			c.owned = append(c.owned, assignor.Partition{Topic: t.TopicID, Index: index})
+			c.owned = append(c.owned, topicpartition.Key{TopicID: t.TopicID, Index: index})
 		}
 	}
 }
@@ -123,7 +124,7 @@ func (h *consumerHarness) beat(c *consumer, want string) {
 	c.accept(resp)
 	got := fmt.Sprintf("%d:", c.epoch)
 	for _, p := range c.owned {
-		got += fmt.Sprintf(" %x%d", p.Topic[0], p.Index)
+		got += fmt.Sprintf(" %x%d", p.TopicID[0], p.Index)
 	}
 	if got != want {
 		h.t.Fatalf("member %s got %q, want %q", c.id, got, want)

@@ -3,10 +3,11 @@ package group
 import (
 	"cmp"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/broker/coordinator/machine"
 )
 
@@ -93,7 +94,7 @@ func (g *consumerGroup) admit(o *op, cfg *ConsumerConfig, id string, req *Consum
 	}
 	if req.MemberEpoch != joinEpoch {
 		withinAssignment := func(m *consumerMember) bool {
-			unassigned := func(p assignor.Partition) bool { return !m.assigned.has(p) }
+			unassigned := func(p topicpartition.Key) bool { return !m.assigned.has(p) }
 			return !ownership(req.Topics).mayInclude(unassigned)
 		}
 		return g.checkEpoch(id, req.InstanceID, req.MemberEpoch, withinAssignment)

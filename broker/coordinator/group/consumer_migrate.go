@@ -4,10 +4,11 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
 )
@@ -64,7 +65,7 @@ func (g *consumerGroup) isFullyAssigned(topics *Topics) bool {
 	for name := range g.topics {
 		topic, _ := topics.ByName(name)
 		for index := range topic.Partitions {
-			if g.owners[assignor.Partition{Topic: topic.ID, Index: index}] == 0 {
+			if g.owners[topicpartition.Key{TopicID: topic.ID, Index: index}] == 0 {
 				return false
 			}
 		}

@@ -9,10 +9,11 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/uuid"
 )
@@ -152,7 +153,7 @@ func (m *model) stepClassic(c *modelClient) {
 			var a kmsg.ConsumerMemberAssignment
 			_ = a.ReadFrom(response.MemberAssignment) // an empty assignment may have no bytes
 			assigned := m.topics.decodeAssignment(&a, 0)
-			c.mustJoin = c.mustJoin || slices.ContainsFunc(c.owned, func(p assignor.Partition) bool { return !assigned.has(p) })
+			c.mustJoin = c.mustJoin || slices.ContainsFunc(c.owned, func(p topicpartition.Key) bool { return !assigned.has(p) })
 			c.owned = assigned.sorted()
 		}
 	default:
@@ -197,9 +198,9 @@ func (m *model) assignAsLeader(members []kmsg.JoinGroupResponseMember) map[strin
 
 // checkOwners returns the owner of each partition. A client that was removed from the group has
 // lost its partitions: its commits are fenced.
-func (m *model) checkOwners() map[assignor.Partition]*modelClient {
+func (m *model) checkOwners() map[topicpartition.Key]*modelClient {
 	g, classic := m.m.consumer("g"), m.m.classic("g")
-	owners := map[assignor.Partition]*modelClient{}
+	owners := map[topicpartition.Key]*modelClient{}
 	for _, c := range m.clients {
 		if (g == nil || g.members[c.id] == nil) && (classic == nil || classic.byID[c.id] == nil) {
 			c.owned = nil
@@ -277,7 +278,7 @@ func (m *model) settle() {
 			return slices.Contains(c.topics, name) || c.regex != "" && regexp.MustCompile(c.regex).MatchString(name)
 		}
 		for index := range topic.Partitions {
-			owner := owners[assignor.Partition{Topic: topic.ID, Index: index}]
+			owner := owners[topicpartition.Key{TopicID: topic.ID, Index: index}]
 			if owner == nil && slices.ContainsFunc(m.clients[:], subscribes) || owner != nil && !subscribes(owner) {
 				m.t.Fatalf("%s-%d has owner %+v\n%s", name, index, owner, recordedState(m.m.consumer("g")))
 			}

@@ -3,7 +3,8 @@ package group
 import (
 	"slices"
 
-	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/uuid"
 )
 
@@ -15,7 +16,7 @@ func (g *consumerGroup) validateCommit(_ *op, c committer) (partitionFence, erro
 		return nil, err
 	}
 	return func(topicID uuid.UUID, index int32) error {
-		p := assignor.Partition{Topic: topicID, Index: index}
+		p := topicpartition.Key{TopicID: topicID, Index: index}
 		since, held := m.assigned[p]
 		if !held {
 			since, held = m.revoking[p]

@@ -4,9 +4,10 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/protocol/logrecord"
 )
 
@@ -34,19 +35,19 @@ func (p progress) equal(q progress) bool {
 }
 
 // held returns every partition that the member may be consuming, sorted.
-func (p progress) held() []assignor.Partition {
+func (p progress) held() []topicpartition.Key {
 	held := append(p.assigned.sorted(), p.revoking.sorted()...)
-	slices.SortFunc(held, assignor.Partition.Compare)
+	slices.SortFunc(held, topicpartition.Key.Compare)
 	return held
 }
 
 // ownership is a member's report of the partitions it consumes. Nil means that it sent no report.
 type ownership []kmsg.ConsumerGroupHeartbeatRequestTopic
 
-func (owned ownership) all(yield func(assignor.Partition) bool) {
+func (owned ownership) all(yield func(topicpartition.Key) bool) {
 	for _, t := range owned {
 		for _, index := range t.Partitions {
-			if !yield(assignor.Partition{Topic: t.TopicID, Index: index}) {
+			if !yield(topicpartition.Key{TopicID: t.TopicID, Index: index}) {
 				return
 			}
 		}
@@ -55,7 +56,7 @@ func (owned ownership) all(yield func(assignor.Partition) bool) {
 
 // mayInclude reports whether the member may own a partition that satisfies f. A client omits a
 // report that has not changed, so a missing one confirms no revocation.
-func (owned ownership) mayInclude(f func(assignor.Partition) bool) bool {
+func (owned ownership) mayInclude(f func(topicpartition.Key) bool) bool {
 	for p := range owned.all {
 		if f(p) {
 			return true
@@ -102,7 +103,7 @@ func (g *consumerGroup) nextProgress(m *consumerMember, owned ownership, topics 
 		wanted, next.revoking = maps.Clone(m.assigned), maps.Clone(m.revoking)
 	}
 	// The target may predate the member's subscription.
-	maps.DeleteFunc(wanted, func(p assignor.Partition, _ int32) bool { return !g.subscribes(m, p.Topic, topics) })
+	maps.DeleteFunc(wanted, func(p topicpartition.Key, _ int32) bool { return !g.subscribes(m, p.TopicID, topics) })
 
 	for p, epoch := range m.assigned {
 		if wanted.has(p) {
@@ -129,6 +130,6 @@ func (g *consumerGroup) nextProgress(m *consumerMember, owned ownership, topics 
 	return next
 }
 
-func (g *consumerGroup) isHeldByAnother(m *consumerMember, p assignor.Partition) bool {
+func (g *consumerGroup) isHeldByAnother(m *consumerMember, p topicpartition.Key) bool {
 	return g.owners[p] > 0 && !m.assigned.has(p) && !m.revoking.has(p)
 }

@@ -64,7 +64,7 @@ func TestReconcile_ReturnsPartitionsOnlyAfterTheirRevocation(t *testing.T) {
 
 // A change that equal misses would not be logged.
 func TestProgress_EqualComparesEveryField(t *testing.T) {
-	one := partitionEpochs{{Topic: idA}: 1}
+	one := partitionEpochs{{TopicID: idA}: 1}
 	for _, p := range []progress{{epoch: 1}, {previousEpoch: 1}, {state: memberUnreleased}, {assigned: one}, {revoking: one}} {
 		if p.equal(progress{}) {
 			t.Errorf("%+v equals the zero value", p)

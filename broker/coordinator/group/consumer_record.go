@@ -4,7 +4,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
 )
@@ -64,7 +65,7 @@ func (g *consumerGroup) swap(key logrecord.GroupStateKey, value logrecord.GroupS
 	return previous
 }
 
-func targetRecord(sorted []assignor.Partition) *logrecord.TargetAssignment {
+func targetRecord(sorted []topicpartition.Key) *logrecord.TargetAssignment {
 	return &logrecord.TargetAssignment{Topics: groupByTopic(sorted)}
 }
 

@@ -29,7 +29,7 @@ func TestSwapProgress_DatesPartitionsWithoutAnEpochByTheMembers(t *testing.T) {
 			PendingRevocation: []logrecord.AssignedTopic{{ID: idB, Partitions: []int32{0}}},
 		})
 		m := g.members["x"]
-		if !maps.Equal(m.assigned, partitionEpochs{{Topic: idA}: want}) || !maps.Equal(m.revoking, partitionEpochs{{Topic: idB}: want}) {
+		if !maps.Equal(m.assigned, partitionEpochs{{TopicID: idA}: want}) || !maps.Equal(m.revoking, partitionEpochs{{TopicID: idB}: want}) {
 			t.Errorf("member epoch %d: %+v", memberEpoch, m.progress)
 		}
 	}

@@ -6,9 +6,10 @@ import (
 	"regexp/syntax"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker/coordinator/internal/assignor"
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
 )
@@ -174,7 +175,7 @@ func (m *Machine) RegexesResolved(nowMs int64, job *RegexJob) machine.Effects {
 // former subscription in its target. They need a new owner even if the regex matches nothing.
 func (g *consumerGroup) hasUnsubscribedTarget(regex string, topics *Topics) bool {
 	for id, m := range g.members {
-		unsubscribed := func(p assignor.Partition) bool { return !g.subscribes(m, p.Topic, topics) }
+		unsubscribed := func(p topicpartition.Key) bool { return !g.subscribes(m, p.TopicID, topics) }
 		if m.regex() == regex && slices.ContainsFunc(g.targets[id], unsubscribed) {
 			return true
 		}

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"sort"
 
-	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
@@ -64,7 +65,7 @@ func (g *shareGroup) tombstones() []machine.Record {
 }
 
 // flatten returns the sorted partitions of an assignment, which may be nil.
-func flatten(a *logrecord.TargetAssignment) []assignor.Partition {
+func flatten(a *logrecord.TargetAssignment) []topicpartition.Key {
 	if a == nil {
 		return nil
 	}

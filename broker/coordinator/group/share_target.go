@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/coordinator/internal/assignor"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
@@ -97,8 +99,8 @@ func (g *shareGroup) reconcile(o *op, cfg *ShareConfig, req *ShareHeartbeatReque
 	if !behind && !rebalanced && !cfg.Queue {
 		return false
 	}
-	target := slices.DeleteFunc(flatten(g.targets[id]), func(p assignor.Partition) bool {
-		t, exists := o.topics.ByID(p.Topic)
+	target := slices.DeleteFunc(flatten(g.targets[id]), func(p topicpartition.Key) bool {
+		t, exists := o.topics.ByID(p.TopicID)
 		_, subscribed := slices.BinarySearch(g.members[id].Topics, t.Name)
 		return !exists || !subscribed
 	})

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -32,7 +34,7 @@ type Queues struct {
 type Call struct {
 	// For a partition's leader: inspect a queue, or purge it below an offset.
 	Group     []byte // JSON strings cannot hold every group ID
-	Partition share.ID
+	Partition topicpartition.Key
 	Peek      int
 	Purge     *int64
 
@@ -66,7 +68,7 @@ func (q *Queues) callLeader(ctx context.Context, key sharestate.Key, c Call) (Re
 	if err != nil {
 		return Result{}, err
 	}
-	c.Group, c.Partition = []byte(key.Group), share.ID{Topic: key.Topic, Index: key.Partition}
+	c.Group, c.Partition = []byte(key.Group), topicpartition.Key{TopicID: key.Topic, Index: key.Partition}
 	return q.call(ctx, at.Leader, c)
 }
 

@@ -13,7 +13,7 @@ import (
 // coordinators about its readers.
 func (s *Sweeper) isEmpty(p led) bool {
 	replica, err := s.leader.Replicas.Get(p.name, p.Index)
-	if err != nil || replica.TopicID() != p.Topic {
+	if err != nil || replica.TopicID() != p.TopicID {
 		return false
 	}
 	end, err := replica.Readable(partition.ReadQuery{LeaderEpoch: p.LeaderEpoch, Isolation: partition.ReadLogEnd})
@@ -59,7 +59,7 @@ const longKeep = time.Hour
 
 // isQuiet reports whether a partition can wait for the next complete sweep.
 func (s *Sweeper) isQuiet(p led) bool {
-	if _, aged := s.aged.Load(p.ID); !p.onAck && !aged && p.keepMs >= longKeep.Milliseconds() {
+	if _, aged := s.aged.Load(p.Key); !p.onAck && !aged && p.keepMs >= longKeep.Milliseconds() {
 		return true
 	}
 	return s.isEmpty(p) || s.isUnread(p)
@@ -71,7 +71,7 @@ func (s *Sweeper) isUnread(p led) bool {
 		return false
 	}
 	replica, err := s.leader.Replicas.Get(p.name, p.Index)
-	return err == nil && s.leader.StartsBy(string(p.readers[0].Group), p.ID, replica.LogStartOffset())
+	return err == nil && s.leader.StartsBy(string(p.readers[0].Group), p.Key, replica.LogStartOffset())
 }
 
 // allIdle reports whether a sweep would find nothing to do, and so need not list the readers.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/broker/share"
@@ -35,10 +37,10 @@ func findLaggard(topic string, positions []position) (last laggard, found bool) 
 }
 
 // noteLaggards compares a sweep's laggards with the last one's, and reports those that stand still.
-func (s *Sweeper) noteLaggards(current map[share.ID]laggard) {
+func (s *Sweeper) noteLaggards(current map[topicpartition.Key]laggard) {
 	l := s.leader
 	now := l.Clock.Elapsed()
-	holds := map[share.ID]share.Hold{}
+	holds := map[topicpartition.Key]share.Hold{}
 	logged := map[[2]string]bool{} // by group and topic, as a topic may have thousands of partitions
 	for id, g := range current {
 		g.since = now

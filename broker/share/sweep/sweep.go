@@ -43,7 +43,7 @@ type Sweeper struct {
 	listReaders ListReaders
 	// laggards holds, for each partition, the group that delete on ack waited for in the last
 	// complete sweep. noteLaggards replaces it.
-	laggards map[share.ID]laggard
+	laggards map[topicpartition.Key]laggard
 	// aged has the partitions whose first record had reached the age limit when trim last saw them.
 	aged    sync.Map  // share.ID to struct{}; a complete sweep clears it first
 	wasIdle bool      // the last result of allIdle
@@ -97,7 +97,7 @@ func (s *Sweeper) configured() (trimmed []string, queues bool) {
 
 // led is a partition that this broker leads, with the groups that read its topic.
 type led struct {
-	share.ID
+	topicpartition.Key
 	*metadata.Partition
 	name    string
 	readers []group.Reader
@@ -122,7 +122,7 @@ func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
 	for _, p := range ledPartitions(image, l.NodeID, trimmed, readers) {
 		for _, r := range p.readers {
 			if p.Index < r.QueuePartitions {
-				_ = l.Preload(string(r.Group), p.ID) // fails only if the partition has just moved
+				_ = l.Preload(string(r.Group), p.Key) // fails only if the partition has just moved
 			}
 		}
 		if _, found := slices.BinarySearch(trimmed, p.name); found {
@@ -167,7 +167,7 @@ func ledPartitions(image *metadata.Image, self metadata.BrokerID, topics []strin
 		}
 		for index := range t.Partitions {
 			if p := &t.Partitions[index]; p.Leader == self {
-				all = append(all, led{ID: share.ID{Topic: t.ID, Index: int32(index)}, Partition: p, name: name, readers: readers})
+				all = append(all, led{Key: topicpartition.Key{TopicID: t.ID, Index: int32(index)}, Partition: p, name: name, readers: readers})
 			}
 		}
 	}

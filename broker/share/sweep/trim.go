@@ -6,6 +6,8 @@ import (
 	"math"
 	"sync"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/broker/backend"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/sharestate"
@@ -17,7 +19,7 @@ import (
 
 func (s *Sweeper) trimAll(ctx context.Context, partitions []led) error {
 	var mu sync.Mutex // guards the next two
-	moved, laggards := false, map[share.ID]laggard{}
+	moved, laggards := false, map[topicpartition.Key]laggard{}
 	calls, ctx, cancel := persister.FanOut(ctx)
 	defer cancel()
 	for _, p := range partitions {
@@ -30,7 +32,7 @@ func (s *Sweeper) trimAll(ctx context.Context, partitions []led) error {
 			defer mu.Unlock()
 			moved = moved || deleted
 			if last, found := findLaggard(p.name, positions); found {
-				laggards[p.ID] = last
+				laggards[p.Key] = last
 			}
 			return err
 		})
@@ -56,7 +58,7 @@ type position struct {
 func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []position, err error) {
 	l := s.leader
 	replica, err := l.Replicas.Get(p.name, p.Index)
-	if err != nil || replica.TopicID() != p.Topic {
+	if err != nil || replica.TopicID() != p.TopicID {
 		return false, nil, err
 	}
 	logStart := replica.LogStartOffset()
@@ -65,7 +67,7 @@ func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []posi
 		oldEnd, err = l.FirstYounger(replica, p.LeaderEpoch, p.keepMs)
 	}
 	if oldEnd > logStart {
-		s.aged.Store(p.ID, struct{}{})
+		s.aged.Store(p.Key, struct{}{})
 	}
 	onAck := p.onAck && len(p.readers) > 0
 	if err != nil || !onAck && oldEnd <= logStart {
@@ -127,8 +129,8 @@ func (s *Sweeper) shareStart(ctx context.Context, p led, replica backend.Replica
 	l := s.leader
 	// The leader is asked before the coordinator. A partition that saves its first start offset and
 	// is unloaded in between would otherwise be found in neither place.
-	unsaved, unsavedErr := l.Position(groupID, p.ID, replica, p.LeaderEpoch)
-	key := sharestate.Key{Group: groupID, Topic: p.Topic, Partition: p.Index}
+	unsaved, unsavedErr := l.Position(groupID, p.Key, replica, p.LeaderEpoch)
+	key := sharestate.Key{Group: groupID, Topic: p.TopicID, Partition: p.Index}
 	saved, err := l.State.Do(ctx, sharestate.Request{Op: sharestate.Summarize, Key: key})
 	switch {
 	case err != nil:

@@ -10,17 +10,13 @@ package cleared
 import (
 	"sync/atomic"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/uuid"
 )
 
-// Partition identifies a partition by topic ID, so that a new topic of the same name starts afresh.
-type Partition struct {
-	Topic uuid.UUID
-	Index int32
-}
-
 // Offsets holds, for each partition, the first offset that the last clear has kept.
-type Offsets map[Partition]int64
+type Offsets map[topicpartition.Key]int64
 
 // Set publishes the current Offsets. The zero value and a nil Set have none.
 type Set struct {
@@ -43,7 +39,9 @@ func (s *Set) Load() Offsets {
 }
 
 // Offset returns a partition's cleared offset, or 0.
-func (s *Set) Offset(topic uuid.UUID, index int32) int64 { return s.Load()[Partition{topic, index}] }
+func (s *Set) Offset(topic uuid.UUID, index int32) int64 {
+	return s.Load()[topicpartition.Key{TopicID: topic, Index: index}]
+}
 
 // Removed returns the exclusive end of what a clear has removed from a log that starts at an offset.
 // It is below the cleared offset until the log has followed, and after a restore of its records.

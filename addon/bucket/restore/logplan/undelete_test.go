@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
 	"sluice/protocol/record"
@@ -42,7 +44,7 @@ func TestUndelete(t *testing.T) {
 			}
 		}
 		var u Undeletion
-		c.Publish(func(_ catalog.Key, p *catalog.Partition) {
+		c.Publish(func(_ topicpartition.Key, p *catalog.Partition) {
 			u = Undelete(&Log{StartOffset: test.start, EndOffset: 40}, p, grace.Record{}, test.from, test.keep)
 		})
 		spans := []string{}

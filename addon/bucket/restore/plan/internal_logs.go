@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/catalog"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/sharestate"
 	"sluice/protocol/ext/owntopic"
@@ -18,7 +19,7 @@ type InternalLogs struct {
 	Topic func(name string) (*metadata.Topic, bool) // of the cluster
 	State *backup.State
 	// Surviving has, for each partition that responds, the end of the records that it had for the state.
-	Surviving map[catalog.Key]int64
+	Surviving map[topicpartition.Key]int64
 	// Behind means that the cluster's metadata is older than the state. It has then never had an internal
 	// topic that it lacks, and otherwise the operator has deleted it.
 	Behind bool
@@ -47,7 +48,7 @@ func (l InternalLogs) status(topic, key string) (status LogStatus, from int64) {
 	if topic != owntopic.Schemas {
 		index = machine.PartitionFor(key, int32(len(t.Partitions)))
 	}
-	from, known := l.Surviving[catalog.Key{TopicID: t.ID, Index: index}]
+	from, known := l.Surviving[topicpartition.Key{TopicID: t.ID, Index: index}]
 	switch end := l.State.Ends[t.ID][index].Offset; {
 	case !known:
 		return LogUnknown, 0

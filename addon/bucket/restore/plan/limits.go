@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/catalog"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -15,11 +16,11 @@ type GroupLimits struct {
 	Topic   func(name string) (*metadata.Topic, bool)
 	Rewound backup.Rewound // has every group of the state
 	// Starts and Ends are those of each partition that has a leader.
-	Starts, Ends map[catalog.Key]int64
+	Starts, Ends map[topicpartition.Key]int64
 	// StoredEnds are where the logs ended when the offsets were stored. Surviving says, for those of them
 	// that have leaders, up to which offset they still have the same records.
 	StoredEnds map[uuid.UUID][]backup.LogEnd
-	Surviving  map[catalog.Key]int64
+	Surviving  map[topicpartition.Key]int64
 }
 
 // Fit returns the offsets to set for those that a group has lost. It fails if a partition has no leader.
@@ -30,7 +31,7 @@ func (l GroupLimits) Fit(g backup.Group) (offsets []backup.Offset, _ error) {
 		if _, wanted := slices.BinarySearchFunc(g.Offsets, o, backup.Offset.Compare); !wanted || !exists {
 			continue
 		}
-		k := catalog.Key{TopicID: t.ID, Index: o.Partition}
+		k := topicpartition.Key{TopicID: t.ID, Index: o.Partition}
 		start, known := l.Starts[k]
 		if !known {
 			return nil, fmt.Errorf("%s-%d has no leader", o.Topic, o.Partition)
@@ -41,7 +42,7 @@ func (l GroupLimits) Fit(g backup.Group) (offsets []backup.Offset, _ error) {
 	return offsets, nil
 }
 
-func (l GroupLimits) end(k catalog.Key) int64 {
+func (l GroupLimits) end(k topicpartition.Key) int64 {
 	// New records may have taken the offsets of lost ones, and a group must not skip them.
 	if offset, known := l.Surviving[k]; known && offset < l.StoredEnds[k.TopicID][k.Index].Offset {
 		return offset

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/addon/bucket/backup"
@@ -162,7 +164,7 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 		}
 	}
 	for _, topic := range p.Live.Topics {
-		if begins && p.GiveUp[logcopy.ID{Topic: topic.ID}] {
+		if begins && p.GiveUp[topicpartition.Key{TopicID: topic.ID}] {
 			say("give up", topic.Name)
 		}
 	}
@@ -198,7 +200,7 @@ func runLogs(t *testing.T, d *datadriven.TestData) []string {
 	if d.HasArg("surviving") {
 		var offset int64
 		d.ScanArgs(t, "surviving", &offset)
-		l.Surviving = map[catalog.Key]int64{{TopicID: topic.ID}: offset}
+		l.Surviving = map[topicpartition.Key]int64{{TopicID: topic.ID}: offset}
 	}
 	if d.HasArg("lost-before") {
 		l.State.Lost = &backup.Lost{Schemas: "earlier", SchemasFrom: 2}
@@ -225,13 +227,13 @@ func runOwnership(t *testing.T, d *datadriven.TestData) []string {
 
 // runLimits fits a group's offset to a log with the offsets 2 to 19, which ended at 10 in the state.
 func runLimits(t *testing.T, d *datadriven.TestData) (lines []string) {
-	k, stored, surviving := catalog.Key{TopicID: idOf("t")}, backup.Offset{Topic: "t"}, int64(10)
+	k, stored, surviving := topicpartition.Key{TopicID: idOf("t")}, backup.Offset{Topic: "t"}, int64(10)
 	d.ScanArgs(t, "offset", &stored.Offset)
 	d.MaybeScanArgs(t, "surviving", &surviving)
 	l := GroupLimits{
 		Topic:   func(string) (*metadata.Topic, bool) { return &metadata.Topic{ID: k.TopicID}, !d.HasArg("deleted") },
 		Rewound: backup.Rewound{Groups: []backup.Group{{Name: "other"}, {Name: "g", Offsets: []backup.Offset{stored, {Topic: "not-lost"}}}}},
-		Starts:  map[catalog.Key]int64{k: 2}, Ends: map[catalog.Key]int64{k: 20}, Surviving: map[catalog.Key]int64{k: surviving},
+		Starts:  map[topicpartition.Key]int64{k: 2}, Ends: map[topicpartition.Key]int64{k: 20}, Surviving: map[topicpartition.Key]int64{k: surviving},
 		StoredEnds: map[uuid.UUID][]backup.LogEnd{k.TopicID: {{Offset: 10}}},
 	}
 	if d.HasArg("offline") {

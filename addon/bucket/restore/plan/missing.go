@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/restore/logplan"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/uuid"
@@ -123,7 +124,7 @@ func (p *Plan) findMissingRecords() (damage []backup.Loss) {
 					mirrored = append(mirrored, h.Name())
 				}
 			case part.Relation == logplan.Diverged && part.From < h.EndOffset:
-				p.GiveUp[logcopy.ID{Topic: t.ID, Index: h.Index}] = true
+				p.GiveUp[topicpartition.Key{TopicID: t.ID, Index: h.Index}] = true
 				damage = append(damage, h.Loss("offsets %d to %d stay only in the store, because the partition has been written to since it lost records",
 					part.From, h.EndOffset-1).AsDamage())
 			case part.Relation == logplan.Behind, part.Abort:

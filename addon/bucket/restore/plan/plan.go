@@ -13,8 +13,9 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
-	"sluice/addon/bucket/logcopy"
 	"sluice/internal/shell"
 	"sluice/internal/units"
 	"sluice/protocol/ext/owntopic"
@@ -90,7 +91,7 @@ type Plan struct {
 	Retire   []*backup.Head                  // the partitions whose discarded segments are deleted
 	// GiveUp has the partitions whose backups follow their logs again, although that loses records.
 	// The report names each as damage.
-	GiveUp map[logcopy.ID]bool
+	GiveUp map[topicpartition.Key]bool
 	// Revoke and TopicChanges repeat what a cluster with older metadata has forgotten.
 	Revoke       []logrecord.ClusterRecord
 	TopicChanges []TopicChange
@@ -104,7 +105,7 @@ func Make(v View, report *backup.Report) *Plan {
 	p := &Plan{
 		View: v, Report: report, live: topicsByID(v.Live),
 		Intact: map[*backup.Head]bool{}, Undelete: map[*backup.Recoverable][]int32{},
-		GiveUp: map[logcopy.ID]bool{},
+		GiveUp: map[topicpartition.Key]bool{},
 	}
 	switch {
 	case v.Request.Repair:

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/addon/bucket/backup"
@@ -167,7 +169,7 @@ func comparison(args fields, lines map[string][]fields) TakeOver {
 		t.Inventory[n.ID] = backup.StoredSegment{Name: n, Complete: !f.has("incomplete"), Current: !f.has("set-aside")}
 	}
 	for _, f := range lines["log"] {
-		t.Logs = map[catalog.Key]Log{{}: {f.number("start"), f.number("local"), f.number("end")}}
+		t.Logs = map[topicpartition.Key]Log{{}: {f.number("start"), f.number("local"), f.number("end")}}
 	}
 	for _, f := range lines["listed"] {
 		c := &catalog.Segment{Topic: "t", ID: id(f["id"]), StartOffset: f.number("start"), EndOffset: f.number("start") + 10, State: catalog.Copied}

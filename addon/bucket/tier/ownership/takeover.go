@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
@@ -61,8 +63,8 @@ func (r Restore) Plan() RestorePlan {
 // TakeOver compares a store with the cluster that takes it over.
 type TakeOver struct {
 	Inventory backup.Inventory
-	Catalog   []*catalog.Segment  // all that the cluster lists
-	Logs      map[catalog.Key]Log // of the partitions whose leaders have responded
+	Catalog   []*catalog.Segment         // all that the cluster lists
+	Logs      map[topicpartition.Key]Log // of the partitions whose leaders have responded
 
 	// KeepUnlisted makes the cluster continue the other writer's segments too, as a repair does. The fields
 	// below apply only then.
@@ -187,7 +189,7 @@ func (t TakeOver) Plan(previous string) (fork backup.Fork, damage []backup.Loss)
 
 // lost returns the segments that the store lacks, in the partitions that cannot upload all of them again.
 func (t TakeOver) lost() partitionSpans {
-	gone := map[catalog.Key][]*catalog.Segment{}
+	gone := map[topicpartition.Key][]*catalog.Segment{}
 	for _, c := range t.Catalog {
 		// Any other state means that no reader relies on the objects.
 		if c.State == catalog.Copied && !t.Inventory[c.ID].Complete {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/addon/bucket/catalog"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
@@ -40,7 +42,7 @@ func viewOf(t *testing.T, copies ...*catalog.Segment) *View {
 			}
 		}
 	}
-	c.Publish(func(_ catalog.Key, p *catalog.Partition) { v.Remote = p })
+	c.Publish(func(_ topicpartition.Key, p *catalog.Partition) { v.Remote = p })
 	v.CopiedEnd = v.CopiedTo(20)
 	for _, end := range []int64{30, 40, 45} {
 		if start := max(v.CopiedEnd, (end-1)/10*10); start < end {
@@ -173,7 +175,7 @@ func TestErasable_WaitsForTheRequestsOfAnAbandonedUpload(t *testing.T) {
 		if err := errors.Join(c.Apply(0, upload.Announcement()), c.Apply(1, upload.Transition(catalog.Deleting, 1, abandonedMs))); err != nil {
 			t.Fatal(err)
 		}
-		c.Publish(func(_ catalog.Key, p *catalog.Partition) { upload = p.Find(upload) })
+		c.Publish(func(_ topicpartition.Key, p *catalog.Partition) { upload = p.Find(upload) })
 		erasableAt := func(nowMs int64) bool { return Moment{NowMs: nowMs, TimeoutMs: timeoutMs}.Erasable(upload) }
 		if erasableAt(lastMs) || !erasableAt(lastMs+1) {
 			t.Errorf("abandoned at %d, it does not wait until %d", abandonedMs, lastMs)

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -113,7 +115,7 @@ func newHistory(t *testing.T, segments, blocksEach, blockBytes, cacheBytes int64
 	store.delay = roundTrip
 	limits := Limits{CacheBytes: cacheBytes, Threads: 10, MaxPending: 100, BytesPerSecond: math.MaxInt64, TimeoutMs: 30_000}
 	h := history{t: t, l: catalog.Lineage{LogEndOffset: segments * blocksEach}}
-	c.Publish(func(_ catalog.Key, p *catalog.Partition) { h.l.Remote = p })
+	c.Publish(func(_ topicpartition.Key, p *catalog.Partition) { h.l.Remote = p })
 	h.Reader = New(t.Context(), Options{
 		Store: store, Limits: func() Limits { return limits }, Clock: clock.System(), Go: func(work func()) { go work() }, Log: zap.NewNop(),
 	})

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"sluice/protocol/topicpartition"
+
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -50,7 +52,7 @@ func (l Limits) aheadBytes() int64 { return l.CacheBytes / 8 * 3 }
 type Options struct {
 	Store objstore.Store
 	// Catalog returns a partition's remote segments. loaded is false while they may be incomplete.
-	Catalog func(catalog.Key) (p *catalog.Partition, loaded bool)
+	Catalog func(topicpartition.Key) (p *catalog.Partition, loaded bool)
 	// Refresh asks for the latest metadata. It must not block.
 	Refresh func()
 	Limits  func() Limits
@@ -133,7 +135,9 @@ func LineageOf(t replica.Tiered, remote *catalog.Partition) catalog.Lineage {
 	return catalog.Lineage{Remote: remote, History: t.Log.EpochHistory(), LogEndOffset: end}
 }
 
-func keyOf(t replica.Tiered) catalog.Key { return catalog.Key{TopicID: t.TopicID(), Index: t.Index()} }
+func keyOf(t replica.Tiered) topicpartition.Key {
+	return topicpartition.Key{TopicID: t.TopicID(), Index: t.Index()}
+}
 
 func (r *Reader) lineage(t replica.Tiered) (catalog.Lineage, error) {
 	if p, loaded := r.o.Catalog(keyOf(t)); loaded {

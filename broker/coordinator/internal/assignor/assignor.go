@@ -3,23 +3,13 @@
 package assignor
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/uuid"
 )
-
-// Partition identifies a topic partition.
-type Partition struct {
-	Topic uuid.UUID
-	Index int32
-}
-
-// Compare orders partitions by topic ID, then by index.
-func (p Partition) Compare(q Partition) int {
-	return cmp.Or(p.Topic.Compare(q.Topic), cmp.Compare(p.Index, q.Index))
-}
 
 // Topic is an existing topic.
 type Topic struct {
@@ -29,8 +19,8 @@ type Topic struct {
 
 // Member is one member of a Group.
 type Member struct {
-	Subscription int         // index into Group.Subscriptions
-	Previous     []Partition // the last target; may name partitions that are no longer eligible
+	Subscription int                  // index into Group.Subscriptions
+	Previous     []topicpartition.Key // the last target; may name partitions that are no longer eligible
 }
 
 // Group is an assignor's input.
@@ -44,7 +34,7 @@ type Group struct {
 
 // Func assigns each subscribed partition to exactly one subscriber. Element i of the result holds
 // the sorted partitions of member i.
-type Func func(Group) [][]Partition
+type Func func(Group) [][]topicpartition.Key
 
 // ByName maps the names that clients use in group.remote.assignor to assignors.
 var ByName = map[string]Func{"uniform": Uniform, "range": Range}
@@ -111,12 +101,12 @@ func newPlan(g Group) *plan {
 	return p
 }
 
-func (p *plan) result(members int) [][]Partition {
-	assigned := make([][]Partition, members)
+func (p *plan) result(members int) [][]topicpartition.Key {
+	assigned := make([][]topicpartition.Key, members)
 	for _, t := range p.topics {
 		for index, owner := range t.owners {
 			member := t.pool.members[owner]
-			assigned[member] = append(assigned[member], Partition{t.ID, int32(index)})
+			assigned[member] = append(assigned[member], topicpartition.Key{TopicID: t.ID, Index: int32(index)})
 		}
 	}
 	return assigned

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/uuid"
 )
 
@@ -25,15 +27,15 @@ func randomGroup(rng *rand.Rand, subscriptions int) Group {
 		}
 		for index := range rng.Int32N(25) {
 			m := &g.Members[rng.IntN(1+rng.IntN(len(g.Members)))]
-			m.Previous = append(m.Previous, Partition{topic.ID, index - 1})
+			m.Previous = append(m.Previous, topicpartition.Key{TopicID: topic.ID, Index: index - 1})
 		}
 	}
 	return g
 }
 
-func (g Group) eligible(member int, p Partition) bool {
+func (g Group) eligible(member int, p topicpartition.Key) bool {
 	return slices.ContainsFunc(g.Subscriptions[g.Members[member].Subscription], func(t Topic) bool {
-		return t.ID == p.Topic && p.Index >= 0 && p.Index < t.Partitions
+		return t.ID == p.TopicID && p.Index >= 0 && p.Index < t.Partitions
 	})
 }
 
@@ -41,10 +43,10 @@ func TestAssignors_AssignEachPartitionOnceAndAreStable(t *testing.T) {
 	for name, assign := range ByName {
 		for seed := range uint64(1000) {
 			g := randomGroup(rand.New(rand.NewPCG(seed, 0)), 1+int(seed%5))
-			missing := map[Partition]bool{}
+			missing := map[topicpartition.Key]bool{}
 			for _, topic := range slices.Concat(g.Subscriptions...) {
 				for index := range topic.Partitions {
-					missing[Partition{topic.ID, index}] = true
+					missing[topicpartition.Key{TopicID: topic.ID, Index: index}] = true
 				}
 			}
 			got := assign(g)
@@ -55,7 +57,7 @@ func TestAssignors_AssignEachPartitionOnceAndAreStable(t *testing.T) {
 					}
 					delete(missing, p)
 				}
-				g.Members[member].Previous = slices.SortedFunc(slices.Values(partitions), Partition.Compare)
+				g.Members[member].Previous = slices.SortedFunc(slices.Values(partitions), topicpartition.Key.Compare)
 				if !slices.Equal(partitions, g.Members[member].Previous) {
 					t.Fatalf("%s, seed %d: not sorted: %v", name, seed, partitions)
 				}
@@ -76,7 +78,7 @@ func TestUniform_NoMoveImprovesTheBalance(t *testing.T) {
 		got := Uniform(g)
 		for from := range got {
 			for to := range got {
-				if len(got[from]) > len(got[to])+1 && slices.ContainsFunc(got[from], func(p Partition) bool { return g.eligible(to, p) }) {
+				if len(got[from]) > len(got[to])+1 && slices.ContainsFunc(got[from], func(p topicpartition.Key) bool { return g.eligible(to, p) }) {
 					t.Fatalf("seed %d: member %d has %d partitions, member %d only %d", seed, from, len(got[from]), to, len(got[to]))
 				}
 			}
@@ -106,7 +108,7 @@ func TestUniform_AJoinMovesOnlyTheNewMembersShare(t *testing.T) {
 func TestRange_KeepsTopicsCoPartitioned(t *testing.T) {
 	a, b := uuid.UUID{1}, uuid.UUID{2}
 	got := Range(Group{Subscriptions: [][]Topic{{{b, 4}, {a, 4}}}, Members: make([]Member, 3)})
-	want := [][]Partition{{{a, 0}, {a, 1}, {b, 0}, {b, 1}}, {{a, 2}, {b, 2}}, {{a, 3}, {b, 3}}}
+	want := [][]topicpartition.Key{{{TopicID: a, Index: 0}, {TopicID: a, Index: 1}, {TopicID: b, Index: 0}, {TopicID: b, Index: 1}}, {{TopicID: a, Index: 2}, {TopicID: b, Index: 2}}, {{TopicID: a, Index: 3}, {TopicID: b, Index: 3}}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -140,12 +142,12 @@ func BenchmarkAssign(b *testing.B) {
 
 // KAFKA-21360
 func TestSimple_DropsATopicWithoutSubscribers(t *testing.T) {
-	a, b, dropped := Topic{ID: [16]byte{1}, Partitions: 1}, Topic{ID: [16]byte{2}, Partitions: 1}, Partition{Topic: [16]byte{3}}
+	a, b, dropped := Topic{ID: [16]byte{1}, Partitions: 1}, Topic{ID: [16]byte{2}, Partitions: 1}, topicpartition.Key{TopicID: [16]byte{3}}
 	got := Simple(Group{
 		Subscriptions: [][]Topic{{a}, {b}},
-		Members:       []Member{{Subscription: 0, Previous: []Partition{dropped}}, {Subscription: 1, Previous: []Partition{dropped}}},
+		Members:       []Member{{Subscription: 0, Previous: []topicpartition.Key{dropped}}, {Subscription: 1, Previous: []topicpartition.Key{dropped}}},
 	})
-	if !slices.Equal(got[0], []Partition{{Topic: a.ID}}) || !slices.Equal(got[1], []Partition{{Topic: b.ID}}) {
+	if !slices.Equal(got[0], []topicpartition.Key{{TopicID: a.ID}}) || !slices.Equal(got[1], []topicpartition.Key{{TopicID: b.ID}}) {
 		t.Errorf("got %v", got)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"sort"
+
+	"sluice/protocol/topicpartition"
 )
 
 // maxPasses bounds the balancing of overlapping subscriptions. One pass settles a single pool.
@@ -18,7 +20,7 @@ const maxPasses = 32
 //  2. Each pool in turn sets quotas that level its members' total loads. After the first pass every
 //     change lowers the sum of squared loads, so the passes converge.
 //  3. Members above their quota release partitions, and members below it take them.
-func Uniform(g Group) [][]Partition {
+func Uniform(g Group) [][]topicpartition.Key {
 	p := newPlan(g)
 	loads := make([]int, len(g.Members))
 	quotas := make(map[*pool][]int, len(p.pools))
@@ -27,7 +29,7 @@ func Uniform(g Group) [][]Partition {
 	}
 	for member, m := range g.Members {
 		for _, held := range m.Previous {
-			t := p.byID[held.Topic]
+			t := p.byID[held.TopicID]
 			if t == nil || held.Index < 0 || held.Index >= t.Partitions || t.owners[held.Index] != unowned {
 				continue
 			}

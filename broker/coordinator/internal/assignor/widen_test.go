@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/topicpartition"
+
 	"sluice/protocol/uuid"
 )
 
@@ -18,11 +20,11 @@ func TestWiden(t *testing.T) {
 			partitions += int(topics[i].Partitions)
 		}
 		g := Group{Subscriptions: [][]Topic{topics}, Members: make([]Member, 2+rng.IntN([]int{8, 200}[seed/2%2]))}
-		members := map[Partition]int{}
+		members := map[topicpartition.Key]int{}
 		for _, own := range Simple(g) {
 			got := Widen(own, topics)
-			isSet := slices.IsSortedFunc(got, Partition.Compare) && len(slices.Compact(slices.Clone(got))) == len(got)
-			lacksOwn := slices.ContainsFunc(own, func(p Partition) bool { return !slices.Contains(got, p) })
+			isSet := slices.IsSortedFunc(got, topicpartition.Key.Compare) && len(slices.Compact(slices.Clone(got))) == len(got)
+			lacksOwn := slices.ContainsFunc(own, func(p topicpartition.Key) bool { return !slices.Contains(got, p) })
 			if !isSet || lacksOwn || len(got) != min(partitions, len(own)+maxExtra) {
 				t.Fatalf("seed %d: of %v, %v became %v", seed, topics, own, got)
 			}
@@ -40,7 +42,7 @@ func TestWiden(t *testing.T) {
 
 // A target can be older than the group's partitions.
 func TestWiden_AddsNothingAfterAnUnknownPartition(t *testing.T) {
-	own := []Partition{{Topic: uuid.UUID{1}, Index: 2}}
+	own := []topicpartition.Key{{TopicID: uuid.UUID{1}, Index: 2}}
 	for _, topics := range [][]Topic{nil, {{ID: uuid.UUID{2}, Partitions: 4}}, {{ID: uuid.UUID{1}, Partitions: 2}}} {
 		if got := Widen(own, topics); !slices.Equal(got, own) {
 			t.Errorf("with %v: %v", topics, got)
