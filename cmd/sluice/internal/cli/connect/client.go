@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"sluice/internal/progress"
 )
 
@@ -231,7 +232,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	delete(d.failures, address)
 	d.reached = address
-	return &produceTap{Conn: progress.Conn(timedConn{conn, &d.transit}), rejected: func(reason string) { d.rejection.CompareAndSwap(nil, &reason) }}, nil
+	return &produceTap{Conn: progress.Conn(&timedConn{Conn: conn, total: &d.transit}), rejected: func(reason string) { d.rejection.CompareAndSwap(nil, &reason) }}, nil
 }
 
 func (d *dialer) lastReached() string {

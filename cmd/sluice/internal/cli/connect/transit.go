@@ -4,6 +4,7 @@ package connect
 // not do, because polls and retries move bytes for ever. So a timeout leaves out the time of the transfers.
 
 import (
+	"encoding/binary"
 	"net"
 	"sync/atomic"
 	"time"
@@ -17,20 +18,41 @@ func (c *Client) TransitTime() time.Duration { return time.Duration(c.dialled.tr
 type timedConn struct {
 	net.Conn
 	total *atomic.Int64
+
+	length  []byte // the part of the next response's length prefix that has arrived
+	awaited int    // the bytes that the current response still lacks
 }
 
-// Read relies on a habit of kgo: it waits for a response by reading only its length.
-func (c timedConn) Read(p []byte) (int, error) {
-	const lengthBytes = 4
-	if len(p) <= lengthBytes {
-		return c.Conn.Read(p)
+// Read does not count the wait for a response's first bytes, or a consumer that polls would never time out.
+func (c *timedConn) Read(p []byte) (n int, err error) {
+	if c.awaited > 0 {
+		n, err = c.time(c.Conn.Read, p)
+	} else {
+		n, err = c.Conn.Read(p)
 	}
-	return c.time(c.Conn.Read, p)
+	c.follow(p[:n])
+	return n, err
 }
 
-func (c timedConn) Write(p []byte) (int, error) { return c.time(c.Conn.Write, p) }
+// follow finds where the responses end.
+func (c *timedConn) follow(arrived []byte) {
+	const lengthBytes = 4
+	for len(arrived) > 0 {
+		if c.awaited > 0 {
+			n := min(c.awaited, len(arrived))
+			c.awaited, arrived = c.awaited-n, arrived[n:]
+			continue
+		}
+		c.length, arrived = append(c.length, arrived[0]), arrived[1:]
+		if len(c.length) == lengthBytes {
+			c.awaited, c.length = int(binary.BigEndian.Uint32(c.length)), c.length[:0]
+		}
+	}
+}
 
-func (c timedConn) time(transfer func([]byte) (int, error), p []byte) (int, error) {
+func (c *timedConn) Write(p []byte) (int, error) { return c.time(c.Conn.Write, p) }
+
+func (c *timedConn) time(transfer func([]byte) (int, error), p []byte) (int, error) {
 	began := time.Now()
 	n, err := transfer(p)
 	if err == nil {
