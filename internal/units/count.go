@@ -9,7 +9,7 @@ import (
 
 // Count returns n with the singular or the plural of a regular noun, such as "1 offset" or "2 offsets".
 func Count[N ~int | ~int32 | ~int64](n N, noun string) string {
-	return english.Plural(int(n), noun, "")
+	return fmt.Sprintf("%d %s", n, english.PluralWord(int(n), noun, ""))
 }
 
 // Some lists at most limit names and counts the others, such as "a, b and 3 more".

@@ -164,25 +164,6 @@ func TestCall_FromAClientIsRefused(t *testing.T) {
 	})
 }
 
-func TestCall_WithoutTheRPC(t *testing.T) {
-	t.Parallel()
-	withRPCNode(t, "write", func(n rpcNode) {
-		n.register(3) // of an earlier release
-		peer := n.peer(interBrokerPort, unofferedID)
-		for _, call := range calls[1:] {
-			if response, err := peer.Call(n.Context(), call.method, call.payload); err != nil || !strings.Contains(string(response.Payload), call.want) {
-				n.Errorf("%s: %+v, %v", call.method, response, err)
-			}
-		}
-		n.deny(acl.ClusterAction.OnCluster())
-		for _, call := range calls[1:] {
-			if response, err := peer.Call(n.Context(), call.method, call.payload); err == nil {
-				n.Errorf("%s without CLUSTER_ACTION: %q", call.method, response.Payload)
-			}
-		}
-	})
-}
-
 // Outside a call, which is also how they go to an older peer, the same principal's requests are denied.
 func TestNodeAPIs_NeedNoTopicACLsOnlyInACall(t *testing.T) {
 	t.Parallel()

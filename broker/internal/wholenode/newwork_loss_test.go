@@ -70,6 +70,8 @@ func TestUncleanElection_OfOneLogHarmsNoNewWork(t *testing.T) {
 				c.StartNodes(behind)
 				elected, err := c.Admin.ElectLeaders(c.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
 				c.Must(errors.Join(err, elected[topic][0].Err))
+				// A coordinator that finishes loading between a write's check and its verification costs a second restart.
+				synctest.Wait()
 				c.Audit(work)
 			})
 		})

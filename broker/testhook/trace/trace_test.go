@@ -52,7 +52,7 @@ func TestRender(t *testing.T) {
 		&kmsg.IncrementalAlterConfigsRequest{}:                              `{"redacted":true}`,
 		&kmsg.PushTelemetryRequest{Metrics: []byte("secret")}:               `"Metrics":"6 bytes"`,
 		&kmsg.EndTxnRequest{ProducerID: math.MaxInt64}:                      `"9223372036854775807"`,
-		&kmsg.HeartbeatRequest{Group: strings.Repeat("\"\x00\xff", 10_000)}: `…"`,
+		&kmsg.HeartbeatRequest{Group: strings.Repeat("\"\x00\xff", 10_000)}: `..."`,
 		&kmsg.DescribeGroupsRequest{Groups: make([]string, 100_000)}:        ` more"]`,
 	} {
 		if got := render(request); !json.Valid(got) || len(got) > 2*maxBodyBytes || !strings.Contains(string(got), want) {
