@@ -302,3 +302,19 @@ func TestConsume_FindsATimeInRecordsOnly(t *testing.T) {
 		}
 	}
 }
+
+// If each join looked up the end again, a group would skip what is written while it has no member.
+func TestConsume_AGroupFindsTheEndOnlyOnce(t *testing.T) {
+	t.Parallel()
+	b := startStallingBroker(t)
+	b.produce("", "old")
+	var out bytes.Buffer
+	b.check(b.consume(t.Context(), &out, "--group", "g", "--from", "end"))
+	admin := kadm.NewClient(b.produce("", "purged", "new"))
+	deleted, err := admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "t", At: 2}}.Offsets())
+	b.check(errors.Join(err, deleted.Error()))
+	b.check(b.consume(t.Context(), &out, "--group", "g", "--from", "end"))
+	if out.String() != "new\n" {
+		t.Fatalf("printed %q", &out)
+	}
+}

@@ -41,3 +41,14 @@ func TestRecordsCannotDriveATerminal(t *testing.T) {
 		}
 	}
 }
+
+func TestALayoutKeepsItsOwnEscapesOnATerminal(t *testing.T) {
+	b := startStallingBroker(t)
+	b.produce("", "\x1b[2J")
+	screen, terminal := openTerminal(t)
+	b.check(b.consume(t.Context(), terminal, "--format", `\x1b[32m%v %V %v{hex}`+"\x1b"+`[0m \\x1b\n`))
+	shown, err := bufio.NewReader(screen).ReadString('\n')
+	if want := "\x1b[32m\ufffd[2J 4 1b5b324a\x1b[0m \\x1b"; err != nil || strings.TrimSpace(shown) != want {
+		t.Errorf("shows %q, want %q: %v", shown, want, err)
+	}
+}

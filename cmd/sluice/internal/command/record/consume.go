@@ -1,12 +1,9 @@
 // Package record implements the produce, consume, copy and perf commands. produce succeeds only when
-// every record is acknowledged, and consume commits only records that it has printed. Each command
+// every record is acknowledged, and consume commits no record that it has yet to print. Each command
 // runs one loop; state shared with kgo's callbacks is locked or atomic.
 package record
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
@@ -15,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/records/pipeline"
@@ -70,7 +66,7 @@ POSITION is:
 ` + connect.PositionHelp + `
 
 With --group, the command joins a consumer group and commits the offsets of printed records. --from
-(beginning or end) applies to partitions without a committed offset.
+(beginning or end) applies to partitions without a committed offset; the end is committed at once.
 
 With --share-group, it is a worker of a share group or queue, and accepts the printed records, also
 those that a pipe to head discards: use --max, or "sluice queue peek". A new share group starts at
@@ -189,7 +185,10 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 			return err
 		}
 	}
-	out := output.ForRecords(cmd.OutOrStdout())
+	out := cmd.OutOrStdout()
+	if o.layout == "" { // the formatter of a layout guards the terminal itself
+		out = output.ForRecords(out)
+	}
 	if o.shareGroup != "" {
 		return p.finish(ctx, out, consumeShared(ctx, out, f, o, topics, p))
 	}
@@ -199,19 +198,8 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if o.group != "" {
-		start := kgo.NewOffset().AtEnd()
-		if span.From.IsBeginning() {
-			start = kgo.NewOffset().AtStart()
-		}
-		options = append(options, kgo.ConsumerGroup(o.group), kgo.ConsumeTopics(topics...), kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(start),
-			kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll(),
-			kgo.OnPartitionsAssigned(remaining.assigned), kgo.AdjustFetchOffsetsFn(remaining.starting), kgo.OnPartitionsLost(remaining.revoked),
-			kgo.OnPartitionsRevoked(func(ctx context.Context, cl *kgo.Client, partitions map[string][]int32) {
-				if err := cl.CommitMarkedOffsets(ctx); err != nil && !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) { // the group reads those records again
-					fmt.Fprintln(cmd.ErrOrStderr(), "sluice: cannot commit offsets of revoked partitions:", output.CleanLines(err.Error())) //nolint:errcheck // a warning
-				}
-				remaining.revoked(ctx, cl, partitions)
-			}))
+		m := &member{remaining: remaining, fromEnd: span.From.IsEnd(), warnings: cmd.ErrOrStderr()}
+		options = append(options, m.options(o.group, topics)...)
 	}
 	c, err := openConsumer(ctx, f, o, topics, span, remaining, options)
 	if err != nil {

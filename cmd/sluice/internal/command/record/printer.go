@@ -18,6 +18,7 @@ import (
 	"sluice/client"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/units"
 )
 
@@ -79,12 +80,12 @@ func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags) (p *printe
 			return append(append(to, r.Value...), '\n'), nil
 		}
 	default:
-		formatter, err := kgo.NewRecordFormatter(o.layout)
+		format, err := output.RecordFormatter(cmd.OutOrStdout(), o.layout)
 		if err != nil {
 			return nil, exit.Usagef("--format: %w", err)
 		}
 		p.format = func(to []byte, r recordjson.Decoded) ([]byte, error) {
-			return formatter.AppendRecord(to, r.Record), nil
+			return format(to, r.Record), nil
 		}
 	}
 	p.Selector, err = o.decoding.Selector(cmd, f, o.filter)

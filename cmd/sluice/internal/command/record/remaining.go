@@ -28,6 +28,7 @@ type remaining struct {
 	// settled is true while the assignment and its start offsets are known. assigned clears it,
 	// unless there are no new partitions, and starting sets it.
 	settled bool
+	starts  map[topicpartition.Name]int64 // fixed by start
 	ends    map[topicpartition.Name]int64 // exclusive; fixed by start
 	next    map[topicpartition.Name]int64 // the offset to be read next; moved by read, skip, deletedBefore and starting
 	mine    map[topicpartition.Name]bool  // added by assigned and removed by revoked; empty without a group
@@ -43,16 +44,25 @@ func (r *remaining) start(ranges map[string]map[int32]connect.Range, untilEnd, g
 	defer r.mu.Unlock()
 	r.untilEnd = untilEnd
 	r.group = group
+	r.starts = map[topicpartition.Name]int64{}
 	r.ends = map[topicpartition.Name]int64{}
 	r.next = map[topicpartition.Name]int64{}
 	r.mine = map[topicpartition.Name]bool{}
 	r.reading = map[topicpartition.Name]bool{}
 	for topic, partitions := range ranges {
 		for partition, ends := range partitions {
+			r.starts[topicpartition.Of(topic, partition)] = ends.Start
 			r.ends[topicpartition.Of(topic, partition)] = ends.End
 			r.next[topicpartition.Of(topic, partition)] = ends.Start
 		}
 	}
+}
+
+// startOf returns the offset that start has set, or 0 for a partition that did not exist then.
+func (r *remaining) startOf(at topicpartition.Name) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.starts[at]
 }
 
 // read counts a record, and reports whether it is one from before the end.

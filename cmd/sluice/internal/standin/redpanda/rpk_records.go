@@ -272,15 +272,14 @@ type shownHeader struct {
 }
 
 func (in *invocation) recordPrinter(format string, pretty bool) (func(*kgo.Record) error, error) {
-	out := output.ForRecords(in.Out)
 	if format != "json" {
-		formatter, err := kgo.NewRecordFormatter(format)
+		formatter, err := output.RecordFormatter(in.Out, format)
 		return func(r *kgo.Record) error {
-			_, err := out.Write(formatter.AppendRecord(nil, r))
+			_, err := in.Out.Write(formatter(nil, r))
 			return err
 		}, err
 	}
-	encoder := json.NewEncoder(out)
+	encoder := json.NewEncoder(output.ForRecords(in.Out))
 	if pretty {
 		encoder.SetIndent("", "  ")
 	}
