@@ -69,7 +69,7 @@ func (t cellType) toJSON(cell string) ([]byte, error) {
 	case trimmed == "" || cell == missingInR:
 		return nil, nil
 	case t.timestamp:
-		return jsontree.AppendString(nil, recordjson.SpellTime(spellMilliseconds(trimmed))), nil
+		return jsontree.AppendString(nil, recordjson.SpellTime(spellMilliseconds(trimmed))), recordjson.CheckZone(trimmed)
 	case t.time:
 		return jsontree.AppendString(nil, recordjson.SpellTime(trimmed)), nil
 	case len(t.symbols) > 0:
@@ -84,6 +84,19 @@ func (t cellType) toJSON(cell string) ([]byte, error) {
 		return []byte(spellInteger(trimmed)), nil
 	}
 	return []byte(trimmed), nil
+}
+
+// asKey returns a valid cell as the value spells it, or "" if it is missing. Otherwise the rows of one ID would get
+// different keys and partitions, depending on the program that wrote them. A string stays as it is.
+func (t cellType) asKey(cell string) string {
+	value, _ := t.toJSON(cell)
+	switch {
+	case value == nil, string(value) == "null":
+		return ""
+	case value[0] == '"':
+		return cell
+	}
+	return string(value)
 }
 
 // floatOfInteger matches a whole number that pandas or R has kept as a float: 3.0 or 1.5e+05. A

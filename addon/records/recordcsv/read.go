@@ -54,8 +54,11 @@ type Reader struct {
 	rows    *rows
 	first   int // the first column that is read
 	width   int
-	convert func(cells []string) (recordjson.Decoded, error)
+	convert conversion
 }
+
+// A conversion turns the cells of a row into a record. quoted says which of them are written as "".
+type conversion func(cells []string, quoted []bool) (recordjson.Decoded, error)
 
 // NewReader returns a reader of UTF-8. It does not touch r before the first Read.
 func NewReader(r io.Reader, o Options) *Reader {
@@ -82,7 +85,7 @@ func (r *Reader) Read() (d recordjson.Decoded, err error) {
 	if len(cells) < r.width || !allBlank(cells[r.width:]) {
 		return d, fmt.Errorf("line %d has %d cells, but the first row names %d columns", r.rows.line, len(cells), r.width)
 	}
-	d, err = r.convert(cells[r.first:])
+	d, err = r.convert(cells[r.first:], r.rows.quoted[r.first:])
 	if err != nil {
 		return d, fmt.Errorf("line %d: %w", r.rows.line, err)
 	}
@@ -169,7 +172,7 @@ type recordForm struct {
 	warn          func(string) // nil after the warning of a rounded key
 }
 
-func (f *recordForm) convert(cells []string) (d recordjson.Decoded, err error) {
+func (f *recordForm) convert(cells []string, _ []bool) (d recordjson.Decoded, err error) {
 	cell := func(column string) string {
 		at, found := f.places[column]
 		switch {

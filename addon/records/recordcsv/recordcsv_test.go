@@ -228,3 +228,32 @@ func TestDoubtfulIntegersStayAsTheyAre(t *testing.T) {
 		}
 	}
 }
+
+func TestRead_TablesOfOtherPrograms(t *testing.T) {
+	order, err := avro.Parse(schema.Source{Text: `{"type":"record","name":"O","fields":[{"name":"id","type":["null","long"]},
+		{"name":"s","type":["null","string"]},{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	outline, _ := order.Outline("")
+	typed, keyed := Options{ValueSchema: &outline}, Options{ValueSchema: &outline, KeyColumn: "id"}
+	for _, test := range []struct {
+		file    string
+		options Options
+		want    string
+	}{
+		{"id\n1e+05\n3.0\nNA", keyed, `100000:{"id":100000} 3:{"id":3} :{"id":null}`},
+		{"id\n3.0", Options{ValueSchema: &outline, KeyColumn: "id", KeySchema: &schema.Outline{Kind: schema.KindString}}, `"3":{"id":3}`},
+		{"s\n3.0\nNA", Options{ValueSchema: &outline, KeyColumn: "s"}, `3.0:{"s":"3.0"} NA:{"s":"NA"}`},
+		{"id,s\r\n7,\"\"\r\n\r\n8,\r\n", typed, `:{"id":7,"s":""} :{"id":8,"s":null}`},
+		{"x, s, id\n\"a\n\"\"\", \"\", \"\"\n\n\"\"\"\", , 1", typed, `:{"x":"a\n\"","s":"","id":null} :{"x":"\"","s":null,"id":1}`},
+		{",s,id\n0,\"\",1", typed, `:{"s":"","id":1}`},
+		{"paid\nt\nf", Options{JSONColumns: []string{"paid"}}, `:{"paid":true} :{"paid":false}`},
+		{"at\n2026-01-31 10:00:00", typed, `line 2: column "at": "2026-01-31 10:00:00" has no time zone`},
+		{"timestamp,value\n2026-01-31 10:00:00,a", Options{}, `line 2: timestamp "2026-01-31 10:00:00" has no time zone`},
+	} {
+		if got := readAll(test.file, test.options); !strings.HasPrefix(got, test.want) {
+			t.Errorf("%q:\ngot  %s\nwant %s", test.file, got, test.want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package recordcsv
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/csv"
 	"errors"
@@ -28,6 +29,11 @@ type rows struct {
 	line    int // on which the last row begins
 
 	quotesNames bool // as R does
+
+	// encoding/csv does not tell "" from an empty cell, which are an empty string and null to PostgreSQL.
+	source     bytes.Buffer // what csv has read, from the end of the last row on
+	sourceLine int          // the lines before it
+	quoted     []bool       // for each cell of the last row, whether it is ""
 }
 
 // openRows takes a delimiter of 0 from Excel's "sep=" line, or else from the first rows.
@@ -60,7 +66,8 @@ func (s *rows) begin(header string, rest io.Reader, delimiter rune) error {
 	}
 	s.limiter.delimiter = byte(delimiter)
 	s.quotesNames = strings.HasPrefix(header, `"`)
-	s.csv = newParser(header, rest, delimiter)
+	s.source.WriteString(header)
+	s.csv = newParser(header, io.TeeReader(rest, &s.source), delimiter)
 	return nil
 }
 
@@ -77,6 +84,7 @@ func newParser(header string, rest io.Reader, delimiter rune) *csv.Reader {
 func (s *rows) next() ([]string, error) {
 	for {
 		s.limiter.bytes = 0
+		start := s.csv.InputOffset()
 		cells, err := s.csv.Read()
 		if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
 			return nil, fmt.Errorf("line %d: %w; put a cell that has quotes inside quotes, and double its own", s.skipped+malformed.StartLine, malformed.Err)
@@ -84,6 +92,7 @@ func (s *rows) next() ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.findQuoted(cells, s.source.Next(int(s.csv.InputOffset()-start)))
 		line, _ := s.csv.FieldPos(0)
 		s.line = s.skipped + line
 		if slices.ContainsFunc(cells, func(cell string) bool { return !utf8.ValidString(cell) || strings.ContainsRune(cell, 0) }) {
@@ -93,6 +102,22 @@ func (s *rows) next() ([]string, error) {
 			return cells, nil
 		}
 	}
+}
+
+// findQuoted takes the cells that csv has just read, and the text from which it has read them.
+func (s *rows) findQuoted(cells []string, text []byte) {
+	s.quoted = append(s.quoted[:0], make([]bool, len(cells))...)
+	for i, cell := range cells {
+		if cell != "" {
+			continue
+		}
+		line, column := s.csv.FieldPos(i)
+		for ; s.sourceLine+1 < line; s.sourceLine++ {
+			_, text, _ = bytes.Cut(text, []byte("\n"))
+		}
+		s.quoted[i] = column <= len(text) && text[column-1] == '"'
+	}
+	s.sourceLine += bytes.Count(text, []byte("\n"))
 }
 
 func allBlank(cells []string) bool {

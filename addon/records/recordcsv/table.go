@@ -14,7 +14,7 @@ import (
 
 // tableForm returns the conversion of a row into a record whose value is a JSON object. With doubtsNA,
 // it warns of the first NA that it cannot tell from a text.
-func tableForm(names []string, o Options, doubtsNA bool) (func(cells []string) (recordjson.Decoded, error), error) {
+func tableForm(names []string, o Options, doubtsNA bool) (conversion, error) {
 	for _, name := range append(slices.Clip(o.JSONColumns), o.KeyColumn) {
 		if name != "" && find(names, name) < 0 {
 			return nil, fmt.Errorf("no column is called %q; the first row has %q", name, schema.Abbreviate(strings.Join(names, ", ")))
@@ -29,7 +29,7 @@ func tableForm(names []string, o Options, doubtsNA bool) (func(cells []string) (
 	}
 	for _, name := range o.JSONColumns {
 		if at := find(names, name); at >= 0 {
-			types[at] = cellType{nullable: true}
+			types[at] = cellType{nullable: true, boolean: true}
 		}
 	}
 	keyAt := find(names, o.KeyColumn)
@@ -37,20 +37,23 @@ func tableForm(names []string, o Options, doubtsNA bool) (func(cells []string) (
 	if o.KeySchema != nil {
 		keyType = new(typeOf(*o.KeySchema))
 	}
-	return func(cells []string) (d recordjson.Decoded, err error) {
+	return func(cells []string, quoted []bool) (d recordjson.Decoded, err error) {
 		d.Record = &kgo.Record{Partition: -1}
 		d.FromTable = true
-		d.Value, err = objectOf(members, types, cells)
+		d.Value, err = objectOf(members, types, cells, quoted)
 		if doubtsNA && hasTextNA(types, cells) {
 			doubtsNA = false
 			o.Warn(`NA stays text in a column of strings; if R has written it for a missing value, use write.csv(na = "")`)
 		}
-		switch {
-		case err != nil || keyAt < 0 || cells[keyAt] == "":
+		if err != nil || keyAt < 0 {
+			return d, err
+		}
+		switch key := types[keyAt].asKey(cells[keyAt]); {
+		case key == "":
 		case keyType != nil:
-			d.Key, err = keyType.toJSON(cells[keyAt])
+			d.Key, err = keyType.toJSON(key)
 		default:
-			d.Key = []byte(cells[keyAt])
+			d.Key = []byte(key)
 		}
 		return d, err
 	}, nil
@@ -87,10 +90,14 @@ func (o Options) memberFor(column string) (name string, t cellType) {
 	return column, cellType{text: true}
 }
 
-func objectOf(names []string, types []cellType, cells []string) ([]byte, error) {
+func objectOf(names []string, types []cellType, cells []string, quoted []bool) ([]byte, error) {
 	object := []byte{'{'}
 	for i, name := range names {
-		value, err := types[i].toJSON(cells[i])
+		t := types[i]
+		if t.text && quoted[i] { // an empty string, and no missing value
+			t.nullable = false
+		}
+		value, err := t.toJSON(cells[i])
 		if err != nil {
 			return nil, fmt.Errorf("column %q: %w", name, err)
 		}

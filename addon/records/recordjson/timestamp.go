@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -27,6 +28,9 @@ func ParseTimestamp(text string) (time.Time, error) {
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= minTimestampMs && ms <= maxTimestampMs {
 		return time.UnixMilli(ms), nil
 	}
+	if err := CheckZone(text); err != nil {
+		return time.Time{}, fmt.Errorf("timestamp %w", err)
+	}
 	return time.Time{}, fmt.Errorf("timestamp %q: want RFC 3339, as 2026-01-31T15:04:05Z, or milliseconds since 1970, as 1767225600000", text)
 }
 
@@ -44,4 +48,13 @@ func SpellTime(text string) string {
 		return date + "T" + clock
 	}
 	return date + "T" + clock + zoneHours + ":" + cmp.Or(zoneMinutes, "00")
+}
+
+// CheckZone fails for a time without a zone, which pandas and R write by default. A guess could be hours off.
+func CheckZone(text string) error {
+	if parts := exportedTime.FindStringSubmatch(text); parts == nil || parts[3] != "" || strings.HasSuffix(text, "Z") {
+		return nil
+	}
+	return fmt.Errorf(`%q has no time zone, so it could be UTC or local time: append Z or an offset such as +01:00, `+
+		`as pandas does after dt.tz_localize("UTC"), and R with format(x, "%%FT%%T%%z")`, text)
 }
