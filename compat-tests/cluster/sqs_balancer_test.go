@@ -69,7 +69,7 @@ func followSQSRecipe(t *testing.T) *balancedSQS {
 // sdk returns a client with the application's environment, and the SDK's default retries.
 func (b *balancedSQS) sdk(t *testing.T) *sqs.Client {
 	t.Helper()
-	env := strings.Fields(b.shell(t, `. ./shop.env; echo "$AWS_REGION $AWS_ENDPOINT_URL_SQS $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY"`))
+	env := strings.Fields(b.shell(t, `. ./shop.env; echo "$AWS_REGION $AWS_ENDPOINT_URL_SQS $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY $AWS_DEFAULT_REGION"`)) // boto3 needs the last
 	return sqs.New(sqs.Options{
 		Region: env[0], BaseEndpoint: &env[1], HTTPClient: b.http,
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
