@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/queue"
+	"sluice/client"
 	"sluice/client/groups"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -108,6 +109,9 @@ func refusedGroup(c *connect.Client, verb, group string, err error, message stri
 			verb, group, shell.Operand(cmp.Or(queuewire.RedrivenQueue(group), group)))
 	case errors.Is(err, kerr.NonEmptyGroup), errors.Is(err, kerr.UnknownMemberID):
 		return fmt.Errorf("cannot %s the group %s while it has members: stop its consumers first; `sluice group describe %s` shows them", verb, group, shell.Operand(group))
+	}
+	if refusal, ok := errors.AsType[*client.Error](err); ok { // the code alone may say something else
+		message = cmp.Or(message, refusal.Message)
 	}
 	return c.Refused(verb+" the group "+group, err, message)
 }
