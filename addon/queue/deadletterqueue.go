@@ -40,13 +40,13 @@ func (c *Client) hasDeadLetterQueue(ctx context.Context, name string, configs ma
 func (c *Client) AdmitsDeadLetters(ctx context.Context, name, source string) (bool, error) {
 	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeTopic, name)
 	listed := slices.Contains(strings.Split(configs[queuewire.DeadLetterSources], ","), source)
-	return listed && configs[acceptsDeadLettersKey] == "true", ignore(err, kerr.UnknownTopicOrPartition)
+	return listed && configs[AcceptsDeadLetters] == "true", ignore(err, kerr.UnknownTopicOrPartition)
 }
 
 // AdmitDeadLetters makes a queue take the dead letters of a source.
 func (c *Client) AdmitDeadLetters(ctx context.Context, name, source string) error {
 	changes := []kadm.AlterConfig{
-		{Op: kadm.SetConfig, Name: acceptsDeadLettersKey, Value: new("true")},
+		{Op: kadm.SetConfig, Name: AcceptsDeadLetters, Value: new("true")},
 		{Op: kadm.AppendConfig, Name: queuewire.DeadLetterSources, Value: &source},
 	}
 	altered, err := c.admin.AlterTopicConfigs(ctx, changes, name)

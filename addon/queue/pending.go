@@ -131,18 +131,21 @@ func (c *Client) Update(ctx context.Context, name string, configs map[string]str
 }
 
 // PendingDeleteOnAck returns the configs with which the queue's topic follows s.DeleteOnAck. current are those
-// that are set on the topic. It fails only if the topic is not the queue's own, since others may need its records.
+// that are set on the topic. It fails only to turn that on where the topic is not the queue's own, since others may
+// need its records.
 func (c *Client) PendingDeleteOnAck(ctx context.Context, s Spec, current map[string]string) (map[string]string, error) {
 	stated := s.DeleteOnAck || s.Stated&FieldDeleteOnAck != 0
 	if !stated || s.DeleteOnAck == client.SameValue("true", current[queuewire.DeleteOnAck]) {
 		return nil, nil
 	}
-	if s.Topic != "" || current[queuewire.Owner] != s.Name {
-		return nil, fmt.Errorf("delete-on-ack cannot change topic %s, which is not the queue's own; set %s=%t on that topic instead",
-			s.parts().Topic, queuewire.DeleteOnAck, s.DeleteOnAck)
-	}
-	configs := deleteOnAckConfigs()
-	if !s.DeleteOnAck { // the topic has no retention time, so it would keep finished jobs for ever
+	own, configs := s.Topic == "" && current[queuewire.Owner] == s.Name, map[string]string{}
+	switch {
+	case s.DeleteOnAck && !own:
+		return nil, fmt.Errorf("delete-on-ack cannot change topic %s, which is not the queue's own; set %s=true on that topic instead",
+			s.parts().Topic, queuewire.DeleteOnAck)
+	case s.DeleteOnAck:
+		configs = deleteOnAckConfigs()
+	case own && current[retentionKey] == "-1" && s.TopicConfigs[retentionKey] == "": // it would keep finished jobs for ever
 		_, broker := c.brokerConfigs(ctx)
 		configs = map[string]string{queuewire.KeepFinishedMs: cmp.Or(retention.DefaultMs(broker), defaultRetentionMs)}
 	}

@@ -204,10 +204,13 @@ func (s *Spec) ownParts() Created {
 	return q
 }
 
-const (
-	acceptsDeadLettersKey = "errors.deadletterqueue.group.enable"
-	cleanupPolicyKey      = "cleanup.policy"
-)
+// OwnDeadLetterTopic returns the dead-letter topic that Create checks or creates, or "".
+func (s *Spec) OwnDeadLetterTopic() string { return s.ownParts().DeadLetterTopic }
+
+// AcceptsDeadLetters is the topic config without which brokers write no dead letters there.
+const AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
+
+const cleanupPolicyKey = "cleanup.policy"
 
 func deleteOnAckConfigs() map[string]string {
 	return map[string]string{queuewire.DeleteOnAck: "true", retentionKey: "-1", "segment.bytes": strconv.Itoa(deleteOnAckSegmentBytes)}

@@ -135,14 +135,23 @@ func (s *Spec) missingDeadLetters(found snapshot, source map[string]string) []km
 	if name == "" || found.deadLetters.exists {
 		return nil
 	}
-	configs := map[string]*string{
-		acceptsDeadLettersKey: new("true"), queuewire.Owner: &s.Name, retentionKey: new("-1"), cleanupPolicyKey: new("delete"),
-		"message.timestamp.type": new("CreateTime"), // as on the dead-letter topics that a broker creates
-	}
-	if maxBytes, err := strconv.ParseInt(source[maxBytesKey], 10, 32); err == nil {
-		configs[maxBytesKey] = new(fmt.Sprint(min(maxBytes+letterHeadroom, math.MaxInt32)))
+	configs := map[string]*string{queuewire.Owner: &s.Name}
+	for key, value := range DeadLetterTopicConfigs(source) {
+		configs[key] = &value
 	}
 	return []kmsg.CreateTopicsRequestTopic{s.newTopic(name, 1, configs)}
+}
+
+// DeadLetterTopicConfigs returns the configs of a dead-letter topic that no queue owns, for a source with these configs.
+func DeadLetterTopicConfigs(source map[string]string) map[string]string {
+	configs := map[string]string{
+		AcceptsDeadLetters: "true", retentionKey: "-1", cleanupPolicyKey: "delete",
+		"message.timestamp.type": "CreateTime", // as on the dead-letter topics that a broker creates
+	}
+	if maxBytes, err := strconv.ParseInt(source[maxBytesKey], 10, 32); err == nil {
+		configs[maxBytesKey] = fmt.Sprint(min(maxBytes+letterHeadroom, math.MaxInt32))
+	}
+	return configs
 }
 
 // checkDeadLetters fails if brokers would not write to the dead-letter topic, or another queue owns it.
@@ -158,8 +167,8 @@ func (c *Client) checkDeadLetters(ctx context.Context, q Created, found foundTop
 		return found.denied
 	case owner != "" && owner != q.Name:
 		return fmt.Errorf("topic %s belongs to queue %s", q.DeadLetterTopic, owner)
-	case found.configs[acceptsDeadLettersKey] != "true":
-		return fmt.Errorf("topic %s exists without %s=true", q.DeadLetterTopic, acceptsDeadLettersKey)
+	case found.configs[AcceptsDeadLetters] != "true":
+		return fmt.Errorf("topic %s exists without %s=true", q.DeadLetterTopic, AcceptsDeadLetters)
 	}
 	return nil
 }

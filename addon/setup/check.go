@@ -12,6 +12,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/internal/auth/scram"
 	"sluice/internal/textfile"
+	"sluice/protocol/ext/queuewire"
 )
 
 // A checker applies the rules that involve more than one value, and loads the files that entries name.
@@ -37,6 +38,7 @@ func (c *checker) file(f *File) {
 		c.queue(&f.Queues[i])
 	}
 	c.collisions(f)
+	c.deleteOnAck(f)
 	c.registry(f)
 	c.resources(f)
 	for _, u := range f.Users {
@@ -103,6 +105,24 @@ func (c *checker) collisions(f *File) {
 	for _, q := range f.Queues {
 		if q.Topic == "" {
 			add(q.Place, q.Name)
+		}
+	}
+}
+
+// deleteOnAck finds the entries that would turn that setting of one topic on and off.
+func (c *checker) deleteOnAck(f *File) {
+	stated := map[string]bool{} // by topic
+	for _, t := range f.Topics {
+		if value, set := t.Configs[queuewire.DeleteOnAck]; set {
+			stated[t.Name] = strings.EqualFold(value, "true")
+		}
+	}
+	for _, q := range f.Queues {
+		if topic := cmp.Or(q.Topic, q.Name); q.DeleteOnAck != nil {
+			if on, set := stated[topic]; set && on != *q.DeleteOnAck {
+				c.problems.add(q.Place, "delete-on-ack contradicts another entry for the topic %s", topic)
+			}
+			stated[topic] = *q.DeleteOnAck
 		}
 	}
 }

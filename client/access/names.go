@@ -50,6 +50,8 @@ func CheckName(kind NameKind, name string) error {
 		remedy = "remove the spaces after the commas"
 	case strings.Contains(name, "*") && !distinguished: // a certificate can be for *.example.com
 		remedy = "names have no patterns; an ACL can be prefixed or have * alone, and a quota can be the default"
+	case kind == TopicName && !topicCharacters.MatchString(name):
+		remedy = `a topic's name has only ASCII letters, digits, ".", "_" and "-", and at most 249 of them`
 	case kind == UserName && strings.HasPrefix(name, "User:"):
 		remedy = "omit User: from the name"
 	default:
@@ -57,6 +59,9 @@ func CheckName(kind NameKind, name string) error {
 	}
 	return fmt.Errorf("%q would not match the %s that it seems to: %s", name, kind, remedy)
 }
+
+// topicCharacters also matches each prefix of a topic's name.
+var topicCharacters = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // Effective returns a new ACL in the spelling that brokers match, or an error if it could not match what it
 // seems to.

@@ -20,6 +20,7 @@ import (
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
 	"sluice/addon/registry/schemas"
+	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
 	"sluice/broker"
 	"sluice/broker/brokertest"
@@ -212,6 +213,13 @@ func TestMirror_SetupFileMetricsAndFindings(t *testing.T) {
 		l.Contains(omitted, "mirror old is left out")
 		if text := fmt.Sprint(exported); len(omitted) != 1 || strings.Contains(text, "mirror") {
 			l.Errorf("the export is %s, without %v", text, omitted)
+		}
+
+		for topics, want := range map[string]string{"u": "sluice mirror stop old --force --topics t", "t, exclude: t": "keeps copying t", "'t|u'": "<nil>"} {
+			edited, err := setup.ReadFrom(strings.NewReader("mirrors: [{name: old, from: 'old:9092', topics: "+topics+"}]"), "f")
+			l.Must(err)
+			_, err = provision.Cluster{Kafka: l.Kafka, Timeout: time.Minute}.Plan(l.Context(), edited, provision.Options{})
+			l.Contains(err, want)
 		}
 
 		l.pause()

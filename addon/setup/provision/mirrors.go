@@ -3,12 +3,16 @@ package provision
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"sluice/addon/mirror/mirrors"
+	"sluice/addon/mirror/status"
 	"sluice/addon/setup"
+	"sluice/internal/shell"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"
 )
 
@@ -33,6 +37,9 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 	if existing.Switch != nil {
 		p.note(m.Place, "mirror %s has switched over, and copies nothing any more", m.Name)
 		return nil
+	}
+	if err := p.checkUnselected(m, spec, existing); err != nil {
+		return err
 	}
 	spec.StartMs = existing.Spec.StartMs
 	spec.Stage = existing.Spec.Stage // a file has none
@@ -62,4 +69,21 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 		})
 	}
 	return nil
+}
+
+// checkUnselected refuses an entry that no longer matches a topic which the mirror copies. The mirror would go on
+// with it, and only the operator can say whether to keep the copy.
+func (p *planner) checkUnselected(m setup.Mirror, spec mirror.Spec, existing mirrors.Mirror) error {
+	matches := spec.Matcher()
+	var names, patterns []string
+	for _, c := range existing.Partitions { // unlike Topics, they are known just after a change
+		if c.Index == 0 && c.State != status.Stopped && existing.SwitchOf(c.Topic) == nil && !matches(c.Topic) {
+			names, patterns = append(names, c.Topic), append(patterns, regexp.QuoteMeta(c.Topic))
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return p.refuse(m.Place, "mirror %s keeps copying %s, which this entry leaves out; first run `sluice mirror stop %s --force --topics %s`, which keeps the records so far",
+		m.Name, strings.Join(names, ", "), shell.Operand(m.Name), shell.Operand(strings.Join(patterns, "|")))
 }

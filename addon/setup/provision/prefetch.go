@@ -23,7 +23,7 @@ type prefetched struct {
 	queues         *queue.Client
 	credentials    map[string][]access.Credential // by user
 	quotas         map[string][]access.Quota      // by entity
-	acls           map[acl.Binding]bool
+	acls           aclSet
 	validations    validations
 	// settings has the registry's scopes with a config or a mode, and latest the latest version of its subjects.
 	settings map[string]bool
@@ -69,7 +69,7 @@ func (p *planner) prefetch(ctx context.Context) {
 	}
 	if len(p.file.ACLs) >= client.Many {
 		if bindings, err := access.DescribeACLs(ctx, p.Kafka, acl.Everything()); err == nil {
-			p.known.acls = setOf(bindings)
+			p.known.acls = aclSet{}.with(bindings)
 		}
 	}
 }
@@ -84,14 +84,6 @@ func groupBy[T any](all []T, err error, key func(T) string) map[string][]T {
 		grouped[key(one)] = append(grouped[key(one)], one)
 	}
 	return grouped
-}
-
-func setOf(bindings []acl.Binding) map[acl.Binding]bool {
-	set := make(map[acl.Binding]bool, len(bindings))
-	for _, b := range bindings {
-		set[b] = true
-	}
-	return set
 }
 
 // configReader returns where the plan reads the configs of a kind of resource.
@@ -120,14 +112,14 @@ func (p *planner) quotasOf(ctx context.Context, entity access.Entity) ([]access.
 }
 
 // aclsOf returns a set that has the ACLs of a principal, and may have others.
-func (p *planner) aclsOf(ctx context.Context, principal string) (map[acl.Binding]bool, error) {
+func (p *planner) aclsOf(ctx context.Context, principal string) (aclSet, error) {
 	if p.known.acls != nil {
 		return p.known.acls, nil
 	}
 	filter := acl.Everything()
 	filter.Principal = &principal
 	bindings, err := access.DescribeACLs(ctx, p.Kafka, filter)
-	return setOf(bindings), err
+	return aclSet{}.with(bindings), err
 }
 
 // isPlain reports whether a subject is known to have versions, and no config or mode. For any other, the registry must

@@ -2,7 +2,7 @@
 //
 // Applying has two phases. Plan only reads, and has the cluster validate each change that it can, so
 // that a mistake anywhere in the file changes nothing. Apply then runs the steps. No step removes
-// an entry, and a file that has been applied gives an empty plan, so a failed run can be repeated.
+// an entry unasked, and a file that has been applied gives an empty plan, so a failed run can be repeated.
 //
 // For each key that a file has, the cluster then behaves as if no earlier file had been applied. Plan
 // refuses a file for which it cannot achieve that.
@@ -27,7 +27,6 @@ import (
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/client/retention"
-	"sluice/internal/auth/acl"
 	"sluice/internal/progress"
 	"sluice/internal/retry"
 )
@@ -51,6 +50,8 @@ type Options struct {
 	// Lenient makes a note of what the cluster cannot follow, instead of an error. A broker must start even if
 	// an operator has added partitions since its file was written.
 	Lenient bool
+	// ReplaceACLs deletes the ACLs that the file lacks, of each principal and resource pattern that it names.
+	ReplaceACLs bool
 	// NewSchemaIDs lets the registry choose the IDs and versions that the file states.
 	NewSchemaIDs bool
 	// SeedRound, unless empty, has the records written also to topics that have had records. Each value
@@ -60,7 +61,7 @@ type Options struct {
 
 // Step is one change.
 type Step struct {
-	Action string `json:"action"` // create, update, register or seed; after Apply, also skip
+	Action string `json:"action"` // create, update, delete, register or seed; after Apply, also skip
 	Kind   string `json:"kind"`   // such as topic
 	Name   string `json:"name"`
 	Detail string `json:"detail,omitempty"`
@@ -103,7 +104,10 @@ type planner struct {
 	subjects  map[string][]*version // the file's schemas that have been planned, in order
 
 	declaredTopics map[string]*setup.Topic
-	declaredACLs   map[acl.Binding]bool
+	declaredACLs   aclSet
+	deadLettersOf  map[string]*setup.Queue // a queue of the file, by its dead-letter topic
+	createdBy      map[string]queue.Spec   // the queue whose step creates a topic, by that topic
+	opened         map[string]bool         // the registry's scopes that a step makes writable
 }
 
 // Plan compares the cluster with a file. Errors name the line of the entry.
@@ -111,7 +115,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	first := &connection{c.Kafka, kadm.NewClient(c.Kafka), queue.NewClient(c.Kafka).ForOneTask()}
 	p := &planner{
 		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}, connection: first},
-		file: f, connection: first, subjects: map[string][]*version{},
+		file: f, connection: first, subjects: map[string][]*version{}, createdBy: map[string]queue.Spec{}, opened: map[string]bool{},
 	}
 	p.index()
 	if p.Registry == nil && len(f.Registry) > 0 {
@@ -123,10 +127,12 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	}
 	p.prefetch(ctx)
 	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
-	// precede its modes. Brokers' defaults precede the topics that they shape. Records follow their
-	// schemas, and the queues that start at a topic's end. Quotas and ACLs come last, because they could
-	// hold back the user who applies the file.
+	// precede its modes, except one that ends READONLY. Brokers' defaults precede the topics that they shape.
+	// Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come last,
+	// because they could hold back the user who applies the file. An ACL is deleted once its replacement
+	// exists, and one of the cluster at the very end, since it may be the right to delete the others.
 	var work []func() error
+	work = planEach(ctx, p, work, f.Registry, inRegistry(p, p.endReadOnly, scopeTurn))
 	work = planEach(ctx, p, work, imports.kept, inRegistry(p, p.importSchema(imports), schemaTurn))
 	work = planEach(ctx, p, work, imports.deletions(), inRegistry(p, p.deleteSchema, schemaTurn))
 	early, late := f.Registry, []setup.Scope(nil)
@@ -151,6 +157,8 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	work = planEach(ctx, p, work, f.Users, overlapping(p, p.user, userTurn))
 	work = planEach(ctx, p, work, f.Quotas, overlapping(p, p.quota, quotaTurn))
 	work = planEach(ctx, p, work, f.ACLs, overlapping(p, p.acl, aclTurn()))
+	work = planEach(ctx, p, work, f.ACLs, overlapping(p, p.surplusACLs(false), aclTurn()))
+	work = planEach(ctx, p, work, f.ACLs, p.surplusACLs(true))
 	for _, plan := range work {
 		if err := plan(); err != nil {
 			return nil, err
@@ -160,12 +168,17 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 }
 
 func (p *planner) index() {
-	p.declaredTopics, p.declaredACLs = map[string]*setup.Topic{}, map[acl.Binding]bool{}
+	p.declaredTopics, p.declaredACLs, p.deadLettersOf = map[string]*setup.Topic{}, aclSet{}, map[string]*setup.Queue{}
+	for i, q := range p.file.Queues {
+		if spec := q.Spec(); spec.OwnDeadLetterTopic() != "" {
+			p.deadLettersOf[spec.OwnDeadLetterTopic()] = &p.file.Queues[i]
+		}
+	}
 	for i, t := range p.file.Topics {
 		p.declaredTopics[t.Name] = &p.file.Topics[i]
 	}
 	for _, a := range p.file.ACLs {
-		maps.Copy(p.declaredACLs, setOf(a.Bindings))
+		p.declaredACLs.with(a.Bindings)
 	}
 }
 

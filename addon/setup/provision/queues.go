@@ -25,6 +25,9 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	if err != nil {
 		return err
 	}
+	if err := p.checkSharing(ctx, spec, change); err != nil {
+		return err
+	}
 	if change.Exists {
 		err = p.updateQueue(ctx, q, spec, change)
 	} else {
@@ -105,8 +108,10 @@ func (p *planner) topicOfQueue(ctx context.Context, q setup.Queue, spec queue.Sp
 		topic.Configs, err = p.withDeleteOnAck(ctx, q, spec, existing != nil)
 	}
 	switch {
-	case err != nil, q.Topic != "":
+	case err != nil:
 		return err
+	case q.Topic != "":
+		return p.resource(topicKind)(ctx, setup.Resource{Place: q.Place, Name: name, Configs: topic.Configs})
 	case existing != nil:
 		return p.updateTopic(ctx, topic, existing)
 	}
@@ -129,6 +134,9 @@ func (p *planner) withDeleteOnAck(ctx context.Context, q setup.Queue, spec queue
 	needed, err := p.queues.PendingDeleteOnAck(ctx, spec, planned)
 	if err != nil {
 		return q.TopicConfigs, p.refuse(q.Place, "%v", err)
+	}
+	if len(needed) > 0 && q.Topic != "" && p.declaredTopics[name] == nil && planned[retentionKey] == "-1" {
+		p.note(q.Place, "topic %s keeps its records for ever, unless you declare it with a %s", name, retentionKey)
 	}
 	configs := setup.Configs{}
 	maps.Copy(configs, needed)

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"strings"
@@ -62,15 +63,56 @@ func (p *planner) registryConfig(ctx context.Context, s setup.Scope) error {
 	return nil
 }
 
+// endReadOnly plans a mode without which the registry would refuse the file's schemas and configs.
+func (p *planner) endReadOnly(ctx context.Context, s setup.Scope) error {
+	if s.Mode != schemas.ReadWriteMode {
+		return nil
+	}
+	current, err := p.Registry.Mode(ctx, s.Subject)
+	if err == nil && isReadOnly(current) {
+		p.opened[s.Subject] = true
+		p.setMode(s)
+	}
+	return err
+}
+
+// checkWritable fails for a subject that is read-only, and that the file keeps so. Its step would fail after others.
+func (p *planner) checkWritable(ctx context.Context, subject string) error {
+	for _, scope := range []string{subject, schemas.ContextOf(subject)} {
+		declared := p.declaredScope(scope).Mode
+		if declared == "" {
+			continue
+		}
+		if !isReadOnly(declared) {
+			return nil
+		}
+		own, err := p.Registry.Mode(ctx, subject) // it overrides that of the context
+		if err == nil && own == "" && scope != subject {
+			own, err = p.Registry.Mode(ctx, scope)
+		}
+		if isReadOnly(own) {
+			return fmt.Errorf("subject %s is in mode %s; to add a version, first apply the file with mode READWRITE", subject, own)
+		}
+		return err
+	}
+	return nil
+}
+
+func isReadOnly(mode string) bool { return strings.HasPrefix(mode, "READONLY") }
+
+func (p *planner) setMode(s setup.Scope) {
+	p.add(s.Place, scopeStep(s, "mode "+s.Mode), func(ctx context.Context, _ *connection) error { return p.Registry.SetMode(ctx, s.Subject, s.Mode) })
+}
+
 func (p *planner) registryMode(ctx context.Context, s setup.Scope) error {
-	if s.Mode == "" {
+	if s.Mode == "" || p.opened[s.Subject] {
 		return nil
 	}
 	current, err := p.Registry.Mode(ctx, s.Subject)
 	// An import takes its subject out of IMPORT mode.
 	imports := s.Mode == schemas.ImportMode && len(p.plan.Steps) > 0
 	if current != s.Mode || imports || p.inheritsFromFile(s.Subject) {
-		p.add(s.Place, scopeStep(s, "mode "+s.Mode), func(ctx context.Context, _ *connection) error { return p.Registry.SetMode(ctx, s.Subject, s.Mode) })
+		p.setMode(s)
 	}
 	return err
 }

@@ -122,6 +122,9 @@ func (p *planner) register(ctx context.Context, s setup.Schema, v *version, impo
 		p.note(s.Place, "version %d of subject %s is left out, because the registry has a later one, which it would replace as the latest", s.Version, s.Subject)
 		return nil
 	}
+	if err := p.checkWritable(ctx, s.Subject); err != nil {
+		return err
+	}
 	step := Step{Action: "register", Kind: "schema", Name: s.Subject, Detail: s.File}
 	previous := p.latest(s.Subject)
 	register := func(ctx context.Context, _ *connection) (err error) {

@@ -13,7 +13,6 @@ import (
 
 	"sluice/addon/setup"
 	"sluice/client/access"
-	"sluice/internal/auth/acl"
 	"sluice/internal/auth/scram"
 )
 
@@ -80,48 +79,6 @@ func (p *planner) setPassword(ctx context.Context, u setup.User, pending []acces
 		return access.SetPassword(ctx, c.kafka, pending, password)
 	})
 	return err
-}
-
-func (p *planner) acl(ctx context.Context, a setup.ACL) error {
-	principal := a.Bindings[0].Principal
-	existing, err := p.aclsOf(ctx, principal)
-	if err != nil {
-		return err
-	}
-	if err := p.checkDenials(a, existing); err != nil {
-		return err
-	}
-	missing := slices.DeleteFunc(slices.Clone(a.Bindings), func(b acl.Binding) bool { return existing[b] })
-	if len(missing) == 0 {
-		return nil
-	}
-	var rights []string
-	for _, b := range missing {
-		rights = append(rights, b.Permission.String()+" "+b.Operation.On(b.Type, b.Name).String())
-	}
-	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context, c *connection) error {
-		_, err := access.CreateACLs(ctx, c.kafka, missing)
-		return err
-	})
-	return nil
-}
-
-// checkDenials finds an ALLOW whose very DENY the cluster has and the file lacks, as after an edit of deny to
-// allow. An ALLOW that exists gets only a note: an operator may have locked the user out since.
-func (p *planner) checkDenials(a setup.ACL, existing map[acl.Binding]bool) error {
-	const format = "the cluster has %s, which overrides this entry; `sluice acl remove --deny` removes it"
-	for _, b := range a.Bindings {
-		denial := b
-		denial.Permission = acl.Deny
-		switch {
-		case !existing[denial], p.declaredACLs[denial]:
-		case existing[b]:
-			p.note(a.Place, format, denial)
-		default:
-			return p.refuse(a.Place, format, denial)
-		}
-	}
-	return nil
 }
 
 func (p *planner) quota(ctx context.Context, q setup.Quota) error {

@@ -48,6 +48,10 @@ func (p *planner) topic(ctx context.Context, t setup.Topic) error {
 	case existing != nil:
 		return p.existingTopic(ctx, t, existing)
 	}
+	t.Configs, err = p.withDeadLetterConfigs(ctx, t)
+	if err != nil {
+		return err
+	}
 	if _, err := p.validateTopic(ctx, t); err != nil {
 		return err
 	}
@@ -113,6 +117,9 @@ func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *km
 			"declare it under queues, or make it an ordinary topic with `sluice config delete topic %s %s %s %s`",
 			t.Name, shell.Operand(t.Name), queuewire.Owner, queuewire.DeleteOnAck, queuewire.KeepFinishedMs)
 	}
+	if err := p.checkDeleteOnAck(t, configs); err != nil {
+		return err
+	}
 	return p.updateTopic(ctx, t, existing)
 }
 
@@ -123,7 +130,11 @@ func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg
 	if err := p.replicas(ctx, t, existing.Partitions[0]); err != nil {
 		return err
 	}
-	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: t.Configs})
+	configs, err := p.withWholeRetention(ctx, t)
+	if err != nil {
+		return err
+	}
+	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: configs})
 }
 
 func (p *planner) partitions(ctx context.Context, t setup.Topic, have int) error {

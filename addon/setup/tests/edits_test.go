@@ -28,7 +28,7 @@ import (
 	"sluice/addon/setup/provision"
 )
 
-var editSeeds = flag.Int("edit-seeds", 4, "pairs of files for each kind of entry; a queue gets ten times as many")
+var editSeeds = flag.Int("edit-seeds", 4, "pairs of files for each kind of entry; queues and ACLs get ten times as many")
 
 // An entry has a YAML fragment for each of its settings. Those of configs begin with "configs.".
 type entry map[string]string
@@ -118,12 +118,18 @@ var entryKinds = map[string]entryKind{
 		},
 	},
 	"acls": {
-		file:     "topics: [{name: t}]\nusers: [{name: bob, password-env: PASSWORD_BOB}]\nacls: [{user: bob, topics: t, %s}]",
-		settings: map[string][]string{"permission": {"allow: write", "deny: write"}},
-		refusal:  "overrides this entry",
+		file: "topics: [{name: t}]\nusers: [{name: bob, password-env: PASSWORD_BOB}]\nacls: [{user: bob, topics: t, %s}]",
+		settings: map[string][]string{
+			"permission": {"allow: write", "allow: describe", "allow: [write, describe_configs]", "allow: all", "deny: write", "deny: all"},
+			"hosts":      {"hosts: []", "hosts: []", "hosts: 192.0.2.1"},
+		},
+		refusal: "--replace-acls",
 		observe: func(w *provisioned) string {
 			bob := w.BareClient(kgo.SASL(scram.Auth{User: "bob", Pass: "b"}.AsSha256Mechanism()), kgo.DisableIdempotentWrite())
-			return fmt.Sprint(bob.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr() == nil)
+			topics, err := kadm.NewClient(bob).ListTopics(w.Context())
+			w.Must(err)
+			_, hidden := kadm.NewClient(bob).DescribeTopicConfigs(w.Context(), "t")
+			return fmt.Sprint(bob.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr() == nil, topics.Has("t"), hidden == nil)
 		},
 	},
 	"quotas": {
@@ -210,7 +216,7 @@ func TestApply_AnEditBehavesLikeANewFile(t *testing.T) {
 			t.Fatalf("the section %s has no entryKind", section[1])
 		}
 		seeds := *editSeeds
-		if section[1] == "queues" {
+		if section[1] == "queues" || section[1] == "acls" {
 			seeds *= 10
 		}
 		for seed := range seeds {
@@ -231,6 +237,7 @@ func (k entryKind) check(t *testing.T, r *rand.Rand) {
 	t.Logf("A:\n%s\nB:\n%s", k.text(a), k.text(b))
 	edited.apply(k.text(a))
 	merged := maps.Clone(a)
+	edited.replaceACLs = r.IntN(2) == 0
 	if !k.refuses(edited, b) {
 		edited.apply(k.text(b))
 		again, err := edited.plan(k.text(b))
@@ -365,7 +372,7 @@ acls: [{user: bob, deny: read, topics: t}]`)
 			"queues: [{name: reader, partitions: 2}]":                 "keeps reading t",
 			"queues: [{name: t, delete-on-ack: true}]":                "not the queue's own",
 			"queues: [{name: reader, topic: t, delete-on-ack: true}]": "not the queue's own",
-			"acls: [{user: bob, allow: read, topics: t}]":             "overrides this entry",
+			"acls: [{user: bob, allow: read, topics: t}]":             "keeps DENY READ",
 		} {
 			_, err := w.plan(file)
 			w.Contains(err, want)
@@ -385,7 +392,6 @@ acls: [{user: bob, deny: read, topics: t}]`)
 		} {
 			w.Contains(w.apply(file), want)
 		}
-		w.Contains(w.apply("acls: [{user: bob, allow: read, topics: t}]"), "overrides this entry")
 	})
 }
 

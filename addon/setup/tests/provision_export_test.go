@@ -38,7 +38,7 @@ func startServing(t *testing.T) *provisioned {
 	c := brokertest.Start(t, 1, broker.Config{SchemaRegistry: "localhost:0", SQS: "localhost:0", Overrides: configOf("").Overrides})
 	registry, err := schemas.New(schemas.Options{URL: c.Nodes[0].SchemaRegistryURL(), HTTP: c.HTTP()})
 	c.Must(err)
-	return &provisioned{c, registry}
+	return &provisioned{Cluster: c, registry: registry}
 }
 
 type object = map[string]any
@@ -140,7 +140,8 @@ func (w *provisioned) changeCluster(r *rand.Rand) {
 	case 11:
 		w.Must(access.SetCredential(ctx, w.Kafka, access.Credential{User: pick(r, someUsers...), Mechanism: kadm.ScramSha512, Iterations: 4096 + r.Int32N(2)}, "p"))
 	case 12:
-		w.Must(access.CreateACLs(ctx, w.Kafka, []acl.Binding{{Type: pick(r, acl.Topic, acl.Group), Pattern: pick(r, acl.Literal, acl.Prefixed), Name: pick(r, "x", "true", "a:#", "😀", "'\"", "1e3"),
+		on := pick(r, access.Resource{Type: acl.Topic, Name: pick(r, "x", "true", "1e3")}, access.Resource{Type: acl.Group, Name: pick(r, "true", "a:#", "😀", "'\"")})
+		w.Must(access.CreateACLs(ctx, w.Kafka, []acl.Binding{{Type: on.Type, Pattern: pick(r, acl.Literal, acl.Prefixed), Name: on.Name,
 			Principal: "User:" + pick(r, "a", "CN=a:b"), Host: "*", Operation: pick(r, acl.Read, acl.All), Permission: pick(r, acl.Allow, acl.Deny)}}))
 	default:
 		entity := access.Entity{pick(r, "user", "client-id"): pick(r, nil, &name)}

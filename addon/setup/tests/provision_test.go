@@ -41,7 +41,8 @@ var environ = []string{"ALICE_PASSWORD=alice-secret", "PASSWORD_ALICE=a", "PASSW
 // provisioned is a cluster with ACLs, in virtual time, and the clients of its super user.
 type provisioned struct {
 	*brokertest.Cluster
-	registry *schemas.Client
+	registry    *schemas.Client
+	replaceACLs bool
 }
 
 func configOf(init string) broker.Config {
@@ -55,7 +56,7 @@ func startProvisioned(t *testing.T, nodes int, init string) *provisioned {
 	c := brokertest.Start(t, nodes, configOf(init))
 	registry, err := schemas.New(schemas.Options{URL: strings.Replace(c.Nodes[0].SchemaRegistryURL(), "//", "//admin:admin@", 1), HTTP: c.HTTP()})
 	c.Must(err)
-	return &provisioned{c, registry}
+	return &provisioned{Cluster: c, registry: registry}
 }
 
 func (w *provisioned) target() provision.Cluster {
@@ -77,7 +78,7 @@ func (w *provisioned) plan(file string) (*provision.Plan, error) {
 	}
 	w.Must(err)
 	w.Converge()
-	return w.target().Plan(w.Context(), f, provision.Options{Environ: environ})
+	return w.target().Plan(w.Context(), f, provision.Options{Environ: environ, ReplaceACLs: w.replaceACLs})
 }
 
 func (w *provisioned) apply(file string) string {
@@ -142,7 +143,7 @@ create user alice
 create user bob
 update quota user "alice", default client-id: producer_byte_rate=1048576
 create acl User:alice: ALLOW READ on TOPIC orders, ALLOW WRITE on TOPIC orders, ALLOW READ on GROUP billing
-create acl User:*: DENY DELETE on TOPIC dlq.`)
+create acl User:*: DENY DELETE on TOPIC dlq. from 0:0:0:0:0:0:0:1`)
 		w.equal(w.apply(shop), "")
 		w.equal(strings.Join(w.records("orders"), "\n"), `
 0 "zoë" 

@@ -111,6 +111,7 @@ It exits 1 if the file has configs for a broker that is not running.
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the changes")
 	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "also set the passwords of users that exist")
+	cmd.Flags().BoolVar(&options.ReplaceACLs, "replace-acls", false, "delete a user's other ACLs on the resources that the file names for it")
 	cmd.Flags().BoolVar(&options.NewSchemaIDs, "new-schema-ids", false, "let the registry choose the IDs of schemas, which needs no IMPORT mode")
 	format.AddFlag(cmd)
 	flags.add(cmd)

@@ -1,0 +1,138 @@
+package tests
+
+// Files whose entries meet what an earlier file has left, or each other.
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/addon/setup"
+)
+
+// finish has queue q finish a job of a topic, and reports whether the record is still there after a while.
+func (w *provisioned) finish(topic string, after time.Duration) (kept bool) {
+	w.Must(w.Kafka.ProduceSync(w.Context(), &kgo.Record{Topic: topic, Value: []byte("job")}).FirstErr())
+	worker := w.Worker("q", topic)
+	w.Take(worker, "job", kgo.AckAccept)
+	worker.Close()
+	w.Pass(after)
+	return w.SumOf(kadm.NewClient(w.Kafka).ListStartOffsets(w.Context(), topic)) == 0
+}
+
+func TestApply_AQueueKeepsTheRecordsOfADeclaredTopic(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const topic = "topics: [{name: events, configs: {retention.ms: 30d}}]\n"
+		w := startProvisioned(t, 1, "")
+		w.apply("queues: [{name: q, topic: events, delete-on-ack: true}]")
+		for file, want := range map[string]string{
+			topic: "deletes each record",
+			topic + "queues: [{name: q, topic: events}]": "deletes each record",
+		} {
+			_, err := w.plan(file)
+			w.Contains(err, want)
+		}
+		for _, other := range []string{"], topics: [{name: events, configs: {sluice.delete.on.ack.enable: true}}", ", {name: r, topic: events, delete-on-ack: true}"} {
+			_, err := setup.ReadFrom(strings.NewReader("{queues: [{name: q, topic: events, delete-on-ack: false}"+other+"]}"), "f")
+			w.Contains(err, "contradicts")
+		}
+		w.equal(w.apply("topics: [{name: events, configs: {sluice.delete.on.ack.enable: true}}]"), "")
+		w.Contains(w.apply(topic+"queues: [{name: q, topic: events, delete-on-ack: false}]"), "update topic events: sluice.delete.on.ack.enable=false")
+		w.equal(w.apply(topic), "")
+		w.Equal(w.finish("events", time.Minute), "true")
+	})
+}
+
+// A queue gives the topic that it creates the broker's retention time, for finished records only.
+func TestApply_ARetentionReplacesThatOfFinishedJobs(t *testing.T) {
+	t.Parallel()
+	for topic, files := range map[string][2]string{
+		"events": {"queues: [{name: q, topic: events}]", "topics: [{name: events, configs: {retention.ms: 30d}}]"},
+		"q":      {"queues: [{name: q}]", "queues: [{name: q, topic-configs: {retention.ms: 30d}}]"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startProvisioned(t, 1, "")
+			w.apply("brokers: [{name: default, configs: {log.retention.ms: 1m}}]\n" + files[0])
+			w.apply(files[1])
+			w.equal(w.apply(files[1]), "")
+			w.Equal(fmt.Sprint(topic, w.finish(topic, 11*time.Minute)), topic+"true")
+		})
+	}
+}
+
+func TestApply_QueuesThatShareATopicDoNotStopItHalfway(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const sharing = "queues: [{name: a, dead-letter-topic: dlq.all}, {name: b, dead-letter-topic: dlq.all}]"
+		w := startProvisioned(t, 1, "")
+		for file, want := range map[string]string{
+			sharing: "declare it under topics",
+			"queues: [{name: reader, topic: dlq.c}, {name: c}]":                                                   "declare it under topics",
+			"queues: [{name: d, topic: t}, {name: e, topic: t, delete-on-ack: true}]":                             "without delete-on-ack",
+			"topics: [{name: dlq.f, configs: {errors.deadletterqueue.group.enable: false}}]\nqueues: [{name: f}]": "would not take",
+		} {
+			_, err := w.plan(file)
+			w.Contains(err, want)
+		}
+		for _, file := range []string{
+			"topics: [{name: dlq.all}]\n" + sharing,
+			"topics: [{name: dlq.q, configs: {retention.ms: 30d}}]\nqueues: [{name: q, values: [dies]}]",
+			"queues: [{name: d, topic: t, delete-on-ack: true}, {name: e, topic: t, delete-on-ack: true}, {name: g, topic: t}]",
+		} {
+			w.apply(file)
+			w.equal(w.apply(file), "")
+		}
+		w.Take(w.Worker("q", "q"), "dies", kgo.AckReject)
+		w.Pass(time.Second)
+		w.Equal(w.SumOf(kadm.NewClient(w.Kafka).ListEndOffsets(w.Context(), "dlq.q")), "1")
+	})
+}
+
+func TestApply_OpensASubjectBeforeItRegisters(t *testing.T) {
+	t.Parallel()
+	for _, scope := range []string{"subject: s, ", ""} {
+		synctest.Test(t, func(t *testing.T) {
+			const file = `{registry: [{%smode: %s}], schemas: [{subject: s, schema: '"int"'}, %s]}`
+			w := startProvisioned(t, 1, "")
+			w.apply(fmt.Sprintf(file, scope, "READONLY", ""))
+			w.equal(w.apply(fmt.Sprintf(file, scope, "READONLY", "")), "")
+			_, err := w.plan(fmt.Sprintf(file, scope, "READONLY", `{subject: s, schema: '"long"'}`))
+			w.Contains(err, "apply the file with mode READWRITE")
+			edited := fmt.Sprintf(file, scope, "READWRITE, compatibility: backward_transitive", `{subject: s, schema: '"long"'}`)
+			w.Contains(w.apply(edited), "register schema s")
+			w.equal(w.apply(edited), "")
+		})
+	}
+}
+
+func TestApply_RefusesToLeaveAnACLThatTheFileLacks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.apply("acls: [{user: dan, allow: [read, write], topics: a}, {user: carl, deny: all, topics: a}, {user: eve, allow: describe, topics: a, hosts: 10.0.0.1}]")
+		for _, entry := range []string{
+			"{user: dan, allow: read, topics: a}", "{user: dan, allow: [read, write], topics: a, hosts: 10.0.0.1}", "{user: carl, allow: read, topics: a}",
+		} {
+			_, err := w.plan("acls: [" + entry + "]")
+			w.Contains(err, "--replace-acls")
+		}
+		for _, innocent := range []string{
+			"{user: dan, allow: read, topics: a}, {user: dan, allow: write, topics: [a, b]}",
+			"{user: dan, allow: read, topics: a, prefixed: true}, {user: dan, allow: read, groups: a}, {user: ann, allow: read, topics: a}",
+			"{user: dan, allow: all, topics: a}", "{user: eve, allow: read, topics: a}", "{user: eve, deny: all, topics: a}",
+		} {
+			w.Contains(w.apply("acls: ["+innocent+"]"), "create acl")
+		}
+		w.replaceACLs = true
+		const narrowed = "acls: [{user: dan, allow: read, topics: a, hosts: 10.0.0.1}, {user: dan, allow: write, topics: a}]"
+		w.equal(w.apply(narrowed), "create acl User:dan: ALLOW READ on TOPIC a from 10.0.0.1\ndelete acl User:dan: ALLOW ALL on TOPIC a, ALLOW READ on TOPIC a")
+		w.equal(w.apply(narrowed), "")
+		w.equal(w.apply("acls: [{user: dan, allow: read, topics: a, prefixed: true}, {user: dan, allow: write, topics: b}, {user: ann, allow: read, topics: a}]"), "")
+	})
+}
