@@ -248,6 +248,7 @@ func TestRead_TablesOfOtherPrograms(t *testing.T) {
 		{"id,s\r\n7,\"\"\r\n\r\n8,\r\n", typed, `:{"id":7,"s":""} :{"id":8,"s":null}`},
 		{"x, s, id\n\"a\n\"\"\", \"\", \"\"\n\n\"\"\"\", , 1", typed, `:{"x":"a\n\"","s":"","id":null} :{"x":"\"","s":null,"id":1}`},
 		{",s,id\n0,\"\",1", typed, `:{"s":"","id":1}`},
+		{"\"id\",\"s\"\n\"8\",\"\"", typed, `:{"id":8,"s":null}`},
 		{"paid\nt\nf", Options{JSONColumns: []string{"paid"}}, `:{"paid":true} :{"paid":false}`},
 		{"at\n2026-01-31 10:00:00", typed, `line 2: column "at": "2026-01-31 10:00:00" has no time zone`},
 		{"timestamp,value\n2026-01-31 10:00:00,a", Options{}, `line 2: timestamp "2026-01-31 10:00:00" has no time zone`},

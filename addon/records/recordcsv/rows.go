@@ -108,7 +108,7 @@ func (s *rows) next() ([]string, error) {
 func (s *rows) findQuoted(cells []string, text []byte) {
 	s.quoted = append(s.quoted[:0], make([]bool, len(cells))...)
 	for i, cell := range cells {
-		if cell != "" {
+		if cell != "" || s.quotesNames { // a writer that quotes all text may do so with missing values too
 			continue
 		}
 		line, column := s.csv.FieldPos(i)
