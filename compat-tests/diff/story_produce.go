@@ -295,7 +295,8 @@ func acksZero(r *Run) {
 				connection.send(appendFrame(req, 0), req.ResponseKind())
 				connection.waiting = connection.waiting[:len(connection.waiting)-1]
 			})
-			ask[*kmsg.ListOffsetsResponse](r, fmt.Sprintf("after %s v%d", c.name, v), 7, same(listOffsets(r.name("t"), -1, 0)))
+			// Sluice shows the record only once it is synced.
+			askSettled[*kmsg.ListOffsetsResponse](r, fmt.Sprintf("after %s v%d", c.name, v), 7, same(listOffsets(r.name("t"), -1, 0)))
 		}
 	}
 }
