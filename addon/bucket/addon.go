@@ -10,8 +10,6 @@ import (
 	"io"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
@@ -28,6 +26,7 @@ import (
 	"sluice/internal/memory"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/report"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )

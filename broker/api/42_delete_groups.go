@@ -1,8 +1,6 @@
 package api
 
 import (
-	"sluice/internal/brief"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -10,6 +8,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/auth/acl"
+	"sluice/internal/brief"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -4,11 +4,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/api/pipeline"
 	"sluice/broker/share"
 	"sluice/protocol/kafkaerr"
+	"sluice/protocol/topicpartition"
 )
 
 // ShareAcknowledge, versions 1 to 2: acknowledges records, and may close the share session.

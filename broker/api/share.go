@@ -6,8 +6,6 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +17,7 @@ import (
 	"sluice/broker/share/persister"
 	"sluice/broker/testhook/target"
 	"sluice/internal/auth/acl"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )

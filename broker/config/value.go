@@ -6,9 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/brief"
-
 	"sluice/internal/assert"
+	"sluice/internal/brief"
 )
 
 // value is a parsed config value.

@@ -6,10 +6,9 @@ import (
 	"errors"
 	"maps"
 
+	"sluice/addon/console/demo"
 	"sluice/broker"
 	"sluice/broker/security/ssl"
-
-	"sluice/addon/console/demo"
 )
 
 // Demo is the cluster of `sluice demo`: three in-memory nodes with sample traffic, whose console

@@ -6,7 +6,6 @@ import (
 	"context"
 
 	"sluice/broker"
-
 	"sluice/broker/node"
 	"sluice/broker/node/datadir"
 	"sluice/storage/vfs"

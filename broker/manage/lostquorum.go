@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 
-	"sluice/broker"
-
 	"sluice/addon/recovery/nodedisk"
 	"sluice/addon/recovery/plan"
+	"sluice/broker"
 	"sluice/broker/node"
 	"sluice/storage/vfs"
 )

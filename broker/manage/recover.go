@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/broker"
-
 	"sluice/addon/recovery/nodedisk"
 	"sluice/addon/recovery/plan"
+	"sluice/broker"
 )
 
 // NodeRecovery is the part of `sluice recover` that reads and changes one node's disks.

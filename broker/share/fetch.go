@@ -6,13 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/share/delivery"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )

@@ -6,14 +6,13 @@ import (
 	"errors"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/delayed"
 	"sluice/broker/share/delivery"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/kafkaerr"
+	"sluice/protocol/topicpartition"
 )
 
 // inspectTimeout is how long Inspect waits for a queue to load and to fill its look-ahead.

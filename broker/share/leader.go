@@ -19,8 +19,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
@@ -36,6 +34,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/wake"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

@@ -7,13 +7,12 @@ import (
 	"strconv"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/coordinator/sharestate"
 	"sluice/broker/delayed"
 	"sluice/broker/share/delivery"
 	"sluice/broker/share/jobcall"
 	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/topicpartition"
 )
 
 // A lease is a lock on a queue's record whose holder has no session (package jobcall). No connection

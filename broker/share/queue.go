@@ -13,14 +13,13 @@ import (
 	"context"
 	"reflect"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/backend"
 	"sluice/broker/config"
 	"sluice/broker/coordinator/sharestate"
 	"sluice/broker/share/delivery"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/share/delivery"
+	"sluice/protocol/topicpartition"
 )
 
 // IdleInterval is how often periodic work visits a queue in which nothing happens.

@@ -7,14 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
 	"sluice/broker/share/delivery"
 	"sluice/broker/share/persister"
 	"sluice/protocol/kafkaerr"
+	"sluice/protocol/topicpartition"
 )
 
 // The session epochs that open and close a session.

@@ -7,12 +7,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
 	"sluice/internal/clock"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

@@ -5,13 +5,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/share/delivery"
 	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/topicpartition"
 )
 
 // longTransaction is how long an open transaction may hold a queue up before that is a problem.

@@ -3,10 +3,9 @@ package pull
 import (
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

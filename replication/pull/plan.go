@@ -11,12 +11,11 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/assert"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

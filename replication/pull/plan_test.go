@@ -7,13 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )

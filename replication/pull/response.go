@@ -3,12 +3,11 @@ package pull
 import (
 	"errors"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/removal"
 	"sluice/replication/partition"

@@ -4,11 +4,10 @@ import (
 	"math"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/topicpartition"
 	"sluice/replication/internal/removal"
 	"sluice/replication/partition"
 )

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/logdir"

@@ -8,12 +8,11 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 	"sluice/replication/pull"
 	"sluice/storage/vfs"

@@ -9,10 +9,9 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/objstore"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/storage/partlog"
 )

@@ -6,8 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
 	"sluice/addon/bucket/layout"
@@ -15,6 +13,7 @@ import (
 	"sluice/addon/bucket/objstore"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/storage/partlog"
 	"sluice/storage/producer"
 )

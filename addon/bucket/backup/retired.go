@@ -11,11 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
 	"sluice/addon/bucket/objstore"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

@@ -10,10 +10,9 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/grace"
 	"sluice/addon/bucket/objstore"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"golang.org/x/sync/errgroup"
 
 	"sluice/addon/bucket/catalog"
@@ -22,6 +20,7 @@ import (
 	"sluice/addon/bucket/term"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

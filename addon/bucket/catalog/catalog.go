@@ -11,9 +11,8 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

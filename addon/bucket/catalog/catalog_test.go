@@ -7,10 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

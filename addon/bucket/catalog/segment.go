@@ -6,12 +6,11 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/partitioner"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/storage/epoch"
 )

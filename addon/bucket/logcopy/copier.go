@@ -9,12 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"golang.org/x/sync/errgroup"
 
 	"sluice/addon/bucket/objstore"
 	"sluice/internal/clock"
+	"sluice/protocol/topicpartition"
 )
 
 // Parallel is how many partitions are copied or restored at a time. Each holds a few parts in memory.

@@ -10,14 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/objstore"
 	"sluice/internal/clock"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/storage/vfs"
 )
 

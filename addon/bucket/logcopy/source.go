@@ -5,13 +5,12 @@ import (
 	"context"
 	"fmt"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logread"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 const fetchBytes = 4 << 20

@@ -14,8 +14,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,6 +24,7 @@ import (
 	"sluice/addon/bucket/tier"
 	"sluice/broker/config"
 	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

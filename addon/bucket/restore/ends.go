@@ -8,14 +8,13 @@ import (
 	"slices"
 	"sync"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/restore/plan"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logread"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

@@ -10,13 +10,12 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/restore/plan"
 	"sluice/broker/peer/topiclog"
 	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/topicpartition"
 )
 
 // settled is what a restore has brought back as far as it can, or given up. The next state follows the

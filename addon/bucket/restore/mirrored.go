@@ -7,12 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/restore/plan"
 	"sluice/protocol/ext/mirror"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

@@ -8,8 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -17,6 +15,7 @@ import (
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/restore/plan"
+	"sluice/protocol/topicpartition"
 )
 
 // findLostObjects returns, for a repair, all copies of each partition of which the store has lost one.

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
@@ -17,6 +15,7 @@ import (
 	"sluice/addon/bucket/tier"
 	"sluice/addon/bucket/tier/ownership"
 	"sluice/protocol/logread"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

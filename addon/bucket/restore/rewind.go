@@ -8,9 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

@@ -10,8 +10,6 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"golang.org/x/sync/errgroup"
 
 	"sluice/addon/bucket/backup"
@@ -21,6 +19,7 @@ import (
 	"sluice/addon/bucket/tier"
 	"sluice/broker/api/autocreate"
 	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

@@ -4,12 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/replica"
 )

@@ -7,9 +7,8 @@ import (
 	"reflect"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

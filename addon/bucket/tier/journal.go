@@ -7,13 +7,12 @@ import (
 	"slices"
 	"sync"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

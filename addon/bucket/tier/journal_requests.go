@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,6 +14,7 @@ import (
 	"sluice/protocol/logread"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 const (

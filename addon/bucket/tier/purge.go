@@ -6,13 +6,12 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 // maxPurged is how many segments one task deletes, so that partitions take turns.

@@ -7,12 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/tier/policy"
 	"sluice/addon/bucket/tier/reader"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"

@@ -5,12 +5,11 @@ import (
 	"runtime"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/tier/policy"
 	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/storage/partlog"
 )
 

@@ -9,11 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/tier/reader"
+	"sluice/protocol/topicpartition"
 )
 
 // Status describes a tiered partition on its leader, as of the last review.

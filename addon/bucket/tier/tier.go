@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
@@ -26,6 +24,7 @@ import (
 	"sluice/internal/memory"
 	"sluice/internal/rate"
 	"sluice/internal/wake"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"

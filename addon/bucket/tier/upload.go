@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -14,6 +12,7 @@ import (
 	"sluice/addon/bucket/tier/policy"
 	"sluice/internal/clock"
 	"sluice/internal/progress"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/storage/partlog"
 )

@@ -3,11 +3,10 @@ package mirroring
 import (
 	"sync"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/mirror/status"
 	"sluice/internal/rate"
 	"sluice/protocol/ext/mirror"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

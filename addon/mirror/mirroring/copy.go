@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/mirror/cursor"
 	"sluice/addon/mirror/plan"
 	"sluice/addon/mirror/status"
@@ -16,6 +14,7 @@ import (
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/replica"
 )

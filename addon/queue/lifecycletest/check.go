@@ -150,6 +150,9 @@ func (r *round) checkDelivery() error {
 	r.must(r.send(r.SQS[0], "last"))
 	d, err := queue.NewClient(r.kafka).Describe(r.t.Context(), r.name)
 	r.must(err)
+	if d.Error != "" {
+		return errors.New("its count is incomplete: " + d.Error)
+	}
 	take := r.receive
 	if r.random.IntN(2) == 0 {
 		take = r.work

@@ -8,8 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/backup"
@@ -18,6 +16,7 @@ import (
 	"sluice/broker/config"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"

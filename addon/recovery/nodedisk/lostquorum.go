@@ -8,12 +8,11 @@ import (
 	"net"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/recovery/plan"
 	"sluice/broker/node/advertise"
 	"sluice/broker/node/datadir"
 	"sluice/broker/node/kraft"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"

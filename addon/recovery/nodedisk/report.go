@@ -17,8 +17,6 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
@@ -29,6 +27,7 @@ import (
 	"sluice/broker/security/ssl"
 	"sluice/protocol/ext/idepoch"
 	"sluice/protocol/kafkaerr"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"

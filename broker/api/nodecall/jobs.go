@@ -7,8 +7,6 @@ import (
 	"cmp"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +17,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/protocol/kafkaerr"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

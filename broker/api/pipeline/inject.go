@@ -5,13 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/testhook/fault"
 	"sluice/broker/testhook/target"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

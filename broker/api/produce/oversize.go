@@ -8,13 +8,12 @@ import (
 	"math"
 	"strings"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/api/pipeline"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 // redriveSlackBytes covers the header that redrive adds to a record, less the queue's name.

@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/broker/assembly"
@@ -18,6 +16,7 @@ import (
 	"sluice/broker/testhook/cleared"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )

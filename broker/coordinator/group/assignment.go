@@ -7,11 +7,10 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 // partitionEpochs is a set of partitions, each with the member epoch at which it was assigned.

@@ -3,9 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 // Conversions to and from the consumer protocol that JoinGroup and SyncGroup carry as bytes.

@@ -5,9 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

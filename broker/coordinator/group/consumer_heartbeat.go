@@ -3,12 +3,11 @@ package group
 import (
 	"cmp"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/protocol/topicpartition"
 )
 
 // ConsumerHeartbeat joins, leaves or stays in a consumer group. The request must have no Refusal.

@@ -4,13 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 func errUpgrade(id, because string) error {

@@ -9,12 +9,11 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

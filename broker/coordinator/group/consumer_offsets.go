@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/uuid"
 )
 

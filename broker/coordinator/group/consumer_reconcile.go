@@ -4,11 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 // memberState has the values of logrecord.ConsumerAssignment.State.

@@ -4,10 +4,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 // parseStateRecord decodes a record and establishes the invariants that the groups rely on.

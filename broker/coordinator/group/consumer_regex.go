@@ -6,12 +6,11 @@ import (
 	"regexp/syntax"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 // Limits of regex subscriptions.

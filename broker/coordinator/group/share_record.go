@@ -6,10 +6,9 @@ import (
 	"slices"
 	"sort"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

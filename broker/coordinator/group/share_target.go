@@ -5,11 +5,10 @@ import (
 	"math"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/coordinator/internal/assignor"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 )
 
 // assignable narrows topics.ByName to each topic's leading initialized partitions.

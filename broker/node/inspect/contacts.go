@@ -10,11 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/brief"
-
 	"sluice/broker/config"
 	"sluice/broker/node/kraft"
 	"sluice/broker/peer/noderpc"
+	"sluice/internal/brief"
 	"sluice/protocol/ext/report"
 	"sluice/replication/metadata"
 	"sluice/replication/quorum"

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +17,8 @@ import (
 	"sluice/broker/share/persister"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/kafkaerr"
+	"sluice/protocol/topicpartition"
+	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
@@ -34,13 +34,19 @@ type Queues struct {
 type Call struct {
 	// For a partition's leader: inspect a queue, or purge it below an offset.
 	Group     []byte // JSON strings cannot hold every group ID
-	Partition topicpartition.Key
+	Partition calledPartition
 	Peek      int
 	Purge     *int64
 
 	// For a group coordinator: list the readers of Topics, and all queues.
 	Coordinators []int32 // partitions of __consumer_offsets
 	Topics       []string
+}
+
+// calledPartition is a topicpartition.Key with the names that it has on the wire.
+type calledPartition struct {
+	TopicID uuid.UUID `json:"Topic"`
+	Index   int32
 }
 
 // Result is the response to a Call.
@@ -68,7 +74,7 @@ func (q *Queues) callLeader(ctx context.Context, key sharestate.Key, c Call) (Re
 	if err != nil {
 		return Result{}, err
 	}
-	c.Group, c.Partition = []byte(key.Group), topicpartition.Key{TopicID: key.Topic, Index: key.Partition}
+	c.Group, c.Partition = []byte(key.Group), calledPartition{TopicID: key.Topic, Index: key.Partition}
 	return q.call(ctx, at.Leader, c)
 }
 
@@ -93,9 +99,9 @@ func (q *Queues) Serve(ctx context.Context, c *Call) (r Result, err error) {
 	case c.Coordinators != nil:
 		r.Readers, err = q.localReaders(c)
 	case c.Purge != nil:
-		err = q.Leader.Purge(ctx, string(c.Group), c.Partition, *c.Purge)
+		err = q.Leader.Purge(ctx, string(c.Group), topicpartition.Key(c.Partition), *c.Purge)
 	default:
-		r.Status, err = q.Leader.Inspect(ctx, string(c.Group), c.Partition, c.Peek)
+		r.Status, err = q.Leader.Inspect(ctx, string(c.Group), topicpartition.Key(c.Partition), c.Peek)
 	}
 	return r, err
 }

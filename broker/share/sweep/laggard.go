@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/broker/share"
+	"sluice/protocol/topicpartition"
 )
 
 // patience is how long a group may stand still before it is reported as holding up delete on ack.

@@ -6,14 +6,13 @@ import (
 	"math"
 	"sync"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/broker/backend"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/sharestate"
 	"sluice/broker/share"
 	"sluice/broker/share/delivery"
 	"sluice/broker/share/persister"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 

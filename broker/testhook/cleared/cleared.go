@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 
 	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/uuid"
 )
 

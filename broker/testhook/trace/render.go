@@ -7,11 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"sluice/internal/brief"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/peer/noderpc"
+	"sluice/internal/brief"
 	"sluice/protocol/uuid"
 )
 

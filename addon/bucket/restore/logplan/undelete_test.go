@@ -5,11 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/storage/epoch"
 )

@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/sharestate"
 	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
 

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/addon/bucket/backup"
@@ -17,6 +15,7 @@ import (
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/restore/logplan"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/producer"

@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/restore/logplan"
 	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

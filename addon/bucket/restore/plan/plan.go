@@ -13,14 +13,13 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/internal/shell"
 	"sluice/internal/units"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

@@ -9,14 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"github.com/cockroachdb/datadriven"
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/term"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

@@ -7,12 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/term"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 

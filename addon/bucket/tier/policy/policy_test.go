@@ -6,10 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/protocol/topicpartition"
-
 	"sluice/addon/bucket/catalog"
 	"sluice/protocol/logrecord"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/storage/partlog"
 )

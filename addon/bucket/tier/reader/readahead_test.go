@@ -12,8 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -21,6 +19,7 @@ import (
 	"sluice/addon/bucket/objstore"
 	"sluice/internal/clock"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/replica"
 	"sluice/storage/vfs"

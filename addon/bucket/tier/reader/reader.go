@@ -16,8 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"sluice/protocol/topicpartition"
-
 	"go.uber.org/zap"
 
 	"sluice/addon/bucket/catalog"
@@ -26,6 +24,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/rate"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/replica"
 )
 

@@ -6,10 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/brief"
-
 	"sluice/addon/registry/schema"
 	"sluice/addon/registry/schema/jsontree"
+	"sluice/internal/brief"
 	"sluice/internal/java"
 )
 

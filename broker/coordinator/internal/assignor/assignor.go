@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/uuid"
 )
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/uuid"
 )
 

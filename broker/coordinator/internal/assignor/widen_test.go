@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sluice/protocol/topicpartition"
-
 	"sluice/protocol/uuid"
 )
 

@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"sluice/addon/mirror/status"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"sluice/addon/mirror/mirrors"
+	"sluice/addon/mirror/status"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"

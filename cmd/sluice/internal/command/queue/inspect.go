@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/brief"
-
 	"github.com/spf13/cobra"
 
 	"sluice/addon/queue"
@@ -23,6 +21,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/command/schema"
+	"sluice/internal/brief"
 )
 
 var countColumns = []string{"READY", "IN-FLIGHT", "DELAYED", "BLOCKED", "DYING", "UNSCANNED", "OLDEST"}

@@ -10,13 +10,12 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"sluice/cmd/sluice/internal/cli/output"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/records/recordcsv"
 	"sluice/addon/records/recordjson"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/strictjson"
 	"sluice/internal/textfile"
 )
