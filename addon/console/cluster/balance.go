@@ -84,7 +84,7 @@ func showBalancePlan(c *call.Call, _ call.Empty) (out balancePlan, _ error) {
 		out.Brokers = append(out.Brokers, plannedLoad{b.ID, b.Rack, string(b.State), b.Cordoned, brokerShare(b.Before), brokerShare(b.After)})
 	}
 	for _, m := range plan.Moves[:min(len(plan.Moves), maxPlannedMoves)] {
-		out.Moves = append(out.Moves, plannedMove{call.TopicPartition{m.Topic, m.Partition}, m.Before, m.Replicas, m.Bytes, string(m.Reason), (*diskTransfer)(m.Transfer)})
+		out.Moves = append(out.Moves, plannedMove{call.TopicPartition{Topic: m.Topic, Partition: m.Partition}, m.Before, m.Replicas, m.Bytes, string(m.Reason), (*diskTransfer)(m.Transfer)})
 	}
 	return out, nil
 }

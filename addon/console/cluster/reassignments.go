@@ -24,7 +24,7 @@ func reassignments(c *call.Call, all report.Reports) (moves []reassignment, err 
 	for t := range c.Node.Image.Topics() {
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; len(p.Adding) > 0 || len(p.Removing) > 0 {
-				moves = append(moves, newReassignment(call.TopicPartition{t.Name, int32(i)}, p, all))
+				moves = append(moves, newReassignment(call.TopicPartition{Topic: t.Name, Partition: int32(i)}, p, all))
 			}
 		}
 	}

@@ -228,11 +228,11 @@ func deleteGroup(c *call.Call, q groupName) (queues.QueueEffect, error) {
 	if err != nil || len(deleted) == 0 {
 		return queues.QueueEffect{}, cmp.Or(err, errors.New("the DeleteGroups response lacks the group"))
 	}
-	return queues.QueueEffect{deleted[0].Warning}, deleted[0].Err
+	return queues.QueueEffect{Warning: deleted[0].Warning}, deleted[0].Err
 }
 
 func previewDeleteGroup(c *call.Call, q groupName) (queues.QueueEffect, error) {
-	return queues.QueueEffect{c.Queues().PreviewDeleteGroups(c, []string{q.Group})[q.Group]}, nil
+	return queues.QueueEffect{Warning: c.Queues().PreviewDeleteGroups(c, []string{q.Group})[q.Group]}, nil
 }
 
 func memberListing() call.Listing[member] {

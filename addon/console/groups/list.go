@@ -104,8 +104,8 @@ func describePage(c *call.Call, q call.Paging, listed []*groups.Group, unreachab
 	for _, g := range list.Groups {
 		names = append(names, g.Name)
 	}
-	found, unreachable := FindGroups(c, names, false)
-	described := SummarizeGroups(c, found, unreachable)
+	found, silent := FindGroups(c, names, false)
+	described := SummarizeGroups(c, found, silent)
 	for _, g := range described.Groups {
 		groupListing().Shorten(&g)
 		list.Groups[slices.Index(names, g.Name)] = g

@@ -98,11 +98,11 @@ func resetOffsets(c *call.Call, q offsetReset) (queues.QueueEffect, error) {
 		return queues.QueueEffect{}, err
 	}
 	warning, err := c.Queues().Reset(c, g, moves)
-	return queues.QueueEffect{warning}, err
+	return queues.QueueEffect{Warning: warning}, err
 }
 
 func asPreviewed(planned []groups.Move, previewed []queues.Position) (moves []groups.Move, _ error) {
-	ends, err := queues.Bounded{previewed}.Ends()
+	ends, err := queues.Bounded{Before: previewed}.Ends()
 	for _, m := range planned {
 		if to, shown := ends.Lookup(m.Topic, m.Partition); shown {
 			m.To = to.At

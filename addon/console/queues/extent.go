@@ -56,7 +56,7 @@ func queueExtent(c *call.Call, q queueSide) (extent, error) {
 	e, err := c.Queues().Extent(c, q.Queue, q.Dead)
 	shown := extent{Records: e.Records}
 	for _, end := range e.Ends.Sorted() {
-		shown.Before = append(shown.Before, Position{call.TopicPartition{end.Topic, end.Partition}, end.At})
+		shown.Before = append(shown.Before, Position{call.TopicPartition{Topic: end.Topic, Partition: end.Partition}, end.At})
 	}
 	return shown, err
 }
