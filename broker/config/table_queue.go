@@ -1,6 +1,7 @@
 package config
 
 import (
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/ext/route"
 )
@@ -22,6 +23,8 @@ var queueTopicRows = []Row{
 		Doc: "Deletes records of this age, like `retention.ms`, but not before every queue of the topic has finished them; -1 means never."},
 	{Name: queuewire.KeepUnfinished, Type: Boolean, Default: "false", Internal: true,
 		Doc: "Whether `retention.ms` spares the records that a queue has not finished. If unset, it does in a topic that has a queue's name and no `retention.ms` of its own."},
+	{Name: mirror.FromWriteKey, Type: Boolean, Default: "false", Internal: true,
+		Doc: "Whether a topic's own `retention.ms` of 604800000 counts from a record's write, as the default does. A mirror and a restore set it. It has no effect on another value."},
 	{Name: queuewire.Owner, Type: String, Internal: true,
 		Doc: "The queue that the topic was created for. `sluice queue delete` deletes only the topics that a queue owns."},
 }

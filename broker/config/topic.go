@@ -96,8 +96,10 @@ func (b *Broker) inherited(row *Row) value {
 	return row.defaultValue()
 }
 
-// RetentionIsBuiltIn reports whether neither the broker nor a topic with these overrides sets a retention time.
+// RetentionIsBuiltIn reports whether neither the broker nor a topic with these overrides sets a retention time,
+// or the topic asks for the built-in one.
 func (b *Broker) RetentionIsBuiltIn(overrides map[string]string) bool {
 	_, own := overrides["retention.ms"]
-	return !own && !slices.ContainsFunc(logRetentionSynonyms, func(s Synonym) bool { return b.IsSet(s.Name) })
+	return mirror.PinsBuiltInRetention(overrides) ||
+		!own && !slices.ContainsFunc(logRetentionSynonyms, func(s Synonym) bool { return b.IsSet(s.Name) })
 }

@@ -194,18 +194,29 @@ func (p *pass) readUnexpired(ctx context.Context, t plan.Topic) error {
 	if described.err != nil && !hidesConfigs(described.err) {
 		return described.err
 	}
-	var listed kadm.ListedOffsets
+	listAfter := func(ms int64) (kadm.ListedOffsets, error) {
+		listed, err := kadm.NewClient(p.source).ListOffsetsAfterMilli(ctx, ms, t.Name)
+		return listed, cmp.Or(err, listed.Error())
+	}
+	var listed, afterBackfill kadm.ListedOffsets
+	var err error
 	if sinceMs, known := plan.RetainedSince(described.configs, p.o.Clock.NowMs()); known {
-		var err error
-		listed, err = kadm.NewClient(p.source).ListOffsetsAfterMilli(ctx, sinceMs, t.Name)
-		if err := cmp.Or(err, listed.Error()); err != nil {
-			return err
-		}
+		listed, err = listAfter(sinceMs)
+	}
+	if beforeMs := plan.BackfilledBefore(described.configs, p.o.Clock.NowMs()); beforeMs > 0 && err == nil {
+		afterBackfill, err = listAfter(beforeMs)
+	}
+	if err != nil {
+		return err
 	}
 	for index := range t.Copies {
 		t.Copies[index].Unexpired = -1
 		if o, found := listed.Lookup(t.Name, int32(index)); found {
 			t.Copies[index].Unexpired = o.Offset
+		}
+		start := t.Copies[index].Original.Start
+		if o, found := afterBackfill.Lookup(t.Name, int32(index)); found && o.Offset > start {
+			t.Copies[index].Unexpired = start
 		}
 	}
 	return nil

@@ -38,12 +38,12 @@ func (p *pass) auditSettings(ctx context.Context) []status.Finding {
 }
 
 func (p *pass) auditTopicConfigs(ctx context.Context, topics []string) (found []status.Finding) {
-	theirs := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, topics, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+	theirs := p.sourceTopicConfigs(ctx, topics, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		isDefault := c.Source == kmsg.ConfigSourceDefaultConfig
 		isOverride := c.Source == kmsg.ConfigSourceDynamicTopicConfig && !plan.Transient(c.Name)
 		return isOverride || plan.Copied(c.Name, isDefault) || plan.Validates(c.Name) && !isDefault
 	})
-	ours := describeConfigs(ctx, p.local, kmsg.ConfigResourceTypeTopic, topics, func(kmsg.DescribeConfigsResponseResourceConfig) bool { return true })
+	ours := describeConfigs(ctx, p.local, kmsg.ConfigResourceTypeTopic, topics, anyConfig)
 	for _, name := range topics {
 		subject := "topic " + name
 		switch {

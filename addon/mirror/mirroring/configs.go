@@ -19,6 +19,7 @@ import (
 	"sluice/client"
 	"sluice/internal/units"
 	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/report"
 	"sluice/replication/metadata"
 )
 
@@ -35,9 +36,10 @@ func hidesConfigs(err error) bool {
 	return isDenial(err) || errors.Is(err, errNoConfigs) || errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.InvalidRequest)
 }
 
-// describeConfigs returns the configs that pass a test, with an entry for each name.
+// describeConfigs returns the configs that pass a test, with an entry for each name. keys limits the request.
 func describeConfigs(
 	ctx context.Context, cluster *kgo.Client, kind kmsg.ConfigResourceType, names []string, keep func(kmsg.DescribeConfigsResponseResourceConfig) bool,
+	keys ...string,
 ) map[string]describedConfigs {
 	all := map[string]describedConfigs{}
 	if len(names) == 0 {
@@ -45,7 +47,7 @@ func describeConfigs(
 	}
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range names {
-		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: keys})
 	}
 	response, err := request.RequestWith(ctx, cluster)
 	if err != nil && lacksAPI(ctx, cluster, kmsg.DescribeConfigs) {
@@ -80,13 +82,32 @@ func lacksAPI(ctx context.Context, cluster *kgo.Client, key kmsg.Key) bool {
 
 // sourceConfigs reads the configs that the mirror copies.
 func (p *pass) sourceConfigs(ctx context.Context, kind kmsg.ConfigResourceType, names []string) map[string]describedConfigs {
-	return describeConfigs(ctx, p.source, kind, names, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
-		if kind == kmsg.ConfigResourceTypeGroupConfig {
-			return isGroupConfig(c)
-		}
+	if kind == kmsg.ConfigResourceTypeGroupConfig {
+		return describeConfigs(ctx, p.source, kind, names, isGroupConfig)
+	}
+	return p.sourceTopicConfigs(ctx, names, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 		return plan.Copied(c.Name, c.Source == kmsg.ConfigSourceDefaultConfig)
 	})
 }
+
+// sourceTopicConfigs is describeConfigs for the source's topics. It adds mirror.FromWriteKey to a built-in
+// retention, whose value alone would make a copy delete a backfill.
+func (p *pass) sourceTopicConfigs(ctx context.Context, names []string, keep func(kmsg.DescribeConfigsResponseResourceConfig) bool) map[string]describedConfigs {
+	all := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, names, keep)
+	unsure := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return all[name].configs["retention.ms"] != mirror.BuiltInRetentionMs })
+	reports := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, unsure, anyConfig, report.OfBuiltInRetention.Names()...)
+	for _, name := range unsure {
+		switch d := reports[name]; {
+		case d.err != nil && !hidesConfigs(d.err):
+			all[name] = describedConfigs{err: d.err}
+		case report.OfBuiltInRetention.In(d.configs):
+			all[name].configs[mirror.FromWriteKey] = "true"
+		}
+	}
+	return all
+}
+
+func anyConfig(kmsg.DescribeConfigsResponseResourceConfig) bool { return true }
 
 // copying returns the topics that the mirror goes on copying, and that the source shows.
 func (p *pass) copying() (topics []markedTopic) {

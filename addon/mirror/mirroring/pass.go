@@ -35,6 +35,8 @@ type pass struct {
 	memory     *memory
 	// background runs work until the supervisor closes. It is nil in an audit on request.
 	background func(work func(context.Context))
+	// contacting precedes the first request to the source, and done follows it. It is nil like background.
+	contacting func() (done func())
 
 	image   *metadata.Image
 	topics  []markedTopic // the mirror's, in image
@@ -163,6 +165,9 @@ func (p *pass) readSource(ctx context.Context) (err error) {
 	const patience = dialTimeout + requestTimeout
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+	if p.contacting != nil {
+		defer p.contacting()()
+	}
 	p.view, err = describeSource(bounded, p.source, nil)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 		return status.Unreachable.Because("the source has not responded within %s", patience)

@@ -133,6 +133,7 @@ func (s *supervisor) runPass() error {
 	began := s.o.Clock.Elapsed()
 	p := newPass(s.o, s.definition, &s.memory)
 	p.background = func(work func(context.Context)) { s.workers.Go(func() { work(s.ctx) }) }
+	p.contacting = func() func() { return s.publishIfSlow(p) }
 	if p.check(localSubject, s.connectLocalLocked()) {
 		p.check("its definition", s.connectSourceLocked())
 		p.local, p.source, p.registry = s.local, s.source, s.registry
@@ -175,7 +176,30 @@ func newPass(o *Options, d definition.Definition, m *memory) *pass {
 	return p
 }
 
-func (s *supervisor) publish(p *pass, pause time.Duration) {
+// publishIfSlow shows what the first pass knows of this cluster, unless it is cancelled soon. A command that
+// withdraws a stop must learn whether the mirror has switched over, and would wait for a frozen source.
+func (s *supervisor) publishIfSlow(p *pass) (cancel func()) {
+	const patience = 2 * time.Second
+	s.mu.Lock()
+	published := s.overview != nil
+	s.mu.Unlock()
+	if published || p.stored.Cluster == "" { // the creator of a mirror waits for the first contact
+		return func() {}
+	}
+	overview, partitions := p.overview()
+	overview.Busy, overview.Waiting = true, []string{"the source has not responded yet"}
+	timer := time.AfterFunc(patience, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.overview == nil {
+			s.overview, s.stopped = overview, partitions
+		}
+	})
+	return func() { timer.Stop() }
+}
+
+// overview returns what the pass has found, and the partitions that have stopped.
+func (p *pass) overview() (*status.Overview, []status.Partition) {
 	const maxLines = 20
 	// The commands wait while the mirror is busy, so they report a registry that fails.
 	firstSchemas := p.memory.schemas == nil && p.memory.nextSchemas != nil
@@ -200,6 +224,11 @@ func (s *supervisor) publish(p *pass, pause time.Duration) {
 			overview.Topics[i].Switch = p.stored.switchOf(t.Name)
 		}
 	}
+	return overview, partitions
+}
+
+func (s *supervisor) publish(p *pass, pause time.Duration) {
+	overview, partitions := p.overview()
 	p.logProblems()
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -73,6 +73,18 @@ func RetainedSince(configs map[string]string, nowMs int64) (sinceMs int64, known
 	return max(0, nowMs-ms), true
 }
 
+// BackfilledBefore returns the timestamp before which a record that a topic with these configs still has was
+// written late, and so is retained. Otherwise its segment would have expired. It is 0 if only timestamps count.
+func BackfilledBefore(configs map[string]string, nowMs int64) int64 {
+	const defaultSegmentMs, slackMs = "604800000", 3_600_000 // retention is checked only now and then
+	sinceMs, known := RetainedSince(configs, nowMs)
+	segmentMs, err := strconv.ParseInt(cmp.Or(configs["segment.ms"], defaultSegmentMs), 10, 64)
+	if !known || err != nil || !mirror.PinsBuiltInRetention(configs) {
+		return 0
+	}
+	return max(0, max(0, sinceMs-segmentMs)-slackMs)
+}
+
 // DeletesOnAck reports whether a topic with these configs deletes the jobs that its workers have finished.
 func DeletesOnAck(configs map[string]string) bool {
 	return strings.EqualFold(configs[queuewire.DeleteOnAck], "true")

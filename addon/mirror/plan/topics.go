@@ -82,7 +82,7 @@ var copiedConfigs = map[string]bool{
 	"min.cleanable.dirty.ratio": false, "min.compaction.lag.ms": false, "segment.bytes": false, "segment.ms": false,
 
 	AcceptsDeadLetters: false, queuewire.DeleteOnAck: false, queuewire.KeepFinishedMs: false, queuewire.Owner: false,
-	queuewire.DeadLetterSources: false,
+	queuewire.DeadLetterSources: false, mirror.FromWriteKey: false,
 
 	"confluent.schema.validation.context.name": false, "sluice.key.schema": false, "sluice.value.schema": false,
 }

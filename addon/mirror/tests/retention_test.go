@@ -1,0 +1,105 @@
+package tests
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/addon/mirror/mirrors"
+	"sluice/broker"
+	"sluice/broker/brokertest"
+	"sluice/client"
+)
+
+func backfill(c *brokertest.Cluster, topic string) {
+	c.Helper()
+	c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: topic, Value: []byte("old"), Timestamp: time.Now().AddDate(-1, 0, 0)}).FirstErr())
+}
+
+func setRetention(c *brokertest.Cluster, topic string, ms *string) {
+	c.Helper()
+	change := client.ConfigChange{Name: "retention.ms", Value: ms}
+	if ms == nil {
+		change.Op = kmsg.IncrementalAlterConfigOpDelete
+	}
+	c.Must(client.AlterConfigs(c.Context(), c.Kafka, kmsg.ConfigResourceTypeTopic, topic, change))
+}
+
+func checksRetentionOften(_, destination *broker.Config) {
+	destination.Overrides["log.retention.check.interval.ms"] = "1000"
+}
+
+func TestMirrorRetention_KeepsABackfill(t *testing.T) {
+	t.Parallel()
+	for _, hours := range []string{"", "24", "168"} {
+		runMirror(t, 1, func(l mirrorLink) {
+			l.source.CreateTopic("new", 1)
+			l.source.CreateTopic("existing", 1, "retention.ms=604800000") // its copy is as that of an earlier release
+			l.source.CreateTopic("chosen", 1)
+			backfill(l.source, "new")
+			l.create(".*")
+			l.awaitCopy("new", "existing", "chosen")
+			setRetention(l.source, "existing", nil)
+			setRetention(l.source, "chosen", new("604800000"))
+			l.Pass(40 * time.Second)
+			backfill(l.source, "existing")
+			backfill(l.source, "chosen")
+			l.Pass(10 * time.Second)
+			l.Equal(l.verify(false).Findings, "[]")
+			l.switchOver(mirrors.Stop{})
+			l.Pass(5 * time.Second)
+			starts := logRanges(l.Cluster, "new", "existing", "chosen")
+			l.Equal([]int64{starts["new"][0].Start, starts["existing"][0].Start, starts["chosen"][0].Start}, "[0 0 1]")
+
+			setRetention(l.Cluster, "new", new("86400000")) // has Kafka's meaning
+			l.Pass(5 * time.Second)
+			l.Equal(logRanges(l.Cluster, "new")["new"][0].Start, "1")
+		}, checksRetentionOften, func(_, destination *broker.Config) {
+			if hours != "" {
+				destination.Overrides["log.retention.hours"] = hours
+			}
+		})
+	}
+}
+
+func TestMirrorRetention_AuditFindsADeletedBackfill(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1, "retention.ms=604800000")
+		backfill(l.source, "t")
+		l.create("t")
+		l.Pass(40 * time.Second)
+		setRetention(l.source, "t", nil)
+		l.Pass(40 * time.Second)
+		l.Contains(l.verify(false).Findings, "which the source retains: to copy them again")
+	}, checksRetentionOften, func(source, _ *broker.Config) { source.Overrides["log.initial.task.delay.ms"] = "3600000" })
+}
+
+func TestMirrorStop_IsWithdrawnSoonWhileTheSourceIsFrozen(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		l.create("t")
+		before := l.awaitCopy("t")
+		l.Must(l.source.Controls.AddFault(broker.Fault{API: "Metadata", DelayMs: 60_000}))
+		l.Must(mirrors.Stop{}.Begin(l.Context(), l.Kafka, before))
+		l.Pass(8 * time.Second)
+		ctx, cancel := context.WithTimeout(l.Context(), 10*time.Second) // of the simulated clock
+		defer cancel()
+		m, err := mirrors.Stop{}.Withdraw(ctx, l.Kafka, before)
+		l.Must(err)
+		l.Equal([]bool{mirrors.Stop{}.Decided(m), m.Settled()}, "[false false]")
+	})
+}
+
+func TestMirrorCreate_ReportsOnlyAfterTheFirstContact(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.Must(l.source.Controls.AddFault(broker.Fault{API: "Metadata", DelayMs: 60_000}))
+		l.create("t")
+		l.Equal(l.await("a report", func(m mirrors.Mirror) bool { return m.Supervised }).State, "unreachable")
+	})
+}
