@@ -65,6 +65,8 @@ type State struct {
 	// Defaults has the values that topics inherit for the configs that decide how long a record is kept. A
 	// state of an earlier release has none.
 	Defaults map[string]string `json:"defaults,omitempty"`
+	// BuiltInRetention means that nobody has set the retention.ms in Defaults, which counts from a record's write.
+	BuiltInRetention bool `json:"builtInRetention,omitempty"`
 	// Deleted lists the topics that an earlier state can bring back, the latest last.
 	Deleted []Deletion `json:"deleted,omitempty"`
 	// Records are metadata records: SCRAM credentials, ACLs, quotas, and the configs that belong to no

@@ -80,7 +80,7 @@ func (s *Service) backUp(ctx context.Context, done settled) (*backup.State, erro
 	}
 	state.History = claim.History
 	state.MetadataOffset = image.Offset()
-	state.Defaults = topicDefaults(s.Config())
+	state.Defaults, state.BuiltInRetention = topicDefaults(s.Config()), s.Config().RetentionIsBuiltIn(nil)
 	state.NoteDeletions(stored.Latest, stored.Key, time.UnixMilli(nowMs), time.Duration(s.Config().Remote().DeleteGraceMs)*time.Millisecond)
 	if done.predecessor != nil {
 		state.InheritDeletions(done.predecessor)

@@ -5,6 +5,7 @@ import (
 
 	"sluice/addon/bucket/restore/plan"
 	"sluice/broker/config"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )
@@ -31,10 +32,13 @@ func (s *Service) defaultsAfter(records []logrecord.ClusterRecord) map[string]st
 			cluster[c.Name] = *c.Value
 		}
 	}
-	if len(cluster) == 0 {
-		return topicDefaults(b)
+	if len(cluster) > 0 {
+		maps.Copy(cluster, image.Configs(metadata.ConfigResource{Type: metadata.BrokerResource})) // what the cluster has set itself stays
+		b, _ = b.WithDynamic(cluster, nil)
 	}
-	maps.Copy(cluster, image.Configs(metadata.ConfigResource{Type: metadata.BrokerResource})) // what the cluster has set itself stays
-	after, _ := b.WithDynamic(cluster, nil)
-	return topicDefaults(after)
+	defaults := topicDefaults(b)
+	if b.RetentionIsBuiltIn(nil) {
+		defaults[mirror.FromWriteKey] = "true"
+	}
+	return defaults
 }

@@ -39,6 +39,7 @@ type View struct {
 	// Partitions are those of the cluster's selected topics, in order, by topic ID.
 	Partitions map[uuid.UUID][]Partition
 	// Defaults returns the LifetimeKeys of a topic without overrides, once some records are restored.
+	// A built-in retention comes with mirror.FromWriteKey.
 	Defaults func([]logrecord.ClusterRecord) map[string]string
 	Lost     InternalLosses // zero unless ChecksLosses
 

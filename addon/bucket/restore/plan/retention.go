@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sluice/addon/bucket/backup"
+	"sluice/protocol/ext/mirror"
 )
 
 // LifetimeKeys are the topic configs that decide when a record is deleted, or backed up.
@@ -39,6 +40,12 @@ func (p *Plan) keepRetention() {
 		}
 		configs := map[string]string{}
 		maps.Copy(configs, t.Configs)
+		// Only both configs keep a backfill, which the new brokers' retention would delete at once.
+		if survey.State.BuiltInRetention && configs["retention.ms"] == "" && !mirror.PinsBuiltInRetention(defaults) {
+			configs["retention.ms"], configs[mirror.FromWriteKey] = mirror.BuiltInRetentionMs, "true"
+			setting := "retention.ms=" + mirror.BuiltInRetentionMs + " with " + mirror.FromWriteKey + "=true"
+			changed[setting] = append(changed[setting], t.Name)
+		}
 		for key, value := range old {
 			if _, own := configs[key]; !own && value != defaults[key] && !weakensBackup(key, value) {
 				configs[key] = value
