@@ -15,15 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/report"
 )
 
 // BuiltInRetentionMs is the retention.ms that VisibleConfigs leaves out. It counts from a record's arrival.
-const BuiltInRetentionMs = "604800000"
+const BuiltInRetentionMs = mirror.BuiltInRetentionMs
 
 // VisibleConfigs returns a topic's effective configs, for a caller that can do without them. It returns
-// none if the topic is missing, the user may not see them, or a request fails. It leaves out
-// retention.ms if the broker says that it is built in, because the same value has another meaning once set.
+// none if the topic is missing, the user may not see them, or a request fails: see AreUnknown. It leaves
+// out retention.ms if the broker says that it is built in, because the same value has another meaning once set.
 func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]string {
 	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
 	// before Kafka 2.3 report no operations.
@@ -71,6 +72,9 @@ func dropBuiltInRetention(ctx context.Context, cl *kgo.Client, configs map[strin
 	}
 }
 
+// AreUnknown reports whether a topic's configs could not be read, so that a missing one is not its default.
+func AreUnknown(configs map[string]string) bool { return configs["cleanup.policy"] == "" }
+
 // IsCompacted reports whether a topic with these configs is compacted.
 func IsCompacted(configs map[string]string) bool {
 	return strings.Contains(configs["cleanup.policy"], "compact")
@@ -84,7 +88,7 @@ func Outlives(configs map[string]string, age time.Duration) bool {
 
 func isBeyond(retentionMs string, configs map[string]string, age time.Duration) bool {
 	limit, err := strconv.ParseInt(retentionMs, 10, 64)
-	return err == nil && limit >= 0 && age.Milliseconds() > limit && strings.Contains(configs["cleanup.policy"], "delete")
+	return err == nil && limit >= 0 && age.Milliseconds() > limit && (AreUnknown(configs) || strings.Contains(configs["cleanup.policy"], "delete"))
 }
 
 func expiresOnArrival(configs map[string]string, age time.Duration) bool {
@@ -106,8 +110,13 @@ func CheckExpiry(topic string, configs map[string]string, age time.Duration) err
 }
 
 // ExpiryWarning says that a topic with these configs will soon delete a new record whose timestamp has
-// that age, or returns "".
+// that age, or that this is unknown, or returns "".
 func ExpiryWarning(topic string, configs map[string]string, age time.Duration) string {
+	// Few retentions are shorter than an hour, and an ordinary producer's timestamps are younger.
+	if AreUnknown(configs) && configs["retention.ms"] == "" && age > time.Hour {
+		return fmt.Sprintf("some timestamps are over an hour old, and the retention of %s could not be checked, which needs DESCRIBE_CONFIGS: "+
+			"it may delete those records within minutes", topic)
+	}
 	if !expiresOnArrival(configs, age) {
 		return ""
 	}

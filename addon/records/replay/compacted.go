@@ -45,7 +45,8 @@ func (c *copying) endsIfOvertaken(ctx context.Context) (map[int32]offsets.Range,
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Patience)
 	defer cancel()
-	if !client.IsCompacted(client.VisibleConfigs(ctx, c.Source.Kafka, c.Source.Name)) {
+	configs := client.VisibleConfigs(ctx, c.Source.Kafka, c.Source.Name)
+	if !client.IsCompacted(configs) && !client.AreUnknown(configs) {
 		return nil, ctx.Err()
 	}
 	// Compaction never passes an open transaction, so the copy need not wait for one.
@@ -53,6 +54,10 @@ func (c *copying) endsIfOvertaken(ctx context.Context) (map[int32]offsets.Range,
 	ends := logs[c.Source.Name]
 	if err != nil || !slices.ContainsFunc(c.state.Ranges, func(r Range) bool { return r.End < ends[r.Partition].End }) {
 		return nil, err
+	}
+	if client.AreUnknown(configs) { // the gaps may be only those of transactions, so the range stays
+		c.Note(c.Source.Name + " may be compacted, which only DESCRIBE_CONFIGS shows: a key that has changed after the range may then be missing from the copy")
+		return nil, nil
 	}
 	return ends, nil
 }

@@ -31,12 +31,17 @@ func (j Job) openTarget(ctx context.Context, source *client.Leaders, s *State) (
 	w := &writer{Leaders: j.leadersOf(j.Target)}
 	err := w.Open(ctx, &s.TargetID)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.TargetID == "" {
+		var planned newTarget
+		if planned, err = j.planTarget(ctx); err != nil {
+			return nil, err
+		}
 		if j.DryRun {
 			j.Note("the topic " + j.Target.Name + " would be created like " + j.Source.Name)
-			w.sequences = make([]int32, source.Partitions())
+			w.sequences, w.configs = make([]int32, source.Partitions()), planned.effective
+			w.producer = kmsg.NewPtrInitProducerIDResponse() // as below
 			return w, nil
 		}
-		if err := j.createTarget(ctx, source.Partitions()); err != nil {
+		if err := j.createTarget(ctx, source.Partitions(), planned); err != nil {
 			return nil, err
 		}
 		err = w.Retry(ctx, func(ctx context.Context) error { return w.Open(ctx, &s.TargetID) })
@@ -69,11 +74,23 @@ func (j Job) openTarget(ctx context.Context, source *client.Leaders, s *State) (
 	return w, client.Failed("get a producer ID", err, "")
 }
 
-func (j Job) createTarget(ctx context.Context, partitions int) error {
+// newTarget has the configs of a target that is to be created.
+type newTarget struct {
+	own               map[string]*string
+	source, effective map[string]string // as of client.VisibleConfigs
+	omitted           []string          // the source's configs that are not passed on
+}
+
+func (j Job) planTarget(ctx context.Context) (newTarget, error) {
 	ctx, cancel := context.WithTimeout(ctx, j.Patience)
 	defer cancel()
 	source := client.VisibleConfigs(ctx, j.Source.Kafka, j.Source.Name)
-	configs := map[string]*string{}
+	if client.AreUnknown(source) { // the target's defaults could delete what the source keeps
+		return newTarget{}, fmt.Errorf("cannot read the retention and compaction of %[1]s, which a new %[2]s needs: "+
+			"create %[2]s first, or get DESCRIBE_CONFIGS on %[1]s", j.Source.Name, j.Target.Name)
+	}
+	configs, effective := map[string]*string{}, client.NewTopicConfigs(ctx, j.Target.Kafka, j.Target.Name, -1)
+	seesDefaults := !client.AreUnknown(effective)
 	names, omitted := inheritedConfigs, []string{schemas.Key.Config(), schemas.Value.Config(), schemawire.ContextConfig}
 	if j.Source.Kafka == j.Target.Kafka { // another cluster may not know these
 		names = slices.Concat(names, omitted)
@@ -81,24 +98,31 @@ func (j Job) createTarget(ctx context.Context, partitions int) error {
 	}
 	for _, name := range names {
 		if value := source[name]; value != "" {
-			configs[name] = &value
+			configs[name], effective[name] = &value, value
 		}
 	}
 	// The built-in retention is passed on by leaving it unset, unless the target's default is shorter.
-	if source["cleanup.policy"] != "" && source["retention.ms"] == "" {
-		inherited := client.NewTopicConfigs(ctx, j.Target.Kafka, j.Target.Name, -1)
-		inherited["cleanup.policy"] = source["cleanup.policy"]
-		if client.Outlives(inherited, 7*24*time.Hour) {
-			configs["retention.ms"] = new(client.BuiltInRetentionMs)
-		}
+	switch {
+	case source["retention.ms"] != "":
+	case !seesDefaults:
+		j.Note("the topic " + j.Target.Name + " gets the default retention of its brokers, which could not be checked")
+	case client.Outlives(effective, 7*24*time.Hour):
+		configs["retention.ms"], effective["retention.ms"] = new(client.BuiltInRetentionMs), client.BuiltInRetentionMs
 	}
-	created, err := kadm.NewClient(j.Target.Kafka).CreateTopic(ctx, int32(partitions), -1, configs, j.Target.Name)
+	return newTarget{own: configs, source: source, effective: effective, omitted: omitted}, nil
+}
+
+func (j Job) createTarget(ctx context.Context, partitions int, planned newTarget) error {
+	ctx, cancel := context.WithTimeout(ctx, j.Patience)
+	defer cancel()
+	source := planned.source
+	created, err := kadm.NewClient(j.Target.Kafka).CreateTopic(ctx, int32(partitions), -1, planned.own, j.Target.Name)
 	switch err = cmp.Or(err, created.Err); {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return nil
 	case err == nil:
 		j.Note("created the topic " + j.Target.Name + " like " + j.Source.Name)
-		for _, name := range omitted {
+		for _, name := range planned.omitted {
 			switch {
 			case name == schemawire.ContextConfig && schemas.TopicContext(source) != "":
 				j.Note("the topic " + j.Target.Name + " lacks the source's " + name + ": set it there if the records keep their schema IDs")

@@ -93,7 +93,7 @@ func (w *writer) predictRefusal(r *kgo.Record) error {
 	}
 	limit, err := strconv.Atoi(w.configs["max.message.bytes"])
 	if err != nil {
-		return nil //nolint:nilerr // the user may not see the configs, or the topic does not exist yet
+		return nil //nolint:nilerr // the user may not see the configs
 	}
 	builder := w.fill(0, compress.Codec(r.Attrs.CompressionType()), []*kgo.Record{r})
 	if builder.SizeBytes() <= limit { // spares the compression

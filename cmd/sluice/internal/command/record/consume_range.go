@@ -98,7 +98,10 @@ func warnOfCompaction(ctx context.Context, stderr io.Writer, c *connect.Client, 
 	ctx, cancel := c.Bound(ctx)
 	defer cancel()
 	for _, topic := range topics {
-		if client.IsCompacted(client.VisibleConfigs(ctx, c.Client, topic)) {
+		switch configs := client.VisibleConfigs(ctx, c.Client, topic); {
+		case client.AreUnknown(configs):
+			warn(stderr, topic+" may be compacted, which only DESCRIBE_CONFIGS shows: a key that has changed since --to may then be missing")
+		case client.IsCompacted(configs):
 			warn(stderr, topic+" is compacted, so a key that has changed since --to may be missing")
 		}
 	}

@@ -299,7 +299,11 @@ func (c *copyRun) choose(ctx context.Context, r *kgo.Record, saved *resumeFile) 
 		c.readContexts.Do(func() {
 			bounded, cancel := c.source.Bound(ctx)
 			defer cancel()
-			c.mapper.UseConfigs(client.VisibleConfigs(bounded, c.source.Client, c.Source), client.VisibleConfigs(bounded, c.target.Client, c.Target))
+			source, target := client.VisibleConfigs(bounded, c.source.Client, c.Source), client.VisibleConfigs(bounded, c.target.Client, c.Target)
+			if client.AreUnknown(source) || client.AreUnknown(target) && !bool(c.dryRun) { // a dry run may have no target
+				warn(c.stderr, "without DESCRIBE_CONFIGS on a topic, its schemas are taken to be in the registry's default context")
+			}
+			c.mapper.UseConfigs(source, target)
 		})
 		err := c.mapper.Map(ctx, r)
 		if errors.As(err, new(*schemas.TargetError)) {
