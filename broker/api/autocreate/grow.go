@@ -37,9 +37,10 @@ type Growth struct {
 	Creator Creator
 
 	mu sync.Mutex
-	// reached has, by topic ID, the most replicas that all partitions have had since this node's start,
-	// but no more than there are brokers.
-	reached map[uuid.UUID]int
+	// passedOver has, by topic ID, the brokers that were available when the topic last needed no replica, and
+	// have been ever since. An operator who takes replicas from one of them is about to remove it, so it
+	// must not get them back.
+	passedOver map[uuid.UUID]map[metadata.BrokerID]bool
 }
 
 // HasWork reports whether Step has work. Every broker calls it with each image.
@@ -57,30 +58,45 @@ func (g *Growth) Step(ctx context.Context) (service.Due, error) {
 	return service.After(growthInterval), cmp.Or(c.reassign(ctx, addedReplicas(image, g.growing(image, cfg))), c.alter(ctx, raisedMinimums(image, cfg)))
 }
 
-// growing returns the internal topics that have never had as many replicas as the cluster allows. An
-// operator who takes replicas away is about to remove their broker, which must not get them back.
-func (g *Growth) growing(image *metadata.Image, cfg *config.Broker) (topics []*metadata.Topic) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	possible, reached := min(countBrokers(image), isr.SafeReplicas), map[uuid.UUID]int{}
-	for _, name := range owntopic.Names() {
-		if t, exists := image.Topic(name); exists && grows(name, cfg) {
-			reached[t.ID] = min(max(g.reached[t.ID], fewestReplicas(t)), possible)
-			if reached[t.ID] < possible {
-				topics = append(topics, t)
-			}
-		}
-	}
-	g.reached = reached
-	return topics
+// A growingTopic lacks replicas, which the candidates may get.
+type growingTopic struct {
+	*metadata.Topic
+	candidates []*metadata.Broker
 }
 
-func fewestReplicas(t *metadata.Topic) int {
-	fewest := isr.SafeReplicas
-	for i := range t.Partitions {
-		fewest = min(fewest, len(t.Partitions[i].Replicas))
+// growing returns the internal topics that have fewer replicas than the available brokers allow.
+func (g *Growth) growing(image *metadata.Image, cfg *config.Broker) (topics []growingTopic) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	available := slices.DeleteFunc(slices.Collect(image.Brokers()), func(b *metadata.Broker) bool {
+		return b.Fenced || b.InControlledShutdown || !b.HasUncordonedDirectory()
+	})
+	hasRoom := func(p metadata.Partition) bool {
+		return len(p.Replicas) < isr.SafeReplicas &&
+			slices.ContainsFunc(available, func(b *metadata.Broker) bool { return !slices.Contains(p.Replicas, b.ID) })
 	}
-	return fewest
+	passedOver := map[uuid.UUID]map[metadata.BrokerID]bool{}
+	for _, name := range owntopic.Names() {
+		t, exists := image.Topic(name)
+		if !exists || !grows(name, cfg) {
+			continue
+		}
+		passedOver[t.ID] = map[metadata.BrokerID]bool{}
+		complete := !slices.ContainsFunc(t.Partitions, hasRoom)
+		var candidates []*metadata.Broker
+		for _, b := range available {
+			if complete || g.passedOver[t.ID][b.ID] {
+				passedOver[t.ID][b.ID] = true
+			} else {
+				candidates = append(candidates, b)
+			}
+		}
+		if candidates != nil {
+			topics = append(topics, growingTopic{t, candidates})
+		}
+	}
+	g.passedOver = passedOver
+	return topics
 }
 
 func (c Creator) reassign(ctx context.Context, topics []kmsg.AlterPartitionAssignmentsRequestTopic) error {
@@ -139,7 +155,7 @@ func grows(name string, cfg *config.Broker) bool {
 }
 
 // addedReplicas returns the reassignments of the partitions that can have more replicas.
-func addedReplicas(image *metadata.Image, growing []*metadata.Topic) (topics []kmsg.AlterPartitionAssignmentsRequestTopic) {
+func addedReplicas(image *metadata.Image, growing []growingTopic) (topics []kmsg.AlterPartitionAssignmentsRequestTopic) {
 	for _, t := range growing {
 		moves := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: t.Name}
 		added := map[metadata.BrokerID]int{}
@@ -148,7 +164,7 @@ func addedReplicas(image *metadata.Image, growing []*metadata.Topic) (topics []k
 			if p.Leader == metadata.NoBroker || len(p.Adding)+len(p.Removing) > 0 {
 				continue
 			}
-			if replicas := extended(image, p.Replicas, added); len(replicas) > len(p.Replicas) {
+			if replicas := extended(image, p.Replicas, t.candidates, added); len(replicas) > len(p.Replicas) {
 				move := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i)}
 				for _, id := range replicas {
 					move.Replicas = append(move.Replicas, int32(id))
@@ -163,9 +179,9 @@ func addedReplicas(image *metadata.Image, growing []*metadata.Topic) (topics []k
 	return topics
 }
 
-// extended fills up a partition's replicas with running brokers. It prefers other racks, and then the
+// extended fills up a partition's replicas with candidates. It prefers other racks, and then the
 // brokers that have been added least often, which it counts in added.
-func extended(image *metadata.Image, replicas []metadata.BrokerID, added map[metadata.BrokerID]int) []metadata.BrokerID {
+func extended(image *metadata.Image, replicas []metadata.BrokerID, candidates []*metadata.Broker, added map[metadata.BrokerID]int) []metadata.BrokerID {
 	inRackOf := func(b *metadata.Broker) (count int) {
 		for _, id := range replicas {
 			if other, registered := image.Broker(id); registered && other.Rack == b.Rack {
@@ -175,9 +191,7 @@ func extended(image *metadata.Image, replicas []metadata.BrokerID, added map[met
 		return count
 	}
 	for len(replicas) < isr.SafeReplicas {
-		free := slices.DeleteFunc(slices.Collect(image.Brokers()), func(b *metadata.Broker) bool {
-			return b.Fenced || b.InControlledShutdown || !b.HasUncordonedDirectory() || slices.Contains(replicas, b.ID)
-		})
+		free := slices.DeleteFunc(slices.Clone(candidates), func(b *metadata.Broker) bool { return slices.Contains(replicas, b.ID) })
 		if len(free) == 0 {
 			break
 		}

@@ -101,3 +101,11 @@ func (r *ReplicationCheck) Run(image *metadata.Image, cfg *config.Broker, log *z
 			zap.String("fix", fmt.Sprintf("sluice cluster reassign start %s --replicas %d", name, want)))
 	}
 }
+
+func fewestReplicas(t *metadata.Topic) int {
+	fewest := isr.SafeReplicas
+	for i := range t.Partitions {
+		fewest = min(fewest, len(t.Partitions[i].Replicas))
+	}
+	return fewest
+}

@@ -15,6 +15,7 @@ import (
 
 	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/reassign"
 	"sluice/protocol/ext/owntopic"
 )
 
@@ -342,6 +343,29 @@ func TestInternalTopics_ShrinkForTheRemovalOfABroker(t *testing.T) {
 		c.Equal(protection(c.Cluster, owntopic.Offsets), "2 replicas, 2 in sync, needs 1")
 		stopNodes(c, 2)
 		c.Must((&kmsg.UnregisterBrokerRequest{BrokerID: 2}).RequestWith(c.Context(), c.Kafka))
+		c.StartNodes(3)
+		awaitProtection(c.Cluster, owntopic.Offsets, "3 replicas, 3 in sync, needs 2")
+	})
+}
+
+func TestInternalTopics_GrowBackAfterADrain(t *testing.T) {
+	t.Parallel()
+	separately(t, []string{brokertest.Combined, brokertest.Broker, brokertest.Broker, brokertest.Broker}, func(c *brokertest.Separate) {
+		c.Configure(map[string]string{"offsets.topic.num.partitions": "1"})
+		c.StartNodes(0, 1, 2)
+		createOffsetsTopic(c.Cluster)
+		shrink := func() {
+			c.Must(c.Admin.AlterPartitionAssignments(c.Context(), kadm.AlterPartitionAssignmentsReq{owntopic.Offsets: {0: {0, 1}}}))
+			c.Pass(time.Minute)
+			c.Equal(protection(c.Cluster, owntopic.Offsets), "2 replicas, 2 in sync, needs 1")
+		}
+		c.Must(reassign.Cordon(c.Context(), c.Kafka, 2))
+		shrink()
+		c.Must(reassign.Uncordon(c.Context(), c.Kafka, 2))
+		awaitProtection(c.Cluster, owntopic.Offsets, "3 replicas, 3 in sync, needs 2")
+
+		stopNodes(c, 2) // it cannot be cordoned now, and its replacement joins while it is registered
+		shrink()
 		c.StartNodes(3)
 		awaitProtection(c.Cluster, owntopic.Offsets, "3 replicas, 3 in sync, needs 2")
 	})
