@@ -48,6 +48,65 @@ func (m *Machine) ExpireIdle(nowMs int64, expires func(IdleOffset) bool) machine
 	return o.effects
 }
 
+// An UnusedGroup has no members, so it can give its memory to a new group.
+type UnusedGroup struct {
+	ID      string
+	SinceMs int64 // when it was last in use; 0 if it has no offsets
+	Bytes   int64 // its part of Machine.Bytes
+}
+
+// UnusedGroups yields those groups in no order, however recently they were in use.
+func (m *Machine) UnusedGroups() iter.Seq[UnusedGroup] {
+	return func(yield func(UnusedGroup) bool) {
+		for id := range m.groups {
+			if u, unused := m.unused(id); unused && !yield(u) {
+				return
+			}
+		}
+	}
+}
+
+// unused leaves out the groups of queues, whose loss would repeat jobs, and a group in a transaction.
+func (m *Machine) unused(id string) (u UnusedGroup, unused bool) {
+	g, queue := m.groups[id], queuewire.RedrivenQueue(id)
+	if g == nil || !isEmpty(g) || len(m.offsets.open[id]) > 0 || queue != "" && m.env.DeadLetterTopic(queue) != "" {
+		return u, false
+	}
+	since, expires := g.expiry()
+	if !expires { // a share group
+		return u, false
+	}
+	u = UnusedGroup{ID: id, Bytes: GroupBytes}
+	for topic, partitions := range m.offsets.byGroup[id] {
+		u.Bytes += TopicBytes + int64(len(topic))
+		for _, c := range partitions.all() {
+			u.SinceMs, u.Bytes = max(u.SinceMs, since(c)), u.Bytes+c.bytes()
+		}
+	}
+	return u, true
+}
+
+// ExpireUnused deletes the groups that have not been in use since UnusedGroups yielded them, and returns
+// their IDs.
+func (m *Machine) ExpireUnused(nowMs int64, groups []UnusedGroup) (expired []string, _ machine.Effects) {
+	o := m.begin(nowMs)
+	o.effects.Splittable = true
+	for _, seen := range groups {
+		if u, unused := m.unused(seen.ID); !unused || u != seen {
+			continue
+		}
+		topics := o.offsets.byGroup[seen.ID]
+		for _, topic := range sortedKeys(topics) {
+			for partition := range topics[topic].all() {
+				o.forgetOffset(seen.ID, topic, partition)
+			}
+		}
+		o.effects.Records = append(o.effects.Records, o.groups[seen.ID].tombstones()...)
+		expired = append(expired, seen.ID)
+	}
+	return expired, o.effects
+}
+
 // expireOffsets is the periodic check.
 func (o *op) expireOffsets() {
 	o.timers.Schedule(&o.retention, o.nowMs+o.cfg.OffsetsRetentionCheckMs)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/internal/memory"
 )
@@ -18,6 +19,7 @@ import (
 func TestCoordinators_RefuseOnlyNewIDsOnceTheirMemoryIsFull(t *testing.T) {
 	t.Parallel()
 	separately(t, []string{brokertest.Combined}, func(c *brokertest.Separate) {
+		c.Configure(map[string]string{"offsets.retention.minutes": "10080"}) // so no group gives way
 		c.StartNodes(0)
 		c.CreateTopic("t", 1)
 		commit := func(group string) error {
@@ -50,5 +52,47 @@ func TestCoordinators_RefuseOnlyNewIDsOnceTheirMemoryIsFull(t *testing.T) {
 		c.Must(c.Admin.DeleteGroups(c.Context(), "2", "3", "new"))
 		c.Pass(time.Millisecond)
 		c.Equal(c.Internals(0).Memory().Pool(memory.Groups).Used(), "0")
+	})
+}
+
+func TestGroups_TheLongestUnusedGiveWayToNewOnes(t *testing.T) {
+	t.Parallel()
+	separately(t, []string{brokertest.Combined}, func(c *brokertest.Separate) {
+		c.StartNodes(0)
+		c.CreateTopic("t", 1)
+		c.CreateQueue(queue.Spec{Name: "mail"})
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("t", 0, 0, -1)
+		commit := func(group string) {
+			c.Must(c.Admin.CommitAllOffsets(c.Context(), group, offsets))
+			c.Pass(time.Second)
+		}
+		has := func(group string) bool {
+			stored, _ := c.Admin.FetchOffsets(c.Context(), group)
+			return len(stored) > 0
+		}
+		commit("member")
+		c.Client(kgo.ConsumerGroup("member"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		c.Pass(10 * time.Second)
+		pool := c.Internals(0).Memory().Pool(memory.Groups)
+		pool.SetLimit(20_000)
+		for i := range 60 {
+			commit(strconv.Itoa(i))
+			commit("assigns-itself")
+		}
+		c.Equal([]bool{has("member"), has("assigns-itself"), has("0"), has("45"), has("59")}, "[true true false true true]")
+		c.Contains(c.Warnings(), "expired the offsets of an idle group")
+
+		pool.SetLimit(pool.Used() / 2) // as when another broker's groups move here
+		commit("late")
+		c.Equal([]bool{has("member"), has("late"), has("45")}, "[true true false]")
+
+		pool.SetLimit(1)
+		if err := c.Admin.CommitAllOffsets(c.Context(), "refused", offsets); !errors.Is(err, kerr.PolicyViolation) {
+			t.Errorf("with no group left to give way: %v", err)
+		}
+		groups, err := c.Admin.ListGroups(c.Context())
+		c.Must(err)
+		c.Equal(groups.Groups(), "[mail member]")
 	})
 }

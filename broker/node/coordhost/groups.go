@@ -10,6 +10,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/memory"
+	"sluice/internal/wake"
 	"sluice/protocol/compress"
 	"sluice/replication/metadata"
 )
@@ -21,6 +22,10 @@ type Groups struct {
 	log        *zap.Logger
 	rebalanced func(group.Rebalance)
 	topics     atomic.Pointer[group.Topics] // set before the first partition is loaded
+
+	crowded    atomic.Bool // a new group has found the memory nearly full
+	roomWanted wake.Signal // follows crowded
+	stuck      atomic.Bool // the last step has found no group that could make room
 
 	regexJobs  sync.WaitGroup
 	regexTurns chan struct{} // holds a token for each job that is matching
@@ -51,9 +56,10 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 			zap.Strings("ignored", unknown), zap.Strings("effective", names))
 	}
 	g := &Groups{log: n.Log, rebalanced: rebalanced, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
+	g.roomWanted = wake.NewSignal()
 	env := group.Environment{
 		Topics:           g.topics.Load,
-		Admit:            n.admission(memory.Groups, "groups"),
+		Admit:            g.admission(n),
 		RejoinLostGroups: n.Dev,
 		LostEpochEnd:     n.LostEpochEnd,
 		Streams: func(id string) group.StreamsConfig {

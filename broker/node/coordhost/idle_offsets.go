@@ -3,6 +3,8 @@ package coordhost
 // A group that loses its offset skips its unread records, because clients then start at the end. So unless
 // somebody has set offsets.retention.minutes, an idle offset expires only once it is below its partition's
 // start, where it is of no use, or once the idle offsets of this broker exceed their memory.
+// A new group that cannot commit skips records too. So when all groups approach their memory, those that
+// have been without members for longest expire, however short that is.
 
 import (
 	"cmp"
@@ -18,6 +20,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/service"
+	"sluice/internal/memory"
 	"sluice/protocol/logread"
 	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
@@ -26,12 +29,102 @@ import (
 const (
 	startsPerRequest = 10_000
 	startsTimeout    = 10 * time.Second
+	// crowdedPause follows a search that has found no group to expire, or each new group would cause another.
+	crowdedPause = 5 * time.Second
 )
 
 // IdleOffsetsStep is the step of the service that expires idle offsets.
 func (g *Groups) IdleOffsetsStep(ctx context.Context) (service.Due, error) {
 	interval := time.Duration(g.leadership.Settings.Broker().OffsetsRetentionCheckIntervalMs) * time.Millisecond
-	return service.After(interval), g.expireIdle(ctx)
+	var err error
+	var stuck bool
+	if g.crowded.Swap(false) {
+		stuck, err = g.makeRoom(ctx)
+	}
+	g.stuck.Store(stuck)
+	due := service.After(interval).OrOn(g.roomWanted)
+	if stuck {
+		due = service.After(min(interval, crowdedPause))
+	}
+	return due, errors.Join(err, g.expireIdle(ctx))
+}
+
+// admission returns group.Environment.Admit. It asks for room early, so that a new group seldom waits.
+func (g *Groups) admission(n Node) func() error {
+	pool, refuseIfFull := n.Memory.Pool(memory.Groups), n.admission(memory.Groups, "groups")
+	if !n.Settings.Static().KeepsIdleOffsets() { // the operator's retention is a promise
+		return refuseIfFull
+	}
+	return func() error {
+		used, limit := pool.Used(), pool.Limit()
+		if used < limit-limit/8 {
+			return nil
+		}
+		g.crowded.Store(true)
+		g.roomWanted.Notify()
+		if used >= limit && !g.stuck.Load() {
+			return kerr.CoordinatorLoadInProgress // clients retry
+		}
+		return refuseIfFull()
+	}
+}
+
+// makeRoom expires unused groups until a fifth of the groups' memory is free. stuck means that it has found
+// none. It goes by groups, because a list of all their offsets would not fit into the memory.
+func (g *Groups) makeRoom(ctx context.Context) (stuck bool, err error) {
+	pool := g.leadership.Memory.Pool(memory.Groups)
+	limit := pool.Limit() * bytesPerCharge
+	excess := pool.Used()*bytesPerCharge - (limit - limit/5)
+	var unused []group.UnusedGroup
+	var unusedBytes int64
+	coordinators := map[string]int32{}
+	err = g.Each(ctx, func(partition int32, m *group.Machine) {
+		for u := range m.UnusedGroups() {
+			unused, unusedBytes = append(unused, u), unusedBytes+u.Bytes
+			coordinators[u.ID] = partition
+		}
+	})
+	if err != nil || excess <= 0 {
+		return false, err
+	}
+	// Among groups that are nearly all in use, the few without members are restarting, not abandoned.
+	keptBytes := max(unusedBytes-excess, limit/8)
+	evicted := leastRecentBeyond(unused, keptBytes)
+	due := map[int32][]group.UnusedGroup{}
+	for _, u := range unused {
+		if evicted[u.ID] {
+			due[coordinators[u.ID]] = append(due[coordinators[u.ID]], u)
+		}
+	}
+	for partition, groups := range due {
+		err := g.expire(ctx, partition, keptBytes, func(m *group.Machine, nowMs int64) ([]string, machine.Effects) {
+			return m.ExpireUnused(nowMs, groups)
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	return len(due) == 0, nil
+}
+
+// expire runs an operation on a partition, and logs the groups that it has expired for lack of memory.
+func (g *Groups) expire(ctx context.Context, partition int32, limitBytes int64, op func(*group.Machine, int64) ([]string, machine.Effects)) error {
+	var ids []string
+	err := run(ctx, g.Runtime, []int32{partition}, func(m *group.Machine, nowMs int64) (effects machine.Effects, _ error) {
+		ids, effects = op(m, nowMs)
+		return effects, nil
+	})
+	if errors.Is(err, kerr.NotCoordinator) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		g.log.Warn("expired the offsets of an idle group, because such groups exceed their memory; delete those that are unused",
+			zap.String("group", id), zap.Int64("limit_bytes", limitBytes))
+	}
+	return nil
 }
 
 func (g *Groups) expireIdle(ctx context.Context) error {
@@ -64,46 +157,44 @@ func (g *Groups) expireIdle(ctx context.Context) error {
 		due[coordinators[id]] = append(due[coordinators[id]], id)
 	}
 	for partition, ids := range due {
-		err := run(ctx, g.Runtime, []int32{partition},
-			func(m *group.Machine, nowMs int64) (machine.Effects, error) { return m.ExpireIdle(nowMs, expires), nil })
-		if errors.Is(err, kerr.NotCoordinator) {
-			continue
-		}
+		err := g.expire(ctx, partition, limit, func(m *group.Machine, nowMs int64) ([]string, machine.Effects) {
+			return ids, m.ExpireIdle(nowMs, expires)
+		})
 		if err != nil {
 			return err
-		}
-		for _, id := range ids {
-			g.log.Warn("expired the offsets of an idle group, because such groups exceed their memory; delete those that are unused",
-				zap.String("group", id), zap.Int64("limit_bytes", limit))
 		}
 	}
 	return nil
 }
 
-// oldestBeyond keeps the most recently used groups that fit into limitBytes, and returns the others. The
-// offsets of one group and topic must be adjacent.
+// oldestBeyond is leastRecentBeyond for the groups of offsets. Those of one group and topic must be adjacent.
 func oldestBeyond(offsets []group.IdleOffset, limitBytes int64) map[string]bool {
-	type use struct{ sinceMs, bytes int64 }
-	groups := map[string]use{}
+	groups := map[string]group.UnusedGroup{}
 	for i, o := range offsets {
 		u, seen := groups[o.Group]
 		if !seen {
-			u.bytes = group.GroupBytes + int64(len(o.Group))
+			u.Bytes = group.GroupBytes + int64(len(o.Group))
 		}
 		if !seen || offsets[i-1].Topic != o.Topic {
-			u.bytes += group.TopicBytes + int64(len(o.Topic))
+			u.Bytes += group.TopicBytes + int64(len(o.Topic))
 		}
-		groups[o.Group] = use{max(u.sinceMs, o.SinceMs), u.bytes + group.OffsetBytes + int64(o.MetadataBytes)}
+		groups[o.Group] = group.UnusedGroup{ID: o.Group, SinceMs: max(u.SinceMs, o.SinceMs), Bytes: u.Bytes + group.OffsetBytes + int64(o.MetadataBytes)}
 	}
-	newestFirst := func(a, b string) int {
-		return cmp.Or(cmp.Compare(groups[b].sinceMs, groups[a].sinceMs), cmp.Compare(a, b))
-	}
+	return leastRecentBeyond(slices.Collect(maps.Values(groups)), limitBytes)
+}
+
+// leastRecentBeyond keeps the most recently used groups that fit into limitBytes, and returns the others. It
+// sorts groups.
+func leastRecentBeyond(groups []group.UnusedGroup, limitBytes int64) map[string]bool {
+	slices.SortFunc(groups, func(a, b group.UnusedGroup) int {
+		return cmp.Or(cmp.Compare(b.SinceMs, a.SinceMs), cmp.Compare(a.ID, b.ID))
+	})
 	beyond := map[string]bool{}
-	for _, id := range slices.SortedFunc(maps.Keys(groups), newestFirst) {
-		if bytes := groups[id].bytes; bytes > limitBytes { // one huge group must not push out all older ones
-			beyond[id] = true
+	for _, u := range groups {
+		if u.Bytes > limitBytes { // one huge group must not push out all older ones
+			beyond[u.ID] = true
 		} else {
-			limitBytes -= bytes
+			limitBytes -= u.Bytes
 		}
 	}
 	return beyond

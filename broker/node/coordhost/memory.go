@@ -1,7 +1,8 @@
 package coordhost
 
 // Offsets and transactional IDs outlive their clients by a week. Without a limit they would kill the node,
-// and again at each start. Expiring them early would make a group skip records, so new ones are refused.
+// and again at each start. New ones are refused unless unused groups can make room. No transactional ID
+// expires early: its producer may only be quiet, and a refused one gets an error and loses nothing.
 
 import (
 	"sync/atomic"
@@ -13,9 +14,12 @@ import (
 	"sluice/internal/memory"
 )
 
-// storedBytes returns the charge for a machine. The accountant expects stored state to double once it is in
-// use, as a partition does, and a machine's estimate covers that already.
-func storedBytes[M interface{ Bytes() int64 }](m M) int64 { return m.Bytes() / 2 }
+// bytesPerCharge relates a machine's estimate to its charge. The accountant expects stored state to double
+// once it is in use, as a partition does, and the estimate covers that already.
+const bytesPerCharge = 2
+
+// storedBytes returns the charge for a machine.
+func storedBytes[M interface{ Bytes() int64 }](m M) int64 { return m.Bytes() / bytesPerCharge }
 
 // admission returns a function that fails while a share is full. what names the share's items, for the log.
 func (n Node) admission(share memory.Share, what string) func() error {
