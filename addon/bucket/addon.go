@@ -121,7 +121,7 @@ func (a *Addon) openTiered() error {
 	a.store = store
 	brokers := b.Connect("tiered-storage")
 	a.tiered = tier.New(tier.Options{
-		NodeID: a.env.ID, ClusterID: b.ClusterID, Store: store, Replicas: b.Replicas, Image: a.host.Image,
+		NodeID: a.env.ID, ClusterID: b.ClusterID, Crashed: b.Crashed, Store: store, Replicas: b.Replicas, Image: a.host.Image,
 		Config: func() tier.Config { return tierConfig(a.host.Config()) }, Topic: b.ReplicaTopic,
 		Request: brokers.Request, PeerTimeMs: restore.PeerTime(brokers), SwapClaim: restore.ClaimSwapper(b.Channel, a.host.Image),
 		ReadOnly: remote.ReadOnly, PreviousOwner: a.env.Static.TieredPreviousOwner(), CacheMemory: a.env.Memory.Pool(memory.TieredCache),

@@ -97,6 +97,8 @@ func (e Environment) Getenv(name string) string {
 // serves requests only from the time that the services start.
 type Broker struct {
 	ClusterID string
+	// Crashed means that the logs were not closed, as after a kill or in a snapshot of a running node.
+	Crashed bool
 	// Topic and ReplicaTopic return the effective configs of a topic, in the forms of two layers.
 	Topic        func(name string) *config.Topic
 	ReplicaTopic func(name string) *replica.TopicConfig

@@ -73,7 +73,7 @@ func (n *Node) openAddons(background context.Context) error {
 func (n *Node) offer(background context.Context) *addon.Broker {
 	return &addon.Broker{
 		ClusterID: n.clusterID, Topic: n.settings.Topic, ReplicaTopic: n.settings.ReplicaTopic,
-		AppliedImage: n.appliedImage, CatchUp: n.catchUp,
+		AppliedImage: n.appliedImage, CatchUp: n.catchUp, Crashed: hasCrashed(n.dirs),
 		InCluster: func() bool { return n.Serving() == nil && n.registration.InSession() },
 		Channel:   n.channel, Connect: func(use string) backend.Peers { return n.newBrokers(use) }, Clients: n.localClients,
 		Replicas: n.replicas, EnsureTopic: n.topicCreator().Ensure, Partition: n.newPartition,

@@ -23,11 +23,16 @@ type Heartbeat struct {
 	Token      uuid.UUID `json:"token"`      // random, so that each differs from the last
 	// Term is the number of the cluster's claim. Release 0.5 does not store it.
 	Term int64 `json:"term,omitempty"`
+	// Incarnation is that of the broker's registration. Release 0.9 does not store it.
+	Incarnation uuid.UUID `json:"incarnation,omitzero"`
 }
+
+// HeartbeatKey returns the key of a broker's heartbeat.
+func HeartbeatKey(nodeID int32) string { return fmt.Sprint(HeartbeatPrefix, nodeID) }
 
 // PutHeartbeat replaces a broker's heartbeat.
 func PutHeartbeat(ctx context.Context, store objstore.Store, nodeID int32, h Heartbeat) error {
-	key := fmt.Sprint(HeartbeatPrefix, nodeID)
+	key := HeartbeatKey(nodeID)
 	content, _ := json.Marshal(h) // cannot fail for these types
 	if err := objstore.PutBytes(ctx, store, key, append(content, '\n')); err != nil {
 		return fmt.Errorf("%s: %w", store.URL(key), err)

@@ -259,3 +259,35 @@ func TestMistakenSuccessor_DoesNotTakeTheStoreAgain(t *testing.T) {
 		w.Equal(other.fenced(), "true")
 	})
 }
+
+func TestSnapshotOfARunningNode_WritesOnlyIfTheOriginalIsGone(t *testing.T) {
+	for name, runs := range map[string]bool{"a clone": true, "a restart after a crash": false} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				disks := machine{dir: s.TempDir(), id: oldID, settings: defaultInterval}
+				original := s.start(disks)
+				original.apply("topics: [{name: t, configs: {" + offloading + "}}]")
+				original.fill("t", "base")
+				original.sleep(time.Minute)
+				snapshot := s.copyOf(disks)
+				snapshot.settings = defaultInterval
+				if !runs {
+					original.halt()
+				}
+				w := s.start(snapshot)
+				w.fill("t", "copy")
+				w.sleep(2 * time.Minute)
+				if runs {
+					w.Equal([]bool{original.fenced(), w.fenced()}, "[false true]")
+					original.halt()
+					w.sleep(2 * time.Minute)
+					w.Equal(w.fenced(), "true")
+					w.Equal(w.command(backup.Request{Repair: true, AcceptLoss: true}).Failures, "[]")
+					w.sleep(time.Minute)
+				}
+				w.Equal(w.fenced(), "false")
+				w.Equal(w.localStart("t"), "2")
+			})
+		})
+	}
+}

@@ -55,6 +55,9 @@ func (s *Service) beat(ctx context.Context, h term.Heartbeat) (err error) {
 	if err != nil {
 		return err
 	}
+	if self, registered := s.o.Image().Broker(s.o.NodeID); registered {
+		h.Incarnation = self.IncarnationID
+	}
 	return term.PutHeartbeat(ctx, s.o.Store, int32(s.o.NodeID), h)
 }
 

@@ -50,12 +50,18 @@ type FencedError struct {
 	Claim  term.Claim
 	// Empty means that the cluster has put nothing in the store, so it can be restored from it.
 	Empty bool
+	// Clone means that the term is the cluster's own, but that the original of its disks still runs.
+	Clone bool
 }
 
 func (e *FencedError) Error() string {
 	other := "an earlier cluster has written there"
 	if t := e.Newest; t.Number > 0 {
 		other = fmt.Sprintf("a cluster with the ID %q began term %d there at %s", t.ClusterID, t.Number, time.UnixMilli(t.BeganMs).UTC().Format(time.RFC3339))
+	}
+	if e.Clone {
+		return fmt.Sprintf("this cluster writes nothing to %s, because another broker with this one's ID stores heartbeats there. It is a clone: "+
+			"stop it or, to continue with this one, stop the other and run `sluice recover`", e.URL)
 	}
 	if e.Empty {
 		return fmt.Sprintf("this cluster writes nothing to %s, because %s: choose another prefix or, if that cluster is gone for good, "+
@@ -112,6 +118,14 @@ func (s *Service) Amend(ctx context.Context, r ownership.Request) error { return
 func (s *Service) settle(ctx context.Context, r ownership.Request) (err error) {
 	if s.o.ReadOnly {
 		return objstore.ErrReadOnly
+	}
+	if r.Succeeds == nil { // a take-over has watched the writer itself
+		if err := s.ruleOutOriginal(ctx); err != nil {
+			if ctx.Err() == nil { // the wait says nothing about the store
+				s.noteOwnership(err)
+			}
+			return err
+		}
 	}
 	defer func() { s.noteOwnership(err) }()
 	for range maxClaimSteps {
@@ -251,6 +265,9 @@ func (s *Service) checkCopies(ctx context.Context, unowned error) error {
 // Inspect returns the error that CheckOwner would, but stores nothing, and needs neither the catalog's
 // topic nor its leaders.
 func (s *Service) Inspect(ctx context.Context) error {
+	if fenced := s.original.found.Load(); fenced != nil && !s.renewed.Load() {
+		return fenced
+	}
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	for range maxClaimSteps {

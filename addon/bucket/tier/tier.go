@@ -50,6 +50,8 @@ type Options struct {
 	ClusterID string
 	Store     objstore.Store
 	Replicas  *replica.Set
+	// Crashed means that the disks may be a snapshot of a broker that still runs.
+	Crashed bool
 	// CacheMemory is the reader's. It may be nil.
 	CacheMemory *memory.Pool
 	// ReadOnly is sluice.tiered.read.only, and PreviousOwner is sluice.tiered.previous.owner.
@@ -98,6 +100,8 @@ type Service struct {
 	// changed is set when this broker may have changed the store, and cleared when watch renews the term.
 	changed atomic.Bool
 
+	original original
+
 	// sampling orders the readings of another writer's heartbeats, and guards observed. Only sample takes it.
 	sampling sync.Mutex
 	observed ownership.Observation
@@ -131,6 +135,7 @@ func New(o Options) *Service {
 	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, altered: map[uuid.UUID]bool{}, partitions: map[topicpartition.Key]*tracked{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.journal.service = s
+	s.original.turn = make(chan struct{}, 1)
 	s.copies = s.newQueue(task{"upload", s.upload, func(c Config) int { return c.CopyThreads }, &s.counts.uploadErrors})
 	s.deletions = s.newQueue(task{"deletion", s.purge, func(c Config) int { return c.DeleteThreads }, &s.counts.deleteErrors})
 	s.checks = s.newQueue(task{"check", s.confirm, func(c Config) int { return c.Threads }, &s.counts.checkErrors})
