@@ -445,3 +445,25 @@ func TestExpire_LeavesIdleOffsetsToTheDriver(t *testing.T) {
 		t.Error("a group with a member is idle")
 	}
 }
+
+func TestExpireUnused_SparesQueuesTransactionsAndGroupsThatHaveReturned(t *testing.T) {
+	h := newHarness(t)
+	h.env.DeadLetterTopic = func(queue string) string { return map[string]string{"jobs": topicA}[queue] }
+	h.reload()
+	for _, id := range []string{"abandoned", "returns", "in-transaction", "jobs" + queuewire.RedriveSuffix} {
+		h.mustCommit(commit{w: who{group: id}, generation: -1})
+	}
+	if code, err := h.commitInTxn(commit{w: who{group: "in-transaction"}, generation: -1}); code != 0 || err != nil {
+		t.Fatal(code, err)
+	}
+	unused := slices.Collect(h.m.UnusedGroups())
+	h.sleep(1)
+	h.mustCommit(commit{w: who{group: "returns"}, generation: -1})
+	expired, effects := h.m.ExpireUnused(h.nowMs, unused)
+	h.apply(effects)
+	if !slices.Equal(expired, []string{"abandoned"}) {
+		t.Errorf("%v have expired", expired)
+	}
+	h.wantOffset("abandoned", topicA, 0, -1)
+	h.wantOffset("returns", topicA, 0, 0)
+}
