@@ -132,7 +132,7 @@ func listHanging(c *call.Call, _ call.Empty) (hanging []hangingTransaction, err 
 	}
 	producers, err := transactions.FindHanging(c, c.Client, search)
 	for _, p := range producers {
-		hanging = append(hanging, hangingTransaction{call.TopicPartition{p.Topic, p.Partition}, p.ID, p.StartOffset, p.LastTimestampMs})
+		hanging = append(hanging, hangingTransaction{call.TopicPartition{Topic: p.Topic, Partition: p.Partition}, p.ID, p.StartOffset, p.LastTimestampMs})
 	}
 	return hanging, call.Refusal(err)
 }

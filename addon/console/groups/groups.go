@@ -48,7 +48,7 @@ type member struct {
 
 func SortedPartitions(set kadm.TopicsSet) []call.TopicPartition {
 	sorted := []call.TopicPartition{}
-	set.Each(func(topic string, p int32) { sorted = append(sorted, call.TopicPartition{topic, p}) })
+	set.Each(func(topic string, p int32) { sorted = append(sorted, call.TopicPartition{Topic: topic, Partition: p}) })
 	slices.SortFunc(sorted, call.TopicPartition.Compare)
 	return sorted
 }
@@ -75,7 +75,7 @@ func NewGroup(g *groups.Group) Group {
 	slices.SortFunc(shown.Members, func(a, b member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
 	for _, p := range g.Partitions {
 		shown.Offsets = append(shown.Offsets, groupOffset{
-			TopicPartition: call.TopicPartition{p.Topic, p.Partition},
+			TopicPartition: call.TopicPartition{Topic: p.Topic, Partition: p.Partition},
 			Committed:      p.Committed, End: p.End, Lag: p.Lag, AgeMs: -1, next: p.Next(),
 		})
 	}

@@ -65,7 +65,7 @@ func previewReset(c *call.Call, q offsetReset) (preview resetPreview, err error)
 		partitions[p.Name()] = p
 	}
 	for _, m := range moves {
-		row := offsetMove{call.TopicPartition{m.Topic, m.Partition}, m.From, m.To, groups.Unknown, groups.Unknown}
+		row := offsetMove{call.TopicPartition{Topic: m.Topic, Partition: m.Partition}, m.From, m.To, groups.Unknown, groups.Unknown}
 		if p, known := partitions[topicpartition.Of(m.Topic, m.Partition)]; known && p.End != groups.Unknown {
 			p.Committed = m.To
 			row.Lag = p.Lag
