@@ -32,7 +32,8 @@ func (j Job) openTarget(ctx context.Context, source *client.Leaders, s *State) (
 	err := w.Open(ctx, &s.TargetID)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && s.TargetID == "" {
 		var planned newTarget
-		if planned, err = j.planTarget(ctx); err != nil {
+		planned, err = j.planTarget(ctx)
+		if err != nil {
 			return nil, err
 		}
 		if j.DryRun {
