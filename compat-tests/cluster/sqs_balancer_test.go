@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -125,7 +126,9 @@ func (a *sqsApplication) work(ctx context.Context) {
 			continue
 		}
 		for _, m := range received.Messages {
-			if _, err := a.client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: a.queue, ReceiptHandle: m.ReceiptHandle}); a.ok(ctx, err) {
+			_, err := a.client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: a.queue, ReceiptHandle: m.ReceiptHandle})
+			// A leader can die between storing a delete and answering it, and the next one refuses the SDK's retry.
+			if strings.Contains(fmt.Sprint(err), "The receipt handle has expired") || a.ok(ctx, err) {
 				a.deleted.Store(*m.Body, true)
 			}
 		}
@@ -191,6 +194,9 @@ func TestSQSBehindABalancer(t *testing.T) {
 	app.awaitProgress()
 	stop()
 	running.Wait()
+	if state := b.shell(t, "as admin queue describe jobs -o json"); !regexp.MustCompile(`"dead": *0\b`).MatchString(state) {
+		t.Errorf("a refused delete may have been that of a dead letter: %s", state)
+	}
 
 	b.shell(t, `. ./shop.env; as admin access-key delete "$AWS_ACCESS_KEY_ID"`)
 	sluicetest.Until(t, time.Minute, "the key is refused as revoked", func() bool {
