@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"os"
+	"strconv"
 	"testing"
 	"time"
 
@@ -96,7 +97,7 @@ const (
 // TestV30_DamagedFiles damages the files of a broker that was killed, and those that are made good in any case also after a clean stop. The
 // log ends at the last whole batch, and nothing else is missing: records, lookup by time, producer state, group offsets, topic id.
 func TestV30_DamagedFiles(t *testing.T) {
-	for _, stop := range []string{"killed", "stopped"} {
+	for _, stop := range []string{"killed", "killed unsynced", "stopped"} {
 		for _, d := range damages {
 			if stop == "stopped" && !d.afterClean {
 				continue
@@ -104,10 +105,11 @@ func TestV30_DamagedFiles(t *testing.T) {
 			t.Run(stop+"/"+d.name, func(t *testing.T) {
 				t.Parallel()
 				p := sluicetest.Start(t)
-				id := createTopic(t, p.Address, "damaged", 1, "segment.bytes", "1048576", "index.interval.bytes", "20000")
+				id := createTopic(t, p.Address, "damaged", 1, "segment.bytes", "1048576", "index.interval.bytes", "20000",
+					"sluice.sync.enable", strconv.FormatBool(stop != "killed unsynced"))
 				end := writeBatches(t, p.Address, "damaged", 150, perBatch, damagedValueBytes)
 				commitGroup(t, p.Address, 321)
-				if stop == "killed" {
+				if stop != "stopped" {
 					p.Kill()
 				} else {
 					p.Stop()
@@ -117,7 +119,7 @@ func TestV30_DamagedFiles(t *testing.T) {
 				p.WaitReady()
 
 				want := end
-				if d.tail {
+				if d.tail && stop == "killed unsynced" { // otherwise the journal has the batch
 					want -= perBatch
 				}
 				if got := endOf(t, p.Address, "damaged"); got != want {
