@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"unicode"
 
 	"sluice/internal/auth/acl"
@@ -50,7 +51,7 @@ func CheckName(kind NameKind, name string) error {
 		remedy = "remove the spaces after the commas"
 	case strings.Contains(name, "*") && !distinguished: // a certificate can be for *.example.com
 		remedy = "names have no patterns; an ACL can be prefixed or have * alone, and a quota can be the default"
-	case kind == TopicName && !topicCharacters.MatchString(name):
+	case kind == TopicName && !topicCharacters().MatchString(name):
 		remedy = `a topic's name has only ASCII letters, digits, ".", "_" and "-", and at most 249 of them`
 	case kind == UserName && strings.HasPrefix(name, "User:"):
 		remedy = "omit User: from the name"
@@ -61,7 +62,7 @@ func CheckName(kind NameKind, name string) error {
 }
 
 // topicCharacters also matches each prefix of a topic's name.
-var topicCharacters = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+var topicCharacters = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`) })
 
 // Effective returns a new ACL in the spelling that brokers match, or an error if it could not match what it
 // seems to.
