@@ -69,6 +69,9 @@ func (c *cluster) addConfigs(ctx context.Context, s state, topics []string) erro
 			if config.Key == "sluice.tiered.claim" { // the brokers keep advancing it
 				continue
 			}
+			if config.Key == "sluice.retention.from.write" { // a running mirror adds it to its copy
+				continue
+			}
 			if config.Key == "min.insync.replicas" && config.MaybeValue() == "1" && config.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig {
 				continue // the default, which a controller stores unasked
 			}
