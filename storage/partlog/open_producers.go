@@ -22,7 +22,7 @@ func (l *Log) loadProducersBefore(base int64) (*resumption, error) {
 	r := &resumption{log: l, at: noResumption}
 	for _, at := range slices.Backward(slices.Clone(l.snapshots.Offsets())) {
 		switch {
-		case at > l.start.Load() && at <= base:
+		case (at > l.start.Load() || l.precedesAll(at)) && at <= base:
 			continue
 		case at > l.start.Load() && at <= l.recoveryPoint.Load() && r.at == noResumption:
 			r.at = at
@@ -33,6 +33,12 @@ func (l *Log) loadProducersBefore(base int64) (*resumption, error) {
 		}
 	}
 	return r, l.loadProducersLocked(base)
+}
+
+// precedesAll reports whether a snapshot is at the base of the first segment. It is all that remains of
+// the deleted records, whose producers may still retry them.
+func (l *Log) precedesAll(snapshot int64) bool {
+	return snapshot > 0 && snapshot == l.list()[0].BaseOffset()
 }
 
 // after replaces the replayed state by the snapshot, if that follows a batch.

@@ -258,11 +258,11 @@ func TestSnapshots_ThatAreRemoved(t *testing.T) {
 		r.must(r.removeStraySnapshots())
 		expect(t, "strays", r.snapshots.Offsets(), test.after)
 	}
-	r := newRig(t, 2, 2).deleteBelow(2)
-	r.must(r.TruncateTo(3))
-	expect(t, "at the log start offset, by a truncation", r.snapshots.Offsets(), "[]")
-	r = newRig(t, 2, 2).deleteBelow(2)
-	expect(t, "at the log start offset, by recovery", r.crashed(func() { r.o.LogStartOffset = 2 }).snapshots.Offsets(), "[]")
+	r := newRig(t, 2, 3).deleteBelow(3).withSnapshots(1, 2, 3)
+	r.must(r.TruncateTo(4))
+	expect(t, "up to the log start offset, by a truncation", r.snapshots.Offsets(), "[2]")
+	r = newRig(t, 2, 3).deleteBelow(3).withSnapshots(1, 2, 3)
+	expect(t, "up to the log start offset, by recovery", r.crashed(func() { r.o.LogStartOffset = 3 }).snapshots.Offsets(), "[2]")
 
 	r = configured(t, tiered, 2, 2).offloaded(2).withSnapshots(1, 2)
 	r.must(r.TruncateTo(3))

@@ -182,6 +182,11 @@ func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
 			return 0, err
 		}
 	}
+	// A roll's flush may still be waiting. Without its snapshot, a power failure would leave nothing of
+	// the deleted records' producers, and their retries would be appended again.
+	if err := l.syncFlushingLocked(flush{snapshots: l.snapshots.Unsynced()}); err != nil {
+		return 0, err
+	}
 	// Renamed files stay readable, so the list and the log start offset follow the renames. They
 	// then cover exactly the segments that could be deleted.
 	for _, s := range segments[:n] {
@@ -236,8 +241,8 @@ func (l *Log) discardOldestLocked(s *segment.Segment) error {
 // replaceActiveLocked starts an empty active segment, so that all others can be deleted.
 //
 // A roll writes indexes and a producer snapshot. Without space for them the log stops, and the new
-// segment starts without them. Nothing is lost: the indexes are about to be deleted, and Open
-// discards a snapshot at the log start offset.
+// segment starts without them. The indexes are about to be deleted, and the producers are lost
+// only if a crash comes before the next snapshot.
 func (l *Log) replaceActiveLocked() error {
 	end := l.end.Load()
 	if l.Stopped() == nil {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"sluice/protocol/record"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
@@ -60,4 +61,21 @@ func TestRetain_LeavesNoMissingHeadAfterAKill(t *testing.T) {
 	if gap := MissingHead(killed, "/t-0", 0); gap != nil {
 		t.Errorf("retention counts as the loss of %+v", *gap)
 	}
+}
+
+// A producer that has missed its acknowledgement can retry a batch that is consumed and deleted by now.
+func TestRetain_KeepsTheProducersOfDeletedRecordsOverAPowerFailure(t *testing.T) {
+	r := newRig(t)
+	batch := func() record.Batch { return build(t, record.BuilderOptions{ProducerID: 7}, 10, 1000) }
+	mustAppend(t, r.Log, batch(), 1000)
+	r.roll() // its flush stays in the queue
+	r.must(r.mem.SyncDir("/"))
+	r.deleteBelow(1)
+	r.must(r.mem.SyncDir("/t-0"))
+
+	after := mustOpen(t, Options{FS: r.mem.CrashClone(vfs.CrashConfig{}), Dir: "/t-0", NowMs: 1000, LogStartOffset: 1})
+	mustAppend(t, after, batch(), 1000)
+	expect(t, "the log end offset after the retry", after.LogEndOffset(), 1)
+	mustAppend(t, after, build(t, record.BuilderOptions{ProducerID: 7, BaseSequence: 1}, 10, 1000), 1000)
+	expect(t, "the log end offset after the next batch", after.LogEndOffset(), 2)
 }

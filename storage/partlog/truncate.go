@@ -176,7 +176,7 @@ func (l *Log) rebuildProducersLocked(offset int64) error {
 	start, local := l.logStart.Load(), l.start.Load()
 	for _, at := range slices.Clone(l.snapshots.Offsets()) {
 		// The snapshot at the end of a remote part stays: it stands for the offloaded records.
-		if at > offset || at <= start || at < local {
+		if at > offset || (at <= start || at < local) && !l.precedesAll(at) {
 			if err := l.snapshots.Remove(at); err != nil {
 				return err
 			}
