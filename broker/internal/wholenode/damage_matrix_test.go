@@ -112,9 +112,10 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 				c.runWhileFull(node, freeBytes)
 			}
 			problem := f.check(c, node, file)
+			holdsRecords := strings.HasSuffix(file, ".log") || path.Base(path.Dir(file)) == journal.Folder
 			switch {
-			case listed >= 0 && (strings.HasSuffix(file, ".log") || !strings.Contains(problem, `missing ["record`)):
-				// Only damage to a segment may cost records, even if it is undetectable.
+			case listed >= 0 && (holdsRecords || !strings.Contains(problem, `missing ["record`)):
+				// Damage to any other file must not cost records, even if it is undetectable.
 				exceptions[listed].ran = *damageFull
 				exceptions[listed].needed = exceptions[listed].needed || problem != ""
 			case problem != "":
