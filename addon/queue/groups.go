@@ -68,11 +68,13 @@ func (c *Client) Owners(ctx context.Context, listed kadm.ListedGroups) map[strin
 			candidates[id] = name
 		}
 	}
-	ahead := client.ReadAhead(c.kafka, slices.Compact(slices.Sorted(maps.Values(candidates))))
-	maps.DeleteFunc(candidates, func(_, name string) bool {
+	names := slices.Compact(slices.Sorted(maps.Values(candidates)))
+	ahead, queues := client.ReadAhead(c.kafka, names), map[string]bool{}
+	for _, name := range names { // in any other order, most names would need a request of their own
 		configs, _ := describeConfigs(ctx, ahead, kmsg.ConfigResourceTypeGroupConfig, name) // a list needs no such right
-		return !isQueue(configs)
-	})
+		queues[name] = isQueue(configs)
+	}
+	maps.DeleteFunc(candidates, func(_, name string) bool { return !queues[name] })
 	return candidates
 }
 
