@@ -17,7 +17,8 @@
 //   - Rounds may overlap, but they end in order, and only the end of a round raises Synced.
 //   - A file of the journal is reused only after it is retired: all segments that it has bytes of
 //     are synced in place, with their names, and only then are its frames made invalid.
-//   - A frame needs no name to be durable. Its entries say which partition and segment to create.
+//   - A new log needs no name to be durable: its first entry says which partition and segment to create.
+//     The first bytes of each later segment are synced in place, with its name.
 //   - A failed sync is final. The kernel may have dropped the pages and reports that only once, so
 //     every later round fails too, and the journal stays for the next start.
 //   - The journal only saves syncs. A round that cannot write its frame for lack of space, or

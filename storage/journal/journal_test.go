@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 
 	"sluice/storage/checkpoint"
 	"sluice/storage/journal"
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -75,6 +77,25 @@ func TestReplay_CreatesWhatWasNeverSynced(t *testing.T) {
 	n = start(crashed.CrashClone(powerFailure))
 	expectLog(t, n, "a", "[0=a1 1=a2 2=a3]")
 	expectLog(t, n, "b", "[0=b1]")
+}
+
+// A partition that is restored from a backup after a crash must look as short as it is.
+func TestReplay_LeavesNoGapBeforeALaterSegment(t *testing.T) {
+	n, mem, _ := written("a1", "a2")
+	must(n.logs["a"].LeaveJournal())
+	must(n.logs["a"].Roll(1<<62, 1000))
+	n.acknowledge("a", "a3")
+	n.acknowledge("a", "a4")
+	expectLog(t, start(mem.CrashClone(powerFailure)), "a", "[0=a1 1=a2 2=a3 3=a4]")
+
+	restored := mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+	later := path.Join(dataDir, "a-0", segment.FileName(2, segment.LogSuffix))
+	must(restored.Remove(later))
+	_, err := journal.Replay(restored, dataDir, true)
+	must(err)
+	if _, err := restored.Stat(later); err == nil {
+		t.Error("the replay has created the segment")
+	}
 }
 
 func TestReplay_Damage(t *testing.T) {

@@ -41,7 +41,7 @@ type Log struct {
 	onSynced func()
 	pending  []extent // what no round has taken yet, oldest first
 	end      int64    // the log end offset after the latest of them
-	inPlace  bool     // pending does not have all unsynced bytes, so no frame can stand in for a sync
+	inPlace  bool     // no frame can stand in for a sync: pending lacks unsynced bytes, or begins a segment
 	empty    bool     // the log had no bytes when it joined, and no round has taken any
 	queued   bool     // in Syncer.queue
 	rounds   int      // the rounds that have taken it and not ended
@@ -79,6 +79,9 @@ func (l *Log) OnSynced(f func()) {
 func (l *Log) Appended(segment Segment, from, to, end int64) {
 	l.syncer.mu.Lock()
 	defer l.syncer.mu.Unlock()
+	if beginsLog := l.empty && len(l.pending) == 0; from == 0 && !beginsLog {
+		l.inPlace = true // a replay creates no later segment, so its name must be durable
+	}
 	if n := len(l.pending); n > 0 && l.pending[n-1].segment == segment {
 		l.pending[n-1].to = to
 	} else {

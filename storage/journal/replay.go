@@ -184,7 +184,9 @@ func (w *rewriter) partition(e entry) (*partitionDir, error) {
 	return p, err
 }
 
-// segment opens an entry's file. It returns nil if that is missing and the entry does not begin it.
+// segment opens an entry's file. It returns nil if that is missing and the entry does not begin the log.
+// A later segment is missing only from files that were lost or restored from a backup. Creating it would
+// hide that they end early: in a compacted log, the gap before it would pass for the cleaner's work.
 func (w *rewriter) segment(p *partitionDir, e entry) (*segmentFile, error) {
 	var s *segmentFile
 	if n := len(p.segments); n > 0 && p.segments[n-1].baseOffset == e.baseOffset {
@@ -201,7 +203,7 @@ func (w *rewriter) segment(p *partitionDir, e entry) (*segmentFile, error) {
 		}
 	}
 	f, err := w.fs.OpenFile(s.name, os.O_RDWR, 0)
-	if errors.Is(err, fs.ErrNotExist) && e.position == 0 {
+	if errors.Is(err, fs.ErrNotExist) && e.beginsLog {
 		f, err = w.fs.OpenFile(s.name, os.O_RDWR|os.O_CREATE, 0o644)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
