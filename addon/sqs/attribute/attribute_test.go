@@ -54,3 +54,19 @@ func TestRefuseEncryption(t *testing.T) {
 		}
 	}
 }
+
+func TestFromConfigs_HasNoPolicyWithoutADeadLetterTopic(t *testing.T) {
+	broker, _, err := config.Load(config.Sources{Profile: config.DevProfile()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := Defaults().With(map[string]string{"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:r:1:dead","maxReceiveCount":1}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	configs := s.AllConfigs()
+	delete(configs, queuewire.DeadLetterTopic)
+	if policy := getRedrive(new(FromConfigs(broker, configs, func(string) bool { return true })), "r"); policy != "" {
+		t.Errorf("got %s", policy)
+	}
+}

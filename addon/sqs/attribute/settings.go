@@ -97,7 +97,7 @@ func FromConfigs(broker *config.Broker, configs map[string]string, isQueue func(
 	}
 	named, ok := queuewire.QueueOfARN(s.TargetARN)
 	toQueue := ok && named == delivery.DeadLetterTopic || isQueue(delivery.DeadLetterTopic)
-	if toQueue && delivery.DeliveryLimit <= queuewire.MaxDeliveryCount {
+	if toQueue && delivery.DeadLetterTopic != "" && delivery.DeliveryLimit <= queuewire.MaxDeliveryCount {
 		s.Redrive = Redrive{Target: delivery.DeadLetterTopic, MaxReceives: int64(delivery.DeliveryLimit)}
 	}
 	return s
