@@ -1,6 +1,8 @@
 package recordcsv
 
 import (
+	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -9,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/text/encoding/charmap"
 
 	"sluice/addon/records/recordjson"
 	"sluice/addon/registry/schema"
@@ -28,13 +32,14 @@ type cellType struct {
 	time      bool     // a string, never a count of the field's unit: a spreadsheet counts from another day
 	timestamp bool     // the field takes only RFC 3339 or null, so a number can only be a time
 	boolean   bool
-	integer   bool // and no other number
-	nullable  bool // an empty cell is null
+	integer   bool                // a whole number is spelled as one
+	bytes     func([]byte) string // unless nil, the field takes bytes but no text, and this spells them
+	nullable  bool                // an empty cell is null
 }
 
 func typeOf(o schema.Outline) (t cellType) {
 	pending := []schema.Outline{o}
-	takesOthers, takesFractions := false, false
+	takesOthers, takesFractions, takesText := false, false, false
 	for i := 0; i < len(pending) && i < maxChoices; i++ {
 		o := pending[i]
 		isTime := o.Layout != "" || o.Format == "date-time"
@@ -42,6 +47,14 @@ func typeOf(o schema.Outline) (t cellType) {
 		if o.Kind == schema.KindString {
 			t.symbols = append(t.symbols, o.Literals...)
 			t.text = t.text || !isTime && len(o.Literals) == 0
+			switch {
+			case o.Latin1:
+				t.bytes = latin1
+			case o.Format == "base64":
+				t.bytes = base64.StdEncoding.EncodeToString
+			default:
+				takesText = true
+			}
 		}
 		t.nullable = t.nullable || o.Kind == schema.KindNull
 		t.boolean = t.boolean || o.Kind == schema.KindBoolean
@@ -54,11 +67,24 @@ func typeOf(o schema.Outline) (t cellType) {
 	}
 	t.timestamp = t.time && !takesOthers
 	t.integer = t.integer && !takesFractions
+	if takesText {
+		t.bytes = nil
+	}
 	return t
+}
+
+func latin1(data []byte) string {
+	text, _ := charmap.ISO8859_1.NewDecoder().Bytes(data) // every byte is a character
+	return string(text)
 }
 
 // toJSON returns nil for an empty cell whose field should get its default.
 func (t cellType) toJSON(cell string) ([]byte, error) {
+	if digits, isBytea := strings.CutPrefix(cell, `\x`); isBytea && t.bytes != nil { // as PostgreSQL writes bytes
+		if data, err := hex.DecodeString(digits); err == nil {
+			return jsontree.AppendString(nil, t.bytes(data)), nil
+		}
+	}
 	trimmed := strings.TrimSpace(cell)
 	isText := t.text || len(t.symbols) > 0 && slices.Contains(t.symbols, string(jsontree.AppendString(nil, cell)))
 	switch {

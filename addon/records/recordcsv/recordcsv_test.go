@@ -231,12 +231,14 @@ func TestDoubtfulIntegersStayAsTheyAre(t *testing.T) {
 
 func TestRead_TablesOfOtherPrograms(t *testing.T) {
 	order, err := avro.Parse(schema.Source{Text: `{"type":"record","name":"O","fields":[{"name":"id","type":["null","long"]},
+		{"name":"b","type":["null","bytes"]},{"name":"x2","type":"double"},
 		{"name":"s","type":["null","string"]},{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]}`})
 	if err != nil {
 		t.Fatal(err)
 	}
 	outline, _ := order.Outline("")
 	typed, keyed := Options{ValueSchema: &outline}, Options{ValueSchema: &outline, KeyColumn: "id"}
+	base64Field := schema.Outline{Fields: []schema.Field{{Name: "b", Outline: func() schema.Outline { return schema.Outline{Kind: schema.KindString, Format: "base64"} }}}}
 	for _, test := range []struct {
 		file    string
 		options Options
@@ -249,6 +251,15 @@ func TestRead_TablesOfOtherPrograms(t *testing.T) {
 		{"x, s, id\n\"a\n\"\"\", \"\", \"\"\n\n\"\"\"\", , 1", typed, `:{"x":"a\n\"","s":"","id":null} :{"x":"\"","s":null,"id":1}`},
 		{",s,id\n0,\"\",1", typed, `:{"s":"","id":1}`},
 		{"\"id\",\"s\"\n\"8\",\"\"", typed, `:{"id":8,"s":null}`},
+		{"id,n\n1e+05,1.0\n100000.0,1\n1.5,1", Options{KeyColumn: "id", JSONColumns: []string{"id", "n"}},
+			`100000:{"id":100000,"n":1.0} 100000:{"id":100000,"n":1} 1.5:{"id":1.5,"n":1}`},
+		{"x2\n1e+05\n100000.0", Options{ValueSchema: &outline, KeyColumn: "x2"}, `100000:{"x2":100000} 100000:{"x2":100000}`},
+		{"s\na\n\"\"\n\n \nb", Options{}, `:{"s":"a"} :{"s":""} :{"s":"b"}`},
+		{"\"s\"\n\"\"\n\"b\"", Options{}, `:{"s":""} :{"s":"b"}`},
+		{"id,s\n,\"\"\n,\n1,a", typed, `:{"id":null,"s":""} :{"id":1,"s":"a"}`},
+		{"\"id\",\"s\"\n\"\",\"\"\n\"1\",\"a\"", typed, `:{"id":1,"s":"a"}`},
+		{"b,s\n\\x41ff,\\x41\n\\x,\n\\xyz,", typed, `:{"b":"Aÿ","s":"\\x41"} :{"b":"","s":null} :{"b":"\\xyz","s":null}`},
+		{"b\n\\x41ff", Options{ValueSchema: &base64Field}, `:{"b":"Qf8="}`},
 		{"paid\nt\nf", Options{JSONColumns: []string{"paid"}}, `:{"paid":true} :{"paid":false}`},
 		{"at\n2026-01-31 10:00:00", typed, `line 2: column "at": "2026-01-31 10:00:00" has no time zone`},
 		{"timestamp,value\n2026-01-31 10:00:00,a", Options{}, `line 2: timestamp "2026-01-31 10:00:00" has no time zone`},

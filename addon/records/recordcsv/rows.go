@@ -28,6 +28,7 @@ type rows struct {
 	skipped int // lines that csv has not seen
 	line    int // on which the last row begins
 
+	width       int  // of the first row, once that is read
 	quotesNames bool // as R does
 
 	// encoding/csv does not tell "" from an empty cell, which are an empty string and null to PostgreSQL.
@@ -98,10 +99,17 @@ func (s *rows) next() ([]string, error) {
 		if slices.ContainsFunc(cells, func(cell string) bool { return !utf8.ValidString(cell) || strings.ContainsRune(cell, 0) }) {
 			return nil, fmt.Errorf("line %d is not text in UTF-8: save the file as CSV UTF-8", s.line)
 		}
-		if !allBlank(cells) {
+		if !allBlank(cells) || s.hasEmptyString(cells) {
+			s.width = cmp.Or(s.width, len(cells))
 			return cells, nil
 		}
 	}
+}
+
+// hasEmptyString reports whether blank cells are a row, because one is written as "". encoding/csv skips an
+// empty line, so that holds for a single empty cell whatever the writer quotes.
+func (s *rows) hasEmptyString(cells []string) bool {
+	return len(cells) == s.width && (slices.Contains(s.quoted, true) || slices.Equal(cells, []string{""}))
 }
 
 // findQuoted takes the cells that csv has just read, and the text from which it has read them.

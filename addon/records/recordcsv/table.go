@@ -33,6 +33,9 @@ func tableForm(names []string, o Options, doubtsNA bool) (conversion, error) {
 		}
 	}
 	keyAt := find(names, o.KeyColumn)
+	if keyAt >= 0 {
+		types[keyAt].integer = true // see asKey
+	}
 	var keyType *cellType
 	if o.KeySchema != nil {
 		keyType = new(typeOf(*o.KeySchema))

@@ -20,6 +20,8 @@ type Outline struct {
 
 	// A string may be a time in a Go Layout, have a Format of JSON Schema or "base64", or match a Pattern.
 	Layout, Format, Pattern string
+	// Latin1 means that a string stands for bytes, one for each character.
+	Latin1 bool
 
 	Fields []Field
 	// Key describes a map's keys, and Element its values, or the elements of an array by their index.

@@ -31,9 +31,9 @@ func (n *node) outline() (o schema.Outline) {
 	case kindFloat, kindDouble:
 		o.Kind = schema.KindNumber
 	case kindString, kindBytes:
-		o.Kind = schema.KindString
+		o = schema.Outline{Kind: schema.KindString, Latin1: n.kind == kindBytes}
 	case kindFixed:
-		o = schema.Outline{Kind: schema.KindString, Min: new(float64(n.size)), Max: new(float64(n.size))}
+		o = schema.Outline{Kind: schema.KindString, Latin1: true, Min: new(float64(n.size)), Max: new(float64(n.size))}
 	case kindEnum:
 		o.Kind = schema.KindString
 		for _, symbol := range n.symbols {
