@@ -50,17 +50,24 @@ func (f *Format) Type() string { return "FORMAT" }
 
 // Print writes result as JSON, or calls text. text writes to a buffer and may ignore write errors.
 func (f *Format) Print(w io.Writer, result any, text func(w io.Writer) error) error {
-	if *f == JSON {
-		e := json.NewEncoder(w)
-		e.SetEscapeHTML(false)
-		e.SetIndent("", "  ")
-		return e.Encode(result)
-	}
 	var b bytes.Buffer
-	if err := text(&b); err != nil {
+	write := text
+	if *f == JSON {
+		write = func(w io.Writer) error {
+			e := json.NewEncoder(w)
+			e.SetEscapeHTML(false)
+			e.SetIndent("", "  ")
+			return e.Encode(result)
+		}
+	}
+	if err := write(&b); err != nil {
 		return err
 	}
-	_, err := w.Write(b.Bytes())
+	printed := b.Bytes()
+	if IsTerminal(w) {
+		printed = Escape(printed)
+	}
+	_, err := w.Write(printed)
 	return err
 }
 

@@ -1,10 +1,13 @@
 package output
 
 import (
+	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 	"golang.org/x/text/runes"
@@ -29,6 +32,25 @@ func ForRecords(w io.Writer) io.Writer {
 		return w
 	}
 	return transform.NewWriter(w, runes.Map(replaceExcept(layout)))
+}
+
+// Escape replaces the characters that drive a terminal and that JSON's encoders leave, which are those above
+// U+0020. It writes them as JSON has them, so a string keeps its value.
+func Escape(text []byte) []byte {
+	var escaped []byte
+	for {
+		at := bytes.IndexFunc(text, func(r rune) bool { return r > ' ' && DrivesTerminal(r) })
+		if at < 0 {
+			break
+		}
+		r, size := utf8.DecodeRune(text[at:])
+		escaped = fmt.Appendf(escaped, `%s\u%04x`, text[:at], r)
+		text = text[at+size:]
+	}
+	if escaped == nil {
+		return text
+	}
+	return append(escaped, text...)
 }
 
 // DrivesTerminal reports whether r is a control character, or reorders the text that follows it. The marks
