@@ -105,13 +105,14 @@ func notApplicable(operations string, t acl.ResourceType) error {
 	return fmt.Errorf("%s does not apply to a %s, whose operations are %v", operations, t, t.Operations())
 }
 
-// ParsePrincipal treats a name without a type as a user.
+// ParsePrincipal treats a name without a type as a user. Names such as svc:shop have colons too, and an ACL for the
+// type svc would match nobody. So the only types are User, and Group, which some of Kafka's authorizers know.
 func ParsePrincipal(text string) (acl.Principal, error) {
 	p, typed := acl.ParsePrincipal(text)
-	if !typed {
+	if !typed || p.Type != "Group" && !strings.EqualFold(p.Type, "User") {
 		p = acl.UserNamed(text)
 	}
-	if p.Type == "" || p.Name == "" || p.Type != "User" && strings.EqualFold(p.Type, "User") {
+	if p.Name == "" || strings.HasPrefix(text, ":") || p.Type != "User" && strings.EqualFold(p.Type, "User") {
 		return p, fmt.Errorf("principal %q: want NAME or User:NAME; the type is case-sensitive", text)
 	}
 	return p, nil

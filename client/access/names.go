@@ -25,6 +25,9 @@ const (
 	UserName     NameKind = "user"
 	ClientID     NameKind = "client ID"
 	SubjectName  NameKind = "subject"
+	GroupName    NameKind = "group"
+	HeaderName   NameKind = "header" // of a queue's binding
+	HeaderValue  NameKind = "header value"
 )
 
 // spacedRDN finds a space between the parts of a distinguished name. A certificate's principal has none.
@@ -37,15 +40,17 @@ func CheckName(kind NameKind, name string) error {
 	distinguished := kind != TopicName && strings.Contains(first, "=") && !strings.Contains(rest, "User:")
 	var remedy string
 	switch {
-	case name == "" && kind != ClientID:
+	case name == "" && kind != ClientID && kind != HeaderValue:
 		return fmt.Errorf("the name of the %s is empty", kind)
 	case strings.Trim(name, " ") != name:
 		remedy = "remove the space at its start or end"
 	case strings.ContainsFunc(name, invisible):
 		remedy = "remove its invisible character"
-	case kind == SubjectName:
+	case kind == HeaderName && strings.Contains(name, ": "):
+		remedy = "write NAME=VALUE"
+	case kind == SubjectName, kind == HeaderName, kind == HeaderValue:
 		return nil
-	case isList && !distinguished, kind == TopicName && strings.ContainsAny(name, "; "):
+	case isList && !distinguished, kind == TopicName && strings.ContainsAny(name, "; "), kind == UserName && !distinguished && strings.Contains(name, ";"):
 		remedy = "it looks like a list, so give each name by itself"
 	case distinguished && spacedRDN.MatchString(name):
 		remedy = "remove the spaces after the commas"
@@ -53,6 +58,8 @@ func CheckName(kind NameKind, name string) error {
 		remedy = "names have no patterns; an ACL can be prefixed or have * alone, and a quota can be the default"
 	case kind == TopicName && !topicCharacters().MatchString(name):
 		remedy = `a topic's name has only ASCII letters, digits, ".", "_" and "-", and at most 249 of them`
+	case len(name) > 1 && strings.Contains(`"'`, name[:1]) && strings.HasSuffix(name, name[:1]):
+		remedy = "remove the quotes"
 	case kind == UserName && strings.HasPrefix(name, "User:"):
 		remedy = "omit User: from the name"
 	default:
@@ -83,7 +90,7 @@ func Effective(b acl.Binding) (acl.Binding, error) {
 	if b.Name != acl.Wildcard || b.Pattern == acl.Prefixed {
 		err = cmp.Or(CheckName(kind, b.Name), err)
 	}
-	return b, cmp.Or(CheckName(ResourceName, principal.Type), err)
+	return b, err
 }
 
 // Check is CheckName for the entity of a new quota. Brokers check an address themselves.

@@ -25,6 +25,10 @@ func TestCheckName(t *testing.T) {
 		{UserName, "CN=a, OU=b", "after the commas"},
 		{UserName, "User:alice", "omit User:"},
 		{UserName, "*", "no patterns"},
+		{UserName, `"alice"`, "remove the quotes"},
+		{UserName, "O'Brien", "<nil>"},
+		{UserName, `CN=a,O="Acme; Inc."`, "<nil>"},
+		{UserName, "alice;bob", "a list"},
 		{TopicName, "salaries, payments", "a list"},
 		{TopicName, "a=b,c", "a list"},
 		{TopicName, "a b", "a list"},
@@ -62,6 +66,17 @@ func TestEffective_ChecksEveryName(t *testing.T) {
 		_, err := Effective(acl.Binding{Type: acl.Group, Name: c.name, Pattern: c.pattern, Principal: c.principal, Host: "*"})
 		if (err == nil) != c.ok {
 			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestParsePrincipal_TakesAColonInAUsersName(t *testing.T) {
+	for text, want := range map[string]string{
+		"svc:shop": "User:svc:shop", "User:svc:shop": "User:svc:shop", "arn:aws:iam::1:role/x": "User:arn:aws:iam::1:role/x",
+		"alice": "User:alice", "Group:ops": "Group:ops",
+	} {
+		if got, err := ParsePrincipal(text); err != nil || got.String() != want {
+			t.Errorf("%s: got %s, %v", text, got, err)
 		}
 	}
 }

@@ -94,7 +94,7 @@ func (o *options) list(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		principals = append(principals, p.String(), acl.UserNamed(acl.Wildcard).String())
+		principals = append(principals, p.String(), arg, acl.UserNamed(acl.Wildcard).String())
 	}
 	return o.connect(cmd, func(ctx context.Context, c *connect.Client) error {
 		all, err := access.DescribeACLs(ctx, c, acl.Everything())

@@ -128,6 +128,13 @@ func (ch *change) remove(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	// Other tools take the svc of svc:shop for a type. Such an ACL must go by the name that the list shows.
+	if _, typed := acl.ParsePrincipal(args[0]); typed && *filters[0].Principal != args[0] {
+		for _, f := range filters {
+			f.Principal = &args[0]
+			filters = append(filters, f)
+		}
+	}
 	verb, run := "removed", access.DeleteACLs
 	if ch.dryRun {
 		verb, run = "would remove", access.MatchingACLs
