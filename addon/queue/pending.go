@@ -5,11 +5,14 @@ package queue
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
 	"sluice/client/retention"
@@ -42,11 +45,13 @@ func (c *Client) Pending(ctx context.Context, s Spec) (change Change, _ error) {
 	change.Configs = s.groupConfigs()
 	if change.Exists {
 		change.Configs = s.changesTo(current)
+	} else if err := c.checkName(ctx, s); err != nil {
+		return change, err
 	}
 	switch q := s.ownParts(); {
 	case q.DeadLetterTopic == "":
 	case change.Configs[deadLetterTopicKey] != "":
-		change.DeadLetterTopic, err = c.newDeadLetterTopic(ctx, q)
+		change.DeadLetterTopic, err = c.newDeadLetterTopic(ctx, &s)
 	case current[deadLetterTopicKey] == q.DeadLetterTopic:
 		change.DeadLetterTopic, err = c.lostDeadLetterTopic(ctx, q.DeadLetterTopic)
 	}
@@ -56,6 +61,27 @@ func (c *Client) Pending(ctx context.Context, s Spec) (change Change, _ error) {
 	request := setting(s.Name, change.Configs).Request()
 	request.ValidateOnly = true
 	return change, c.alterGroup(ctx, request)
+}
+
+// checkName fails if Create would, because a group has the queue's name.
+func (c *Client) checkName(ctx context.Context, s Spec) error {
+	if _, listed := c.known.groups[s.Name]; c.known.groups != nil && !listed {
+		return nil
+	}
+	// The list comes first. A queue that another run creates meanwhile then has its configs in the snapshot.
+	groups, _, err := c.listGroups(ctx, queuewire.Using{Group: s.Name})
+	if err != nil || !slices.ContainsFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == s.Name }) {
+		return err
+	}
+	trial := &creation{Client: c, spec: s, parts: s.ownParts()}
+	found, err := c.snapshot(ctx, trial.parts)
+	if err == nil {
+		_, err = trial.checkGroup(ctx, found)
+	}
+	if errors.Is(err, ErrOtherGroup) {
+		return err
+	}
+	return ignore(err, ErrExists)
 }
 
 // changesTo returns the configs in which an existing queue differs from the Spec.
@@ -94,12 +120,13 @@ func changed(current, change map[string]string) map[string]string {
 }
 
 // newDeadLetterTopic checks a dead-letter topic that a queue is to get, and returns it if it is missing.
-func (c *Client) newDeadLetterTopic(ctx context.Context, q Created) (string, error) {
+func (c *Client) newDeadLetterTopic(ctx context.Context, s *Spec) (string, error) {
+	q := s.ownParts()
 	found, err := c.snapshot(ctx, q)
 	if err := cmp.Or(err, found.hidden); err != nil {
 		return "", err
 	}
-	if err := c.checkDeadLetters(ctx, q, found.deadLetters); err != nil || found.deadLetters.exists {
+	if err := c.checkDeadLetters(ctx, s, found.deadLetters); err != nil || found.deadLetters.exists {
 		return "", err
 	}
 	return q.DeadLetterTopic, nil
@@ -146,10 +173,15 @@ func (c *Client) PendingDeleteOnAck(ctx context.Context, s Spec, current map[str
 	case s.DeleteOnAck:
 		configs = deleteOnAckConfigs()
 	case own && current[retentionKey] == "-1" && s.TopicConfigs[retentionKey] == "": // it would keep finished jobs for ever
-		_, broker := c.brokerConfigs(ctx)
-		configs = map[string]string{queuewire.KeepFinishedMs: cmp.Or(retention.DefaultMs(broker), defaultRetentionMs)}
+		configs = map[string]string{queuewire.KeepFinishedMs: cmp.Or(c.DefaultRetentionMs(ctx), defaultRetentionMs)}
 	}
 	maps.DeleteFunc(configs, func(key, _ string) bool { return current[key] != "" })
 	configs[queuewire.DeleteOnAck] = strconv.FormatBool(s.DeleteOnAck)
 	return configs, nil
+}
+
+// DefaultRetentionMs returns the brokers' retention time, or "" if the caller may not read it.
+func (c *Client) DefaultRetentionMs(ctx context.Context) string {
+	_, broker := c.brokerConfigs(ctx)
+	return retention.DefaultMs(broker)
 }

@@ -20,6 +20,7 @@ const queuesPerRead = 100
 // which the request for a single queue then retries and explains. The zero value is empty.
 type prefetched struct {
 	configs    map[string]map[string]string // of each group
+	groups     kadm.ListedGroups            // all that are visible, if some of the names are not yet queues
 	consumers  map[string]int
 	partitions map[string][]Partition // each with its status
 	// The offsets of dead-letter topics, and those of the redrive groups.
@@ -42,6 +43,11 @@ func (c *Client) Prefetch(ctx context.Context, names []string) *Client {
 			break
 		}
 		progress.Made(ctx)
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return p.configs[name] != nil && !isQueue(p.configs[name]) }) {
+		if groups, err := c.admin.ListGroups(ctx); err == nil {
+			p.groups = groups
+		}
 	}
 	return &Client{kafka: c.kafka, admin: c.admin, known: p}
 }

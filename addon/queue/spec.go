@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/client/access"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -74,6 +75,8 @@ type Spec struct {
 	// DeadLettersReady means that the caller has prepared the dead-letter topic, which may then be
 	// another queue's.
 	DeadLettersReady bool
+	// DeadLetterChanges are configs that the caller gives an existing dead-letter topic first; "" removes one.
+	DeadLetterChanges map[string]string
 	// KeepDefined makes Create fail for a queue that exists but is not started, instead of replacing
 	// its configs.
 	KeepDefined bool
@@ -115,6 +118,12 @@ func (s *Spec) check() error {
 	for _, binding := range slices.Concat(s.Bind, s.BindHeaders) {
 		if strings.TrimSpace(binding) == "" || strings.Contains(binding, ",") {
 			return fmt.Errorf("binding %q must not be empty or contain a comma", binding)
+		}
+	}
+	for _, condition := range s.BindHeaders { // the queue would skip the jobs that were meant, for good
+		name, value, _ := strings.Cut(strings.TrimSpace(condition), "=") // as the broker reads it
+		if err := cmp.Or(access.CheckName(access.HeaderName, name), access.CheckName(access.HeaderValue, value)); err != nil {
+			return fmt.Errorf("binding %q: %w", condition, err)
 		}
 	}
 	return nil
@@ -214,6 +223,16 @@ const cleanupPolicyKey = "cleanup.policy"
 
 func deleteOnAckConfigs() map[string]string {
 	return map[string]string{queuewire.DeleteOnAck: "true", retentionKey: "-1", "segment.bytes": strconv.Itoa(deleteOnAckSegmentBytes)}
+}
+
+// MayHaveCreated reports whether a topic's own configs include those that Create gives a shared topic.
+func MayHaveCreated(configs map[string]string) bool {
+	for key, value := range (&Spec{Topic: "shared"}).sourceConfigs() {
+		if configs[key] != *value {
+			return false
+		}
+	}
+	return configs[retentionKey] == "-1"
 }
 
 // sourceConfigs returns the configs of a topic that Create makes.

@@ -36,7 +36,7 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 	if found.hidden != nil { // CREATE alone would make a topic on which the caller cannot start the queue
 		return found.hidden
 	}
-	if err := c.checkDeadLetters(ctx, c.parts, found.deadLetters); err != nil {
+	if err := c.checkDeadLetters(ctx, &c.spec, found.deadLetters); err != nil {
 		return err
 	}
 	if found.source.denied != nil && c.parts.DeadLetterTopic != "" {
@@ -155,19 +155,22 @@ func DeadLetterTopicConfigs(source map[string]string) map[string]string {
 }
 
 // checkDeadLetters fails if brokers would not write to the dead-letter topic, or another queue owns it.
-func (c *Client) checkDeadLetters(ctx context.Context, q Created, found foundTopic) error {
+func (c *Client) checkDeadLetters(ctx context.Context, s *Spec, found foundTopic) error {
+	q, configs := s.ownParts(), map[string]string{}
+	maps.Copy(configs, found.configs)
+	maps.Copy(configs, s.DeadLetterChanges)
 	if q.DeadLetterTopic == "" {
 		return nil
 	}
 	if prefix := c.deadLetterPrefix(ctx); !strings.HasPrefix(q.DeadLetterTopic, prefix) {
 		return fmt.Errorf("the name of dead-letter topic %s must start with %q", q.DeadLetterTopic, prefix)
 	}
-	switch owner := found.configs[queuewire.Owner]; {
+	switch owner := configs[queuewire.Owner]; {
 	case found.denied != nil, !found.exists:
 		return found.denied
 	case owner != "" && owner != q.Name:
-		return fmt.Errorf("topic %s belongs to queue %s", q.DeadLetterTopic, owner)
-	case found.configs[AcceptsDeadLetters] != "true":
+		return fmt.Errorf("topic %s belongs to queue %s; to share it, declare it under topics in a set-up file", q.DeadLetterTopic, owner)
+	case configs[AcceptsDeadLetters] != "true":
 		return fmt.Errorf("topic %s exists without %s=true", q.DeadLetterTopic, AcceptsDeadLetters)
 	}
 	return nil

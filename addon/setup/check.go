@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -151,17 +150,20 @@ func (c *checker) resources(f *File) {
 		_, isQueue := c.declared[[2]string{"queue", g.Name}]
 		c.forbid(g.Place, isQueue, "this group is a queue: move the configs to its entry")
 		c.unique(g.Place, "group", g.Name)
+		if g.Name != "" { // the decoder has reported that
+			c.report(g.Place, access.CheckName(access.GroupName, g.Name))
+		}
 	}
 	for _, m := range f.ClientMetrics {
 		c.unique(m.Place, "subscription", m.Name)
 	}
 }
 
-// Declares reports whether the entry is valid, and stands for exactly this ACL.
-func (a ACL) Declares(b acl.Binding) bool {
+// Declared returns the ACLs that the entry stands for, and whether a file may have it.
+func (a ACL) Declared() (_ []acl.Binding, valid bool) {
 	var c checker
 	c.acl(&a)
-	return len(c.problems) == 0 && slices.Equal(a.Bindings, []acl.Binding{b})
+	return a.Bindings, len(c.problems) == 0
 }
 
 func (c *checker) acl(a *ACL) {

@@ -52,3 +52,27 @@ func TestALayoutKeepsItsOwnEscapesOnATerminal(t *testing.T) {
 		t.Errorf("shows %q, want %q: %v", shown, want, err)
 	}
 }
+
+func TestResultsCannotDriveATerminal(t *testing.T) {
+	b := startStallingBroker(t)
+	run := func(out io.Writer, command string) {
+		cmd := newRootCommand()
+		cmd.SetArgs(append(strings.Fields(command), "-b", b.address))
+		cmd.SetOut(out)
+		cmd.SetErr(io.Discard)
+		noError(t, cmd.ExecuteContext(t.Context()))
+	}
+	run(io.Discard, "queue create q --topic t --bind a\u202eb")
+	for command, want := range map[string]string{"queue describe q -o json": `a\u202eb`, "export q": "a\ufffdb"} {
+		screen, terminal := openTerminal(t)
+		var piped bytes.Buffer
+		run(terminal, command)
+		run(&piped, command)
+		_, err := terminal.WriteString("\x00")
+		noError(t, err)
+		shown, err := bufio.NewReader(screen).ReadString(0)
+		if err != nil || !strings.Contains(shown, want) || !strings.Contains(piped.String(), "a\u202eb") {
+			t.Errorf("%s shows %q, and gives a pipe %q: %v", command, shown, piped.String(), err)
+		}
+	}
+}

@@ -311,3 +311,33 @@ func TestFirstBatch_ALiveProducerContinuesAfterAMirror(t *testing.T) {
 		after.SendSequence(1, 2, nil)
 	})
 }
+
+func TestMirror_SetupFileCannotResumeAStoppedTopic(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		apply := func(topics string) error {
+			file, err := setup.ReadFrom(strings.NewReader("mirrors: [{name: old, from: 'old:9092', topics: ["+topics+"]}]"), "f")
+			l.Must(err)
+			plan, err := provision.Cluster{Kafka: l.Kafka, Timeout: time.Minute}.Plan(l.Context(), file, provision.Options{})
+			if err != nil {
+				return err
+			}
+			return plan.Apply(l.Context(), func(provision.Step) {})
+		}
+		for _, topic := range []string{"a", "b"} {
+			l.source.CreateTopic(topic, 1)
+			l.source.Send(topic, "first")
+		}
+		l.Must(apply("a, b"))
+		l.awaitCopy("a", "b")
+		l.switchOver(mirrors.Stop{Topics: []string{"a"}, Force: true})
+		l.Must(apply("a, b, c")) // a move in stages needs no edit of the file
+		l.Must(apply("b"))
+		l.Contains(apply("a, b"), "sluice mirror rejoin old --topics a")
+		l.rejoin("a")
+		l.Must(apply("a, b"))
+		l.source.Send("a", "second")
+		l.awaitCopy("a")
+		l.sameRecords("a")
+	})
+}

@@ -1,9 +1,9 @@
 package provision
 
-// A file states all rights of a principal on each resource pattern that it names for that principal. Another ACL
-// there may be left from an earlier version of the file, or belong to another file, and the cluster does not say
-// which. Keeping it would keep access that an edit takes away, and deleting it could cut off another team's
-// application. So the plan refuses, unless the user chooses.
+// An ACL that a file lacks may be left from an earlier version of the file, or belong to another file, and the
+// cluster does not say which. Keeping it would keep access that an edit takes away, and deleting it could cut off
+// another team's application. So only the user can choose to delete it. Otherwise the plan refuses if the file names
+// its principal and resource pattern, and warns if it names only the principal, as two files often do.
 
 import (
 	"context"
@@ -61,7 +61,11 @@ func (s aclSet) covers(b acl.Binding) bool {
 func describeRights(bindings []acl.Binding) string {
 	var rights []string
 	for _, b := range bindings {
-		right := b.Permission.String() + " " + b.Operation.On(b.Type, b.Name).String()
+		name := b.Name
+		if b.Pattern == acl.Prefixed {
+			name = "prefix " + name
+		}
+		right := b.Permission.String() + " " + b.Operation.On(b.Type, name).String()
 		if b.Host != acl.Wildcard {
 			right += " from " + b.Host
 		}
@@ -86,33 +90,27 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 	return nil
 }
 
-// surplusACLs plans the ACLs that the file lacks, either on the cluster or on the other resources of an entry.
+// surplusACLs plans a principal's ACLs that the file lacks, either on the cluster or on the other resources.
 func (p *planner) surplusACLs(onCluster bool) func(context.Context, setup.ACL) error {
-	planned := map[aclScope]bool{}
+	planned := map[string]bool{}
 	return func(ctx context.Context, a setup.ACL) error {
-		bindings := slices.DeleteFunc(slices.Clone(a.Bindings), func(b acl.Binding) bool { return (b.Type == acl.Cluster) != onCluster })
-		if len(bindings) == 0 {
+		principal := a.Bindings[0].Principal
+		if planned[principal] {
 			return nil
 		}
-		principal := bindings[0].Principal
 		existing, err := p.aclsOf(ctx, principal)
 		if err != nil {
 			return err
 		}
+		planned[principal] = true
 		var surplus []acl.Binding
-		for _, b := range bindings {
-			if scope := scopeOf(b); !planned[scope] {
-				planned[scope] = true
-				surplus = append(surplus, slices.SortedFunc(maps.Keys(existing[scope]), acl.Binding.Compare)...)
-			}
+		for _, bindings := range existing {
+			surplus = slices.AppendSeq(surplus, maps.Keys(bindings))
 		}
-		surplus = slices.DeleteFunc(surplus, func(b acl.Binding) bool { return p.declaredACLs.has(b) || !p.ReplaceACLs && p.declaredACLs.covers(b) })
-		switch {
-		case len(surplus) == 0:
-			return nil
-		case !p.ReplaceACLs:
-			return p.refuse(a.Place, "%s keeps %s, which the file lacks; `sluice apply --replace-acls` deletes that, "+
-				"but if another file or application needs it, add it to this file", principal, describeRights(surplus))
+		surplus = slices.DeleteFunc(surplus, func(b acl.Binding) bool { return p.declaredACLs.has(b) || (b.Type == acl.Cluster) != onCluster })
+		slices.SortFunc(surplus, acl.Binding.Compare)
+		if !p.ReplaceACLs || len(surplus) == 0 {
+			return p.reportSurplus(a.Place, principal, surplus)
 		}
 		var filters []acl.Filter
 		for _, b := range surplus {
@@ -124,4 +122,26 @@ func (p *planner) surplusACLs(onCluster bool) func(context.Context, setup.ACL) e
 		})
 		return nil
 	}
+}
+
+// reportSurplus refuses or names the ACLs that stay although the file lacks them.
+func (p *planner) reportSurplus(place setup.Place, principal string, surplus []acl.Binding) error {
+	const remedy = "`sluice acl remove` deletes single ACLs, and `sluice apply --replace-acls` all of this user that the file lacks"
+	var contradicted, elsewhere []acl.Binding
+	for _, b := range surplus {
+		switch {
+		case p.declaredACLs[scopeOf(b)] == nil:
+			elsewhere = append(elsewhere, b)
+		case !p.declaredACLs.covers(b):
+			contradicted = append(contradicted, b)
+		}
+	}
+	if len(elsewhere) > 0 {
+		p.note(place, "%s also has %s, which the file lacks; %s", principal, describeRights(elsewhere), remedy)
+	}
+	if len(contradicted) == 0 {
+		return nil
+	}
+	return p.refuse(place, "%s keeps %s, which the file lacks; if another file or application needs that, add it to this file; otherwise %s",
+		principal, describeRights(contradicted), remedy)
 }

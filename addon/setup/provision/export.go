@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/client/access"
 	"sluice/internal/auth/acl"
@@ -30,6 +32,33 @@ func (e *export) omit(format string, args ...any) {
 	e.omitted = append(e.omitted, fmt.Errorf(format, args...))
 }
 
+// A gap is an omission that makes an export partial, unlike one of what no export has.
+type gap struct {
+	error
+	name string // of the topic, queue or subject, or else ""
+}
+
+func (e *export) lack(name, format string, args ...any) {
+	e.omitted = append(e.omitted, gap{fmt.Errorf(format, args...), name})
+}
+
+// CountGaps returns how many omissions make an export partial. patterns are those of ExportTopics, or none.
+func CountGaps(omitted []error, patterns []string) (count int) {
+	for _, err := range omitted {
+		g, isGap := errors.AsType[gap](err)
+		selects := func(pattern string) bool {
+			return slices.ContainsFunc([]string{pattern, schemas.Key.Subject(pattern), schemas.Value.Subject(pattern)}, func(pattern string) bool {
+				matches, _ := path.Match(pattern, g.name) // a malformed pattern matches nothing
+				return matches
+			})
+		}
+		if isGap && (len(patterns) == 0 || slices.ContainsFunc(patterns, selects)) {
+			count++
+		}
+	}
+	return count
+}
+
 // Export describes the cluster without its registry; see ExportRegistry. A file never has records,
 // offsets, passwords, delegation tokens or static configs. omitted names whatever else it lacks, such as
 // a section that the user may not read.
@@ -38,7 +67,7 @@ func (c Cluster) Export(ctx context.Context) (f *setup.File, omitted []error, _ 
 	for _, section := range []func(context.Context) error{e.topics, e.users, e.acls, e.quotas, e.brokers, e.groups, e.clientMetrics} {
 		switch err := section(ctx); {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			e.omit("a section is left out: %w", err)
+			e.lack("", "a section is left out: %w", err)
 		case err != nil:
 			return nil, nil, err
 		}
@@ -57,7 +86,7 @@ func (e *export) users(ctx context.Context) error {
 	uses := map[string]int{}
 	for i, credential := range credentials {
 		if err := access.CheckName(access.UserName, credential.User); err != nil {
-			e.omit("a %s credential is left out, because a set-up file would take it for a mistake: %w", credential.Mechanism, err)
+			e.lack("", "a %s credential is left out, because a set-up file would take it for a mistake: %w", credential.Mechanism, err)
 			continue
 		}
 		if i == 0 || credentials[i-1].User != credential.User {
@@ -92,9 +121,13 @@ func (e *export) acls(ctx context.Context) error {
 	entries := map[acl.Binding]int{}
 	for _, b := range bindings {
 		entry := aclOf(b)
-		if !entry.Declares(b) {
-			e.omit("an ACL is left out, because a set-up file would take it for a mistake: %s %s for %s from %s",
-				b.Permission, b.Operation.On(b.Type, b.Name), b.Principal, b.Host)
+		// Without one of its ACLs, a file can allow more than the cluster does. So an entry that `apply` takes for
+		// a mistake stays, and stops it. Only one that would stand for another ACL cannot.
+		if declared, valid := entry.Declared(); valid && !slices.Equal(declared, []acl.Binding{b}) {
+			if b.Permission == acl.Deny {
+				return fmt.Errorf("a set-up file cannot state the ACL %s, and would allow more without it; replace it with `sluice acl deny`, and delete it", b)
+			}
+			e.lack("", "an ACL is left out, because a set-up file cannot state it: %s", b)
 			continue
 		}
 		b.Operation = acl.AnyOperation
@@ -152,7 +185,7 @@ func (e *export) quotas(ctx context.Context) error {
 		}
 		for _, key := range slices.Sorted(maps.Keys(entry.Quotas)) {
 			if _, has := declared.Quotas[key]; !has {
-				e.omit("the quota %s of %s is left out, because a set-up file cannot state it", key, entry.Entity)
+				e.lack("", "the quota %s of %s is left out, because a set-up file cannot state it", key, entry.Entity)
 			}
 		}
 		if len(declared.Quotas) > 0 {

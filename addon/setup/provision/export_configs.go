@@ -18,6 +18,7 @@ import (
 	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/client"
+	"sluice/client/access"
 	"sluice/client/reassign"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/owntopic"
@@ -142,7 +143,7 @@ func (e *export) omitHidden(ctx context.Context, listed kadm.TopicDetails) {
 		return err
 	})
 	for _, topic := range hidden {
-		e.omit("topic %s is left out, because this login may not describe it; a queue on it lacks its topic's settings", topic)
+		e.lack(topic, "topic %s is left out, because this login may not describe it; a queue on it lacks its topic's settings", topic)
 	}
 	if err != nil {
 		e.omit("any topic that this login may not describe is left out: %w", err)
@@ -153,7 +154,7 @@ func (e *export) queueSpecs(queues []queue.Description) map[string]*queue.Spec {
 	specs := map[string]*queue.Spec{}
 	for _, d := range queues {
 		if d.Configs == nil {
-			e.omit("group %s is left out if it is a queue: %s", d.Name, d.Error)
+			e.lack(d.Name, "group %s is left out if it is a queue: %s", d.Name, d.Error)
 			continue
 		}
 		if d.NoGroup {
@@ -162,10 +163,10 @@ func (e *export) queueSpecs(queues []queue.Description) map[string]*queue.Spec {
 		e.dropLocal(groupKind, d.Name, d.Configs)
 		specs[d.Name] = new(queue.SpecOf(d))
 		if d.Error != "" {
-			e.omit("queue %s may lack its topic or its dead-letter queue: %s", d.Name, d.Error)
+			e.lack(d.Name, "queue %s may lack its topic or its dead-letter queue: %s", d.Name, d.Error)
 		}
 		if len(d.Topics) > 1 {
-			e.omit("queue %s reads the topics %s, and the file names only one", d.Name, strings.Join(d.Topics, ", "))
+			e.lack(d.Name, "queue %s reads the topics %s, and the file names only one", d.Name, strings.Join(d.Topics, ", "))
 		}
 	}
 	return specs
@@ -177,7 +178,7 @@ func (e *export) resources(ctx context.Context, k configKind, names ...string) (
 	for _, name := range names {
 		switch configs, err := e.configs(ctx, ahead, k, name); {
 		case errors.Is(err, kerr.GroupAuthorizationFailed):
-			e.omit("some configs are left out: %w", err)
+			e.lack("", "some configs are left out: %w", err)
 		case err != nil:
 			return nil, err
 		case len(configs) > 0:
@@ -247,6 +248,13 @@ func (e *export) groups(ctx context.Context) error {
 		isQueue[q.Name] = true
 	}
 	e.Groups, err = e.resources(ctx, groupKind, slices.DeleteFunc(names, func(name string) bool { return isQueue[name] })...)
+	e.Groups = slices.DeleteFunc(e.Groups, func(g setup.Resource) bool {
+		mistake := access.CheckName(access.GroupName, g.Name)
+		if mistake != nil {
+			e.lack("", "the configs of a group are left out, because a set-up file would take them for a mistake: %w", mistake)
+		}
+		return mistake != nil
+	})
 	return err
 }
 

@@ -28,7 +28,7 @@ func (c Cluster) ExportRegistry(ctx context.Context, f *setup.File) (omitted []e
 	}
 	e := &export{Cluster: c, File: f}
 	for _, subject := range contents.Unreadable {
-		e.omit("subject %s is left out, because the user may not read it", subject)
+		e.lack(subject, "subject %s is left out, because the user may not read it", subject)
 	}
 	scopes := map[string]bool{}
 	for _, v := range contents.Versions {
@@ -102,7 +102,7 @@ func (e *export) settings(ctx context.Context, inner []string) error {
 		switch refused, _ := errors.AsType[*schemas.Error](err); {
 		case err == nil:
 		case refused != nil && refused.Status == http.StatusForbidden:
-			e.omit("some settings are left out: %w", err)
+			e.lack("", "some settings are left out: %w", err)
 			continue
 		case refused != nil && refused.Status/100 == 4 && name == schemas.GlobalScope: // an older registry
 			continue

@@ -3,6 +3,7 @@ package provision
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,6 +42,9 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 	if err := p.checkUnselected(m, spec, existing); err != nil {
 		return err
 	}
+	if err := p.checkReselected(ctx, m, spec, existing); err != nil {
+		return err
+	}
 	spec.StartMs = existing.Spec.StartMs
 	spec.Stage = existing.Spec.Stage // a file has none
 	spec.LiftFences = existing.Spec.LiftFences
@@ -75,15 +79,50 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 // with it, and only the operator can say whether to keep the copy.
 func (p *planner) checkUnselected(m setup.Mirror, spec mirror.Spec, existing mirrors.Mirror) error {
 	matches := spec.Matcher()
-	var names, patterns []string
+	var names []string
 	for _, c := range existing.Partitions { // unlike Topics, they are known just after a change
 		if c.Index == 0 && c.State != status.Stopped && existing.SwitchOf(c.Topic) == nil && !matches(c.Topic) {
-			names, patterns = append(names, c.Topic), append(patterns, regexp.QuoteMeta(c.Topic))
+			names = append(names, c.Topic)
 		}
 	}
 	if len(names) == 0 {
 		return nil
 	}
 	return p.refuse(m.Place, "mirror %s keeps copying %s, which this entry leaves out; first run `sluice mirror stop %s --force --topics %s`, which keeps the records so far",
-		m.Name, strings.Join(names, ", "), shell.Operand(m.Name), shell.Operand(strings.Join(patterns, "|")))
+		m.Name, strings.Join(names, ", "), shell.Operand(m.Name), patternOf(names))
+}
+
+// checkReselected refuses an entry that adds a topic which has switched over. The mirror would not copy it, and only
+// the operator can give up the records that it has taken since.
+func (p *planner) checkReselected(ctx context.Context, m setup.Mirror, spec mirror.Spec, existing mirrors.Mirror) (err error) {
+	if slices.Equal(spec.Topics, existing.Spec.Topics) && slices.Equal(spec.Exclude, existing.Spec.Exclude) {
+		return nil
+	}
+	if !existing.Supervised && !p.Lenient { // its topics are unknown just after a change
+		existing, err = mirrors.Await(ctx, p.Kafka, m.Name, func(m mirrors.Mirror) bool { return m.Supervised })
+		if err != nil {
+			return fmt.Errorf("no broker has told which topics of mirror %s have switched over: %w", m.Name, err)
+		}
+	}
+	matches, matched := spec.Matcher(), existing.Spec.Matcher()
+	var names []string
+	for _, t := range existing.Topics {
+		if t.Switch != nil && matches(t.Name) && !matched(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return p.refuse(m.Place, "mirror %s has stopped copying %s, which this entry adds; exclude that, or first run `sluice mirror rejoin %s --topics %s`",
+		m.Name, strings.Join(names, ", "), shell.Operand(m.Name), patternOf(names))
+}
+
+// patternOf returns the operand of --topics that matches exactly these names.
+func patternOf(names []string) string {
+	var patterns []string
+	for _, name := range names {
+		patterns = append(patterns, regexp.QuoteMeta(name))
+	}
+	return shell.Operand(strings.Join(patterns, "|"))
 }

@@ -23,7 +23,7 @@ type prefetched struct {
 	queues         *queue.Client
 	credentials    map[string][]access.Credential // by user
 	quotas         map[string][]access.Quota      // by entity
-	acls           aclSet
+	acls           map[string]aclSet              // by principal
 	validations    validations
 	// settings has the registry's scopes with a config or a mode, and latest the latest version of its subjects.
 	settings map[string]bool
@@ -69,7 +69,10 @@ func (p *planner) prefetch(ctx context.Context) {
 	}
 	if len(p.file.ACLs) >= client.Many {
 		if bindings, err := access.DescribeACLs(ctx, p.Kafka, acl.Everything()); err == nil {
-			p.known.acls = aclSet{}.with(bindings)
+			p.known.acls = map[string]aclSet{}
+			for principal, own := range groupBy(bindings, nil, func(b acl.Binding) string { return b.Principal }) {
+				p.known.acls[principal] = aclSet{}.with(own)
+			}
 		}
 	}
 }
@@ -111,10 +114,9 @@ func (p *planner) quotasOf(ctx context.Context, entity access.Entity) ([]access.
 	return access.DescribeQuotas(ctx, p.Kafka, access.QuotaFilter{Entity: entity, Strict: true})
 }
 
-// aclsOf returns a set that has the ACLs of a principal, and may have others.
 func (p *planner) aclsOf(ctx context.Context, principal string) (aclSet, error) {
 	if p.known.acls != nil {
-		return p.known.acls, nil
+		return p.known.acls[principal], nil
 	}
 	filter := acl.Everything()
 	filter.Principal = &principal

@@ -50,7 +50,7 @@ type Options struct {
 	// Lenient makes a note of what the cluster cannot follow, instead of an error. A broker must start even if
 	// an operator has added partitions since its file was written.
 	Lenient bool
-	// ReplaceACLs deletes the ACLs that the file lacks, of each principal and resource pattern that it names.
+	// ReplaceACLs deletes the ACLs that the file lacks, of each principal that it names.
 	ReplaceACLs bool
 	// NewSchemaIDs lets the registry choose the IDs and versions that the file states.
 	NewSchemaIDs bool
@@ -105,9 +105,11 @@ type planner struct {
 
 	declaredTopics map[string]*setup.Topic
 	declaredACLs   aclSet
-	deadLettersOf  map[string]*setup.Queue // a queue of the file, by its dead-letter topic
-	createdBy      map[string]queue.Spec   // the queue whose step creates a topic, by that topic
-	opened         map[string]bool         // the registry's scopes that a step makes writable
+	deadLettersOf  map[string]*setup.Queue      // a queue of the file, by its dead-letter topic
+	createdBy      map[string]queue.Spec        // the queue whose step creates a topic, by that topic
+	topicChanges   map[string]map[string]string // the configs that each existing, declared topic gets; "" removes one
+	modes          map[string]string            // of the registry's scopes that have been read
+	opened         map[string]bool              // the registry's scopes that a step makes writable
 }
 
 // Plan compares the cluster with a file. Errors name the line of the entry.
@@ -116,6 +118,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	p := &planner{
 		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}, connection: first},
 		file: f, connection: first, subjects: map[string][]*version{}, createdBy: map[string]queue.Spec{}, opened: map[string]bool{},
+		topicChanges: map[string]map[string]string{}, modes: map[string]string{},
 	}
 	p.index()
 	if p.Registry == nil && len(f.Registry) > 0 {

@@ -21,6 +21,7 @@ func ownTopic(q setup.Queue) setup.Topic {
 func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	spec := q.Spec()
 	spec.DeadLettersReady = spec.DeadLettersReady || p.declaresDeadLetters(q)
+	spec.DeadLetterChanges = p.topicChanges[spec.OwnDeadLetterTopic()]
 	change, err := p.known.queues.Pending(ctx, spec)
 	if err != nil {
 		return err

@@ -55,12 +55,13 @@ func (p *planner) registryConfig(ctx context.Context, s setup.Scope) error {
 	for name, value := range pending {
 		texts[name] = strings.Trim(string(value), `"`)
 	}
-	if len(pending) > 0 {
-		p.add(s.Place, scopeStep(s, pairs(texts)), func(ctx context.Context, _ *connection) error {
-			return p.Registry.UpdateConfig(ctx, s.Subject, pending)
-		})
+	if len(pending) == 0 {
+		return nil
 	}
-	return nil
+	p.add(s.Place, scopeStep(s, pairs(texts)), func(ctx context.Context, _ *connection) error {
+		return p.Registry.UpdateConfig(ctx, s.Subject, pending)
+	})
+	return p.checkWritable(ctx, s.Subject)
 }
 
 // endReadOnly plans a mode without which the registry would refuse the file's schemas and configs.
@@ -76,26 +77,34 @@ func (p *planner) endReadOnly(ctx context.Context, s setup.Scope) error {
 	return err
 }
 
-// checkWritable fails for a subject that is read-only, and that the file keeps so. Its step would fail after others.
-func (p *planner) checkWritable(ctx context.Context, subject string) error {
-	for _, scope := range []string{subject, schemas.ContextOf(subject)} {
-		declared := p.declaredScope(scope).Mode
-		if declared == "" {
-			continue
+// checkWritable fails for a scope that is read-only, and that the file keeps so. Its step would fail after others.
+func (p *planner) checkWritable(ctx context.Context, scope string) error {
+	var mode string
+	for _, s := range []string{scope, schemas.ContextOf(scope), schemas.GlobalScope} {
+		if own := p.plannedMode(ctx, s); mode == "" || own == "READONLY_OVERRIDE" {
+			mode = own
 		}
-		if !isReadOnly(declared) {
-			return nil
-		}
-		own, err := p.Registry.Mode(ctx, subject) // it overrides that of the context
-		if err == nil && own == "" && scope != subject {
-			own, err = p.Registry.Mode(ctx, scope)
-		}
-		if isReadOnly(own) {
-			return fmt.Errorf("subject %s is in mode %s; to add a version, first apply the file with mode READWRITE", subject, own)
-		}
-		return err
+	}
+	if isReadOnly(mode) {
+		return fmt.Errorf("%s is in mode %s; to change it, first apply the file with mode READWRITE", cmp.Or(scope, "the registry"), mode)
 	}
 	return nil
+}
+
+// plannedMode returns a scope's own mode after endReadOnly. It is "" if that is unknown, and the step then finds out.
+func (p *planner) plannedMode(ctx context.Context, scope string) string {
+	switch {
+	case p.opened[scope]:
+		return schemas.ReadWriteMode
+	case scope == "" && p.opened[schemas.GlobalScope]: // it reports the mode that it inherits as its own
+		return ""
+	case scope != "" && scope != schemas.GlobalScope && p.known.settings != nil && !p.known.settings[scope]:
+		return ""
+	}
+	if _, read := p.modes[scope]; !read {
+		p.modes[scope], _ = p.Registry.Mode(ctx, scope) // a user may change a subject without the right to read modes
+	}
+	return p.modes[scope]
 }
 
 func isReadOnly(mode string) bool { return strings.HasPrefix(mode, "READONLY") }

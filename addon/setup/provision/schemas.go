@@ -256,6 +256,7 @@ func (p *planner) compatibility(ctx context.Context, s setup.Schema, v *version)
 			func(ctx context.Context, _ *connection) error {
 				return p.Registry.SetCompatibility(ctx, s.Subject, v.level)
 			})
+		err = p.checkWritable(ctx, s.Subject)
 	}
 	return level, err
 }

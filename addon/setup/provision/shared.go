@@ -8,10 +8,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/client"
+	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -41,6 +45,43 @@ func (p *planner) withWholeRetention(ctx context.Context, t setup.Topic) (setup.
 	configs := maps.Clone(t.Configs)
 	configs[queuewire.KeepFinishedMs] = "-1"
 	return configs, err
+}
+
+// withBrokersRetention returns the configs for an existing topic that is declared without a retention time. If a queue
+// has created it, it keeps finished records for the brokers' time of that day, and would delete them before a longer one.
+func (p *planner) withBrokersRetention(ctx context.Context, t setup.Topic, current map[string]string) setup.Configs {
+	keptMs, err := strconv.ParseInt(current[queuewire.KeepFinishedMs], 10, 64)
+	if err != nil || keptMs < 0 || !queue.MayHaveCreated(current) || t.Configs[retentionKey] != "" || t.Configs[queuewire.KeepFinishedMs] != "" {
+		return t.Configs
+	}
+	var declared string
+	for _, b := range p.file.Brokers {
+		if b.Name == setup.DefaultBroker {
+			declared = retention.DefaultMs(b.Configs)
+		}
+	}
+	wanted := cmp.Or(declared, p.queues.DefaultRetentionMs(ctx))
+	if wantedMs, err := strconv.ParseInt(wanted, 10, 64); err != nil || wantedMs >= 0 && wantedMs <= keptMs {
+		return t.Configs
+	}
+	configs := setup.Configs{queuewire.KeepFinishedMs: wanted}
+	maps.Copy(configs, t.Configs)
+	return configs
+}
+
+// disown plans that a declared dead-letter topic no longer belongs to the queue that has created it. A redrive, a purge
+// and the queue's deletion would delete its records.
+func (p *planner) disown(ctx context.Context, t setup.Topic, owner string) error {
+	if _, stated := t.Configs[queuewire.Owner]; stated || owner == "" || owner == t.Name {
+		return nil
+	}
+	p.topicChanges[t.Name][queuewire.Owner] = ""
+	removal := client.ConfigChange{Name: queuewire.Owner, Op: kmsg.IncrementalAlterConfigOpDelete}
+	p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "no longer belongs to queue " + owner},
+		func(ctx context.Context, c *connection) error {
+			return client.AlterConfigs(ctx, c.kafka, topicKind.resource, t.Name, removal)
+		})
+	return client.ValidateConfigs(ctx, p.Kafka, topicKind.resource, t.Name, removal)
 }
 
 // checkSharing finds a queue that would be refused once an earlier queue of the file has created a topic for itself.
@@ -96,4 +137,17 @@ func (p *planner) withDeadLetterConfigs(ctx context.Context, t setup.Topic) (set
 	configs := queue.DeadLetterTopicConfigs(source)
 	maps.Copy(configs, t.Configs)
 	return configs, nil
+}
+
+// withMissingDeadLetterConfigs is withDeadLetterConfigs for an existing topic, which keeps the configs that it has.
+func (p *planner) withMissingDeadLetterConfigs(ctx context.Context, t setup.Topic, current map[string]string) (setup.Configs, error) {
+	if current[queue.AcceptsDeadLetters] != "" {
+		return t.Configs, nil
+	}
+	configs, err := p.withDeadLetterConfigs(ctx, t)
+	maps.DeleteFunc(configs, func(key, _ string) bool {
+		_, stated := t.Configs[key]
+		return !stated && current[key] != ""
+	})
+	return configs, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -109,7 +110,10 @@ func (c *connection) createTopic(ctx context.Context, t setup.Topic, validateOnl
 // the topic's records, and the queue would delete them.
 func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
 	configs, _, err := ownConfigs(ctx, p.known.topics, topicKind, t.Name)
-	if err := ignore(err, kerr.TopicAuthorizationFailed); err != nil { // an entry without configs needs no such right
+	if errors.Is(err, kerr.TopicAuthorizationFailed) { // an entry without configs needs no such right
+		return p.updateTopic(ctx, t, existing)
+	}
+	if err != nil {
 		return err
 	}
 	if _, knowing := t.Configs[queuewire.Owner]; configs[queuewire.Owner] == t.Name && !knowing { // as an export is
@@ -118,6 +122,16 @@ func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *km
 			t.Name, shell.Operand(t.Name), queuewire.Owner, queuewire.DeleteOnAck, queuewire.KeepFinishedMs)
 	}
 	if err := p.checkDeleteOnAck(t, configs); err != nil {
+		return err
+	}
+	t.Configs = p.withBrokersRetention(ctx, t, configs)
+	t.Configs, err = p.withMissingDeadLetterConfigs(ctx, t, configs)
+	if err != nil {
+		return err
+	}
+	p.topicChanges[t.Name] = map[string]string{}
+	maps.Copy(p.topicChanges[t.Name], t.Configs)
+	if err := p.disown(ctx, t, configs[queuewire.Owner]); err != nil {
 		return err
 	}
 	return p.updateTopic(ctx, t, existing)

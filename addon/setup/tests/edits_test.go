@@ -158,6 +158,7 @@ var entryKinds = map[string]entryKind{
 			"compatibility": {"", "compatibility: none", "compatibility: full"},
 			"mode":          {"", "mode: readonly", "mode: readwrite"},
 		},
+		refusal: "with mode READWRITE",
 		observe: (*provisioned).observeSubject,
 	},
 	"mirrors": { // what the brokers report that they copy, since there is no source

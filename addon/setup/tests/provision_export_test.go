@@ -123,7 +123,7 @@ func (w *provisioned) changeCluster(r *rand.Rand) {
 	case 3:
 		set(kmsg.ConfigResourceTypeBroker, pick(r, "", "1"), "log.retention.ms=-1", "message.max.bytes=2000000", "log.cleanup.policy=delete,compact")
 	case 4:
-		set(kmsg.ConfigResourceTypeGroupConfig, pick(r, pick(r, someTexts...), "q"+name), "share.auto.offset.reset=latest", "consumer.session.timeout.ms=50000")
+		set(kmsg.ConfigResourceTypeGroupConfig, pick(r, pick(r, "x", "true", "a: b #", "😀", "'\"", "1e3"), "q"+name), "share.auto.offset.reset=latest", "consumer.session.timeout.ms=50000")
 	case 5:
 		set(kmsg.ConfigResourceTypeClientMetrics, name, "interval.ms=60000", "metrics=org.apache.kafka.,io.")
 	case 6, 7:
@@ -267,7 +267,9 @@ func TestExport_NamesWhatItLeavesOut(t *testing.T) {
 		w := startServing(t)
 		w.CreateTopic("__heartbeat", 1)
 		w.CreateTopic("t", 1, "leader.replication.throttled.replicas=0:1")
-		w.Must(access.CreateACLs(t.Context(), w.Kafka, []acl.Binding{{Type: acl.Group, Pattern: acl.Literal, Name: "g*", Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Deny}}))
+		w.Must(client.AlterConfigs(t.Context(), w.Kafka, kmsg.ConfigResourceTypeGroupConfig, "g ", client.ConfigChange{Name: "share.auto.offset.reset", Value: new("latest")}))
+		otherType := acl.Binding{Type: acl.Group, Pattern: acl.Literal, Name: "g", Principal: "Role:a", Host: "*", Operation: acl.Read, Permission: acl.Allow}
+		w.Must(access.CreateACLs(t.Context(), w.Kafka, []acl.Binding{otherType}))
 		w.Must(access.AlterQuotas(t.Context(), w.Kafka, access.Entity{"user": new("<default>")}, map[string]float64{"producer_byte_rate": 1}, nil))
 		w.Converge()
 		f, omitted, err := w.target().Export(t.Context())
@@ -275,9 +277,17 @@ func TestExport_NamesWhatItLeavesOut(t *testing.T) {
 		w.equal(errors.Join(omitted...).Error(), `
 topic __heartbeat is left out, because its name marks it as internal
 the config leader.replication.throttled.replicas of topic t is left out, because it belongs to a reassignment
-an ACL is left out, because a set-up file would take it for a mistake: DENY READ on GROUP g* for User:a from *
-the quota producer_byte_rate of user "<default>" is left out, because a set-up file cannot state it`)
+an ACL is left out, because a set-up file cannot state it: ALLOW Role:a from * to READ on GROUP:LITERAL:g
+the quota producer_byte_rate of user "<default>" is left out, because a set-up file cannot state it
+the configs of a group are left out, because a set-up file would take them for a mistake: "g " would not match the group that it seems to: remove the space at its start or end`)
 		w.equal(fmt.Sprint(len(f.Topics), f.Topics[0].Configs, f.ACLs, f.Quotas), "1 map[] [] []")
+		w.Equal(provision.CountGaps(omitted, nil), "3")
+
+		otherType.Permission = acl.Deny
+		w.Must(access.CreateACLs(t.Context(), w.Kafka, []acl.Binding{otherType}))
+		w.Converge()
+		_, _, err = w.target().Export(t.Context())
+		w.Contains(err, "would allow more")
 	})
 }
 
@@ -377,6 +387,9 @@ func TestExport_NamesHiddenTopics(t *testing.T) {
 			w.Must(err)
 			w.Equal(len(f.Topics), "1")
 			w.Contains(fmt.Sprint(omitted), want)
+			if len(denied) == 1 {
+				w.Equal([]int{provision.CountGaps(omitted, []string{"open"}), provision.CountGaps(omitted, []string{"open", "s*"})}, "[0 1]")
+			}
 		}, brokertest.WithAuthorizer...)
 	}
 }

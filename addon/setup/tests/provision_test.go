@@ -143,7 +143,7 @@ create user alice
 create user bob
 update quota user "alice", default client-id: producer_byte_rate=1048576
 create acl User:alice: ALLOW READ on TOPIC orders, ALLOW WRITE on TOPIC orders, ALLOW READ on GROUP billing
-create acl User:*: DENY DELETE on TOPIC dlq. from 0:0:0:0:0:0:0:1`)
+create acl User:*: DENY DELETE on TOPIC prefix dlq. from 0:0:0:0:0:0:0:1`)
 		w.equal(w.apply(shop), "")
 		w.equal(strings.Join(w.records("orders"), "\n"), `
 0 "zoë" 

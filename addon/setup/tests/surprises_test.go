@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/setup"
+	"sluice/client"
+	"sluice/protocol/ext/queuewire"
 )
 
 // finish has queue q finish a job of a topic, and reports whether the record is still there after a while.
@@ -64,6 +66,118 @@ func TestApply_ARetentionReplacesThatOfFinishedJobs(t *testing.T) {
 			w.Equal(fmt.Sprint(topic, w.finish(topic, 11*time.Minute)), topic+"true")
 		})
 	}
+}
+
+func TestApply_ADeclaredTopicGetsALongerRetentionOfTheBrokers(t *testing.T) {
+	t.Parallel()
+	const topic, longer = "topics: [{name: events}]\n", "brokers: [{name: default, configs: {log.retention.ms: 1d}}]\n"
+	for _, files := range [][]string{{longer + topic}, {longer, topic}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startProvisioned(t, 1, "")
+			w.apply(`
+brokers: [{name: default, configs: {log.retention.ms: 1m}}]
+topics: [{name: chosen, configs: {retention.ms: -1, sluice.finished.retention.ms: 1000}}]
+queues: [{name: q, topic: events}]`)
+			w.equal(w.apply(topic), "")
+			for _, file := range files {
+				w.apply(file)
+			}
+			w.equal(w.apply("topics: [{name: events}, {name: chosen}]"), "")
+			w.Equal(w.finish("events", 11*time.Minute), "true")
+			w.equal(w.apply(topic+"brokers: [{name: default, configs: {log.retention.ms: 1h}}]"), "update broker default: log.retention.ms=3600000")
+		})
+	}
+}
+
+func TestApply_TakesADeclaredDeadLetterTopicFromItsQueue(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.apply("queues: [{name: q}, {name: exported}]")
+		const file = "topics: [{name: dlq.q}, {name: dlq.exported, configs: {" + queuewire.Owner + ": exported}}]"
+		w.equal(w.apply(file), "update topic dlq.q: no longer belongs to queue q")
+		w.equal(w.apply(file), "")
+		for name, want := range map[string]string{"q": "[dlq.q]", "exported": "[]"} {
+			deleted, err := w.Queues.Delete(w.Context(), name)
+			w.Must(err)
+			w.Equal(deleted.Kept, want)
+		}
+	})
+}
+
+func TestApply_SendsDeadLettersToADeclaredTopicThatExists(t *testing.T) {
+	t.Parallel()
+	for before, topic := range map[string]string{
+		"topics: [{name: dlq.x}]":                        "{name: dlq.x, configs: {errors.deadletterqueue.group.enable: true}}",
+		"{topics: [{name: dlq.x}], queues: [{name: q}]}": "{name: dlq.x}",
+		"queues: [{name: x}]":                            "{name: dlq.x}",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const queues = "queues: [{name: q, dead-letter-topic: dlq.x, values: [dies]}]\n"
+			w := startProvisioned(t, 1, "")
+			w.apply(before)
+			_, err := w.plan(queues)
+			w.Contains(err, "topic dlq.x ")
+			w.apply(queues + "topics: [" + topic + "]")
+			w.equal(w.apply(queues+"topics: ["+topic+"]"), "")
+			w.Take(w.Worker("q", "q"), "dies", kgo.AckReject)
+			w.Pass(time.Second)
+			w.Equal(w.SumOf(kadm.NewClient(w.Kafka).ListEndOffsets(w.Context(), "dlq.x")), "1")
+		})
+	}
+}
+
+func TestApply_RefusesAQueueWithTheNameOfAConsumerGroup(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.apply("topics: [{name: t}]")
+		w.Must(kadm.NewClient(w.Kafka).CommitAllOffsets(w.Context(), "busy", kadm.OffsetsList{{Topic: "t", LeaderEpoch: -1}}.Offsets()))
+		var many string
+		for i := range client.Many {
+			many += fmt.Sprintf(", {name: q%d}", i)
+		}
+		for _, others := range []string{"", many} {
+			_, err := w.plan("queues: [{name: busy}" + others + "]")
+			w.Contains(err, "a group with this name already exists")
+		}
+		w.Poll(w.Worker("early", "early")) // it waits for its queue
+		w.equal(w.apply("queues: [{name: early}]"), "create queue early")
+	})
+}
+
+func TestApply_RefusesAConfigOfAReadOnlyRegistry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		const first = `{registry: [{mode: READONLY, compatibility: NONE}, {subject: open, mode: READWRITE}], schemas: [{subject: s, schema: '"int"'}]}`
+		w.apply(first)
+		w.equal(w.apply(first), "")
+		for _, file := range []string{
+			"registry: [{mode: READONLY, compatibility: FULL}]", "registry: [{subject: s, compatibility: FULL}]",
+			`schemas: [{subject: s, schema: '"int"', compatibility: FULL}]`, `schemas: [{subject: s, schema: '"long"'}]`,
+		} {
+			_, err := w.plan(file)
+			w.Contains(err, "apply the file with mode READWRITE")
+		}
+		for _, file := range []string{"registry: [{subject: open, compatibility: FULL}]", "registry: [{mode: READWRITE}, {subject: s, compatibility: FULL}]"} {
+			w.Contains(w.apply(file), "compatibility=FULL")
+		}
+	})
+}
+
+func TestApply_RefusesNamesThatCannotMatch(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		for _, condition := range []string{"region = eu", "region= eu", "region: eu"} {
+			_, err := w.plan(fmt.Sprintf("queues: [{name: q, bind-header: %q}]", condition))
+			w.Contains(err, "would not match the header")
+		}
+		_, err := setup.ReadFrom(strings.NewReader(`groups: [{name: "g ", configs: {share.auto.offset.reset: earliest}}]`), "f")
+		w.Contains(err, "would not match the group")
+		w.equal(w.apply(`queues: [{name: q, bind-header: [" city=New York ", "ce:type=a: b", "empty=", "accept=*/*"]}]`), "create queue q")
+	})
 }
 
 func TestApply_QueuesThatShareATopicDoNotStopItHalfway(t *testing.T) {
@@ -131,8 +245,31 @@ func TestApply_RefusesToLeaveAnACLThatTheFileLacks(t *testing.T) {
 		}
 		w.replaceACLs = true
 		const narrowed = "acls: [{user: dan, allow: read, topics: a, hosts: 10.0.0.1}, {user: dan, allow: write, topics: a}]"
-		w.equal(w.apply(narrowed), "create acl User:dan: ALLOW READ on TOPIC a from 10.0.0.1\ndelete acl User:dan: ALLOW ALL on TOPIC a, ALLOW READ on TOPIC a")
+		w.equal(w.apply(narrowed), "create acl User:dan: ALLOW READ on TOPIC a from 10.0.0.1\n"+
+			"delete acl User:dan: ALLOW ALL on TOPIC a, ALLOW READ on TOPIC a, ALLOW READ on TOPIC prefix a, ALLOW WRITE on TOPIC b, ALLOW READ on GROUP a")
 		w.equal(w.apply(narrowed), "")
-		w.equal(w.apply("acls: [{user: dan, allow: read, topics: a, prefixed: true}, {user: dan, allow: write, topics: b}, {user: ann, allow: read, topics: a}]"), "")
+		w.equal(w.apply("acls: [{user: ann, allow: read, topics: a}]"), "")
+	})
+}
+
+// Without the flag, the cluster cannot tell such an edit from a second file for the same user.
+func TestApply_NamesOrDeletesTheACLsOfOtherResources(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		for user, edit := range map[string]struct{ before, surplus string }{
+			"e": {"topics: a, prefixed: true", "ALLOW ALTER on TOPIC prefix a"},
+			"g": {"topics: [a, salaries]", "ALLOW ALTER on TOPIC salaries"},
+			"h": {"topics: a, cluster: true", "ALLOW ALTER on CLUSTER kafka-cluster"},
+		} {
+			file := func(keys string) string { return fmt.Sprintf("acls: [{user: %s, allow: alter, %s}]", user, keys) }
+			w.replaceACLs = false
+			w.apply(file(edit.before))
+			w.Contains(w.apply(file("topics: a")), fmt.Sprintf("User:%s also has %s,", user, edit.surplus))
+			w.replaceACLs = true
+			w.equal(w.apply(file("topics: a")), fmt.Sprintf("delete acl User:%s: %s", user, edit.surplus))
+			w.replaceACLs = false
+			w.equal(w.apply(file("topics: a")), "")
+		}
 	})
 }

@@ -111,7 +111,7 @@ It exits 1 if the file has configs for a broker that is not running.
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the changes")
 	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "also set the passwords of users that exist")
-	cmd.Flags().BoolVar(&options.ReplaceACLs, "replace-acls", false, "delete a user's other ACLs on the resources that the file names for it")
+	cmd.Flags().BoolVar(&options.ReplaceACLs, "replace-acls", false, "delete all other ACLs of each user that the file's ACLs name")
 	cmd.Flags().BoolVar(&options.NewSchemaIDs, "new-schema-ids", false, "let the registry choose the IDs of schemas, which needs no IMPORT mode")
 	format.AddFlag(cmd)
 	flags.add(cmd)
@@ -174,7 +174,7 @@ func NewExportCommand() *cobra.Command {
 subject, with its ID.
 
 Each user gets the name of a variable in place of its password. The standard error names whatever the
-file lacks.
+file lacks. The command exits 1 if the login may not read a part, or a set-up file cannot state one.
 
 With TOPIC, which may have the wildcards * and ?, the file has only those topics and queues, what the queues
 need, and the subjects TOPIC-key and TOPIC-value with their imports.`,
@@ -208,16 +208,20 @@ func export(cmd *cobra.Command, t target, patterns []string) error {
 	if len(patterns) > 0 {
 		provision.KeepSubjectsOfTopics(file)
 	}
-	for _, reason := range append(omitted, more...) {
+	omitted = append(omitted, more...)
+	for _, reason := range omitted {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", output.Clean(reason.Error()))
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "note: an export has no records, group offsets, passwords, delegation tokens, internal topics, or configs that brokers were started with")
 	var text bytes.Buffer
-	if err := file.Write(io.MultiWriter(cmd.OutOrStdout(), &text)); err != nil {
+	if err := file.Write(io.MultiWriter(output.ForRecords(cmd.OutOrStdout()), &text)); err != nil {
 		return err
 	}
 	if _, err := setup.ReadFrom(&text, "export"); err != nil {
 		return fmt.Errorf("`sluice apply` would refuse this export: %w", err)
+	}
+	if gaps := provision.CountGaps(omitted, patterns); gaps > 0 {
+		return fmt.Errorf("the export lacks %s of the cluster", units.Count(gaps, "part"))
 	}
 	return nil
 }
