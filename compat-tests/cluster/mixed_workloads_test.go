@@ -389,6 +389,7 @@ func (m *mixed) startMirror(name string) (source string) {
 	configs := map[string]*string{"retention.ms": new(fmt.Sprint(mixedRetention.Milliseconds())), "segment.ms": new("20000")}
 	_, err = kadm.NewClient(writer).CreateTopic(m.t.Context(), partitions, 1, configs, name)
 	m.must(err)
+	m.schemas.idEpochs = true // a mirror that copies no schemas makes the registry skip IDs
 	m.command("mirror", "create", name, "--from", source, "--topics", name)
 
 	h := newHistory()

@@ -40,9 +40,8 @@ func (m *mixed) startChurn() {
 	m.repeat("rounds of abandoned connections", 3*time.Second, m.churnConnections)
 }
 
-// startMirrorChurn does the same with mirrors. The registry's audit must then accept gaps in its IDs.
+// startMirrorChurn does the same with mirrors.
 func (m *mixed) startMirrorChurn(mirrorSource string) {
-	m.schemas.idEpochs = true // by the deletion of a mirror that still copies
 	m.repeat("short-lived mirrors", 20*time.Second, func(round int) error { return m.churnMirror(mirrorSource, round) })
 }
 
