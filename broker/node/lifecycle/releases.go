@@ -9,11 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/backend"
-	"sluice/broker/peer/noderpc"
 	"sluice/broker/service"
+	"sluice/protocol/ext/bucket"
 	"sluice/protocol/ext/report"
 	"sluice/replication/metadata"
 )
@@ -51,8 +52,15 @@ func (p PeerReleases) ask(ctx context.Context, id metadata.BrokerID) (release st
 	defer cancel()
 	response, err := p.Peers.Request(ctx, id, &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)),
-		ConfigNames: []string{report.Version.Name(), report.InstanceID.Name()},
+		ConfigNames: []string{report.Version.Name()},
 	}}})
+	// The first releases refuse this request from a node. Kafka never refuses it as a whole, and a later
+	// release that does so for a passing reason has registered the feature.
+	if b, registered := p.Image().Broker(id); registered && errors.As(err, new(*kerr.Error)) {
+		if _, later := b.Features[bucket.WriterFeature]; !later {
+			return "0.4 or earlier"
+		}
+	}
 	if err != nil {
 		return ""
 	}
@@ -61,10 +69,6 @@ func (p PeerReleases) ask(ctx context.Context, id metadata.BrokerID) (release st
 		for _, c := range resource.Configs {
 			configs[c.Name] = *cmp.Or(c.Value, new(""))
 		}
-	}
-	// A node inside a test's process has no version either, but it proves its calls.
-	if without, found := p.Image().BrokerWithout(noderpc.ProofFeature); found && without == id && report.InstanceID.In(configs) != "" {
-		return cmp.Or(report.Version.In(configs), "0.3 or earlier")
 	}
 	return report.Version.In(configs)
 }
