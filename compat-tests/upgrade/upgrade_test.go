@@ -93,8 +93,8 @@ func testUpgrade(t *testing.T, nodes *nodes, r release, signal os.Signal) {
 	for _, write := range r.workloads() {
 		checks = append(checks, write(c))
 	}
-	if !r.lacksIDEpochs() {
-		c.skippedIDs = idsPerLoss // a workload has stopped a mirror by force
+	if !r.lacksMirrors() {
+		c.skippedIDs = idsPerLoss // a workload has a mirror that copies no schemas
 	}
 	// Brokers apply metadata in order, so one that knows this topic has every change of the workloads.
 	c.createTopic("last-change", 1)
