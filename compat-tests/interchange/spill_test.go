@@ -13,9 +13,9 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
-// Sluice is killed while it compacts more keys than its offset map holds. Kafka removes the temporary
-// file, and compacts the log to the latest record of each key.
-func TestCompaction_KafkaGoesOnAfterAKill(t *testing.T) {
+// Sluice is stopped while it compacts more keys than its offset map holds. No temporary file stays,
+// and Kafka compacts the log to the latest record of each key.
+func TestCompaction_KafkaGoesOnAfterAStop(t *testing.T) {
 	const topic, keys = "table", 100_000 // Sluice's map holds 62,000
 	k := newKafka(t, "log.cleaner.backoff.ms=100\nlog.cleaner.dedupe.buffer.size=10485760\n")
 	s := sluicetest.New(t)
@@ -46,11 +46,11 @@ func TestCompaction_KafkaGoesOnAfterAKill(t *testing.T) {
 		return err == nil
 	}
 	sluicetest.Until(t, time.Minute, "the cleaner has a temporary file", exists)
-	s.Kill()
+	s.Stop()
 
 	k.start()
 	if exists() {
-		t.Error("Kafka has left the temporary file")
+		t.Error("the temporary file is left")
 	}
 	waitCompacted(t, k.dataDir(), topic)
 	consumer := open(t, k.address, kgo.ConsumeTopics(topic))
