@@ -81,7 +81,7 @@ var moduleOwners = map[string][]string{
 	"golang.org/x/oauth2/...":                     {"internal/auth/oauth"},
 	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice/internal/cli/child", "cmd/sluice/internal/command/serve", "storage/vfs"},
 	"golang.org/x/term":                           {"cmd/sluice/internal/cli/output"},
-	"golang.org/x/text/...":                       {"cmd/sluice/internal/cli/output", "internal/textfile"},
+	"golang.org/x/text/...":                       {"addon/records/recordcsv", "cmd/sluice/internal/cli/output", "internal/textfile"},
 	"golang.org/x/time/...":                       {"cmd/sluice/internal/command/record", "addon/records/replay"},
 	"google.golang.org/protobuf/...":              {"broker/metrics/telemetry", "addon/registry/schema/protobuf"},
 	"gopkg.in/ini.v1/...":                         {"addon/bucket/objstore"},
