@@ -11,6 +11,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 	"sluice/replication/replica"
 	"sluice/storage/checkpoint"
 )
@@ -180,14 +181,15 @@ func (w *world) damageRound(p int, ofFirst bool) {
 	}
 }
 
-// hasSurvivor reports whether another replica has all that the victim knows to be committed. With
-// min.insync.replicas=1 there may be none.
+// hasSurvivor reports whether the best of the other replicas has all that the victim knows to be committed.
+// With min.insync.replicas=1 there may be none, or a shorter log from a later epoch may hide it.
 func hasSurvivor(victim *replica.Replica, others []*replica.Replica) bool {
-	v := victim.Position()
-	return slices.ContainsFunc(others, func(r *replica.Replica) bool {
-		at := r.Position()
-		return at.HighWatermark >= v.HighWatermark || at.LastEpoch == v.LastEpoch && at.LogEndOffset >= v.HighWatermark
-	})
+	var logs []partition.Position
+	for _, r := range others {
+		logs = append(logs, r.Position())
+	}
+	v, at := victim.Position(), slices.MaxFunc(logs, partition.Completeness(logs))
+	return at.HighWatermark >= v.HighWatermark || at.LastEpoch == v.LastEpoch && at.LogEndOffset >= v.HighWatermark
 }
 
 // halt stops or kills a node and leaves it down. It writes the checkpoints before a kill: a loss
