@@ -40,6 +40,10 @@ type powerModel struct {
 	cutsLogs bool
 	apps     []*powerApp
 	all      []*powerTransaction
+
+	// A lost abort can leave no trace to repair it by, so no cut of the transaction log takes one.
+	mayHaveAborted bool // since the last point
+	keptForAborts  int  // batches of that log
 }
 
 type powerApp struct {
@@ -67,10 +71,12 @@ func (m *powerModel) run() {
 		m.apps = append(m.apps, &powerApp{id: fmt.Sprint("app", i), version: 1 + i%2})
 	}
 	for range 3 {
+		m.mayHaveAborted = true           // as the last repair may have
 		points := []powerPoint{m.point()} // the logs are flushed at least up to the first
 		for range 10 + m.rng.IntN(60) {
 			if m.rng.IntN(25) == 0 {
 				m.Audit(work)
+				m.mayHaveAborted = true
 			}
 			_ = m.step(m.apps[m.rng.IntN(len(m.apps))]) // the next step restarts the application
 			points = append(points, m.point())
@@ -99,6 +105,9 @@ func (m *powerModel) point() powerPoint {
 			return batches
 		})
 	}
+	if m.mayHaveAborted {
+		m.keptForAborts, m.mayHaveAborted = p[transactionLog], false
+	}
 	return p
 }
 
@@ -118,10 +127,6 @@ func (m *powerModel) fail(points []powerPoint) {
 
 // cutLogs cuts each log after one of the steps, or in the middle of one.
 func (m *powerModel) cutLogs(points []powerPoint) {
-	flushed := map[int32]int{} // of the transaction log: a lost abort can leave no trace to repair it by
-	for _, id := range m.IDs() {
-		flushed[id] = m.FlushedBatches(id, transactionLog)
-	}
 	m.Crash(m.IDs()...)
 	inMidStep := m.rng.IntN(3) == 0
 	for _, log := range powerLogs {
@@ -136,7 +141,7 @@ func (m *powerModel) cutLogs(points []powerPoint) {
 					kept = max(kept-m.rng.IntN(3), points[0][log])
 				}
 				if log == transactionLog {
-					kept = max(kept, flushed[id])
+					kept = max(kept, m.keptForAborts)
 				}
 				return kept
 			})
@@ -169,6 +174,7 @@ func (m *powerModel) step(app *powerApp) error {
 
 func (m *powerModel) write(app *powerApp, partition int32) (err error) {
 	if app.client == nil {
+		m.mayHaveAborted = true // the transaction of its predecessor
 		app.client = m.producer(app.id, app.version, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	if app.open == nil {
@@ -192,6 +198,7 @@ func (m *powerModel) write(app *powerApp, partition int32) (err error) {
 func (m *powerModel) end(app *powerApp, commit bool) error {
 	t := app.open
 	app.open = nil
+	m.mayHaveAborted = m.mayHaveAborted || !commit
 	if err := app.client.EndTransaction(m.Context(), kgo.TransactionEndTry(commit)); err != nil {
 		t.doubtful = t.doubtful || commit
 		m.stop(app)
