@@ -107,7 +107,7 @@ test('the overview lists the problems that the doctor finds', async (tab, sluice
   await until(async () => {
     const { findings } = JSON.parse(await sluice.cli(['doctor', '-o', 'json']).catch((error) => error.stdout))
     const shown = (await tab.page.getByRole('list', { name: 'Problems' }).innerText()).toLowerCase()
-    return findings.length > 0 && findings.flatMap((f) => [f.problem, f.change]).every((text) => shown.includes(text.toLowerCase()))
+    return findings.length > 0 && findings.flatMap((f) => [f.problem, f.change]).every((text) => shown.includes(text.toLowerCase().replaceAll('`', '')))
   })
 })
 
