@@ -106,7 +106,7 @@ func notApplicable(operations string, t acl.ResourceType) error {
 }
 
 // ParsePrincipal treats a name without a type as a user. Names such as svc:shop have colons too, and an ACL for the
-// type svc would match nobody. So the only types are User, and Group, which some of Kafka's authorizers know.
+// type svc would match no principal. So the only types are User, and Group, which some authorizers know.
 func ParsePrincipal(text string) (acl.Principal, error) {
 	p, typed := acl.ParsePrincipal(text)
 	if !typed || p.Type != "Group" && !strings.EqualFold(p.Type, "User") {
