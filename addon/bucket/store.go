@@ -7,12 +7,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/objstore"
 	"sluice/addon/bucket/restore"
 	"sluice/addon/bucket/tier"
 	"sluice/broker/service"
-	"sluice/internal/retry"
 )
 
 // The checks of the store at a broker's start.
@@ -32,7 +30,6 @@ func (a *Addon) checkStoreOwner(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
-	a.takeOverStore(ctx)
 	err := a.tiered.CheckUnused(ctx)
 	// Each run of an ephemeral node is a new cluster, which claims the store only with its first upload.
 	if err == nil && !a.env.Ephemeral {
@@ -48,15 +45,6 @@ func (a *Addon) checkStoreOwner(ctx context.Context) {
 		}
 	case err != nil && !errors.Is(err, objstore.ErrNotFound):
 		a.env.Log.Warn("cannot reach tiered storage; records stay on the local disks until it can be", zap.Error(err))
-	}
-}
-
-// takeOverStore applies sluice.tiered.previous.owner. It retries until ctx ends, because brokers that
-// start together get in each other's way. The check of the owner that follows reports a failure.
-func (a *Addon) takeOverStore(ctx context.Context) {
-	if previous := a.env.Static.TieredPreviousOwner(); previous != "" {
-		mayPass := func(err error) bool { return !errors.As(err, new(*layout.ForeignError)) }
-		_ = retry.Every(100*time.Millisecond).Do(ctx, mayPass, func() error { return layout.TakeOver(ctx, a.tiered.Store(), previous, a.broker.ClusterID) })
 	}
 }
 

@@ -136,19 +136,17 @@ func CheckOwner(ctx context.Context, store objstore.Store, clusterID string) err
 	return err
 }
 
-// TakeOver makes a cluster the owner of a store that belongs to previous, which can then neither upload
-// nor delete. Any other store stays as it is.
+// TakeOver is Claim, but also takes a store that belongs to previous, which can then neither upload nor
+// delete.
 func TakeOver(ctx context.Context, store objstore.Store, previous, clusterID string) error {
-	owner, err := Owner(ctx, store)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return nil
-	}
-	if err != nil || owner != previous {
-		return err
-	}
 	// Unlike a replacement, these steps are safe for brokers that start together on a directory.
-	if err := store.Delete(ctx, OwnerKey); err != nil {
-		return objectError(store, OwnerKey, err)
+	switch owner, err := Owner(ctx, store); {
+	case err != nil && !errors.Is(err, objstore.ErrNotFound):
+		return err
+	case err == nil && owner == previous:
+		if err := store.Delete(ctx, OwnerKey); err != nil {
+			return objectError(store, OwnerKey, err)
+		}
 	}
 	return Claim(ctx, store, clusterID)
 }

@@ -8,11 +8,13 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"sluice/addon/bucket/backup"
+	"sluice/addon/bucket/layout"
 )
 
 func TestNewClusterOnAnOldBucket_ServesAndWritesNothing(t *testing.T) {
@@ -187,6 +189,37 @@ func TestIDs_AreNotReusedAfterALoss(t *testing.T) {
 		w.repair(false)
 		issue(w)
 		w.Equal(w.register("s0", `{"type":"fixed","name":"F","size":1}`), "1")
+	})
+}
+
+func TestPreviousOwner_IsReplacedAlthoughTheStoreFailedAtTheStart(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{id: oldID})
+		w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+		w.fill("t", "a")
+		w.halt()
+
+		owner := filepath.Join(s.bucket.Dir, layout.OwnerKey)
+		w.Must(os.WriteFile(owner, make([]byte, len(oldID)), 0o600))
+		w = s.start(successorOf(oldID))
+		w.Must(os.WriteFile(owner, []byte(oldID), 0o600))
+		w.Equal(w.restore().Failures, "[]")
+		w.fill("t", "b")
+		w.Equal(w.committed("t", 0), "[0=a 1=b]")
+	})
+}
+
+func TestPreviousOwner_KeepsAStoreThatItHasTakenBack(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		s.start(machine{dir: s.TempDir(), id: oldID}).halt()
+		w := s.start(successorOf(oldID))
+		owner := filepath.Join(s.bucket.Dir, layout.OwnerKey)
+		w.Must(os.WriteFile(owner, []byte(oldID), 0o600))
+		w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+		w.fill("t", "a")
+		content, err := os.ReadFile(owner)
+		w.Must(err)
+		w.Equal(string(content), oldID)
 	})
 }
 

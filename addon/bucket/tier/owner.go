@@ -242,10 +242,19 @@ func (s *Service) ClaimPrefix(ctx context.Context) error {
 	return layout.Claim(ctx, s.o.Store, s.o.ClusterID)
 }
 
+// checkPrefix also applies PreviousOwner, which a store that fails at the start must only delay.
 func (s *Service) checkPrefix(ctx context.Context) error {
 	err := layout.CheckOwner(ctx, s.o.Store, s.o.ClusterID)
 	if foreign, is := errors.AsType[*layout.ForeignError](err); is {
 		foreign.Replaced = s.Claim().Number > 0
+		// The setting outlives its purpose, and must not undo a later take-over by the previous owner.
+		hasOwned := foreign.Replaced || s.owned.Load()
+		if !hasOwned && !s.o.ReadOnly && s.o.PreviousOwner != "" && foreign.Owner == s.o.PreviousOwner {
+			err = layout.TakeOver(ctx, s.o.Store, foreign.Owner, s.o.ClusterID)
+		}
+	}
+	if err == nil {
+		s.owned.Store(true)
 	}
 	return err
 }
@@ -262,7 +271,7 @@ func (s *Service) checkCopies(ctx context.Context, unowned error) error {
 	return nil
 }
 
-// Inspect returns the error that CheckOwner would, but stores nothing, and needs neither the catalog's
+// Inspect returns the error that CheckOwner would, but begins no term, and needs neither the catalog's
 // topic nor its leaders.
 func (s *Service) Inspect(ctx context.Context) error {
 	if fenced := s.original.found.Load(); fenced != nil && !s.renewed.Load() {

@@ -94,6 +94,8 @@ type Service struct {
 
 	copies, deletions, checks *service.Queue[*tracked]
 
+	// owned is set once the store has named this cluster as its owner.
+	owned atomic.Bool
 	// renewed is set once a term has begun since the service was created. Until then the cluster's claim
 	// may also be that of a copy of its disks.
 	renewed atomic.Bool
