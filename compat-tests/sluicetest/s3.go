@@ -2,11 +2,13 @@ package sluicetest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +62,11 @@ func StartS3At(t testing.TB, ip string) *S3 {
 	s := &S3{Endpoint: urls["s3"], Program: StartProgram(t, Program{Name: "SeaweedFS", Dir: dir, Command: command})}
 	awaitStatus(t, http.MethodGet, urls["s3"]+"/status", http.StatusOK)
 	awaitStatus(t, http.MethodPost, urls["filer"]+"/buckets/bucket/", http.StatusCreated)
+	// The first write waits for a volume, which can take longer than a broker waits for a store at its start.
+	store := OpenStore(t, s.URL("first"))
+	Eventually(t, time.Minute, func(ctx context.Context) error {
+		return errors.Join(store.Put(ctx, "x", strings.NewReader("x"), 1), store.Delete(ctx, "x"))
+	})
 	return s
 }
 
