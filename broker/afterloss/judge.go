@@ -64,6 +64,8 @@ func judge(e *entry, c *losswire.Producer) verdict {
 		return ended
 	}
 	switch {
+	case e.isLeftOver(c):
+		return fence // or the producer's next commit here would include it, even after its abort
 	case c.Ongoing.Has(e.Topic, e.Partition) && e.ProducerEpoch == c.Epoch:
 		return verdict{}
 	case c.Ending.Has(e.Topic, e.Partition) && e.ProducerEpoch >= c.Epoch-1: // a decision can raise the epoch
@@ -118,6 +120,12 @@ func (e *entry) follows(starts []losswire.Position) (isLater, known bool) {
 func (e *entry) isReissued(c *losswire.Producer) bool {
 	hasBatches := e.inTransaction() || e.LastSequence != record.NoSequence
 	return hasBatches && e.verifies && e.ProducerEpoch == c.Epoch && c.Verified != nil && !c.Verified.Has(e.Topic, e.Partition)
+}
+
+// isLeftOver reports whether the open transaction is from before the coordinator's current one. That
+// happens if its log has lost the partition, and the producer has ended the transaction without it.
+func (e *entry) isLeftOver(c *losswire.Producer) bool {
+	return e.verifies && e.ProducerEpoch == c.Epoch && c.Reopened != nil && !c.Reopened.Has(e.Topic, e.Partition)
 }
 
 // findEnd returns the marker for an open transaction that the coordinator knows to have ended.

@@ -105,6 +105,12 @@ func TestJudge(t *testing.T) {
 		"a live one in a recreated topic":       {open(func(e *entry) { e.topicID = uuid.UUID{2} }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 20))}, stays},
 		"a live one in another partition":       {open(func(e *entry) { e.Partition = 1 }), &P{Epoch: 5, Ongoing: here, Ended: ended(markerAt(false, 20))}, stays},
 
+		"one that has ended without this partition": {open(), &P{Epoch: 5, Ongoing: here, Reopened: elsewhere}, fence},
+		"the same while the next one commits":       {open(), &P{Epoch: 5, Ending: here, Reopened: losswire.Partitions{}}, fence},
+		"the same in an earlier epoch":              {open(), &P{Epoch: 6, Ongoing: here, Reopened: elsewhere}, abort},
+		"a live one since the coordinator's load":   {open(), &P{Epoch: 5, Ongoing: here, Reopened: here}, stays},
+		"a live one that no leader has verified":    {open(func(e *entry) { e.verifies = false }), &P{Epoch: 5, Ongoing: here, Reopened: elsewhere}, stays},
+
 		"a commit of the open transaction":        {open(), committing(0, 7, 3), later},
 		"a commit of the one before it":           {open(), committing(0, 6, 2), fence},
 		"the same after DeleteRecords":            {open(startsAt(10)), committing(0, 6, 2), fence},

@@ -19,6 +19,10 @@ type hindsight struct {
 	// verified is set by the first InitProducerID after the load, whose epoch may have been issued before.
 	// It collects the partitions that are opened to that epoch, and the next epoch clears it.
 	verified *Partitions
+	// loadedEpoch is set by the load, and cleared by the next epoch. reopened is nil until a transaction
+	// begins in that epoch, and then collects the partitions that are opened to it.
+	loadedEpoch bool
+	reopened    *Partitions
 	// committed and aborted identify the last transactions that have ended so, or are nil. Each is the
 	// prepared state in transaction version 2, and before that the complete one. aborted also has the
 	// markers of earlier aborts in other partitions.
@@ -35,10 +39,15 @@ const maxStarts = 1024
 func (h *hindsight) replay(from, to *state) {
 	if from != nil && from.identity() != to.identity() {
 		h.verified = nil
+		h.loadedEpoch = false
+		h.reopened = nil
 		if h.inherited && to.status == Empty {
 			h.verified = new(Partitions)
 			h.inherited = false
 		}
+	}
+	if h.loadedEpoch && h.reopened == nil && from.status != Ongoing && to.status == Ongoing {
+		h.reopened = new(Partitions)
 	}
 	if to.status != Ongoing {
 		h.starts = nil
@@ -78,8 +87,10 @@ func (s *state) withMarkersOf(earlier *state) *state {
 
 // opened notes that a leader may now append the current epoch's batches to some partitions.
 func (h *hindsight) opened(partitions Partitions) {
-	if h.verified != nil && !h.verified.containsAll(partitions) {
-		*h.verified = h.verified.With(partitions...)
+	for _, set := range []*Partitions{h.verified, h.reopened} {
+		if set != nil && !set.containsAll(partitions) {
+			*set = set.With(partitions...)
+		}
 	}
 }
 
@@ -162,6 +173,9 @@ func (t *transaction) describeProducer() losswire.Producer {
 	p.Restored = t.inherited && t.status == PrepareCommit && t.clientTransactionVersion < record.TransactionsV2
 	if t.verified != nil {
 		p.Verified = t.verified.byName()
+	}
+	if t.reopened != nil {
+		p.Reopened = t.reopened.byName()
 	}
 	for _, s := range []*state{t.committed, t.aborted} {
 		if s != nil && s.producerID == t.producerID {

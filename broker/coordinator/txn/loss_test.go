@@ -210,6 +210,29 @@ func TestCheckProducers_TracksOnlyTheFirstEpochAfterALoad(t *testing.T) {
 	}
 }
 
+func TestCheckProducers_TracksTheTransactionsThatBeginInALoadedEpoch(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	join := func(partition int32, want losswire.Partitions) {
+		t.Helper()
+		h.wantErr(h.add("x", p, 0, parts("t", partition)), nil)
+		h.wantErr(h.m.VerifyPartition("x", p, "t", partition), nil)
+		if got := h.check(p).Reopened; !cmp.Equal(got, want) {
+			t.Errorf("reopened: %v, want %v", got, want)
+		}
+	}
+	join(0, nil)
+	h.reload()
+	join(1, nil) // an earlier coordinator has opened partition 0 to this transaction
+	h.mustEnd("x", p, withAbort, clientV1)
+	join(2, losswire.Partitions{"t": {2}})
+	h.mustEnd("x", p, withCommit, clientV1)
+	join(3, losswire.Partitions{"t": {2, 3}})
+	h.mustEnd("x", p, withCommit, clientV1)
+	p = h.mustInit("x")
+	join(4, nil)
+}
+
 func TestCheckProducers_AFenceLeavesTheProducerInherited(t *testing.T) {
 	h := newHarness(t, 1)
 	p := h.mustInit("x")

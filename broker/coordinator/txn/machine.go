@@ -60,6 +60,7 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	var decided []string
 	for id, t := range m.transactions {
 		t.inherited = true
+		t.loadedEpoch = true
 		if t.status.prepared() {
 			decided = append(decided, id)
 		}

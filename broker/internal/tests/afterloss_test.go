@@ -23,6 +23,7 @@ import (
 	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/security/ssl"
+	"sluice/replication/metadata"
 )
 
 const (
@@ -47,6 +48,22 @@ func runLossy(t *testing.T, nodes int, test func(lossy)) {
 		c.CreateTopic("t", 1)
 		test(c)
 	})
+}
+
+// moveLeader gives a topic's only partition another leader, and leaves the coordinators where they are.
+func (c lossy) moveLeader(topic string) {
+	c.Helper()
+	partition := func() metadata.Partition {
+		c.Pass(15 * time.Second)
+		t, _ := c.Internals(1).Image().Topic(topic)
+		return t.Partitions[0]
+	}
+	next := int32(partition().Leader)%3 + 1
+	var assignments kadm.AlterPartitionAssignmentsReq
+	assignments.Assign(topic, 0, []int32{next, next%3 + 1, (next+1)%3 + 1})
+	c.Must(c.Admin.AlterPartitionAssignments(c.Context(), assignments))
+	c.Must(c.Admin.ElectLeaders(c.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}}))
+	c.Equal(partition().Leader, fmt.Sprint(next))
 }
 
 // lose is a power failure of all nodes, which costs one log its last batches.
@@ -340,10 +357,14 @@ func TestAfterLoss_NoFalseAlarm(t *testing.T) {
 					c.Must(live.ProduceSync(c.Context(), kgo.StringRecord("c")).FirstErr())
 					c.Must(live.EndTransaction(c.Context(), kgo.TryCommit))
 				}
+				// A transaction that has begun at the new coordinator outlives the partition's leader.
+				c.Must(c.begin(v1, "d"))
+				c.moveLeader("t")
+				c.Must(v1.EndTransaction(c.Context(), kgo.TryCommit))
 				nextID, nextEpoch, err := c.producer("1", 1).ProducerID(c.Context())
 				c.Equal(fmt.Sprint(nextID, nextEpoch, err), fmt.Sprint(id, epoch+1, nil))
 				c.Contains(c.transact(zombie, "zombie", kgo.TryCommit), "PRODUCER_FENCED")
-				c.wantCommitted("read a b b c c")
+				c.wantCommitted("read a b b c c d")
 				c.Equal(c.offsetOf("g"), "1")
 				c.Equal(c.skipping(), "[]")
 				c.sendEach("q", "second", "third")

@@ -45,6 +45,9 @@ type Producer struct {
 	// Verified is nil, unless Epoch is the first that the coordinator has issued since it loaded the
 	// producer. It then has every partition that the coordinator has opened to that epoch.
 	Verified Partitions
+	// Reopened is nil, unless the coordinator has loaded the producer in Epoch, and a transaction has begun
+	// since. It then has every partition that the coordinator has opened to that one or a later one.
+	Reopened Partitions
 }
 
 // End is a transaction whose markers were all written.
