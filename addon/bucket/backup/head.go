@@ -36,6 +36,7 @@ type Head struct {
 	HighestProducerID record.ProducerID
 	Bytes, Missing    int64 // of the records that are there, and the offsets in holes
 	OldestMs          int64 // the lowest MaxTimestampMs of a segment
+	OldestWriteMs     int64 // the same under a retention that counts from the write; 0 if a restore writes all records anew
 	NewestMs          int64
 
 	losses       []Loss             // as in Survey
@@ -142,6 +143,7 @@ func (h *Head) measure(last *catalog.Segment) error {
 		if span.Segment != nil {
 			h.Bytes += int64(span.Bytes)
 			h.OldestMs, h.NewestMs = min(h.OldestMs, span.MaxTimestampMs), max(h.NewestMs, span.MaxTimestampMs)
+			h.OldestWriteMs = min(cmp.Or(h.OldestWriteMs, math.MaxInt64), span.RetainedFromMs(true))
 		}
 	}
 	h.reportMissingStart()

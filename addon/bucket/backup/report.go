@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -207,7 +206,6 @@ func entityName(entity []logrecord.QuotaEntity) string {
 
 func (r *Report) addTopic(t *Recoverable, nowMs int64) {
 	topic := TopicReport{Name: t.Name, Partitions: t.Partitions, Tiered: t.Tiered(), Ends: make([]int64, t.Partitions)}
-	retentionMs, _ := strconv.ParseInt(t.config("retention.ms"), 10, 64)
 	var newestMs int64
 	for _, h := range t.Heads {
 		topic.Offsets += h.EndOffset - h.StartOffset - h.Missing
@@ -218,7 +216,7 @@ func (r *Report) addTopic(t *Recoverable, nowMs int64) {
 	if newestMs > 0 {
 		topic.Newest = time.UnixMilli(newestMs).UTC()
 	}
-	if t.Expired(retentionMs, nowMs) {
+	if t.Expired(t.retention(), nowMs) {
 		r.Lose("topic %s has segments older than its retention.ms, which the cluster deletes once the restore is confirmed", t.Name)
 	}
 	r.Topics = append(r.Topics, topic)

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -72,7 +73,8 @@ type Recoverable struct {
 	// Discarded has the segments after the cut of each partition in which a mirror has left no record.
 	Discarded map[int32][]*catalog.Segment
 
-	defaults map[string]string // as in State
+	defaults         map[string]string // as in State
+	builtInRetention bool              // as in State
 	// deletedBefore has each partition's start mark. It explains missing records, and never hides any that the
 	// store has, because another history may have written it.
 	deletedBefore map[int32]int64
@@ -89,10 +91,27 @@ func (t *Recoverable) expires() bool {
 		strings.EqualFold(t.config(queuewire.DeleteOnAck), "true")
 }
 
-// Expired reports whether a retention time would delete some of the topic's records.
-func (t *Recoverable) Expired(retentionMs, nowMs int64) bool {
+// Retention is a topic's retention time.
+type Retention struct {
+	Ms        int64
+	FromWrite bool // it is the built-in one, which keeps a backfill
+}
+
+// retention is the one that the topic had, and that a restore gives it.
+func (t *Recoverable) retention() Retention {
+	ms, _ := strconv.ParseInt(t.config("retention.ms"), 10, 64)
+	inherited := t.builtInRetention && t.Configs["retention.ms"] == ""
+	return Retention{Ms: ms, FromWrite: inherited || mirror.PinsBuiltInRetention(t.Configs)}
+}
+
+// Expired reports whether a retention would delete some of the topic's records.
+func (t *Recoverable) Expired(r Retention, nowMs int64) bool {
 	for _, h := range t.Heads {
-		if retentionMs > 0 && h.OldestMs < nowMs-retentionMs {
+		oldestMs := h.OldestMs
+		if r.FromWrite {
+			oldestMs = cmp.Or(h.OldestWriteMs, nowMs)
+		}
+		if r.Ms > 0 && oldestMs < nowMs-r.Ms {
 			return true
 		}
 	}
@@ -342,7 +361,7 @@ func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) (unused
 	byName := map[string]*Recoverable{}
 	for _, t := range s.State.Topics {
 		if s.Selection.includes(t.Name) {
-			byName[t.Name] = &Recoverable{Topic: t, defaults: s.State.Defaults}
+			byName[t.Name] = &Recoverable{Topic: t, defaults: s.State.Defaults, builtInRetention: s.State.BuiltInRetention}
 		}
 	}
 	newest := func(id uuid.UUID) *catalog.Segment { return segments[id][len(segments[id])-1] }

@@ -193,7 +193,10 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 	}
 	if err == nil {
 		view := plan.View{Store: survey, OwnState: survey.Source != nil && survey.Source.Generation == own, Live: new(stateOf(s.Image())), NowMs: s.Clock.NowMs()}
-		view.Confirm(report, func(t backup.Topic) int64 { return s.Config().Topic(t.Configs).RetentionMs })
+		view.Confirm(report, func(t backup.Topic) backup.Retention {
+			topic := s.Config().Topic(t.Configs)
+			return backup.Retention{Ms: topic.RetentionMs, FromWrite: topic.RetentionIsBuiltIn}
+		})
 	}
 	report.Unconfirmed = true
 	if report.Refuse(request) || request.DryRun {

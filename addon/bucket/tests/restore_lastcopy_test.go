@@ -33,6 +33,35 @@ func TestInheritedRetention_IsKept(t *testing.T) {
 	})
 }
 
+func TestRestore_PredictsTheLossOfABackfillOnlyWhenItExpires(t *testing.T) {
+	for _, c := range []struct {
+		configs string
+		pause   time.Duration
+		losses  int
+	}{
+		{offloading, 0, 0},
+		{offloading, 8 * 24 * time.Hour, 1},
+		{offloading + ", retention.ms: 3456000000", 11 * 24 * time.Hour, 1},
+		{"sluice.backup.enable: true", 8 * 24 * time.Hour, 0},
+	} {
+		t.Run(fmt.Sprint(c.configs, c.pause), func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				old := s.start(machine{id: oldID})
+				old.apply("topics: [{name: t, configs: {" + c.configs + "}}]")
+				old.write("t", "backfill")
+				old.settle()
+				old.halt()
+				time.Sleep(c.pause)
+				next := s.start(successorOf(oldID))
+				next.Equal(len(next.command(backup.Request{AcceptLoss: true}).Losses), fmt.Sprint(c.losses))
+				next.Equal(len(next.command(backup.Request{Confirm: true, AcceptLoss: true}).Losses), fmt.Sprint(c.losses))
+				next.settle()
+				next.Equal(next.offset("t", (*kadm.Client).ListStartOffsets), fmt.Sprint(c.losses))
+			})
+		})
+	}
+}
+
 func TestInheritedRetention_FollowsTheRestoredDefault(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		old := s.start(machine{id: oldID, settings: map[string]string{"sluice.log.remote.upload.max.age.ms": "-1"}})

@@ -84,13 +84,13 @@ func assumeDefaults(t *backup.Recoverable, defaults map[string]string, nowMs int
 }
 
 // Confirm reports what a confirmation lets retention delete, and what an unfinished restore leaves behind.
-func (v *View) Confirm(report *backup.Report, retentionMs func(backup.Topic) int64) {
+func (v *View) Confirm(report *backup.Report, retention func(backup.Topic) backup.Retention) {
 	live := topicsByID(v.Live)
 	var absent []string
 	for _, t := range v.Store.Topics {
 		if topic, exists := live[t.ID]; !exists {
 			absent = append(absent, t.Name)
-		} else if t.Expired(retentionMs(topic), v.NowMs) {
+		} else if t.Expired(retention(topic), v.NowMs) {
 			report.Lose("the segments of topic %s that are older than its retention.ms", t.Name)
 		}
 	}
