@@ -41,13 +41,23 @@ func (c *Cluster) findHanging(ctx context.Context) ([]transactions.Producer, err
 		return nil, err
 	}
 	// A mirror copies the marker of an open transaction later, and no coordinator here knows of it.
-	topics = slices.DeleteFunc(topics, func(topic string) bool { return client.VisibleConfigs(ctx, c.client, topic)[mirror.MarkKey] != "" })
+	mayBeCopy := map[string]bool{}
+	topics = slices.DeleteFunc(topics, func(topic string) bool {
+		configs := client.VisibleConfigs(ctx, c.client, topic)
+		mayBeCopy[topic] = client.AreUnknown(configs)
+		return configs[mirror.MarkKey] != ""
+	})
 	if len(topics) == 0 {
 		return nil, nil
 	}
 	hanging, err := transactions.FindHanging(ctx, c.client, transactions.Search{Topics: topics, IdleSinceMs: math.MaxInt64})
 	if err != nil || len(hanging) == 0 {
 		return nil, err
+	}
+	for _, p := range hanging {
+		if mayBeCopy[p.Topic] {
+			return nil, fmt.Errorf("cannot read the configs of topic %s, which tell whether a mirror copies it", p.Topic)
+		}
 	}
 	// Brokers hide the IDs that a login may not describe, whose running transactions would seem to hang.
 	_, err = transactions.DescribeAll(ctx, c.client, anyTransactionalID)

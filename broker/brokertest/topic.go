@@ -2,12 +2,14 @@ package brokertest
 
 import (
 	"context"
+	"hash/crc32"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/addon/queue/jobtext"
 )
@@ -111,4 +113,25 @@ func (c *Cluster) Begin(id, topic string) *kgo.Client {
 	c.Must(producer.BeginTransaction())
 	c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: topic}).FirstErr())
 	return producer
+}
+
+// Hang opens a transaction that no coordinator knows, in partition 0. The brokers must have
+// transaction.partition.verification.enable=false.
+func (c *Cluster) Hang(topic string, producerID int64) {
+	batch := kmsg.RecordBatch{
+		Magic: 2, Attributes: 0x10, ProducerID: producerID, NumRecords: 1, Records: []byte{12, 0, 0, 0, 1, 1, 0},
+		FirstTimestamp: time.Now().UnixMilli(), MaxTimestamp: time.Now().UnixMilli(),
+	}
+	encoded := batch.AppendTo(nil)
+	batch.Length = int32(len(encoded) - 12)
+	batch.CRC = int32(crc32.Checksum(encoded[21:], crc32.MakeTable(crc32.Castagnoli)))
+	request := kmsg.NewPtrProduceRequest()
+	request.Acks = -1
+	request.TransactionID = new("ghost")
+	request.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}}}
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // later versions add the partition to the transaction
+	response, err := request.RequestWith(c.Context(), c.Client(kgo.MaxVersions(versions)))
+	c.Must(err)
+	c.Equal(response.Topics[0].Partitions[0].ErrorCode, "0")
 }

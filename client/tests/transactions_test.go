@@ -3,14 +3,11 @@ package tests
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker/brokertest"
 	"sluice/client/transactions"
@@ -53,32 +50,12 @@ func TestAbortEndsOnlyAnOpenTransaction(t *testing.T) {
 	})
 }
 
-// hang writes a transactional batch that no coordinator knows of.
-func hang(w *brokertest.Cluster, producerID int64) {
-	batch := kmsg.RecordBatch{
-		Magic: 2, Attributes: 0x10, ProducerID: producerID, NumRecords: 1, Records: []byte{12, 0, 0, 0, 1, 1, 0},
-		FirstTimestamp: time.Now().UnixMilli(), MaxTimestamp: time.Now().UnixMilli(),
-	}
-	encoded := batch.AppendTo(nil)
-	batch.Length = int32(len(encoded) - 12)
-	batch.CRC = int32(crc32.Checksum(encoded[21:], crc32.MakeTable(crc32.Castagnoli)))
-	request := kmsg.NewPtrProduceRequest()
-	request.Acks = -1
-	request.TransactionID = new("ghost")
-	request.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}}}
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // later versions add the partition to the transaction
-	response, err := request.RequestWith(w.Context(), w.Client(kgo.MaxVersions(versions)))
-	w.Must(err)
-	w.Equal(response.Topics[0].Partitions[0].ErrorCode, "0")
-}
-
 func TestOnlyATransactionWithoutACoordinatorHangs(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 1, nil, "t"))
-		hang(w, 4711)
+		w.Hang("t", 4711)
 		w.Begin("live", "t")
 		now := time.Now().UnixMilli()
 		w.Equal(fmt.Sprint(transactions.FindHanging(ctx, w.Kafka, transactions.Search{IdleSinceMs: now - 60_000})), "[] <nil>")

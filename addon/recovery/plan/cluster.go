@@ -310,7 +310,7 @@ func (p *clusterPlanner) hanging() {
 	c := p.cluster
 	if c.HangingUnknown != "" {
 		p.happened("it is unknown whether open transactions will end: %s", c.HangingUnknown)
-		p.add(Step{Action: Fix, Text: "look again, as a user who may read the topics and describe every transactional ID"})
+		p.add(Step{Action: Fix, Text: "look again, as a user who may read the topics and their configs, and describe every transactional ID"})
 	}
 	step := Step{Action: AbortHanging, Text: "abort the transactions that no coordinator will end"}
 	for _, t := range c.Hanging {
