@@ -7,7 +7,6 @@ func recoverQuorum(g *guide, one, two, three *machine) {
 	const recoverCommand = "sluice recover-quorum --config " + configFile
 	g.run("Lose the quorum 2", one)
 	g.run("Lose the quorum 3", one)
-	one.shell("sluice wait --timeout 2m -b $HOST:9092")
 	one.wantOutput(recoverCommand+" --lost 2,3", "only voter already")
 	one.wantOutput("ls /var/lib/kafka/metadata/__cluster_metadata-0/originals.1", "quorum-state")
 	g.run("Lose the quorum 4", two, three)

@@ -23,7 +23,7 @@ import (
 // log. That needs the operator's consent: a majority of empty voters would elect an empty leader.
 const rejoinMarker = "rejoin-quorum"
 
-const runRecover = "run `sluice recover --config FILE`"
+const runRecover = "run `sluice recover` with this node's `--config FILE` or `--data DIR`"
 
 const whereIsTheClusterID = "ID is the cluster's id: cluster.id in another node's meta.properties, also shown by `sluice cluster describe`"
 

@@ -78,7 +78,7 @@ func (c *Client) Explain(err error) error {
 		case kerr.UnsupportedSaslMechanism.Code:
 			return c.advise("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)
 		case kerr.CoordinatorNotAvailable.Code: // Kafka creates the offsets topic on first use
-			return c.advise("%s has no coordinator for the group yet: try again in a few seconds (%s)", where, code.Message)
+			return c.advise("%s has no coordinator for the group yet: try again in a few seconds, or run `sluice doctor` (%s)", where, code.Message)
 		}
 		return Coded(err)
 	}
