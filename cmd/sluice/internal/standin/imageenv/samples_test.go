@@ -2,6 +2,8 @@ package imageenv
 
 import (
 	"io/fs"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -82,5 +84,17 @@ func TestTranslate_ServerStart(t *testing.T) {
 		if strings.Join(got, ",") != test.want || b.OffsetsTopicReplicationFactor != 1 {
 			t.Errorf("%s: got the listeners %v and %d replicas of offsets", name, got, b.OffsetsTopicReplicationFactor)
 		}
+	}
+}
+
+func TestSamples_AreWhereTheImageCopiesThemFrom(t *testing.T) {
+	const root = "../../../../../"
+	script, err := os.ReadFile(root + "image/layout")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := regexp.MustCompile(`cmd/\S+/samples`).Find(script)
+	if _, err := os.Stat(root + string(dir) + "/server.properties"); err != nil {
+		t.Error(err)
 	}
 }
