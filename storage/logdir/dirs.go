@@ -7,9 +7,11 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strings"
 
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
 
@@ -52,6 +54,7 @@ func OpenAll(fsys vfs.FS, paths []string, o Options) (Dirs, error) {
 		}
 		dirs = append(dirs, d)
 	}
+	dirs.dropUnfinishedCopies()
 	if err := dirs.check(); err != nil {
 		return nil, errors.Join(err, dirs.Close())
 	}
@@ -67,6 +70,36 @@ func firstFormatted(fsys vfs.FS, paths []string) (checkpoint.MetaProperties, boo
 		}
 	}
 	return checkpoint.MetaProperties{}, false // Open reports the errors
+}
+
+// dropUnfinishedCopies deletes a partition's second directory if it has neither a topic id nor data. A power
+// failure leaves one during a creation, and a start without its disk then creates the partition elsewhere.
+// check would refuse to start with both.
+func (dirs Dirs) dropUnfinishedCopies() {
+	copies := map[TopicPartition]int{}
+	for _, d := range dirs.Live() {
+		for _, p := range d.Partitions() {
+			if p.Kind == Current {
+				copies[p.TopicPartition]++
+			}
+		}
+	}
+	for _, d := range dirs.Live() {
+		for _, p := range d.Partitions() {
+			if p.Kind == Current && p.TopicID.IsZero() && copies[p.TopicPartition] > 1 && !d.mayHaveData(p) {
+				_ = d.DeletePartition(p.TopicPartition, 0) // after a failure, the directory is offline or check refuses
+				copies[p.TopicPartition]--
+			}
+		}
+	}
+}
+
+func (d *Dir) mayHaveData(p Partition) bool {
+	entries, err := d.fs.ReadDir(p.Path)
+	return err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		info, err := e.Info()
+		return err != nil || strings.HasSuffix(e.Name(), segment.LogSuffix) && info.Size() > 0
+	})
 }
 
 // check validates the directories against each other.

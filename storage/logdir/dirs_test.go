@@ -3,6 +3,7 @@ package logdir
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,6 +87,26 @@ func TestOpenAll_APartitionTwice(t *testing.T) {
 	}
 }
 
+func TestOpenAll_DropsASecondCopyWhoseCreationWasCutShort(t *testing.T) {
+	m := twoDirs(t)
+	for _, dir := range []string{"a/orders-0", "a/orders-1", "a/orders-2", "b/orders-0", "b/orders-1"} {
+		check(t, m.MkdirAll(dir, 0o755))
+		check(t, checkpoint.WriteFile(m, dir+"/00000000000000000000.log", nil))
+		check(t, checkpoint.WriteFile(m, dir+"/"+checkpoint.PartitionMetadataFile, []byte("vers")))
+	}
+	check(t, checkpoint.WritePartitionMetadata(m, "a/orders-0", idA))
+	dirs, err := OpenAll(m, []string{"a", "b"}, options())
+	check(t, err)
+	var kept []string
+	for _, p := range slices.Concat(dirs[0].Partitions(), dirs[1].Partitions()) {
+		kept = append(kept, p.Path)
+	}
+	if want := []string{"a/orders-0", "a/orders-2", "b/orders-1"}; !slices.Equal(kept, want) {
+		t.Errorf("kept %v, want %v", kept, want)
+	}
+	check(t, dirs.Close())
+}
+
 func TestOpenAll_RefusesWhatAPersonMustDecide(t *testing.T) {
 	for _, test := range []struct {
 		name  string
@@ -104,8 +125,10 @@ func TestOpenAll_RefusesWhatAPersonMustDecide(t *testing.T) {
 			check(t, checkpoint.WriteMetaProperties(m, "b", checkpoint.MetaProperties{ClusterID: "c2", NodeID: 1, DirectoryID: idA}))
 		}, []string{"a", "b"}, "log directory b belongs to the cluster c2, "},
 		{"partition twice", func(m *vfs.Mem) {
-			check(t, m.MkdirAll("a/orders-0", 0o755))
-			check(t, m.MkdirAll("b/orders-0", 0o755))
+			for _, dir := range []string{"a/orders-0", "b/orders-0"} {
+				check(t, m.MkdirAll(dir, 0o755))
+				check(t, checkpoint.WriteFile(m, dir+"/00000000000000000000.log", []byte("batch")))
+			}
 		}, []string{"a", "b"}, "orders-0 is in a and in b: "},
 		{"two future copies", func(m *vfs.Mem) {
 			check(t, m.MkdirAll("a/orders-0.1-future", 0o755))
