@@ -51,7 +51,7 @@ func TestRestore_PredictsTheLossOfABackfillOnlyWhenItExpires(t *testing.T) {
 				old.write("t", "backfill")
 				old.settle()
 				old.halt()
-				time.Sleep(c.pause)
+				old.sleep(c.pause)
 				next := s.start(successorOf(oldID))
 				next.Equal(len(next.command(backup.Request{AcceptLoss: true}).Losses), fmt.Sprint(c.losses))
 				next.Equal(len(next.command(backup.Request{Confirm: true, AcceptLoss: true}).Losses), fmt.Sprint(c.losses))
