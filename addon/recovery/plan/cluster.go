@@ -324,14 +324,16 @@ func (p *clusterPlanner) hanging() {
 	}
 }
 
-// awaitInternalTopics precedes a repair, whose writes to those topics would fail for want of in-sync replicas.
+// awaitInternalTopics precedes a repair or a reset of groups, whose writes to those topics would fail for want of
+// in-sync replicas.
 func (p *clusterPlanner) awaitInternalTopics() {
 	c := p.cluster
-	internal := func(partition string) bool {
+	written := func(partition string) bool {
 		topic, _ := splitPartition(partition)
-		return owntopic.Is(topic)
+		hasGroups := topic == owntopic.Offsets || topic == owntopic.ShareState
+		return c.Bucket.repairs() && owntopic.Is(topic) || len(c.Ahead) > 0 && hasGroups
 	}
-	if c.Bucket.repairs() && slices.ContainsFunc(c.Lagging, internal) {
+	if slices.ContainsFunc(c.Lagging, written) {
 		p.add(Step{Action: Wait, Text: "wait for the replicas of the internal topics to catch up"})
 	}
 }
