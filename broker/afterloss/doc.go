@@ -57,8 +57,8 @@
 //     takeover has ended, the member had joined by then, and the group has not moved on in that epoch.
 //   - End a transaction: it is still open after the current coordinator has said that it is over, or
 //     after all coordinators have denied its producer.
-//   - Keep a transaction out of the next one: that has begun since the coordinator's load, and no
-//     leader has verified the partition since.
+//   - Keep a transaction out of the next one: the next has begun since the coordinator's load, and no
+//     leader has verified the partition since it began.
 //   - Keep a transaction out of a repeated commit: its first sequence is beyond those that were
 //     verified for the committed transaction. A group's offsets have none, so there the log has an
 //     earlier batch of the producer after that verification.

@@ -123,7 +123,8 @@ func (e *entry) isReissued(c *losswire.Producer) bool {
 }
 
 // isLeftOver reports whether the open transaction is from before the coordinator's current one. That
-// happens if its log has lost the partition, and the producer has ended the transaction without it.
+// happens if the transaction log has lost the AddPartitionsToTxn of this partition, so that the
+// producer's EndTxn has written no marker here.
 func (e *entry) isLeftOver(c *losswire.Producer) bool {
 	return e.verifies && e.ProducerEpoch == c.Epoch && c.Reopened != nil && !c.Reopened.Has(e.Topic, e.Partition)
 }

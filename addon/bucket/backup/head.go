@@ -36,7 +36,7 @@ type Head struct {
 	HighestProducerID record.ProducerID
 	Bytes, Missing    int64 // of the records that are there, and the offsets in holes
 	OldestMs          int64 // the lowest MaxTimestampMs of a segment
-	OldestWriteMs     int64 // the same under a retention that counts from the write; 0 if a restore writes all records anew
+	OldestWriteMs     int64 // the lowest RetainedFromMs(true) of a remote segment; 0 if there is none
 	NewestMs          int64
 
 	losses       []Loss             // as in Survey

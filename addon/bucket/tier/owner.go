@@ -242,7 +242,8 @@ func (s *Service) ClaimPrefix(ctx context.Context) error {
 	return layout.Claim(ctx, s.o.Store, s.o.ClusterID)
 }
 
-// checkPrefix also applies PreviousOwner, which a store that fails at the start must only delay.
+// checkPrefix checks the store's owner, and takes the store from PreviousOwner. If only the start did
+// that, one failed request there would block a restore until the next start.
 func (s *Service) checkPrefix(ctx context.Context) error {
 	err := layout.CheckOwner(ctx, s.o.Store, s.o.ClusterID)
 	if foreign, is := errors.AsType[*layout.ForeignError](err); is {
