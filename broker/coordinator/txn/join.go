@@ -23,6 +23,9 @@ func (m *Machine) AddPartitions(nowMs int64, req AddRequest) (machine.Effects, e
 	}
 	if req.TransactionVersion >= record.TransactionsV2 { // the sender is a leader
 		t.opened(req.Partitions)
+		// Each transaction has its own epoch, so none can join the next. The set reopened would begin
+		// after this request, lack its partitions, and make their next leader fence the producer.
+		t.loadedEpoch = false
 	}
 	if t.status == Ongoing && t.partitions.containsAll(req.Partitions) {
 		return machine.Effects{}, nil

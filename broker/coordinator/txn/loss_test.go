@@ -233,6 +233,16 @@ func TestCheckProducers_TracksTheTransactionsThatBeginInALoadedEpoch(t *testing.
 	join(4, nil)
 }
 
+func TestCheckProducers_TracksNoTransactionOfVersion2(t *testing.T) {
+	h := newHarness(t, 2)
+	p := h.mustInit("x")
+	h.reload()
+	h.wantErr(h.add("x", p, 2, parts("t", 0)), nil)
+	if got := h.check(p).Reopened; got != nil {
+		t.Errorf("reopened: %v", got)
+	}
+}
+
 func TestCheckProducers_AFenceLeavesTheProducerInherited(t *testing.T) {
 	h := newHarness(t, 1)
 	p := h.mustInit("x")
