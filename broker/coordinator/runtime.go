@@ -92,10 +92,15 @@ type Options[M Machine] struct {
 	// Inline runs an operation on an idle partition in the caller's goroutine, append included.
 	// That saves a goroutine switch for clients that send one request at a time.
 	Inline bool
-	// Memory is charged for the loaded machines, of which Bytes estimates one in constant time. Both may be nil.
-	Memory *memory.Pool
-	Bytes  func(M) int64
-	Log    *zap.Logger
+	// Charges has the shares of the node's memory that the loaded machines use.
+	Charges []Charge[M]
+	Log     *zap.Logger
+}
+
+// A Charge counts a part of each machine in a pool, which may be nil.
+type Charge[M Machine] struct {
+	Pool  *memory.Pool
+	Bytes func(M) int64 // estimates that part in constant time
 }
 
 // Bounds of the runtime.

@@ -10,6 +10,8 @@ func (n *Node) reportMemory() report.Memory {
 	r := report.Memory{NearLimit: n.lastHeap.get(n.heapNearLimit)}
 	full := func(s memory.Share) bool { return n.memory.Pool(s).Used() >= n.memory.Pool(s).Limit() }
 	r.FullGroups, r.FullTransactions = full(memory.Groups), full(memory.Transactions)
+	members := n.memory.Pool(memory.GroupMembers)
+	r.FullGroupMembers = members.Used() >= memory.LargeMembersLimit(members.Limit())
 	if full(memory.Schemas) {
 		r.FullRegistryBytes = n.memory.Pool(memory.Schemas).Used()
 	}

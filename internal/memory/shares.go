@@ -28,6 +28,7 @@ const (
 	Schemas
 	Groups
 	Transactions
+	GroupMembers
 	shareCount
 )
 
@@ -92,6 +93,7 @@ var shares = [shareCount]struct {
 	Groups:             {"groups", stored, unlimited},
 	Transactions:       {"transactions", stored, unlimited},
 	Connections:        {"connections", lasting, unlimited},
+	GroupMembers:       {"group_members", lasting, unlimited},
 	Producers:          {"producers", lasting, unlimited},
 	QueueIndex:         {"queue_index", lasting, 512 * mib},
 	Requests:           {"requests", working, 512 * mib},
@@ -130,6 +132,11 @@ func (s Share) beside(nodeBytes, hardBytes, storedBytes, otherBytes int64) int64
 		bytes = (room(hardBytes)-hardBytes/32)/2 - storedBytes/16*15
 	case s == Connections: // if they yielded to more, another user's backlog would lock clients out
 		bytes = min(nodeBytes/2, room(hardBytes)-2*storedBytes)
+	case s == GroupMembers:
+		// Like stored state, it refuses work. But if it were stored state, leaked consumers would make
+		// the node expire the offsets of idle groups, and refuse new topics.
+		nodeBytes = hardBytes
+		bytes = (room(hardBytes) - 2*storedBytes) / 2
 	default:
 		// Stored state doubles once it is in use, and the runtime needs a quarter, mostly for garbage.
 		bytes = ((nodeBytes-2*storedBytes)/4*3 - otherBytes) / 3
@@ -137,6 +144,9 @@ func (s Share) beside(nodeBytes, hardBytes, storedBytes, otherBytes int64) int64
 	// Without a minimum, the other shares could stop this one altogether.
 	return min(max(bytes, nodeBytes/32), shares[s].maxBytes)
 }
+
+// LargeMembersLimit returns the part of the share GroupMembers from which large subscriptions are refused.
+func LargeMembersLimit(shareBytes int64) int64 { return shareBytes - shareBytes/8 }
 
 // UserLimit returns the bytes of a share that one user may hold beside the others. It always leaves room,
 // so the largest holder stops first.

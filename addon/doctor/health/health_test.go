@@ -59,8 +59,8 @@ func TestCheck(t *testing.T) {
 		"[damaged-records]": {HasController: true, Brokers: []Broker{
 			{Configs: map[string]string{scrubReport: `{"damaged":1,"firstDamaged":["t-0"]}`}}, {Configs: map[string]string{scrubReport: `{"damaged":0}`}},
 		}},
-		"[stray-data memory-near-limit groups-full transactions-full registry-full under-min-isr queue-memory-full]": {HasController: true, Brokers: []Broker{{}, {Configs: map[string]string{
-			"sluice.stray.partitions": `{"count":1}`, "sluice.memory.report": `{"nearLimit":{},"fullRegistryBytes":1,"fullGroups":true,"fullTransactions":true}`,
+		"[stray-data memory-near-limit groups-full group-members-full transactions-full registry-full under-min-isr queue-memory-full]": {HasController: true, Brokers: []Broker{{}, {Configs: map[string]string{
+			"sluice.stray.partitions": `{"count":1}`, "sluice.memory.report": `{"nearLimit":{},"fullRegistryBytes":1,"fullGroups":true,"fullGroupMembers":true,"fullTransactions":true}`,
 			"sluice.under.min.isr.partitions": `{"count":1}`, queueFailures: `{"memory":1}`,
 		}}}},
 		"[disk-full directory-offline]": {HasController: true, Brokers: []Broker{{Directories: disks}}},

@@ -36,6 +36,11 @@ func checkMemory(c Cluster, f *findings) {
 				fmt.Sprintf("groups use all of their memory on broker %d, so a new group cannot commit offsets (POLICY_VIOLATION)", b.ID),
 				"delete unused groups with `sluice group delete`, or add memory; look for an application that takes a new group ID at each start")
 		}
+		if m.FullGroupMembers {
+			f.add(Error, "group-members-full",
+				fmt.Sprintf("group members use their memory on broker %d, so it refuses new ones, first those with many topics (GROUP_MAX_SIZE_REACHED)", b.ID),
+				"look in `sluice group list` for an application that does not close its consumers, or add memory")
+		}
 		if m.FullTransactions {
 			f.add(Error, "transactions-full",
 				fmt.Sprintf("transactional IDs use all of their memory on broker %d, so new ones are refused (POLICY_VIOLATION)", b.ID),

@@ -119,6 +119,7 @@ func TestDescribeGroupForWait_HasSubscriptionsDuringARebalance(t *testing.T) {
 		}
 	}
 	h.stable(who{protocols: []string{"sticky", "range"}}, who{})
+	h.skipReplayLaw = true // The test edits the member.
 	first := h.m.classic("g").members[0]
 	first.protocols[0].metadata = []byte("preferred")
 	first.protocols[1].metadata = []byte("selected")

@@ -24,6 +24,8 @@ var validFrom = [...][]groupState{
 
 // A classicGroup is one group of the classic protocol, or one that only has offsets.
 type classicGroup struct {
+	membersUsage // of members, pendingJoin and subscribed
+
 	id            string
 	state         groupState
 	previousState groupState // before state; stateEmpty in statePreparingRebalance marks the initial rebalance
@@ -152,13 +154,23 @@ func (g *classicGroup) add(m *member, protocolType string) {
 	}
 }
 
-// count adds n to the support count of each protocol that m offers.
+// count adds m's memory and the protocols that it offers to the group's sums (n = 1), or removes them (n = -1).
 func (g *classicGroup) count(m *member, n int) {
+	g.addBytes(int64(n) * m.bytes())
 	for _, p := range m.protocols {
 		g.offered[p.name] += n
 		if g.offered[p.name] == 0 {
 			delete(g.offered, p.name)
 		}
+	}
+}
+
+// assign sets a member's assignment, in which nil means an empty one.
+func (g *classicGroup) assign(m *member, assignment []byte) {
+	g.addBytes(int64(len(assignment) - len(m.assignment)))
+	m.assignment = assignment
+	if assignment == nil {
+		m.assignment = []byte{}
 	}
 }
 
@@ -287,6 +299,7 @@ func (g *classicGroup) nextGeneration(nowMs int64) {
 
 // computeSubscribed parses the subscribed topics from the members' metadata.
 func (g *classicGroup) computeSubscribed() {
+	g.addBytes(-g.subscribedBytes())
 	g.subscribed = nil
 	if !g.usesConsumerProtocol() {
 		return
@@ -302,6 +315,7 @@ func (g *classicGroup) computeSubscribed() {
 		}
 	}
 	g.subscribed = all
+	g.addBytes(g.subscribedBytes())
 }
 
 // isSubscribedTo reports whether a member subscribes to the topic. Consumers with unparsable
@@ -354,6 +368,7 @@ func (g *classicGroup) typeOrNil() *string {
 // addPending records an issued member ID.
 func (g *classicGroup) addPending(id string, t *timer) {
 	g.pendingJoin[id] = t
+	g.addBytes(pendingBytes + int64(len(id)))
 	if len(g.pendingOrder) >= 2*len(g.pendingJoin)+16 {
 		g.pendingOrder = slices.DeleteFunc(g.pendingOrder, func(id string) bool { return g.pendingJoin[id] == nil })
 	}

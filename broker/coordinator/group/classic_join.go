@@ -26,6 +26,13 @@ const firstSkipAssignment = 9
 // modify it. The response is an Answer holding a *kmsg.JoinGroupResponse.
 func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
+	if err := o.admitMember(req.Group, req.MemberID, req.InstanceID, req.subscriptionBytes()); err != nil {
+		o.answer(t, joinError("", err))
+		if g := m.classic(req.Group); g != nil && g.pendingJoin[req.MemberID] != nil {
+			g.expirePendingMember(o, req.MemberID) // or the others wait for it
+		}
+		return o.effects, nil
+	}
 	if g := m.consumer(req.Group); g != nil && len(g.members) > 0 {
 		o.answer(t, g.joinAsClassic(o, req))
 		return o.effects, nil
@@ -209,6 +216,7 @@ func (g *classicGroup) replaceStatic(o *op, old *member, req *JoinRequest, id st
 	replaced := *old
 	member := &replaced
 	member.id = id
+	g.addBytes(member.bytes() - old.bytes())
 	member.joinedAtMs = o.nowMs
 	member.isNew = false
 	member.heartbeat = g.heartbeatTimer(member)
@@ -324,6 +332,7 @@ func (g *classicGroup) removePending(o *op, memberID string) {
 	if t := g.pendingJoin[memberID]; t != nil {
 		o.timers.Cancel(t)
 		delete(g.pendingJoin, memberID)
+		g.addBytes(-pendingBytes - int64(len(memberID)))
 	}
 }
 
@@ -336,7 +345,7 @@ func (g *classicGroup) removeMember(o *op, member *member, err error) {
 }
 
 func (g *classicGroup) expirePendingMember(o *op, memberID string) {
-	delete(g.pendingJoin, memberID)
+	g.removePending(o, memberID)
 	if g.state == statePreparingRebalance && g.hasAllMembersJoined() {
 		g.completeJoin(o)
 	}

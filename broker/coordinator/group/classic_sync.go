@@ -101,10 +101,7 @@ func (g *classicGroup) storeAssignment(o *op, decided []kmsg.SyncGroupRequestGro
 			return o.effects
 		}
 		for _, member := range g.members {
-			member.assignment = assignment[member.id]
-			if member.assignment == nil {
-				member.assignment = []byte{}
-			}
+			g.assign(member, assignment[member.id])
 			g.releaseSync(o, member, g.syncResponse(member))
 		}
 		g.transitionTo(stateStable, nowMs)
@@ -115,7 +112,7 @@ func (g *classicGroup) storeAssignment(o *op, decided []kmsg.SyncGroupRequestGro
 // abandonAssignment clears the assignment and fails the parked SyncGroup requests.
 func (g *classicGroup) abandonAssignment(o *op, err error) {
 	for _, member := range g.members {
-		member.assignment = []byte{}
+		g.assign(member, nil)
 		g.releaseSync(o, member, syncError(err))
 	}
 }

@@ -63,6 +63,11 @@ func (o *op) consumerHeartbeat(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGro
 // groupForHeartbeat returns the request's group. A join creates it or converts a classic group.
 func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatRequest) (*consumerGroup, error) {
 	joins := req.MemberEpoch == joinEpoch
+	if joins {
+		if err := o.admitMember(req.Group, req.MemberID, req.InstanceID, namesBytes(req.SubscribedTopicNames)); err != nil {
+			return nil, err
+		}
+	}
 	switch existing := o.groups[req.Group].(type) {
 	case *consumerGroup:
 		return existing, nil

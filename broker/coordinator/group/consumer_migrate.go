@@ -138,7 +138,7 @@ func (g *consumerGroup) downgrade(o *op) *classicGroup {
 	classic.state, classic.generation, classic.protocol = stateStable, g.current.Epoch, new(classic.selectProtocol())
 	classic.computeSubscribed()
 	for _, m := range classic.members {
-		m.assignment = o.topics.encodeAssignment(g.members[m.id].held(), m.metadata(*classic.protocol))
+		classic.assign(m, o.topics.encodeAssignment(g.members[m.id].held(), m.metadata(*classic.protocol)))
 	}
 	record := groupRecord(classic, nil)
 	if !o.fits(slices.Concat(o.effects.Records, g.tombstones(), []machine.Record{record})...) {

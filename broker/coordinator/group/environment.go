@@ -23,6 +23,9 @@ type Environment struct {
 	// Admit returns the error for the first commit of a group, or nil if the node has room for another. Nil
 	// admits all.
 	Admit func() error
+	// HasRoomForMember reports whether the node admits a new member, whose subscription takes so much
+	// memory. Nil admits all.
+	HasRoomForMember func(subscriptionBytes int64) bool
 	// RejoinLostGroups tells a member whose group does not exist to join again, where Kafka returns
 	// GROUP_ID_NOT_FOUND. It suits a broker that often restarts without its data.
 	RejoinLostGroups bool
@@ -69,6 +72,9 @@ func (e Environment) withDefaults() Environment {
 	}
 	if e.Admit == nil {
 		e.Admit = func() error { return nil }
+	}
+	if e.HasRoomForMember == nil {
+		e.HasRoomForMember = func(int64) bool { return true }
 	}
 	if e.DeadLetterTopic == nil {
 		e.DeadLetterTopic = func(string) string { return "" }

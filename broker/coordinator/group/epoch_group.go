@@ -12,6 +12,8 @@ const initialGroupEpoch = 1
 // epochGroup is the common part of consumer, share and streams groups, whose members converge to a
 // target assignment that the coordinator computes.
 type epochGroup struct {
+	membersUsage // only swapCounted and a streams group's description change it
+
 	id       string
 	kind     groupType
 	target   logrecord.TargetEpoch      // recorded

@@ -11,6 +11,9 @@ import (
 // that changes one group is a method of that group, and takes the operation as its first argument.
 type group interface {
 	status() status
+	usage() *membersUsage
+	// hasMember reports whether a member has this ID or instance ID.
+	hasMember(id string, instanceID *string) bool
 	// resume starts the group's timers once the log has been replayed.
 	resume(o *op)
 	// allTimers returns every timer that the group may have scheduled, in a deterministic order.

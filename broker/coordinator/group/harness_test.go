@@ -205,6 +205,7 @@ func (h *harness) checkIndexes() {
 func (h *harness) checkReplayLaw() {
 	h.t.Helper()
 	h.checkIndexes()
+	h.checkMemberBytes()
 	fresh := h.replayed()
 	if diff := cmp.Diff(offsetsOf(fresh), offsetsOf(h.m)); diff != "" {
 		h.t.Fatalf("offsets after replay (-) are not the live ones (+):\n%s", diff)

@@ -36,6 +36,7 @@ type Machine struct {
 
 	groups      map[string]group       // only putGroup and removeGroup change it
 	shareGroups map[string]*shareGroup // the share groups among groups
+	memberBytes int64                  // the sum of the groups' membersUsage
 	offsets     offsetStore
 	timers      timerheap.Heap[func(*op)]
 
@@ -115,6 +116,10 @@ func (m *Machine) ClockMoved(byMs int64) { m.timers.Shift(byMs) }
 
 // putGroup adds a group, or replaces the one with this id.
 func (m *Machine) putGroup(id string, g group) {
+	if previous := m.groups[id]; previous != nil {
+		previous.usage().countIn(nil)
+	}
+	g.usage().countIn(&m.memberBytes)
 	m.groups[id] = g
 	delete(m.shareGroups, id)
 	if share, ok := g.(*shareGroup); ok {
@@ -131,6 +136,7 @@ func (m *Machine) removeGroup(id string) {
 	for _, t := range g.allTimers() {
 		m.timers.Cancel(t)
 	}
+	g.usage().countIn(nil)
 	delete(m.groups, id)
 	delete(m.shareGroups, id)
 }

@@ -7,8 +7,7 @@ const (
 	OffsetBytes = 64
 )
 
-// Bytes estimates the memory of the groups and their offsets. It leaves out the members, which go with
-// their sessions.
+// Bytes estimates the memory of the groups and their offsets. MemberBytes has that of the members.
 func (m *Machine) Bytes() int64 { return int64(len(m.groups))*GroupBytes + m.offsets.bytes }
 
 // bytes is 0 for nil.

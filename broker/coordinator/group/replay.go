@@ -117,5 +117,5 @@ func replayState[G interface {
 		m.removeGroup(id)
 		return
 	}
-	g.swap(r.key, r.value)
+	swapCounted(g, r.key, r.value)
 }

@@ -104,6 +104,9 @@ func (m *Machine) ShareMemberAliveForMs(nowMs int64, groupID, memberID string) i
 func (o *op) admitToShare(cfg *ShareConfig, req *ShareHeartbeatRequest) (*shareGroup, error) {
 	epoch, find := req.MemberEpoch, o.share
 	if epoch == joinEpoch {
+		if err := o.admitMember(req.GroupID, req.MemberID, nil, namesBytes(req.SubscribedTopicNames)); err != nil {
+			return nil, err
+		}
 		find = o.ensureShare
 	} else if epoch > joinEpoch && o.groups[req.GroupID] == nil {
 		return nil, errorf(kerr.GroupIDNotFound, "Share group %s not found.", req.GroupID)

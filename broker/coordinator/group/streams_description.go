@@ -29,6 +29,7 @@ const (
 // and a new coordinator requests it again.
 type topologyDescription struct {
 	graph       *kmsg.StreamsGroupDescribeResponseGroupTopologyDescription
+	bytes       int64 // an estimate of graph's memory
 	tooLarge    bool
 	requestedMs int64
 }
@@ -80,6 +81,9 @@ func (m *Machine) updateTopologyDescription(req *kmsg.StreamsGroupTopologyDescri
 	case !hasValidNodeTypes(&req.TopologyDescription):
 		return errorf(kerr.InvalidRequest, "The topology description has a node of an invalid type.")
 	}
+	bytes := int64(decodedPerByte * len(req.AppendTo(nil)))
+	g.addBytes(bytes - g.description.bytes) // It counts, because the group has a member.
+	g.description.bytes = bytes
 	g.description.graph = new(kmsg.StreamsGroupDescribeResponseGroupTopologyDescription(req.TopologyDescription))
 	return nil
 }

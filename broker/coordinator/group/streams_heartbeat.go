@@ -66,6 +66,11 @@ func (m *Machine) StreamsHeartbeat(nowMs int64, req *StreamsHeartbeatRequest) (S
 
 // streamsGroupFor returns the request's group. A join creates it or replaces an empty classic group.
 func (o *op) streamsGroupFor(req *StreamsHeartbeatRequest) (*streamsGroup, error) {
+	if req.MemberEpoch == joinEpoch {
+		if err := o.admitMember(req.Group, req.MemberID, req.InstanceID, topologyBytes(req.topologyRecord())); err != nil {
+			return nil, err
+		}
+	}
 	absent, classic := o.groups[req.Group] == nil, o.classic(req.Group)
 	switch {
 	case req.MemberEpoch == joinEpoch && (absent || classic != nil && isEmpty(classic)):

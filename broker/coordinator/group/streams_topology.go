@@ -16,6 +16,7 @@ import (
 type topology struct {
 	record *logrecord.StreamsTopology // nil until the first member has joined
 	epoch  int32
+	bytes  int64 // an estimate of its memory
 	// ordered is in the order in which Kafka visits the subtopologies. The order can decide the
 	// size of a repartition topic, and a group whose existing topics have other sizes cannot run.
 	ordered []logrecord.Subtopology
@@ -30,7 +31,7 @@ type topology struct {
 }
 
 func newTopology(record *logrecord.StreamsTopology) *topology {
-	t := &topology{record: record, byID: map[string]*logrecord.Subtopology{}, readers: map[string]string{}, version: noVersion}
+	t := &topology{record: record, bytes: topologyBytes(record), byID: map[string]*logrecord.Subtopology{}, readers: map[string]string{}, version: noVersion}
 	if record == nil {
 		return t
 	}

@@ -32,13 +32,17 @@ type recordedGroup interface {
 	key(recordType int16, item string) logrecord.GroupStateKey
 	// swap stores a value, which must not change afterwards, and returns the one it replaces.
 	swap(key logrecord.GroupStateKey, value logrecord.GroupStateValue) logrecord.GroupStateValue
+	// bytesWith estimates the memory of one member or regex, and of what all members share. That is
+	// all that a swap of this item changes.
+	bytesWith(item string) int64
+	usage() *membersUsage
 }
 
 // write applies a record to g and adds it to the operation's effects.
 func (o *op) write(g recordedGroup, recordType int16, item string, value logrecord.GroupStateValue) {
 	key := g.key(recordType, item)
-	previous := g.swap(key, value)
-	o.onRollback(func() { g.swap(key, previous) })
+	previous := swapCounted(g, key, value)
+	o.onRollback(func() { swapCounted(g, key, previous) })
 	o.effects.Records = append(o.effects.Records, &stateRecord{key, value})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/queue"
 	"sluice/broker/brokertest"
@@ -94,5 +95,45 @@ func TestGroups_TheLongestUnusedGiveWayToNewOnes(t *testing.T) {
 		groups, err := c.Admin.ListGroups(c.Context())
 		c.Must(err)
 		c.Equal(groups.Groups(), "[mail member]")
+	})
+}
+
+func TestGroupMembers_LeakedOnesAreRefusedBeforeOthers(t *testing.T) {
+	t.Parallel()
+	separately(t, []string{brokertest.Combined}, func(c *brokertest.Separate) {
+		c.Configure(map[string]string{"group.initial.rebalance.delay.ms": "0"})
+		c.StartNodes(0)
+		c.CreateTopic("t", 1)
+		offsets := kadm.Offsets{}
+		offsets.AddOffset("t", 0, 0, -1)
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "idle", offsets))
+		pool := c.Internals(0).Memory().Pool(memory.GroupMembers)
+		pool.SetLimit(1 << 20)
+		cl, groups := c.Client(), 0
+		fill := func(metadataBytes int) (admitted int) {
+			for ; admitted < 1000; admitted++ {
+				groups++
+				resp, err := (&kmsg.JoinGroupRequest{
+					Group: strconv.Itoa(groups), InstanceID: new("i"), SessionTimeoutMillis: 60_000, RebalanceTimeoutMillis: 60_000, ProtocolType: "test",
+					Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "p", Metadata: make([]byte, metadataBytes)}},
+				}).RequestWith(c.Context(), cl)
+				c.Must(err)
+				if resp.ErrorCode != 0 {
+					c.Equal(kerr.ErrorForCode(resp.ErrorCode) == kerr.GroupMaxSizeReached, "true")
+					break
+				}
+				c.Pass(time.Millisecond)
+			}
+			return admitted
+		}
+		if large, small := fill(100<<10), fill(10<<10); large != 9 || small < 5 || small > 15 {
+			t.Errorf("%d large members are admitted, and then %d small ones", large, small)
+		}
+		c.Contains(c.Warnings(), "group members use their memory")
+		c.Must(c.Admin.CommitAllOffsets(c.Context(), "new", offsets))
+
+		c.Pass(2 * time.Minute) // The sessions end.
+		c.Equal(pool.Used(), "0")
+		c.Equal(fill(100<<10), "9")
 	})
 }

@@ -60,6 +60,7 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 	env := group.Environment{
 		Topics:           g.topics.Load,
 		Admit:            g.admission(n),
+		HasRoomForMember: n.roomForMember(),
 		RejoinLostGroups: n.Dev,
 		LostEpochEnd:     n.LostEpochEnd,
 		Streams: func(id string) group.StreamsConfig {
@@ -87,9 +88,11 @@ func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 		WriteTimeoutMs: func() int64 { return n.Settings.Broker().OffsetsCommitTimeoutMs },
 		LoadBytes:      n.Settings.Static().OffsetsLoadBufferSize,
 		Batching:       batching,
-		Memory:         n.Memory.Pool(memory.Groups),
-		Bytes:          storedBytes[*group.Machine],
-		Log:            n.Log,
+		Charges: []coordinator.Charge[*group.Machine]{
+			{Pool: n.Memory.Pool(memory.Groups), Bytes: storedBytes[*group.Machine]},
+			{Pool: n.Memory.Pool(memory.GroupMembers), Bytes: (*group.Machine).MemberBytes},
+		},
+		Log: n.Log,
 	})
 	g.leadership = &leadership{Node: n, topic: group.Topic, runtime: g.Runtime}
 	return g

@@ -24,16 +24,44 @@ func storedBytes[M interface{ Bytes() int64 }](m M) int64 { return m.Bytes() / b
 // admission returns a function that fails while a share is full. what names the share's items, for the log.
 func (n Node) admission(share memory.Share, what string) func() error {
 	pool := n.Memory.Pool(share)
-	var quietUntil atomic.Int64
+	warn := n.refusalWarning(pool, what+" use all of their memory, so new ones are refused; add memory, or look for an application that takes a new ID at each start")
 	return func() error {
 		if pool == nil || pool.Used() < pool.Limit() {
 			return nil
 		}
+		warn()
+		return kerr.PolicyViolation
+	}
+}
+
+// largeSubscriptionBytes is about 200 topics.
+const largeSubscriptionBytes = 16 << 10
+
+// roomForMember returns group.Environment.HasRoomForMember. Members with large subscriptions leave a part
+// of the share, or an application that leaks them would keep every other consumer from starting.
+func (n Node) roomForMember() func(subscriptionBytes int64) bool {
+	pool := n.Memory.Pool(memory.GroupMembers)
+	warn := n.refusalWarning(pool, "group members use their memory, so new ones are refused; add memory, or look for an application that does not close its consumers")
+	return func(subscriptionBytes int64) bool {
+		limit := pool.Limit()
+		if subscriptionBytes > largeSubscriptionBytes {
+			limit = memory.LargeMembersLimit(limit)
+		}
+		if pool == nil || pool.Used() < limit {
+			return true
+		}
+		warn()
+		return false
+	}
+}
+
+// refusalWarning returns a function that logs a message about a pool, at most once a minute.
+func (n Node) refusalWarning(pool *memory.Pool, message string) func() {
+	var quietUntil atomic.Int64
+	return func() {
 		if now := n.Clock.Elapsed(); int64(now) >= quietUntil.Load() {
 			quietUntil.Store(int64(now + time.Minute))
-			n.Log.Warn(what+" use all of their memory, so new ones are refused; add memory, or look for an application that takes a new ID at each start",
-				zap.Int64("limit_bytes", pool.Limit()))
+			n.Log.Warn(message, zap.Int64("limit_bytes", pool.Limit()))
 		}
-		return kerr.PolicyViolation
 	}
 }

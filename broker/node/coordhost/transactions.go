@@ -49,8 +49,7 @@ func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow
 		LoadBytes:      n.Settings.Static().TransactionStateLogLoadBufferSize,
 		BaseSequence:   record.NoSequence,
 		Inline:         true,
-		Memory:         n.Memory.Pool(memory.Transactions),
-		Bytes:          storedBytes[*txn.Machine],
+		Charges:        []coordinator.Charge[*txn.Machine]{{Pool: n.Memory.Pool(memory.Transactions), Bytes: storedBytes[*txn.Machine]}},
 		Batching:       n.batching(txn.Topic, compress.None),
 		Log:            n.Log,
 	})

@@ -115,6 +115,8 @@ type Memory struct {
 	// FullGroups and FullTransactions say that the broker refuses new groups, or new transactional IDs.
 	FullGroups       bool `json:"fullGroups,omitempty"`
 	FullTransactions bool `json:"fullTransactions,omitempty"`
+	// FullGroupMembers says that it refuses new members, at least those with large subscriptions.
+	FullGroupMembers bool `json:"fullGroupMembers,omitempty"`
 }
 
 // Heap is the memory that a broker's process cannot free, with the counts that usually explain it.
