@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -44,9 +46,7 @@ func (h *Handlers) deleteRecords(c *pipeline.Context, request *kmsg.DeleteRecord
 			}
 		}
 	}
-	if d.moved && !h.Replicas.SaveLogStartOffsets() { // once for all partitions of the request
-		d.failAll(kerr.KafkaStorageError) // a crash could bring the records back
-	}
+	d.saveStarts()
 	if len(d.waiting) == 0 {
 		return pipeline.Respond(d.response)
 	}
@@ -105,11 +105,8 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 		return err
 	}
 	a.LowWatermark = low
-	d.moved = true
 	d.context.AuditChange(acl.Topic, topic, "deleted the records of partition %d before offset %d", q.Partition, wanted)
-	if low < wanted {
-		d.waiting = append(d.waiting, deleting{replica: replica, wanted: wanted, answer: a})
-	}
+	d.waiting = append(d.waiting, deleting{replica: replica, wanted: wanted, answer: a, settled: low >= wanted})
 	return nil
 }
 
@@ -117,21 +114,23 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 type deletion struct {
 	context  *pipeline.Context
 	response *kmsg.DeleteRecordsResponse
-	moved    bool // a log start offset advanced
 	waiting  []deleting
 	complete func(kmsg.Response)
 }
 
-// failAll fails the partitions that have no error yet.
-func (d *deletion) failAll(err *kerr.Error) {
-	d.waiting = nil
-	for _, t := range d.response.Topics {
-		for i := range t.Partitions {
-			if a := &t.Partitions[i]; a.ErrorCode == 0 {
-				a.ErrorCode, a.LowWatermark = err.Code, record.NoOffset
-			}
+// saveStarts fails each deletion that a crash could undo, and keeps those that must wait for followers.
+func (d *deletion) saveStarts() {
+	for i := range d.waiting {
+		w := &d.waiting[i]
+		if err := w.replica.SaveLogStart(); err != nil {
+			d.fail(w, err)
 		}
 	}
+	d.waiting = slices.DeleteFunc(d.waiting, func(w deleting) bool { return w.settled })
+}
+
+func (d *deletion) fail(w *deleting, err error) {
+	w.answer.LowWatermark, w.answer.ErrorCode, w.settled = record.NoOffset, d.context.Code(err), true
 }
 
 type deleting struct {
@@ -152,7 +151,7 @@ func (d *deletion) Ready(delayed.Key) bool {
 		low, err := w.replica.LowWatermark()
 		switch {
 		case err != nil:
-			w.answer.LowWatermark, w.answer.ErrorCode, w.settled = record.NoOffset, d.context.Code(err), true
+			d.fail(w, err)
 		case low >= w.wanted:
 			w.answer.LowWatermark, w.settled = low, true
 		default:

@@ -17,8 +17,8 @@ type Replicas interface {
 	LogDirs() []partition.LogDir
 	DirectoryMover
 	// SaveLogStartOffsets checkpoints the log start offsets, so that deleted records do not reappear
-	// after a crash. It reports whether it has succeeded.
-	SaveLogStartOffsets() bool
+	// after a crash. It reports no failure; see RecordDeleter.SaveLogStart.
+	SaveLogStartOffsets()
 	// StartSyncs begins the rounds for the appends that had partition.AppendQuery.SyncLater.
 	StartSyncs()
 	// LagClockMs reads the clock on which the lag of followers is measured.
@@ -116,6 +116,8 @@ type RecordDeleter interface {
 	// DeleteRecords returns the low watermark and the offset that it must reach.
 	DeleteRecords(offset int64) (lowWatermark, wanted int64, err error)
 	LowWatermark() (int64, error)
+	// SaveLogStart makes the log start offset durable, with one write for all of a log directory.
+	SaveLogStart() error
 }
 
 // EpochFinder serves OffsetForLeaderEpoch.

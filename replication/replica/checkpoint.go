@@ -119,25 +119,24 @@ func (c *checkpointer) highWatermarkJob() func() {
 	}
 }
 
-// SaveLogStartOffsets checkpoints the log start offsets, and reports whether it has succeeded. If
-// there is no space for that, a background job does so later.
-func (s *Set) SaveLogStartOffsets() bool { return s.checkpointer.writeAll(logStartOffsets) }
+// SaveLogStartOffsets checkpoints the log start offsets of the online directories. If there is no
+// space for that, a background job does so later.
+func (s *Set) SaveLogStartOffsets() { s.checkpointer.writeAll(logStartOffsets) }
 
-// saveStart checkpoints r's log start offset, unless the file has it. One write covers the directory.
+// SaveLogStart makes the log start offset durable, so that no crash brings deleted records back. One
+// write covers the directory, so call it after all deletions of a request.
+func (r *Replica) SaveLogStart() error { return r.check(r.set.checkpointer.saveStart(r)) }
+
+// saveStart checkpoints r's log start offset, unless the file has it.
 func (c *checkpointer) saveStart(r *Replica) error {
 	start, _ := checkpointedStart(r, r.log())
-	if start == r.savedStart.Load() { // without mu, which is held while any checkpoint is written
+	d := r.directory()
+	if (*d.savedStarts.Load())[r.partition()] >= start { // without mu, which is held while any checkpoint is written
 		return nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	d := r.directory()
-	if c.storedLocked(logStartOffsets, d)[r.partition()] < start {
-		if err := c.writeLocked(logStartOffsets, d); err != nil {
-			return &partlog.Fault{Op: "write the " + logStartOffsets, Path: d.Path(), Err: err}
-		}
+	if err := c.write(logStartOffsets, d); err != nil {
+		return &partlog.Fault{Op: "write the " + logStartOffsets, Path: d.Path(), Err: err}
 	}
-	r.savedStart.Store(start)
 	return nil
 }
 

@@ -46,10 +46,13 @@ type directory struct {
 	// written caches the checkpoint files' contents, so that an idle broker does not rewrite them.
 	// It is guarded by checkpointer.mu.
 	written map[string]offsets
+	// savedStarts is the content of the file of log start offsets, for readers without that lock.
+	savedStarts atomic.Pointer[offsets]
 }
 
 func newDirectory(dir *logdir.Dir) *directory {
 	d := &directory{dir: dir, written: map[string]offsets{}, strays: map[logdir.TopicPartition]bool{}}
+	d.savedStarts.Store(new(dir.LogStartOffsets()))
 	d.unopened.logs = map[logdir.TopicPartition]uuid.UUID{}
 	for _, p := range dir.Partitions() {
 		if p.Kind == logdir.Current {
@@ -196,6 +199,9 @@ func (d *directory) checkpoint(name string, next offsets, write func(offsets) er
 		return err
 	}
 	d.written[name] = next
+	if name == logStartOffsets {
+		d.savedStarts.Store(&next)
+	}
 	return nil
 }
 

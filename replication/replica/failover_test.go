@@ -51,7 +51,7 @@ func (p pair) serve(at partition.Position) partition.ReadResult {
 	_, epoch := p.r.Leader()
 	result, slice, err := p.r.Read(partition.ReadQuery{
 		Offset: at.LogEndOffset, LastFetchedEpoch: at.LastEpoch, LeaderEpoch: epoch, Isolation: partition.ReadLogEnd,
-		Follower: &partition.FollowerFetch{Broker: otherBroker, BrokerEpoch: partition.AnyBrokerEpoch, FetchOffset: at.LogEndOffset, NowMs: p.nowMs},
+		Follower: &partition.FollowerFetch{Broker: otherBroker, BrokerEpoch: partition.AnyBrokerEpoch, FetchOffset: at.LogEndOffset, LogStartOffset: at.LogStartOffset, NowMs: p.nowMs},
 	})
 	must(p.t, err)
 	slice.Close()

@@ -32,7 +32,6 @@ type Replica struct {
 	config          atomic.Pointer[TopicConfig]
 	role            atomic.Pointer[role]
 	highWatermark   atomic.Int64 // copy of the state's, for readers
-	savedStart      atomic.Int64 // a log start offset that Persist has found in the checkpoint
 	cleanedTo       cleaner.Offset
 	removals        removals
 	corruptLogLimit logLimiter
