@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
 
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
@@ -99,11 +100,31 @@ func (s *Set) MaxLag() int64 {
 }
 
 func (s *Set) planSettings(leader metadata.BrokerID) pull.Settings {
-	return pull.Settings{
+	settings := pull.Settings{
 		Replica: partition.BrokerID(s.options.NodeID), BrokerEpoch: s.options.BrokerEpoch,
 		Limits:   func() pull.Limits { return s.options.Settings().Limits },
 		Throttle: s.options.Throttle, Tell: func(e pull.Event) { s.logEvent(leader, e) },
 	}
+	if s.options.Dial != nil { // whoever drives the loops, as a simulation does, expects no goroutines
+		settings.Together = concurrently
+	}
+	return settings
+}
+
+// maxConcurrentTruncations limits the threads that one loop blocks. A disk syncs many files together
+// nearly as fast as one.
+const maxConcurrentTruncations = 64
+
+func concurrently(n int, do func(i int)) {
+	var group errgroup.Group
+	group.SetLimit(maxConcurrentTruncations)
+	for i := range n {
+		group.Go(func() error {
+			do(i)
+			return nil
+		})
+	}
+	_ = group.Wait() // no call fails
 }
 
 // logEvent logs a plan's event and counts failed partitions.

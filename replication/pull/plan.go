@@ -64,6 +64,8 @@ type Settings struct {
 	Throttle Throttle
 	// Tell receives events to log. May be nil.
 	Tell func(Event)
+	// Together calls do for 0 to n-1, perhaps concurrently, and returns after all calls. May be nil.
+	Together func(n int, do func(i int))
 }
 
 // Limits are settings that can change at any time.
@@ -144,7 +146,8 @@ type Plan struct {
 	// Work queues, which may contain removed partitions: changed may need a session update, held
 	// are backing off, and offsets need ListOffsets.
 	changed, held, offsets []*part
-	releaseMs              int64 // no backoff in held ends earlier
+	releaseMs              int64        // no backoff in held ends earlier
+	truncations            []truncation // empty outside Answered
 
 	throttled map[topicpartition.Key]*part // partitions that are subject to the throttle
 	// catchingUp caches those of them outside the ISR, until catchingUpMs or the next Assign.
@@ -171,6 +174,9 @@ type Plan struct {
 func New(s Settings) *Plan {
 	if s.Tell == nil {
 		s.Tell = func(Event) {}
+	}
+	if s.Together == nil {
+		s.Together = inOrder
 	}
 	return &Plan{settings: s, parts: map[topicpartition.Key]*part{}, throttled: map[topicpartition.Key]*part{}, session: map[topicpartition.Key]asked{}}
 }

@@ -9,7 +9,6 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
-	"sluice/replication/internal/removal"
 	"sluice/replication/partition"
 )
 
@@ -26,6 +25,7 @@ func (p *Plan) Answered(request kmsg.Request, response kmsg.Response, err error,
 		answer, _ := response.(*kmsg.ListOffsetsResponse)
 		p.offsetsListed(answer, err, nowMs)
 	}
+	p.runTruncations(nowMs)
 }
 
 // pause backs off the whole plan after a failed request.
@@ -82,7 +82,7 @@ func (p *Plan) fetchedPartition(k topicpartition.Key, answer *kmsg.FetchResponse
 	case 0:
 		one.graceEndMs = 0
 		if answer.DivergingEpoch.EndOffset >= 0 {
-			p.diverged(one, partition.EpochEnd{LeaderEpoch: record.LeaderEpoch(answer.DivergingEpoch.Epoch), EndOffset: answer.DivergingEpoch.EndOffset}, nowMs)
+			p.diverged(one, partition.EpochEnd{LeaderEpoch: record.LeaderEpoch(answer.DivergingEpoch.Epoch), EndOffset: answer.DivergingEpoch.EndOffset})
 			return
 		}
 		p.append(one, answer, nowMs)
@@ -98,37 +98,6 @@ func (p *Plan) fetchedPartition(k topicpartition.Key, answer *kmsg.FetchResponse
 		p.noteRefusal(one, answer.ErrorCode, nowMs)
 		p.hold(one, nowMs)
 	}
-}
-
-// diverged truncates the log towards its common prefix with the leader's. end is the end of the
-// leader's largest epoch at or below the follower's last epoch. If the follower lacks that epoch,
-// the next fetch narrows it further (KIP-279, KIP-595).
-func (p *Plan) diverged(one *part, end partition.EpochEnd, nowMs int64) {
-	if log, ok := one.Log.(compactedLog); ok && end == removal.StartOver {
-		at, err := log.StartOver(one.LeaderEpoch)
-		p.truncated(one, at, err, nowMs)
-		return
-	}
-	own, at := one.Log.LocalEpochEnd(end.LeaderEpoch), one.Log.Position()
-	to := min(own.EndOffset, at.LogEndOffset)
-	switch own.LeaderEpoch {
-	case end.LeaderEpoch:
-		to = min(to, end.EndOffset)
-	case record.NoLeaderEpoch: // all local records are from later epochs that the leader lacks
-		to = min(at.LogStartOffset, end.EndOffset)
-	}
-	at, err := one.Log.Truncate(one.LeaderEpoch, to)
-	p.truncated(one, at, err, nowMs)
-}
-
-func (p *Plan) truncated(one *part, at partition.Position, err error, nowMs int64) {
-	if err != nil {
-		p.handleLogError(one, "truncate", err, nowMs)
-		return
-	}
-	one.state = fetching
-	one.moved(at)
-	p.change(one)
 }
 
 // fenced stops fetching a partition until new metadata reassigns it.
@@ -233,8 +202,7 @@ func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPart
 	end := one.Log.Position().LogEndOffset
 	if one.state == wantsLatest {
 		if answer.Offset < end {
-			at, err := one.Log.Truncate(one.LeaderEpoch, answer.Offset)
-			p.truncated(one, at, err, nowMs)
+			p.truncateLater(one, one.Log.Truncate, answer.Offset)
 			return
 		}
 		one.state = wantsEarliest
@@ -242,8 +210,7 @@ func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPart
 		return
 	}
 	if answer.Offset > end {
-		at, err := one.Log.StartAt(one.LeaderEpoch, answer.Offset)
-		p.truncated(one, at, err, nowMs)
+		p.truncateLater(one, one.Log.StartAt, answer.Offset)
 		return
 	}
 	p.truncated(one, one.Log.Position(), nil, nowMs)

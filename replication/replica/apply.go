@@ -37,6 +37,7 @@ func (s *Set) Apply(d *metadata.Delta) {
 	s.publishPlan(plan)
 	s.assigner.checkPlan(plan)
 	s.configure(d)
+	s.setServing(true)
 }
 
 // publishPlan publishes a plan's topics once their replicas are open.

@@ -19,6 +19,7 @@ import (
 // the log directories. Run must have returned, and Apply must not be called again. Later requests
 // fail with *partition.NotLeader.
 func (s *Set) Close() error {
+	s.setServing(false)
 	var errs []error
 	for _, r := range s.table.replicas() {
 		if m := r.move.Load(); m != nil && r.Gone() != nil { // the move has not yet noticed that its source failed
@@ -33,6 +34,12 @@ func (s *Set) Close() error {
 		errs = append(errs, failed[d], s.closeDirectory(d, replicas, failed[d] == nil && !unclean[d] && !unopened && !d.leftCopy.Load()))
 	}
 	return errors.Join(errs...)
+}
+
+func (s *Set) setServing(serving bool) {
+	for _, d := range s.dirs {
+		d.dir.SetServing(serving)
+	}
 }
 
 // maxConcurrentCloses is the number of concurrent log closes per directory. Closing is I/O-bound, and a

@@ -18,15 +18,16 @@ import (
 
 const manyPartitions = 260
 
-// volumeFS is an in-memory disk that can be synced as a whole. It does not hold partition t-7.
+// volumeFS is an in-memory disk that can be synced as a whole. It does not hold the directory foreign.
 type volumeFS struct {
 	*errorfs.FS
 	mem             *vfs.Mem
+	foreign         string
 	syncs, failFrom int
 }
 
 func (v *volumeFS) OpenVolume(string) vfs.Volume { return v }
-func (v *volumeFS) Holds(dir string) bool        { return dir != "/d1/t-7" }
+func (v *volumeFS) Holds(dir string) bool        { return dir != v.foreign }
 func (v *volumeFS) Close() error                 { return nil }
 
 func (v *volumeFS) Sync() error {
@@ -58,7 +59,7 @@ func (v *volumeFS) syncTree(dir string) error {
 
 func newWrittenWorld(t *testing.T) (*world, *volumeFS) {
 	mem := vfs.NewMem()
-	disk := &volumeFS{FS: errorfs.Wrap(mem, nil), mem: mem}
+	disk := &volumeFS{FS: errorfs.Wrap(mem, nil), mem: mem, foreign: "/d1/t-7"}
 	w := newWorld(t, disk)
 	w.apply(topicRecords("t", topicID(1), manyPartitions)...)
 	for i := range int32(manyPartitions) {

@@ -93,8 +93,8 @@ func (r *Replica) openBounds(found checkpoints) (committedEnd int64, err error) 
 // createBoundsFile gives the log of a compacted topic its file, unless it has one. Otherwise the next
 // start would assume that all of it is compacted, and a follower that lacks one record would copy it again.
 //
-// That copy is all that a lost file costs. So an error is ignored, and the file is not synced, which
-// would slow down the creation of topics.
+// That copy is all that a lost file costs. So an error is ignored, and the file is synced only before the
+// next checkpoint of the high watermarks, up to which that start would assume it.
 func (r *Replica) createBoundsFile() {
 	if !r.config.Load().Log.Compact {
 		return
@@ -110,6 +110,7 @@ func (r *Replica) createBoundsFile() {
 	}
 	_, err = f.WriteAt(r.removals.bounds.Encode(), 0)
 	if errors.Join(err, f.Close()) == nil {
+		r.directory().dir.FileCreated(r.partition(), removal.File)
 		r.removals.saved = r.removals.bounds
 		r.removals.hasFile = true
 	}

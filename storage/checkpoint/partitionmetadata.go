@@ -53,6 +53,12 @@ func WritePartitionMetadata(fsys vfs.FS, dir string, topicID uuid.UUID) error {
 	return WriteFile(fsys, dir+"/"+PartitionMetadataFile, AppendPartitionMetadata(nil, topicID))
 }
 
+// CreatePartitionMetadata writes the file without a sync, so that many new partitions can share one. A
+// torn file reads as absent, which is safe until SyncPartition.
+func CreatePartitionMetadata(fsys vfs.FS, dir string, topicID uuid.UUID) error {
+	return writeUnsynced(fsys, dir+"/"+PartitionMetadataFile, AppendPartitionMetadata(nil, topicID))
+}
+
 // ReadPartitionMetadata reads the file of a partition's directory; the error wraps fs.ErrNotExist
 // where there is none.
 func ReadPartitionMetadata(fsys vfs.FS, dir string) (topicID uuid.UUID, err error) {

@@ -11,13 +11,17 @@ import (
 // makes it durable, calls commit to replace the file, and then makes the name durable.
 func Stage(fsys vfs.FS, name string, content []byte) (commit func() error, err error) {
 	temporary := name + temporarySuffix
-	f, err := fsys.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	_, err = f.WriteAt(content, 0)
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err := writeUnsynced(fsys, temporary, content); err != nil {
 		return nil, err
 	}
 	return func() error { return fsys.Rename(temporary, name) }, nil
+}
+
+func writeUnsynced(fsys vfs.FS, name string, content []byte) error {
+	f, err := fsys.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(content, 0)
+	return errors.Join(err, f.Close())
 }

@@ -29,8 +29,8 @@ type Entry struct {
 // Cache holds the entries in memory. Changes and Save must not overlap; reads may be concurrent.
 //
 // New entries are written by Save, which the log calls before it counts the epoch's records as
-// flushed. Recovery restores missing entries from the batches. Truncation is saved immediately,
-// because stale entries would look valid.
+// flushed. Recovery restores missing entries from the batches. The removal of a saved entry is
+// saved immediately, because it would look valid.
 type Cache struct {
 	fs      vfs.FS
 	dir     string
@@ -153,7 +153,8 @@ func (c *Cache) ForOffset(offset int64) record.LeaderEpoch {
 	return record.NoLeaderEpoch
 }
 
-// TruncateFromEnd removes the entries that begin at endOffset or later, and writes the file if there are any.
+// TruncateFromEnd removes the entries that begin at endOffset or later. It writes the file only if that
+// has one of them: each idle partition loses an entry when its leader changes.
 func (c *Cache) TruncateFromEnd(endOffset int64) error {
 	entries := c.Entries()
 	keep := len(entries)
@@ -164,6 +165,10 @@ func (c *Cache) TruncateFromEnd(endOffset int64) error {
 		return nil
 	}
 	c.set(slices.Clone(entries[:keep]))
+	removed := func(e Entry) bool { return e.StartOffset >= endOffset || e.Epoch >= entries[keep].Epoch }
+	if !slices.ContainsFunc(c.saved, removed) {
+		return nil
+	}
 	return c.Save(endOffset)
 }
 

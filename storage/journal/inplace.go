@@ -15,6 +15,10 @@ import (
 // together nearly as fast as one.
 const maxParallelSyncs = 32
 
+// MinVolumeSync is the number of logs from which a start or a stop syncs their volume instead of their
+// files. Fewer take a few waves of parallel syncs, which can cost less than waiting for unrelated data.
+const MinVolumeSync = 64
+
 // syncInPlace makes the shares' segments durable, with every name that leads to them.
 func (s *Syncer) syncInPlace(all []share) error {
 	if len(all) == 0 {

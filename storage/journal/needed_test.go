@@ -83,9 +83,6 @@ func site(op string) string {
 	var callers [16]uintptr
 	for frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])]); ; {
 		frame, more := frames.Next()
-		if frame.Function == "sluice/storage/checkpoint.WritePartitionMetadata" { // its package tests it
-			return ""
-		}
 		name, inPackage := strings.CutPrefix(frame.Function, "sluice/storage/journal.")
 		if inPackage && !strings.HasSuffix(name, "writeDurably") {
 			return fmt.Sprintf("%s in %s, line %d", op, name, frame.Line)
@@ -96,15 +93,27 @@ func site(op string) string {
 	}
 }
 
-func playBoth(seed uint64, wrap func(vfs.FS) vfs.FS) error {
-	return cmp.Or(play(seed, wrap), discardDamaged(seed, wrap))
+// replayIntact cuts the power after a replay. The logs may have changed since, so no frame may return.
+func replayIntact(wrap func(vfs.FS) vfs.FS) error {
+	_, mem, _ := written("a1", "b1")
+	mem = mem.CrashClone(powerFailure)
+	_, err := journal.Replay(wrap(mem), dataDir, true)
+	must(err)
+	if _, err := mem.CrashClone(powerFailure).Stat(firstFile); err == nil {
+		return errors.New("the journal comes back")
+	}
+	return nil
+}
+
+func playAll(seed uint64, wrap func(vfs.FS) vfs.FS) error {
+	return cmp.Or(play(seed, wrap), discardDamaged(seed, wrap), replayIntact(wrap))
 }
 
 // Without any one of the package's syncs, the model finds a violation.
 func TestEverySyncIsNeeded(t *testing.T) {
 	sites := map[string]bool{}
 	for seed := range uint64(5) {
-		must(playBoth(seed, func(fs vfs.FS) vfs.FS {
+		must(playAll(seed, func(fs vfs.FS) vfs.FS {
 			return forgetful{fs, func(site string) bool { sites[site] = true; return false }}
 		}))
 	}
@@ -112,7 +121,7 @@ func TestEverySyncIsNeeded(t *testing.T) {
 	for _, skipped := range slices.Sorted(maps.Keys(sites)) {
 		without := func(fs vfs.FS) vfs.FS { return forgetful{fs, func(site string) bool { return site == skipped }} }
 		seed := uint64(0)
-		for ; playBoth(seed, without) == nil; seed++ {
+		for ; playAll(seed, without) == nil; seed++ {
 			if seed == 60 {
 				t.Errorf("no seed misses the %s", skipped)
 				break

@@ -38,6 +38,12 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 	found.Stale = stale && len(entries) > len(marksIn(entries))
 	if !stale {
 		w := &rewriter{fs: fsys, dir: dir, partitions: map[string]*partitionDir{}}
+		if opener, ok := fsys.(vfs.VolumeOpener); ok { // before the writes, so that it sees their errors
+			w.volume = opener.OpenVolume(dir)
+		}
+		if w.volume != nil {
+			defer w.volume.Close()
+		}
 		found.Damaged, err = scan(fsys, dir, w.write)
 		if err := errors.Join(err, w.closeFiles()); err != nil {
 			return Found{}, err
@@ -119,6 +125,7 @@ func segmentName(dir string, e entry) string {
 type rewriter struct {
 	fs         vfs.FS
 	dir        string
+	volume     vfs.Volume // may be nil
 	partitions map[string]*partitionDir
 	written    []*partitionDir // in the order of their first entries
 	open       []*segmentFile
@@ -178,7 +185,7 @@ func (w *rewriter) partition(e entry) (*partitionDir, error) {
 	}
 	p.topicID, err = checkpoint.ReadPartitionMetadata(w.fs, p.path)
 	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*checkpoint.Corrupt)) {
-		p.topicID, err = e.topicID, checkpoint.WritePartitionMetadata(w.fs, p.path, e.topicID)
+		p.topicID, err = e.topicID, checkpoint.CreatePartitionMetadata(w.fs, p.path, e.topicID)
 	}
 	w.written = append(w.written, p)
 	return p, err
@@ -232,8 +239,13 @@ func (w *rewriter) closeFiles() (err error) {
 
 // sync makes all that was written durable. After a kill, the names may be only in the page cache too.
 func (w *rewriter) sync(inOrder bool) error {
+	// The error of a volume may belong to another program's file, so the files then decide.
+	together := w.volume != nil && len(w.written) >= MinVolumeSync && w.volume.Sync() == nil
 	err := each(len(w.written), inOrder, func(i int) error {
 		p := w.written[i]
+		if together && w.volume.Holds(p.path) {
+			return nil
+		}
 		for _, s := range p.segments {
 			if err := vfs.SyncFile(w.fs, s.name); err != nil {
 				return err

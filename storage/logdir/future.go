@@ -65,7 +65,7 @@ func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error)
 	err = d.attempt(func() error {
 		err := d.fs.MkdirAll(dir, 0o755)
 		if err == nil {
-			err = d.writeTopicID(dir, topicID)
+			err = checkpoint.CreatePartitionMetadata(d.fs, dir, topicID)
 		}
 		if err == nil {
 			err = checkpoint.SyncPartition(d.fs, dir)

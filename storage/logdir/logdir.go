@@ -25,6 +25,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
@@ -79,7 +80,8 @@ type Dir struct {
 	meta checkpoint.MetaProperties
 	lock io.Closer
 	// volume is open as long as the lock is held, so that it sees every write error. May be nil.
-	volume vfs.Volume
+	volume  vfs.Volume
+	serving atomic.Bool // see SetServing
 
 	foldsCase     bool // names that differ only in case are the same name
 	clean         bool
@@ -99,7 +101,9 @@ type Dir struct {
 		closed  bool
 		current map[TopicPartition]uuid.UUID
 		future  map[TopicPartition]future
-		created map[TopicPartition]bool // since the last SyncCreated
+		// created has the partitions that are new, or have a new file, since the last SyncCreated. The
+		// value is the name of that file, if any.
+		created map[TopicPartition]string
 		// owners maps a lower-cased partition to the one that has, or is getting, a current or
 		// future directory of that name. It stays empty unless foldsCase.
 		owners map[TopicPartition]TopicPartition
@@ -226,7 +230,7 @@ func (d *Dir) load() error {
 	d.clean, d.previousEpoch = clean, epoch
 	if !clean { // after a kill, a new partition may still be only in the page cache
 		for tp := range d.mu.current {
-			d.mu.created[tp] = true
+			d.mu.created[tp] = ""
 		}
 	}
 	return nil
@@ -356,8 +360,14 @@ func (d *Dir) WriteLogStartOffsets(offsets map[TopicPartition]int64) error {
 	return d.writeOffsets(checkpoint.LogStartOffsetFile, offsets)
 }
 
-// WriteHighWatermarks replaces the high watermarks of all logs in the directory.
+// WriteHighWatermarks replaces the high watermarks of all logs in the directory. It first makes the
+// files of FileCreated durable.
 func (d *Dir) WriteHighWatermarks(offsets map[TopicPartition]int64) error {
+	if d.hasCreatedFiles() {
+		if err := d.SyncCreated(); err != nil {
+			return err
+		}
+	}
 	return d.writeOffsets(checkpoint.HighWatermarkFile, offsets)
 }
 

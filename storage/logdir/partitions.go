@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
-	"sync"
-	"sync/atomic"
 
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
@@ -36,7 +33,7 @@ func (e *InconsistentTopicID) Error() string {
 
 // scan lists the directory.
 func (d *Dir) scan() error {
-	d.mu.current, d.mu.future, d.mu.created = map[TopicPartition]uuid.UUID{}, map[TopicPartition]future{}, map[TopicPartition]bool{}
+	d.mu.current, d.mu.future, d.mu.created = map[TopicPartition]uuid.UUID{}, map[TopicPartition]future{}, map[TopicPartition]string{}
 	d.mu.owners = map[TopicPartition]TopicPartition{}
 	d.mu.departed = map[TopicPartition]bool{}
 	if err := d.probeCase(); err != nil {
@@ -154,7 +151,7 @@ func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, err
 		if err := d.fs.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		return d.writeTopicID(dir, topicID)
+		return checkpoint.CreatePartitionMetadata(d.fs, dir, topicID)
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -163,73 +160,6 @@ func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, err
 		return "", err
 	}
 	d.mu.current[tp] = topicID
-	d.mu.created[tp] = true
+	d.mu.created[tp] = ""
 	return dir, nil
-}
-
-// writeTopicID writes partition.metadata without fsync, to keep bulk topic creation fast. A torn
-// file reads as absent, which is safe until records are flushed.
-func (d *Dir) writeTopicID(dir string, topicID uuid.UUID) error {
-	f, err := d.fs.OpenFile(dir+"/"+checkpoint.PartitionMetadataFile, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(checkpoint.AppendPartitionMetadata(nil, topicID), 0)
-	return errors.Join(err, f.Close())
-}
-
-// SyncCreated makes the directories created since the last call durable, and is cheap if there are
-// none. Call it before reporting records as flushed, as WriteRecoveryPoints and MarkCleanShutdown
-// do.
-func (d *Dir) SyncCreated() error {
-	d.syncingCreated.Lock()
-	defer d.syncingCreated.Unlock()
-	d.mu.Lock()
-	created := d.mu.created
-	if len(created) > 0 {
-		d.mu.created = map[TopicPartition]bool{}
-	}
-	d.mu.Unlock()
-	if len(created) == 0 {
-		return d.usable()
-	}
-	err := d.attempt(func() error {
-		if err := d.syncPartitions(d.syncTogether(sortedPartitions(created))); err != nil {
-			return err
-		}
-		return d.fs.SyncDir(d.path)
-	})
-	if err != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		for tp := range created { // the retry skips any deleted meanwhile
-			d.mu.created[tp] = true
-		}
-	}
-	return err
-}
-
-// maxConcurrentSyncs limits concurrent directory syncs. A disk syncs many files together nearly as
-// fast as one.
-const maxConcurrentSyncs = 64
-
-func (d *Dir) syncPartitions(all []TopicPartition) error {
-	var next atomic.Int64
-	workers := maxConcurrentSyncs
-	if d.o.InOrder {
-		workers = 1
-	}
-	errs := make([]error, min(len(all), workers))
-	var wait sync.WaitGroup
-	for worker := range errs {
-		wait.Go(func() {
-			for i := int(next.Add(1)) - 1; i < len(all) && errs[worker] == nil; i = int(next.Add(1)) - 1 {
-				if err := checkpoint.SyncPartition(d.fs, d.PartitionPath(all[i])); !errors.Is(err, fs.ErrNotExist) { // else deleted meanwhile
-					errs[worker] = err
-				}
-			}
-		})
-	}
-	wait.Wait()
-	return errors.Join(errs...)
 }

@@ -3,18 +3,26 @@ package logdir
 import (
 	"slices"
 
+	"sluice/storage/journal"
 	"sluice/storage/vfs"
 )
 
-// minVolumeSync is the number of partitions from which one sync of the volume replaces the syncs of
-// their files. For fewer, waiting for unrelated data could cost more than it saves.
-const minVolumeSync = 256
+// minVolumeSyncServing replaces journal.MinVolumeSync while clients wait for the syncs. A sync of the
+// volume also waits for unrelated data, such as that of the topics that do not sync.
+const minVolumeSyncServing = 256
+
+// SetServing says whether clients use the directory, which they do not during a start or a stop.
+func (d *Dir) SetServing(serving bool) { d.serving.Store(serving) }
 
 // SyncVolumeFor syncs and returns the directory's volume, if that is the faster way to sync that
 // many partitions. It returns nil if the caller must sync each file. That includes a failed sync,
 // whose error may belong to another program's file.
 func (d *Dir) SyncVolumeFor(partitions int) vfs.Volume {
-	if d.volume == nil || partitions < minVolumeSync || d.volume.Sync() != nil {
+	least := journal.MinVolumeSync
+	if d.serving.Load() {
+		least = minVolumeSyncServing
+	}
+	if d.volume == nil || partitions < least || d.volume.Sync() != nil {
 		return nil
 	}
 	return d.volume
