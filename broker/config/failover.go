@@ -1,9 +1,10 @@
 package config
 
 const (
-	failoverTimeoutKey       = "sluice.failover.timeout.ms"
-	defaultFailoverTimeoutMs = 2000
-	minFailoverTimeoutMs     = 200
+	failoverTimeoutKey   = "sluice.failover.timeout.ms"
+	minFailoverTimeoutMs = 200
+	// DefaultFailoverTimeoutMs applies unless a session timeout is set.
+	DefaultFailoverTimeoutMs = 2000
 )
 
 // fillFailover sets FailoverTimeoutMs. An operator who has chosen a session timeout expects a silent
@@ -14,7 +15,7 @@ func (b *Broker) fillFailover(problem func(key, format string, args ...any)) {
 	case !b.values.null(failoverTimeoutKey):
 		b.FailoverTimeoutMs = b.values.int64(failoverTimeoutKey)
 	case !ownSession:
-		b.FailoverTimeoutMs = defaultFailoverTimeoutMs
+		b.FailoverTimeoutMs = DefaultFailoverTimeoutMs
 	}
 	if b.FailoverTimeoutMs != 0 && b.FailoverTimeoutMs < minFailoverTimeoutMs {
 		problem(failoverTimeoutKey, "must be at least %d, or 0 to turn fast failover off", minFailoverTimeoutMs)

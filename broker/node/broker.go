@@ -21,6 +21,7 @@ import (
 	"sluice/broker/node/feature"
 	"sluice/broker/node/inspect"
 	"sluice/broker/node/lifecycle"
+	"sluice/broker/node/listener"
 	"sluice/broker/peer/noderpc"
 	"sluice/broker/peer/topiclog"
 	"sluice/broker/share"
@@ -41,6 +42,7 @@ import (
 // role is the part of a node that serves clients and holds partitions.
 type role struct {
 	clients        listenerGroup
+	gate           *listener.Gate // of the client listeners
 	registration   *lifecycle.Broker
 	replicas       *replica.Set
 	fetchers       *fetcher.Set

@@ -16,7 +16,7 @@ func (n *Node) newPulses() *lifecycle.Pulses {
 	}
 	client := transport.New(n.transportOptions(n.peerClientID("pulses"), n.static.ControllerListenerName()))
 	n.closers = append(n.closers, client.Close)
-	return lifecycle.NewPulses(n.nodeID(), n.clusterID, n.static.FailoverTimeoutMs, client, monotonicMs(), n.log)
+	return lifecycle.NewPulses(n.nodeID(), n.clusterID, n.static.FailoverTimeoutMs, client, n.disks, &n.leaders, monotonicMs(), n.log)
 }
 
 // peerClients are the clients that newPeers has made. The start adds to them while metadata is

@@ -34,28 +34,31 @@ func (n *Node) bind() error {
 	n.boundHosts = map[string][]string{}
 	var err error
 	if len(controllers) > 0 {
-		n.peers, err = n.bindGroup(controllers, memory.ControllerRequests, nil)
+		n.peers, err = n.bindGroup(controllers, n.options.Listen, memory.ControllerRequests, nil)
 		if err != nil {
 			return err
 		}
 	}
 	if n.static.IsBroker {
-		f, err := n.bindGroup(clients, memory.Requests, n.quotas.ThrottleIP)
+		gate := listener.NewGate(n.options.Listen)
+		f, err := n.bindGroup(clients, gate.Listen, memory.Requests, n.quotas.ThrottleIP)
 		if err != nil {
 			return err
 		}
 		if !startsImmediately(n.static, n.dirs) {
 			f.server.Release()
 		}
-		n.role = &role{clients: f}
+		n.role = &role{clients: f, gate: gate}
 	}
 	return nil
 }
 
-func (n *Node) bindGroup(listeners []server.ListenerConfig, share memory.Share, throttleIP func(string) time.Duration) (listenerGroup, error) {
+func (n *Node) bindGroup(
+	listeners []server.ListenerConfig, listen func(string) (net.Listener, error), share memory.Share, throttleIP func(string) time.Duration,
+) (listenerGroup, error) {
 	f := listenerGroup{handlers: &dispatcher{}}
 	f.server = server.New(server.Options{
-		Dispatcher: f.handlers, Listeners: listeners, Listen: n.options.Listen,
+		Dispatcher: f.handlers, Listeners: listeners, Listen: listen,
 		Limits:           listener.Limits(n.settings.Broker()),
 		ConnectionMemory: n.memory.Pool(memory.Connections), RequestMemory: n.memory.Pool(share),
 		Log: n.log, Observer: n.metrics, ThrottleIP: throttleIP,

@@ -63,7 +63,11 @@ type Node struct {
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 
-	disk         *datadir.Disk // fs with the reserves of dirs
+	timed        *vfs.Timed    // fs with the times of its directories
+	disk         *datadir.Disk // timed with the reserves of dirs
+	disks        *lifecycle.Disks
+	pulses       *lifecycle.Pulses // nil if fast failover is off
+	leaders      lifecycle.Leaders
 	dirs         logdir.Dirs
 	clusterID    string
 	controller   *controller.Controller // an observer on nodes without the controller role
@@ -94,9 +98,16 @@ type Node struct {
 	services       *service.Frame
 	cancel         context.CancelFunc // stops the goroutines in running
 	running        sync.WaitGroup
+	stopWatch      func()         // ends disks.Run; nil before that begins
 	closers        []func() error // appended to by Start, and run in reverse order
 	servingStopped sync.Once
 	closed         sync.Once
+
+	acting struct { // on the decisions about the disks
+		sync.Mutex
+		shut  bool // the client listeners refuse connections
+		ended bool // set when the node begins to close
+	}
 
 	applied struct { // the last applied metadata
 		sync.Mutex

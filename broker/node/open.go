@@ -49,7 +49,7 @@ func (n *Node) openUnlessFailed(ctx context.Context) error {
 func (n *Node) open(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
-	n.disk = datadir.NewDisk(n.fs, usesReserve)
+	n.disk = datadir.NewDisk(n.timeDisks(), usesReserve)
 	dirs, metadataDir, err := datadir.Open(n.disk, n.static, datadir.Options{
 		AutoFormat: n.options.Dev || n.options.AutoFormat || n.options.Ephemeral, Ephemeral: n.options.Ephemeral, Dev: n.options.Dev,
 		ClusterID: n.options.ClusterID, Log: n.log,
@@ -59,6 +59,7 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	n.dirs, n.clusterID = dirs, dirs[0].ClusterID()
 	n.closers = append(n.closers, dirs.Close) // skips directories that the replicas closed
+	n.disks = n.newDisks(metadataDir)
 	n.localClients = n.newLocalClients()
 	n.closers = append(n.closers, n.localClients.Close, func() error {
 		n.activity.Stop()
@@ -121,6 +122,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		return err
 	}
 	pulses := n.newPulses()
+	n.pulses = pulses
 	if pulses != nil {
 		o.Watcher = pulses
 	}
@@ -129,10 +131,12 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		return err
 	}
 	n.closers = append(n.closers, n.controller.Close)
+	n.leaders.Quorum = n.controller
+	n.watchDisks()
 	remote := transport.New(n.transportOptions(n.peerClientID("controller-channel"), n.static.ControllerListenerName()))
 	n.closers = append(n.closers, remote.Close)
 	n.channel = &lifecycle.Channel{
-		NodeID: n.static.NodeID, Quorum: n.controller, Remote: remote,
+		NodeID: n.static.NodeID, Quorum: &n.leaders, Remote: remote,
 		AttemptTimeout: time.Duration(n.static.ControllerSocketTimeoutMs) * time.Millisecond, Log: n.log,
 	}
 	var handlers *api.Handlers

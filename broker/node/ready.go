@@ -44,7 +44,13 @@ func (n *Node) Serving() error {
 			return fmt.Errorf("the broker is starting: %d of %d logs are open, %d unflushed segments were scanned", o.Opened, o.Logs, o.SegmentsScanned)
 		}
 		return errors.New("the broker is starting or stopping")
-	case n.role != nil && !n.registration.Unfenced():
+	case n.role == nil:
+		return nil
+	}
+	if err := n.leftForDisk(); err != nil {
+		return err
+	}
+	if !n.registration.Unfenced() {
 		return errors.New("the broker is fenced")
 	}
 	return nil

@@ -16,15 +16,20 @@ import (
 // ctx ends first it aborts them. Later calls do nothing.
 func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 	n.servingStopped.Do(func() {
-		for _, e := range n.endpoints { // first, because their requests need the broker
-			err = errors.Join(err, e.server.Shutdown(ctx))
-		}
-		n.stopServices(ctx) // likewise; only a step that outlasts serviceGrace overlaps with its successor
-		n.ready.Store(false)
-		if n.role != nil {
-			err = errors.Join(err, n.stopBroker(ctx, hasQuorum && n.options.Failure.Err() == nil))
-		}
+		err = n.unlessStalled(func() error { return n.stopServing(ctx, hasQuorum) })
 	})
+	return err
+}
+
+func (n *Node) stopServing(ctx context.Context, hasQuorum bool) (err error) {
+	for _, e := range n.endpoints { // first, because their requests need the broker
+		err = errors.Join(err, e.server.Shutdown(ctx))
+	}
+	n.stopServices(ctx) // likewise; only a step that outlasts serviceGrace overlaps with its successor
+	n.ready.Store(false)
+	if n.role != nil {
+		err = errors.Join(err, n.stopBroker(ctx, hasQuorum && n.options.Failure.Err() == nil))
+	}
 	return err
 }
 
@@ -41,7 +46,7 @@ func (n *Node) stopServices(ctx context.Context) {
 // marks the shutdown as clean. Later calls do nothing.
 func (n *Node) Close(handover error) (err error) {
 	n.closed.Do(func() {
-		err = n.close()
+		err = n.unlessStalled(n.close)
 		n.log.Info("stopped", zap.Bool("cleanly", err == nil && handover == nil))
 	})
 	return err
@@ -50,6 +55,10 @@ func (n *Node) Close(handover error) (err error) {
 // close ends the background goroutines, which use the components, and then closes those in reverse
 // order of opening.
 func (n *Node) close() (err error) {
+	n.stopActing()
+	if n.stopWatch != nil {
+		defer n.stopWatch()
+	}
 	n.services.Stop(context.Background())
 	n.cancel()
 	n.running.Wait()

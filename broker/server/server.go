@@ -349,6 +349,12 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
+// CloseConnections closes the open connections, with whatever requests wait on them. It does not wait,
+// because closing a socket waits for a sendfile, and so for the disk.
+func (s *Server) CloseConnections() {
+	s.eachConn(func(c *Conn) { go c.close(errDraining) })
+}
+
 // shutdownWriteTimeout keeps a client that does not read from using up the time for a controlled
 // shutdown. A slow reader with large socket buffers may also be disconnected, and will retry.
 const shutdownWriteTimeout = 3 * time.Second

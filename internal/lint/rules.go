@@ -96,6 +96,7 @@ var pure = []string{
 	"addon/bucket/tier/policy", "addon/mirror/cursor", "addon/mirror/fetchplan",
 	"addon/mirror/plan", "addon/mirror/schemagate", "addon/mirror/status", "addon/recovery/plan",
 	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movejournal", "broker/node/liveness",
+	"broker/node/diskwatch",
 	"broker/share/delivery", "protocol/ext/route", "broker/coordinator/sharestate",
 	"replication/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",
 	"protocol/ext/mirror", "protocol/ext/owntopic", "protocol/ext/report", "protocol/topicpartition",

@@ -120,6 +120,8 @@ type leaderView struct {
 	node  transport.Node
 	epoch record.LeaderEpoch
 	known bool
+
+	steppedDown atomic.Bool // set by StepDown
 }
 
 // Do runs op and returns its response once its records are committed and visible in Image. Except

@@ -65,7 +65,7 @@ func (a *assigner) wanted(r *Replica) uuid.UUID {
 	if m := r.move.Load(); m != nil && a.asked(m) {
 		return m.dir.dir.ID()
 	}
-	if a.yieldsFullDisk(r) {
+	if a.yieldsFullDisk(r) || r.yieldsSlowDisk() {
 		return metadata.DirectoryLost
 	}
 	return r.directory().dir.ID()

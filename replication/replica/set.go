@@ -19,6 +19,8 @@ import (
 
 // Set holds this broker's replicas.
 type Set struct {
+	yielding atomic.Bool // as SetYielding has said
+
 	options  Options
 	dirs     []*directory
 	image    atomic.Pointer[metadata.Image]

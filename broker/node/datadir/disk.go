@@ -50,7 +50,11 @@ func NewDisk(fsys vfs.FS, isInternal func(topic string) bool) *Disk {
 // Hold creates or completes the reserves of dirs. Call it once, after locking the directories and
 // before any concurrent use. A directory whose reserve cannot be created works without it.
 func (d *Disk) Hold(dirs []string) {
-	_, inMemory := d.FS.(*vfs.Mem)
+	fsys := d.FS
+	if timed, ok := fsys.(*vfs.Timed); ok {
+		fsys = timed.FS
+	}
+	_, inMemory := fsys.(*vfs.Mem)
 	for _, dir := range dirs {
 		if r := openReserve(d.FS, dir, inMemory); r != nil {
 			d.reserves = append(d.reserves, r)

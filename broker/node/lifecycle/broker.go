@@ -53,6 +53,8 @@ type Broker struct {
 
 	epoch    atomic.Int64 // metadata.NoBrokerEpoch until a registration succeeds, then the latest one's
 	unfenced atomic.Bool  // as the latest heartbeat response said; cleared if the registration is gone
+	// wantsFence is what the heartbeats ask for; see WantFence.
+	wantsFence atomic.Bool
 	// answered is the time of the latest heartbeat response, or nil before the first.
 	answered atomic.Pointer[time.Time]
 

@@ -99,14 +99,34 @@ func retriable(err error) bool {
 		errors.As(err, new(*transport.Unreachable))
 }
 
+// attemptLocal ends when another controller is active. This node's own would refuse the request then,
+// but not while it waits for a stalled disk.
+func (c *Channel) attemptLocal(ctx context.Context, request kmsg.Request, epoch record.LeaderEpoch) (kmsg.Response, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watch := time.AfterFunc(leaderInterval, func() {
+		for range retry.Every(retryBackoff).Loop(ctx) {
+			if next, nextEpoch, known := c.Quorum.Leader(); known && next.ID != c.NodeID && nextEpoch > epoch {
+				cancel(errDeposed)
+			}
+		}
+	})
+	defer watch.Stop()
+	response, err := c.Local(ctx, request)
+	if errors.Is(context.Cause(ctx), errDeposed) {
+		return nil, errDeposed
+	}
+	return response, err
+}
+
 // attempt sends the request once to the current active controller.
 func (c *Channel) attempt(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	leader, epoch, known := c.Quorum.Leader()
-	switch {
-	case !known:
+	if !known {
 		return nil, errNoController
-	case leader.ID == c.NodeID && c.Local != nil:
-		return c.Local(ctx, request)
+	}
+	if leader.ID == c.NodeID && c.Local != nil {
+		return c.attemptLocal(ctx, request, epoch)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.AttemptTimeout)
 	defer cancel()

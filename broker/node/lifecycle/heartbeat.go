@@ -32,7 +32,7 @@ func (b *Broker) beat(ctx context.Context, wantShutdown bool) (*kmsg.BrokerHeart
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	req.BrokerID, req.BrokerEpoch = int32(b.nodeID), b.epoch.Load()
 	req.CurrentMetadataOffset = b.applied()
-	req.WantShutdown = wantShutdown
+	req.WantShutdown, req.WantFence = wantShutdown, b.wantsFence.Load()
 	for _, d := range b.dirs {
 		if d.Failure() == nil || d.ID().IsZero() { // a directory that never opened is not registered
 			continue
@@ -133,6 +133,14 @@ func (b *Broker) Run(ctx context.Context) error {
 // HeartbeatNow makes Run send the next heartbeat immediately.
 func (b *Broker) HeartbeatNow() {
 	b.kick.Notify()
+}
+
+// WantFence asks the controller to fence the broker, or to unfence it again. The session goes on. It
+// does not block, and is safe for concurrent use.
+func (b *Broker) WantFence(want bool) {
+	if b.wantsFence.Swap(want) != want {
+		b.HeartbeatNow()
+	}
 }
 
 // leaveTimeout bounds the wait for an active controller during a controlled shutdown.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"sluice/broker/node/diskwatch"
 	"sluice/broker/node/liveness"
 	"sluice/broker/peer/noderpc"
 	"sluice/internal/wake"
@@ -21,7 +22,7 @@ import (
 )
 
 // Pulses drives a liveness.Detector: it sends this node's pulses to the voters and, on a controller,
-// receives those of other nodes. It is safe for concurrent use.
+// receives those of other nodes. They also carry the reports of Disks. It is safe for concurrent use.
 //
 // A pulse must show that the process runs, whatever its disk does. So pulses have connections of their
 // own, and neither Run nor Serve waits for the controller or for a log.
@@ -30,6 +31,8 @@ type Pulses struct {
 	clusterID string
 	timeout   time.Duration
 	client    *transport.Client
+	disks     *Disks
+	leaders   *Leaders
 	nowMs     func() int64
 	log       *zap.Logger
 	wake      wake.Signal // capacity 1; makes Run tick early
@@ -48,14 +51,24 @@ var _ controller.Watcher = (*Pulses)(nil)
 type pulseCall struct {
 	ClusterID string `json:"clusterId"`
 	liveness.Pulse
+	Disks diskwatch.Report `json:"disks,omitzero"`
+}
+
+// pulseReply is the response of noderpc.Pulse.
+type pulseReply struct {
+	liveness.Reply
+	Disks  diskwatch.Report `json:"disks,omitzero"`
+	Leader *leaderHint      `json:"leader,omitempty"` // only for a node with a troubled disk
 }
 
 // NewPulses returns the pulses of a node. client connects to controller listeners, and nowMs is a
 // monotonic clock.
-func NewPulses(id metadata.BrokerID, clusterID string, timeoutMs int64, client *transport.Client, nowMs func() int64, log *zap.Logger) *Pulses {
+func NewPulses(
+	id metadata.BrokerID, clusterID string, timeoutMs int64, client *transport.Client, disks *Disks, leaders *Leaders, nowMs func() int64, log *zap.Logger,
+) *Pulses {
 	p := &Pulses{
 		id: id, clusterID: clusterID, timeout: time.Duration(timeoutMs) * time.Millisecond,
-		client: client, nowMs: nowMs, log: log, wake: wake.NewSignal(),
+		client: client, disks: disks, leaders: leaders, nowMs: nowMs, log: log, wake: wake.NewSignal(),
 	}
 	p.mu.detector = liveness.New(id, timeoutMs)
 	return p
@@ -90,9 +103,23 @@ func (p *Pulses) Serve(payload []byte) ([]byte, error) {
 	if call.ClusterID != p.clusterID {
 		return nil, kerr.InconsistentClusterID
 	}
+	p.disks.hear(call.From, call.Disks, 0)
+	reply := pulseReply{Disks: p.disks.reply(call.Disks)}
+	if call.Disks.Troubled {
+		reply.Leader = p.leaders.hint()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return json.Marshal(p.mu.detector.Receive(call.Pulse, p.nowMs()))
+	reply.Reply = p.mu.detector.Receive(call.Pulse, p.nowMs())
+	return json.Marshal(reply)
+}
+
+// Hurry sends the next pulses now.
+func (p *Pulses) Hurry() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.detector.Hurry(p.nowMs())
+	p.wake.Notify()
 }
 
 // A Fencer is the node's controller, as Pulses.Run uses it.
@@ -143,12 +170,16 @@ var errNoAddress = errors.New("the voter's address is unknown")
 func (p *Pulses) send(ctx context.Context, to transport.Node, e liveness.Envelope) (witnessed bool) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
-	var reply liveness.Reply
-	err := errNoAddress
+	var reply pulseReply
+	sent, err := time.Now(), errNoAddress
 	if to.Host != "" {
-		err = noderpc.Sender(noderpc.Peer{Client: p.client, Node: to}.Request).CallJSON(ctx, noderpc.Pulse, pulseCall{p.clusterID, e.Pulse}, &reply)
+		call := pulseCall{p.clusterID, e.Pulse, p.disks.report()}
+		err = noderpc.Sender(noderpc.Peer{Client: p.client, Node: to}.Request).CallJSON(ctx, noderpc.Pulse, call, &reply)
 	}
-	if err != nil {
+	if err == nil {
+		p.disks.hear(e.To, reply.Disks, time.Since(sent))
+		p.leaders.tell(reply.Leader)
+	} else {
 		p.log.Debug("pulse failed", zap.Stringer("voter", to), zap.Error(err))
 	}
 	p.mu.Lock()
@@ -156,7 +187,7 @@ func (p *Pulses) send(ctx context.Context, to transport.Node, e liveness.Envelop
 	nowMs := p.nowMs()
 	switch {
 	case err == nil:
-		witnessed = p.mu.detector.Replied(e, reply)
+		witnessed = p.mu.detector.Replied(e, reply.Reply)
 	case errors.Is(err, kerr.UnsupportedVersion):
 		p.mu.detector.Unsupported(e, nowMs)
 	default:

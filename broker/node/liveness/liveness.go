@@ -154,6 +154,13 @@ func (d *Detector) NextMs() int64 {
 	return at
 }
 
+// Hurry makes the next pulses due now.
+func (d *Detector) Hurry(nowMs int64) {
+	if len(d.voters) > 0 {
+		d.roundMs = min(d.roundMs, nowMs)
+	}
+}
+
 func (v *voter) ready() bool { return v.owed && !v.inFlight }
 
 // Tick returns the pulses that are due. epoch is this node's broker epoch.

@@ -1,0 +1,180 @@
+package node
+
+// This file connects the watch over the disks to the parts that act on its decisions.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/node/datadir"
+	"sluice/broker/node/diskwatch"
+	"sluice/broker/node/lifecycle"
+	"sluice/replication/metadata"
+	"sluice/storage/logdir"
+	"sluice/storage/vfs"
+)
+
+// timeDisks returns the node's file system with its directories timed. Memory needs no timing.
+func (n *Node) timeDisks() vfs.FS {
+	if n.options.Ephemeral {
+		n.timed = vfs.NewTimed(n.fs, nil)
+		return n.fs
+	}
+	dirs := datadir.All(n.static, false)
+	if !n.static.IsBroker {
+		_, metadataDir := datadir.Directories(n.static, false)
+		dirs = []string{metadataDir}
+	}
+	n.timed = vfs.NewTimed(n.fs, dirs)
+	return n.timed
+}
+
+func (n *Node) logDir(path string) *logdir.Dir {
+	if i := slices.IndexFunc(n.dirs, func(d *logdir.Dir) bool { return d.Path() == path }); i >= 0 {
+		return n.dirs[i]
+	}
+	return nil
+}
+
+// newDisks follows datadir.Open. Without fast failover there are no pulses, so the watch knows no other
+// node and only observes.
+func (n *Node) newDisks(metadataDir string) *lifecycle.Disks {
+	var dirs []diskwatch.Dir
+	for _, t := range n.timed.Timers() {
+		dir := diskwatch.Dir{Metadata: t.Dir() == metadataDir}
+		if d := n.logDir(t.Dir()); d != nil {
+			dir.ID = d.ID()
+		}
+		dirs = append(dirs, dir)
+	}
+	return lifecycle.NewDisks(lifecycle.DiskOptions{
+		NodeID: n.nodeID(), TimeoutMs: cmp.Or(n.static.FailoverTimeoutMs, config.DefaultFailoverTimeoutMs), FS: n.timed, Dirs: dirs,
+		Offline: func(dir string) bool {
+			d := n.logDir(dir)
+			return d != nil && d.Failure() != nil && dir != metadataDir
+		},
+		Probe:   func(dir string) { datadir.Probe(n.timed, dir) },
+		Cluster: n.watchedCluster, Act: n.actOnDisks, NowMs: monotonicMs(), Log: n.log,
+	})
+}
+
+// watchDisks runs the watch until the node has closed, since a stop needs it to tell a stall from a
+// long flush.
+func (n *Node) watchDisks() {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		n.disks.Run(ctx)
+	}()
+	n.stopWatch = func() {
+		cancel()
+		<-done
+	}
+}
+
+func (n *Node) watchedCluster() (c diskwatch.Cluster) {
+	for _, v := range n.controller.Voters() {
+		c.Voters = append(c.Voters, metadata.BrokerID(v.ID))
+	}
+	if n.hasStarted.Load() && n.role != nil {
+		c.Image = n.controller.Image()
+		c.MinInSync = func(topic string) int { return n.settings.ReplicaTopic(topic).MinInSyncReplicas }
+	}
+	return c
+}
+
+// actOnDisks must not wait for a disk, nor for the log, which may be on one.
+func (n *Node) actOnDisks(d diskwatch.Decision, troubled bool) {
+	n.acting.Lock()
+	defer n.acting.Unlock()
+	if n.acting.ended {
+		return
+	}
+	if d.Resign {
+		n.controller.StepDown()
+	}
+	if n.hasStarted.Load() && n.role != nil {
+		n.takeStanceLocked(d.Stance)
+	}
+	if troubled && !n.acting.shut && n.pulses != nil {
+		n.pulses.Hurry() // the replies tell of the other disks, and of a new controller
+	}
+}
+
+// takeStanceLocked turns clients away only once the controller has fenced the broker, so that they find
+// the new leaders. It admits them before it asks to be unfenced, or the controller would find the
+// listeners closed and fence it again.
+//
+// A fenced broker whose metadata log has stalled still believes that it leads. It could neither fail the
+// requests that wait for the disk, nor name the new leaders. So it ends all connections.
+func (n *Node) takeStanceLocked(stance diskwatch.Stance) {
+	n.replicas.SetYielding(stance == diskwatch.Yield)
+	switch leaves := stance == diskwatch.Leave; {
+	case leaves && !n.acting.shut && !n.registration.Unfenced():
+		n.acting.shut = true
+		n.gate.Shut()
+		n.clients.server.CloseConnections()
+	case !leaves && n.acting.shut:
+		if err := n.gate.Open(); err != nil {
+			go n.fail(fmt.Errorf("cannot listen again after the disk has recovered: %w", err))
+			return
+		}
+		n.acting.shut = false
+	}
+	n.registration.WantFence(stance == diskwatch.Leave)
+}
+
+// stopActing precedes the closing of what actOnDisks uses.
+func (n *Node) stopActing() {
+	n.acting.Lock()
+	defer n.acting.Unlock()
+	n.acting.ended = true
+}
+
+// leftForDisk returns the reason if the broker has had itself fenced, or is about to.
+func (n *Node) leftForDisk() error {
+	if stance, cause := n.disks.Stance(); stance == diskwatch.Leave {
+		return errors.New("the broker has handed over its partitions: " + cause)
+	}
+	return nil
+}
+
+const (
+	// stopPatience is how long a disk may complete no sync before a stop gives up on it.
+	stopPatience = 10 * time.Second
+	// stopGrace is the least time that a step of a stop gets, for what needs no disk.
+	stopGrace = 2 * time.Second
+)
+
+// unlessStalled returns the result of a step of a stop, or abandons the step on a stalled disk. The next
+// start then recovers as after a crash, which loses nothing that was synced.
+func (n *Node) unlessStalled(step func() error) error {
+	if n.disks == nil {
+		return step()
+	}
+	done := make(chan error, 1)
+	go func() { done <- step() }()
+	check := time.NewTicker(stopGrace)
+	defer check.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-check.C:
+		}
+		for i, t := range n.timed.Timers() {
+			if _, silent := n.disks.Condition(i); silent >= stopPatience {
+				go n.log.Error("the disk has stalled; stopping without it", zap.String("dir", t.Dir()))
+				return fmt.Errorf("the disk of %s has completed no write for %s; the next start recovers the logs", t.Dir(), silent.Round(time.Second))
+			}
+		}
+	}
+}

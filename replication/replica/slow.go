@@ -1,0 +1,47 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"sluice/replication/isr"
+	"sluice/replication/partition"
+)
+
+// A broker whose disk does not keep up stays unfenced if some partition has no other replica. It then
+// leaves the other partitions one by one, as on a full disk: it assigns their replicas to
+// metadata.DirectoryLost, and stops fetching them, or their leaders would take it back into the ISR.
+
+var errYielding = errors.New("a disk of this broker does not keep up")
+
+// SetYielding makes the replicas leave the partitions that have enough others in sync, or return. It
+// does not block.
+func (s *Set) SetYielding(yielding bool) {
+	if s.yielding.Swap(yielding) != yielding {
+		s.assigner.wake.Notify()
+	}
+}
+
+// yieldsSlowDisk reports whether the broker is yielding, and the partition can be written without r.
+func (r *Replica) yieldsSlowDisk() bool {
+	if !r.set.yielding.Load() || !r.set.canResign() {
+		return false
+	}
+	p, ok := r.metadata()
+	if !ok {
+		return false
+	}
+	others := len(p.ISR)
+	if slices.Contains(p.ISR, r.set.options.NodeID) {
+		others--
+	}
+	return others >= isr.Minimum(r.config.Load().MinInSyncReplicas, p.Replicas, p.Adding, p.Removing)
+}
+
+// pausedForSlowDisk returns an error if a follower must not fetch.
+func (r *Replica) pausedForSlowDisk() error {
+	if !r.yieldsSlowDisk() {
+		return nil
+	}
+	return &partition.StorageFull{Dir: r.directory().Path(), Err: errYielding}
+}
