@@ -166,25 +166,6 @@ func TestProduce_AShortTimeoutAllowsASync(t *testing.T) {
 	})
 }
 
-func TestProduce_AcksOneWaitsOnceForASlowFollower(t *testing.T) {
-	world(t, nil, func(w *partitionsWorld) {
-		w.createFollowed(1)
-		c := w.dial()
-		waits := func() bool {
-			began := time.Now() // the time is virtual
-			if p := ask[*kmsg.ProduceResponse](c, produceRequest(9, 1, "t", newBatch(t, "a"))).Topics[0].Partitions[0]; p.ErrorCode != 0 {
-				t.Errorf("error %d", p.ErrorCode)
-			}
-			return time.Since(began) > 0
-		}
-		first, second := waits(), waits()
-		c.follow(2, 2, 0)
-		if third := waits(); !first || second || !third {
-			t.Errorf("the first request waits: %t; the second: %t; one after the follower has caught up: %t", first, second, third)
-		}
-	})
-}
-
 // Thousands of requests can wait behind a follower that has stopped.
 func TestProduce_AnAppendChecksNoWaitingRequest(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {

@@ -74,8 +74,10 @@ type ReplicaWriter interface {
 	// Committed reports whether acks=all may be acknowledged, and CommittedOrAlone whether acks=1 may.
 	Committed(appended partition.AppendResult) (bool, error)
 	CommittedOrAlone(appended partition.AppendResult) (bool, error)
-	// AnswerAlone ends the wait of acks=1 for the followers until they have caught up.
-	AnswerAlone()
+	// EnoughHave reports whether min.insync.replicas members of the ISR have a synced append.
+	// RemoveSlowFollowers then has the controller remove the others, and does not wait for that.
+	EnoughHave(appended partition.AppendResult) bool
+	RemoveSlowFollowers(appended partition.AppendResult)
 	// OpenTransaction reports whether the producer has an open transaction at this epoch. If not,
 	// asOf and in belong in a record.Verification, and no batch above sequence (which may be
 	// record.NoSequence) can start the transaction first. A stale epoch is an error.

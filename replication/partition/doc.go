@@ -30,7 +30,8 @@
 //     the high watermark could no longer move (metadata/partitionchange.go).
 //  6. Followers truncate to the new leader's log, which by 2 to 5 has the record (package replica).
 //
-// This does not cover acks=0, acks=1 or an unclean election. It also assumes that a replica keeps
+// A write with acks=1 is covered too, unless the ISR is below its minimum or the topic does not sync.
+// This does not cover acks=0 or an unclean election. It also assumes that a replica keeps
 // what it has fetched, although a crash can lose unflushed records. So a restart voids a follower's
 // known position (BrokerEpoch), and an elected replica whose log is in doubt compares it with the
 // others before it leads (package withhold).

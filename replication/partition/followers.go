@@ -41,7 +41,8 @@ type follower struct {
 	// brokerEpoch comes from the last fetch.
 	brokerEpoch BrokerEpoch
 	// session is that of the last fetch if the follower was caught up, otherwise nil.
-	session FetchSession
+	session  FetchSession
+	slowness slowness
 }
 
 // FetchSession is a partition's entry in a follower's fetch session. The leader skips an idle
@@ -147,6 +148,7 @@ func (s *State) FollowerFetched(q FollowerFetch, asked record.LeaderEpoch, membe
 	case f.leaderEndAtFetch >= 0 && q.FetchOffset >= f.leaderEndAtFetch:
 		f.caughtUpMs = max(f.caughtUpMs, f.lastFetchMs)
 	}
+	f.slowness.slow = f.slowness.slow && f.caughtUpMs <= f.slowness.excludedUntilMs
 	startMoved = f.logStartOffset != q.LogStartOffset
 	f.logEndOffset, f.logStartOffset, f.brokerEpoch = q.FetchOffset, q.LogStartOffset, q.BrokerEpoch
 	f.leaderEndAtFetch = max(f.leaderEndAtFetch, q.LeaderEndOffset)

@@ -25,7 +25,7 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 		case s.inMaximalISR(f.id):
 			// It may be elected, and the other replicas would then truncate what it lacks.
 			committed = f.logEndOffset
-		case f.caughtUp(logEndOffset, nowMs, lagTimeMaxMs) && f.eligible(members):
+		case !f.slowness.slow && f.caughtUp(logEndOffset, nowMs, lagTimeMaxMs) && f.eligible(members):
 			// It must reach the high watermark to join the ISR, and under steady writes it could
 			// trail a moving one forever.
 			committed = f.logEndOffset
@@ -37,7 +37,6 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 		return false
 	}
 	s.highWatermark = committed
-	s.timeFollowers(logEndOffset, nowMs)
 	return true
 }
 

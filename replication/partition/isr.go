@@ -42,6 +42,7 @@ func (s *State) ProposeGrowth(id BrokerID, members Members, localEpoch BrokerEpo
 	if !f.eligible(members) {
 		return nil
 	}
+	f.slowness.slow = false
 	return s.propose(func(one BrokerID) bool { return s.inSync(one) || one == id }, localEpoch, id)
 }
 
@@ -51,7 +52,10 @@ func (s *State) ProposeShrink(logEndOffset, nowMs, lagTimeMaxMs int64, localEpoc
 	if s.proposal != nil {
 		return nil
 	}
-	lagging := s.OutOfSync(logEndOffset, nowMs, lagTimeMaxMs)
+	return s.proposeWithout(s.OutOfSync(logEndOffset, nowMs, lagTimeMaxMs), localEpoch)
+}
+
+func (s *State) proposeWithout(lagging []BrokerID, localEpoch BrokerEpoch) *Proposal {
 	if len(lagging) == 0 {
 		return nil
 	}

@@ -31,7 +31,6 @@ type State struct {
 	highWatermark int64
 	proposal      *Proposal  // pending until Decided or a newer registration clears it
 	followers     []follower // the other replicas, in the order of the assignment; kept by the leader only
-	slowness      slowness   // set by FollowersAreSlow; cleared when they catch up, or with the leadership
 }
 
 // Change is the effect of a new registration on this broker.
@@ -79,7 +78,7 @@ func (s *State) Register(r Registration, logEndOffset, nowMs int64) Change {
 	if leads {
 		s.assignFollowers(newEpoch, ledBefore && !skippedEpoch, logEndOffset, nowMs)
 	} else {
-		s.followers, s.epochStartOffset, s.slowness = nil, -1, slowness{}
+		s.followers, s.epochStartOffset = nil, -1
 	}
 	switch {
 	case leads && newEpoch:
@@ -104,6 +103,11 @@ func (s *State) Registration() Registration { return s.registration }
 // EpochStartOffset is where the current leader epoch starts in the leader's log, -1 while this
 // broker does not lead.
 func (s *State) EpochStartOffset() int64 { return s.epochStartOffset }
+
+// OnlyReplica reports whether no other broker has a replica.
+func (s *State) OnlyReplica() bool {
+	return len(s.registration.Replicas) == 1 && s.registration.Replicas[0] == s.local
+}
 
 // CheckAppend reports whether the leader may append for q. minimum is the topic's min.insync.replicas.
 func (s *State) CheckAppend(q AppendQuery, minimum int) error {

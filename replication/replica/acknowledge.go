@@ -1,8 +1,9 @@
 package replica
 
 import (
+	"go.uber.org/zap"
+
 	"sluice/protocol/record"
-	"sluice/replication/commitkey"
 	"sluice/replication/partition"
 )
 
@@ -26,9 +27,8 @@ func (r *Replica) Committed(appended partition.AppendResult) (bool, error) {
 	return true, r.writer.state.CheckCommitted(appended.LeaderEpoch, r.config.Load().MinInSyncReplicas)
 }
 
-// CommittedOrAlone is Committed for acks=1. Such an append waits for the followers too, or any change
-// of leader could lose it. But it stays available: while the ISR is below its minimum or a follower
-// is slow, the leader's own sync is enough.
+// CommittedOrAlone is Committed for acks=1. Such an append waits for the ISR too, or any change of
+// leader could lose it. But while the ISR is below its minimum, the leader's own sync is enough.
 func (r *Replica) CommittedOrAlone(appended partition.AppendResult) (bool, error) {
 	if _, err := r.leading(record.NoLeaderEpoch); err != nil {
 		return r.afterLeading(appended, err)
@@ -39,7 +39,7 @@ func (r *Replica) CommittedOrAlone(appended partition.AppendResult) (bool, error
 	if err := state.CheckCommitted(appended.LeaderEpoch, 1); err != nil {
 		return false, err
 	}
-	if state.AnswersAlone(r.config.Load().MinInSyncReplicas) {
+	if state.UnderMinimum(r.config.Load().MinInSyncReplicas) {
 		return r.log().Synced() > appended.LastOffset, nil
 	}
 	return state.HighWatermark() > appended.LastOffset, nil
@@ -56,10 +56,26 @@ func (r *Replica) afterLeading(appended partition.AppendResult, err error) (bool
 	return false, err
 }
 
-// AnswerAlone ends the wait of acks=1 for the followers until they have caught up.
-func (r *Replica) AnswerAlone() {
+// EnoughHave reports whether min.insync.replicas members of the ISR have a synced append.
+func (r *Replica) EnoughHave(appended partition.AppendResult) bool {
 	r.writer.Lock()
-	r.writer.state.FollowersAreSlow(r.log().Synced(), r.set.LagClockMs())
+	defer r.writer.Unlock()
+	return r.writer.state.EnoughHave(appended.LastOffset+1, r.config.Load().MinInSyncReplicas)
+}
+
+// RemoveSlowFollowers has the controller remove the followers that lack a synced append from the ISR,
+// if EnoughHave it. It does not wait, and does nothing while another change of the ISR is pending.
+func (r *Replica) RemoveSlowFollowers(appended partition.AppendResult) {
+	s, config := r.set, r.config.Load()
+	r.writer.Lock()
+	state := r.writer.state
+	p := state.ProposeWithoutSlow(appended.LastOffset+1, config.MinInSyncReplicas, s.LagClockMs(), s.lagTimeMaxMs.Load(), s.brokerEpoch())
+	if p != nil {
+		r.logger().Info("shrinking ISR: followers delay a write with acks=1",
+			zap.Any("isr", state.Registration().ISR), zap.Any("proposed_isr", p.ISR), zap.Int64("offset", appended.LastOffset))
+	}
+	r.advanceLocked(config, s.options.NowMs()) // it may have waited for a follower outside the ISR
 	r.writer.Unlock()
-	r.set.options.Changed(commitkey.Of(r.serial))
+	r.propose(p)
+	r.changed()
 }

@@ -40,7 +40,7 @@ func TestLeader_CommitsOnlyWhatIsSynced(t *testing.T) {
 	p.holdsRounds = true
 	appended := p.append(p.r, "a")
 	p.serve(partition.Position{LogEndOffset: 1})
-	p.r.AnswerAlone()
+	p.r.RemoveSlowFollowers(appended)
 	alone, _ := p.r.CommittedOrAlone(appended)
 	if got := p.r.HighWatermark(); got != 0 || alone || !p.r.AwaitsSync(appended) {
 		t.Errorf("before the sync, the high watermark is %d, and acks=1 is acknowledged: %t", got, alone)
@@ -207,30 +207,6 @@ func TestLostUnsynced_AfterACrashWithoutAJournal(t *testing.T) {
 	if after.set.lostUnsynced(topicID(1)) {
 		t.Error("a start after a clean stop expects a loss")
 	}
-}
-
-func TestAcksOne_WaitsForFollowersThatKeepUp(t *testing.T) {
-	p := newPair(newWorld(t, vfs.NewMem()), int32(self))
-	expect := func(when string, appended partition.AppendResult, want bool) {
-		t.Helper()
-		if done, err := p.r.CommittedOrAlone(appended); done != want || err != nil {
-			t.Errorf("%s: acknowledged %t, %v; want %t", when, done, err, want)
-		}
-	}
-	first := p.append(p.r, "a")
-	expect("before the follower's fetch", first, false)
-	p.serve(partition.Position{LogEndOffset: 1})
-	expect("after it", first, true)
-
-	second := p.append(p.r, "b")
-	p.r.AnswerAlone()
-	expect("after a vain wait", second, true)
-	expect("the next write", p.append(p.r, "c"), true)
-	p.nowMs += 5000
-	p.serve(partition.Position{LogEndOffset: 2})
-	expect("while the follower is behind", p.append(p.r, "d"), true)
-	p.serve(partition.Position{LogEndOffset: 4})
-	expect("once it has caught up", p.append(p.r, "e"), false)
 }
 
 func TestAcksOne_NeedsNoMinimum(t *testing.T) {

@@ -25,7 +25,7 @@
 // end it; see transactional.go.
 //
 // Differences from Apache Kafka:
-//   - A batch is synced before it is acknowledged, and acks=1 waits for followers that keep up.
+//   - A batch is synced before it is acknowledged, and acks=1 waits for the ISR; see slow.go.
 //   - Null records get INVALID_RECORD, like empty ones; Kafka never responds.
 //   - A rejected write to an internal topic does not add the partition to the transaction.
 //   - If the coordinator does not know a new partition yet, the error is retriable; Kafka may

@@ -19,15 +19,12 @@ import (
 //
 //  1. For the rounds that sync its batches. That takes one key, whatever its partitions, and
 //     settles those that have no followers.
-//  2. For the followers of the other partitions, which have been fetching meanwhile.
+//  2. For the followers of the other partitions, which have been fetching meanwhile. With acks=1,
+//     slow ones leave the ISR; see slow.go.
 
-const (
-	// minSyncWait keeps a short timeout from failing a write on a healthy disk. In Kafka the timeout
-	// bounds only the wait for followers, so clients of a single broker may send any value.
-	minSyncWait = time.Second
-	// With acks=1, a slow follower may delay a write by half of its timeout, within these bounds.
-	minAcksOneWait, maxAcksOneWait = 100 * time.Millisecond, time.Second
-)
+// minSyncWait keeps a short timeout from failing a write on a healthy disk. In Kafka the timeout
+// bounds only the wait for followers, so clients of a single broker may send any value.
+const minSyncWait = time.Second
 
 // committing is a batch that is appended, but not yet synced or committed.
 type committing struct {
@@ -37,6 +34,7 @@ type committing struct {
 	answer   *kmsg.ProduceResponseTopicPartition
 	traffic  *metrics.Topic
 	settled  bool // answer is final
+	enough   bool // at the last check of acksOneWait, enough replicas had the batch
 }
 
 func (w *committing) key() delayed.Key { return delayed.Key(commitkey.Of(w.replica.Serial())) }
@@ -118,17 +116,22 @@ func (p *produceCall) awaitCommit() {
 		p.complete()
 		return
 	}
+	timeout := pipeline.Milliseconds(p.request.TimeoutMillis)
+	if p.request.Acks == 1 {
+		newAcksOneWait(p, timeout).park()
+		return
+	}
+	p.handler.Waiting.Park(p.context, p, p.unsettledKeys(), timeout)
+}
+
+func (p *produceCall) unsettledKeys() []delayed.Key {
 	keys := make([]delayed.Key, 0, len(p.waiting))
 	for i := range p.waiting {
 		if w := &p.waiting[i]; !w.settled {
 			keys = append(keys, w.key())
 		}
 	}
-	wait := pipeline.Milliseconds(p.request.TimeoutMillis)
-	if p.request.Acks == 1 {
-		wait = min(max(wait/2, minAcksOneWait), maxAcksOneWait)
-	}
-	p.handler.Waiting.Park(p.context, p, keys, wait)
+	return keys
 }
 
 // Ready implements delayed.Operation.
@@ -159,17 +162,7 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 }
 
 // Finish implements delayed.Operation.
-func (p *produceCall) Finish(outcome delayed.Outcome) {
-	if outcome == delayed.Expired && p.request.Acks == 1 {
-		for i := range p.waiting {
-			if w := &p.waiting[i]; !w.settled {
-				w.replica.AnswerAlone()
-			}
-		}
-		p.Ready(delayed.AnyKey)
-	}
-	p.finish()
-}
+func (p *produceCall) Finish(delayed.Outcome) { p.finish() }
 
 // finish completes the request. An unsettled answer still reads as a success, so it must be failed
 // here. Its records may yet be committed.
