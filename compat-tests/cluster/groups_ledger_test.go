@@ -202,13 +202,19 @@ func createJobQueue(t *testing.T, cl *kgo.Client, topic string) {
 			t.Fatal(err)
 		}
 	}
+	createShareGroup(t, cl, shareGroup,
+		groupConfig{Name: "errors.deadletterqueue.topic.name", Value: new(deadLetterTopic)},
+		groupConfig{Name: "errors.deadletterqueue.copy.record.enable", Value: new("true")})
+}
+
+type groupConfig = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// createShareGroup configures a group that starts at the beginning of its topics.
+func createShareGroup(t *testing.T, cl *kgo.Client, name string, configs ...groupConfig) {
+	t.Helper()
 	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: shareGroup,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-			{Name: "share.auto.offset.reset", Value: new("earliest")},
-			{Name: "errors.deadletterqueue.topic.name", Value: new(deadLetterTopic)},
-			{Name: "errors.deadletterqueue.copy.record.enable", Value: new("true")},
-		},
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name,
+		Configs: append(configs, groupConfig{Name: "share.auto.offset.reset", Value: new("earliest")}),
 	}}}
 	resp, err := req.RequestWith(t.Context(), cl)
 	if err == nil {

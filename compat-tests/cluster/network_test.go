@@ -54,7 +54,7 @@ func newNetwork(t *testing.T, count int) *network {
 func (n *network) hosts() []sluicetest.Host {
 	var hosts []sluicetest.Host
 	for i, node := range n.nodes {
-		hosts = append(hosts, sluicetest.Host{IP: n.ips[i], Under: node.Exec()})
+		hosts = append(hosts, sluicetest.Host{IP: n.ips[i], Under: node.Enter()})
 	}
 	return hosts
 }

@@ -172,6 +172,11 @@ func (n *trial) awaitSync(t *testing.T) {
 // judgeLogs reads every partition to its end and has the history judge it.
 func (n *trial) judgeLogs(t *testing.T) {
 	t.Helper()
+	n.judgeLogsAt(t, n.Bootstrap())
+}
+
+func (n *trial) judgeLogsAt(t *testing.T, seeds []string) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	ends, err := kadm.NewClient(n.client).ListEndOffsets(ctx, n.topic)
@@ -187,7 +192,7 @@ func (n *trial) judgeLogs(t *testing.T) {
 			left[partition] = true
 		}
 	}
-	cl := openReader(t, n.Bootstrap(), n.topic)
+	cl := openReader(t, seeds, n.topic)
 	defer cl.Close()
 	for len(left) > 0 {
 		fetches := cl.PollFetches(ctx)

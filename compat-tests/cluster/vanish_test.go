@@ -45,6 +45,27 @@ func (n *network) remove(t *testing.T, node int, p *sluicetest.Process) (undo fu
 	}
 }
 
+// allInSync is nil when every partition of the cluster has all its replicas in sync and its preferred leader.
+func allInSync(ctx context.Context, adm *kadm.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if _, err := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil); err != nil {
+		return err
+	}
+	metadata, err := adm.Metadata(ctx)
+	if err != nil {
+		return err
+	}
+	for _, topic := range metadata.Topics.Sorted() {
+		for _, p := range topic.Partitions.Sorted() {
+			if len(p.ISR) < len(p.Replicas) || p.Leader != p.Replicas[0] {
+				return fmt.Errorf("%s-%d: leader %d, replicas %v, in sync %v", topic.Topic, p.Partition, p.Leader, p.Replicas, p.ISR)
+			}
+		}
+	}
+	return nil
+}
+
 // settle waits for full ISRs and preferred leaders, and returns the active controller (from 0).
 func settle(t *testing.T, cl *kgo.Client) int {
 	t.Helper()
@@ -66,18 +87,24 @@ func startWithTopic(t *testing.T, hosts []sluicetest.Host) *sluicetest.Cluster {
 	c := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: replicated})
 	c.Launch()
 	c.WaitReady()
-	created := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
-	for i := range int32(partitions) {
-		created.ReplicaAssignment = append(created.ReplicaAssignment,
-			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: []int32{i + 1, (i+1)%3 + 1, (i+2)%3 + 1}})
-	}
 	cl := open(t, c.Bootstrap())
 	defer cl.Close()
+	createLedBy(t, cl, topic, 0, 1, 2)
+	return c
+}
+
+// createLedBy creates a topic on three nodes, with a partition for each of the given leaders (from 0).
+func createLedBy(t *testing.T, cl *kgo.Client, name string, leaders ...int32) {
+	t.Helper()
+	created := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
+	for partition, i := range leaders {
+		created.ReplicaAssignment = append(created.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(partition), Replicas: []int32{i + 1, (i+1)%3 + 1, (i+2)%3 + 1}})
+	}
 	response, err := (&kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{created}}).RequestWith(t.Context(), cl)
 	if err != nil || response.Topics[0].ErrorCode != 0 {
 		t.Fatal(response, err)
 	}
-	return c
 }
 
 // untilWritable returns, for each partition, the time from began until it acknowledges an acks=all write.

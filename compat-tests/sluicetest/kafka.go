@@ -1,6 +1,7 @@
 package sluicetest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -67,13 +68,13 @@ func NewKafkaCluster(t testing.TB, script string, l Layout) []*Kafka {
 	var nodes []*Kafka
 	for i, host := range l.Hosts {
 		dir := t.TempDir()
-		config, dataDir := filepath.Join(dir, "server.properties"), filepath.Join(dir, "data")
+		config, dataDir := filepath.Join(dir, "server.properties"), filepath.Join(cmp.Or(host.Records, dir), "data")
 		if err := os.WriteFile(config, []byte(l.properties(i+1, dataDir)), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		k := &Kafka{
 			Address: host.Broker(), Config: config,
-			Program: NewProgram(t, Program{Name: fmt.Sprintf("Apache Kafka %d", i+1), Command: []string{script, "tool", "server", config}}),
+			Program: NewProgram(t, Program{Name: fmt.Sprintf("Apache Kafka %d", i+1), Command: slices.Concat(host.Under, []string{script, "tool", "server", config})}),
 			dataDir: dataDir, formatCommand: append([]string{script, "tool", "storage", "format"}, l.format(i+1, config)...),
 		}
 		k.format()

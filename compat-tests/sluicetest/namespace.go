@@ -35,6 +35,10 @@ func NewNamespace(t testing.TB, name string) Namespace {
 // Exec is the program, with arguments, that runs another one in the namespace.
 func (n Namespace) Exec() []string { return []string{"ip", "netns", "exec", string(n)} }
 
+// Enter is Exec without the copy of the mounts, which would keep an unmounted file system in use.
+// The program does not see the names of Resolve.
+func (n Namespace) Enter() []string { return []string{"nsenter", "--net=/run/netns/" + string(n)} }
+
 // Resolve lets a name lead to an address for all programs there.
 func (n Namespace) Resolve(t testing.TB, name, address string) {
 	t.Helper()
