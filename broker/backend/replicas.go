@@ -4,6 +4,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
+	"sluice/storage/backlog"
 	"sluice/storage/partlog"
 	"sluice/storage/producer"
 )
@@ -69,6 +70,10 @@ type ReplicaWriter interface {
 	Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
 	// AppendTogether appends several batches in one write, or returns partlog.ErrNotTogether.
 	AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error)
+	// Backlog admits a client's batches before their append. It is nil if they need no sync.
+	Backlog() *backlog.Backlog
+	// Leads reports whether this broker leads the partition.
+	Leads() bool
 	// AwaitsSync reports whether the append needs a further round; see commitkey.Synced.
 	AwaitsSync(appended partition.AppendResult) bool
 	// Committed reports whether acks=all may be acknowledged, and CommittedOrAlone whether acks=1 may.

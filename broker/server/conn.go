@@ -30,6 +30,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/server/inuse"
+	"sluice/storage/backlog"
 )
 
 // readBufferBytes is the largest read buffer that a connection holds while it waits for input.
@@ -53,6 +54,7 @@ type Conn struct {
 	closedByClient atomic.Bool // set by close, before ctx ends
 
 	upload upload
+	sender backlog.Sender // the dispatcher's
 
 	mutedUntil atomic.Int64 // nanoseconds after stats.openedAt; 0 if never muted
 	// quietSince is the time of the last read, in nanoseconds after stats.openedAt, while the reader awaits
@@ -249,6 +251,7 @@ func (c *Conn) awaitWriteLocked() {
 func (c *Conn) handle(r *Request) {
 	reply := c.dispatch(r)
 	now := time.Now()
+	c.reader.activeAt = now // or a dispatch that has blocked would count as idle time, and drop the unread requests
 	q := &c.queue
 	q.Lock()
 	r.dispatched, r.completed = now, now

@@ -195,6 +195,26 @@ func TestServer_WaitingForAnAnswerIsNotIdle(t *testing.T) {
 	})
 }
 
+func TestServer_ABlockedDispatchIsNotIdle(t *testing.T) {
+	var served atomic.Int32
+	d := dispatcherFunc(func(r *Request) Reply {
+		time.Sleep(time.Hour) // the time is virtual
+		served.Add(1)
+		p := r.Pending()
+		p.Omit()
+		return Later(p)
+	})
+	onPipe(t, d, Limits{IdleTimeout: time.Minute}, func(t *testing.T, _ *Server, dial func() client) {
+		c := dial()
+		c.send(1, "")
+		c.send(2, "")
+		time.Sleep(2 * time.Hour)
+		if served.Load() != 2 {
+			t.Errorf("%d of 2 requests are served", served.Load())
+		}
+	})
+}
+
 // A client that disconnects while reading is paused is closed at the idle timeout.
 func TestServer_GoneBehindAFullQueue(t *testing.T) {
 	d := dispatcherFunc(func(r *Request) Reply {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/protocol/frame"
+	"sluice/storage/backlog"
 )
 
 // Dispatcher serves requests. The connection's reader goroutine calls Dispatch in request order. To
@@ -50,6 +51,9 @@ const (
 
 // Size returns the length of the request's frame, including its length prefix.
 func (r *Request) Size() int { return r.size }
+
+// Sender returns the connection's account of unsynced bytes. Use it only in Dispatch.
+func (r *Request) Sender() *backlog.Sender { return &r.Conn.sender }
 
 // Elapsed returns the real time since ReceivedAt.
 func (r *Request) Elapsed() time.Duration { return time.Since(r.ReceivedAt) }

@@ -114,7 +114,7 @@ var systemTime = []string{
 	"addon/records/await", "addon/records/replay", "addon/recovery/...",
 	"addon/registry/schemas", "addon/setup/provision",
 	// Other systems keep real time.
-	"addon/bucket/objstore", "addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "broker/security/ssl",
+	"addon/bucket/objstore", "addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "storage/backlog", "broker/security/ssl",
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/memory", "internal/progress", "broker/web",
 	"broker/node/...", "broker/peer/localclient", "broker/peer/outage", "broker/peer/topiclog",

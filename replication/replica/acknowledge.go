@@ -5,9 +5,24 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/replication/partition"
+	"sluice/storage/backlog"
 )
 
-// This file decides when a leader may acknowledge an append.
+// This file decides when a leader may take an append, and when it may acknowledge it.
+
+// Backlog returns the unsynced bytes of the replica's directory, or nil if its appends need no sync.
+func (r *Replica) Backlog() *backlog.Backlog {
+	if now := r.current.Load(); now.log.Syncing() {
+		return now.dir.syncer.Backlog()
+	}
+	return nil
+}
+
+// Leads reports whether this broker leads the partition.
+func (r *Replica) Leads() bool {
+	_, err := r.leading(record.NoLeaderEpoch)
+	return err == nil
+}
 
 // Committed reports whether an acks=all append is committed. It fails if this broker has lost
 // leadership since the append, or the committing ISR is below min.insync.replicas.

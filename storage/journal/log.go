@@ -4,6 +4,7 @@ import (
 	"math"
 	"path"
 	"sync/atomic"
+	"time"
 
 	"sluice/protocol/uuid"
 )
@@ -40,6 +41,7 @@ type Log struct {
 	// Syncer.mu guards the rest.
 	onSynced func()
 	pending  []extent // what no round has taken yet, oldest first
+	bytes    int64    // what the backlog counts of them
 	end      int64    // the log end offset after the latest of them
 	inPlace  bool     // no frame can stand in for a sync: pending lacks unsynced bytes, or begins a segment
 	empty    bool     // the log had no bytes when it joined, and no round has taken any
@@ -82,6 +84,8 @@ func (l *Log) Appended(segment Segment, from, to, end int64) {
 	if beginsLog := l.empty && len(l.pending) == 0; from == 0 && !beginsLog {
 		l.inPlace = true // a replay creates no later segment, so its name must be durable
 	}
+	l.bytes += to - from
+	l.syncer.backlog.Appended(to - from)
 	if n := len(l.pending); n > 0 && l.pending[n-1].segment == segment {
 		l.pending[n-1].to = to
 	} else {
@@ -105,6 +109,9 @@ func (l *Log) Unsynced(segments []Segment, synced, end int64) {
 
 func (l *Log) enqueueLocked(end int64) {
 	l.end = end
+	if len(l.syncer.queue) == 0 {
+		l.syncer.queuedAt = time.Now()
+	}
 	if !l.queued {
 		l.queued = true
 		l.syncer.queue = append(l.syncer.queue, l)
@@ -152,7 +159,8 @@ func (l *Log) Release(baseOffset int64) error {
 	if s.err != nil {
 		return s.err
 	}
-	l.pending, l.inPlace = nil, false
+	s.backlog.Remove(l.bytes)
+	l.pending, l.bytes, l.inPlace = nil, 0, false
 	l.synced.Store(l.end)
 	s.changed.Broadcast()
 	return s.evictLocked(l, baseOffset)

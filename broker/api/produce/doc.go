@@ -26,6 +26,7 @@
 //
 // Differences from Apache Kafka:
 //   - A batch is synced before it is acknowledged, and acks=1 waits for the ISR; see slow.go.
+//   - A connection that outruns the disk is not read until the disk has caught up; see admit.go.
 //   - Null records get INVALID_RECORD, like empty ones; Kafka never responds.
 //   - A rejected write to an internal topic does not add the partition to the transaction.
 //   - If the coordinator does not know a new partition yet, the error is retriable; Kafka may

@@ -16,6 +16,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
+	"sluice/storage/backlog"
 )
 
 // Handler serves Produce. Only Shares and SchemaValidator may be nil.
@@ -79,6 +80,8 @@ type produceCall struct {
 	heldCopyBytes int            // the memory of the copied batches in held
 	due           []delayed.Key  // marked in the purgatory, and not woken yet
 	waiting       []committing   // appended, and delaying the response
+	admitting     admitting      // kept here, so that a batch costs no allocation
+	admittedEarly bool           // a batch has waited in vain, so the others do not wait
 	complete      func()         // called once, when all of waiting are settled
 }
 
@@ -90,6 +93,7 @@ type produceWrite struct {
 	batch        record.Batch
 	answer       *kmsg.ProduceResponseTopicPartition
 	traffic      *metrics.Topic
+	admission    backlog.Admission    // done by written
 	copied       bool                 // batch is not in the frame, because it was converted or recompressed
 	oversize     bool                 // batch has passed a higher limit than max.message.bytes
 	quiet        bool                 // see partition.AppendQuery.Quiet
@@ -138,6 +142,7 @@ func (p *produceCall) topic(i int) {
 		}
 		switch {
 		case exists && inTransaction(asked.Partitions[j].Records):
+			p.admit(&w).Done() // it may never be appended
 			p.hold(w, asked.Partitions[j].Records, err)
 		case err != nil:
 			if !isOneBatch(asked.Partitions[j].Records) {
@@ -147,6 +152,7 @@ func (p *produceCall) topic(i int) {
 			p.noteRefusal(asked, a.Partition, asked.Partitions[j].Records, err)
 			traffic.ProduceFailed()
 		default:
+			w.admission = p.admit(&w)
 			p.gatherOrWrite(w)
 		}
 	}
@@ -169,6 +175,7 @@ func (p *produceCall) query(w *produceWrite) partition.AppendQuery {
 
 // written records the outcome of an append.
 func (p *produceCall) written(w *produceWrite, result partition.AppendResult, err error) {
+	w.admission.Done()
 	if err != nil {
 		err = p.explainGap(w, err)
 		p.fail(w.topic, w.answer, w.replica, err)
