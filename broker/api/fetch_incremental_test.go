@@ -227,9 +227,9 @@ func TestIncrementalFetch_ThrottledFollowerResumes(t *testing.T) {
 		w.createFollowed(2)
 		w.shrink(1)
 		follower := w.openSession(2, 2)
+		w.dial().appendTo(0)
 		w.set.LeaderThrottle.Set(100, 2, 1000)
 		w.set.LeaderThrottle.Took(1000, nowMs())
-		w.dial().appendTo(0)
 		rounds := 0
 		for ; follower.offsets[0] == 0 && rounds < 100; rounds++ {
 			follower.round(follower.next(500), func() {})

@@ -27,10 +27,7 @@ func newAcksOneWait(p *produceCall, timeout time.Duration) *acksOneWait {
 	return &acksOneWait{call: p, interval: min(max(timeout/4, minCheckInterval), maxCheckInterval), left: max(timeout, minAcksOneWait)}
 }
 
-func (a *acksOneWait) park() {
-	p := a.call
-	p.handler.Waiting.Park(p.context, a, p.unsettledKeys(), min(a.interval, a.left))
-}
+func (a *acksOneWait) park() { a.call.parkOnUnsettled(a, min(a.interval, a.left)) }
 
 // Ready implements delayed.Operation.
 func (a *acksOneWait) Ready(key delayed.Key) bool { return a.call.Ready(key) }

@@ -121,17 +121,17 @@ func (p *produceCall) awaitCommit() {
 		newAcksOneWait(p, timeout).park()
 		return
 	}
-	p.handler.Waiting.Park(p.context, p, p.unsettledKeys(), timeout)
+	p.parkOnUnsettled(p, timeout)
 }
 
-func (p *produceCall) unsettledKeys() []delayed.Key {
+func (p *produceCall) parkOnUnsettled(op delayed.Operation, wait time.Duration) {
 	keys := make([]delayed.Key, 0, len(p.waiting))
 	for i := range p.waiting {
 		if w := &p.waiting[i]; !w.settled {
 			keys = append(keys, w.key())
 		}
 	}
-	return keys
+	p.handler.Waiting.Park(p.context, op, keys, wait)
 }
 
 // Ready implements delayed.Operation.
