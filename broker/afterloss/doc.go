@@ -67,8 +67,8 @@
 //
 // A client may commit any number, so the two repairs of offsets also need a possible loss. The
 // controller knows of an unclean election, and marks the partition until its leader has reported
-// (KIP-704). Only the replica knows of the other events. So unlike Kafka's, the controller does not
-// mark the return of the last leader, which follows every crash of a single node.
+// (KIP-704). Only the replica knows of the other events, from package lastrun. So unlike Kafka's, the
+// controller does not mark the return of the last leader.
 //
 // # Repairs
 //

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/uuid"
 )
 
@@ -23,8 +24,9 @@ type Partition struct {
 	FetchOffset      int64
 	LogStartOffset   int64 // of a follower's log
 	MaxBytes         int32
-	LeaderEpoch      int32 // -1: not checked
-	LastFetchedEpoch int32 // -1: not checked
+	LeaderEpoch      int32             // -1: not checked
+	LastFetchedEpoch int32             // -1: not checked
+	History          *losswire.History // of a follower's log, or nil
 	// ResumedAt is where the caller's last read began instead of FetchOffset, or 0.
 	ResumedAt int64
 	// Handle lets the caller cache a lookup between fetches.
@@ -146,7 +148,7 @@ func (s *session) update(q Request) {
 	for _, p := range q.Partitions {
 		if known := s.state.index[p.Key]; known != nil {
 			known.FetchOffset, known.LogStartOffset, known.MaxBytes = p.FetchOffset, p.LogStartOffset, p.MaxBytes
-			known.LeaderEpoch, known.LastFetchedEpoch = p.LeaderEpoch, p.LastFetchedEpoch
+			known.LeaderEpoch, known.LastFetchedEpoch, known.History = p.LeaderEpoch, p.LastFetchedEpoch, p.History
 			s.wake(known)
 			if s.privileged { // a truncating follower discards the high watermark, so resend it
 				known.highWatermark = -1

@@ -82,7 +82,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 		return err
 	}
 	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
-	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, cryptorand.Reader); err != nil {
+	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, n.replicas.LastRun(), cryptorand.Reader); err != nil {
 		return err
 	}
 	for _, a := range n.addons {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
@@ -30,7 +31,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 			for _, topic := range in.Topics {
 				answer := kmsg.AssignReplicasToDirsResponseDirectoryTopic{TopicID: topic.TopicID}
 				for _, p := range topic.Partitions {
-					r, code := m.assignDirectory(b, topic.TopicID, p.Partition, in.ID)
+					r, code := m.assignDirectory(b, topic.TopicID, p.Partition, in.ID, losswire.IsIntact(&p.UnknownTags))
 					if r != nil {
 						records = append(records, r)
 					}
@@ -56,7 +57,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 	}
 }
 
-func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, directory uuid.UUID) (logrecord.ClusterRecord, *kerr.Error) {
+func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, directory uuid.UUID, intact bool) (logrecord.ClusterRecord, *kerr.Error) {
 	t, known := m.next.topicByID(topic)
 	switch {
 	case !known:
@@ -71,7 +72,8 @@ func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, direc
 		// A replica whose directory was offline becomes electable again in an online one.
 		return mayLead(p, id) || id == b.ID && m.next.active(id) && b.Online(directory)
 	})
-	if !b.Online(change.directories[b.ID]) {
+	hadOnlyDeclined := intact && change.directories[b.ID] == DirectoryLost
+	if !b.Online(change.directories[b.ID]) && !hadOnlyDeclined {
 		change.uncleanlyShutDown = b.ID // the log may have been recreated empty; Kafka keeps it in the ELR
 	}
 	change.directories[b.ID] = directory

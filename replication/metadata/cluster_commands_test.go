@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/uuid"
 )
 
@@ -66,6 +67,9 @@ func (h *harness) assignDirs(d *datadriven.TestData) string {
 	dir := kmsg.NewAssignReplicasToDirsRequestDirectory()
 	dir.ID = testID('d', intArg(d, "dir", 11))
 	h.names[dir.ID] = fmt.Sprintf("dir(%d)", intArg(d, "dir", 11))
+	if d.HasArg("lost") {
+		dir.ID = DirectoryLost
+	}
 	for line := range strings.Lines(d.Input) {
 		name, rest := splitLine(line)
 		t := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
@@ -75,6 +79,9 @@ func (h *harness) assignDirs(d *datadriven.TestData) string {
 		for _, index := range rest {
 			p := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
 			p.Partition = int32(number(index))
+			if d.HasArg("intact") {
+				losswire.PutIntact(&p.UnknownTags)
+			}
 			t.Partitions = append(t.Partitions, p)
 		}
 		dir.Topics = append(dir.Topics, t)

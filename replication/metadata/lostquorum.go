@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
 	"sluice/replication/internal/btree"
 	"sluice/replication/isr"
 )
@@ -79,6 +80,6 @@ func (m *Machine) withInSync(p Partition, best []BrokerID, minISR int) Partition
 // after an unclean shutdown would. Its partitions then stop waiting for it. It has no response.
 func DropLostReplicas(id BrokerID) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		return Result{Records: m.endIncarnation(id, false), Splittable: true}, nil
+		return Result{Records: m.endIncarnation(id, func(uuid.UUID) bool { return false }), Splittable: true}, nil
 	}
 }

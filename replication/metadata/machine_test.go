@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/uuid"
 	"sluice/replication/isr"
 )
@@ -127,6 +128,9 @@ func (h *harness) register(d *datadriven.TestData) string {
 		req.Rack = &rack
 	}
 	req.PreviousBrokerEpoch = intArg(d, "previous-epoch", -1)
+	if topic, found := h.machine.next.topic(stringArg(d, "unsynced")); found {
+		losswire.PutCrash(&req.UnknownTags, losswire.Crash{BrokerEpoch: intArg(d, "crashed-epoch", -1), Unsynced: []uuid.UUID{topic.ID}})
+	}
 	listener := kmsg.NewBrokerRegistrationRequestListener()
 	listener.Name, listener.Host, listener.Port = "PLAINTEXT", "host"+strconv.Itoa(int(id)), 9092
 	req.Listeners = append(req.Listeners, listener)

@@ -166,7 +166,7 @@ func (b *partitionChange) chooseELR() {
 	}
 	candidates := slices.Concat(b.elr, b.partition.ISR)
 	slices.Sort(candidates)
-	// After an unclean shutdown, a broker may lack committed records that it had not flushed.
+	// A broker that has crashed without syncing, or has changed its disk, may lack committed records.
 	b.elr = without(slices.Compact(candidates), append([]BrokerID{b.uncleanlyShutDown}, b.isr...)...)
 	b.elr = slices.DeleteFunc(b.elr, func(id BrokerID) bool { return !slices.Contains(b.replicas, id) })
 }
@@ -219,8 +219,8 @@ func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) (unclean boo
 	if unclean {
 		// This leader's log now defines what is committed, and no other is known to match it.
 		r.ISR = []int32{int32(leader)}
-		// The last leader returns after each crash, and knows better than the controller whether its
-		// log has lost records. Kafka marks it too, but here the mark starts the repairs after a loss.
+		// The last leader knows better than the controller whether its log has lost records. Kafka
+		// marks it too, but here the mark starts the repairs after a loss.
 		returns := slices.Equal(b.partition.LastKnownELR, []BrokerID{leader})
 		if !b.partition.Recovering && !returns {
 			r.LeaderRecoveryState = recovering

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/btree"
@@ -30,12 +31,7 @@ func RegisterBroker(req *kmsg.BrokerRegistrationRequest) Op {
 		if known && before.IncarnationID == req.IncarnationID {
 			record.Fenced, record.InControlledShutdown, record.BrokerEpoch = before.Fenced, before.InControlledShutdown, int64(before.Epoch)
 		} else {
-			previousEpoch := int64(-2)
-			if known {
-				previousEpoch = int64(before.Epoch)
-			}
-			clean := req.Version >= 3 && previousEpoch == req.PreviousBrokerEpoch
-			records = m.endIncarnation(BrokerID(req.BrokerID), clean)
+			records = m.endIncarnation(BrokerID(req.BrokerID), intactTopics(req, before))
 			record.BrokerEpoch = m.NextOffset()
 		}
 		resp.BrokerEpoch = record.BrokerEpoch
@@ -125,15 +121,30 @@ func (m *Machine) checkDirectories(broker BrokerID, directories [][16]byte) *Err
 	return nil
 }
 
-// endIncarnation removes a restarted broker from its leaderships and ISRs. After an unclean
-// shutdown it may have lost records, so it also leaves the ELRs.
-func (m *Machine) endIncarnation(id BrokerID, clean bool) []logrecord.ClusterRecord {
-	if m.next.elrEnabled() && !clean {
-		return m.leaderChanges(leaderChange{unclean: id, remove: NoBroker, add: NoBroker}, func(p Partition) bool {
-			return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
-		})
+// intactTopics returns whether a restarted broker still has every record of a topic that it has
+// confirmed. before is its last registration, or nil. A disk that names another epoch is an older copy.
+func intactTopics(req *kmsg.BrokerRegistrationRequest, before *Broker) func(topic uuid.UUID) bool {
+	epoch, unsynced := req.PreviousBrokerEpoch, map[uuid.UUID]bool{}
+	if crash, ok := losswire.GetCrash(&req.UnknownTags); ok {
+		epoch = crash.BrokerEpoch
+		for _, topic := range crash.Unsynced {
+			unsynced[topic] = true
+		}
 	}
-	return m.leaderChanges(leaderChange{remove: id, add: NoBroker, unclean: NoBroker}, func(p Partition) bool { return slices.Contains(p.ISR, id) })
+	sameDisks := before != nil && req.Version >= 3 && epoch == int64(before.Epoch)
+	return func(topic uuid.UUID) bool { return sameDisks && !unsynced[topic] }
+}
+
+// endIncarnation removes a restarted broker from its leaderships and ISRs. Where it may have lost
+// records, it also leaves the ELRs.
+func (m *Machine) endIncarnation(id BrokerID, intact func(topic uuid.UUID) bool) []logrecord.ClusterRecord {
+	mayHaveLost := func(t *Topic) bool { return m.next.elrEnabled() && !intact(t.ID) }
+	complete := m.leaderChangesOf(leaderChange{remove: id, add: NoBroker, unclean: NoBroker}, func(t *Topic, i int32) bool {
+		return slices.Contains(t.Partitions[i].ISR, id) && !mayHaveLost(t)
+	})
+	return append(complete, m.leaderChangesOf(leaderChange{unclean: id, remove: NoBroker, add: NoBroker}, func(t *Topic, i int32) bool {
+		return (slices.Contains(t.Partitions[i].ISR, id) || slices.Contains(t.Partitions[i].ELR, id)) && mayHaveLost(t)
+	})...)
 }
 
 // RegisterController registers the node's controller; it has no response.

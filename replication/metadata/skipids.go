@@ -69,8 +69,8 @@ func (m *Machine) skipIDsIfSchemasLost(records []logrecord.ClusterRecord) []logr
 // the broker whose registration causes the change, or NoBroker.
 func (p *Partition) mayLoseRecords(change *logrecord.PartitionChangeRecord, registering BrokerID) bool {
 	complete := slices.Concat(p.ISR, p.ELR)
-	// The return of the last leader after a crash counts as unclean too. It is routine on a single broker,
-	// whose schema IDs must stay consecutive. If its log has lost records, that broker asks for an epoch itself.
+	// The return of the last leader after a crash without a broker epoch counts as unclean too, but schema
+	// IDs must stay consecutive. If its log has lost records, that broker asks for an epoch itself.
 	// The last eligible replica may report its own crash in this operation. If it still counted, the order in
 	// which crashed brokers return would decide whether an epoch begins.
 	if len(without(complete, registering)) == 0 && len(p.LastKnownELR) == 1 {

@@ -32,7 +32,7 @@
 //
 // A write with acks=1 is covered too, unless the ISR is below its minimum or the topic does not sync.
 // This does not cover acks=0 or an unclean election. It also assumes that a replica keeps
-// what it has fetched, although a crash can lose unflushed records. So a restart voids a follower's
+// what it has fetched, which a restart may break (package lastrun). So a restart voids a follower's
 // known position (BrokerEpoch), and an elected replica whose log is in doubt compares it with the
 // others before it leads (package withhold).
 package partition

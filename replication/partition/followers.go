@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 )
 
@@ -116,6 +117,8 @@ type FollowerFetch struct {
 	NowMs           int64
 	// Session is nil if the fetch is not incremental.
 	Session FetchSession
+	// History is nil once the follower has been served in this leader epoch.
+	History *losswire.History
 }
 
 // FollowerFetched records a follower's position, which may let the high watermark advance, and

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/replication/partition"
 )
 
@@ -81,5 +82,18 @@ func TestAppend_PassesOnRestoredTo(t *testing.T) {
 		if log.end != 1 || log.fetched.RestoredTo != test.want {
 			t.Errorf("%s: the log ends at %d, and was given %+v", name, log.end, log.fetched)
 		}
+	}
+}
+
+// A leader that withholds needs the history. Afterwards it would only cost bytes in every request.
+func TestFetch_HasTheHistoryUntilServed(t *testing.T) {
+	plan := following(Settings{}, &epochLog{h: &harness{t: t}})
+	for _, want := range []bool{true, false} {
+		request, _ := plan.Next(1)
+		fetch := request.(*kmsg.FetchRequest)
+		if history := losswire.GetHistory(&fetch.Topics[0].Partitions[0].UnknownTags); (history != nil) != want {
+			t.Errorf("history %+v, want one: %t", history, want)
+		}
+		plan.Answered(fetch, &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{entry(0, 1, 0)}}}}, nil, 1)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/assert"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
@@ -22,6 +23,8 @@ import (
 // Log is a follower's replica. Each write names a leader epoch and fails in any other.
 type Log interface {
 	Position() partition.Position
+	// History describes the log to a leader that may have to compare it with its own.
+	History() losswire.History
 	// Ready returns nil if the log accepts appends. It reopens a log stopped by a full disk once
 	// there is space.
 	Ready(nowMs int64) error

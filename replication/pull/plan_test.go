@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
@@ -56,6 +57,8 @@ func (l *epochLog) Position() partition.Position {
 }
 
 func (*epochLog) Persist() error { return nil }
+
+func (*epochLog) History() losswire.History { return losswire.History{HighWatermark: 7} }
 
 func (l *epochLog) Ready(int64) error {
 	if l.stopped {

@@ -3,6 +3,7 @@ package pull
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/topicpartition"
 )
 
@@ -29,7 +30,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 			continue
 		}
 		p.session[one.Key] = next
-		addPartition(request, one.Key, next)
+		addPartition(request, one, next)
 	}
 	p.changed = p.changed[:0]
 	for _, k := range p.gone {
@@ -57,7 +58,8 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 // fetchVersion is the version that Kafka 4.4's followers use.
 const fetchVersion = 18
 
-func addPartition(request *kmsg.FetchRequest, k topicpartition.Key, a asked) {
+func addPartition(request *kmsg.FetchRequest, of *part, a asked) {
+	k := of.Key
 	if n := len(request.Topics); n == 0 || request.Topics[n-1].TopicID != k.TopicID {
 		request.Topics = append(request.Topics, kmsg.FetchRequestTopic{TopicID: k.TopicID})
 	}
@@ -65,6 +67,9 @@ func addPartition(request *kmsg.FetchRequest, k topicpartition.Key, a asked) {
 	one := kmsg.NewFetchRequestTopicPartition()
 	one.Partition, one.CurrentLeaderEpoch, one.LastFetchedEpoch = k.Index, int32(a.leaderEpoch), int32(a.lastEpoch)
 	one.FetchOffset, one.LogStartOffset, one.PartitionMaxBytes = a.fetchOffset, a.logStartOffset, a.maxBytes
+	if served := of.lag >= 0; !served {
+		losswire.PutHistory(&one.UnknownTags, of.Log.History())
+	}
 	topic.Partitions = append(topic.Partitions, one)
 }
 

@@ -6,16 +6,17 @@ package replica
 
 import (
 	"sluice/protocol/ext/losswire"
+	"sluice/replication/lastrun"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
 // mayLackAfter reports whether a log that was just audited may have lost acknowledged records. A crash
 // alone loses none that were synced.
-func (r *Replica) mayLackAfter(f findings, cleanShutdown bool) bool {
+func (r *Replica) mayLackAfter(f findings, rule lastrun.Rule) bool {
 	// The audit lets a single replica from a cold backup pass, since no other can have more.
-	fromBackup := cleanShutdown && r.isOnlyLastLeader()
-	return r.set.lostUnsynced(r.topicID) || f.current.known() || f.stored.Unreported || fromBackup
+	fromBackup := rule.Eligible && r.isOnlyLastLeader()
+	return rule.Loses || f.current.known() || f.stored.Unreported || fromBackup
 }
 
 // isElected reports whether the metadata names this broker as the leader.

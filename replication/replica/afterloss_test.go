@@ -60,6 +60,22 @@ func (w *world) wantAfterLoss(want ...string) {
 	w.afterLoss = nil
 }
 
+// A broker that syncs cannot lose checkpointed records in a crash. Leading on would reuse their offsets.
+func TestOnlyReplica_ShortAfterAKillDoesNotLead(t *testing.T) {
+	w := newLeaderless(t, 1)
+	w.restart() // writes the checkpoints, and empties the journal
+	left := w.fs.(*vfs.Mem).CrashClone(kill)
+	must(t, checkpoint.WriteFile(left, "/d1/t-0/00000000000000000000.log", nil))
+	must(t, left.RemoveAll("/d1/"+checkpoint.RecoveryPointFile))
+	w.fs = left
+	w.start()
+	w.apply(election(1))
+	r := w.get("t", 0)
+	if leader, _ := r.Leader(); leader >= 0 || r.Incomplete() == nil {
+		t.Errorf("broker %d leads; the log is incomplete: %v", leader, r.Incomplete())
+	}
+}
+
 func TestAfterLoss_OnlyTheFirstEpochAfterAPossibleLossIsReported(t *testing.T) {
 	for name, test := range map[string]struct {
 		event func(*world)
@@ -74,15 +90,7 @@ func TestAfterLoss_OnlyTheFirstEpochAfterAPossibleLossIsReported(t *testing.T) {
 			w.crash(kill)
 		}, []string{"t end=2 epochs=0-2"}},
 		"a crash without a journal": {func(w *world) { w.restartWithout(checkpoint.CleanShutdownFile) }, []string{"t end=2 epochs=0-2"}},
-		"a kill, and damage": {func(w *world) {
-			w.restart() // writes the checkpoints, and empties the journal
-			left := w.fs.(*vfs.Mem).CrashClone(kill)
-			must(w.t, checkpoint.WriteFile(left, "/d1/t-0/00000000000000000000.log", nil))
-			must(w.t, left.RemoveAll("/d1/"+checkpoint.RecoveryPointFile))
-			w.fs = left
-			w.start()
-		}, []string{"t end=0 epochs=0-2"}},
-		"a shorter log": {(*world).restartWithoutRecords, []string{"t end=0 epochs=0-2"}},
+		"a shorter log":             {(*world).restartWithoutRecords, []string{"t end=0 epochs=0-2"}},
 		"a cold backup": {func(w *world) {
 			crashed := election(-1) // the controller has seen a later run than the backup's
 			crashed.ISR, crashed.LastKnownELR = []int32{}, []int32{1}

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/wake"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -194,7 +195,11 @@ func (a *assigner) nextRequest() *kmsg.AssignReplicasToDirsRequest {
 			if count > maxAssignments {
 				return request
 			}
-			addAssignment(request, id, t.id, int32(i))
+			assignment := kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: int32(i)}
+			if r != nil && r.isVouched() {
+				losswire.PutIntact(&assignment.UnknownTags)
+			}
+			addAssignment(request, id, t.id, assignment)
 		}
 	}
 	if count == 0 {
@@ -220,7 +225,7 @@ func (a *assigner) handleResponse(response *kmsg.AssignReplicasToDirsResponse, e
 }
 
 // addAssignment adds a replica to request. Calls must be grouped by topic.
-func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUID, index int32) {
+func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUID, assignment kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition) {
 	at := slices.IndexFunc(request.Directories, func(d kmsg.AssignReplicasToDirsRequestDirectory) bool { return d.ID == id })
 	if at < 0 {
 		d := kmsg.AssignReplicasToDirsRequestDirectory{ID: id}
@@ -232,7 +237,7 @@ func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUI
 		d.Topics = append(d.Topics, kmsg.AssignReplicasToDirsRequestDirectoryTopic{TopicID: topic})
 	}
 	t := &d.Topics[len(d.Topics)-1]
-	t.Partitions = append(t.Partitions, kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: index})
+	t.Partitions = append(t.Partitions, assignment)
 }
 
 // assignError returns the first error in response.

@@ -131,6 +131,8 @@ func (s *Set) closeDirectory(d *directory, replicas []*Replica, clean bool) erro
 	if !s.started {
 		if d.dir.CleanShutdown() && epoch != metadata.NoBrokerEpoch { // the controller expects the latest broker epoch
 			err = d.dir.MarkCleanShutdown(int64(epoch))
+		} else if d.syncer != nil && epoch != metadata.NoBrokerEpoch {
+			err = d.syncer.SetBrokerEpoch(int64(epoch))
 		}
 		return errors.Join(err, d.dir.Close())
 	}

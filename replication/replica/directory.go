@@ -21,15 +21,11 @@ type offsets = map[logdir.TopicPartition]int64
 
 // directory is the set's state for one log directory.
 type directory struct {
-	dir    *logdir.Dir
-	syncer *journal.Syncer // nil if the directory is in memory, or has been offline from the start
-	synced syncedReplicas
-	// At the start, hadLogs tells whether it had any partition, and wasUnsynced the topics that
-	// did not sync when the last run crashed.
-	hadLogs     bool
-	wasUnsynced map[uuid.UUID]bool
-	planned     int // replica count, for placement; guarded by Set.applying
-	offline     atomic.Pointer[partition.StorageOffline]
+	dir     *logdir.Dir
+	syncer  *journal.Syncer // nil if the directory is in memory, or has been offline from the start
+	synced  syncedReplicas
+	planned int // replica count, for placement; guarded by Set.applying
+	offline atomic.Pointer[partition.StorageOffline]
 	// unopened maps the logs found at start-up and not yet opened to their topic ids (zero if
 	// unknown). Their checkpoint entries are preserved.
 	unopened struct {
@@ -58,10 +54,6 @@ func newDirectory(dir *logdir.Dir) *directory {
 		if p.Kind == logdir.Current {
 			d.unopened.logs[p.TopicPartition] = p.TopicID
 		}
-	}
-	d.hadLogs, d.wasUnsynced = len(d.unopened.logs) > 0, map[uuid.UUID]bool{}
-	for _, id := range dir.Journal().Unsynced {
-		d.wasUnsynced[id] = true
 	}
 	if err := dir.Failure(); err != nil {
 		d.goOffline(err)

@@ -7,6 +7,7 @@ import (
 
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/withhold"
+	"sluice/replication/lastrun"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
@@ -43,10 +44,11 @@ func (l *loss) known() bool { return l.Doubt > withhold.Unverified }
 // because opening the log repairs some of the evidence and produces the rest.
 type audit struct {
 	fs          vfs.FS
-	dir         string       // of the partition
-	exists      bool         // dir was there before the log was opened
-	compacted   bool         // compaction may explain any gap between segments
-	checkpoints checkpoints  // as found at start-up; unknown if they are another topic's
+	dir         string      // of the partition
+	exists      bool        // dir was there before the log was opened
+	compacted   bool        // compaction may explain any gap between segments
+	checkpoints checkpoints // as found at start-up; unknown if they are another topic's
+	rule        lastrun.Rule
 	head        *partlog.Gap // the missing first segments, or nil
 }
 
@@ -65,8 +67,8 @@ func (f findings) withoutNewLoss(logEndOffset int64) ledger {
 
 // beginAudit collects the evidence that opening the log destroys. held says whether the log is among
 // the directory's unopened ones.
-func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, held bool, config *TopicConfig) audit {
-	a := audit{fs: fsys, dir: d.dir.PartitionPath(tp), compacted: config.Log.Compact, checkpoints: d.found(tp)}
+func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, held bool, config *TopicConfig, rule lastrun.Rule) audit {
+	a := audit{fs: fsys, dir: d.dir.PartitionPath(tp), compacted: config.Log.Compact, checkpoints: d.found(tp), rule: rule}
 	if held { // but perhaps only by postponeAudit
 		_, err := fsys.Stat(a.dir)
 		a.exists = !errors.Is(err, fs.ErrNotExist)
@@ -76,6 +78,9 @@ func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, held bool,
 	}
 	if !held && d.checkpointedEarlierTopic(tp) {
 		a.checkpoints = unknown
+		if !rule.Loses {
+			a.rule = lastrun.Rules[lastrun.Unknown]
+		}
 	}
 	return a
 }
@@ -96,11 +101,11 @@ func (a *audit) missingHead(tiered bool) *partlog.Gap {
 // postponeAudit is for a log that could not be opened at start-up. If its directory is missing too,
 // it would later be created like a new partition's, and could lead without its records. Counting it
 // as unopened keeps its checkpoints, also across a restart, and has it audited when it opens.
-func (d *directory) postponeAudit(tp logdir.TopicPartition, id uuid.UUID) {
+func (d *directory) postponeAudit(tp logdir.TopicPartition, id uuid.UUID, rule lastrun.Rule) {
 	if d.holds(tp, id) || d.checkpointedEarlierTopic(tp) {
 		return
 	}
-	if found := d.found(tp); found.hadRecords() || !found.clean {
+	if d.found(tp).hadRecords() || rule.Always > withhold.None {
 		d.add(tp, id)
 	}
 }
@@ -126,28 +131,23 @@ func (a *audit) afterOpen(log *partlog.Log, electable, lastResort bool) (finding
 	}
 	l := stored
 	l.Unreported = false // the replica takes it over, and saveDoubt writes it again
-	// After an unclean stop, only the recovery point proves that records reached the disk.
-	unflushed := withhold.Damaged
-	if !a.checkpoints.clean {
-		unflushed = withhold.Short
-		l.add(withhold.Unverified, "unclean shutdown")
-	}
-	if err := a.checkGaps(&l, log, unflushed); err != nil {
+	l.add(a.rule.Always, "unclean shutdown")
+	if err := a.checkGaps(&l, log); err != nil {
 		return findings{}, err
 	}
-	a.checkEnd(&l.loss, log, unflushed)
-	if !a.exists && !a.checkpoints.clean && electable {
-		l.add(withhold.Short, "%s is missing", a.dir)
+	a.checkEnd(&l.loss, log)
+	if !a.exists && electable {
+		l.add(a.rule.Missing, "%s is missing", a.dir)
 	}
-	if a.checkpoints.clean && lastResort {
-		// After a clean stop, the last leader stays in the ELR. So the broker has run since this one.
+	if a.rule.Eligible && lastResort {
+		// The last leader would have stayed in the ELR. So the broker has run since this one.
 		l.add(withhold.Short, "%s is from an earlier run than the broker's last, as in a backup", a.dir)
 	}
 	// Last, because recovery may have cut the log at a gap that the checks above have reported.
 	return findings{stored: stored, current: l.endingAt(log.LogEndOffset())}, nil
 }
 
-func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed withhold.Doubt) error {
+func (a *audit) checkGaps(l *ledger, log *partlog.Log) error {
 	for _, gap := range log.Losses() {
 		l.addGap(withhold.Damaged, gap)
 	}
@@ -155,7 +155,7 @@ func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed withhold.Doubt)
 		l.addGap(withhold.Damaged, *gap)
 	}
 	if a.head != nil {
-		l.addGap(unflushed, *a.head)
+		l.addGap(a.rule.StartsLate, *a.head)
 	}
 	if a.compacted {
 		return nil
@@ -171,7 +171,7 @@ func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed withhold.Doubt)
 	return err
 }
 
-func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed withhold.Doubt) {
+func (a *audit) checkEnd(l *loss, log *partlog.Log) {
 	end := log.LogEndOffset()
 	check := func(doubt withhold.Doubt, file string, offset int64) {
 		switch {
@@ -188,5 +188,5 @@ func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed withhold.Doubt) {
 		l.add(withhold.Unverified, "%s extends beyond the recovery point", log.ActiveFile())
 	}
 	check(withhold.Damaged, checkpoint.RecoveryPointFile, a.checkpoints.recoveryPoint)
-	check(unflushed, checkpoint.HighWatermarkFile, a.checkpoints.highWatermark)
+	check(a.rule.EndsEarly, checkpoint.HighWatermarkFile, a.checkpoints.highWatermark)
 }

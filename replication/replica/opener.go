@@ -11,6 +11,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/lastrun"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/journal"
@@ -36,7 +37,7 @@ func (op *opener) takeCleanShutdowns() {
 		}
 		err := d.dir.TakeCleanShutdown()
 		if err == nil {
-			err = d.beginSyncing()
+			err = op.set.beginSyncing(d)
 		}
 		if err != nil {
 			op.set.fail(d, err)
@@ -72,11 +73,13 @@ func (op *opener) open(p *plan) {
 		if j.topic.replicas[j.index] == nil {
 			j.dir.planned--
 			if !op.set.started {
-				j.dir.postponeAudit(logdir.TopicPartition{Topic: j.topic.name, Partition: j.index}, j.topic.id)
+				j.dir.postponeAudit(logdir.TopicPartition{Topic: j.topic.name, Partition: j.index}, j.topic.id, op.rule(j))
 			}
 		}
 	}
 }
+
+func (op *opener) rule(j job) lastrun.Rule { return op.set.lastRun.Rule(j.dir.dir, j.topic.id) }
 
 func (op *opener) openReplica(j job) (*Replica, error) {
 	tp := logdir.TopicPartition{Topic: j.topic.name, Partition: j.index}
@@ -91,7 +94,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		op.set.logFull(j.dir, syscall.ENOSPC)
 		return nil, &partition.StorageFull{Dir: j.dir.Path(), Err: syscall.ENOSPC}
 	}
-	check := j.dir.beginAudit(op.set.options.FS, tp, held, config)
+	check := j.dir.beginAudit(op.set.options.FS, tp, held, config, op.rule(j))
 	log, err := op.openLog(j.dir, j.topic.name, j.topic.id, j.index, config, found, op.salvage(j, found))
 	if err != nil {
 		return nil, op.openFailed(j, tp, err)
@@ -120,7 +123,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 	}
 	lacks, err := check.afterOpen(log, r.electable(), r.lastResort())
 	if err == nil {
-		r.writer.mayLack = r.mayLackAfter(lacks, check.checkpoints.clean)
+		r.writer.mayLack = r.mayLackAfter(lacks, check.rule)
 		err = r.distrust(lacks)
 	}
 	if err != nil {
@@ -139,7 +142,7 @@ func (op *opener) salvage(j job, found checkpoints) *partlog.Salvage {
 		return nil
 	}
 	s := &partlog.Salvage{SyncedTo: found.recoveryPoint, OnlyCopy: len(t.Partitions[j.index].Replicas) == 1}
-	if !op.set.lostUnsynced(j.topic.id) {
+	if !op.rule(j).Loses {
 		s.SyncedTo = max(s.SyncedTo, found.highWatermark)
 	}
 	return s

@@ -55,6 +55,8 @@ type TopicConfig struct {
 	ThrottledLeaders, ThrottledFollowers Throttled
 	// Unsynced gives Kafka's acknowledgements: none waits for the disk, and acks=1 for no follower.
 	Unsynced bool
+	// UncleanElection is unclean.leader.election.enable: the operator prefers a leader to the records.
+	UncleanElection bool
 	// Mirrored reserves the log for AppendCopied.
 	Mirrored bool
 }

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/replication/internal/withhold"
+	"sluice/replication/isr"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
@@ -48,7 +49,9 @@ func (r *Replica) review(nowMs int64) (leads bool) {
 
 func (r *Replica) reviewFollowerLocked(s *suspect, nowMs int64) error {
 	if s.partition.Leader == metadata.NoBroker {
-		s.steppedDown.Store(r.viewLocked(s, nowMs).Blocked() || nowMs < s.retryMs)
+		view := r.viewLocked(s, nowMs)
+		hasWaited := s.retryMs > 0 // until then, its peers may just be starting too
+		s.steppedDown.Store(view.Blocked() || nowMs < s.retryMs || hasWaited && view.Alone())
 		return nil
 	}
 	s.steppedDown.Store(s.unearnedISR)
@@ -75,6 +78,9 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 		return nil // the controller has yet to act on the last decision
 	}
 	view := r.viewLocked(s, nowMs)
+	if witness := view.Refuter(); witness != partition.NoBroker {
+		return r.noteRefutedLocked(s, witness)
+	}
 	action, successor := view.Decide()
 	switch action {
 	case withhold.Wait:
@@ -85,6 +91,7 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 		r.logger().Warn("handing leadership to a replica with a more complete log",
 			zap.Int32("successor", int32(successor)), zap.Int64("log_end_offset", view.Log.LogEndOffset),
 			zap.Int64("successor_log_end_offset", theirs.log.LogEndOffset))
+		s.vouched.Store(false)
 		// The successor's election looks clean, although its log may be short too.
 		r.reportLossLocked(s.partition, theirs.log)
 		proposal := r.writer.state.ProposeSuccessor(partition.ISRMember{Broker: successor, Epoch: theirs.brokerEpoch}, r.set.brokerEpoch())
@@ -99,10 +106,31 @@ func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
 	return nil
 }
 
+// noteRefutedLocked turns a doubt into a known loss, on which the next review decides.
+func (r *Replica) noteRefutedLocked(s *suspect, witness partition.BrokerID) error {
+	next := r.writer.ledger
+	next.loss = *s.loss.Load()
+	next.add(withhold.Short, "%s lacks committed records that broker %d has: the disk is from a snapshot, or has lost synced data",
+		r.directory().dir.PartitionPath(r.partition()), witness)
+	r.logLoss(next.loss, false)
+	s.loss.Store(&next.loss)
+	s.vouched.Store(false)
+	r.writer.mayLack = true
+	return r.saveLedgerLocked(next)
+}
+
 func (r *Replica) viewLocked(s *suspect, nowMs int64) withhold.View {
 	v := withhold.View{
 		Doubt: s.loss.Load().Doubt, Log: r.Position(), CommittedEnd: r.committedEnd(),
 		WaitedMs: nowMs - s.electedMs, TimeoutMs: r.set.lagTimeMaxMs.Load(),
+		Vouched:   s.vouched.Load() && !s.partition.Recovering,
+		MinInSync: isr.Minimum(r.config.Load().MinInSyncReplicas, s.partition.Replicas, s.partition.Adding, s.partition.Removing),
+	}
+	if r.config.Load().UncleanElection {
+		v.MinInSync = 1 // or an eligible replica would wait, where one that is out of sync leads
+	}
+	if v.Vouched { // an epoch without records says nothing about a peer's log
+		v.Log = r.positionBefore(r.LogEndOffset())
 	}
 	if v.Doubt == withhold.Unverified {
 		v.TimeoutMs = min(v.TimeoutMs, maxUnverifiedWaitMs)
@@ -117,8 +145,8 @@ func (r *Replica) viewLocked(s *suspect, nowMs int64) withhold.View {
 		current := theirs.brokerEpoch == member.Epoch || theirs.brokerEpoch == partition.AnyBrokerEpoch
 		v.Peers = append(v.Peers, withhold.Peer{
 			ID: id, Serving: member.Serves, InISR: r.writer.state.InSync(id),
-			Eligible: member.Serves && slices.Contains(s.partition.ELR, broker) && r.set.directoryOnline(s.partition, broker),
-			Reported: reported && current && member.Serves, Log: theirs.log,
+			InELR: slices.Contains(s.partition.ELR, broker), Online: r.set.directoryOnline(s.partition, broker),
+			Reported: reported && current && member.Serves, Log: theirs.log, History: theirs.history,
 		})
 	}
 	return v

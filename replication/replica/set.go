@@ -13,6 +13,7 @@ import (
 	"sluice/replication/commitkey"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"
+	"sluice/replication/lastrun"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
@@ -23,6 +24,7 @@ type Set struct {
 
 	options  Options
 	dirs     []*directory
+	lastRun  lastrun.Run
 	image    atomic.Pointer[metadata.Image]
 	serials  atomic.Uint64
 	activity activity
@@ -70,7 +72,7 @@ func NewSet(o Options) *Set {
 		}
 	}
 	o.Clock = clock.OrSystem(o.Clock)
-	s := &Set{options: o}
+	s := &Set{options: o, lastRun: lastrun.Of(o.Dirs)}
 	s.isr.wake = wake.NewSignal()
 	s.mover.wake = wake.NewSignal()
 	s.assigner.wake = wake.NewSignal()

@@ -7,6 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/replication/internal/withhold"
 	"sluice/replication/metadata"
@@ -28,6 +29,10 @@ type suspect struct {
 	// elected. The review sets it when the replica declines leadership, and clears it when the
 	// replica has left the ISR or, without a leader, can stand for election again.
 	steppedDown atomic.Bool
+	// vouched is withhold.View.Vouched, and keeps the replica in the ELR when it stands for election
+	// again. The audit sets it. A known loss clears it, and so does a nomination, or a successor that
+	// declines would be nominated for ever.
+	vouched atomic.Bool
 
 	// partition is the last registration, and nil before the first.
 	partition *metadata.Partition
@@ -49,6 +54,7 @@ type suspect struct {
 type report struct {
 	brokerEpoch partition.BrokerEpoch
 	log         partition.Position
+	history     *losswire.History // nil if the follower has sent none
 }
 
 // Incomplete returns an error that names the file if the log is known to lack records and has not
@@ -127,6 +133,7 @@ func (r *Replica) distrust(f findings) error {
 	}
 	s := &suspect{reports: map[partition.BrokerID]report{}}
 	s.loss.Store(&l)
+	s.vouched.Store(!r.writer.mayLack && l.GapOffset == nil)
 	r.suspect.Store(s)
 	r.set.suspects.add(r)
 	return nil
@@ -199,7 +206,24 @@ func (r *Replica) noteFollower(q partition.ReadQuery) {
 	}
 	s.reports[f.Broker] = report{f.BrokerEpoch, partition.Position{
 		LogStartOffset: f.LogStartOffset, LogEndOffset: f.FetchOffset, LastEpoch: q.LastFetchedEpoch,
-	}}
+	}, f.History}
+}
+
+// History returns what a follower tells a new leader about its log.
+func (r *Replica) History() losswire.History {
+	at := r.Position()
+	h := losswire.History{HighWatermark: at.HighWatermark, CommittedEpoch: r.positionBefore(at.HighWatermark).LastEpoch}
+	epochs := r.log().Epochs()
+	for _, e := range epochs[max(0, len(epochs)-losswire.MaxEpochs):] {
+		h.Epochs = append(h.Epochs, losswire.EpochStart{Epoch: e.Epoch, Offset: e.StartOffset})
+	}
+	return h
+}
+
+// isVouched reports whether the replica is a suspect only because of a crash that should have lost nothing.
+func (r *Replica) isVouched() bool {
+	s := r.suspect.Load()
+	return s != nil && s.vouched.Load()
 }
 
 // positionBefore returns the position that the log would have if it ended at offset.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sluice/protocol/record"
+	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 	"sluice/storage/journal"
 	"sluice/storage/vfs"
@@ -162,6 +163,10 @@ func TestKill_SyncsBeforeItLeads(t *testing.T) {
 	}
 }
 
+func (w *world) expectsLoss(topic uuid.UUID) bool {
+	return w.set.lastRun.Rule(w.set.dirs[0].dir, topic).Loses
+}
+
 func TestOptOut(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -174,7 +179,7 @@ func TestOptOut(t *testing.T) {
 	}
 	w.runRounds()
 	after := w.afterCrash(mem, powerFailure)
-	if fast, safe := after.set.lostUnsynced(topicID(1)), after.set.lostUnsynced(topicID(2)); !fast || safe {
+	if fast, safe := after.expectsLoss(topicID(1)), after.expectsLoss(topicID(2)); !fast || safe {
 		t.Errorf("a crash may have lost records of the topic that has opted out: %t; of the other: %t", fast, safe)
 	}
 
@@ -183,13 +188,13 @@ func TestOptOut(t *testing.T) {
 	if end := w.afterCrash(mem, powerFailure).get("fast", 0).LogEndOffset(); end != 1 {
 		t.Errorf("a power failure after opting in leaves %d records, want 1", end)
 	}
-	if w.afterCrash(mem, kill).set.lostUnsynced(topicID(1)) {
+	if w.afterCrash(mem, kill).expectsLoss(topicID(1)) {
 		t.Error("the topic counts as unsynced after it has opted in")
 	}
 }
 
 // Release 0.9 and Kafka leave no journal, and do not sync.
-func TestLostUnsynced_AfterACrashWithoutAJournal(t *testing.T) {
+func TestLastRun_AfterACrashWithoutAJournal(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
 	w.apply(topicRecords("t", topicID(1), 1)...)
@@ -197,14 +202,14 @@ func TestLostUnsynced_AfterACrashWithoutAJournal(t *testing.T) {
 	left := mem.CrashClone(kill)
 	must(t, journal.Remove(left, "/d1"))
 	after := w.afterCrash(left, kill)
-	if !after.set.lostUnsynced(topicID(1)) {
+	if !after.expectsLoss(topicID(1)) {
 		t.Error("the first start expects no loss")
 	}
-	if !after.afterCrash(after.fs.(*vfs.Mem), kill).set.lostUnsynced(topicID(1)) {
+	if !after.afterCrash(after.fs.(*vfs.Mem), kill).expectsLoss(topicID(1)) {
 		t.Error("a crash right after that start hides the loss")
 	}
 	after.restart()
-	if after.set.lostUnsynced(topicID(1)) {
+	if after.expectsLoss(topicID(1)) {
 		t.Error("a start after a clean stop expects a loss")
 	}
 }

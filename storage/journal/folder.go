@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"sluice/protocol/uuid"
@@ -14,8 +15,8 @@ import (
 )
 
 // Folder is in a log directory from a broker's start to its clean stop. It has the journal's files,
-// and a mark for each topic that does not sync. Kafka refuses a log directory that has a folder of
-// such a name, so it cannot open one that needs a replay.
+// the broker epoch, and a mark for each topic that does not sync. Kafka refuses a log directory that
+// has a folder of such a name, so it cannot open one that needs a replay.
 const Folder = "sluice-journal"
 
 // Witness is a directory beside Folder. Release 0.9 ignores the folder, and a replay would
@@ -26,6 +27,7 @@ const Witness = witnessPartition + ".witness-future"
 const (
 	witnessPartition = "sluice-journal-2147483647"
 	markPrefix       = "unsynced-"
+	epochPrefix      = "broker-epoch-"
 )
 
 // Begin creates the folder, whose presence tells the next start that this run has synced. The first
@@ -40,6 +42,9 @@ func (s *Syncer) Begin() error {
 		return err
 	}
 	// The witness makes the folder count, so the marks come first.
+	if err := s.writeEpoch(); err != nil {
+		return err
+	}
 	if err := s.writeMarks(slices.SortedFunc(maps.Keys(s.unsynced), uuid.UUID.Compare)); err != nil {
 		return err
 	}
@@ -54,6 +59,61 @@ func (s *Syncer) Begin() error {
 	}
 	s.folded = true
 	return nil
+}
+
+// SetBrokerEpoch durably records which run the folder belongs to, or has Begin do so. After a crash,
+// the controller can then tell this disk from a copy of an earlier run.
+func (s *Syncer) SetBrokerEpoch(epoch int64) error {
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	s.epoch = &epoch
+	if !s.folded {
+		return nil
+	}
+	return s.writeEpoch()
+}
+
+// writeEpoch keeps the epoch in the name of an empty file, because a full disk still permits a rename.
+func (s *Syncer) writeEpoch() (err error) {
+	switch {
+	case s.epoch == nil:
+		return nil
+	case s.storedEpoch == nil:
+		err = s.touch(epochName(s.o.Dir, *s.epoch))
+	case *s.storedEpoch != *s.epoch:
+		err = s.o.FS.Rename(epochName(s.o.Dir, *s.storedEpoch), epochName(s.o.Dir, *s.epoch))
+	}
+	if err != nil {
+		return err
+	}
+	s.storedEpoch = s.epoch
+	return s.o.FS.SyncDir(path.Join(s.o.Dir, Folder))
+}
+
+func epochName(dir string, epoch int64) string {
+	return path.Join(dir, Folder, epochPrefix+strconv.FormatInt(epoch, 10))
+}
+
+// takeEpoch returns the broker epoch among the folder's entries, or nil. Of several, as after a backup
+// was unpacked over the folder, it leaves only the oldest: the logs may be as old.
+func takeEpoch(fsys vfs.FS, dir string, entries []fs.DirEntry) (*int64, error) {
+	var epochs []int64
+	for _, e := range entries {
+		text, isEpoch := strings.CutPrefix(e.Name(), epochPrefix)
+		if epoch, err := strconv.ParseInt(text, 10, 64); isEpoch && err == nil {
+			epochs = append(epochs, epoch)
+		}
+	}
+	if len(epochs) == 0 {
+		return nil, nil
+	}
+	slices.Sort(epochs)
+	for _, later := range epochs[1:] {
+		if err := fsys.Remove(epochName(dir, later)); err != nil {
+			return nil, err
+		}
+	}
+	return &epochs[0], nil
 }
 
 // Mark durably records that topics acknowledge records before they are synced. After a crash, Replay

@@ -153,6 +153,29 @@ func TestReplay_NeverOfAStaleJournal(t *testing.T) {
 	}
 }
 
+func TestBrokerEpoch(t *testing.T) {
+	n, mem, disk := written()
+	expect := func(when string, want int64) {
+		t.Helper()
+		if got := start(mem.CrashClone(powerFailure)).dir.Journal().BrokerEpoch; got == nil || *got != want {
+			t.Errorf("%s, a crash leaves the epoch %v, want %d", when, got, want)
+		}
+	}
+	must(n.syncer.SetBrokerEpoch(7))
+	n.acknowledge("a", "a1")
+	expect("after the first frame", 7)
+
+	disk.SetInject(errorfs.FailWhen(func(op errorfs.Op, _ string) bool { return op == errorfs.OpCreate }, syscall.ENOSPC))
+	must(n.syncer.SetBrokerEpoch(10))
+	expect("on a full disk", 10)
+
+	must(checkpoint.WriteFile(mem, path.Join(dataDir, journal.Folder, "broker-epoch-9"), nil))
+	expect("with a backup unpacked over the folder", 9)
+	mem = mem.CrashClone(powerFailure)
+	must(start(mem).syncer.SetBrokerEpoch(11))
+	expect("in the run after that", 11)
+}
+
 // After a kill the segments are complete, so a replay needs no space.
 func TestReplay_OnAFullDisk(t *testing.T) {
 	_, mem, _ := written("a1")

@@ -20,7 +20,9 @@ type Found struct {
 	// topics of Unsynced, and that all of those records are now in their segments.
 	Synced   bool
 	Unsynced []uuid.UUID
-	Bytes    int64 // written to segments
+	// BrokerEpoch is that of the last run if it is Synced, and has recorded one.
+	BrokerEpoch *int64
+	Bytes       int64 // written to segments
 	// Damaged means that frames were missing, so acknowledged records may be lost.
 	Damaged bool
 	// Stale means that another program has run since the journal was written. It was not replayed.
@@ -35,7 +37,7 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 	if err != nil || !present {
 		return Found{}, err
 	}
-	found.Stale = stale && len(entries) > len(marksIn(entries))
+	found.Stale = stale && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isJournalFile(dir, e.Name()) })
 	if !stale {
 		w := &rewriter{fs: fsys, dir: dir, partitions: map[string]*partitionDir{}}
 		if opener, ok := fsys.(vfs.VolumeOpener); ok { // before the writes, so that it sees their errors
@@ -60,6 +62,10 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 		return found, fsys.SyncDir(dir)
 	}
 	found.Synced, found.Unsynced = true, marksIn(entries)
+	found.BrokerEpoch, err = takeEpoch(fsys, dir, entries)
+	if err != nil {
+		return Found{}, err
+	}
 	for i := range 2 {
 		if err := fsys.Remove(fileName(dir, i)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return Found{}, err
@@ -67,6 +73,10 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 	}
 	// The logs are about to change without a Release, so no frame may return after a power failure.
 	return found, fsys.SyncDir(path.Join(dir, Folder))
+}
+
+func isJournalFile(dir, name string) bool {
+	return name == path.Base(fileName(dir, 0)) || name == path.Base(fileName(dir, 1))
 }
 
 // inspect lists the folder, and reports whether there is any trace of a journal and whether it is stale.

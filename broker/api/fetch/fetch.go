@@ -9,6 +9,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/testhook/cleared"
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -141,6 +142,9 @@ func sessionRequest(request *kmsg.FetchRequest) fetchsession.Request {
 				Key: fetchsession.Key{TopicID: t.TopicID, Topic: t.Topic, Index: p.Partition}, Topic: t.Topic,
 				FetchOffset: p.FetchOffset, LogStartOffset: p.LogStartOffset, MaxBytes: p.PartitionMaxBytes,
 				LeaderEpoch: orNoEpoch(p.CurrentLeaderEpoch), LastFetchedEpoch: orNoEpoch(p.LastFetchedEpoch),
+			}
+			if q.Follower {
+				asked[0].History = losswire.GetHistory(&p.UnknownTags)
 			}
 			q.Partitions = append(q.Partitions, &asked[0])
 			asked = asked[1:]

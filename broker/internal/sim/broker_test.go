@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -28,7 +27,6 @@ import (
 	"sluice/replication/pull"
 	"sluice/replication/replica"
 	"sluice/replication/transport"
-	"sluice/storage/logdir"
 	"sluice/storage/partlog"
 )
 
@@ -167,13 +165,11 @@ func (noController) assign(context.Context, *kmsg.AssignReplicasToDirsRequest) (
 // register registers this incarnation with the controller.
 func (b *broker) register() {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
-	q.BrokerID, q.ClusterID, q.IncarnationID, q.PreviousBrokerEpoch = int32(b.id), clusterID, b.incarnation, -1
+	q.BrokerID, q.ClusterID, q.IncarnationID = int32(b.id), clusterID, b.incarnation
 	for _, d := range b.dirs.Live() {
 		q.LogDirs = append(q.LogDirs, d.ID())
 	}
-	if first := b.dirs[0].PreviousBrokerEpoch(); !slices.ContainsFunc(b.dirs, func(d *logdir.Dir) bool { return failed(d) || d.PreviousBrokerEpoch() != first }) {
-		q.PreviousBrokerEpoch = first
-	}
+	b.set.LastRun().Declare(q)
 	l := kmsg.NewBrokerRegistrationRequestListener()
 	l.Name, l.Host, l.Port = "PLAINTEXT", "node", uint16(b.id)
 	q.Listeners = append(q.Listeners, l)

@@ -85,8 +85,12 @@ func (w *world) allowDamage() {
 		w.transactional = 0 // a gap may take a transaction's marker with it
 		harmless = slices.DeleteFunc(harmless, func(name string) bool { return name == "records are deleted" })
 	}
+	w.onlyFaults(harmless...)
+}
+
+func (w *world) onlyFaults(names ...string) {
 	for i, kind := range faults {
-		if !slices.Contains(harmless, kind.name) {
+		if !slices.Contains(names, kind.name) {
 			w.weights[i] = 0
 		}
 	}

@@ -19,6 +19,7 @@ type harm struct {
 	replica func(backend.Replica) backend.Replica // as the handlers see it
 	copy    func(pull.Log) pull.Log               // as the fetchers see it
 	files   bool                                  // files of stopped brokers are damaged, which the cluster must survive
+	outages bool                                  // all brokers lose power, and one returns late or with another disk
 	systems bool                                  // the seed also selects a system
 	tiered  bool                                  // the topic is tiered, with a faulty bucket
 	// compacted: the topic is compacted, and nodes also stay away for long, return from backups and jump in time.

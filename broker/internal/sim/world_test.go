@@ -38,7 +38,7 @@ type world struct {
 
 	bucket    *bucket                     // nil unless harm.tiered is set
 	described map[string]*catalog.Segment // by the key of the manifest
-	reached   map[string]bool             // the situations of tiered storage that the run has been in
+	reached   map[string]bool             // the situations that the run has been in
 
 	compaction compaction // the zero value unless harm.compacted is set
 
@@ -170,6 +170,9 @@ func newWorld(seed uint64, h harm, tracing bool) *world {
 	if h.files {
 		w.allowDamage()
 	}
+	if h.outages {
+		w.allowOutages()
+	}
 	if h.compacted {
 		w.allowCompaction()
 	}
@@ -216,9 +219,12 @@ func (w *world) live() {
 		w.after(w.between(300, 1500), func() { w.backUp(w.nodes[0], 0) })
 		w.after(w.faultPause(), w.compactionFault)
 	}
-	if w.harm.files {
+	switch {
+	case w.harm.files:
 		w.damageRounds()
-	} else {
+	case w.harm.outages:
+		w.outageRounds()
+	default:
 		w.run(w.nowMs+w.lifeMs, nil)
 	}
 	w.finish()

@@ -29,6 +29,7 @@ import (
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/uuid"
 	"sluice/replication/isr"
+	"sluice/replication/lastrun"
 	"sluice/replication/metadata"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
@@ -107,11 +108,12 @@ func (b *Broker) Epoch() metadata.BrokerEpoch {
 
 // Register registers the broker, fenced, with the given advertised listeners. It returns when the
 // local metadata image contains the registration.
-func (b *Broker) Register(ctx context.Context, c *config.Broker, listeners []config.Listener, clusterID string, random io.Reader) error {
+func (b *Broker) Register(ctx context.Context, c *config.Broker, listeners []config.Listener, clusterID string, last lastrun.Run, random io.Reader) error {
 	req, err := b.request(c, listeners, clusterID, random)
 	if err != nil {
 		return err
 	}
+	last.Declare(req)
 	if err := b.tryRegister(ctx, req); err != nil {
 		return err
 	}
@@ -156,21 +158,8 @@ func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterI
 	for _, d := range b.dirs.Live() {
 		req.LogDirs = append(req.LogDirs, d.ID())
 	}
-	req.PreviousBrokerEpoch = b.previousBrokerEpoch()
 	slices.SortFunc(req.LogDirs, func(a, b [16]byte) int { return slices.Compare(a[:], b[:]) })
 	return req, nil
-}
-
-// previousBrokerEpoch returns the epoch of the last clean shutdown if all log directories agree on
-// it. Otherwise it returns -1, which tells the controller that records may be lost (KIP-966).
-func (b *Broker) previousBrokerEpoch() int64 {
-	epoch := b.dirs[0].PreviousBrokerEpoch()
-	for _, d := range b.dirs {
-		if d.Failure() != nil || d.PreviousBrokerEpoch() != epoch {
-			return checkpoint.NoBrokerEpoch
-		}
-	}
-	return epoch
 }
 
 // registrationBackoff is the initial retry delay, doubled after each rejection. It is short because

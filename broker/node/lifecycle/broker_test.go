@@ -2,9 +2,7 @@ package lifecycle
 
 import (
 	"context"
-	"crypto/rand"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -17,56 +15,7 @@ import (
 	"sluice/protocol/uuid"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
-	"sluice/storage/vfs/errorfs"
 )
-
-// TestRegistration_PreviousBrokerEpoch: a broker has been shut down cleanly if all of its log directories say so, of the same life.
-func TestRegistration_PreviousBrokerEpoch(t *testing.T) {
-	for _, test := range []struct {
-		name   string
-		left   []int64 // with which epoch each directory was left, 0 for not cleanly
-		broken string  // does not answer at the start
-		want   int64
-	}{
-		{"all", []int64{7, 7}, "", 7},
-		{"in two lives", []int64{7, 6}, "", -1},
-		{"one was not", []int64{7, 0}, "", -1},
-		{"one is broken", []int64{7, 7}, "/b", -1},
-		{"the first is broken", []int64{7, 7}, "/a", -1},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			fs := errorfs.Wrap(vfs.NewMem(), nil)
-			open := func() logdir.Dirs {
-				t.Helper()
-				dirs, err := logdir.OpenAll(fs, []string{"/a", "/b"}, logdir.Options{ClusterID: "c", NodeID: 1, Create: true})
-				if err != nil {
-					t.Fatal(err)
-				}
-				return dirs
-			}
-			dirs := open()
-			for i, epoch := range test.left {
-				if epoch != 0 {
-					if err := dirs[i].MarkCleanShutdown(epoch); err != nil {
-						t.Fatal(err)
-					}
-				}
-			}
-			if err := dirs.Close(); err != nil {
-				t.Fatal(err)
-			}
-			fs.SetInject(errorfs.FailWhen(func(_ errorfs.Op, path string) bool { return test.broken != "" && strings.HasPrefix(path, test.broken) }, syscall.EIO))
-			r := &Broker{dirs: open()}
-			request, err := r.request(&config.Broker{}, nil, "c", rand.Reader)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if request.PreviousBrokerEpoch != test.want {
-				t.Errorf("epoch %d, want %d", request.PreviousBrokerEpoch, test.want)
-			}
-		})
-	}
-}
 
 // activeController answers heartbeats as answer does.
 type activeController struct {

@@ -20,6 +20,7 @@ func newTopicSettings(t *config.Topic, balanced []string, internal bool) *topicS
 		MinInSyncReplicas:  t.MinInsyncReplicas,
 		ThrottledLeaders:   throttled(t.LeaderReplicationThrottledReplicas, balanced),
 		ThrottledFollowers: throttled(t.FollowerReplicationThrottledReplicas, balanced),
+		UncleanElection:    t.UncleanLeaderElectionEnable,
 		Unsynced:           !t.Syncs && !internal,
 		Mirrored:           t.Mirrored,
 		Compaction: compact.Policy{

@@ -6,11 +6,17 @@
 // truncates. The followers' Fetch requests still show where their logs end. The replica compares
 // them with its own, and either starts to lead or hands the partition to the most complete one.
 // A handover goes only to a strictly better log, so handovers end even if every replica is short.
+//
+// After a crash that should have lost nothing, the replica is Vouched: it has every committed record
+// unless its disk has deceived it. It then waits only for the peers that are up, and for as many as it
+// needs to commit, so that two of three replicas serve.
 package withhold
 
 import (
 	"slices"
 
+	"sluice/protocol/ext/losswire"
+	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
 
@@ -36,15 +42,38 @@ type Peer struct {
 	ID       partition.BrokerID
 	Serving  bool               // its broker is neither fenced nor shutting down
 	InISR    bool               // a leader saw it catch up, or this replica has nominated it
-	Eligible bool               // it is in the ELR, and the controller could elect it now
+	InELR    bool               // the controller counts on it to have every committed record
+	Online   bool               // its directory is online, and it has not declined to lead
 	Reported bool               // it has fetched in this leader epoch and broker epoch, so Log is valid
 	Log      partition.Position // its log up to the first gap that it has not accepted
+	History  *losswire.History  // of Log; nil if the peer runs Kafka or an earlier release
+}
+
+// eligible reports whether the controller could elect the peer now.
+func (p Peer) eligible() bool { return p.InELR && p.Serving && p.Online }
+
+// extends reports whether the peer has every record of a log, and more. Without a History, a more complete
+// log is assumed to.
+func (p Peer) extends(log partition.Position) bool {
+	switch {
+	case p.History == nil:
+		return true
+	case p.Log.LogEndOffset <= log.LogEndOffset:
+		return false
+	case log.LogEndOffset <= p.History.HighWatermark:
+		return true
+	}
+	return log.LastEpoch != record.NoLeaderEpoch && p.History.EpochAt(log.LogEndOffset-1) == log.LastEpoch
 }
 
 // View is the input of a decision.
 type View struct {
 	// Doubt is never None: a trusted replica leads without a decision.
 	Doubt Doubt
+	// Vouched means that the only doubt is a crash of a broker that had synced every acknowledged record.
+	Vouched bool
+	// MinInSync is the number of replicas that the partition needs to commit.
+	MinInSync int
 	// Log is the local log up to the first gap that it has not accepted.
 	Log partition.Position
 	// CommittedEnd is the end of the local committed records. It exceeds Log.LogEndOffset if some
@@ -70,26 +99,62 @@ const (
 	StepDown
 )
 
-// Decide returns the next action of an elected replica, and the peer to nominate.
+// Decide returns the next action of an elected replica, and the peer to nominate. The caller has acted
+// on Refuter.
 //
-//  1. Step down for a peer that the controller vouches for. That needs no comparison, so no wait.
-//  2. Wait for the silent peers, since any of them may have the best log. If one stays silent, a
-//     known loss waits for the operator, and an unverified log goes on without that peer.
+//  1. Step down for a peer that the controller has more reason to trust. That needs no comparison, so
+//     no wait.
+//  2. Wait for the silent peers, since any of them may have the best log. If one stays silent, a known
+//     loss waits for the operator. An unverified log goes on without that peer, unless it is Alone.
 //  3. Only then compare the logs.
 func (v View) Decide() (Action, partition.BrokerID) {
-	waiting := v.anyPeer(func(p Peer) bool { return !p.Reported })
+	seconded := v.seconded()
+	waiting := v.anyPeer(func(p Peer) bool { return !p.Reported && (p.Serving || !seconded) })
 	switch {
-	case v.Blocked(), v.anyPeer(func(p Peer) bool { return p.InISR || p.Eligible }):
+	case v.Blocked(), v.anyPeer(func(p Peer) bool { return p.InISR || p.eligible() && !v.Vouched }):
 		return StepDown, partition.NoBroker
 	case waiting && v.WaitedMs < v.TimeoutMs:
 		return Wait, partition.NoBroker
-	case waiting && v.Doubt > Unverified:
+	case waiting && (v.Doubt > Unverified || v.aloneAmong(func(p Peer) bool { return p.Reported })):
 		return StepDown, partition.NoBroker
 	}
 	if id := v.best(); id != partition.NoBroker {
 		return Nominate, id
 	}
 	return Lead, partition.NoBroker
+}
+
+// Refuter returns a peer whose committed records prove that a Vouched log has lost some, or NoBroker.
+// That peer may have been behind as well, so it is no substitute for an eligible one that is down.
+func (v View) Refuter() partition.BrokerID {
+	for _, p := range v.Peers {
+		if !v.Vouched || !p.Reported || p.History == nil {
+			continue
+		}
+		committedEnd, epoch := p.History.HighWatermark, p.History.CommittedEpoch
+		// An unclean election leaves committed records of an earlier epoch behind, which refute nothing.
+		replaced := epoch != record.NoLeaderEpoch && epoch < v.Log.LastEpoch
+		laterEpoch := v.Log.LastEpoch != record.NoLeaderEpoch && epoch > v.Log.LastEpoch
+		if laterEpoch || committedEnd > v.Log.LogEndOffset && !replaced {
+			return p.ID
+		}
+	}
+	return partition.NoBroker
+}
+
+// seconded reports whether enough peers have a Vouched log's committed records to stand in for those
+// that are down.
+func (v View) seconded() bool {
+	return v.Vouched && v.countPeers(func(p Peer) bool { return p.Reported && p.Log.LogEndOffset >= v.CommittedEnd }) >= max(1, v.MinInSync-1)
+}
+
+// Alone reports whether an eligible peer is down, and too few others are up to check a Vouched log. If
+// that log led and were short, the eligible peer would truncate when it returns. The wait costs no
+// write, because so few replicas could not commit one.
+func (v View) Alone() bool { return v.aloneAmong(func(p Peer) bool { return p.Serving }) }
+
+func (v View) aloneAmong(present func(Peer) bool) bool {
+	return v.Vouched && v.anyPeer(func(p Peer) bool { return p.InELR && !present(p) }) && 1+v.countPeers(present) < v.MinInSync
 }
 
 // Blocked reports whether the replica needs an absent peer or the operator before it can decide.
@@ -102,7 +167,19 @@ func (v View) Blocked() bool {
 
 func (v View) anyPeer(f func(Peer) bool) bool { return slices.ContainsFunc(v.Peers, f) }
 
+func (v View) countPeers(f func(Peer) bool) (count int) {
+	for _, p := range v.Peers {
+		if f(p) {
+			count++
+		}
+	}
+	return count
+}
+
 // best returns the peer with the most complete log, or NoBroker if none beats the local log.
+//
+// A Vouched log yields only to one that extends it. A later epoch is not enough: a short-lived leader
+// may have written it over records that a still later one has committed, without a record of its own.
 func (v View) best() partition.BrokerID {
 	logs := []partition.Position{v.Log}
 	for _, p := range v.Peers {
@@ -113,7 +190,7 @@ func (v View) best() partition.BrokerID {
 	compare := partition.Completeness(logs)
 	id, best := partition.NoBroker, v.Log
 	for _, p := range v.Peers {
-		if p.Reported && p.Log.LogEndOffset >= v.CommittedEnd && compare(p.Log, best) > 0 {
+		if p.Reported && p.Log.LogEndOffset >= v.CommittedEnd && compare(p.Log, best) > 0 && (!v.Vouched || p.extends(v.Log)) {
 			id = p.ID
 			best = p.Log
 		}

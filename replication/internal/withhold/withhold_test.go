@@ -3,6 +3,7 @@ package withhold
 import (
 	"testing"
 
+	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -21,7 +22,7 @@ func TestDecide(t *testing.T) {
 		"only replica, damaged":       {view: View{Doubt: Damaged}, want: StepDown},
 		"only replica, power failure": {view: View{Doubt: Short}, want: Lead},
 		"peer in the ISR":             {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InISR: true}}}, want: StepDown},
-		"peer in the ELR":             {view: View{Doubt: Short, Peers: []Peer{{Serving: true, Eligible: true}}}, want: StepDown},
+		"peer in the ELR":             {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InELR: true, Online: true}}}, want: StepDown},
 		"peer down":                   {view: View{Doubt: Short, Peers: []Peer{longer, down}}, want: StepDown},
 		"peer silent":                 {view: View{Doubt: Short, Peers: []Peer{longer, silent}}, want: Wait},
 		"peer silent too long":        {view: View{Doubt: Short, WaitedMs: 10, Peers: []Peer{longer, silent}}, want: StepDown},
@@ -41,5 +42,100 @@ func TestDecide(t *testing.T) {
 		if got, id := test.view.Decide(); got != test.want || got == Nominate && id != test.successor {
 			t.Errorf("%s: action %d for broker %d, want %d for %d", name, got, id, test.want, test.successor)
 		}
+	}
+}
+
+// logOf describes a peer by its high watermark, its end, and the pairs of each epoch and its first offset.
+func logOf(highWatermark, end int64, epochs ...int64) Peer {
+	h := &losswire.History{HighWatermark: highWatermark}
+	for i := 0; i < len(epochs); i += 2 {
+		h.Epochs = append(h.Epochs, losswire.EpochStart{Epoch: record.LeaderEpoch(epochs[i]), Offset: epochs[i+1]})
+	}
+	h.CommittedEpoch = h.EpochAt(highWatermark - 1)
+	return Peer{ID: 2, Serving: true, Online: true, Reported: true, History: h, Log: partition.Position{LogEndOffset: end, LastEpoch: h.EpochAt(end - 1)}}
+}
+
+func vouchedView(waitedMs int64, peers ...Peer) View {
+	return View{
+		Doubt: Unverified, Vouched: true, MinInSync: 2, Log: partition.Position{LastEpoch: 5, LogEndOffset: 100}, CommittedEnd: 80,
+		Peers: peers, WaitedMs: waitedMs, TimeoutMs: 10,
+	}
+}
+
+func TestDecide_Vouched(t *testing.T) {
+	equal, lagging := logOf(80, 100, 5, 0), logOf(10, 20, 5, 0)
+	eligibleDown, down, silent := Peer{ID: 3, InELR: true}, Peer{ID: 3}, Peer{ID: 3, Serving: true}
+	eligible, ofKafka, emptyEpoch := equal, logOf(80, 101, 5, 0), equal
+	eligible.InELR, ofKafka.History, emptyEpoch.Log.LastEpoch = true, nil, 6
+	commitsAlone, needsThree := vouchedView(10, eligibleDown), vouchedView(10, equal, eligibleDown)
+	commitsAlone.MinInSync, needsThree.MinInSync = 1, 3
+	waitsBriefly := commitsAlone
+	waitsBriefly.WaitedMs = 0
+	for name, test := range map[string]struct {
+		view View
+		want Action
+	}{
+		"one peer agrees":                    {vouchedView(0, equal, eligibleDown), Lead},
+		"but another is up":                  {vouchedView(0, equal, silent), Wait},
+		"an eligible peer is no better":      {vouchedView(0, eligible, down), Lead},
+		"a lagging peer proves nothing":      {vouchedView(0, lagging, eligibleDown), Wait},
+		"but is enough in the end":           {vouchedView(10, lagging, eligibleDown), Lead},
+		"alone":                              {vouchedView(10, down, eligibleDown), StepDown},
+		"alone, since the peer is silent":    {vouchedView(10, silent, eligibleDown), StepDown},
+		"alone, and none is eligible":        {vouchedView(10, down, down), Lead},
+		"alone, and able to commit":          {commitsAlone, Lead},
+		"but not at once":                    {waitsBriefly, Wait},
+		"too few to commit":                  {needsThree, StepDown},
+		"a longer log":                       {vouchedView(0, logOf(80, 101, 5, 0)), Nominate},
+		"a longer log without a history":     {vouchedView(0, ofKafka), Nominate},
+		"continued in a later epoch":         {vouchedView(0, logOf(80, 120, 5, 0, 6, 100)), Nominate},
+		"committed, with too many epochs":    {vouchedView(0, logOf(100, 120, 15, 110)), Nominate},
+		"overwritten by a short-lived epoch": {vouchedView(0, logOf(80, 120, 5, 0, 6, 99)), Lead},
+		"an epoch without records":           {vouchedView(0, emptyEpoch), Lead},
+	} {
+		if got, _ := test.view.Decide(); got != test.want {
+			t.Errorf("%s: action %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestAlone(t *testing.T) {
+	eligibleDown := Peer{ID: 3, InELR: true}
+	unsynced := vouchedView(0, Peer{ID: 2}, eligibleDown)
+	unsynced.Vouched = false
+	if !vouchedView(0, Peer{ID: 2}, eligibleDown).Alone() || vouchedView(0, Peer{ID: 2, Serving: true}, eligibleDown).Alone() || unsynced.Alone() {
+		t.Error("want a vouched replica to be alone until a peer is up")
+	}
+}
+
+func TestRefuter(t *testing.T) {
+	outdated, ofKafka, emptied := logOf(101, 101, 5, 0), logOf(101, 101, 5, 0), logOf(101, 101)
+	outdated.Reported, ofKafka.History = false, nil
+	for name, test := range map[string]struct {
+		peer    Peer
+		refutes bool
+	}{
+		"more is committed":            {logOf(101, 101, 5, 0), true},
+		"and already deleted":          {emptied, true},
+		"a later epoch is committed":   {logOf(95, 95, 5, 0, 6, 90), true},
+		"as much is committed":         {logOf(100, 120, 5, 0, 6, 100), false},
+		"an unclean election followed": {logOf(200, 200, 4, 0), false},
+		"an outdated report":           {outdated, false},
+		"no history":                   {ofKafka, false},
+	} {
+		view := vouchedView(0, test.peer)
+		if got := view.Refuter() == test.peer.ID; got != test.refutes {
+			t.Errorf("%s: refutes is %t", name, got)
+		}
+		view.Vouched = false
+		if view.Refuter() != partition.NoBroker {
+			t.Errorf("%s: refutes a log that claims nothing", name)
+		}
+	}
+	// Retention has emptied this log, so it knows no epoch.
+	view := vouchedView(0, logOf(100, 100, 5, 0))
+	view.Log = partition.Position{LogStartOffset: 100, LogEndOffset: 100, LastEpoch: record.NoLeaderEpoch}
+	if view.Refuter() != partition.NoBroker {
+		t.Error("a peer refutes an emptied log that is as long")
 	}
 }
