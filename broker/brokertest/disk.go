@@ -31,6 +31,14 @@ func NewOnDisks(t *testing.T, disks []*vfs.Mem, voters int) *Separate {
 	return newSeparate(t, 1, roles, new(memnet.Network), links.New(links.ByHost)).onDisks(disks)
 }
 
+// NewInRealTime is NewOnDisks outside a bubble, for a test that holds up a disk. Virtual time would stand
+// still as soon as a goroutine waited for a mutex whose holder waits for that disk.
+func NewInRealTime(t *testing.T, disks []*vfs.Mem, voters int) *Separate {
+	s := NewOnDisks(t, disks, voters)
+	s.stop = s.haltAll
+	return s
+}
+
 // Neighbor is NewOnDisks for a second cluster on the same network. Its nodes are all voters, and their
 // ids follow those of s.
 func (s *Separate) Neighbor(disks []*vfs.Mem) *Separate {

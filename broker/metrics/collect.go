@@ -15,6 +15,7 @@ type State struct {
 	Groups      func(yield func(Group) bool)     // those this broker coordinates
 	Lags        func(yield func(Lag) bool)       // committed offsets of those groups
 	Quorum      func() Quorum
+	Disks       func() Disks
 	Cleaner     func() Cleaner
 	Scrubber    func() Scrubber
 	Share       func() Share
@@ -143,6 +144,7 @@ func (b *Broker) collect(emit *page) {
 	b.collectQuotas(emit)
 	b.collectMemory(emit)
 	b.collectHTTP(emit)
+	b.collectSyncs(emit)
 	if state := b.state.Load(); state != nil {
 		state.collect(emit)
 	}
@@ -171,6 +173,13 @@ func (t *Topic) collect(emit *page, name string) {
 func (s *State) collect(emit *page) {
 	if s.Ready != nil {
 		emit.send(ready, boolean(s.Ready() == nil))
+	}
+	if s.Disks != nil {
+		disks := s.Disks()
+		disks.collect(emit)
+		if disks.Blocked {
+			return
+		}
 	}
 	if s.Directories != nil {
 		for d := range s.Directories {

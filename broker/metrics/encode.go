@@ -125,7 +125,8 @@ func (e *encoder) writeParts(row *Row, kept []int, series iter.Seq2[string, floa
 	e.writeFamily(part)
 }
 
-// writeHistograms writes the histograms in the order of keys. A metric has at most one for each API.
+// writeHistograms writes the histograms in the order of keys. A metric has at most one for each API
+// or directory.
 func (e *encoder) writeHistograms(row *Row, kept []int, keys []string, histograms map[string]*histogram) {
 	family := newFamily(row)
 	for _, key := range keys {

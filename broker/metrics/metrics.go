@@ -17,6 +17,8 @@ import (
 
 // Broker holds the metrics of one broker. A nil *Broker records nothing.
 type Broker struct {
+	syncs sync.Map // *histogram by directory
+
 	topics      sync.Map      // name to *Topic
 	topicsAdded atomic.Uint64 // grows after topics has
 	listeners   sync.Map      // name to *listener

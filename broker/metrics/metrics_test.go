@@ -46,6 +46,7 @@ func populated() *Broker {
 	b.Errored(int16(kmsg.Fetch), 3, 1)
 	b.Errored(int16(kmsg.Fetch), -1, 1)
 	b.Errored(int16(kmsg.Fetch), 30000, 1)
+	b.SyncObserver("/data")(time.Millisecond)
 	b.SetMemory(memory.NewAccountant(0))
 	b.SetQuotas(func(yield func(Quota) bool) { yield(Quota{Key: "producer_byte_rate", User: "alice", Limit: 1}) })
 	b.SetState(State{
@@ -57,6 +58,7 @@ func populated() *Broker {
 		},
 		Certificates: func(yield func(CertificateStore) bool) { yield(CertificateStore{"SSL", "key", 3000}) },
 		Ready:        func() error { return errors.New("fenced") },
+		Disks:        func() Disks { return Disks{Dirs: []Disk{{Path: "/data", Slow: true}}} },
 		Directories: func(yield func(Directory) bool) {
 			_ = yield(Directory{Path: "/d1", Full: true, FreeBytes: 5}) && yield(Directory{Path: "/d2", Offline: true, FreeBytes: -1})
 		},

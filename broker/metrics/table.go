@@ -51,6 +51,10 @@ const (
 	logDirOffline
 	logDirFull
 	logDirFree
+	diskSyncDuration
+	diskOldest
+	diskSlow
+	diskHandedOver
 	activeController
 	offlinePartitions
 	imbalancedPartitions
@@ -219,6 +223,14 @@ var table = [rowCount]Row{
 		"1 if the log directory's volume is full.", ""},
 	logDirFree: {"sluice_log_dir_free_bytes", Gauge, "bytes", []string{"log_dir"},
 		"Free space on the log directory's volume. Absent if unknown.", ""},
+	diskSyncDuration: {"sluice_disk_sync_duration_seconds", Histogram, "seconds", []string{"log_dir"},
+		"Duration of each sync in a log directory or the metadata directory.", "kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs"},
+	diskOldest: {"sluice_disk_oldest_write_seconds", Gauge, "seconds", []string{"log_dir"},
+		"Age of the directory's oldest write or sync that has not ended; 0 without one.", ""},
+	diskSlow: {"sluice_disk_slow", Gauge, "boolean", []string{"log_dir"},
+		"1 if the directory has work and has completed no sync within 0.5 s for a second. Both times scale with sluice.failover.timeout.ms.", ""},
+	diskHandedOver: {"sluice_disk_handed_over", Gauge, "boolean", nil,
+		"1 while the broker has left partitions to other replicas because a disk is stalled or too slow.", ""},
 
 	activeController: {"sluice_active_controller", Gauge, "boolean", nil,
 		"1 on the active controller, 0 on every other node.", "kafka.controller:type=KafkaController,name=ActiveControllerCount"},

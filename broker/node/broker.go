@@ -295,6 +295,7 @@ func (n *Node) serveClients() error {
 	state := n.inspected.Metrics()
 	state.Share = n.shares.Metrics
 	state.Services = n.serviceMetrics
+	state.Disks = n.diskMetrics
 	state.Certificates = n.tls.Metrics
 	state.Refusals = n.refusals.Metrics
 	for _, a := range n.addons {

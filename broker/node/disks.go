@@ -24,7 +24,7 @@ import (
 // timeDisks returns the node's file system with its directories timed. Memory needs no timing.
 func (n *Node) timeDisks() vfs.FS {
 	if n.options.Ephemeral {
-		n.timed = vfs.NewTimed(n.fs, nil)
+		n.timed = vfs.NewTimed(n.fs, nil, nil)
 		return n.fs
 	}
 	dirs := datadir.All(n.static, false)
@@ -32,7 +32,7 @@ func (n *Node) timeDisks() vfs.FS {
 		_, metadataDir := datadir.Directories(n.static, false)
 		dirs = []string{metadataDir}
 	}
-	n.timed = vfs.NewTimed(n.fs, dirs)
+	n.timed = vfs.NewTimed(n.fs, dirs, n.metrics.SyncObserver)
 	return n.timed
 }
 

@@ -49,6 +49,7 @@ func (n *Node) openUnlessFailed(ctx context.Context) error {
 func (n *Node) open(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
+	n.metrics = metrics.New(n.options.Version)
 	n.disk = datadir.NewDisk(n.timeDisks(), usesReserve)
 	dirs, metadataDir, err := datadir.Open(n.disk, n.static, datadir.Options{
 		AutoFormat: n.options.Dev || n.options.AutoFormat || n.options.Ephemeral, Ephemeral: n.options.Ephemeral, Dev: n.options.Dev,
@@ -65,7 +66,6 @@ func (n *Node) open(ctx context.Context) error {
 		n.activity.Stop()
 		return nil
 	})
-	n.metrics = metrics.New(n.options.Version)
 	n.metrics.SetQuotas(n.quotas.Metrics)
 	n.metrics.SetMemory(n.memory)
 	n.producers = n.newProducerBudget()
@@ -83,7 +83,7 @@ func (n *Node) open(ctx context.Context) error {
 		return err
 	}
 	quorum := inspect.Quorum{Controller: n.controller, FS: n.fs, Dir: metadataDir}
-	n.metrics.SetState(metrics.State{Ready: n.Ready, Quorum: quorum.Metrics, Services: n.serviceMetrics, Certificates: n.tls.Metrics})
+	n.metrics.SetState(metrics.State{Ready: n.Ready, Quorum: quorum.Metrics, Disks: n.diskMetrics, Services: n.serviceMetrics, Certificates: n.tls.Metrics})
 	if n.role == nil {
 		n.controller.Subscribe(n.apply)
 		n.isOpen.Store(true)

@@ -76,6 +76,10 @@ func (n *Node) inspectSelf() report.Node {
 	for _, cause := range n.tls.ReloadErrors() {
 		self.Renewals = append(self.Renewals, inspect.Shorten(cause))
 	}
+	n.reportDisks(&self)
+	if n.diskBlocked() { // the checks read files, so the report would wait for the disk that it is about
+		return self
+	}
 	for _, err := range []error{n.tls.CheckRestart(n.static, now), datadir.CheckRestart(n.fs, n.static, n.options.Ephemeral)} {
 		if err != nil {
 			self.StartErrors = append(self.StartErrors, inspect.Shorten(err.Error()))

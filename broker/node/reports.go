@@ -57,6 +57,9 @@ func (n *Node) reportTable() report.Table {
 		if !n.isOpen.Load() {
 			return nil
 		}
+		if n.diskBlocked() { // other rows would wait for the disk, and this one tells of it
+			return report.Table{report.OfNode.From(n.reportSelf)}.Describe(wanted)
+		}
 		return state.Describe(wanted)
 	})
 }

@@ -86,6 +86,18 @@ groups:
         annotations:
           summary: "{{ $labels.log_dir }} on {{ $labels.instance }} is full."
 
+      - alert: SluiceDiskSlow
+        expr: avg_over_time(sluice_disk_slow[2m]) > 0.5
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes to {{ $labels.log_dir }} on {{ $labels.instance }} are waiting for a slow or stalled disk."
+
+      - alert: SluiceDiskHandedOver
+        expr: max_over_time(sluice_disk_handed_over[10m]) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has left partitions to other replicas, because a disk was slow or stalled."
+
       - alert: SluiceLogDirFillingUp
         expr: predict_linear(sluice_log_dir_free_bytes[1h], 4 * 3600) < 0
         for: 15m

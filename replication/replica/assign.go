@@ -74,7 +74,7 @@ func (a *assigner) wanted(r *Replica) uuid.UUID {
 
 // registered reports whether r is assigned to directory, or assignments are unsupported.
 func (a *assigner) registered(r *Replica, directory uuid.UUID) bool {
-	return a.registeredAt(r.topicID, r.index, directory)
+	return a.registeredAt(r.topicID, r.index, directory) && !r.pausedInISR()
 }
 
 func (a *assigner) registeredAt(topic uuid.UUID, index int32, directory uuid.UUID) bool {

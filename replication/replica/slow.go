@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"slices"
 
 	"sluice/replication/isr"
@@ -12,7 +11,11 @@ import (
 // leaves the other partitions one by one, as on a full disk: it assigns their replicas to
 // metadata.DirectoryLost, and stops fetching them, or their leaders would take it back into the ISR.
 
-var errYielding = errors.New("a disk of this broker does not keep up")
+// diskBehind makes a fetcher wait until Replica.Ready, as on a full disk.
+type diskBehind struct{}
+
+func (diskBehind) Error() string { return "a disk of this broker does not keep up" }
+func (diskBehind) Unwrap() error { return &partition.StorageFull{} }
 
 // SetYielding makes the replicas leave the partitions that have enough others in sync, or return. It
 // does not block.
@@ -41,7 +44,20 @@ func (r *Replica) yieldsSlowDisk() bool {
 // pausedForSlowDisk returns an error if a follower must not fetch.
 func (r *Replica) pausedForSlowDisk() error {
 	if !r.yieldsSlowDisk() {
+		r.paused.Store(false)
 		return nil
 	}
-	return &partition.StorageFull{Dir: r.directory().Path(), Err: errYielding}
+	r.paused.Store(true)
+	r.set.assigner.check(r)
+	return diskBehind{}
+}
+
+// pausedInISR reports whether r must repeat its assignment, which removes it from the ISR again. An idle
+// follower pauses only at the next record, and may have rejoined by then.
+func (r *Replica) pausedInISR() bool {
+	if !r.paused.Load() || !r.yieldsSlowDisk() {
+		return false
+	}
+	p, ok := r.metadata()
+	return ok && slices.Contains(p.ISR, r.set.options.NodeID)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"sluice/internal/wake"
 )
@@ -19,10 +20,12 @@ type Timed struct {
 }
 
 // NewTimed wraps fsys. An operation counts for the innermost of dirs that contains its path.
-func NewTimed(fsys FS, dirs []string) *Timed {
+// observer returns, for each of them, a function that gets the duration of every successful sync, and
+// must not block.
+func NewTimed(fsys FS, dirs []string, observer func(dir string) func(time.Duration)) *Timed {
 	t := &Timed{FS: fsys, begun: wake.NewSignal()}
 	for _, dir := range dirs {
-		t.timers = append(t.timers, newTimer(dir, t.begun))
+		t.timers = append(t.timers, &Timer{dir: dir, created: time.Now(), begun: t.begun, observe: observer(dir)})
 	}
 	return t
 }

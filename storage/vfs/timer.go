@@ -1,7 +1,6 @@
 package vfs
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -17,20 +16,6 @@ const (
 	syncOfBytes                  // has reached the disk
 )
 
-// SyncBounds are the inclusive upper bounds of Times.Buckets.
-var SyncBounds = [...]time.Duration{
-	250 * time.Microsecond, time.Millisecond, 2500 * time.Microsecond, 10 * time.Millisecond, 25 * time.Millisecond,
-	100 * time.Millisecond, 250 * time.Millisecond, time.Second, 2500 * time.Millisecond, 10 * time.Second,
-}
-
-// Times are the totals of a directory.
-type Times struct {
-	Syncs   uint64
-	Sum     time.Duration           // of the syncs
-	Buckets [len(SyncBounds)]uint64 // each counts the syncs above the bound before its own
-	Oldest  time.Duration           // the age of the oldest write or sync that is running; 0 without one
-}
-
 // Progress is what a directory's disk has done since the last call of Timer.Progress.
 type Progress struct {
 	Running bool          // a write or sync has not ended
@@ -45,19 +30,15 @@ type Timer struct {
 	dir     string
 	created time.Time
 	begun   wake.Signal
+	observe func(time.Duration) // gets the duration of each sync
 
 	mu      sync.Mutex
 	running []time.Duration // when each operation began, after created; or noOperation
 	free    []int           // the indexes of running that have noOperation
-	times   Times
 	recent  Progress
 }
 
 const noOperation = -1
-
-func newTimer(dir string, begun wake.Signal) *Timer {
-	return &Timer{dir: dir, created: time.Now(), begun: begun}
-}
 
 // Dir returns the directory.
 func (t *Timer) Dir() string { return t.dir }
@@ -95,11 +76,7 @@ func (t *Timer) end(slot int, kind operation) {
 		return
 	}
 	took := time.Since(t.created) - began
-	t.times.Syncs++
-	t.times.Sum += took
-	if i, _ := slices.BinarySearch(SyncBounds[:], took); i < len(SyncBounds) {
-		t.times.Buckets[i]++
-	}
+	t.observe(took)
 	if kind == syncOfBytes && (!t.recent.Synced || took < t.recent.Fastest) {
 		t.recent.Synced, t.recent.Fastest = true, took
 	}
@@ -115,13 +92,11 @@ func (t *Timer) oldestLocked() (oldest time.Duration) {
 	return oldest
 }
 
-// Times returns the totals.
-func (t *Timer) Times() Times {
+// Oldest returns the age of the oldest write or sync that is running, or 0.
+func (t *Timer) Oldest() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	times := t.times
-	times.Oldest = t.oldestLocked()
-	return times
+	return t.oldestLocked()
 }
 
 // Progress returns what has happened since its last call, so it is for one observer.

@@ -27,6 +27,7 @@ func checks() []check {
 	services, tiering := report.OfServices.Names(), report.OfTiering.Names()
 	return []check{
 		{configs: members, run: checkOneQuorum},
+		{configs: members, run: checkDisks},
 		{run: checkNodes},
 		{configs: members, run: checkCertificates},
 		{configs: members, run: checkRestarts},
@@ -98,7 +99,7 @@ func checkNodes(c Cluster, f *findings) {
 			"start the controllers: a majority of controller.quorum.voters must run and reach each other; if they are lost, "+runRecover)
 	}
 	for _, id := range c.Fenced {
-		f.add(Warning, "broker-fenced", fmt.Sprintf("broker %d is stopped, or cannot reach the controller", id),
+		f.add(Warning, "broker-fenced", fmt.Sprintf("broker %d is stopped, cannot reach the controller, or has a stalled disk", id),
 			"start it and check its log, or unregister it if it is gone for good")
 	}
 }

@@ -63,6 +63,9 @@ func TestCheck(t *testing.T) {
 			"sluice.stray.partitions": `{"count":1}`, "sluice.memory.report": `{"nearLimit":{},"fullRegistryBytes":1,"fullGroups":true,"fullGroupMembers":true,"fullTransactions":true}`,
 			"sluice.under.min.isr.partitions": `{"count":1}`, queueFailures: `{"memory":1}`,
 		}}}},
+		"[disk-slow disk-handed-over]": {HasController: true, Brokers: []Broker{{Configs: map[string]string{
+			"sluice.node.report": `{"dev":true,"slowDisks":[{"dir":"/data","stalled":true}],"handedOver":"the disk of /data is stalled"}`,
+		}}}},
 		"[disk-full directory-offline]": {HasController: true, Brokers: []Broker{{Directories: disks}}},
 	} {
 		var codes []string

@@ -27,6 +27,16 @@ type Node struct {
 	Producers *Producers `json:"producers,omitempty"`
 	// SkippedConfigs is nil if every stored config is valid in the node's release of Kafka.
 	SkippedConfigs *SkippedConfigs `json:"skippedConfigs,omitempty"`
+	SlowDisks      []SlowDisk      `json:"slowDisks,omitempty"`
+	// HandedOver says which disk has made the broker leave partitions. It is empty once it has returned.
+	HandedOver string `json:"handedOver,omitempty"`
+}
+
+// SlowDisk is a directory whose writes are waiting for the disk.
+type SlowDisk struct {
+	Dir      string `json:"dir"`
+	Stalled  bool   `json:"stalled,omitempty"` // it makes no progress at all
+	OldestMs int64  `json:"oldestMs"`          // the age of its oldest write or sync
 }
 
 // Voter identifies a voter. Directory is empty if the voters are static.
