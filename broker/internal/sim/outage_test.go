@@ -150,10 +150,11 @@ func (n *node) copyTree(from *vfs.Mem, dir string, except []string) {
 	n.mustDamage(n.disk.SyncDir(dir))
 }
 
-// expectCommits suspends the other faults until every partition has a leader that can commit.
+// expectCommits suspends the other faults until every partition has a leader that can commit. With lost
+// messages, two voters may never keep a controller for long enough.
 func (w *world) expectCommits() {
 	weights := w.weights
-	w.weights = nil
+	w.weights, w.links.loss = nil, 0
 	commits := func() bool {
 		t, _ := w.metadata().Topic(topicName)
 		for p, registered := range t.Partitions {
@@ -172,5 +173,5 @@ func (w *world) expectCommits() {
 		t, _ := w.metadata().Topic(topicName)
 		w.fail(ruleTwoServe, "%+v", t.Partitions)
 	}
-	w.weights = weights
+	w.weights, w.links.loss = weights, w.loss
 }
