@@ -197,6 +197,15 @@ sluice_cleaner_uncleanable_partitions{log_dir="/d1"} 1
 	}
 }
 
+func TestScrape_WaitsForNoBlockedDisk(t *testing.T) {
+	b := New("")
+	b.SetState(State{
+		Disks:      func() Disks { return Disks{Blocked: true} },
+		Partitions: func(func(Partition) bool) { t.Error("the scrape has asked for the partitions") },
+	})
+	b.collect(newPage(io.Discard, expfmt.NewFormat(expfmt.TypeTextPlain), 1000))
+}
+
 // Every row of the table is exported, under a name and help that Prometheus' own checks accept.
 func TestTable_IsExportedWhole(t *testing.T) {
 	b := populated()

@@ -121,13 +121,17 @@ func (n *Node) takeStanceLocked(stance diskwatch.Stance) {
 	case leaves && !n.acting.shut && !n.registration.Unfenced():
 		n.acting.shut = true
 		n.gate.Shut()
-		n.clients.server.CloseConnections()
+		n.clients.server.CloseConnections("the broker has handed over its partitions")
 	case !leaves && n.acting.shut:
 		if err := n.gate.Open(); err != nil {
-			go n.fail(fmt.Errorf("cannot listen again after the disk has recovered: %w", err))
+			if !n.acting.portTaken {
+				go n.log.Error("cannot listen again after the disk has recovered; staying fenced and retrying", zap.Error(err))
+			}
+			n.acting.portTaken = true
+			n.timed.Begun().Notify() // or idle disks would bring no further tick
 			return
 		}
-		n.acting.shut = false
+		n.acting.shut, n.acting.portTaken = false, false
 	}
 	n.registration.WantFence(stance == diskwatch.Leave)
 }
@@ -156,7 +160,7 @@ const (
 
 // unlessStalled returns the result of a step of a stop, or abandons the step on a stalled disk. The next
 // start then recovers as after a crash, which loses nothing that was synced.
-func (n *Node) unlessStalled(step func() error) error {
+func (n *Node) unlessStalled(what string, step func() error) error {
 	if n.disks == nil {
 		return step()
 	}
@@ -172,8 +176,7 @@ func (n *Node) unlessStalled(step func() error) error {
 		}
 		for i, t := range n.timed.Timers() {
 			if _, silent := n.disks.Condition(i); silent >= stopPatience {
-				go n.log.Error("the disk has stalled; stopping without it", zap.String("dir", t.Dir()))
-				return fmt.Errorf("the disk of %s has completed no write for %s; the next start recovers the logs", t.Dir(), silent.Round(time.Second))
+				return fmt.Errorf("gave up %s: the disk of %s has completed no write for %s", what, t.Dir(), silent.Round(time.Second))
 			}
 		}
 	}

@@ -105,8 +105,9 @@ type Node struct {
 
 	acting struct { // on the decisions about the disks
 		sync.Mutex
-		shut  bool // the client listeners refuse connections
-		ended bool // set when the node begins to close
+		shut      bool // the client listeners refuse connections
+		portTaken bool // the last attempt to listen again has failed
+		ended     bool // set when the node begins to close
 	}
 
 	applied struct { // the last applied metadata

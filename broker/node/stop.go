@@ -16,7 +16,7 @@ import (
 // ctx ends first it aborts them. Later calls do nothing.
 func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 	n.servingStopped.Do(func() {
-		err = n.unlessStalled(func() error { return n.stopServing(ctx, hasQuorum) })
+		err = n.unlessStalled("completing the requests", func() error { return n.stopServing(ctx, hasQuorum) })
 	})
 	return err
 }
@@ -46,7 +46,7 @@ func (n *Node) stopServices(ctx context.Context) {
 // marks the shutdown as clean. Later calls do nothing.
 func (n *Node) Close(handover error) (err error) {
 	n.closed.Do(func() {
-		err = n.unlessStalled(n.close)
+		err = n.unlessStalled("closing the logs, which the next start recovers", n.close)
 		n.log.Info("stopped", zap.Bool("cleanly", err == nil && handover == nil))
 	})
 	return err

@@ -351,8 +351,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // CloseConnections closes the open connections, with whatever requests wait on them. It does not wait,
 // because closing a socket waits for a sendfile, and so for the disk.
-func (s *Server) CloseConnections() {
-	s.eachConn(func(c *Conn) { go c.close(errDraining) })
+func (s *Server) CloseConnections(reason string) {
+	s.eachConn(func(c *Conn) { go c.close(hangup(reason)) })
 }
 
 // shutdownWriteTimeout keeps a client that does not read from using up the time for a controlled

@@ -91,3 +91,43 @@ func TestCluster_OnlyAClientsOperationDelaysAStop(t *testing.T) {
 		}
 	})
 }
+
+// The leader's goroutine waits, as for a stalled disk. No fetch times out, since no time passes.
+func TestCluster_StepDownNeedsNoDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		defer w.stop()
+		voters := []int32{1, 2, 3}
+		var nodes []*node
+		for _, id := range voters {
+			nodes = append(nodes, w.add(id, voters, nil))
+		}
+		leader := w.active()
+		registerOn(t, leader)
+		synctest.Wait()
+		active := func() (ids []int32) {
+			synctest.Wait()
+			for _, n := range nodes {
+				if n != leader && n.Active() {
+					ids = append(ids, n.id)
+				}
+			}
+			return ids
+		}
+		nodes[leader.id%3].StepDown()
+		if ids := active(); len(ids) > 0 || !leader.Active() {
+			t.Fatalf("a follower has stepped down, and %v lead", ids)
+		}
+
+		resume := make(chan struct{})
+		leader.calls <- func() { <-resume }
+		leader.StepDown()
+		if ids := active(); len(ids) != 1 {
+			t.Errorf("%v have taken over", ids)
+		}
+		close(resume)
+		if next := w.active(); next == leader || w.create(next, "a") != nil {
+			t.Errorf("node %d leads, and cannot commit or is the old leader", next.id)
+		}
+	})
+}

@@ -115,7 +115,7 @@ const (
 	freeSpaceShare = 16
 )
 
-var zeros = sync.OnceValue(func() []byte { return aligned(maxGrowthBytes) })
+var zeros = sync.OnceValue(func() []byte { return vfs.Aligned(maxGrowthBytes) })
 
 // grow makes room for a frame that ends at end. It writes zeros, because the first write to a block
 // that is only allocated changes metadata too.

@@ -3,9 +3,9 @@ package journal
 import (
 	"encoding/binary"
 	"hash/crc32"
-	"unsafe"
 
 	"sluice/protocol/uuid"
+	"sluice/storage/vfs"
 )
 
 // A file is a header and a run of frames, each padded with zeros to whole blocks. All numbers are
@@ -32,15 +32,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func wholeBlocks(n int) int { return (n + blockBytes - 1) &^ (blockBytes - 1) }
 
-// aligned returns n zero bytes at an address that direct I/O accepts.
-func aligned(n int) []byte {
-	b := make([]byte, n+blockBytes)
-	skip := int(-uintptr(unsafe.Pointer(&b[0])) & (blockBytes - 1))
-	return b[skip : skip+n : skip+n]
-}
-
 func encodeHeader(salt uint64) []byte {
-	b := aligned(headerBytes)
+	b := vfs.Aligned(headerBytes)
 	copy(b[4:], magic)
 	binary.BigEndian.PutUint64(b[12:], salt)
 	binary.BigEndian.PutUint32(b, crc32.Checksum(b[4:20], castagnoli))

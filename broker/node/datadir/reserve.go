@@ -98,6 +98,11 @@ func (r *reserve) refill() error {
 func (r *reserve) allocateLocked(f vfs.File, offset, length int64) error {
 	end := offset + length
 	if r.sparse || f.Reserve(offset, length) {
+		if offset == 0 && !r.sparse {
+			// The first write to a preallocated block changes the file system's metadata, which a Probe
+			// must not wait for.
+			_, _ = f.WriteAt(make([]byte, min(length, vfs.BlockBytes)), 0)
+		}
 		return f.Truncate(end)
 	}
 	zeros := make([]byte, min(length, 1<<20))

@@ -59,3 +59,36 @@ func TestChannel_DisconnectsFromADeposedController(t *testing.T) {
 		})
 	}
 }
+
+// The node's own controller waits for its disk, and so knows of no election.
+func TestChannel_LeavesAStalledLocalController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const self, next = 1, 2
+		dialed := make(chan string, 100)
+		remote := transport.New(transport.Options{Log: zap.NewNop(), Dial: func(_ context.Context, _, address string) (net.Conn, error) {
+			dialed <- address
+			return nil, io.EOF
+		}})
+		defer remote.Close()
+		quorum := &elections{leaders: []int32{next, self}}
+		quorum.epoch.Store(1)
+		leaders := &Leaders{Quorum: quorum}
+		channel := Channel{
+			NodeID: self, Quorum: leaders, Remote: remote, AttemptTimeout: time.Minute, Log: zap.NewNop(),
+			Local: func(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			},
+		}
+		go func() { _, _ = channel.Request(t.Context(), kmsg.NewPtrBrokerHeartbeatRequest()) }()
+
+		leaders.tell(&leaderHint{ID: next, Host: "earlier", Port: 1, Epoch: 0})
+		time.Sleep(time.Second)
+		leaders.tell(&leaderHint{ID: next, Host: "next", Port: 1, Epoch: 3})
+		leaders.tell(&leaderHint{ID: next, Host: "late", Port: 1, Epoch: 2})
+		time.Sleep(time.Second)
+		if len(dialed) == 0 || <-dialed != "next:1" {
+			t.Error("the request has not gone to the controller of the latest epoch")
+		}
+	})
+}
