@@ -3,6 +3,7 @@ package server
 import (
 	"math/bits"
 	"sync"
+	"unsafe"
 	"weak"
 
 	"sluice/internal/memory"
@@ -24,11 +25,19 @@ const (
 
 var pools [hugeClass - smallestClass]sync.Pool
 
-// huge has the free buffers of the classes from hugeClass on, until the next garbage collection. A sync.Pool
-// would keep one of each class alive, which no budget counts, and can miss one that it keeps.
+// huge has the free buffers of the classes from hugeClass on, until the garbage collector takes them. A
+// sync.Pool would keep one of each class alive, which no budget counts, and can miss one that it keeps.
 var huge struct {
 	sync.Mutex
-	free [largestClass - hugeClass + 1][]weak.Pointer[Buffer]
+	free [largestClass - hugeClass + 1][]freeArray
+}
+
+// A freeArray refers to the bytes of a free buffer, and not to the Buffer. A slice that nobody reads any
+// more, as on the stack of a goroutine that waits for a processor, keeps the bytes alive beyond the Buffer.
+// The next frame would then be allocated beside them.
+type freeArray struct {
+	first weak.Pointer[byte]
+	bytes int
 }
 
 // takeFree returns a free buffer of a class, or nil.
@@ -40,7 +49,10 @@ func takeFree(class int) (b *Buffer) {
 	huge.Lock()
 	defer huge.Unlock()
 	for free := &huge.free[class-hugeClass]; b == nil && len(*free) > 0; *free = (*free)[:len(*free)-1] {
-		b = (*free)[len(*free)-1].Value()
+		last := (*free)[len(*free)-1]
+		if first := last.first.Value(); first != nil {
+			b = &Buffer{B: unsafe.Slice(first, last.bytes)[:0]}
+		}
 	}
 	return b
 }
@@ -86,5 +98,5 @@ func (b *Buffer) Free() {
 	}
 	huge.Lock()
 	defer huge.Unlock()
-	huge.free[class-hugeClass] = append(huge.free[class-hugeClass], weak.Make(b))
+	huge.free[class-hugeClass] = append(huge.free[class-hugeClass], freeArray{first: weak.Make(unsafe.SliceData(b.B)), bytes: cap(b.B)})
 }
