@@ -27,6 +27,7 @@ import (
 	"sluice/broker/api/produce"
 	"sluice/broker/backend"
 	"sluice/broker/config"
+	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/metrics/telemetry"
@@ -77,6 +78,9 @@ type Deps struct {
 
 	// DisconnectGraceMs is sluice.group.disconnect.grace.ms.
 	DisconnectGraceMs int64
+
+	// Contact tells whether the broker is cut off from the other nodes. It may be nil.
+	Contact *cutoff.Watch
 
 	// Cleared belongs to the test controls. It may be nil.
 	Cleared *cleared.Set
@@ -142,7 +146,7 @@ func (h *Handlers) route() {
 	}
 	h.fetching = &fetch.Handler{
 		Node: &h.Node, Stopping: h.Stopping, Replicas: h.Replicas, Waiting: h.Waiting, Sessions: h.Sessions,
-		OffsetChecks: h.OffsetChecks, Cleared: h.Cleared,
+		OffsetChecks: h.OffsetChecks, Contact: h.Contact, Cleared: h.Cleared,
 	}
 	h.callee = &nodecall.Handler{
 		Pipeline: h.Pipeline, Calls: h.Calls, Pulse: h.Pulse, Produce: h.producing, Shares: h.Shares,

@@ -13,6 +13,7 @@ import (
 	"sluice/broker/api"
 	"sluice/broker/api/autocreate"
 	"sluice/broker/api/refusal"
+	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/metrics/telemetry"
@@ -43,6 +44,7 @@ import (
 type role struct {
 	clients        listenerGroup
 	gate           *listener.Gate // of the client listeners
+	contact        *cutoff.Watch  // nil if fast failover is off
 	registration   *lifecycle.Broker
 	replicas       *replica.Set
 	fetchers       *fetcher.Set
@@ -73,6 +75,7 @@ type role struct {
 // background the goroutines that it leaves running.
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
+	n.watchContact(background)
 	n.openPartitions()
 	n.refusals = refusal.NewLog(n.log, n.clock)
 	n.openState()
@@ -195,6 +198,7 @@ func (n *Node) newScrubber() *replica.Scrubber {
 // group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
 func (n *Node) openCoordinators() {
 	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Memory: n.memory, Dev: n.options.Dev}
+	node.Contact = n.contact
 	forGroups := node
 	forGroups.LostEpochEnd = n.lostEpochs.End
 	forGroups.Peers = n.newPeers("idle-offsets")
@@ -266,6 +270,7 @@ func (n *Node) serveClients() error {
 	deps.Peers = n.newPeers("transaction-partitions")
 	deps.Replicas, deps.ProducerChecks, deps.OffsetChecks = replicaTable{n.replicas}, n.producerChecks, n.offsetChecks
 	deps.Waiting = n.waiting
+	deps.Contact = n.contact
 	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
 	deps.Sessions.UseMemory(n.memory.Pool(memory.FetchSessions))
 	deps.Listeners = advertise.NewResolver(n.liveAdvertised(), n.options.PublishedPort, n.options.ForwardedPort)

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"sync"
+	"time"
 
+	"sluice/broker/cutoff"
 	"sluice/broker/node/lifecycle"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
@@ -17,6 +20,18 @@ func (n *Node) newPulses() *lifecycle.Pulses {
 	client := transport.New(n.transportOptions(n.peerClientID("pulses"), n.static.ControllerListenerName()))
 	n.closers = append(n.closers, client.Close)
 	return lifecycle.NewPulses(n.nodeID(), n.clusterID, n.static.FailoverTimeoutMs, client, n.disks, &n.leaders, monotonicMs(), n.log)
+}
+
+// watchContact starts the watch that sends clients away while the broker is cut off.
+func (n *Node) watchContact(background context.Context) {
+	if n.pulses == nil {
+		return
+	}
+	n.contact = cutoff.New(cutoff.Options{
+		Timeout:    time.Duration(n.static.FailoverTimeoutMs) * time.Millisecond,
+		Unanswered: n.pulses.Unanswered, CloseQuiet: n.clients.server.CloseQuiet, Log: n.log,
+	})
+	n.running.Go(func() { n.contact.Run(background) })
 }
 
 // peerClients are the clients that newPeers has made. The start adds to them while metadata is

@@ -494,3 +494,40 @@ type pipeAddr struct{}
 
 func (pipeAddr) Network() string { return "pipe" }
 func (pipeAddr) String() string  { return "pipe" }
+
+func TestServer_CloseQuietSparesConnectionsThatProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pipes := newPipeListener()
+		s := New(Options{Listeners: []ListenerConfig{{Listeners: []net.Listener{pipes}}}, Dispatcher: dispatcherFunc(func(r *Request) Reply {
+			if string(r.Body) == "wait" {
+				return Later(r.Pending())
+			}
+			return echo(r)
+		})})
+		s.Serve()
+		defer s.Shutdown(t.Context())
+		dial := func() client { return client{t, pipes.dial()} }
+		idle, waiting, pipelining, busy, uploading, downloading := dial(), dial(), dial(), dial(), dial(), dial()
+		waiting.send(1, "wait")
+		pipelining.send(1, "wait")
+		downloading.send(1, "late")
+		upload := requestBytes(1, "slow")
+		uploading.Write(upload[:8])
+		time.Sleep(2 * time.Second)
+		pipelining.send(2, "wait")
+		busy.send(1, "x")
+		busy.expect(1, "x")
+		synctest.Wait()
+
+		s.CloseQuiet(time.Second)
+		synctest.Wait()
+		for _, c := range []client{idle, waiting, pipelining} {
+			c.expectClosed()
+		}
+		busy.send(2, "x")
+		busy.expect(2, "x")
+		uploading.Write(upload[8:])
+		uploading.expect(1, "slow")
+		downloading.expect(1, "late")
+	})
+}

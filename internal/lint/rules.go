@@ -18,7 +18,7 @@ var layers = strings.Fields(`
 	addon/...
 	broker/node/... broker/addon broker/api/... broker/web/... broker/share/... broker/afterloss broker/txnflow
 	broker/testhook/... broker/peer/... broker/security/... broker/backend broker/metrics/... broker/coordinator/...
-	broker/fetchsession broker/delayed broker/server/... broker/service broker/config broker/memnet
+	broker/fetchsession broker/delayed broker/cutoff broker/server/... broker/service broker/config broker/memnet
 	client/...
 	replication/... storage/... protocol/... internal/...`)
 
@@ -116,7 +116,7 @@ var systemTime = []string{
 	// Other systems keep real time.
 	"addon/bucket/objstore", "addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "storage/backlog", "broker/security/ssl",
 	// Failure detection, sockets and requests between nodes.
-	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/memory", "internal/progress", "broker/web",
+	"broker/coordinator", "broker/cutoff", "broker/delayed", "broker/memnet", "broker/server", "internal/memory", "internal/progress", "broker/web",
 	"broker/node/...", "broker/peer/localclient", "broker/peer/outage", "broker/peer/topiclog",
 	"broker/service", "addon/balancer", "addon/bucket/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",

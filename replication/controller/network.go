@@ -7,7 +7,6 @@ import (
 	"net"
 	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,7 +97,7 @@ func (n *tcpNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 				_ = conn.Close() // nothing was sent
 				return
 			}
-			if !connectionRefused(err) {
+			if !transport.Refused(err) {
 				return
 			}
 		}
@@ -106,10 +105,4 @@ func (n *tcpNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 			gone()
 		}
 	})
-}
-
-// connectionRefused reports whether the peer's host refused the connection.
-func connectionRefused(err error) bool {
-	const wsaeConnRefused = syscall.Errno(10061) // Windows
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeConnRefused)
 }

@@ -60,7 +60,7 @@ func (c *Controller) send(e quorum.Envelope) {
 
 // requestFailed passes a failed request to the core.
 func (c *Controller) requestFailed(e quorum.Envelope, err error) {
-	if !connectionRefused(err) {
+	if !transport.Refused(err) {
 		c.core.Failed(e.To, e.ID)
 	} else if c.core.ConnectionRefused(e.To, e.ID) {
 		c.log.Info("quorum leader refuses connections", zap.Int32("leader", int32(e.To)))

@@ -14,6 +14,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,6 +75,12 @@ func (u *Unreachable) Error() string { return fmt.Sprintf("%s: %v", u.Node, u.Er
 
 // Unwrap returns the cause.
 func (u *Unreachable) Unwrap() error { return u.Err }
+
+// Refused reports whether the peer's host refused the connection.
+func Refused(err error) bool {
+	const wsaeConnRefused = syscall.Errno(10061) // Windows
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeConnRefused)
+}
 
 // Unsupported reports that the two sides share no version of a request. Nothing was sent.
 type Unsupported struct {

@@ -6,6 +6,7 @@ import (
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/backend"
+	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/testhook/cleared"
@@ -15,7 +16,7 @@ import (
 	"sluice/replication/partition"
 )
 
-// Handler serves Fetch on a broker. Only Cleared may be nil.
+// Handler serves Fetch on a broker. Only Cleared and Contact may be nil.
 type Handler struct {
 	*pipeline.Node
 	Stopping     func() bool // no fetch waits once it is true
@@ -23,7 +24,8 @@ type Handler struct {
 	Waiting      *delayed.Purgatory
 	Sessions     *fetchsession.Cache
 	OffsetChecks backend.OffsetChecks // hold consumers back while a new leader looks for a loss
-	Cleared      *cleared.Set         // of the test controls
+	Contact      *cutoff.Watch
+	Cleared      *cleared.Set // of the test controls
 }
 
 // Serve responds with records, now or after a wait for them.
@@ -33,6 +35,9 @@ func (h *Handler) Serve(c *pipeline.Context, request *kmsg.FetchRequest) pipelin
 	f.minBytes = min(int(request.MinBytes), f.maxBytes)
 	if request.IsolationLevel < int8(partition.ReadUncommitted) || request.IsolationLevel > int8(partition.ReadCommitted) {
 		return f.refuse(kerr.UnknownServerError)
+	}
+	if f.follower != partition.NoBroker {
+		h.Contact.FollowerFetched()
 	}
 	session, err := h.Sessions.Begin(sessionRequest(request), c.NowMs)
 	if err != nil {

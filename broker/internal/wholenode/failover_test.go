@@ -1,10 +1,14 @@
 package wholenode
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
 )
@@ -42,4 +46,56 @@ func TestFailover_IsolatedNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The clients still reach the isolated node, which believes that it leads and coordinates. Their
+// timeouts and the age of their metadata are far longer than the time that they get here.
+func TestFailover_ClientsLeaveAnIsolatedNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := startLab(t, 3, broker.Config{})
+		l.Must(l.Nodes[0].CreateTopic(l.Ctx, broker.Topic{Name: "t", Partitions: 1}))
+		connect := func(options ...kgo.Opt) *kgo.Client {
+			return l.Connect(append(options, kgo.MetadataMinAge(250*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))...)
+		}
+		producer := connect()
+		consumers := []*kgo.Client{
+			connect(kgo.ConsumeTopics("t"), kgo.FetchMaxWait(20*time.Millisecond)),
+			connect(kgo.ConsumeTopics("t"), kgo.ConsumerGroup("g"), kgo.DisableAutoCommit()),
+		}
+		passes := func(value string, within time.Duration) {
+			ctx, cancel := context.WithTimeout(l.Ctx, within)
+			defer cancel()
+			l.Must(producer.ProduceSync(ctx, kgo.StringRecord(value)).FirstErr())
+			for i, cl := range consumers {
+				if records := cl.PollFetches(ctx).Records(); len(records) != 1 || string(records[0].Value) != value || ctx.Err() != nil {
+					t.Fatalf("%s: consumer %d gets %d records: %v", value, i, len(records), ctx.Err())
+				}
+			}
+			l.Must(consumers[1].CommitUncommittedOffsets(ctx))
+		}
+		passes("before", time.Minute)
+		for node := int32(1); node <= 3; node++ { // each is the coordinator or the controller at some time
+			l.Eventually("the ISR is full", func() bool { return len(l.Partition().ISR) == 3 })
+			l.Must(l.Controls.MoveLeader(l.Ctx, "t", 0, node))
+			passes("after a move", time.Minute)
+			time.Sleep(3 * time.Second)
+			l.Must(l.Controls.IsolateNode(l.Ctx, node))
+			passes("while isolated", 8*time.Second)
+			l.Must(l.Controls.HealNode(l.Ctx, node))
+
+			// A client that only commits has no failed fetch that would make it renew its metadata.
+			l.Eventually("the ISR is full", func() bool { return len(l.Partition().ISR) == 3 })
+			committer, offsets := kadm.NewClient(connect()), kadm.Offsets{}
+			offsets.AddOffset("t", 0, 0, -1)
+			l.Must(committer.CommitAllOffsets(l.Ctx, "outside", offsets))
+			time.Sleep(3 * time.Second)
+			coordinator := committer.FindGroupCoordinators(l.Ctx, "outside")["outside"].NodeID
+			l.Must(l.Controls.IsolateNode(l.Ctx, coordinator))
+			ctx, cancel := context.WithTimeout(l.Ctx, 4500*time.Millisecond) // less than a commit's timeout on the broker
+			l.Must(committer.CommitAllOffsets(ctx, "outside", offsets))
+			cancel()
+			l.Must(l.Controls.HealNode(l.Ctx, coordinator))
+		}
+	})
 }

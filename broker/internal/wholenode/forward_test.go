@@ -15,7 +15,8 @@ import (
 )
 
 // A client that gives up on an isolated broker repeats its request elsewhere, so that broker must
-// drop it. A client that waits, or that exits without waiting for the response, still gets its way.
+// drop it. A client that waits, or that exits without waiting for the response, still gets its way
+// after a short outage. In a long one, the broker closes the connection, and the client repeats it too.
 func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -23,7 +24,8 @@ func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
 		topicIsDeleted bool
 	}{
 		"gives up":             {5 * time.Second, 6 * time.Second, false},
-		"waits":                {time.Minute, 6 * time.Second, true},
+		"waits":                {time.Minute, time.Second, true},
+		"is sent away":         {time.Minute, 6 * time.Second, false},
 		"sends and then exits": {time.Millisecond, 100 * time.Millisecond, true},
 	} {
 		for node := range int32(3) { // One of them is the active controller.

@@ -94,6 +94,13 @@ func (p *Pulses) Silent() []metadata.Silence {
 	return p.mu.detector.Silent(p.nowMs())
 }
 
+// Unanswered is liveness.Detector.Unanswered.
+func (p *Pulses) Unanswered() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.detector.Unanswered(p.nowMs())
+}
+
 // Serve answers noderpc.Pulse.
 func (p *Pulses) Serve(payload []byte) ([]byte, error) {
 	var call pulseCall
@@ -190,6 +197,8 @@ func (p *Pulses) send(ctx context.Context, to transport.Node, e liveness.Envelop
 		witnessed = p.mu.detector.Replied(e, reply.Reply)
 	case errors.Is(err, kerr.UnsupportedVersion):
 		p.mu.detector.Unsupported(e, nowMs)
+	case transport.Refused(err), errors.As(err, new(*kerr.Error)):
+		p.mu.detector.Refused(e)
 	default:
 		p.mu.detector.Failed(e)
 	}

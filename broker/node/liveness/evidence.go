@@ -35,6 +35,7 @@ func (d *Detector) Replied(e Envelope, r Reply) (witnessed bool) {
 		return false
 	}
 	v.inFlight = false
+	v.unanswered = false
 	for _, id := range e.Pulse.Missed {
 		switch m := d.members[id]; {
 		case m == nil || m.heardMs >= e.sentMs:

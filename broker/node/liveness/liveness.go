@@ -82,6 +82,9 @@ type voter struct {
 	owed     bool  // set by each round, cleared when the pulse is sent
 	inFlight bool  // from Tick until the driver reports the outcome
 	skipMs   int64 // rounds leave the voter out until then; set by Unsupported
+	// unanswered is set, with askedMs, by the first pulse after an answer or a refusal, which clear it.
+	unanswered bool
+	askedMs    int64
 }
 
 // member is a watched broker. Each of its pulses replaces the whole value.
@@ -189,6 +192,9 @@ func (d *Detector) Tick(epoch metadata.BrokerEpoch, nowMs int64) []Envelope {
 		if v.ready() {
 			v.owed = false
 			v.inFlight = true
+			if !v.unanswered {
+				v.unanswered, v.askedMs = true, nowMs
+			}
 			envelopes = append(envelopes, Envelope{To: v.id, Pulse: pulse, sentMs: nowMs})
 		}
 	}

@@ -1,0 +1,42 @@
+package cutoff
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/zap"
+)
+
+func TestWatch_ClosesConnectionsOnlyWithoutVotersAndFollowers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var unanswered, closed atomic.Bool
+		w := New(Options{Timeout: 2 * time.Second, Unanswered: unanswered.Load, CloseQuiet: func(time.Duration) { closed.Store(true) }, Log: zap.NewNop()})
+		go w.Run(t.Context())
+		for _, step := range []struct {
+			name                    string
+			voters, followers, want bool
+		}{
+			{"it has never had a follower", false, false, false},
+			{"only the controllers are gone", false, true, false},
+			{"it is cut off", false, false, true},
+			{"it is connected again", true, true, false},
+			{"it leads nothing", true, false, false},
+		} {
+			unanswered.Store(!step.voters)
+			for i := range 8 {
+				if step.followers {
+					w.FollowerFetched()
+				}
+				time.Sleep(500 * time.Millisecond)
+				if i == 0 { // it needs a check to notice the change
+					closed.Store(false)
+				}
+			}
+			if closed.Load() != step.want || w.LeastFetchWait() > 0 != step.want {
+				t.Errorf("%s: closed is %v, and a Fetch waits for %v", step.name, closed.Load(), w.LeastFetchWait())
+			}
+		}
+	})
+}
