@@ -115,7 +115,7 @@ func (d *device) wait(takes func(speed) time.Duration) {
 	}
 }
 
-// fill takes all free space.
+// fill takes all free space, also what becomes free later, as a runaway log file does.
 func (d *device) fill(t *testing.T) (undo func()) {
 	t.Helper()
 	// ext4 keeps what fallocate has got before it fails, and cat takes the rest.
@@ -123,7 +123,19 @@ func (d *device) fill(t *testing.T) (undo func()) {
 	if strings.Count(string(out), "No space left on device") != 2 {
 		t.Fatalf("%s is not full: %s", d.dir, out)
 	}
-	return func() { run(t, "rm", "--force", filepath.Join(d.dir, "most"), filepath.Join(d.dir, "rest")) }
+	ctx, stop := context.WithCancel(t.Context())
+	var filling sync.WaitGroup
+	filling.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+			_ = exec.Command("sh", "-c", `cat /dev/zero >> "$0/rest"`, d.dir).Run() // It ends with ENOSPC.
+		}
+	})
+	t.Cleanup(filling.Wait)
+	return func() {
+		stop()
+		filling.Wait()
+		run(t, "rm", "--force", filepath.Join(d.dir, "most"), filepath.Join(d.dir, "rest"))
+	}
 }
 
 // turnReadOnly reports an error to ext4, which then refuses all writes, also to open files. Before

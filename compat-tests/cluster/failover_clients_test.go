@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,12 +19,12 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
-var clientLog = flag.String("client-log", "", "the client of the failover matrix whose requests are logged, such as writer or workers-0")
+var clientLog = flag.String("client-log", "", "the clients of the failover matrix whose requests are logged: any of writer, readers and workers")
 
 // fastFailover has the settings of docs/operate/cluster.md.
 var fastFailover = []kgo.Opt{
-	kgo.ProduceRequestTimeout(2 * time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.MetadataMinAge(250 * time.Millisecond),
-	kgo.FetchMaxWait(500 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+	kgo.ProduceRequestTimeout(2 * time.Second), kgo.RequestTimeoutOverhead(500 * time.Millisecond), kgo.MetadataMinAge(250 * time.Millisecond),
+	kgo.MetadataMaxAge(time.Second), kgo.FetchMaxWait(500 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 }
 
 // failoverClients are a producer, and for each node a consumer group and a share group that it
@@ -92,8 +93,8 @@ func groupCoordinatedBy(t *testing.T, cl *kgo.Client, prefix string, node int32)
 
 func (c *failoverClients) open(life context.Context, t *testing.T, name string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	if name == *clientLog {
-		options = append(options, kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelDebug, func() string { return time.Now().Format("15:04:05.000 ") })))
+	if *clientLog != "" && strings.Contains(*clientLog, strings.Split(name, "-")[0]) {
+		options = append(options, kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelDebug, func() string { return time.Now().Format("15:04:05.000 ") + name + " " })))
 	}
 	// Without AlwaysRetryEOF, franz-go takes a node that dies during a handshake for a wrong TLS setting.
 	cl, err := kgo.NewClient(slices.Concat(fastFailover, options, []kgo.Opt{kgo.SeedBrokers(c.seeds...), kgo.WithContext(life), kgo.AlwaysRetryEOF()})...)

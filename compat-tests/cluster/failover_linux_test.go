@@ -23,6 +23,7 @@ import (
 var (
 	matrixBrokers = flag.String("failover-brokers", "", "a regular expression for the brokers of the failover matrix, Sluice and Kafka; empty for no matrix")
 	matrixCells   = flag.String("failover-cells", "", "a regular expression for its cells, such as 'frozen, controller'")
+	nodeLogs      = flag.Bool("failover-logs", false, "log the nodes' output after each cell")
 	gapLimit      = flag.Duration("failover-limit", 20*time.Second, "the gap after which it gives up on a cell")
 )
 
@@ -213,7 +214,7 @@ func (c *failoverCluster) launch() {
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		metadata, err := kadm.NewClient(c.admin).BrokerMetadata(ctx)
+		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.admin) // kadm would respond from its cache
 		if err == nil && len(metadata.Brokers) < len(c.nodes) {
 			err = fmt.Errorf("%d brokers", len(metadata.Brokers))
 		}
@@ -246,6 +247,11 @@ func (c *failoverCluster) run(cell cell, report func(longest [flowKinds]time.Dur
 		c.t.Logf("    %v: %.1f s, until %.1f s", f, meter.flows[f].longest.Seconds(), meter.flows[f].ending.Seconds())
 	}
 	c.logReplicas(node)
+	if *nodeLogs {
+		for i, n := range c.nodes {
+			c.t.Logf("the last output of node %d:\n%s", i+1, n.(interface{ Output() string }).Output())
+		}
+	}
 	undo()
 	c.launch()
 }
