@@ -142,7 +142,7 @@ func New(node pipeline.Node, deps Deps) *Handlers {
 func (h *Handlers) route() {
 	h.producing = &produce.Handler{
 		Node: &h.Node, TopicConfig: h.TopicConfig, Replicas: h.Replicas, Waiting: h.Waiting, ProducerChecks: h.ProducerChecks,
-		OffsetChecks: h.OffsetChecks, Transactions: h.txns, Queues: &h.queues, Shares: h.Shares, SchemaValidator: h.SchemaValidator,
+		OffsetChecks: h.OffsetChecks, Transactions: h.txns, Queues: &h.queues, Contact: h.Contact, Shares: h.Shares, SchemaValidator: h.SchemaValidator,
 	}
 	h.fetching = &fetch.Handler{
 		Node: &h.Node, Stopping: h.Stopping, Replicas: h.Replicas, Waiting: h.Waiting, Sessions: h.Sessions,

@@ -5,8 +5,8 @@
 // minutes. A closed connection makes every client look at once.
 //
 // The broker cannot know whether it is cut off or the others have failed. So it goes on serving whatever
-// it can, and closes only the connections that wait or are idle. While a follower still fetches, the
-// fault is the controllers', and it closes none.
+// it can: it closes only the connections that wait or are idle, and refuses only the writes that would
+// wait. While a follower still fetches, the fault is the controllers', and it does neither.
 //
 // A Watch is safe for concurrent use. A nil one never finds the broker cut off.
 package cutoff
@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/wake"
+	"sluice/replication/metadata"
 )
 
 // checksPerTimeout makes two checks fall within the 500 ms for which a ShareFetch waits by default.
@@ -56,13 +57,18 @@ func (w *Watch) FollowerFetched() {
 	}
 }
 
-// CutOff reports whether other brokers have probably taken over this one's partitions.
-func (w *Watch) CutOff() bool { return w != nil && w.cutOff.Load() }
+func (w *Watch) isCutOff() bool { return w != nil && w.cutOff.Load() }
+
+// Replaced reports whether another broker has probably taken over a partition that this one leads. It
+// can commit nothing there anyway, because that takes the other replicas in sync. The topic may be nil.
+func (w *Watch) Replaced(t *metadata.Topic, partition int32) bool {
+	return w.isCutOff() && t != nil && int(partition) < len(t.Partitions) && len(t.Partitions[partition].ISR) > 1
+}
 
 // LeastFetchWait returns how long a Fetch that finds no records must wait at least. While the broker is
 // cut off, a consumer that polls faster would never look quiet.
 func (w *Watch) LeastFetchWait() time.Duration {
-	if !w.CutOff() {
+	if !w.isCutOff() {
 		return 0
 	}
 	return 3 * w.interval

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"sluice/replication/metadata"
 )
 
 func TestWatch_ClosesConnectionsOnlyWithoutVotersAndFollowers(t *testing.T) {
@@ -33,6 +35,10 @@ func TestWatch_ClosesConnectionsOnlyWithoutVotersAndFollowers(t *testing.T) {
 				if i == 0 { // it needs a check to notice the change
 					closed.Store(false)
 				}
+			}
+			topic := &metadata.Topic{Partitions: []metadata.Partition{{ISR: []metadata.BrokerID{1, 2}}, {ISR: []metadata.BrokerID{1}}}}
+			if replicated, alone := w.Replaced(topic, 0), w.Replaced(topic, 1); replicated != step.want || alone {
+				t.Errorf("%s: Replaced is %v with a follower, and %v without", step.name, replicated, alone)
 			}
 			if closed.Load() != step.want || w.LeastFetchWait() > 0 != step.want {
 				t.Errorf("%s: closed is %v, and a Fetch waits for %v", step.name, closed.Load(), w.LeastFetchWait())

@@ -356,7 +356,7 @@ func (s *Server) CloseConnections(reason string) {
 }
 
 // CloseQuiet closes the connections that have neither received nor sent anything for so long, with the
-// requests that wait on them. It spares one that is still receiving a request or sending a response.
+// requests that wait on them. It spares a new one, and one that is receiving a request or sending a response.
 func (s *Server) CloseQuiet(quiet time.Duration) {
 	s.eachConn(func(c *Conn) {
 		if c.isQuietFor(quiet) {
@@ -368,6 +368,10 @@ func (s *Server) CloseQuiet(quiet time.Duration) {
 func (c *Conn) isQuietFor(d time.Duration) bool {
 	c.queue.Lock()
 	defer c.queue.Unlock()
+	// franz-go takes a close before the first response after ApiVersions for a missing login, and gives up.
+	if c.queue.sent < 2 {
+		return false
+	}
 	readAt := time.Duration(c.quietSince.Load())
 	// A request that must follow a waiting one keeps the reader from awaiting the next.
 	waits := c.queue.first != nil && time.Since(c.queue.first.ReceivedAt) >= d

@@ -506,8 +506,15 @@ func TestServer_CloseQuietSparesConnectionsThatProgress(t *testing.T) {
 		})})
 		s.Serve()
 		defer s.Shutdown(t.Context())
-		dial := func() client { return client{t, pipes.dial()} }
-		idle, waiting, pipelining, busy, uploading, downloading := dial(), dial(), dial(), dial(), dial(), dial()
+		dial := func(requests int) client {
+			c := client{t, pipes.dial()}
+			for range requests {
+				c.send(0, "x")
+				c.expect(0, "x")
+			}
+			return c
+		}
+		idle, waiting, pipelining, busy, uploading, downloading, young := dial(2), dial(2), dial(2), dial(2), dial(2), dial(2), dial(1)
 		waiting.send(1, "wait")
 		pipelining.send(1, "wait")
 		downloading.send(1, "late")
@@ -524,8 +531,10 @@ func TestServer_CloseQuietSparesConnectionsThatProgress(t *testing.T) {
 		for _, c := range []client{idle, waiting, pipelining} {
 			c.expectClosed()
 		}
-		busy.send(2, "x")
-		busy.expect(2, "x")
+		for _, c := range []client{busy, young} {
+			c.send(2, "x")
+			c.expect(2, "x")
+		}
 		uploading.Write(upload[8:])
 		uploading.expect(1, "slow")
 		downloading.expect(1, "late")

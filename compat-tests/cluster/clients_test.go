@@ -65,6 +65,7 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 		case <-tick.C:
 			tick.Reset(h.rush.shorten(h.interval))
 		}
+		key, _ := h.key.Load().([]byte)
 		for partition := range h.width {
 			for range burst {
 				if cl.BufferedProduceRecords() >= h.bufferedRecords() {
@@ -72,7 +73,7 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 				}
 				v := value{writer, numbers[partition]}
 				numbers[partition]++
-				cl.Produce(life, &kgo.Record{Topic: h.topic, Partition: partition, Value: []byte(v.String())}, func(r *kgo.Record, err error) {
+				cl.Produce(life, &kgo.Record{Topic: h.topic, Partition: partition, Key: key, Value: []byte(v.String())}, func(r *kgo.Record, err error) {
 					if err != nil && life.Err() != nil {
 						return
 					}

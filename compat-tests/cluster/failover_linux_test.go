@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"maps"
@@ -74,7 +75,7 @@ func failoverCells() (cells []cell) {
 		{fault: "disk slow", inject: func(c *failoverCluster, node int) func() {
 			return c.devices[node].setSpeed(speed{flush: time.Second, perMiB: 10 * time.Second})
 		}},
-		{fault: "disk full", inject: func(c *failoverCluster, node int) func() { return c.afterKill(node, c.devices[node].fill(c.t)) }},
+		{fault: "disk full", inject: (*failoverCluster).fillDisk},
 		{fault: "disk read-only", inject: func(c *failoverCluster, node int) func() { return c.afterKill(node, c.devices[node].turnReadOnly(c.t)) }},
 	} {
 		cells = append(cells, c, cell{fault: c.fault, controller: true, inject: c.inject})
@@ -310,6 +311,18 @@ func (c *failoverCluster) afterKill(node int, repair func()) func() {
 		c.nodes[node].Kill()
 		repair()
 	}
+}
+
+// fillDisk also makes the records larger. Small ones would fit into the space that the logs have preallocated.
+func (c *failoverCluster) fillDisk(node int) (undo func()) {
+	relieve := c.devices[node].fill(c.t)
+	key := make([]byte, 8<<10)
+	rand.Read(key)
+	c.clients.key.Store(key)
+	return c.afterKill(node, func() {
+		c.clients.key.Store([]byte(nil))
+		relieve()
+	})
 }
 
 // crashAll kills all nodes, and at once starts all but one. A gap includes their start.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,6 +33,7 @@ type history struct {
 	width    int32         // the number of its partitions
 	interval time.Duration // between their bursts
 	rush     *rush         // shortens the interval of the Go writers
+	key      atomic.Value  // a []byte, with which the Go writers make their records larger
 	outages  bool          // whether a group may lose its session or a commit, as when all nodes are down
 
 	mu       sync.Mutex

@@ -9,6 +9,7 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/backend"
 	"sluice/broker/config"
+	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
 	"sluice/broker/share"
@@ -19,12 +20,13 @@ import (
 	"sluice/storage/backlog"
 )
 
-// Handler serves Produce. Only Shares and SchemaValidator may be nil.
+// Handler serves Produce. Only Contact, Shares and SchemaValidator may be nil.
 type Handler struct {
 	*pipeline.Node
 	TopicConfig func(topic string) *config.Topic
 	Replicas    backend.Replicas
 	Waiting     *delayed.Purgatory
+	Contact     *cutoff.Watch
 
 	// These hold writes back while a new leader looks for a loss.
 	ProducerChecks backend.ProducerChecks
@@ -132,6 +134,9 @@ func (p *produceCall) topic(i int) {
 			// The replica belongs to a deleted topic and is about to be removed, so a write would
 			// be lost.
 			replica, err = nil, unknown
+		}
+		if err == nil && p.request.Acks == partition.AcksAll && p.handler.Contact.Replaced(registered, a.Partition) {
+			replica, err = nil, kerr.NotLeaderForPartition // or the producer waits for its whole timeout
 		}
 		w := produceWrite{replica: replica, topic: name, asked: asked, answer: a, traffic: traffic}
 		exists := err == nil

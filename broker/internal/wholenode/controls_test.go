@@ -26,9 +26,11 @@ func startLab(t *testing.T, nodes int, c broker.Config) lab {
 }
 
 // inLab runs f on a cluster with the two-partition topic "t".
-func inLab(t *testing.T, nodes int, f func(l lab)) {
+func inLab(t *testing.T, nodes int, f func(l lab)) { inLabWith(t, nodes, broker.Config{}, f) }
+
+func inLabWith(t *testing.T, nodes int, c broker.Config, f func(l lab)) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, nodes, broker.Config{})
+		l := startLab(t, nodes, c)
 		l.Must(l.Nodes[0].CreateTopic(l.Ctx, broker.Topic{Name: "t", Partitions: 2}))
 		f(l)
 	})

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
 )
@@ -82,6 +84,11 @@ func TestFailover_ClientsLeaveAnIsolatedNode(t *testing.T) {
 			time.Sleep(3 * time.Second)
 			l.Must(l.Controls.IsolateNode(l.Ctx, node))
 			passes("while isolated", 8*time.Second)
+			refused, err := (&kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{
+				Topic: "t", Partitions: make([]kmsg.ProduceRequestTopicPartition, 1),
+			}}}).RequestWith(l.Ctx, l.Client(kgo.MaxVersions(kversion.V3_9_0()), kgo.SeedBrokers(l.Nodes[node-1].Address())).SeedBrokers()[0])
+			l.Must(err)
+			l.Want("a write", refused.Topics[0].Partitions[0].ErrorCode, "6") // NOT_LEADER_OR_FOLLOWER
 			l.Must(l.Controls.HealNode(l.Ctx, node))
 
 			// A client that only commits has no failed fetch that would make it renew its metadata.

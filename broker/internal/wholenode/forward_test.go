@@ -15,8 +15,7 @@ import (
 )
 
 // A client that gives up on an isolated broker repeats its request elsewhere, so that broker must
-// drop it. A client that waits, or that exits without waiting for the response, still gets its way
-// after a short outage. In a long one, the broker closes the connection, and the client repeats it too.
+// drop it. A client that waits, or that exits without waiting for the response, still gets its way.
 func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -24,8 +23,7 @@ func TestForward_EndsWhenTheClientHasGivenUp(t *testing.T) {
 		topicIsDeleted bool
 	}{
 		"gives up":             {5 * time.Second, 6 * time.Second, false},
-		"waits":                {time.Minute, time.Second, true},
-		"is sent away":         {time.Minute, 6 * time.Second, false},
+		"waits":                {time.Minute, 6 * time.Second, true},
 		"sends and then exits": {time.Millisecond, 100 * time.Millisecond, true},
 	} {
 		for node := range int32(3) { // One of them is the active controller.

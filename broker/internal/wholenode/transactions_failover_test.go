@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"sluice/broker"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/txnflow"
@@ -29,8 +30,10 @@ const (
 type failoverLab struct{ lab }
 
 // inFailoverLab passes f a producer that has committed a transaction on deposedNode.
-func inFailoverLab(t *testing.T, f func(l failoverLab, producer *kgo.Client)) {
-	inLab(t, 3, func(base lab) {
+// With a failoverTimeoutMs of 0, an isolated node does not notice that it is cut off.
+func inFailoverLab(t *testing.T, failoverTimeoutMs string, f func(l failoverLab, producer *kgo.Client)) {
+	overrides := map[string]string{"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2", "sluice.failover.timeout.ms": failoverTimeoutMs}
+	inLabWith(t, 3, broker.Config{Overrides: overrides}, func(base lab) {
 		l := failoverLab{base}
 		ctx, cancel := context.WithTimeout(l.Context(), failoverTimeout)
 		defer cancel()
@@ -68,14 +71,16 @@ func (l failoverLab) commit(producer *kgo.Client) {
 // must not fail a producer whose transactions have continued on the new coordinator.
 func TestTransactions_DeposedCoordinator(t *testing.T) {
 	t.Parallel()
-	inFailoverLab(t, func(l failoverLab, producer *kgo.Client) {
-		// The partition's leader opens this transaction on the new coordinator, but the producer
-		// sends EndTxn to the one it has cached.
-		l.Must(l.Controls.IsolateNode(l.Ctx, deposedNode))
-		l.commit(producer)
-		l.Must(l.Controls.HealNode(l.Ctx, deposedNode))
-		l.commit(producer)
-	})
+	for _, failoverTimeoutMs := range []string{"0", "2000"} {
+		inFailoverLab(t, failoverTimeoutMs, func(l failoverLab, producer *kgo.Client) {
+			// The partition's leader opens this transaction on the new coordinator, but the producer
+			// sends EndTxn to the one it has cached.
+			l.Must(l.Controls.IsolateNode(l.Ctx, deposedNode))
+			l.commit(producer)
+			l.Must(l.Controls.HealNode(l.Ctx, deposedNode))
+			l.commit(producer)
+		})
+	}
 }
 
 // A deposed coordinator returns a retriable error for an epoch that it has not seen. Each request
@@ -117,7 +122,7 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 		{"Produce in transaction version 1", kversion.V3_9_0(), produceUnverified, kerr.NotEnoughReplicas},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inFailoverLab(t, func(l failoverLab, _ *kgo.Client) {
+			inFailoverLab(t, "0", func(l failoverLab, _ *kgo.Client) {
 				node := l.Connect(kgo.MaxVersions(c.versions), kgo.RequestTimeoutOverhead(2*txnflow.CommitTimeout)).SeedBrokers()[deposedNode-1]
 				l.Must(l.Controls.IsolateNode(l.Ctx, deposedNode))
 				admin := l.admin()

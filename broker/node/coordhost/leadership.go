@@ -63,16 +63,13 @@ func (l *leadership) follow(t *metadata.Topic, index int32) {
 	}
 	l.runtime.Load(index, p.LeaderEpoch, &coordinatorLog{
 		replica: r, epoch: p.LeaderEpoch,
-		replaced: func() bool { return l.Contact.CutOff() && l.hasFollowers(index) },
+		replaced: func() bool {
+			current, _ := l.Image().Topic(l.topic)
+			return l.Contact.Replaced(current, index)
+		},
 		maxBatchBytes: func() int {
 			settings := l.Settings.Topic(l.topic)
 			return min(settings.MaxMessageBytes, settings.SegmentBytes) // no leader appends a batch that exceeds a segment
 		},
 	})
-}
-
-// hasFollowers reports whether a partition has other replicas in sync, without which it commits nothing.
-func (l *leadership) hasFollowers(index int32) bool {
-	t, exists := l.Image().Topic(l.topic)
-	return exists && int(index) < len(t.Partitions) && len(t.Partitions[index].ISR) > 1
 }
