@@ -65,8 +65,11 @@ func (d *Detector) Silent(nowMs int64) []metadata.Silence {
 			continue
 		}
 		if witnesses := d.witnessesOf(m, nowMs); len(witnesses) >= d.witnessesNeeded() {
-			// The broker may have run for a while after its last pulse, but not for two intervals.
-			silent = append(silent, metadata.Silence{ID: id, Epoch: m.epoch, ForMs: nowMs - m.heardMs - m.timeoutMs/2, Witnesses: witnesses})
+			// The broker may have run for a while after its last pulse, but not for two intervals. Without
+			// the upper bound, one later sign of life would count until the session ends: a broker that
+			// cannot receive still delivers one more heartbeat.
+			forMs := min(nowMs-m.heardMs-m.timeoutMs/2, m.timeoutMs-m.timeoutMs/pulsesPerTimeout)
+			silent = append(silent, metadata.Silence{ID: id, Epoch: m.epoch, ForMs: forMs, Witnesses: witnesses})
 		}
 	}
 	return silent

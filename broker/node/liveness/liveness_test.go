@@ -103,6 +103,17 @@ func TestSilent(t *testing.T) {
 	}
 }
 
+func TestSilent_OnlyARecentSignOfLifeRefutesIt(t *testing.T) {
+	c := newCluster(3, 3, nil)
+	c.stopped[3] = true
+	for _, want := range []int64{timeoutMs / 2, timeoutMs * 3 / 4} {
+		c.run(timeoutMs)
+		if got := c.detectors[1].Silent(c.nowMs); len(got) != 1 || got[0].ForMs != want {
+			t.Errorf("after %d ms: got %+v, want a silence of %d ms", c.nowMs, got, want)
+		}
+	}
+}
+
 func TestSilent_PausedVoterCountsAgain(t *testing.T) {
 	for _, paused := range []id{1, 2} {
 		c := newCluster(3, 3, nil)
