@@ -13,6 +13,7 @@ import (
 type follower struct {
 	deadline    int64
 	fetched     bool           // a fetch succeeded in this epoch, and the leader has not been lost since
+	restored    bool           // the leader is from the stored state, and has neither responded nor refused since the start
 	left        bool           // the leader resigned; late responses do not extend deadline
 	voterMs     int64          // next check of this replica's entry in the voter set
 	reported    bool           // kraft.version 0: the leader acknowledged UpdateVoter
@@ -106,7 +107,7 @@ func (f *follower) resetFetchTimeout(c *Core) {
 	if f.left {
 		return
 	}
-	f.fetched = true
+	f.fetched, f.restored = true, false
 	f.deadline = c.nowMs + c.config.FetchTimeoutMs
 }
 

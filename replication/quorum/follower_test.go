@@ -93,7 +93,12 @@ func TestConnectionRefused(t *testing.T) {
 	p.wait(100)
 	expect(t, "after its turn", p.Role(), Prospective)
 
-	expect(t, "before any response", refused(following(t), 2), false)
+	p = following(t)
+	expect(t, "after a crash of all nodes", refused(p, 2), true)
+	p.wait(100)
+	expect(t, "after its turn", p.Role(), Prospective)
+	p.becomeFollower(p.epoch, 2, p.leaderEndpoints)
+	expect(t, "after a failed pre-vote", refused(p, 2), false)
 	expect(t, "on a leader", refused(elected(t), 3), false)
 	p = fetching(t)
 	p.fail(2)

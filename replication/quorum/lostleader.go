@@ -8,16 +8,16 @@ import "slices"
 const turnsPerElection = 10
 
 // ConnectionRefused is Failed for a request whose connection the peer's host refused. It reports
-// whether the peer is the leader that this replica was fetching from.
+// whether the peer is the leader that this replica was fetching from, also before a restart.
 //
 // That leader's process has probably ended, so the follower grants pre-votes and starts its own
 // pre-vote before the fetch timeout. A slow leader causes no refusal, and the pre-vote fails while a
 // majority still reaches the leader.
 func (c *Core) ConnectionRefused(to NodeID, id uint64) (leaderLost bool) {
 	f, follows := c.role.(*follower)
-	if p := c.peers[to]; follows && f.fetched && to == c.leaderID && p != nil && p.requestID == id {
+	if p := c.peers[to]; follows && (f.fetched || f.restored) && to == c.leaderID && p != nil && p.requestID == id {
 		f.deadline = min(f.deadline, c.nowMs+c.turnMs())
-		f.fetched, leaderLost = false, true
+		f.fetched, f.restored, leaderLost = false, false, true
 	}
 	c.Failed(to, id)
 	return leaderLost

@@ -202,7 +202,9 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 		c.role = newCandidate(c)
 	case len(endpoints) > 0:
 		c.leaderEndpoints = endpoints
-		c.role = newFollower(c)
+		f := newFollower(c)
+		f.restored = true
+		c.role = f
 	default: // no leader, or one outside the voter set with no known address
 		c.role = newUnattached(c)
 	}
