@@ -33,7 +33,7 @@ func skipAccessTimes(f *os.File) {
 
 // openDirect opens a file whose writes bypass the page cache and are durable when they return. That
 // takes one system call and, on a disk with forced unit access, no flush of its cache. It returns nil
-// on other file systems than ext4 and XFS, which differ in the alignment that they need, or ignore the flags.
+// on other file systems than ext4 and XFS, which may ignore the flags, and on disks with large sectors.
 func openDirect(name string, flag int, perm fs.FileMode) *os.File {
 	var mount unix.Statfs_t
 	if unix.Statfs(path.Dir(name), &mount) != nil {
@@ -42,8 +42,23 @@ func openDirect(name string, flag int, perm fs.FileMode) *os.File {
 	if kind := uint32(mount.Type); kind != unix.EXT4_SUPER_MAGIC && kind != unix.XFS_SUPER_MAGIC {
 		return nil
 	}
-	f, _ := os.OpenFile(name, flag|unix.O_DIRECT|unix.O_DSYNC, perm) // the caller's own attempt reports a lasting error
+	f, err := os.OpenFile(name, flag|unix.O_DIRECT|unix.O_DSYNC, perm)
+	if err != nil {
+		return nil // the caller's own attempt reports a lasting error
+	}
+	var stat unix.Statx_t
+	_ = control(f, func(fd int) error { return unix.Statx(fd, "", unix.AT_EMPTY_PATH, unix.STATX_DIOALIGN, &stat) })
+	if !takesBlocks(&stat) {
+		_ = f.Close() // nothing was written
+		return nil
+	}
 	return f
+}
+
+// takesBlocks reports whether a file accepts direct writes of BlockBytes. On a disk with larger
+// sectors, each would fail. Linux before 6.1 reports no alignment, and has no such disks on most processors.
+func takesBlocks(stat *unix.Statx_t) bool {
+	return max(stat.Dio_offset_align, stat.Dio_mem_align) <= BlockBytes
 }
 
 // reserve allocates blocks without changing the size. It fails if that is unsupported or the disk
@@ -76,5 +91,8 @@ func usage(dir string) (totalBytes, freeBytes int64, err error) {
 
 // sizesOf multiplies the blocks by Frsize. Bsize is the transfer size, which on virtiofs is 256 times that.
 func sizesOf(s *unix.Statfs_t) (totalBytes, freeBytes int64) {
+	if s.Blocks == 0 { // ramfs has no size, and would count as full
+		return -1, -1
+	}
 	return int64(s.Blocks) * s.Frsize, int64(s.Bavail) * s.Frsize
 }
