@@ -83,6 +83,7 @@ func (j *janitor) reclaimSpace() {
 			continue
 		}
 		j.removeOutdated(d)
+		j.set.trimJournal(d)
 		if j.set.full(d) {
 			j.free(d)
 		} else {

@@ -17,6 +17,7 @@
 //   - Rounds may overlap, but they end in order, and only the end of a round raises Synced.
 //   - A file of the journal is reused only after it is retired: all segments that it has bytes of
 //     are synced in place, with their names, and only then are its frames made invalid.
+//   - The sync of a file that was closed meanwhile can miss a failed write, so its bytes are read back.
 //   - A new log needs no name to be durable: its first entry says which partition and segment to create.
 //     The first bytes of each later segment are synced in place, with its name.
 //   - A failed sync is final. The kernel may have dropped the pages and reports that only once, so

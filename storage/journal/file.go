@@ -34,11 +34,14 @@ type file struct {
 	size  int64
 
 	// Syncer.mu guards the rest.
-	state     fileState
-	used      int64 // bytes of the frames that have a place
-	writing   int   // frames that have a place and are not written yet
-	confirmed int   // frames that are durable
-	// shares has the segments that the frames have bytes of, and index finds a log among them.
+	state      fileState
+	used       int64  // bytes of the frames that have a place
+	firstRound uint64 // of those frames
+	writing    int    // frames that have a place and are not written yet
+	confirmed  int    // frames that are durable
+	// fresh is the largest value of used since Syncer.Trim has seen a Release. No earlier frame is left below it.
+	fresh int64
+	// shares has the extents that the frames have, and index finds a log among them.
 	shares []share
 	index  map[*Log]int
 }
@@ -58,9 +61,7 @@ func (f *file) note(one share) {
 	}
 	held := &f.shares[i]
 	for _, e := range one.extents {
-		if n := len(held.extents); n == 0 || held.extents[n-1].segment != e.segment {
-			held.extents = append(held.extents, extent{segment: e.segment})
-		}
+		held.extents = extended(held.extents, e)
 	}
 }
 
@@ -125,7 +126,7 @@ func (s *Syncer) grow(f *file, frameBytes, end int64) error {
 		step = min(max(f.size, minGrowthBytes), maxGrowthBytes)
 		size = max(f.size, headerBytes) + step
 	}
-	if _, free, err := s.o.FS.Usage(s.o.Dir); err == nil && free >= 0 && size > free/freeSpaceShare {
+	if !s.hasSpaceFor(size) {
 		return syscall.ENOSPC
 	}
 	if f.open == nil {
@@ -143,6 +144,12 @@ func (s *Syncer) grow(f *file, frameBytes, end int64) error {
 	}
 	f.size = size
 	return nil
+}
+
+// hasSpaceFor reports whether a file may have that size.
+func (s *Syncer) hasSpaceFor(size int64) bool {
+	_, free, err := s.o.FS.Usage(s.o.Dir)
+	return err != nil || free < 0 || size <= free/freeSpaceShare
 }
 
 // empty makes the frames invalid. A copy-on-write file system needs space even to overwrite the

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
@@ -19,10 +21,14 @@ import (
 // has a folder of such a name, so it cannot open one that needs a replay.
 const Folder = "sluice-journal"
 
-// Witness is a directory beside Folder. Release 0.9 ignores the folder, and a replay would
+// Witness is a directory beside Folder. A release before 0.10 ignores the folder, and a replay would
 // undo what it has done since. But it takes the witness for the future log of an unknown partition,
 // and durably renames that before it opens any log.
 const Witness = witnessPartition + ".witness-future"
+
+// Guard is a second future log of that partition, with which such a release refuses the directory. It
+// would otherwise serve logs that lack the journal's records.
+const Guard = witnessPartition + ".guard-future"
 
 const (
 	witnessPartition = "sluice-journal-2147483647"
@@ -48,11 +54,13 @@ func (s *Syncer) Begin() error {
 	if err := s.writeMarks(slices.SortedFunc(maps.Keys(s.unsynced), uuid.UUID.Compare)); err != nil {
 		return err
 	}
-	if err := s.o.FS.MkdirAll(path.Join(s.o.Dir, Witness), 0o755); err != nil {
-		return err
-	}
-	if err := s.touch(path.Join(s.o.Dir, Witness, "keep")); err != nil { // many copy tools leave out an empty directory
-		return err
+	for _, name := range []string{Guard, Witness} {
+		if err := s.o.FS.MkdirAll(path.Join(s.o.Dir, name), 0o755); err != nil {
+			return err
+		}
+		if err := s.touch(path.Join(s.o.Dir, name, "keep")); err != nil { // many copy tools leave out an empty directory
+			return err
+		}
 	}
 	if err := s.o.FS.SyncDir(s.o.Dir); err != nil {
 		return err
@@ -194,5 +202,12 @@ func Remove(fsys vfs.FS, dir string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return fsys.RemoveAll(path.Join(dir, Folder))
+	return errors.Join(fsys.RemoveAll(path.Join(dir, Guard)), fsys.RemoveAll(path.Join(dir, Folder)))
+}
+
+// setAside keeps a stale journal, which may have the only copy of some records. It gets the name of
+// a partition's truncated records, so that it expires as those do.
+func setAside(fsys vfs.FS, dir string) (keptIn string, err error) {
+	keptIn = path.Join(dir, fmt.Sprintf("%s.truncated%d-stray", witnessPartition, time.Now().UnixMilli()))
+	return keptIn, fsys.Rename(path.Join(dir, Folder), keptIn)
 }

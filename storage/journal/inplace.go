@@ -47,9 +47,17 @@ func (s *Syncer) syncInPlace(all []share) error {
 func (one share) lastBaseOffset() int64 { return one.extents[len(one.extents)-1].segment.BaseOffset() }
 
 func (s *Syncer) syncShare(one share) error {
-	for _, e := range one.extents {
-		if err := e.segment.SyncLog(); err != nil {
-			return err
+	for i, e := range one.extents {
+		if i == 0 || e.segment != one.extents[i-1].segment {
+			if err := e.segment.SyncLog(); err != nil {
+				return err
+			}
+		}
+		// Without this, the frames could be given up although they have the only copy.
+		if e.from < e.to && e.segment.LogOpens() != e.opens {
+			if err := e.segment.CheckLog(e.from, e.to); err != nil {
+				return err
+			}
 		}
 	}
 	switch l := one.log; {

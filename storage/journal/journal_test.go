@@ -1,8 +1,10 @@
 package journal_test
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -21,9 +23,10 @@ import (
 )
 
 const (
-	firstFile = dataDir + "/" + journal.Folder + "/0"
-	segmentA  = dataDir + "/a-0/00000000000000000000.log"
-	block     = 4096
+	firstFile  = dataDir + "/" + journal.Folder + "/0"
+	secondFile = dataDir + "/" + journal.Folder + "/1"
+	segmentA   = dataDir + "/a-0/00000000000000000000.log"
+	block      = 4096
 )
 
 var powerFailure = vfs.CrashConfig{}
@@ -131,26 +134,120 @@ func TestReplay_Damage(t *testing.T) {
 }
 
 // Another program may have truncated the logs, and appended other records.
-func TestReplay_NeverOfAStaleJournal(t *testing.T) {
-	for name, run := range map[string]func(*vfs.Mem) error{
-		"release 0.9 has started": func(mem *vfs.Mem) error {
-			return mem.Rename(dataDir+"/"+journal.Witness, dataDir+"/sluice-journal-2147483647.witness-stray")
-		},
-		"a clean backup was unpacked over it": func(mem *vfs.Mem) error { return checkpoint.WriteCleanShutdown(mem, dataDir, 1) },
+func TestReplay_KeepsAStaleJournalAside(t *testing.T) {
+	_, mem, _ := written("a1")
+	crashed := mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+	must(crashed.RemoveAll(dataDir + "/" + journal.Witness))
+	must(checkpoint.WriteFile(crashed, segmentA, batchOf(0, "other")))
+	n := start(crashed)
+	found := n.dir.Journal()
+	if found.Synced || !holds(crashed, found.KeptIn+"/0", "a1") {
+		t.Errorf("found %+v", found)
+	}
+	n.acknowledge("a", "new")
+	expectLog(t, start(crashed.CrashClone(powerFailure)), "a", "[0=other 1=new]")
+	if removed, err := n.dir.RemoveTruncated(math.MaxInt64); !slices.Equal(removed, []string{found.KeptIn}) {
+		t.Errorf("it does not expire: %v, %v", removed, err)
+	}
+}
+
+// `rm -rf data/*` before a restore leaves the marker of the last stop.
+func TestReplay_BesideACleanShutdownMarker(t *testing.T) {
+	_, mem, _ := written("a1")
+	restored := mem.CrashClone(powerFailure)
+	must(checkpoint.WriteCleanShutdown(restored, dataDir, 1))
+	n := start(restored)
+	if n.dir.CleanShutdown() || n.dir.Journal().Synced {
+		t.Errorf("the directory is trusted: clean is %t, and the journal %+v", n.dir.CleanShutdown(), n.dir.Journal())
+	}
+	n.acknowledge("a", "a2")
+	expectLog(t, start(restored.CrashClone(powerFailure)), "a", "[0=a1 1=a2]")
+}
+
+// A release before 0.10 refuses a directory with two future logs of one partition.
+func TestBegin_LeavesTwoFutureLogs(t *testing.T) {
+	_, mem, _ := written("a1")
+	entries, err := mem.CrashClone(powerFailure).ReadDir(dataDir)
+	must(err)
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+		return !strings.HasPrefix(e.Name(), "sluice-journal-2147483647.") || !strings.HasSuffix(e.Name(), "-future")
+	})
+	if len(entries) != 2 {
+		t.Errorf("the directory has %d", len(entries))
+	}
+}
+
+func holds(mem *vfs.Mem, name, text string) bool {
+	content, _ := checkpoint.ReadFile(mem, name, 1<<30)
+	return strings.Contains(string(content), text)
+}
+
+// The kernel forgets a failed write-back with the inode of a closed file, and the next sync succeeds.
+func TestRetirement_ChecksASegmentThatWasClosed(t *testing.T) {
+	for name, harm := range map[string]func(b []byte) []byte{
+		"nothing is lost": nil,
+		"the end is lost": func(b []byte) []byte { return b[:len(b)/2] },
+		"a page is lost":  func(b []byte) []byte { clear(b[len(b)/2:]); return b },
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, mem, _ := written("a1")
-			crashed := mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
-			must(run(crashed))
-			must(checkpoint.WriteFile(crashed, segmentA, batchOf(0, "other")))
-			n := start(crashed)
-			if found := n.dir.Journal(); !found.Stale || found.Synced {
-				t.Errorf("found %+v", found)
+			n, mem, _ := written("a1", "a2")
+			n.logs["a"].CloseIdleFiles()
+			if harm != nil {
+				content, err := checkpoint.ReadFile(mem, segmentA, 1<<30)
+				must(err)
+				must(checkpoint.WriteFile(mem, segmentA, harm(content)))
 			}
-			n.acknowledge("a", "new")
-			expectLog(t, start(crashed.CrashClone(powerFailure)), "a", "[0=other 1=new]")
+			if err := n.logs["a"].LeaveJournal(); vfs.SyncFailed(err) != (harm != nil) {
+				t.Errorf("the retirement ends with %v", err)
+			}
+			n = start(mem.CrashClone(powerFailure))
+			n.acknowledge("a", "a3")
+			expectLog(t, n, "a", "[0=a1 1=a2 2=a3]")
 		})
 	}
+}
+
+func TestTrim_RemovesDeletedRecords(t *testing.T) {
+	for name, later := range map[string]int{"in a valid frame": 0, "in a file that was retired earlier": 3} {
+		t.Run(name, func(t *testing.T) {
+			mem := vfs.NewMem()
+			n := start(mem) // A file has three frames.
+			for i, topic := range topics {
+				n.create(topic, i)
+			}
+			for _, value := range []string{"b1", "b2", "a-secret", "c1", "c2", "c3"}[:3+later] {
+				n.acknowledge(value[:1], value)
+			}
+			n.remove("a")
+			for _, value := range []string{"b3", "b4"} {
+				must(n.syncer.Trim())
+				n.acknowledge("b", value)
+			}
+			if holds(mem, firstFile, "secret") || holds(mem, secondFile, "secret") {
+				t.Error("the journal has the record")
+			}
+			expectLog(t, start(mem.CrashClone(powerFailure)), "b", "[0=b1 1=b2 2=b3 3=b4]")
+		})
+	}
+}
+
+func TestTrim_FreesADiskThatIsNearlyFull(t *testing.T) {
+	n, mem, _ := written("a1")
+	sizeAfterTrims := func() int64 {
+		must(errors.Join(n.syncer.Trim(), n.syncer.Trim()))
+		stat, err := mem.Stat(firstFile)
+		must(err)
+		return stat.Size()
+	}
+	if size := sizeAfterTrims(); size < 64<<10 {
+		t.Errorf("with space, and with nothing deleted, the file is cut to %d bytes", size)
+	}
+	mem.SetFreeBytes(100 << 10)
+	if size := sizeAfterTrims(); size != 2*block {
+		t.Errorf("without space, the file keeps %d bytes", size)
+	}
+	n.acknowledge("a", "a2")
+	expectLog(t, start(mem.CrashClone(powerFailure)), "a", "[0=a1 1=a2]")
 }
 
 func TestBrokerEpoch(t *testing.T) {
@@ -283,6 +380,9 @@ func TestConcurrentWriters(t *testing.T) {
 				n.syncer.Start()
 				if random.IntN(20) == 0 {
 					must(l.TruncateTo(l.LogEndOffset() - 1))
+				}
+				if random.IntN(10) == 0 {
+					must(n.syncer.Trim())
 				}
 				if random.IntN(2) == 0 {
 					must(l.AwaitSynced())

@@ -16,12 +16,26 @@ type Segment interface {
 	ReadLog(b []byte, position int64) error
 	// SyncLog makes the file's bytes durable. Once it has failed, it always fails.
 	SyncLog() error
+	// LogOpens changes when the file is opened again. SyncLog can then miss an earlier failed write.
+	LogOpens() uint32
+	// CheckLog returns an error unless the bytes [from, to) are intact.
+	CheckLog(from, to int64) error
 }
 
 // extent is the bytes [from, to) of a segment.
 type extent struct {
 	segment  Segment
 	from, to int64
+	opens    uint32 // Segment.LogOpens when the first of them were written
+}
+
+// extended appends e to extents, or lets the last one cover it too.
+func extended(extents []extent, e extent) []extent {
+	if n := len(extents); n > 0 && extents[n-1].segment == e.segment && extents[n-1].to == e.from {
+		extents[n-1].to = e.to
+		return extents
+	}
+	return append(extents, e)
 }
 
 // A Log is one partition's part in a Syncer. The partition serializes its calls of Appended,
@@ -86,11 +100,7 @@ func (l *Log) Appended(segment Segment, from, to, end int64) {
 	}
 	l.bytes += to - from
 	l.syncer.backlog.Appended(to - from)
-	if n := len(l.pending); n > 0 && l.pending[n-1].segment == segment {
-		l.pending[n-1].to = to
-	} else {
-		l.pending = append(l.pending, extent{segment, from, to})
-	}
+	l.pending = extended(l.pending, extent{segment, from, to, segment.LogOpens()})
 	l.enqueueLocked(end)
 }
 
@@ -163,7 +173,11 @@ func (l *Log) Release(baseOffset int64) error {
 	l.pending, l.bytes, l.inPlace = nil, 0, false
 	l.synced.Store(l.end)
 	s.changed.Broadcast()
-	return s.evictLocked(l, baseOffset)
+	if err := s.evictLocked(func(f *file) bool { return f.holds(l, baseOffset) }); err != nil {
+		return err
+	}
+	s.released = true
+	return nil
 }
 
 // Leave is a Release of the whole log for a caller that goes on in any case. If the log cannot be

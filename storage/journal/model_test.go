@@ -216,6 +216,11 @@ var operations = []struct {
 			work()
 		}
 	}},
+	{name: "trim", do: func(m *model, _ string, _ *expected) {
+		if err := m.syncer.Trim(); !vfs.Passing(err) {
+			must(err)
+		}
+	}},
 	{name: "roll", do: func(m *model, topic string, _ *expected) { must(m.logs[topic].Roll(math.MaxInt64, 1000)) }},
 	{name: "flush", do: func(m *model, topic string, _ *expected) { must(m.logs[topic].Flush()) }},
 	{name: "truncate", do: func(m *model, topic string, e *expected) {

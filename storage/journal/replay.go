@@ -25,8 +25,8 @@ type Found struct {
 	Bytes       int64 // written to segments
 	// Damaged means that frames were missing, so acknowledged records may be lost.
 	Damaged bool
-	// Stale means that another program has run since the journal was written. It was not replayed.
-	Stale bool
+	// KeptIn is the new path of a journal that was not replayed, because another program may have run since.
+	KeptIn string
 }
 
 // Replay writes the journal's entries to their segments, syncs those, and empties the journal. The
@@ -37,7 +37,18 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 	if err != nil || !present {
 		return Found{}, err
 	}
-	found.Stale = stale && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isJournalFile(dir, e.Name()) })
+	// A restore from a backup can leave a clean shutdown marker beside a journal. The logs then need
+	// their recovery, and may be of another run than the journal.
+	_, err = fsys.Stat(path.Join(dir, checkpoint.CleanShutdownFile))
+	restored := !stale && err == nil
+	if restored {
+		err = checkpoint.RemoveCleanShutdown(fsys, dir)
+	} else if stale && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isJournalFile(dir, e.Name()) }) {
+		found.KeptIn, err = setAside(fsys, dir)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Found{}, err
+	}
 	if !stale {
 		w := &rewriter{fs: fsys, dir: dir, partitions: map[string]*partitionDir{}}
 		if opener, ok := fsys.(vfs.VolumeOpener); ok { // before the writes, so that it sees their errors
@@ -55,7 +66,7 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 		}
 		found.Bytes = w.bytes
 	}
-	if stale || found.Damaged { // without the folder, the next start also knows of a possible loss
+	if stale || restored || found.Damaged { // without the folder, the next start also knows of a possible loss
 		if err := Remove(fsys, dir); err != nil {
 			return Found{}, err
 		}
@@ -88,13 +99,11 @@ func inspect(fsys vfs.FS, dir string) (entries []fs.DirEntry, present, stale boo
 		}
 		return statErr == nil
 	}
-	folder, witness := has(Folder), has(Witness)
-	// A clean shutdown marker beside a journal comes from another program, or from a restored backup.
-	stale = !folder || !witness || has(checkpoint.CleanShutdownFile)
+	folder, witness, guard := has(Folder), has(Witness), has(Guard)
 	if err == nil && folder {
 		entries, err = fsys.ReadDir(path.Join(dir, Folder))
 	}
-	return entries, folder || witness, stale, err
+	return entries, folder || witness || guard, !folder || !witness, err
 }
 
 // Needed reports whether the segments lack bytes that Replay would write, as after a power failure.

@@ -15,7 +15,11 @@ func (s *Syncer) placeLocked(r *round) {
 	if f := s.current; fits {
 		r.file, r.position = f, headerBytes+f.used
 		r.header.salt, r.header.round, r.header.confirmed = f.salt, r.number, f.confirmed
+		if f.used == 0 {
+			f.firstRound = r.number
+		}
 		f.used += size
+		f.fresh = max(f.fresh, f.used)
 		f.writing++
 		for _, one := range r.framed {
 			f.note(one)
@@ -97,12 +101,12 @@ func (s *Syncer) retireLocked(f *file) error {
 	return nil
 }
 
-// evictLocked retires the files that have bytes of l's segments up to baseOffset.
-func (s *Syncer) evictLocked(l *Log, baseOffset int64) (err error) {
+// evictLocked retires files until none is selected.
+func (s *Syncer) evictLocked(selected func(*file) bool) (err error) {
 	for err == nil && s.err == nil {
-		other, inCurrent := s.other(), s.current.holds(l, baseOffset)
+		other := s.other()
 		switch {
-		case !inCurrent && !other.holds(l, baseOffset):
+		case !selected(s.current) && !selected(other):
 			return nil
 		case other.state != usable: // first, so that no round waits for it behind placing
 			err = s.retireLocked(other)

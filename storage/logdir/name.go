@@ -64,7 +64,7 @@ func ParseDirName(name string) (TopicPartition, Kind, error) {
 	fail := func(reason string) (TopicPartition, Kind, error) {
 		return TopicPartition{}, 0, fmt.Errorf("%.300q is not the name of a partition directory: %s", name, reason)
 	}
-	if name == journal.Witness {
+	if name == journal.Witness || name == journal.Guard {
 		return fail("it belongs to the journal")
 	}
 	kind, stem := Current, name

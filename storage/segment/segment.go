@@ -435,27 +435,6 @@ func (s *Segment) LogNameUnsynced() bool { return s.names > 0 && s.namesSynced =
 // NamesSynced records a directory sync that started after Names returned names.
 func (s *Segment) NamesSynced(names int) { s.namesSynced = max(s.namesSynced, names) }
 
-// SyncLog makes the batches appended so far durable. It may run concurrently with the writer. The
-// file must exist. After one failed sync, all fail.
-func (s *Segment) SyncLog() error {
-	f, err := s.log.acquire()
-	if err != nil {
-		return err
-	}
-	defer s.log.release()
-	return s.syncing.Sync(f)
-}
-
-// ReadLog fills b from a position of the log file. It may run concurrently with the writer.
-func (s *Segment) ReadLog(b []byte, position int64) error {
-	f, err := s.log.acquire()
-	if err != nil {
-		return err
-	}
-	defer s.log.release()
-	return vfs.ReadFull(f, b, position)
-}
-
 // SyncIndexes makes the indexes durable after Finish; the writer must not append meanwhile.
 func (s *Segment) SyncIndexes() error {
 	if err := s.offsets.sync(); err != nil {
