@@ -185,7 +185,6 @@ func (b *Broker) fill(v values) {
 	b.ConsoleAccess = v.text("sluice.console.access")
 	b.ConsoleBrowsersOnly = v.bool("sluice.console.browsers.only")
 	b.CapReplicationFactor = v.bool("sluice.cap.replication.factor")
-	b.ZooKeeperBrokers = v.int("sluice.zookeeper.brokers")
 	b.MirrorLoginDir = v.text("sluice.mirror.login.dir")
 	b.EphemeralMaxBytes = v.int64("sluice.ephemeral.max.bytes")
 	b.QueuedMaxRequestBytes = v.int64("queued.max.request.bytes")

@@ -37,7 +37,6 @@ type Broker struct {
 
 	CapReplicationFactor bool
 	ConsoleBrowsersOnly  bool
-	ZooKeeperBrokers     int // 0 without ZooKeeper settings
 
 	FailoverTimeoutMs int64 // 0: fast failover is off
 

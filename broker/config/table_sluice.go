@@ -62,7 +62,7 @@ var sluiceRows = []Row{
 	{Name: "sluice.truncated.retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Internal: true,
 		Doc: "How long a replica keeps the records that it truncated below its high watermark; -1 means no limit."},
 	{Name: "sluice.zookeeper.brokers", Type: Int, Default: "0", Valid: AtLeast(0), Internal: true,
-		Doc: "Set by the image on a node with ZooKeeper settings, which runs alone: the brokers that its replication factors need. Above 1, /ready fails."},
+		Doc: "The image sets it to 1 on a node with ZooKeeper settings, which runs alone, so that the doctor can warn of siblings."},
 	{Name: "sluice.compaction.replica.wait.ms", Type: Long, Default: "3600000", Valid: AtLeast(1), Update: ClusterWide, Internal: true,
 		Doc: "How long a leader keeps expired tombstones and transaction markers for a follower that makes no progress. A follower that returns after their removal copies the partition again."},
 	{Name: "sluice.scrub.interval.ms", Type: Long, Default: "21600000", Valid: AtLeast(-1), Update: ClusterWide, Internal: true,

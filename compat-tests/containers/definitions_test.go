@@ -1,13 +1,10 @@
 package containers
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-
-	"sluice/compat-tests/sluicetest"
 )
 
 // project is a Compose file whose services name the image. It does not build anything.
@@ -98,14 +95,8 @@ func (e *engine) testKafkaFiles(t *testing.T) {
 		e.produce(t, address, "orders", service)
 		e.wantOutput(t, service, "kcat", "-b", address, "-G", "billing", "-X", "auto.offset.reset=earliest", "-c", "1", "orders")
 	}
-	lone := p.container(t, "one-of-three")
-	sluicetest.Eventually(t, timeout, func(ctx context.Context) error {
-		_, err := e.try(ctx, "podman", "exec", lone, "sluice", "wait")
-		return err
-	})
-	e.wantFailure(t, "unhealthy", "podman", "healthcheck", "run", lone)
-	e.wantOutput(t, "KAFKA_CONTROLLER_QUORUM_VOTERS=", "podman", "inspect", "--format", "{{.State.Health.Log}}", lone)
-	e.wantFailure(t, "KAFKA_CONTROLLER_QUORUM_VOTERS=", "podman", "exec", lone, "sluice", "doctor")
+	e.wantFailure(t, "KAFKA_CONTROLLER_QUORUM_VOTERS=", "podman", "run", "--env", "KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181",
+		"--env", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3", image)
 }
 
 // testStack runs the example with a set-up file.

@@ -1,9 +1,6 @@
 package health
 
-import (
-	"fmt"
-	"strconv"
-)
+import "fmt"
 
 // capConfig lowers the replication factor of new topics to the number of brokers.
 const capConfig = "sluice.cap.replication.factor"
@@ -16,11 +13,7 @@ func checkZooKeeper(c Cluster, f *findings) {
 	if len(c.Brokers) != 1 {
 		return
 	}
-	b := c.Brokers[0]
-	switch expected, _ := strconv.Atoi(b.Configs[ZooKeeperBrokersConfig]); { // 0 for any other node
-	case expected > 1:
-		f.add(Error, "zookeeper-cluster", ZooKeeperAlone(expected), ZooKeeperJoinOrCap)
-	case expected == 1 && b.ID > 1 && b.ID <= maxSiblingID:
+	if b := c.Brokers[0]; b.Configs[ZooKeeperBrokersConfig] == "1" && b.ID > 1 && b.ID <= maxSiblingID {
 		f.add(Warning, "zookeeper-cluster",
 			fmt.Sprintf("the broker id %d suggests other brokers, but ZooKeeper is not used, so each node is a cluster of its own", b.ID),
 			"if there are others, "+ZooKeeperJoin)

@@ -18,7 +18,6 @@ func TestCheck_SingleBroker(t *testing.T) {
 		{1, map[string]string{ZooKeeperBrokersConfig: "1"}, "[]"},
 		{1001, map[string]string{ZooKeeperBrokersConfig: "1"}, "[]"},
 		{2, map[string]string{ZooKeeperBrokersConfig: "1"}, "[warning zookeeper-cluster]"},
-		{1, map[string]string{ZooKeeperBrokersConfig: "3", offsets: "3"}, "[error zookeeper-cluster error offsets-replication]"},
 		{1, map[string]string{capConfig: "true", offsets: "3"}, "[warning replication-capped]"},
 	} {
 		var got []string

@@ -98,7 +98,7 @@ func (p *Port) Open(first *assembly.Node) error {
 		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.admitFixture(p.hideConsole(next))) },
 		MaxConnections: p.maxConnections(), API: p.api,
 		Listener: listener, Metrics: http.HandlerFunc(p.serveMetrics), Log: o.Log,
-		Ready:     p.ready,
+		Ready:     func() error { return p.slot.Node().Ready() },
 		TLS:       first.TLS().Admin(o.Static, g.Listener()),
 		Version:   admin.Version{Version: o.Version, Kafka: kafkaRelease},
 		Responded: func(status int) { p.slot.Node().Metrics().HTTPResponded("admin", status) },

@@ -29,7 +29,7 @@ type redpandaHealth struct {
 
 func (p *Port) serveRedpandaBrokers(w http.ResponseWriter, _ *http.Request) {
 	brokers := []redpandaBroker{}
-	ready := p.ready() == nil
+	ready := p.slot.Node().Ready() == nil
 	if ready {
 		for b := range p.slot.Node().Image().Brokers() {
 			brokers = append(brokers, redpandaBroker{b.ID, "active", !b.Fenced})
@@ -39,7 +39,7 @@ func (p *Port) serveRedpandaBrokers(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (p *Port) serveRedpandaHealth(w http.ResponseWriter, _ *http.Request) {
-	if p.ready() != nil {
+	if p.slot.Node().Ready() != nil {
 		respondAsRedpanda(w, false, redpandaHealth{
 			UnhealthyReasons: []string{"no_health_report"}, ControllerID: -1, AllNodes: []metadata.BrokerID{}, NodesDown: []metadata.BrokerID{},
 		})

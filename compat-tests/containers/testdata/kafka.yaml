@@ -36,10 +36,3 @@ services:
     <<: *service
     volumes: ["./zookeeper-broker.properties:/opt/kafka/config/server.properties:ro"]
     ports: ["19004:9092"]
-
-  one-of-three:
-    <<: *service
-    environment:
-      KAFKA_BROKER_ID: 1
-      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
-      KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 3

@@ -128,9 +128,6 @@ func TestTranslate(t *testing.T) {
 			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer",
 			want: pairs{"authorizer.class.name": config.StandardAuthorizer}, warning: "ACLs stored in ZooKeeper",
 		},
-		"ZooKeeper cluster": {
-			env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3", want: pairs{"sluice.zookeeper.brokers": "3"}, warning: "needs a cluster",
-		},
 		"ZooKeeper cluster, capped": {
 			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3 KAFKA_SLUICE_CAP_REPLICATION_FACTOR=true",
 			want: pairs{"sluice.zookeeper.brokers": "1"}, warning: "runs alone",
@@ -141,7 +138,7 @@ func TestTranslate(t *testing.T) {
 			warning: "runs alone",
 		},
 		"ZooKeeper cluster, advice followed": {
-			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=2 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:8",
+			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=2 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:8 KAFKA_DEFAULT_REPLICATION_FACTOR=2",
 			want: pairs{"listeners": "PLAINTEXT://0.0.0.0:1,CONTROLLER://:8"}, warning: "no effect: zookeeper.connect",
 		},
 		"debezium": {
@@ -176,18 +173,20 @@ func TestTranslate(t *testing.T) {
 
 func TestTranslate_StopsTheStart(t *testing.T) {
 	for env, want := range (pairs{
-		"KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b":                    "without a login",
-		"KAFKA_CLIENT_PASSWORDS_FILE=/missing":                             "/missing",
-		"KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a":         "has 1 entries",
-		"KAFKA_LISTENERS=SSL://:1 KAFKA_SSL_KEY_CREDENTIALS=missing":       "KAFKA_SSL_KEY_CREDENTIALS: open /etc/kafka/secrets/missing",
-		bitnamiTLS + "KAFKA_TLS_TYPO_CLIENT_AUTH=required":                 "KAFKA_TLS_TYPO_CLIENT_AUTH",
-		bitnamiTLS + "KAFKA_TLS_TYPE=DER":                                  "want JKS or PEM",
-		bitnamiSASL + "KAFKA_CFG_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2": "without a login",
-		"KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME=Policy":                      "would not be enforced",
-		"CUSTOM_INIT_SCRIPT=true":                                          "not supported",
-		"RACK_COMMAND=missing":                                             "RACK_COMMAND failed",
-		"KAFKA_CREATE_TOPICS=a:x:1":                                        `"a:x:1"`,
-		"KAFKA_LOG_DIRS=/old":                                              "ZooKeeper cluster",
+		"KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b":                      "without a login",
+		"KAFKA_CLIENT_PASSWORDS_FILE=/missing":                               "/missing",
+		"KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a":           "has 1 entries",
+		"KAFKA_LISTENERS=SSL://:1 KAFKA_SSL_KEY_CREDENTIALS=missing":         "KAFKA_SSL_KEY_CREDENTIALS: open /etc/kafka/secrets/missing",
+		bitnamiTLS + "KAFKA_TLS_TYPO_CLIENT_AUTH=required":                   "KAFKA_TLS_TYPO_CLIENT_AUTH",
+		bitnamiTLS + "KAFKA_TLS_TYPE=DER":                                    "want JKS or PEM",
+		bitnamiSASL + "KAFKA_CFG_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2":   "without a login",
+		"KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME=Policy":                        "would not be enforced",
+		"KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=2":       "KAFKA_CONTROLLER_QUORUM_VOTERS=",
+		"KAFKA_ZOOKEEPER_CONNECT=z KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3": "KAFKA_CONTROLLER_QUORUM_VOTERS=",
+		"CUSTOM_INIT_SCRIPT=true":                                            "not supported",
+		"RACK_COMMAND=missing":                                               "RACK_COMMAND failed",
+		"KAFKA_CREATE_TOPICS=a:x:1":                                          `"a:x:1"`,
+		"KAFKA_LOG_DIRS=/old":                                                "ZooKeeper cluster",
 	}) {
 		if _, err := translate(pairs{"/old/meta.properties": "version=0"}, strings.Fields(env)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", env, err, want)

@@ -1,6 +1,7 @@
 package imageenv
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,9 @@ func (t *translation) configureNode() error {
 	if !t.ZooKeeper || t.hasQuorum() {
 		return nil
 	}
+	if err := t.checkAlone(); err != nil {
+		return err
+	}
 	t.setDefault("sluice.dynamic.advertised.listeners", "true")
 	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, %s", health.ZooKeeperJoin)
 	if class := t.get("authorizer.class.name"); kafkaversion.IsRemovedAuthorizer(class) {
@@ -42,7 +46,7 @@ func (t *translation) configureNode() error {
 			t.setDefault(key, config.DevProfile()[key])
 		}
 	}
-	t.setDefault(health.ZooKeeperBrokersConfig, strconv.Itoa(t.expectedBrokers()))
+	t.setDefault(health.ZooKeeperBrokersConfig, "1")
 	return nil
 }
 
@@ -65,24 +69,27 @@ func (t *translation) dropZooKeeperConfigs() {
 	}
 }
 
-// expectedBrokers returns how many brokers the settings need for groups and new topics, and warns
-// of each replication factor above one.
-func (t *translation) expectedBrokers() int {
-	brokers := 1
+// checkAlone refuses the settings of a node that has siblings. Each of them would be a cluster of its
+// own, and keep a part of every topic.
+func (t *translation) checkAlone() error {
 	if strings.EqualFold(t.get("sluice.cap.replication.factor"), "true") {
-		return brokers
+		return nil
 	}
-	const transactions = "transaction.state.log.replication.factor"
-	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", transactions} {
-		replicas, _ := strconv.Atoi(t.get(key)) // the broker reports a malformed value
-		if replicas > 1 {
-			t.warnf("%s=%d needs a cluster: this node cannot create such topics alone", key, replicas)
-		}
-		if key != transactions { // single brokers that use no transactions often have Kafka's default
-			brokers = max(brokers, replicas)
+	replicas := func(key string) int {
+		n, _ := strconv.Atoi(t.get(key)) // the broker reports a malformed value
+		return n
+	}
+	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor"} {
+		if n := replicas(key); n > 1 {
+			return fmt.Errorf("%s=%d needs a cluster, but ZooKeeper is not used, so each node would be a cluster of its own: %s; "+
+				"for a single broker, set KAFKA_SLUICE_CAP_REPLICATION_FACTOR=true instead", key, n, health.ZooKeeperJoin)
 		}
 	}
-	return brokers
+	// Single brokers that use no transactions often have Kafka's default.
+	if key := "transaction.state.log.replication.factor"; replicas(key) > 1 {
+		t.warnf("%s=%d needs a cluster: this node cannot create such topics alone", key, replicas(key))
+	}
+	return nil
 }
 
 func (t *translation) hasQuorum() bool {
