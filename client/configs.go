@@ -17,22 +17,28 @@ import (
 
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/report"
+	"sluice/protocol/schemawire"
 )
 
 // BuiltInRetentionMs is the retention.ms that VisibleConfigs leaves out. It counts from a record's arrival.
 const BuiltInRetentionMs = mirror.BuiltInRetentionMs
 
 // VisibleConfigs returns a topic's effective configs, for a caller that can do without them. It returns
-// none if the topic is missing, the user may not see them, or a request fails: see AreUnknown. It leaves
-// out retention.ms if the broker says that it is built in, because the same value has another meaning once set.
+// none if the topic is missing or a request fails, and only the attached schemas if the user may not see
+// the others: see AreUnknown. It leaves out retention.ms if the broker says that it is built in, because the
+// same value has another meaning once set.
 func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]string {
 	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
 	// before Kafka 2.3 report no operations.
 	admin := kadm.NewClient(cl)
 	cluster, err := admin.Metadata(kadm.WithAuthorizedOps(ctx), topic)
 	t := cluster.Topics[topic]
-	if err != nil || t.Err != nil || len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, kadm.OpDescribeConfigs) {
+	if err != nil || t.Err != nil {
 		return nil
+	}
+	if len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, kadm.OpDescribeConfigs) {
+		attached, _ := namedConfigs(ctx, cl, "describe the schemas", kmsg.ConfigResourceTypeTopic, topic, schemawire.AttachedConfigs)
+		return attached
 	}
 	described, _ := admin.DescribeTopicConfigs(ctx, topic)
 	configs := map[string]string{}

@@ -11,7 +11,7 @@ package api
 // that a request names; see package report.
 //
 // Differences from Apache Kafka: configs are sorted by name, not in hash order; the documentation
-// is Sluice's; the only logger is root.
+// is Sluice's; the only logger is root; DESCRIBE suffices for schemawire.AttachedConfigs.
 
 import (
 	"fmt"
@@ -27,6 +27,7 @@ import (
 	"sluice/internal/auth/acl"
 	"sluice/protocol/codec"
 	"sluice/protocol/ext/report"
+	"sluice/protocol/schemawire"
 	"sluice/replication/metadata"
 )
 
@@ -100,8 +101,10 @@ func describeConfigsError(request *kmsg.DescribeConfigsRequest, message string) 
 func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfigsRequestResource) ([]config.Entry, *metadata.Error) {
 	snapshot, image, name, wanted := h.Config(), h.Controller.Image(), in.ResourceName, config.Wanted(in.ConfigNames)
 	resource := metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: name}
-	if denied := c.RequireConfig(acl.DescribeConfigs, resource); denied != nil {
-		return nil, denied
+	if !asksForSchemas(in) || !c.May(acl.Describe, acl.Topic, name) {
+		if denied := c.RequireConfig(acl.DescribeConfigs, resource); denied != nil {
+			return nil, denied
+		}
 	}
 	own := image.Configs(resource)
 	switch metadata.ResourceType(in.ResourceType) {
@@ -143,6 +146,12 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 		}
 		return snapshot.DescribeGroup(own, wanted), nil
 	}
+}
+
+// asksForSchemas reports whether a resource names only the attached schemas of a topic.
+func asksForSchemas(in *kmsg.DescribeConfigsRequestResource) bool {
+	isOther := func(name string) bool { return !slices.Contains(schemawire.AttachedConfigs, name) }
+	return in.ResourceType == kmsg.ConfigResourceTypeTopic && len(in.ConfigNames) > 0 && !slices.ContainsFunc(in.ConfigNames, isOther)
 }
 
 // describeReports returns reports as read-only configs.

@@ -36,7 +36,7 @@ var accessRules = map[kmsg.Key]pipeline.AccessRule{
 	kmsg.CreateTopics:            pipeline.Screened(screenCreateTopics, "CREATE on each topic or the cluster; DESCRIBE_CONFIGS to see the topic's configs"),
 	kmsg.DeleteTopics:            pipeline.Screened(screenDeleteTopics, "DELETE on each topic or the cluster"),
 	kmsg.CreatePartitions:        pipeline.Screened(screenCreatePartitions, "ALTER on each topic"),
-	kmsg.DescribeConfigs:         pipeline.InHandler("DESCRIBE_CONFIGS on each topic or group; on the cluster for other resources"),
+	kmsg.DescribeConfigs:         pipeline.InHandler("DESCRIBE_CONFIGS on each topic or group, or DESCRIBE for a topic's attached schemas; on the cluster for other resources"),
 	kmsg.AlterConfigs:            pipeline.InHandler("ALTER_CONFIGS on each topic or group; on the cluster for other resources"),
 	kmsg.IncrementalAlterConfigs: pipeline.InHandler("as AlterConfigs; CLUSTER_ACTION on the cluster for a controller's loggers"),
 	kmsg.ListConfigResources:     pipeline.OnCluster(acl.DescribeConfigs),

@@ -46,6 +46,29 @@ func TestCreateTopics_Access(t *testing.T) {
 	}
 }
 
+func TestDescribeConfigs_AttachedSchemasNeedOnlyDescribe(t *testing.T) {
+	describe, denied := acl.Describe.On(acl.Topic, "a"), kerr.TopicAuthorizationFailed.Code
+	for name, c := range map[string]struct {
+		allowed acl.Action
+		names   []string
+		want    int16
+	}{
+		"the schemas":                {describe, []string{"sluice.key.schema", "sluice.value.schema"}, 0},
+		"another config beside them": {describe, []string{"sluice.value.schema", "retention.ms"}, denied},
+		"all configs":                {describe, nil, denied},
+		"a right to another topic":   {acl.Describe.On(acl.Topic, "b"), []string{"sluice.value.schema"}, denied},
+		"only DESCRIBE_CONFIGS":      {acl.DescribeConfigs.On(acl.Topic, "a"), []string{"sluice.value.schema"}, 0},
+	} {
+		request := &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "a", ConfigNames: c.names},
+		}}
+		got := apitest.Ask[*kmsg.DescribeConfigsResponse](apitest.ServeOn(t, securedHandlers(t, c.allowed), "PLAINTEXT")(), request).Resources[0]
+		if got.ErrorCode != c.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
 func TestDeleteTopics_Access(t *testing.T) {
 	type entry = kmsg.DeleteTopicsRequestTopic
 	idOfA := idOfTopic(securedHandlers(t), "a") // the IDs are seeded

@@ -53,6 +53,10 @@ func (s Strategy) Subject(topic string, isKey bool, recordName string) string {
 // ContextConfig is the topic config that names the context of the topic's subjects.
 const ContextConfig = "confluent.schema.validation.context.name"
 
+// AttachedConfigs are the topic configs that hold the schemas of its keys and values. Whoever may describe the
+// topic may read them by name, or a producer would store other bytes than the topic's owner does.
+var AttachedConfigs = []string{"sluice.key.schema", "sluice.value.schema"}
+
 // ContextPrefix returns what precedes the subjects of a context that is spelled "c", ".c" or ":.c:". The
 // default context, which is also spelled "" and "default", has no prefix.
 func ContextPrefix(context string) string {
