@@ -83,6 +83,15 @@ func ListKeys(ctx context.Context, cl kmsg.Requestor) ([]Key, error) {
 	return keys, tokenRefusal(attempt, response.ErrorCode)
 }
 
+// VisibleKeys is ListKeys for a caller that is about users. A cluster or a login that has no tokens has no keys.
+func VisibleKeys(ctx context.Context, cl kmsg.Requestor) ([]Key, error) {
+	keys, err := ListKeys(ctx, cl)
+	if errors.Is(err, kerr.DelegationTokenAuthDisabled) || errors.Is(err, kerr.DelegationTokenRequestNotAllowed) {
+		return nil, nil
+	}
+	return keys, err
+}
+
 // DeleteKey revokes a key from ListKeys. Anybody but its user needs ALTER on the cluster.
 func DeleteKey(ctx context.Context, cl kmsg.Requestor, k Key) error {
 	attempt := "delete the access key " + k.ID

@@ -2,6 +2,7 @@ package security
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,7 +23,7 @@ func NewUserCommand() *cobra.Command {
 		Long: `Create, list and delete SCRAM users, and change their passwords. A password applies to the next login.
 
 Users from JAAS (PLAIN), "sluice serve --user", OAuth and certificates are not stored in the cluster,
-and do not appear here.`,
+and appear here only while they have an access key or a delegation token.`,
 		Example: `  sluice user create alice > alice.password
   sluice user set-password alice --password-file new.password
   sluice user list`,
@@ -36,6 +37,9 @@ type userCredential struct {
 	Iterations int32  `json:"iterations"`
 }
 
+// keyMechanism is listed for a user that has only access keys or delegation tokens.
+const keyMechanism = "access-key"
+
 func newListUsersCommand() *cobra.Command {
 	var f connect.Options
 	cmd := &cobra.Command{
@@ -43,11 +47,26 @@ func newListUsersCommand() *cobra.Command {
 		Short: "List the users and their mechanisms",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withUsers(cmd, &f.Flags, func(_ context.Context, _ *connect.Client, all []access.Credential) error {
+			return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
+				keys, err := access.VisibleKeys(ctx, c.Client)
+				if err != nil {
+					return connect.Failure(c, err)
+				}
 				rows, table := []userCredential{}, output.NewTable("USER", "MECHANISM", "ITERATIONS")
 				for _, c := range all {
 					rows = append(rows, userCredential{c.User, c.Mechanism.String(), c.Iterations})
 					table.Row(c.User, c.Mechanism.String(), strconv.Itoa(int(c.Iterations)))
+				}
+				listed := map[string]bool{}
+				for _, row := range rows {
+					listed[row.User] = true
+				}
+				for _, k := range keys {
+					if !listed[k.User] {
+						listed[k.User] = true
+						rows = append(rows, userCredential{User: k.User, Mechanism: keyMechanism})
+						table.Row(k.User, keyMechanism, "-")
+					}
 				}
 				return f.Print(cmd.OutOrStdout(), rows, table.Write)
 			})
@@ -70,8 +89,8 @@ func newDeleteUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user's credentials",
-		Long: `Delete a user's credentials and delegation tokens. Its connections close at their next request, and
-its ACLs remain. The command refuses to delete the user as which the brokers log in to each other.`,
+		Long: `Delete a user's credentials, access keys and delegation tokens. Its connections close at their next request,
+and its ACLs remain. The command refuses to delete the user as which the brokers log in to each other.`,
 		Args: exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
@@ -82,19 +101,31 @@ its ACLs remain. The command refuses to delete the user as which the brokers log
 						return err
 					}
 				}
+				var keys []access.Key
+				if len(credentials) == 0 { // otherwise the controller deletes them with the last credential
+					visible, err := access.VisibleKeys(ctx, c.Client)
+					if err != nil {
+						return connect.Failure(c, err)
+					}
+					keys = slices.DeleteFunc(visible, func(k access.Key) bool { return k.User != name })
+				}
 				outcome := dryRun.Verb("deleted", "delete") + " user " + name
-				switch {
-				case len(credentials) == 0 && !ifExists:
+				switch exists := len(credentials)+len(keys) > 0; {
+				case !exists && !ifExists:
 					return userMissing(name)
-				case len(credentials) == 0:
+				case !exists:
 					outcome = "the user " + name + " does not exist"
 				case bool(dryRun):
-					credentials = nil
+					credentials, keys = nil, nil
 				}
-				if err := access.DeleteCredentials(ctx, c.Client, credentials); err != nil {
+				err := access.DeleteCredentials(ctx, c.Client, credentials)
+				for _, k := range keys {
+					err = errors.Join(err, access.DeleteKey(ctx, c.Client, k))
+				}
+				if err != nil {
 					return connect.Failure(c, err)
 				}
-				return f.Print(cmd.OutOrStdout(), changedUser{User: name, Changed: len(credentials) > 0}, output.Line(outcome))
+				return f.Print(cmd.OutOrStdout(), changedUser{User: name, Changed: len(credentials)+len(keys) > 0}, output.Line(outcome))
 			})
 		},
 	}
