@@ -127,6 +127,27 @@ func TestFastFailover_VotersTakeTurns(t *testing.T) {
 	}
 }
 
+// The leader has resigned and answers nothing, and voter 3 hears of that only after the first pre-vote.
+func TestFastFailover_AsksAgainAfterAResignation(t *testing.T) {
+	for name, test := range map[string]struct {
+		probe
+		want Role
+	}{
+		"with the option": {fetching(t, fastFailover), Candidate},
+		"without it":      {fetching(t), Prospective},
+	} {
+		p := test.probe
+		p.ask(EndQuorumEpochRequest{Epoch: p.epoch, LeaderID: 2, Successors: []ReplicaKey{keyOf(1), keyOf(3)}})
+		p.wait(0)
+		expect(t, name+": the refusal", p.respond(3, VoteResponse{Known: p.known(NoError)}), nil)
+		p.wait(100)
+		if p.wait(100); p.inFlight(3) {
+			expect(t, name+": the grant", p.respond(3, VoteResponse{Known: p.known(NoError), Granted: true}), nil)
+		}
+		expect(t, name, p.Role(), test.want)
+	}
+}
+
 func TestFastFailover_ObserversAvoidASilentLeader(t *testing.T) {
 	leader := Address{"n", 2}
 	for name, test := range map[string]struct {

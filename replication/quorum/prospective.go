@@ -7,13 +7,17 @@ import "sluice/internal/assert"
 type prospective struct {
 	tally    tally
 	deadline int64
+	// left means that the leader has resigned, and may be stuck on its disk. A voter that has not heard of
+	// that yet refuses, and without a quick second attempt the election would wait for two timeouts.
+	left bool
 }
 
 func (c *Core) becomeProspective() {
 	assert.That(c.electable(), "observer %d cannot stand for election", c.config.ID)
 	assert.That(c.role.kind() != Leader && c.role.kind() != Prospective, "%s cannot become prospective", c.role.kind())
+	f, follows := c.role.(*follower)
 	c.leave()
-	p := &prospective{newTally(c.Voters(), c.own), c.nowMs + c.electionTimeoutMs()}
+	p := &prospective{newTally(c.Voters(), c.own), c.nowMs + c.electionTimeoutMs(), follows && f.left && c.config.FastFailover}
 	c.role = p
 	p.advance(c)
 }
@@ -75,6 +79,9 @@ func (p *prospective) tick(c *Core) {
 func (p *prospective) fail(c *Core) {
 	if c.leaderID != NoNode && c.leaderID != c.config.ID && len(c.leaderEndpoints) > 0 {
 		c.becomeFollower(c.epoch, c.leaderID, c.leaderEndpoints)
+		if f := c.role.(*follower); p.left {
+			f.left, f.deadline = true, c.nowMs+c.turnMs()
+		}
 		return
 	}
 	c.becomeUnattached(c.epoch, c.leaderID)
@@ -88,6 +95,9 @@ func (c *Core) voteResponse(from NodeID, m VoteResponse) {
 	switch r := c.role.(type) {
 	case *prospective:
 		r.tally.record(from, m.Granted)
+		if r.left && !m.Granted {
+			r.deadline = min(r.deadline, c.nowMs+c.turnMs())
+		}
 		if r.tally.lost() {
 			r.fail(c)
 			return

@@ -67,7 +67,7 @@ type Config struct {
 	// lost majority could elect each other beside the survivor that has the log.
 	DeferWhenEmpty bool
 	// FastFailover avoids a split vote when the leader falls silent, and lets observers find its
-	// successor promptly. It starts no election before the fetch timeout.
+	// successor promptly. It starts no election before the fetch timeout or the leader's resignation.
 	FastFailover bool
 
 	ElectionTimeoutMs     int64               // randomized to [n, 2n)
