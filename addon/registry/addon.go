@@ -72,7 +72,7 @@ func (a *Addon) openServer(listener net.Listener) (_ addon.Server, err error) {
 		Store: a.validator.Store, Schemas: a.validator.Schemas, Config: a.host.Config,
 		IDEpoch:       func() idepoch.Epoch { return idepoch.Of(a.host.Image().NextProducerID()) },
 		Mirror:        func() string { return a.mirror(a.host.Image()) },
-		Authenticator: w.Authenticator, Authorizer: w.Authorizer, Audit: w.Audit, TLS: w.TLS, MaxConnections: w.MaxConnections,
+		Authenticator: w.Authenticator, Authorizer: w.Authorizer, Audit: w.Audit, Refusals: w.Refusals, TLS: w.TLS, MaxConnections: w.MaxConnections,
 		Responded: func(status int) { a.broker.Monitor.Metrics.HTTPResponded(PortName, status) },
 		Memory:    env.Memory, ClusterID: a.broker.ClusterID, Version: env.Version, Log: env.Log,
 	})

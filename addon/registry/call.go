@@ -34,6 +34,8 @@ type call struct {
 	metered  web.MeteredBody   // the request's body, whose memory is held until the response is sent
 	body     []byte            // nil until decode has read it; a handler that runs again needs it again
 	ignored  []string          // the fields and parameters that have had no effect, for the Warning header
+	// registers is set by the handler of a registration, before anything can refuse that.
+	registers bool
 }
 
 // flag returns a Boolean parameter. Python's client sends "True".

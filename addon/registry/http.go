@@ -17,6 +17,7 @@ import (
 
 	"sluice/addon/registry/catalog"
 	"sluice/addon/registry/requestjson"
+	"sluice/broker/api/refusal"
 	"sluice/broker/peer/topiclog"
 	"sluice/broker/security/audit"
 	"sluice/broker/web"
@@ -43,13 +44,15 @@ var bodyTypes = []string{"", contentType, "application/vnd.schemaregistry+json",
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	actor, err := s.admit(r)
 	if err != nil {
+		s.reportLogin(r, err)
 		s.respond(w, r, nil, err)
 		return
 	}
-	s.serve(w, r, actor)
+	s.serve(w, r, actor, s.Refusals)
 }
 
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, actor audit.Actor) {
+// serve reports to refusals, which may be nil.
+func (s *Server) serve(w http.ResponseWriter, r *http.Request, actor audit.Actor, refusals *refusal.Log) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	stop := context.AfterFunc(s.stopping, cancel)
@@ -61,6 +64,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, actor audit.Actor
 	c.metered = web.MeteredBody{From: r.Body, Pool: s.Memory.Pool(memory.HTTP).For(web.HostOf(r.RemoteAddr)), Busy: errBusy}
 	defer c.metered.Release()
 	body, err := c.run()
+	c.report(refusals, err)
 	if len(c.ignored) > 0 {
 		w.Header().Set("Warning", `299 - "Ignored: `+strings.Join(c.ignored, ", ")+`"`)
 	}
@@ -102,8 +106,8 @@ var catalogRefusals = []catalog.Code{
 }
 
 func dependsOnCatalog(err error) bool {
-	refusal, ok := errors.AsType[*catalog.Error](err)
-	return ok && slices.Contains(catalogRefusals, refusal.Code)
+	refused, ok := errors.AsType[*catalog.Error](err)
+	return ok && slices.Contains(catalogRefusals, refused.Code)
 }
 
 func (s *Server) respond(w http.ResponseWriter, r *http.Request, body any, err error) {
@@ -112,8 +116,8 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, body any, err e
 		status = http.StatusNoContent
 	}
 	if err != nil {
-		refusal := refusalOf(err)
-		body, status = refusal, refusal.Code.Status()
+		refused := refusalOf(err)
+		body, status = refused, refused.Code.Status()
 		s.Log.Debug("schema registry request failed", zap.String("method", r.Method), zap.String("path", r.URL.Path), zap.Error(err))
 	}
 	if status == http.StatusUnauthorized {
@@ -130,8 +134,8 @@ func (s *Server) respond(w http.ResponseWriter, r *http.Request, body any, err e
 }
 
 func refusalOf(err error) *catalog.Error {
-	if refusal, ok := errors.AsType[*catalog.Error](err); ok {
-		return refusal
+	if refused, ok := errors.AsType[*catalog.Error](err); ok {
+		return refused
 	}
 	return &catalog.Error{Code: catalog.Code(web.StatusOf(err, http.StatusForbidden)), Message: err.Error()}
 }

@@ -18,6 +18,7 @@ import (
 
 	"sluice/addon/registry/schema/format"
 	"sluice/addon/registry/store"
+	"sluice/broker/api/refusal"
 	"sluice/broker/config"
 	"sluice/broker/security/audit"
 	"sluice/broker/security/authn"
@@ -42,6 +43,7 @@ type Options struct {
 	Authenticator *authn.Authenticator
 	Authorizer    *authz.Authorizer // nil allows everything
 	Audit         *audit.Log        // may be nil
+	Refusals      *refusal.Log      // may be nil
 	// TLS returns the TLS of a Kafka listener, or nil.
 	TLS                func(listener string) *tls.Config
 	MaxConnections     int

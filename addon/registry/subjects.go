@@ -158,6 +158,7 @@ func (c *call) lookUp() (any, error) {
 }
 
 func (c *call) register() (any, error) {
+	c.registers = true
 	p, err := c.proposal()
 	if err != nil {
 		return nil, err

@@ -26,7 +26,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	actor := t.user
 	actor.Request = r.Method + " " + r.URL.Path
 	w := &recorder{header: http.Header{}, trace: httptrace.ContextClientTrace(r.Context())}
-	t.server.serve(w, r, actor)
+	t.server.serve(w, r, actor, nil) // the service shows its own errors
 	return &http.Response{
 		StatusCode: w.status, Status: http.StatusText(w.status), Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: w.header, Body: io.NopCloser(&w.Buffer), ContentLength: int64(w.Len()), Request: r,

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/api/refusal"
 	"sluice/broker/backend"
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
@@ -155,6 +156,7 @@ type Web struct {
 	Authenticator *authn.Authenticator
 	Authorizer    *authz.Authorizer // nil allows everything
 	Audit         *audit.Log        // may be nil
+	Refusals      *refusal.Log
 	// TLS returns the TLS of a Kafka listener, or nil.
 	TLS            func(listener string) *tls.Config
 	MaxConnections int

@@ -80,7 +80,7 @@ func (n *Node) offer(background context.Context) *addon.Broker {
 		AwaitBrokers: n.topicCreator().AwaitBrokers,
 		State:        n.state, StateChanged: n.stateChanged,
 		Web: addon.Web{
-			Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit, MaxConnections: maxEndpointConnections(),
+			Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit, Refusals: n.refusals, MaxConnections: maxEndpointConnections(),
 			TLS: func(listener string) *tls.Config { return n.tls.Admin(n.static, listener) },
 		},
 		Monitor: addon.Monitor{

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"sluice/protocol/ext/report"
@@ -33,5 +34,18 @@ func TestRefusals_AreMergedAndLimited(t *testing.T) {
 	}
 	if last := got[maxRefusalFindings]; last.Problem != "the brokers report 4 more refusals" {
 		t.Errorf("got %v", last)
+	}
+}
+
+func TestRefusals_OfAnOutageThatHasEndedArePast(t *testing.T) {
+	var over report.Refusals
+	for i := range 11 {
+		over.Latest = append(over.Latest, report.Refusal{Kind: report.RefusedRecords, Topic: fmt.Sprint("t", i), Change: "start", Ended: true})
+	}
+	goesOn := report.Refusals{Latest: []report.Refusal{{Kind: report.RefusedRecords, Topic: "t0", Change: "start"}}}
+	var got findings
+	checkRefusals(Cluster{Brokers: []Broker{reporting(over), reporting(goesOn)}}, &got)
+	if len(got) != 2 || got[0].Change != "start" || !strings.HasPrefix(got[1].Change, "this has ended") || !strings.HasSuffix(got[1].Problem, "9 more such refusals") {
+		t.Errorf("got %v", got)
 	}
 }

@@ -109,6 +109,9 @@ func errRefused(broker int32, r report.Refusal) error {
 	if r.Topic != "" {
 		text += " in topic " + r.Topic
 	}
+	if r.Subject != "" {
+		text += " in subject " + r.Subject
+	}
 	return fmt.Errorf("%s: %s (%s)", text, r.Reason, r.Error)
 }
 

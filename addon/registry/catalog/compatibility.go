@@ -1,11 +1,13 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"sluice/addon/registry/schema"
+	"sluice/internal/shell"
 )
 
 // Limits on the explanation of an incompatibility.
@@ -52,42 +54,71 @@ func (c *Catalog) Check(parse Parser, subject string, p Proposal, earlier []*Ver
 		return nil, err
 	}
 	n.adopt(c.inherit(subject, n.given))
-	return c.compare(parse, subject, n, earlier)
+	found, err := c.compare(parse, c.EffectiveConfig(subject), n, earlier)
+	return found.messages, err
 }
 
-// compare explains the conflict with the latest version that has one. Tools parse the messages, so
-// they have the shape of Confluent's.
-func (c *Catalog) compare(parse Parser, subject string, n *candidate, earlier []*Version) (messages []string, _ error) {
-	config := c.EffectiveConfig(subject)
+// A conflict is why a schema cannot follow a subject's versions. The zero value is none.
+type conflict struct {
+	messages []string // tools parse them, so they have the shape of Confluent's
+	first    string   // the first difference in plain words; empty if the first message has those
+}
+
+// checkEvolution refuses a schema that conflicts with the subject's versions, and names the command that admits it.
+func (c *Catalog) checkEvolution(parse Parser, subject string, n *candidate) error {
+	config, earlier := c.EffectiveConfig(subject), Live.apply(c.subjects.get(subject))
+	found, err := c.compare(parse, config, n, earlier)
+	if err != nil || len(found.messages) == 0 {
+		return err
+	}
+	command := func(flag string) string {
+		return "`sluice schema compatibility " + flag + " " + shell.Operand(subject) + "`"
+	}
+	refused := &Error{
+		Code: Incompatible, Summary: cmp.Or(found.first, found.messages[0]),
+		Message: fmt.Sprintf("Schema being registered is incompatible with an earlier schema for subject %q, details: [%s]", subject, strings.Join(found.messages, ", ")),
+		Remedy:  "correct the client's schema; or, if no consumer needs the check, run " + command("--set none") + ", and restart the client",
+	}
+	config.Policy = lenientPolicy
+	if still, err := c.compare(parse, config, n, earlier); err == nil && len(still.messages) == 0 {
+		admits := "consumers decode with the writer's schema, run " + command("--policy lenient")
+		refused.Message += ". If " + admits + "."
+		refused.Remedy = "if " + admits + ", and restart the client"
+	}
+	return refused
+}
+
+// compare explains the conflict with the latest version that has one.
+func (c *Catalog) compare(parse Parser, config Config, n *candidate, earlier []*Version) (conflict, error) {
+	found, err := c.compareAtLevel(parse, config, n, earlier)
 	if config.validatesFields() {
-		messages = checkReserved(n, earlier)
+		found.messages = append(checkReserved(n, earlier), found.messages...)
 	}
-	conflicts, err := c.compareAtLevel(parse, config, n, earlier)
-	messages = append(messages, conflicts...)
-	if err != nil || len(messages) == 0 {
-		return nil, err
+	if err != nil || len(found.messages) == 0 {
+		return conflict{}, err
 	}
-	return append(messages, fmt.Sprintf("{validateFields: '%t', compatibility: '%s'}", config.validatesFields(), config.Level)), nil
+	found.messages = append(found.messages, fmt.Sprintf("{validateFields: '%t', compatibility: '%s'}", config.validatesFields(), config.Level))
+	return found, nil
 }
 
-func (c *Catalog) compareAtLevel(parse Parser, config Config, n *candidate, earlier []*Version) ([]string, error) {
+func (c *Catalog) compareAtLevel(parse Parser, config Config, n *candidate, earlier []*Version) (conflict, error) {
 	d, known := levels[config.Level]
 	if !known {
-		return nil, Errorf(InvalidConfig, "The stored compatibility level %q is unknown. Set another.", config.Level)
+		return conflict{}, Errorf(InvalidConfig, "The stored compatibility level %q is unknown. Set another.", config.Level)
 	}
 	if !d.readsOld && !d.readByOld {
-		return nil, nil
+		return conflict{}, nil
 	}
 	for _, old := range slices.Backward(earlier) {
 		if config.Group != "" && old.Metadata.property(config.Group) != n.Metadata.property(config.Group) {
 			continue
 		}
-		messages, err := c.compareWith(parse, n, old, d, config.Policy == lenientPolicy)
-		if err != nil || len(messages) > 0 || !d.transitive {
-			return messages, err
+		found, err := c.compareWith(parse, n, old, d, config.Policy == lenientPolicy)
+		if err != nil || len(found.messages) > 0 || !d.transitive {
+			return found, err
 		}
 	}
-	return nil, nil
+	return conflict{}, nil
 }
 
 // checkReserved returns the fields that have a reserved name, and the names that are no longer reserved.
@@ -117,17 +148,17 @@ func reservedNames(m *Annotations) (names []string) {
 	return sortedSet(names)
 }
 
-func (c *Catalog) compareWith(parse Parser, n *candidate, old *Version, d demand, lenient bool) (messages []string, err error) {
+func (c *Catalog) compareWith(parse Parser, n *candidate, old *Version, d demand, lenient bool) (conflict, error) {
 	if old.Type != n.Type {
-		return []string{"Incompatible because of different schema type"}, nil
+		return conflict{messages: []string{"Incompatible because of different schema type"}}, nil
 	}
 	stored, err := c.Parse(parse, old)
 	if isInvalid(err) {
 		// To pass over it would let any change through.
-		return nil, Errorf(InvalidSchema, "%v. To register without a comparison, set the subject's compatibility level to NONE, or delete that version.", err)
+		return conflict{}, Errorf(InvalidSchema, "%v. To register without a comparison, set the subject's compatibility level to NONE, or delete that version.", err)
 	}
 	if err != nil {
-		return nil, err
+		return conflict{}, err
 	}
 	var forward, backward []schema.Difference
 	if d.readByOld {
@@ -137,16 +168,18 @@ func (c *Catalog) compareWith(parse Parser, n *candidate, old *Version, d demand
 		backward, err = n.parsed.Reads(stored, schema.Rules{Lenient: lenient})
 	}
 	if err != nil {
-		return nil, Errorf(InvalidSchema, "Invalid schema: cannot compare it with version %d: %v", old.Number, err)
+		return conflict{}, Errorf(InvalidSchema, "Invalid schema: cannot compare it with version %d: %v", old.Number, err)
 	}
 	differences := slices.Concat(forward, backward)
 	if len(differences) == 0 {
-		return nil, nil
+		return conflict{}, nil
 	}
+	var messages []string
 	for _, difference := range differences[:min(len(differences), maxDifferences)] {
 		messages = append(messages, describe(n.Type, difference))
 	}
-	return append(messages, fmt.Sprintf("{oldSchemaVersion: %d}", old.Number), quoteOld(old.text.String())), nil
+	messages = append(messages, fmt.Sprintf("{oldSchemaVersion: %d}", old.Number), quoteOld(old.text.String()))
+	return conflict{messages, differences[0].Description}, nil
 }
 
 func describe(t schema.Type, d schema.Difference) string {

@@ -55,6 +55,9 @@ type Error struct {
 	Message string `json:"message"`
 	// NeedsContext means that an ID exists, but the request does not say in which context.
 	NeedsContext bool `json:"needs_context,omitempty"`
+	// Summary and Remedy, if set, are for an operator: the cause in one line, and the next step.
+	Summary string `json:"-"`
+	Remedy  string `json:"-"`
 }
 
 func (e *Error) Error() string { return e.Message }

@@ -177,12 +177,8 @@ func (c *Catalog) evolve(parse Parser, subject string, p Proposal) (*Version, er
 	if p.Version != 0 || n.Metadata.property(versionProperty) != "" {
 		n.Metadata = n.Metadata.withVersion(number)
 	}
-	messages, err := c.compare(parse, subject, n, Live.apply(c.subjects.get(subject)))
-	if err != nil {
+	if err := c.checkEvolution(parse, subject, n); err != nil {
 		return nil, err
-	}
-	if len(messages) > 0 {
-		return nil, Errorf(Incompatible, "Schema being registered is incompatible with an earlier schema for subject %q, details: [%s]", subject, strings.Join(messages, ", "))
 	}
 	v := n.version(subject, number)
 	v.ID, err = c.idFor(v, p.IDEpoch)

@@ -3,6 +3,7 @@ package schemas
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,6 +114,17 @@ type Compatibility struct {
 	Subject   string `json:"subject,omitempty"`
 	Level     string `json:"compatibility"`
 	Inherited bool   `json:"inherited"` // the subject has no level of its own
+	// Policy and ValidateNewSchemas are set only by WithChecks, and only if a config has them.
+	Policy             string `json:"compatibilityPolicy,omitempty"`
+	ValidateNewSchemas *bool  `json:"validateNewSchemas,omitempty"`
+}
+
+// WithChecks adds the other configs that decide whether the subject accepts a schema.
+func (c *Client) WithChecks(ctx context.Context, level Compatibility) (Compatibility, error) {
+	var config Compatibility
+	err := c.api.Do(sr.WithParams(ctx, sr.DefaultToGlobal), http.MethodGet, settingPath("config", level.Subject), nil, &config)
+	level.Policy, level.ValidateNewSchemas = config.Policy, config.ValidateNewSchemas
+	return level, ignoreNotFound(failed(err, "get %s", describeLevel(level.Subject)))
 }
 
 func describeLevel(subject string) string {
@@ -132,7 +144,7 @@ func (c *Client) Compatibility(ctx context.Context, subject string) (Compatibili
 		result = c.api.Compatibility(sr.WithParams(ctx, sr.DefaultToGlobal), subject)[0]
 		err = failed(result.Err, "get %s", describeLevel(subject))
 	}
-	return Compatibility{subject, result.Level.String(), inherited}, err
+	return Compatibility{Subject: subject, Level: result.Level.String(), Inherited: inherited}, err
 }
 
 // SetCompatibility sets the level of a subject, or the default level if subject is empty.

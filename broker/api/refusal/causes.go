@@ -19,12 +19,14 @@ import (
 
 // A cause explains an error to an operator.
 type cause struct {
+	name    string // of the error, unless it is Kafka's
 	reason  string
 	setting string // the config or the ACL that decides; empty if there is none
 	change  string
 	// retried means that a client recovers from the error or fails visibly, so that it counts only if
 	// it persists. A producer with acks=0 does neither.
 	retried bool
+	outage  bool // it ends when the brokers are back, without a change to the client or a setting
 }
 
 const (
@@ -37,6 +39,9 @@ const (
 
 // causeOf explains err, which has the Kafka error code.
 func causeOf(kind report.RefusalKind, code int16, err error) cause {
+	if e, ok := errors.AsType[Explained](err); ok {
+		return cause{name: e.Name, reason: e.Reason, setting: e.Setting, change: clean(e.Change), retried: e.Outage, outage: e.Outage}
+	}
 	if invalid, ok := errors.AsType[*record.Invalid](err); ok {
 		return causeOfInvalid(invalid)
 	}
@@ -74,6 +79,14 @@ func causeOf(kind report.RefusalKind, code int16, err error) cause {
 	}
 	return c
 }
+
+// Explained is the error of an add-on that has a protocol of its own, and so states the cause itself.
+type Explained struct {
+	Name, Reason, Setting, Change string // as in report.Refusal; Change may have a command, so it is not cut
+	Outage                        bool   // clients retry it, and it ends when the brokers are back
+}
+
+func (e Explained) Error() string { return e.Reason }
 
 // Worded is an error whose message goes to the client in place of its code's.
 type Worded interface {
@@ -211,11 +224,11 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 	case kerr.InvalidRequiredAcks:
 		return cause{reason: "acks is not 0, 1 or all", setting: "acks", change: "correct that setting in the producer"}
 	case kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend:
-		return cause{reason: "too few replicas are in sync", setting: "min.insync.replicas", change: checkTopic, retried: true}
+		return cause{reason: "too few replicas are in sync", setting: "min.insync.replicas", change: checkTopic, retried: true, outage: true}
 	case kerr.RequestTimedOut:
-		return cause{reason: "the replicas did not confirm the write in time", setting: "request.timeout.ms", change: checkTopic, retried: true}
+		return cause{reason: "the replicas did not confirm the write in time", setting: "request.timeout.ms", change: checkTopic, retried: true, outage: true}
 	case kerr.NotLeaderForPartition:
-		return cause{reason: "the broker does not lead the partition", change: "check that the partition has a leader, and that the client reaches it", retried: true}
+		return cause{reason: "the broker does not lead the partition", change: "check that the partition has a leader, and that the client reaches it", retried: true, outage: true}
 	case kerr.KafkaStorageError:
 		return cause{
 			reason: "the partition's disk is full or has failed", setting: "log.dirs",
@@ -224,7 +237,7 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 	case kerr.OutOfOrderSequenceNumber:
 		return cause{reason: "an earlier batch of the producer is missing", change: "restart the producer", retried: true}
 	case kerr.ConcurrentTransactions: // every client retries it, although the code is not marked so
-		return cause{reason: "the producer's previous transaction has not ended", change: checkLog, retried: true}
+		return cause{reason: "the producer's previous transaction has not ended", change: checkLog, retried: true, outage: true}
 	case kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.TransactionAbortable:
 		return cause{
 			reason: "the producer's transaction has ended, or another producer has its transactional ID", setting: "transaction.timeout.ms",
@@ -274,7 +287,7 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 	}
 	c := cause{reason: strings.TrimSuffix(cmp.Or(code.Description, code.Message), "."), change: checkClient, retried: code.Retriable}
 	if c.retried {
-		c.change = checkLog
+		c.change, c.outage = checkLog, true
 	}
 	return c
 }

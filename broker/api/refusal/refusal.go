@@ -4,10 +4,11 @@
 //
 // Invariants: memory and log output are bounded whatever clients send. No text has record contents.
 //
-// Concurrency: a Log is safe for concurrent use. Only requests that fail call it.
+// Concurrency: a Log is safe for concurrent use. Only requests that fail, and registrations of schemas, call it.
 package refusal
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +32,8 @@ const (
 	// longestPause. A failover or a rebalance is over sooner.
 	persistsAfter = 20 * time.Second
 	longestPause  = 10 * time.Second
+	// endedAfter leaves such an error the time to pause and to persist again.
+	endedAfter = longestPause + persistsAfter
 
 	// Each refusal is logged once in a logInterval, and at most maxLines are.
 	logInterval = time.Minute
@@ -47,6 +50,7 @@ type Event struct {
 	Kind                 report.RefusalKind
 	ClientID, User, Host string
 	Topic, Group         string // empty if the request has none
+	Subject              string // of the schema registry
 	Err                  error
 	// Unanswered means that the client gets no response (acks=0), and so does not retry.
 	Unanswered bool
@@ -56,7 +60,9 @@ type Event struct {
 type key struct {
 	kind                         report.RefusalKind
 	clientID, user, topic, group string
+	subject                      string
 	code                         int16
+	name                         string // of an error that is not Kafka's
 	setting, change              string // two causes may have one code and one setting
 	unanswered                   bool
 }
@@ -66,6 +72,7 @@ type kept struct {
 	report.Refusal               // AgeMs is set only in a report
 	lastAt         time.Duration // of the latest occurrence
 	logAt          time.Duration // from when an occurrence is logged again
+	canEnd         bool          // its cause is an outage, and its client is told
 }
 
 // run is a series of occurrences without a pause above longestPause.
@@ -100,11 +107,32 @@ func (l *Log) Note(e Event) {
 	}
 	code := backend.ErrorCode(e.Err)
 	c := causeOf(e.Kind, code, e.Err)
-	k := key{e.Kind, printable(e.ClientID), printable(e.User), printable(e.Topic), printable(e.Group), code, c.setting, c.change, e.Unanswered}
+	k := key{e.Kind, printable(e.ClientID), printable(e.User), printable(e.Topic), printable(e.Group), printable(e.Subject), code, c.name, c.setting, c.change, e.Unanswered}
 	if r, due := l.add(k, e.Host, c); due {
 		l.log.Warn("refused a client's request", zap.String("kind", string(r.Kind)), zap.String("client", r.ClientID),
 			zap.String("user", r.User), zap.String("host", r.Host), zap.String("topic", r.Topic), zap.String("group", r.Group),
-			zap.String("error", r.Error), zap.String("reason", r.Reason), zap.String("setting", r.Setting), zap.Int64("count", r.Count))
+			zap.String("subject", r.Subject), zap.String("error", r.Error), zap.String("reason", r.Reason),
+			zap.String("setting", r.Setting), zap.Int64("count", r.Count), zap.String("change", r.Change))
+	}
+}
+
+// Accepted ends the refusals that a client has had in a subject, which now has its schema. A tool may
+// learn from a refusal which imports to register first, and that is no problem to report.
+func (l *Log) Accepted(e Event) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	client, user, subject := printable(e.ClientID), printable(e.User), printable(e.Subject)
+	var ended []key
+	for k, r := range l.recent.NewestFirst() {
+		if k.subject == subject && k.clientID == client && k.user == user && r.Host == e.Host {
+			ended = append(ended, k)
+		}
+	}
+	for _, k := range ended {
+		l.recent.Delete(k)
 	}
 }
 
@@ -122,9 +150,10 @@ func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	}
 	r, known := touch(list, k)
 	if !known || now-r.lastAt >= keepFor {
-		*r = kept{logAt: now, Refusal: report.Refusal{
+		*r = kept{logAt: now, canEnd: c.outage && !k.unanswered, Refusal: report.Refusal{
 			Kind: k.kind, ClientID: strings.Clone(k.clientID), User: strings.Clone(k.user), Topic: strings.Clone(k.topic), Group: strings.Clone(k.group),
-			Error: kerr.TypedErrorForCode(k.code).Message, Setting: c.setting, Change: c.change, Unanswered: k.unanswered,
+			Subject: strings.Clone(k.subject), Error: cmp.Or(k.name, kerr.TypedErrorForCode(k.code).Message),
+			Setting: c.setting, Change: c.change, Unanswered: k.unanswered,
 		}}
 	}
 	r.Host, r.Reason = host, strings.Clone(printable(c.reason))
@@ -148,6 +177,7 @@ func touch[V any](list lru.Cache[key, *V], k key) (value *V, known bool) {
 	}
 	// A cut text would keep the whole of a long one in memory, or alias a buffer that is reused.
 	k.clientID, k.user, k.topic, k.group = strings.Clone(k.clientID), strings.Clone(k.user), strings.Clone(k.topic), strings.Clone(k.group)
+	k.subject = strings.Clone(k.subject)
 	value = new(V)
 	list.Put(k, value)
 	return value, false
@@ -211,6 +241,7 @@ func unexpired(list lru.Cache[key, *kept], now time.Duration) (all []report.Refu
 		}
 		shown := r.Refusal
 		shown.AgeMs = (now - r.lastAt).Milliseconds()
+		shown.Ended = r.canEnd && now-r.lastAt > endedAfter
 		all = append(all, shown)
 	}
 	return all
@@ -236,11 +267,13 @@ func (l *Log) Metrics(yield func(metrics.Refusal, int64) bool) {
 }
 
 // printable cuts a text, and replaces what a terminal would interpret. The result may alias text.
-func printable(text string) string {
+func printable(text string) string { return clean(text[:min(len(text), maxTextBytes)]) }
+
+func clean(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) && r != unicode.ReplacementChar {
 			return r
 		}
 		return '?'
-	}, text[:min(len(text), maxTextBytes)])
+	}, text)
 }

@@ -171,3 +171,41 @@ func TestCauses(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusal_EndsOnlyIfAnOutageCausedItAndTheClientWasTold(t *testing.T) {
+	unanswered := records("acks=0", kerr.NotEnoughReplicas)
+	unanswered.Unanswered = true
+	w := newWorld()
+	for range 30 {
+		w.now += time.Second
+		for _, e := range []Event{records("outage", kerr.NotEnoughReplicas), records("typo", kerr.UnknownTopicOrPartition), unanswered} {
+			w.Note(e)
+		}
+	}
+	for _, want := range []string{"", "outage"} {
+		w.now += endedAfter
+		ended := ""
+		for _, r := range w.Recent().Latest {
+			if r.Ended {
+				ended += r.ClientID
+			}
+		}
+		if ended != want {
+			t.Errorf("%q has ended, want %q", ended, want)
+		}
+	}
+}
+
+func TestAccepted_EndsOnlyTheClientsOwnRefusal(t *testing.T) {
+	w := newWorld()
+	refused := Event{Kind: report.RefusedSchema, ClientID: "c", User: "u", Host: "h", Subject: "s", Err: Explained{Name: "error 40901"}}
+	w.Note(refused)
+	for i := range 4 {
+		other := refused
+		*[]*string{&other.ClientID, &other.User, &other.Host, &other.Subject}[i] = "other"
+		w.Accepted(other)
+		w.expect(t, 1, 1)
+	}
+	w.Accepted(refused)
+	w.expect(t, 0, 1)
+}

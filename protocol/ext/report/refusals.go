@@ -14,6 +14,7 @@ const (
 	RefusedRequest          RefusalKind = "request"          // the broker has closed the connection, as it does for a request that is too large
 	RefusedLogin            RefusalKind = "login"            // by SASL or a certificate, or a request without one
 	RefusedConnection       RefusalKind = "connection"       // before its first request, so that the client has no ID
+	RefusedSchema           RefusalKind = "schema"           // by the registry; the client's ID is its User-Agent
 )
 
 // Refusals is what a broker has recently refused.
@@ -39,12 +40,15 @@ type Refusal struct {
 	Host     string      `json:"host,omitempty"`
 	Topic    string      `json:"topic,omitempty"`
 	Group    string      `json:"group,omitempty"`
-	Error    string      `json:"error"` // Kafka's name for the code
+	Subject  string      `json:"subject,omitempty"`
+	Error    string      `json:"error"` // Kafka's name for the code, or the registry's number
 	Reason   string      `json:"reason"`
 	Setting  string      `json:"setting,omitempty"` // the config or the ACL that decides
 	Change   string      `json:"change"`
 	// Unanswered means that the producer uses acks=0, and so was not told.
-	Unanswered bool  `json:"unanswered,omitempty"`
-	Count      int64 `json:"count"` // once for each partition of a request
-	AgeMs      int64 `json:"ageMs"` // of the last occurrence
+	Unanswered bool `json:"unanswered,omitempty"`
+	// Ended means that the cause was an outage, and that the client no longer gets the error.
+	Ended bool  `json:"ended,omitempty"`
+	Count int64 `json:"count"` // once for each partition of a request
+	AgeMs int64 `json:"ageMs"` // of the last occurrence
 }

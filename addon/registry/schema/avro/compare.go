@@ -95,7 +95,7 @@ func (c comparer) compareSameKind(reader, writer *node) {
 	// A decimal is stored without its scale, so a reader with another one is off by a power of ten.
 	if ours, theirs := reader.logical, writer.logical; ours.precision > 0 && theirs.precision > 0 && ours.scale != theirs.scale && !c.lenient {
 		c.ReportInfo("TYPE_MISMATCH", fmt.Sprintf("expected scale: %d, found: %d", theirs.scale, ours.scale),
-			"the decimal has the scale %d in {reader} and %d in {writer}, which only the compatibilityPolicy LENIENT accepts", ours.scale, theirs.scale)
+			"the decimal has the scale %d in {reader} and %d in {writer}, which needs the flag --policy lenient of `sluice schema compatibility`", ours.scale, theirs.scale)
 	}
 	switch reader.kind {
 	case kindArray, kindMap:

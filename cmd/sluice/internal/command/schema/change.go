@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -187,57 +186,4 @@ records stay readable. After --permanent they cannot, unless another subject has
 			return err
 		},
 	}.bind(cmd)
-}
-
-func newCompatibility() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "compatibility [SUBJECT]",
-		Short: "Show or set the compatibility level of a subject, or the default",
-		Long: `Show or set the compatibility level of a subject or, without SUBJECT, the registry's default.
-
-  BACKWARD  a new schema can read the data of the latest version; upgrade consumers first
-  FORWARD   the latest version can read the data of a new schema; upgrade producers first
-  FULL      both
-  NONE      any change is accepted
-
-BACKWARD_TRANSITIVE, FORWARD_TRANSITIVE and FULL_TRANSITIVE compare with every version.`,
-		Example: `  sluice schema compatibility
-  sluice schema compatibility orders-value --set full_transitive
-  sluice schema compatibility orders-value --reset`,
-		Args: exit.Args(cobra.MaximumNArgs(1)),
-	}
-	set := cmd.Flags().String("set", "", "change the level to `LEVEL`")
-	reset := cmd.Flags().Bool("reset", false, "remove the subject's own config, so that the default applies")
-	_ = cmd.RegisterFlagCompletionFunc("set", cobra.FixedCompletions(schemas.Levels(), cobra.ShellCompDirectiveNoFileComp)) // the flag exists
-	return operation[schemas.Compatibility]{text: writeLevel, run: func(ctx context.Context, c *schemas.Client, args []string) (schemas.Compatibility, error) {
-		subject, level := cmd.Flags().Arg(0), strings.ToUpper(strings.ReplaceAll(*set, "-", "_"))
-		var err error
-		switch sets := cmd.Flags().Changed("set"); {
-		case len(args) == 1 && subject == "": // an unset shell variable must not change the default
-			err = exit.Usagef("the subject is empty")
-		case sets && *reset:
-			err = exit.Usagef("give either --set or --reset")
-		case sets && !slices.Contains(schemas.Levels(), level):
-			err = exit.Usagef("--set %s: want one of %s", *set, strings.Join(schemas.Levels(), ", "))
-		case sets:
-			if err := access.CheckName(access.SubjectName, subject); err != nil && subject != "" {
-				return schemas.Compatibility{}, exit.Usagef("%w", err)
-			}
-			return schemas.Compatibility{Subject: subject, Level: level}, c.SetCompatibility(ctx, subject, level)
-		case *reset:
-			err = c.ResetCompatibility(ctx, subject)
-		}
-		if err != nil {
-			return schemas.Compatibility{}, err
-		}
-		return c.Compatibility(ctx, subject)
-	}}.bind(cmd)
-}
-
-func writeLevel(w io.Writer, c schemas.Compatibility) error {
-	if c.Inherited {
-		c.Level += " (the default)"
-	}
-	_, err := fmt.Fprintln(w, c.Level)
-	return err
 }
