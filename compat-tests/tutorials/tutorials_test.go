@@ -77,9 +77,15 @@ func newUser(t *testing.T) *user {
 // startBroker runs a one-line command in another terminal, and waits until the broker is ready.
 func (u *user) startBroker(line string) {
 	u.t.Helper()
-	command := append(u.network.Exec(), "env", u.path, "sh", "-c", "exec "+line)
-	sluicetest.StartProgram(u.t, sluicetest.Program{Name: "broker", Dir: u.dir, Command: command})
+	u.start("broker", line)
 	u.run("sluice wait --timeout 2m")
+}
+
+// start runs a one-line command in another terminal.
+func (u *user) start(name, line string) *sluicetest.Program {
+	u.t.Helper()
+	command := append(u.network.Exec(), "env", u.path, "sh", "-c", "exec "+line)
+	return sluicetest.StartProgram(u.t, sluicetest.Program{Name: name, Dir: u.dir, Command: command})
 }
 
 // install runs commands that need a package registry, and stays in the directory where they end.
