@@ -18,7 +18,7 @@ import (
 // a queue that is not started. If only the start fails, the queue exists.
 func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	q := s.parts()
-	if err := s.check(); err != nil {
+	if err := s.Check(); err != nil {
 		return q, err
 	}
 	if err := c.checkCluster(ctx); err != nil {

@@ -72,7 +72,7 @@ func (c *Client) Owners(ctx context.Context, listed kadm.ListedGroups) map[strin
 	ahead, queues := client.ReadAhead(c.kafka, names), map[string]bool{}
 	for _, name := range names { // in any other order, most names would need a request of their own
 		configs, _ := describeConfigs(ctx, ahead, kmsg.ConfigResourceTypeGroupConfig, name) // a list needs no such right
-		queues[name] = isQueue(configs)
+		queues[name] = IsQueue(configs)
 	}
 	maps.DeleteFunc(candidates, func(_, name string) bool { return !queues[name] })
 	return candidates

@@ -30,7 +30,7 @@ type Change struct {
 
 // Pending returns the Change of a queue, once the broker has confirmed that it would accept the configs.
 func (c *Client) Pending(ctx context.Context, s Spec) (change Change, _ error) {
-	if err := s.check(); err != nil {
+	if err := s.Check(); err != nil {
 		return change, err
 	}
 	current, err := c.settings(ctx, s.Name)

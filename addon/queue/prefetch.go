@@ -44,7 +44,7 @@ func (c *Client) Prefetch(ctx context.Context, names []string) *Client {
 		}
 		progress.Made(ctx)
 	}
-	if slices.ContainsFunc(names, func(name string) bool { return p.configs[name] != nil && !isQueue(p.configs[name]) }) {
+	if slices.ContainsFunc(names, func(name string) bool { return p.configs[name] != nil && !IsQueue(p.configs[name]) }) {
 		if groups, err := c.admin.ListGroups(ctx); err == nil {
 			p.groups = groups
 		}
@@ -64,7 +64,7 @@ func (p *prefetched) read(ctx context.Context, c *Client, names []string) bool {
 			continue
 		}
 		p.configs[name] = configs
-		if !isQueue(configs) {
+		if !IsQueue(configs) {
 			continue
 		}
 		queues = append(queues, name)

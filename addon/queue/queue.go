@@ -128,7 +128,7 @@ func (c *Client) settings(ctx context.Context, name string) (map[string]string, 
 		return nil, refusal("find the queue", kerr.InvalidRequest, new("its name is missing"))
 	}
 	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name)
-	if isQueue(configs) {
+	if IsQueue(configs) {
 		return configs, err
 	}
 	return nil, cmp.Or(err, notFound(name))
@@ -136,7 +136,8 @@ func (c *Client) settings(ctx context.Context, name string) (map[string]string, 
 
 func notFound(name string) error { return fmt.Errorf("%w: %s", ErrNotFound, name) }
 
-func isQueue(groupConfigs map[string]string) bool {
+// IsQueue reports whether the configs that are set on a group make it a queue.
+func IsQueue(groupConfigs map[string]string) bool {
 	for key := range groupConfigs {
 		if strings.HasPrefix(key, queuewire.GroupPrefix) {
 			return true

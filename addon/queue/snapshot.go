@@ -85,7 +85,7 @@ func (s snapshot) hasQueue(q Created) bool {
 
 // hadQueue reports whether a group, for which hasQueue is false, was that of a queue.
 func (s snapshot) hadQueue(q Created) bool {
-	return queuewire.CreatedBySQS(s.group) || !isQueue(s.group) && s.source.configs[queuewire.Owner] == q.Name
+	return queuewire.CreatedBySQS(s.group) || !IsQueue(s.group) && s.source.configs[queuewire.Owner] == q.Name
 }
 
 // earlierConfigs returns the group's configs if they are from an earlier queue. Others were set for

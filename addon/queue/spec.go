@@ -101,8 +101,8 @@ type Created struct {
 
 func defaultDeadLetterTopic(queue string) string { return "dlq." + queue }
 
-// check finds the mistakes that the broker cannot see in the group configs.
-func (s *Spec) check() error {
+// Check finds the mistakes that the broker cannot see in the group configs.
+func (s *Spec) Check() error {
 	if s.Name == "" {
 		return errors.New("a queue needs a name")
 	}
@@ -182,6 +182,16 @@ func (s *Spec) statedConfigs() map[string]string {
 		maps.Copy(configs, deadLetterConfigs(s.DeadLetterTopic))
 	}
 	maps.Copy(configs, s.Configs)
+	return configs
+}
+
+// UnaskedConfigs returns an existing queue's values of the configs that every Spec states. A Spec that has
+// them in Configs changes only the fields that it states.
+func UnaskedConfigs(current map[string]string) map[string]string {
+	configs := new(Spec).statedConfigs()
+	for key := range configs {
+		configs[key] = current[key]
+	}
 	return configs
 }
 

@@ -58,7 +58,7 @@ type Place struct {
 
 // Wrap prefixes an error, which may be nil, with the place.
 func (p Place) Wrap(err error) error {
-	if err == nil || errors.As(err, new(placedError)) {
+	if err == nil || p == (Place{}) || errors.As(err, new(placedError)) { // an entry of the console has no place
 		return err
 	}
 	return placedError{fmt.Errorf("%s:%d: %w", p.Path, p.Line, err)}

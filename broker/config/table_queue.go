@@ -1,6 +1,8 @@
 package config
 
 import (
+	"strconv"
+
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/ext/route"
@@ -38,7 +40,7 @@ var queueGroupRows = []Row{
 		Doc: "The deliveries per record; -1 means unlimited. It replaces `share.delivery.count.limit` and the broker's bounds, unless it is 0; setting that config then sets this one too."},
 	{Name: queuewire.BackoffMs, Type: Long, Default: "0", Valid: queueDuration, Internal: true,
 		Doc: "The wait after a record's first failed delivery. It doubles with each further one."},
-	{Name: queuewire.BackoffMaxMs, Type: Long, Default: "900000", Valid: queueDuration, Internal: true,
+	{Name: queuewire.BackoffMaxMs, Type: Long, Default: strconv.Itoa(queuewire.DefaultBackoffMaxMs), Valid: queueDuration, Internal: true,
 		Doc: "The longest wait between two deliveries of a record."},
 	{Name: queuewire.DelayMs, Type: Long, Default: "0", Valid: queueDuration, Internal: true,
 		Doc: "The time from a record's timestamp to its first delivery."},

@@ -130,21 +130,6 @@ test('Enter in the key goes on to the value, and a lost response may have writte
   assert.deepEqual(await consume(sluice, 'entered', '%k=%v'), ['key=value'])
 })
 
-test('a deletion spares a topic that has replaced the one in its dialog', async (tab, sluice) => {
-  await fill(sluice, 'replaced', 1, numbered(3))
-  for (const verb of ['Delete topic', 'Delete records']) {
-    await tab.go('/topic?name=replaced')
-    await tab.press(verb)
-    await tab.sees(`The topic with the ID ${(await sluice.api('GET', '/console/topic?topic=replaced')).id}`)
-    await sluice.cli(['topic', 'delete', 'replaced'])
-    await fill(sluice, 'replaced', 1, numbered(5))
-    await tab.press(verb)
-    await tab.sees('nothing was deleted')
-    assert.equal((await consume(sluice, 'replaced', '%k')).length, 5)
-  }
-  await tab.sees('The size falls later')
-})
-
 test('a double click opens one dialog, which stays open during its change', async (tab, sluice) => {
   await sluice.cli(['topic', 'create', 'slow'])
   await tab.go('/topic?name=slow')

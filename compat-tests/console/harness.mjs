@@ -144,6 +144,7 @@ export const PAGES = {
   members: ['/group?name=billing&tab=members', 'billing-2'],
   queues: ['/queues', 'mailer'],
   queue: ['/queue?name=mailer', 'In flight'],
+  settings: ['/queue?name=mailer&tab=settings', 'Max deliveries'],
   schemas: ['/schemas', 'stock-value'],
   schema: ['/schema?name=shipments-value', 'lines added'],
   decoded: ['/topic?name=shipments&record=0-0', 'Avro · ID'],

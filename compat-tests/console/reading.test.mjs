@@ -87,9 +87,8 @@ test('a key is looked up in its partition', async (tab, sluice) => {
   await tab.go('/topic?name=keyed')
   await tab.fill({ Key: 'payment-42' })
   await tab.press('Search')
-  await shows(tab, 4, ['payment-42'])
-  await tab.press('Search all partitions')
-  await tab.row('misplaced').waitFor()
+  await shows(tab, 4, ['payment-42', 'payment-42'])
+  assert.equal((await tab.column(5))[0], 'misplaced') // the newest, although its partition is read last
 })
 
 test('a key is found after the topic has got more partitions', async (tab, sluice) => {

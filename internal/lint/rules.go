@@ -29,7 +29,7 @@ const entrance = "broker/assembly"
 // layers down to the entrance may import any, and an add-on its own packages. The broker has no entry.
 var addonImports = map[string][]string{
 	"addon/bucket/...":   {"registry"},
-	"addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry"},
+	"addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry", "setup"},
 	"addon/doctor/...":   {"mirror"},
 	"addon/mirror/...":   {"bucket", "registry"},
 	"addon/records/...":  {"queue", "registry"},

@@ -22,6 +22,7 @@ import (
 	"sluice/broker/peer/noderpc"
 	"sluice/broker/web"
 	"sluice/broker/web/guard"
+	"sluice/replication/metadata"
 )
 
 // Call is one HTTP request's connection to the cluster. As a Context it ends with the request.
@@ -29,7 +30,8 @@ type Call struct {
 	context.Context
 	Node    Node
 	user    localclient.User
-	Brokers []int32 // unfenced
+	shown   TopicName // set by requireShown
+	Brokers []int32   // unfenced
 	Client  *kgo.Client
 	Admin   *kadm.Client
 	Home    *kgo.Broker // this node or, on a controller, any broker
@@ -44,8 +46,8 @@ type Call struct {
 	background sync.WaitGroup
 }
 
-// Run connects as the request's caller, runs f and gives its error an HTTP status.
-func (c Console) Run(ctx context.Context, f func(*Call) error) error {
+// Run connects as the request's caller, checks the topic that the request is under, runs f and gives its error an HTTP status.
+func (c Console) Run(ctx context.Context, request any, f func(*Call) error) error {
 	node, err := c.Node()
 	if err != nil {
 		return err
@@ -83,7 +85,10 @@ func (c Console) Run(ctx context.Context, f func(*Call) error) error {
 	context.AfterFunc(connected, call.Client.Close)
 	call.Admin = kadm.NewClient(call.Client)
 	call.Home = call.Client.SeedBrokers()[0]
-	return withStatus(call.withRightsAdvice(f(call)))
+	if err = call.requireShown(request); err == nil {
+		err = f(call)
+	}
+	return withStatus(call.withRightsAdvice(err))
 }
 
 // HomeID returns the ID of home.
@@ -154,6 +159,12 @@ func (c *Call) RequireClusterDescribe() error {
 }
 
 func (c *Call) Queues() *queue.Client { return queue.NewClient(c.Client) }
+
+// IsQueue reads the node's metadata, and so costs no request. The caller must have checked that the user may
+// see the group.
+func (c *Call) IsQueue(group string) bool {
+	return queue.IsQueue(c.Node.Image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: group}))
+}
 
 // PreviewBytes is how much of each key and value a page of records holds.
 const PreviewBytes = 400

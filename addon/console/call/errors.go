@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -74,6 +75,9 @@ func ErrUnreachable(missing []int32) error {
 	return fmt.Errorf("broker %d did not respond", missing[0])
 }
 
+// javaNumberType is in the messages of brokers, which keep Kafka's text.
+var javaNumberType = regexp.MustCompile(`Not a number of type (LONG|INT|SHORT)`)
+
 // Explain replaces the generic description of a Kafka error with a specific message, if there is one.
 func Explain(err error, message string) error {
 	kafka, ok := errors.AsType[*kerr.Error](err)
@@ -81,7 +85,7 @@ func Explain(err error, message string) error {
 		return err
 	}
 	specific := *kafka
-	specific.Description = message
+	specific.Description = javaNumberType.ReplaceAllLiteralString(message, "it must be a whole number")
 	return &specific
 }
 

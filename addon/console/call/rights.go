@@ -19,8 +19,11 @@ func (c *Call) ConcealedIf(isEmpty bool) Concealed {
 	if may, err := c.MayDescribeCluster(); may || err != nil {
 		return Concealed{}
 	}
-	return Concealed{c.rightsAdvice()}
+	return c.Denied()
 }
+
+// Denied is for a list that ACLs are known to have left empty.
+func (c *Call) Denied() Concealed { return Concealed{c.rightsAdvice()} }
 
 func (c *Call) rightsAdvice() string {
 	return fmt.Sprintf("ACLs are on, and you are User:%s. Log in as a user with more rights, or have this one "+

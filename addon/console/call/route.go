@@ -59,7 +59,7 @@ func (c Console) admit(ctx context.Context, n need, request any, handle func(*Ca
 		}
 		defer leave()
 	}
-	return c.Run(ctx, func(c *Call) error {
+	return c.Run(ctx, request, func(c *Call) error {
 		c.Patient = n.level == Write
 		return handle(c)
 	})

@@ -2,6 +2,7 @@ package call
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"slices"
@@ -14,8 +15,47 @@ import (
 	"sluice/protocol/topicpartition"
 )
 
+// Shown is part of every request under a topic. Another topic can have the name by the time that the
+// user confirms a dialog, so Console.Run refuses the request unless the ID is still the topic's.
+type Shown struct {
+	TopicID string `query:"topic_id" json:"-" doc:"Refuse if the topic now has another ID."`
+}
+
+// TopicName names an existing topic.
 type TopicName struct {
 	Topic string `query:"topic" json:"-"`
+	Shown
+}
+
+// ShownTopic implements underTopic.
+func (q TopicName) ShownTopic() (name, id string) { return q.Topic, q.TopicID }
+
+// underTopic is a request that has Shown.
+type underTopic interface{ ShownTopic() (name, id string) }
+
+// TopicID returns a topic's ID as Kafka's tools print it.
+func TopicID(t kmsg.MetadataResponseTopic) string {
+	return base64.RawURLEncoding.EncodeToString(t.TopicID[:])
+}
+
+// ErrReplaced is the error for a topic that is not the one on the user's page.
+func ErrReplaced(name string) error {
+	return web.Errorf(http.StatusConflict, "The topic %s on this page has been deleted, and another one may have its name now. "+
+		"Reload the page to use that one.", name)
+}
+
+// requireShown also makes TopicMetadata check the ID, so that a handler that goes on by ID has no race.
+func (c *Call) requireShown(request any) error {
+	q, isUnderTopic := request.(underTopic)
+	if !isUnderTopic {
+		return nil
+	}
+	c.shown.Topic, c.shown.TopicID = q.ShownTopic()
+	if c.shown.TopicID == "" {
+		return nil
+	}
+	_, err := c.TopicMetadata(c.shown.Topic)
+	return err
 }
 
 // TopicPartition is a type of the console's own, because the OpenAPI document publishes its name.
@@ -69,6 +109,9 @@ func (c *Call) TopicMetadata(name string) (t kmsg.MetadataResponseTopic, err err
 	}
 	if len(topics) != 1 || topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
 		return t, Explainf(kerr.UnknownTopicOrPartition, "Topic %q does not exist.", name)
+	}
+	if topics[0].ErrorCode == 0 && name == c.shown.Topic && c.shown.TopicID != "" && c.shown.TopicID != TopicID(topics[0]) {
+		return t, ErrReplaced(name)
 	}
 	return topics[0], kerr.ErrorForCode(topics[0].ErrorCode)
 }

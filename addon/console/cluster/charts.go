@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"errors"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/console/call"
 	grouppage "sluice/addon/console/groups"
@@ -19,7 +22,11 @@ type chartQuery struct {
 	Kind    string `query:"kind" json:"-" doc:"cluster, broker, topic, group or queue."`
 	Name    string `query:"name" json:"-"`
 	Minutes int    `query:"minutes" json:"-" doc:"From 1 to 60, which is the default."`
+	call.Shown
 }
+
+// ShownTopic makes the route check the ID of a topic.
+func (q chartQuery) ShownTopic() (name, id string) { return q.Name, q.TopicID }
 
 type charts struct {
 	EndMs       int64                `json:"end_ms" doc:"The time of the last point."`
@@ -106,6 +113,10 @@ func brokerCharts(c *call.Call, grid history.Grid, name string) (charts, error) 
 
 func groupCharts(c *call.Call, grid history.Grid, name string, isQueue bool) (charts, error) {
 	g, err := grouppage.FindGroup(c, name)
+	if failed, ok := errors.AsType[*kerr.Error](err); isQueue && ok && failed.Code == kerr.GroupIDNotFound.Code {
+		// The queue is not started, and so has no history.
+		g, err = &groups.Group{}, nil
+	}
 	if err != nil {
 		return charts{}, err
 	}

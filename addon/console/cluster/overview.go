@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -40,13 +41,13 @@ func showOverview(c *call.Call, _ call.Empty) (o overview, err error) {
 		list = grouppage.SummarizeGroups(c, all, unreachable)
 		stalled = grouppage.StalledGroups(c, all, list.Groups)
 	})
-	facts, _, err := healthFacts(c, false)
+	facts, silent, err := healthFacts(c, false)
 	listing.Wait()
 	if err != nil {
 		return o, err
 	}
 	o.Concealed = c.ConcealedIf(len(facts.Topics) == 0)
-	o.Problems = append(health.Check(facts), stalled...)
+	o.Problems = slices.Concat(silent.findings(), health.Check(facts), stalled)
 	for _, m := range facts.Topics {
 		t := topics.NewTopic(c, m, nil)
 		o.UnderReplicated += t.UnderReplicated
@@ -64,22 +65,46 @@ func showOverview(c *call.Call, _ call.Empty) (o overview, err error) {
 	return o, nil
 }
 
+// silence is who has not answered the questions of the checks in time.
+type silence struct {
+	controller bool
+	brokers    []int32
+}
+
+// findings keeps a check without an answer from passing for one that has found nothing.
+func (s silence) findings() (all []health.Finding) {
+	if s.controller {
+		all = append(all, health.Finding{
+			Severity: health.Warning, Code: "controller-silent", Problem: "no controller has answered in time, so the cluster may have none",
+			Change: "if this lasts, start the controllers: a majority of them must run and reach each other",
+		})
+	}
+	for _, id := range s.brokers {
+		all = append(all, health.Finding{
+			Severity: health.Warning, Code: "broker-silent", Problem: fmt.Sprintf("broker %d has not answered in time, so its problems are missing here", id),
+			Change: "if this lasts, check that it runs, and read its log",
+		})
+	}
+	return all
+}
+
 // healthFacts gathers what the user may see. It asks for the user's rights first, which keeps
 // denied requests out of the audit log. With thorough, it waits for the brokers to try their
 // connections to the other nodes.
-func healthFacts(c *call.Call, thorough bool) (facts health.Cluster, unreachable []int32, err error) {
+func healthFacts(c *call.Call, thorough bool) (facts health.Cluster, silent silence, err error) {
 	may, err := c.ClusterRights()
 	if err != nil {
-		return facts, nil, err
+		return facts, silent, err
 	}
 	facts.Topics, err = c.Metadata()
 	if err != nil {
-		return facts, nil, err
+		return facts, silent, err
 	}
 	facts.HasController, facts.Now = true, time.Now()
 	if may(kmsg.ACLOperationDescribe) {
 		q, pending := describeQuorum(c)
 		facts.Quorum, facts.HasController = q, q != nil || pending
+		silent.controller = pending
 	}
 	// Without the fenced brokers, the replication factors in the configs would seem too high.
 	if may(kmsg.ACLOperationDescribe) || may(kmsg.ACLOperationDescribeConfigs) {
@@ -102,5 +127,6 @@ func healthFacts(c *call.Call, thorough bool) (facts health.Cluster, unreachable
 		b.ID, b.Rack = id, registered.Rack
 		facts.Brokers = append(facts.Brokers, b)
 	}
-	return facts, unreachable, nil
+	silent.brokers = unreachable
+	return facts, silent, nil
 }

@@ -48,11 +48,11 @@ func describeProtection(c *call.Call, _ call.Empty) (out protection, _ error) {
 		return out, err
 	}
 	c.Patient = true // a broker that cannot reach a voter responds late, and that is the news
-	facts, unreachable, err := healthFacts(c, true)
+	facts, silent, err := healthFacts(c, true)
 	if err != nil {
 		return out, err
 	}
-	out = protection{Findings: health.Check(facts), Unreachable: unreachable, Backup: summarizeBackup(facts)}
+	out = protection{Findings: append(silent.findings(), health.Check(facts)...), Unreachable: silent.brokers, Backup: summarizeBackup(facts)}
 	for _, m := range facts.Members() {
 		n := protectedNode{ID: m.ID, Controller: m.Controller, ClockAheadMs: m.Ahead.Milliseconds() - c.Node.ClockOffsetMs, ExpiryMs: -1}
 		n.Voter = m.Controller && slices.ContainsFunc(m.Voters, func(v report.Voter) bool { return v.ID == m.ID })

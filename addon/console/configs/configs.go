@@ -27,7 +27,11 @@ var errConfigKind = call.BadRequest("kind must be topic, broker or group")
 type ConfigResource struct {
 	Kind string `query:"kind" json:"-" doc:"topic, broker or group."`
 	Name string `query:"name" json:"-"`
+	call.Shown
 }
+
+// ShownTopic makes the routes check the ID of a topic.
+func (r ConfigResource) ShownTopic() (name, id string) { return r.Name, r.TopicID }
 
 type config struct {
 	Key        string  `json:"key"`
@@ -74,6 +78,16 @@ func DescribeConfigs(c *call.Call, q ConfigResource) (configs []config, err erro
 		}
 	}
 	return configs, err
+}
+
+// Values returns the configs that apply to a resource, by key.
+func Values(c *call.Call, q ConfigResource) (map[string]string, error) {
+	all, err := DescribeConfigs(c, q)
+	values := map[string]string{}
+	for _, config := range all {
+		values[config.Key] = call.TextOf(config.Value)
+	}
+	return values, err
 }
 
 type configChange struct {

@@ -35,6 +35,7 @@ type Group struct {
 	Members     []member      `json:"members"`
 	Offsets     []groupOffset `json:"offsets"`
 	Sizes       *groupSizes   `json:"sizes,omitempty" doc:"If the request has a limit."`
+	IsQueue     bool          `json:"is_queue,omitempty"`
 	RedriveOf   string        `json:"redrive_of,omitempty" doc:"The existing queue whose redrives the group records."`
 }
 
@@ -187,6 +188,7 @@ func describeGroup(c *call.Call, q groupQuery) (Group, error) {
 	}
 	g.SetLag(logsOf(c, g))
 	shown := NewGroup(g)
+	shown.IsQueue = c.IsQueue(g.ID)
 	if c.Queues().CheckNotRedrive(c, g.ID) != nil {
 		shown.RedriveOf = g.RedrivenQueue()
 	}

@@ -17,7 +17,11 @@ const maxDescribedGroups = 2_000
 type groupsQuery struct {
 	call.Paging
 	Topic string `query:"topic" json:"-" doc:"Only the groups that read this topic, with their lag in it."`
+	call.Shown
 }
+
+// ShownTopic makes the route check the ID of a topic.
+func (q groupsQuery) ShownTopic() (name, id string) { return q.Topic, q.TopicID }
 
 type GroupList struct {
 	call.Paged
@@ -41,6 +45,7 @@ type GroupSummary struct {
 	Members   int        `json:"members"`
 	Lag       int64      `json:"lag,string"`
 	Topics    []topicLag `json:"topics"`
+	IsQueue   bool       `json:"is_queue,omitempty"`
 	RedriveOf string     `json:"redrive_of,omitempty" doc:"The queue whose redrives the group records."`
 	More      int        `json:"more,omitempty" doc:"The topics that a page leaves out."`
 }
@@ -148,6 +153,7 @@ func SummarizeGroups(c *call.Call, found []*groups.Group, unreachable []int32) G
 	for _, g := range found {
 		topics, lag := sums.Of(g)
 		s := GroupSummary{Name: g.ID, Type: string(g.Type), State: g.State, Members: len(g.Members), Lag: lag, RedriveOf: g.RedrivenQueue()}
+		s.IsQueue = c.IsQueue(g.ID)
 		for _, t := range topics {
 			if s.RedriveOf != "" { // its offsets also pass over markers and finished letters, so only the queue can count
 				s.Lag, t.Lag = groups.Unknown, groups.Unknown

@@ -30,10 +30,13 @@ func allQueues(c *call.Call, _ call.Empty) (statuses []queueStatus, err error) {
 }
 
 func ListQueues(c *call.Call, q call.Paging) (list queueList, _ error) {
-	all, described, unreachable := findQueues(c, q.Limit > 0, nil)
+	all, found, unreachable := findQueues(c, q.Limit > 0, nil)
 	list.Unreachable = unreachable
 	list.Concealed = c.ConcealedIf(len(all) == 0)
-	if described {
+	if len(all) == 0 && found.denied {
+		list.Concealed = c.Denied()
+	}
+	if !found.namesOnly {
 		list.Queues, list.Paged = queueListing().Cut(q, all)
 		return list, nil
 	}
@@ -55,13 +58,19 @@ func ListQueues(c *call.Call, q call.Paging) (list queueList, _ error) {
 
 // brokerQueues is a broker's part of a list.
 type brokerQueues struct {
-	queues    []queue.Description
+	queues []queue.Description
+	gaps
+}
+
+// gaps says what a list lacks.
+type gaps struct {
 	namesOnly bool
+	denied    bool // the user may see the group of a queue, but not its configs
 }
 
 // findQueues describes the named queues or, if names is nil, all. They are sorted by name. With ifFew, it
 // only names the share groups of a broker that has too many.
-func findQueues(c *call.Call, ifFew bool, names []string) (all []queueStatus, described bool, unreachable []int32) {
+func findQueues(c *call.Call, ifFew bool, names []string) (all []queueStatus, found gaps, unreachable []int32) {
 	byBroker, unreachable := call.Question[brokerQueues]{
 		Key: c.UserKey("queues", ifFew, names),
 		Ask: func(ctx context.Context, broker int32) (b brokerQueues, _ error) {
@@ -73,6 +82,7 @@ func findQueues(c *call.Call, ifFew bool, names []string) (all []queueStatus, de
 			b.namesOnly = ifFew && len(listed) > maxDescribedQueues
 			if !b.namesOnly {
 				b.queues, err = c.Queues().DescribeAll(ctx, listed)
+				b.denied = len(b.queues) == 0 && slices.ContainsFunc(listed, c.IsQueue)
 				return b, err
 			}
 			for _, name := range listed {
@@ -81,16 +91,15 @@ func findQueues(c *call.Call, ifFew bool, names []string) (all []queueStatus, de
 			return b, nil
 		},
 	}.AskAll(c)
-	described = true
 	for _, b := range byBroker {
-		described = described && !b.namesOnly
+		found = gaps{found.namesOnly || b.namesOnly, found.denied || b.denied}
 		for _, d := range b.queues {
 			all = append(all, newQueueStatus(d))
 		}
 	}
 	slices.SortFunc(all, func(a, b queueStatus) int { return cmp.Compare(a.Name, b.Name) })
 	// Two brokers may list a queue while its coordinator moves.
-	return slices.CompactFunc(all, func(a, b queueStatus) bool { return a.Name == b.Name }), described, unreachable
+	return slices.CompactFunc(all, func(a, b queueStatus) bool { return a.Name == b.Name }), found, unreachable
 }
 
 func queueListing() call.Listing[queueStatus] {

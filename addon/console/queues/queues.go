@@ -9,6 +9,7 @@ import (
 	"sluice/addon/console/subjects"
 	"sluice/addon/queue"
 	"sluice/internal/brief"
+	"sluice/protocol/ext/queuewire"
 )
 
 type queueName struct {
@@ -30,6 +31,8 @@ type queueStatus struct {
 	LockTimeouts    int64    `json:"lock_timeouts,string" doc:"Under the partitions' current leaders."`
 	Lost            int64    `json:"lost,string" doc:"Unfinished records that left the log under the partitions' current leaders."`
 	OldestAgeMs     int64    `json:"oldest_age_ms"`
+	NotStarted      bool     `json:"not_started,omitempty"`
+	Routed          bool     `json:"routed,omitempty" doc:"It takes only the records with certain keys or headers."`
 	Problems        []string `json:"problems"`
 }
 
@@ -38,7 +41,8 @@ func newQueueStatus(d queue.Description) queueStatus {
 		Name: d.Name, Topics: slices.Clone(d.Topics), DeadLetterTopic: d.DeadLetterTopic, Consumers: d.Consumers,
 		Ready: d.Ready + d.Unscanned, InFlight: d.InFlight, Delayed: d.Delayed, Blocked: d.Blocked,
 		Dying: d.Dying, Uncommitted: d.Uncommitted, Dead: d.Dead, OldestAgeMs: d.OldestAgeMs,
-		LockTimeouts: d.LockTimeouts, Lost: d.Lost,
+		LockTimeouts: d.LockTimeouts, Lost: d.Lost, NotStarted: d.NotStarted,
+		Routed: d.Configs[queuewire.FilterKey] != "" || d.Configs[queuewire.FilterHeaders] != "",
 	}
 	if d.Error != "" {
 		s.Problems = append(s.Problems, d.Error)

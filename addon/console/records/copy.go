@@ -3,7 +3,6 @@ package records
 import (
 	"encoding/json"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,7 +31,7 @@ type copyRequest struct {
 	AnyOrder      bool         `json:"any_order,omitempty" doc:"Let the records that a key has in several partitions meet in any order."`
 	IgnoreSchema  bool         `json:"ignore_schema,omitempty" doc:"Do not warn of records that do not fit the target's schema file."`
 	NewTimestamps bool         `json:"new_timestamps,omitempty"`
-	Within        []scan.Range `json:"within,omitempty" doc:"The offsets that a search has covered; by default those that the query covers now. A key is also looked for in the other partitions."`
+	Within        []scan.Range `json:"within,omitempty" doc:"The offsets that a search has covered; by default those that the query covers now."`
 	State         string       `json:"state,omitempty" doc:"To continue: that of the previous step."`
 }
 
@@ -57,8 +56,7 @@ func copyRecords(c *call.Call, q copyRequest) (step copyStep, err error) {
 	if err != nil {
 		return step, err
 	}
-	q.Everywhere = true // a key's older records are in another partition once the topic has grown
-	s, err := newSearch(c, q.recordQuery, q.State != "" || q.Within != nil && !q.seeksKey())
+	s, err := newSearch(c, q.recordQuery, q.State != "" || q.Within != nil)
 	if err != nil {
 		return step, err
 	}
@@ -126,28 +124,12 @@ func (q copyRequest) partitioner() (p pipeline.Partitioner, _ error) {
 	return p, nil
 }
 
-func (q copyRequest) seeksKey() bool { return q.Key != "" || q.KeyHex != "" }
-
-// ranges returns what a new copy reads. A search by key has covered only some partitions.
-func (q copyRequest) ranges(s search) []scan.Range {
-	if q.Within == nil {
-		return s.ranges
-	}
-	if !q.seeksKey() {
-		return q.Within
-	}
-	ranges, searched := slices.Clone(q.Within), byPartition(q.Within)
-	for _, r := range s.ranges {
-		if _, found := searched[r.Partition]; !found {
-			ranges = append(ranges, r)
-		}
-	}
-	return ranges
-}
-
 func (q copyRequest) state(s search) (*replay.State, error) {
 	state := new(replay.State)
-	for _, r := range q.ranges(s) {
+	if q.Within == nil {
+		q.Within = s.ranges
+	}
+	for _, r := range q.Within {
 		state.Ranges = append(state.Ranges, replay.Range{Partition: r.Partition, Start: r.Start, Next: r.Start, End: r.End})
 	}
 	if q.State != "" {

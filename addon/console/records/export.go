@@ -27,12 +27,13 @@ const (
 
 type exportQuery struct {
 	recordQuery
-	Format string `query:"format" json:"-" doc:"json (the default) or csv, which also has the columns."`
-	Decode bool   `query:"decode" json:"-" doc:"Write a key or a value that has a schema as JSON."`
+	Covered coverage `query:"covered" json:"-" doc:"The offsets that a search has covered; by default those that the query covers now."`
+	Format  string   `query:"format" json:"-" doc:"json (the default) or csv, which also has the columns."`
+	Decode  bool     `query:"decode" json:"-" doc:"Write a key or a value that has a schema as JSON."`
 	// A file does not mark aborted records, so they would become data when it is read back.
 	Uncommitted bool `query:"uncommitted" json:"-" doc:"Include aborted and open transactions. Otherwise the export waits for open ones or, with committed, ends before them."`
 	// Without SkipFailures, a file would lack records and not say so.
-	SkipFailures bool `query:"skip_failures" json:"-" doc:"Omit the records on which the filter fails, or that the query needs to decode and cannot. Otherwise the first one breaks the download."`
+	SkipFailures bool `query:"skip_failures" json:"-" doc:"Omit the covered records that have been deleted, and those on which the filter fails or that the query needs to decode and cannot. Otherwise the first one breaks the download."`
 }
 
 // exporter turns the matches of a search into lines.
@@ -46,15 +47,25 @@ type exporter struct {
 	skipFailures bool
 }
 
-// newExporter waits for open transactions, unless an earlier request has done so.
-func newExporter(c *call.Call, q exportQuery, resumed bool) (e exporter, err error) {
+// newExporter waits for open transactions, unless an earlier request has done so and left the offsets within.
+func newExporter(c *call.Call, q exportQuery, within []scan.Range) (e exporter, err error) {
+	resumed := within != nil
+	if !resumed {
+		within, err = q.Covered.ranges()
+	}
+	if err != nil {
+		return e, err
+	}
 	e = exporter{Call: c, csv: q.Format == "csv", skipFailures: q.SkipFailures}
 	if !e.csv && q.Format != "" && q.Format != "json" {
 		return e, call.BadRequest("format must be json or csv")
 	}
-	q.Everywhere = true // a key's older records are in another partition once the topic has grown
 	q.Committed = q.Committed && !q.Uncommitted
-	e.search, err = newSearch(c, q.recordQuery, resumed)
+	e.search, err = newSearch(c, q.recordQuery, within != nil)
+	if err == nil && !q.SkipFailures {
+		err = e.checkRetained(within)
+	}
+	e.ranges = e.within(within)
 	if err == nil && !q.Committed && !q.Uncommitted {
 		q.Committed = true
 		if !resumed {
@@ -74,13 +85,13 @@ func newExporter(c *call.Call, q exportQuery, resumed bool) (e exporter, err err
 
 type exportCheck struct {
 	exportQuery
-	Within []scan.Range `json:"within,omitempty" doc:"To continue: the previous response."`
+	Within []scan.Range `json:"within,omitempty" doc:"To continue: the previous response. The check of a copy begins with the offsets that its search has covered."`
 }
 
 // checkExport fails as the export would, because a browser hides why a download has failed. It reads for
 // a moment, and returns the offsets that are left to check.
 func checkExport(c *call.Call, q exportCheck) (left []scan.Range, err error) {
-	e, err := newExporter(c, q.exportQuery, q.Within != nil)
+	e, err := newExporter(c, q.exportQuery, q.Within)
 	if err != nil || e.skipFailures || !e.mayFail() {
 		return nil, err
 	}
@@ -93,7 +104,7 @@ func checkExport(c *call.Call, q exportCheck) (left []scan.Range, err error) {
 		Fetch: e.fetch, Limit: 1, Expired: e.pageTimer(),
 		Match:   func(r *kgo.Record) bool { return !e.Matches(r) && e.failure() != nil },
 		Convert: func(*kgo.Record) call.Empty { return call.Empty{} },
-	}.Page(c, e.within(q.Within))
+	}.Page(c, e.ranges)
 	return left, cmp.Or(e.failure(), err)
 }
 
@@ -104,14 +115,14 @@ func (e exporter) failure() error {
 		cause = first
 	}
 	if cause != nil && !e.skipFailures {
-		return call.BadRequest("%.300v; you can omit the records that cannot be searched (skip_failures)", cause)
+		return call.BadRequest("%.300v; you can omit the records that cannot be searched", cause)
 	}
 	return e.matcher.Err()
 }
 
 // export writes every match as `sluice consume` does, one partition after another.
 func export(c *call.Call, q exportQuery, w http.ResponseWriter) error {
-	e, err := newExporter(c, q, false)
+	e, err := newExporter(c, q, nil)
 	if err != nil {
 		return err
 	}
@@ -155,10 +166,10 @@ func export(c *call.Call, q exportQuery, w http.ResponseWriter) error {
 func awaitStable(c *call.Call, committed recordQuery, s search) error {
 	var open bool
 	return retry.Policy{First: emptyFetchPause, Patience: emptyFetchPatience}.Do(c, func(error) bool { return open }, func() error {
-		stable, err := ranges(c, committed, s.topic, s.storedKeys())
+		stable, err := ranges(c, committed, s.topic)
 		open = false
 		for i, r := range stable {
-			if r.End < s.ranges[i].End {
+			if s.ranges[i].Start < s.ranges[i].End && r.End < s.ranges[i].End {
 				open = true
 				return web.Errorf(http.StatusConflict, "a transaction is still open in partition %d: "+
 					"export again when it has ended, or set the isolation to committed to end before it", r.Partition)

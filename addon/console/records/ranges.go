@@ -13,26 +13,17 @@ import (
 
 	"sluice/addon/console/call"
 	"sluice/addon/console/scan"
-	"sluice/addon/records/pipeline"
 	"sluice/client/offsets"
 )
 
-// ranges returns the offsets that a query covers now. keys are the forms of the one that it looks for.
-func ranges(c *call.Call, q recordQuery, t kmsg.MetadataResponseTopic, keys [][]byte) (ranges []scan.Range, err error) {
+// ranges returns the offsets that a query covers now.
+func ranges(c *call.Call, q recordQuery, t kmsg.MetadataResponseTopic) (ranges []scan.Range, err error) {
 	if err := checkPartition(t, q.Partition); err != nil {
 		return nil, err
 	}
 	var partitions []int32
-	switch {
-	case q.Partition != nil:
-		partitions = []int32{*q.Partition}
-	case keys != nil && !q.Everywhere && !t.IsInternal: // Kafka places its own records by part of the key
-		for _, key := range keys {
-			partitions = append(partitions, pipeline.PartitionsOfKey(key, len(t.Partitions))...)
-		}
-		partitions = slices.Compact(slices.Sorted(slices.Values(partitions)))
-	default:
-		for _, p := range t.Partitions {
+	for _, p := range t.Partitions {
+		if q.Partition == nil || *q.Partition == p.Partition {
 			partitions = append(partitions, p.Partition)
 		}
 	}

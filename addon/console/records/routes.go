@@ -26,7 +26,7 @@ func Routes(c call.Console) []route.Route {
 					return err
 				}
 				defer leave()
-				return c.Run(ctx, func(c *call.Call) error { return export(c, q, w) })
+				return c.Run(ctx, q, func(c *call.Call) error { return export(c, q, w) })
 			})),
 	}
 }

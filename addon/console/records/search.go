@@ -10,6 +10,7 @@ import (
 	"sluice/addon/console/call"
 	"sluice/addon/console/scan"
 	"sluice/addon/console/subjects"
+	"sluice/addon/records/pipeline"
 )
 
 const (
@@ -23,11 +24,10 @@ const (
 
 type recordQuery struct {
 	call.TopicName
-	Partition  *int32 `query:"partition" json:"-"`
-	From       string `query:"from" json:"-" doc:"newest (the default) reads backwards; oldest, offset and time read forwards."`
-	At         int64  `query:"at" json:"-" doc:"The offset, or the time in Unix milliseconds."`
-	Committed  bool   `query:"committed" json:"-" doc:"Omit aborted and open transactions."`
-	Everywhere bool   `query:"everywhere" json:"-" doc:"Look for the key in all partitions, and not only where the usual partitioners put it. An export and a copy always do."`
+	Partition *int32 `query:"partition" json:"-"`
+	From      string `query:"from" json:"-" doc:"newest (the default) reads backwards; oldest, offset and time read forwards."`
+	At        int64  `query:"at" json:"-" doc:"The offset, or the time in Unix milliseconds."`
+	Committed bool   `query:"committed" json:"-" doc:"Omit aborted and open transactions."`
 	RecordChoice
 }
 
@@ -62,9 +62,8 @@ func newSearch(c *call.Call, q recordQuery, resumed bool) (s search, err error) 
 	if err != nil {
 		return s, err
 	}
-	q.Everywhere = q.Everywhere || q.Key != "" && subjects.HasKeySchema(c, q.Topic) // its bytes chose the partition, not its text
 	s.fetch = Fetcher(c, s.topic, q.visibility())
-	s.ranges, err = ranges(c, q, s.topic, s.storedKeys())
+	s.ranges, err = ranges(c, q, s.topic)
 	if err == nil && q.From == "time" && !resumed {
 		err = startAtTime(c, s.ranges, q.At, s.fetch)
 	}
@@ -83,6 +82,23 @@ func (s search) within(bounds []scan.Range) (ranges []scan.Range) {
 		ranges = append(ranges, r)
 	}
 	return ranges
+}
+
+// likelyFirst splits ranges into those where the usual partitioners put the wanted key, and the others.
+// Those may have it too, as after the topic has got more partitions.
+func (s search) likelyFirst(ranges []scan.Range) (parts [2][]scan.Range) {
+	var likely []int32
+	for _, key := range s.storedKeys() {
+		likely = append(likely, pipeline.PartitionsOfKey(key, len(s.topic.Partitions))...)
+	}
+	for _, r := range ranges {
+		if slices.Contains(likely, r.Partition) {
+			parts[0] = append(parts[0], r)
+		} else {
+			parts[1] = append(parts[1], r)
+		}
+	}
+	return parts
 }
 
 // pageTimer returns a function that reports whether a page that starts now has had its time.
@@ -119,12 +135,21 @@ func searchRecords(c *call.Call, q recordSearch) (page recordPage, err error) {
 		r.Start = min(max(r.Start, after[r.Partition].End), r.End)
 		page.Covered = append(page.Covered, r)
 	}
-	page.Records, page.Left, err = scan.Scan[KafkaRecord]{
-		Fetch: s.fetch, Match: s.Matches, Convert: s.Preview, Limit: PageRecords,
-		NewestFirst: q.From == "" || q.From == "newest", Expired: s.pageTimer(),
-	}.Page(c, page.Covered)
-	if err = cmp.Or(err, s.Err()); err != nil {
-		return page, err
+	scanner := scan.Scan[KafkaRecord]{
+		Fetch: s.fetch, Match: s.Matches, Convert: s.Preview, NewestFirst: q.From == "" || q.From == "newest", Expired: s.pageTimer(),
+	}
+	for _, part := range s.likelyFirst(page.Covered) {
+		scanner.Limit = PageRecords - len(page.Records)
+		if scanner.Limit == 0 || slices.ContainsFunc(page.Left, func(r scan.Range) bool { return r.Start < r.End }) {
+			page.Left = append(page.Left, part...)
+			continue
+		}
+		found, left, err := scanner.Page(c, part)
+		if err = cmp.Or(err, s.Err()); err != nil {
+			return page, err
+		}
+		page.Records = append(page.Records, found...)
+		page.Left = append(page.Left, left...)
 	}
 	page.Problem = s.problem
 	setOutcomes(c, s.topic, page.Records)

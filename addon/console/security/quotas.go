@@ -2,10 +2,14 @@ package security
 
 import (
 	"maps"
+	"math"
 	"slices"
+	"strconv"
+	"strings"
 
 	"sluice/addon/console/call"
 	"sluice/client/access"
+	"sluice/internal/units"
 )
 
 type quota struct {
@@ -46,7 +50,20 @@ func pageQuotas(c *call.Call, q call.Paging) (list quotaList, _ error) {
 	return list, err
 }
 
-func alterQuota(c *call.Call, q quota) (call.Empty, error) {
+type quotaChange struct {
+	quota
+	Text string `json:"text,omitempty" doc:"In place of value, as a user has typed it, such as 1MB."`
+}
+
+func alterQuota(c *call.Call, q quotaChange) (call.Empty, error) {
+	if q.Text != "" {
+		plain, err := units.Config(q.Key, strings.TrimSpace(q.Text))
+		limit, notNumber := strconv.ParseFloat(plain, 64)
+		if err != nil || notNumber != nil || math.IsNaN(limit) || math.IsInf(limit, 0) {
+			return call.Empty{}, call.BadRequest("The limit must be a number. One of bytes may have a unit, as in 1MB.")
+		}
+		q.Value = &limit
+	}
 	entity := access.Entity{}
 	for _, part := range q.Entity {
 		entity[part.Type] = part.Name

@@ -37,15 +37,6 @@ func Decoder(c *call.Call, topic string) readable.Decoder {
 	return c.Decoders[topic]
 }
 
-// HasKeySchema reports whether the topic's keys may be encoded with a schema.
-func HasKeySchema(c *call.Call, topic string) bool {
-	if attached := SchemaFilesOf(c, topic).Key; attached || c.Registry == nil {
-		return attached
-	}
-	_, err := c.Registry.VersionNumbers(c, schemas.Key.SubjectIn(topic, topicOverrides(c, topic)))
-	return !schemas.IsNotFound(err)
-}
-
 // BrowsableRegistry returns the registry if the user may look through its subjects.
 func BrowsableRegistry(c *call.Call) (*call.Registry, error) {
 	switch {

@@ -2,6 +2,7 @@ package tests
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -32,5 +33,20 @@ func TestRefusedRecords_WithoutAcksAreInTheConsole(t *testing.T) {
 		c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "profiles"}).FirstErr())
 		pass(1)
 		c.expect(0, "GET overview", 200, `"code":"records-refused"`, "profiles", "without a key; cleanup.policy decides; with acks=0")
+	})
+}
+
+func TestOverview_WithoutAQuorumNeverPassesForHealthy(t *testing.T) {
+	t.Parallel()
+	withNodes(t, 3, broker.Config{}, func(c consoleWorld) {
+		c.expect(0, "GET overview", 200, "!-silent")
+		c.Must(c.Controls.IsolateNode(c.Context(), 2))
+		c.Must(c.Controls.IsolateNode(c.Context(), 3))
+		c.Nodes[2].Stop(c.Context()) // nobody can fence it
+		c.Pass(15 * time.Second)     // longer than the console keeps an answer
+		for range 4 {
+			c.expect(0, "GET overview", 200, "no controller", "broker 3 has not answered in time")
+			c.Pass(4 * time.Second)
+		}
 	})
 }

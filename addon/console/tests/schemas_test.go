@@ -118,9 +118,9 @@ func TestNumericKeys(t *testing.T) {
 			c.expect(0, `POST record?topic=t {"key":{"base64":"`+key+`"}}`, 200)
 		}
 		c.expect(0, "POST records/search?topic=t&key=42", 200, keys...)
-		c.expect(0, "POST records/search?topic=t&key=042&everywhere=true", 200, `"records":[]`)
-		c.expect(0, "POST records/search?topic=t&key=4294967338&everywhere=true", 200, `"records":[]`) // 2^32 + 42
-		c.expect(0, "POST records/search?topic=t&key_hex=3432&everywhere=true", 200, keys[2], "!"+keys[0])
+		c.expect(0, "POST records/search?topic=t&key=042", 200, `"records":[]`)
+		c.expect(0, "POST records/search?topic=t&key=4294967338", 200, `"records":[]`) // 2^32 + 42
+		c.expect(0, "POST records/search?topic=t&key_hex=3432", 200, keys[2], "!"+keys[0])
 	})
 }
 

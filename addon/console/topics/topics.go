@@ -2,9 +2,7 @@ package topics
 
 import (
 	"cmp"
-	"encoding/base64"
 	"errors"
-	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,7 +12,6 @@ import (
 	"sluice/addon/console/configs"
 	"sluice/addon/console/queues"
 	"sluice/addon/console/report"
-	"sluice/broker/web"
 	"sluice/client/partitions"
 	"sluice/protocol/ext/owntopic"
 	"sluice/replication/isr"
@@ -78,13 +75,9 @@ type topicTotals struct {
 	Bytes      int64 `json:"bytes"`
 }
 
-func topicID(m kmsg.MetadataResponseTopic) string {
-	return base64.RawURLEncoding.EncodeToString(m.TopicID[:])
-}
-
 func NewTopic(c *call.Call, m kmsg.MetadataResponseTopic, all report.Reports) Topic {
 	t := Topic{topicSummary: topicSummary{Name: call.TextOf(m.Topic), Internal: owntopic.Is(call.TextOf(m.Topic)), PartitionCount: len(m.Partitions)}}
-	t.ID = topicID(m)
+	t.ID = call.TopicID(m)
 	for _, mp := range m.Partitions {
 		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}
 		if log, known := all.Log(t.Name, p.Index); known {
@@ -162,7 +155,7 @@ func describeTopic(c *call.Call, q topicQuery) (Topic, error) {
 }
 
 type topicCreation struct {
-	call.TopicName
+	Topic             string             `query:"topic" json:"-"`
 	Partitions        *int32             `json:"partitions,omitempty"`
 	ReplicationFactor *int16             `json:"replication_factor,omitempty"`
 	Configs           map[string]*string `json:"configs,omitempty"`
@@ -183,31 +176,17 @@ func createTopic(c *call.Call, q topicCreation) (call.Empty, error) {
 	return call.Empty{}, call.Explain(err, created.ErrMessage)
 }
 
-// shownTopic is the topic that a dialog has described. Another one can have its name by the time that
-// the user confirms.
-type shownTopic struct {
-	call.TopicName
-	ID string `query:"id" json:"-" doc:"Refuse if the topic now has another ID."`
-}
-
-func (q shownTopic) errReplaced() error {
-	return web.Errorf(http.StatusConflict, "The topic %s that was shown no longer exists, so nothing was deleted. Another one may have its name now.", q.Topic)
-}
-
-// confirmedTopic returns the ID of a topic from which the user may delete.
-func confirmedTopic(c *call.Call, q shownTopic) (id [16]byte, _ error) {
-	if err := call.RefuseManaged(q.Topic); err != nil {
+// deletableTopic returns the ID of a topic from which the user may delete.
+func deletableTopic(c *call.Call, name string) (id [16]byte, _ error) {
+	if err := call.RefuseManaged(name); err != nil {
 		return id, err
 	}
-	m, err := c.TopicMetadata(q.Topic)
-	if err == nil && q.ID != "" && q.ID != topicID(m) {
-		err = q.errReplaced()
-	}
+	m, err := c.TopicMetadata(name)
 	return m.TopicID, err
 }
 
-func deleteTopic(c *call.Call, q shownTopic) (call.Empty, error) {
-	id, err := confirmedTopic(c, q)
+func deleteTopic(c *call.Call, q call.TopicName) (call.Empty, error) {
+	id, err := deletableTopic(c, q.Topic)
 	if err != nil {
 		return call.Empty{}, err
 	}
@@ -222,7 +201,7 @@ func deleteTopic(c *call.Call, q shownTopic) (call.Empty, error) {
 		err = call.ErrorOf(t.ErrorCode, t.ErrorMessage)
 	}
 	if errors.Is(err, kerr.UnknownTopicID) {
-		err = q.errReplaced()
+		err = call.ErrReplaced(q.Topic)
 	}
 	return call.Empty{}, err
 }
@@ -241,12 +220,12 @@ func growTopic(c *call.Call, q partitionCount) (call.Empty, error) {
 }
 
 type recordDeletion struct {
-	shownTopic
+	call.TopicName
 	queues.Bounded
 }
 
 func deleteRecords(c *call.Call, q recordDeletion) (call.Empty, error) {
-	if _, err := confirmedTopic(c, q.shownTopic); err != nil {
+	if _, err := deletableTopic(c, q.Topic); err != nil {
 		return call.Empty{}, err
 	}
 	ends, err := q.Ends()

@@ -38,6 +38,7 @@ export type Routes = {
   'GET /console/queue/extent': Extent
   'GET /console/queue/letter': Original
   'GET /console/queue/records': QueuedRecord[]
+  'GET /console/queue/settings': EffectiveSettings
   'GET /console/queues': QueueStatus[]
   'GET /console/queues/list': QueueList
   'GET /console/quotas': Quota[]
@@ -77,6 +78,7 @@ export type Routes = {
   'POST /console/queue/letter/redrive': Progress
   'POST /console/queue/preview': QueueEffect
   'POST /console/queue/redrive': Progress
+  'POST /console/queue/settings/preview': EditEffect
   'POST /console/record': KafkaRecord
   'POST /console/record/sample': SampleRecord
   'POST /console/records/copy': CopyStep
@@ -97,6 +99,7 @@ export type Routes = {
   'POST /snapshots/{name}/restore': Empty
   'PUT /console/configs': Empty
   'PUT /console/group/offsets': QueueEffect
+  'PUT /console/queue/settings': EditEffect
   'PUT /console/quota': Empty
   'PUT /console/subject/compatibility': Empty
   'PUT /console/topic/partitions': Empty
@@ -307,6 +310,31 @@ export type DiskTransfer = {
   to: string
 }
 
+export type EditEffect = {
+  new_topics: string[]
+  warnings: string[]
+}
+
+export type EffectiveSettings = {
+  backoff_ms?: number
+  bind?: string[]
+  bind_headers?: string[]
+  configs?: Record<string, string>
+  dead_letter_topic?: string
+  default_lock_ms: number
+  default_max_backoff_ms: number
+  default_max_deliveries: number
+  delay_ms?: number
+  delete_on_ack?: boolean
+  fifo?: boolean
+  lock_ms?: number
+  match_any?: boolean
+  max_backoff_ms?: number
+  max_deliveries?: number
+  no_dead_letters?: boolean
+  ttl_ms?: number
+}
+
 export type Empty = {
 }
 
@@ -365,6 +393,7 @@ export type Frame = {
 export type Group = {
   assignor: string
   coordinator: number
+  is_queue?: boolean
   lag: string
   members: Member[]
   name: string
@@ -400,6 +429,7 @@ export type GroupSizes = {
 }
 
 export type GroupSummary = {
+  is_queue?: boolean
   lag: string
   members: number
   more?: number
@@ -666,9 +696,11 @@ export type QueueStatus = {
   lock_timeouts: string
   lost: string
   name: string
+  not_started?: boolean
   oldest_age_ms: number
   problems: string[]
   ready: string
+  routed?: boolean
   topics: string[]
   uncommitted: string
 }

@@ -36,3 +36,6 @@ func Implied(current, change map[string]string) map[string]string {
 	}
 	return implied
 }
+
+// DefaultBackoffMaxMs is the default of BackoffMaxMs.
+const DefaultBackoffMaxMs = 900_000

@@ -21,8 +21,25 @@ export function queryString(query) {
   return pairs.length > 0 ? `?${new URLSearchParams(pairs)}` : ''
 }
 
+/** The topic whose page is open. @type {{ name: string, id: string } | undefined} */
+let shownTopic
+
+/**
+ * Makes every request about a topic name it by its ID, until the signal. The node then refuses to act
+ * on another topic that has got the name, whichever dialog asks.
+ * @param {{ name: string, id: string }} topic @param {AbortSignal} signal
+ */
+export function pinTopic({ name, id }, signal) {
+  if (signal.aborted) return
+  shownTopic = { name, id }
+  signal.addEventListener('abort', () => { shownTopic = undefined })
+}
+
 /** @param {string} path @param {Query} [query] */
-export const apiURL = (path, query = {}) => `api/v1${path}${queryString(query)}`
+export function apiURL(path, query = {}) {
+  const topic = query.kind === 'topic' ? query.name : query.topic
+  return `api/v1${path}${queryString({ ...query, topic_id: topic === shownTopic?.name ? shownTopic?.id : undefined })}`
+}
 
 /**
  * @template {keyof Routes} R
@@ -57,6 +74,7 @@ export async function send(method, url, { body, signal, keepalive } = {}) {
   const response = await fetch(url, { method, headers, signal, keepalive, body: body && JSON.stringify(body) }).catch(unreachable)
   if (response.ok) return response
   if (response.status === 401) dispatchEvent(new Event('unauthenticated'))
+  if (response.status === 414 || response.status === 431) throw new Error('The request is too long for the node or its proxy. For an export, choose one partition.')
   const reason = await reasonOf(response).catch(unreachable) || `The request has failed with HTTP status ${response.status}.`
   throw response.status >= 500 ? new Outage(reason) : new Error(reason)
 }

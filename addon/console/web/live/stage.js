@@ -18,8 +18,8 @@ const NOTABLE_LAG = 100n
 /** How long the latest event stays below the picture. */
 const NEWS_MS = 8000
 
-/** @param {Page} page @param {Sample} sample */
-export function stage(page, sample) {
+/** @param {Page} page @param {Sample} sample @param {boolean} [isFresh] */
+export function stage(page, sample, isFresh = true) {
   const { brokers, groups, flows } = sample.frame
   /** @param {Topic} topic */
   const lags = ({ name }) => Number(groups.some((g) => totalLag(g.offsets.filter((o) => o.topic === name)) >= NOTABLE_LAG))
@@ -35,7 +35,7 @@ export function stage(page, sample) {
       side('Producers', 'No recent writes', producers.slice(0, MAX_PRODUCERS).map((id) => producerCard(sample, id)),
         producers.length - MAX_PRODUCERS),
       h('div.grid', {},
-        h('div.lane', {}, h('span'), brokers.map((b) => brokerCard(page, sample, b))),
+        h('div.lane', {}, h('span'), brokers.map((b) => brokerCard(page, sample, b, isFresh))),
         topics.map((t) => topicLanes(t, brokers, Math.floor(MAX_ROWS / topics.length))),
         topics.length === 0 && brokers.some((b) => b.state === 'up') && emptyState('topic', 'No topics to show',
           ['Produce a record and watch it arrive, or run ', h('code', {}, 'sluice demo'), ' for sample traffic.'])),
@@ -67,9 +67,9 @@ const groupCard = (sample, { name, type, state, members, lag }) => h('div.actor'
   row(badge('violet', `lag ${integer(lag)}`), state !== 'Stable' && stateBadge(state)),
   throttleBadge(sample, members.map((m) => m.client_id)))
 
-/** @param {Page} page @param {Sample} sample @param {BrokerStatus} broker */
-const brokerCard = (page, { nodes }, broker) => h('div.broker', { role: 'group', 'aria-label': `Broker ${broker.id}` },
-  row(h('strong', {}, `Broker ${broker.id}`), stateBadge(brokerState(broker, nodes)), broker.controller && h('small.muted', {}, 'controller')),
+/** @param {Page} page @param {Sample} sample @param {BrokerStatus} broker @param {boolean} isFresh */
+const brokerCard = (page, { nodes }, broker, isFresh) => h('div.broker', { role: 'group', 'aria-label': `Broker ${broker.id}` },
+  row(h('strong', {}, `Broker ${broker.id}`), stateBadge(isFresh ? brokerState(broker, nodes) : 'unknown'), broker.controller && h('small.muted', {}, 'controller')),
   nodes.size > 0 && row(nodeButtons(page, nodes.get(broker.id))))
 
 /** @param {Topic} topic @param {BrokerStatus[]} brokers @param {number} limit */

@@ -50,6 +50,7 @@ export default function (page) {
         Consumed: perSecond(diagnosis.data?.consumed),
         Members: integer(memberCount(group)),
         Type: group.type,
+        ...group.is_queue && { Queue: link('queue', name) },
         Assignor: group.assignor || '–',
         Coordinator: `Broker ${group.coordinator}`,
       }),
@@ -61,10 +62,15 @@ export default function (page) {
       tabs(page, TABS),
       tab === 'offsets' && offsetList(page, group),
       tab === 'members' && memberList(page, group),
-      configs && configList(page, resource, configs),
+      configs && (group.is_queue ? settingsNote(name) : configList(page, resource, configs)),
     ],
   })
 }
+
+/** Some of a queue's settings have two configs, of which only one applies. @param {string} queue */
+const settingsNote = (queue) => card(emptyState('queue', 'The group of a queue', [
+  'Its configs are the ', h('a', { href: href('/queue', { name: queue, tab: 'settings' }) }, 'settings of the queue'), '.',
+]))
 
 /** Stands in for the page of a group that is no consumer, and that only its queue may change. @param {string} queue */
 const redriveNote = (queue) => card(emptyState('queue', `A part of the queue ${queue}`, [

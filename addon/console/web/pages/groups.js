@@ -29,7 +29,11 @@ export const groupList = (page, { groups, advice, page: part }) => list(page, gr
   noun: 'groups',
   empty: concealed('groups', advice) || emptyState('group', 'No groups yet', 'A group appears when a consumer joins it or commits an offset.'),
   columns: [
-    { label: 'Name', value: (g) => g.name, cell: (g) => row(link('group', g.name), g.redrive_of && badge('neutral', `part of queue ${g.redrive_of}`)) },
+    {
+      label: 'Name',
+      value: (g) => g.name,
+      cell: (g) => row(link('group', g.name), g.is_queue && badge('neutral', 'queue'), g.redrive_of && badge('neutral', `part of queue ${g.redrive_of}`)),
+    },
     { label: 'State', value: (g) => g.state, cell: (g) => stateBadge(g.state) },
     { label: 'Type', value: (g) => g.type },
     {

@@ -50,7 +50,7 @@ export default function (page) {
           Problems: integer(totals?.problems.length ?? -1),
         }),
         totals && totals.problems.length > 0 && findings('Problems', totals.problems.map(describe)),
-        stage(page, sample),
+        stage(page, sample, isFresh),
         past.render('records', 'bytes', 'latency'),
         h('div.pair', {}, behind(totals?.behind, totals?.unreachable), eventLog(sample)),
       ]

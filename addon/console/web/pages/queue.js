@@ -1,17 +1,17 @@
-// One queue: its unfinished records, dead letters and configs.
+// One queue: its unfinished records, dead letters and settings.
 
 import { api, messageOf } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { duration, integer, plural, sum } from '../lib/format.js'
 import { showRecord } from '../records/detail.js'
 import {
-  CHOICE_FIELDS, applyTyped, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn,
+  CHOICE_FIELDS, applyTyped, choiceQuery, choose, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn,
 } from '../records/list.js'
 import { produce } from '../records/produce.js'
 import { history } from '../ui/charts.js'
-import { configList } from '../ui/configs.js'
 import { isLarge } from '../ui/deletion.js'
 import { ask, dangerButton, showWarning, toast, warningOf } from '../ui/dialog.js'
+import { settingsCard } from '../ui/queue-form.js'
 import { numeric, opener, table } from '../ui/table.js'
 import {
   addButton, backLink, button, card, cardBar, currentTab, emptyState, loading, markersNote, muted, notice, pageHeader, row,
@@ -21,7 +21,7 @@ import {
 /** @import { Page, Polled } from '../lib/page.js' */
 /** @import { Extent, QueueStatus, QueuedRecord } from '../types.js' */
 
-const TABS = { pending: 'Pending', dead: 'Dead letters', configs: 'Configs' }
+const TABS = { pending: 'Pending', dead: 'Dead letters', settings: 'Settings' }
 const REDRIVE_EFFECT = 'They are produced to their original topic again, where its other consumers see them too.'
 
 /** @param {Page} page */
@@ -29,15 +29,14 @@ export default function (page) {
   const { name = '' } = page.params
   const tab = currentTab(page, TABS)
   const query = { queue: name }
-  const resource = /** @type {const} */ ({ kind: 'group', name })
   const dead = tab === 'dead'
   const past = history(page, 'queue', name)
-  const records = tab !== 'configs' && page.settings.access !== 'metadata' &&
+  const records = tab !== 'settings' && page.settings.access !== 'metadata' &&
     page.poll({ load: () => api('GET /console/queue/records', { query: { ...query, dead, ...choiceQuery(page) } }) })
   return page.show({
-    load: () => Promise.all([api('GET /console/queue', { query }), tab === 'configs' && api('GET /console/configs', { query: resource })]),
+    load: () => Promise.all([api('GET /console/queue', { query }), tab === 'settings' && api('GET /console/queue/settings', { query })]),
     header: (loaded) => pageHeader(name, backLink('/queues', 'Queues'), loaded && page.writable && queueButtons(page, loaded[0], dead, records)),
-    body: ([queue, configs]) => [
+    body: ([queue, settings]) => [
       queue.problems.length > 0 && notice('warn', queue.problems.join('\n')),
       stats({
         Ready: integer(queue.ready),
@@ -54,7 +53,7 @@ export default function (page) {
       markersNote('Ready', queue.ready),
       past.render('depth', 'age'),
       tabs(page, TABS),
-      configs ? configList(page, resource, configs) : records ? recordCard(page, records, dead) : card(recordsDisabled()),
+      settings ? settingsCard(page, name, settings) : records ? recordCard(page, queue, records, dead) : card(recordsDisabled()),
     ],
   })
 }
@@ -104,15 +103,17 @@ function queueButtons(page, queue, dead, records) {
       verb: 'Redrive listed',
       submit: () => api('POST /console/queue/redrive', { query, body: { letters: listed } }).then(redriven),
     })),
-    queue.topics.length > 0 && addButton('Produce', () => produce(page, queue.topics[0], () => page.reload())),
+    queue.topics.length > 0 && addButton('Produce', () => produce(page, queue.topics[0], () => page.reload(), {
+      note: queue.routed ? `The queue ${name} takes only the records that match the routing in its settings, and skips any other.` : undefined,
+    })),
   ]
 }
 
-/** @param {Page} page @param {Polled<QueuedRecord[]>} records @param {boolean} dead */
-function recordCard(page, { data, problem, waitingSince }, dead) {
+/** @param {Page} page @param {QueueStatus} queue @param {Polled<QueuedRecord[]>} records @param {boolean} dead */
+function recordCard(page, queue, { data, problem, waitingSince }, dead) {
   /** @param {Record<string, string>} changes */
   function change(changes) {
-    page.set(changes)
+    choose(page, changes)
     page.reload()
   }
   /** @param {QueuedRecord} record */
@@ -124,11 +125,12 @@ function recordCard(page, { data, problem, waitingSince }, dead) {
       h('div.push', {}, columnsButton(page, data?.map(positionOf) ?? [], change))),
     problem && h('div.card-note', {}, notice('bad', problem)),
     !problem && !data && loading(waitingSince),
-    !problem && data && (data.length > 0 ? recordTable(page, data, dead, open) : noRecords(dead, searching)))
+    !problem && data && (data.length > 0 ? recordTable(page, data, dead, open) : noRecords(queue, dead, searching)))
 }
 
-/** @param {boolean} dead @param {boolean} searching */
-function noRecords(dead, searching) {
+/** @param {QueueStatus} queue @param {boolean} dead @param {boolean} searching */
+function noRecords(queue, dead, searching) {
+  if (queue.not_started && !dead) return emptyState('queue', 'Not started', 'Its records are listed here once it has started. Until then, the page of its topic has them.')
   if (searching) return emptyState('search', 'No records', 'None of the oldest records matches the filters.')
   return dead
     ? emptyState('queue', 'No dead letters', 'Records arrive here when they are rejected or run out of deliveries.')

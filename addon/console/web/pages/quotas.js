@@ -64,14 +64,13 @@ const edit = (page, existing) => ask(page, {
       { name, label, placeholder: `A name, or ${DEFAULT_ENTITY}`, half: true }),
   ],
   async submit({ key, value, ...names }) {
-    if (!Number.isFinite(Number(value))) throw new Error('The limit must be a number.')
     const entity = Object.entries(names).filter(([, name]) => name)
       .map(([type, name]) => ({ type, name: name === DEFAULT_ENTITY ? null : name }))
     if (!existing && entity.length === 0) throw new Error(`Say whom the quota applies to. ${DEFAULT_ENTITY} stands for everybody.`)
     const others = existing ? [] : await api('GET /console/quotas')
     const same = others.find((q) => q.key === key && entityOf(q) === entityOf({ entity }))
     if (same) throw new Error(`This quota already exists, with the limit ${limitOf(same)}. Edit it in the list.`)
-    await api('PUT /console/quota', { body: { entity, key, ...existing, value: Number(value) } })
+    await api('PUT /console/quota', { body: { entity, key, ...existing, text: value } })
     return 'Saved the quota.'
   },
 })

@@ -1,6 +1,6 @@
 // One topic: its records, partitions, groups and configs.
 
-import { api } from '../lib/api.js'
+import { api, pinTopic } from '../lib/api.js'
 import { bytes, duration, integer, plural } from '../lib/format.js'
 import { recordBrowser } from '../records/browser.js'
 import { produce } from '../records/produce.js'
@@ -28,13 +28,23 @@ export default function (page) {
   const tab = currentTab(page, TABS)
   const query = { topic: name }
   const resource = /** @type {const} */ ({ kind: 'topic', name })
-  const records = tab === 'records' ? recordBrowser(page, name) : undefined
+  /** @type {ReturnType<typeof recordBrowser> | undefined} */
+  let records
+  let isPinned = false
+  async function describe() {
+    const topic = await api('GET /console/topic', { query: { ...query, ...tab === 'partitions' ? pageQuery(page) : { limit: 1 } } })
+    if (isPinned) return topic
+    isPinned = true
+    pinTopic(topic, page.signal)
+    if (tab === 'records') records = recordBrowser(page, name) // only now, or it could list the records of another topic
+    return topic
+  }
   const past = tab === 'traffic' ? history(page, 'topic', name) : undefined
   return page.show({
-    load: () => Promise.all([
-      api('GET /console/topic', { query: { ...query, ...tab === 'partitions' ? pageQuery(page) : { limit: 1 } } }),
-      tab === 'groups' && api('GET /console/groups', { query: { ...query, ...pageQuery(page) } }),
-      tab === 'configs' && api('GET /console/configs', { query: resource }),
+    load: async () => /** @type {const} */ ([
+      await describe(),
+      tab === 'groups' && await api('GET /console/groups', { query: { ...query, ...pageQuery(page) } }),
+      tab === 'configs' && await api('GET /console/configs', { query: resource }),
     ]),
     header: (loaded) => pageHeader(name, backLink('/topics', 'Topics'), loaded?.[0].internal && badge('neutral', 'Internal topic: read-only'),
       loaded?.[0].mirrored && badge('neutral', 'Mirrored: read-only'),
@@ -43,17 +53,17 @@ export default function (page) {
           verb: 'Delete records', title: `Delete all records of ${name}?`,
           text: `A search does not limit this. The topic and later records stay. This cannot be undone. ${WHEN_FREED}`,
           check: () => checkPurgeable(resource),
-          async submit({ id, partitions }) {
+          async submit({ partitions }) {
             const before = partitions.map((p) => ({ topic: name, partition: p.index, offset: p.high_watermark }))
-            await api('DELETE /console/records', { query: { ...query, id }, body: { before } })
+            await api('DELETE /console/records', { query, body: { before } })
             records?.refresh()
             return `Deleted the records of ${name}.`
           },
         }),
         topicDeletion(page, name, {
           verb: 'Delete topic', title: `Delete ${name}?`, text: 'This cannot be undone.',
-          async submit({ id }) {
-            await api('DELETE /console/topic', { query: { ...query, id } })
+          async submit() {
+            await api('DELETE /console/topic', { query })
             location.assign('#/topics')
             return `Deleted ${name}.`
           },

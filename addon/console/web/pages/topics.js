@@ -3,7 +3,7 @@
 import { api } from '../lib/api.js'
 import { bytes, integer } from '../lib/format.js'
 import { ask } from '../ui/dialog.js'
-import { optionalNumber, parsePairs } from '../ui/form.js'
+import { PARTITIONS_INPUT, REPLICAS_INPUT, optionalNumber, parsePairs } from '../ui/form.js'
 import { list, numeric, pageQuery, paramToggle } from '../ui/table.js'
 import { addButton, badge, concealed, emptyState, link, pageHeader, row, stats, unreachableNotice } from '../ui/widgets.js'
 
@@ -61,9 +61,9 @@ const create = (page) => ask(page, {
   verb: 'Create',
   fields: () => [
     { name: 'name', label: 'Name', required: true },
-    { name: 'partitions', label: 'Partitions', type: 'number', placeholder: 'Broker default', half: true },
-    { name: 'replicas', label: 'Replication factor', type: 'number', placeholder: 'Broker default', half: true },
-    { name: 'configs', label: 'Configs, one per line', rows: 3, placeholder: 'cleanup.policy=compact' },
+    { name: 'partitions', ...PARTITIONS_INPUT, half: true },
+    { name: 'replicas', ...REPLICAS_INPUT, half: true },
+    { name: 'configs', label: 'Configs, one per line', rows: 3, placeholder: 'cleanup.policy=compact\nretention.ms=1d' },
   ],
   async submit({ name, partitions, replicas, configs }) {
     const body = {

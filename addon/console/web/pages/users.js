@@ -15,14 +15,16 @@ export default (page) => page.show({
   body: ({ users, page: part }) => list(page, users, {
     part,
     noun: 'users',
-    empty: emptyState('user', 'No SCRAM users', 'Users of PLAIN, OAuth and client certificates are defined elsewhere and not listed.'),
+    empty: emptyState('user', 'No SCRAM users are stored',
+      'Users from `sluice serve --user` or a JAAS config can log in but are not listed, nor are those of OAuth and client certificates.'),
     columns: [
       { label: 'User', value: (c) => c.user },
       { label: 'Mechanism', value: (c) => c.mechanism },
       numeric('Iterations', (c) => c.iterations),
       actions(({ user }) => page.writable && [
         button('Change password', () => setPassword(page, { user })),
-        dangerButton(page, 'Delete', `Delete ${user}?`, 'The user can no longer log in with any SCRAM mechanism. Its delegation tokens still can.',
+        dangerButton(page, 'Delete', `Delete ${user}?`,
+          'Its stored password no longer works. Its delegation tokens still do, and its ACLs and quotas stay for the next user of that name.',
           () => api('DELETE /console/user', { body: { user } }).then(() => `Deleted ${user}.`), { preview: () => previewChange(user) }),
       ]),
     ],
@@ -35,6 +37,7 @@ const previewChange = (user) => api('GET /console/user/change', { query: { user 
 /** @param {Page} page @param {{ user: string }} [existing] */
 const setPassword = (page, existing) => ask(page, {
   title: existing ? `Change the password of ${existing.user}` : 'Create a user',
+  text: 'This is the password for SCRAM. One that sluice serve --user or a JAAS config gives the same name still works for PLAIN.',
   verb: 'Save',
   preview: existing && (() => previewChange(existing.user)),
   fields: () => [

@@ -5,9 +5,9 @@ import { integer, localTime, plural } from '../lib/format.js'
 import { OFFSET_INPUT, TIME_INPUT, parseOffset } from '../ui/form.js'
 import { icon } from '../ui/icons.js'
 import { opener, table } from '../ui/table.js'
-import { button, card, cardBar, emptyState, muted, notice, row, toggle } from '../ui/widgets.js'
+import { button, card, cardBar, emptyState, muted, notice, toggle } from '../ui/widgets.js'
 import { showRecord } from './detail.js'
-import { CHOICE_FIELDS, applyTyped, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from './list.js'
+import { CHOICE_FIELDS, applyTyped, choiceQuery, choose, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from './list.js'
 import { Search } from './search.js'
 import { copyMatches, exportMatches } from './transfer.js'
 
@@ -25,18 +25,12 @@ export function recordBrowser(page, topic) {
   let search
 
   function refresh() {
-    const { partition, from, at, committed, everywhere, tail } = params
+    const { partition, from, at, committed, tail } = params
     search?.cancel()
     if (page.signal.aborted) return
-    search = new Search({ topic, partition, committed, everywhere, ...choiceQuery(page), ...(!tail && { from, at }) }, () => page.redraw())
+    search = new Search({ topic, partition, committed, ...choiceQuery(page), ...(!tail && { from, at }) }, () => page.redraw())
     if (tail) search.tail()
-    else search.more().then(widenIfFruitless)
-  }
-  /** A key's records stay where they are when a topic gets more partitions. */
-  function widenIfFruitless() {
-    const { running, covered, remaining, records, problem } = search
-    const isFruitless = !running && covered && remaining === 0 && records.length === 0 && !problem
-    if (isFruitless && params.key && !params.partition && !params.everywhere) change({ everywhere: 'true' })
+    else search.more()
   }
   /** @param {typeof exportMatches} open a dialog about the matches of the filters on screen */
   async function transfer(open) {
@@ -44,11 +38,11 @@ export function recordBrowser(page, topic) {
     if (applyTyped(page) && search === before) return // the form points out an invalid field
     const own = search
     await own.started
-    if (own.covered) open(page, own) // otherwise the list shows why not
+    if (own.selection) open(page, own.selection) // otherwise the list shows why not
   }
   /** @param {Record<string, string>} changes */
   function change(changes) {
-    page.set(changes)
+    choose(page, changes)
     refresh()
   }
   /** @param {string} record PARTITION-OFFSET */
@@ -59,14 +53,14 @@ export function recordBrowser(page, topic) {
     page.set({ record: '' })
   }
 
-  page.signal.addEventListener('abort', () => search.cancel())
+  page.signal.addEventListener('abort', () => search?.cancel())
   refresh()
   if (params.record) open(params.record)
   return {
     refresh,
     render: (described) => card(
       filters(page, described, change),
-      cardBar(status(search, Boolean(params.tail)), keyScope(page, search, described, change), h('div.row.push', {},
+      cardBar(status(search, Boolean(params.tail)), h('div.row.push', {},
         columnsButton(page, search.records.map(({ partition, offset }) => ({ topic, partition, offset })), change),
         toggle([icon('live'), 'Live tail'], Boolean(params.tail), () => change({ tail: params.tail ? '' : '1' })),
         page.writable && !params.tail && button('Copy to topic', () => transfer(copyMatches)),
@@ -79,7 +73,7 @@ export function recordBrowser(page, topic) {
         ? table('Records', search.records, [...recordColumns(page), opener('View', (/** @type {KafkaRecord} */ r) => open(`${r.partition}-${r.offset}`))])
         : !search.running && !search.problem && emptyState('search', 'No records',
           described.records === '0' ? 'This topic is empty.' : 'Nothing read so far matches the filters.'),
-      search.remaining > 0 && cardBar(h('button', { disabled: search.running, onclick: () => search.more().then(widenIfFruitless) }, 'Load more'))),
+      search.remaining > 0 && cardBar(h('button', { disabled: search.running, onclick: () => search.more() }, 'Load more'))),
   }
 }
 
@@ -102,18 +96,6 @@ function filters(page, topic, change) {
     ...CHOICE_FIELDS,
   ], ({ offset = '', time, ...values }) =>
     change({ ...values, at: values.from === 'time' ? String(Date.parse(time) || '') : parseOffset(offset) }))
-}
-
-/**
- * Says which partitions a look-up by key has read, since a custom partitioner would use others.
- * @param {Page} page @param {Search} search @param {Topic} topic @param {(changes: Record<string, string>) => void} change
- */
-function keyScope({ params }, { partitions }, topic, change) {
-  if (!params.key || params.partition || partitions.length === 0 || partitions.length === topic.partition_count) return false
-  return row(
-    h('span.muted', { title: 'Where the Java client, librdkafka and Sarama put this key' },
-      `in partition${partitions.length > 1 ? 's' : ''} ${partitions.join(', ')}`),
-    button('Search all partitions', () => change({ everywhere: 'true' }), 'small'))
 }
 
 /** @param {Search} search @param {boolean} tailing */

@@ -110,13 +110,23 @@ export const keyField = ({ params }) =>
  * @param {Page} page @param {(Field | false)[]} fields @param {(values: Record<string, string>) => void} submit
  */
 export function searchForm({ params }, fields, submit) {
-  // A new key is text again, and is looked up in its own partitions.
-  const onsubmit = onSubmit((values) => submit(values.key === (params.key ?? '') ? values : { ...values, keys: '', everywhere: '' }))
+  // A new key is text again.
+  const onsubmit = onSubmit((values) => submit(values.key === (params.key ?? '') ? values : { ...values, keys: '' }))
   /** @param {Event} event */
   const onchange = (event) => { if (event.target instanceof HTMLSelectElement) onsubmit(event) }
   const drawn = fields.map((f) => f && field({ value: params[f.name] ?? '', ...f }))
   return h('form.card-bar.row.filters', { onsubmit, onchange },
     drawn.slice(0, -1), h('div.last', {}, drawn.at(-1), h('button', {}, icon('search'), 'Search')))
+}
+
+/**
+ * Changes what a list selects. A redraw keeps what the user has typed or chosen, so without the reset
+ * the form would show conditions that do not apply.
+ * @param {Page} page @param {Record<string, string>} changes
+ */
+export function choose(page, changes) {
+  page.set(changes)
+  page.root.querySelector('form.filters')?.closest('form')?.reset()
 }
 
 /**

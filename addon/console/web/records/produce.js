@@ -17,6 +17,7 @@ import { HEADERS_HINT, headerLine, parseHeaders } from './headers.js'
  * @typedef {object} Draft
  * @property {Pick<KafkaRecord, 'partition' | 'key' | 'value' | 'headers'>} [original]
  * @property {{ queue: string, partition: number, offset: string }} [letter] the dead letter whose original this is
+ * @property {string} [note] about where the record goes
  */
 
 const FORMATS = { text: 'Text', hex: 'Hex', null: 'Null' }
@@ -118,7 +119,7 @@ function sampleButton() {
 }
 
 /** @param {Page} page @param {string} topic @param {() => void} produced @param {Draft} [draft] */
-export async function produce(page, topic, produced, { original, letter } = {}) {
+export async function produce(page, topic, produced, { original, letter, note } = {}) {
   const files = await api('GET /console/topic/schemas', { query: { topic } }).catch(() => ({ key: false, value: false, context: '' }))
   const [keySubject, valueSubject] = ['key', 'value'].map((part) => `${files.context ?? ''}${topic}-${part}`)
   const [key, value] = [new Editor('key', original?.key), new Editor('value', original?.value)]
@@ -135,7 +136,7 @@ export async function produce(page, topic, produced, { original, letter } = {}) 
   }
   ask(page, {
     title: original ? 'Edit and resend' : 'Produce a record',
-    text: letter && `The record goes back to the queue ${letter.queue}. Other queues on ${topic} skip it.`,
+    text: letter ? `The record goes back to the queue ${letter.queue}. Other queues on ${topic} skip it.` : note,
     details: !original && value.format === 'schema' && sampleButton(),
     verb: 'Produce',
     uncertain: 'The record may have been written all the same, so look for it before you send it again.',

@@ -13,6 +13,35 @@ const TAIL_INTERVAL_MS = 700
 /** @param {Range[]} ranges */
 export const size = (ranges) => Number(sum(ranges, (r) => BigInt(r.end) - BigInt(r.start)))
 
+/**
+ * What a list has searched. A copy and an export read the same offsets, so that they have its records.
+ * @typedef {{ query: import('../lib/api.js').Query, covered: Range[], skips: string }} Selection
+ */
+
+/** Writes offsets for a URL, as records/coverage.go reads them. @param {Range[]} ranges */
+export function coverage(ranges) {
+  const entries = ['', ''] // an empty parameter would select everything
+  for (const { partition, start, end } of ranges) {
+    if (start !== end) entries[partition] = `${BigInt(start).toString(36)}.${(BigInt(end) - BigInt(start)).toString(36)}`
+  }
+  return entries.join('_')
+}
+
+/**
+ * Merges the partitions by time, and keeps the order within each, as the node does within a page.
+ * @param {KafkaRecord[]} records @param {boolean} newestFirst
+ */
+function merged(records, newestFirst) {
+  /** @type {Map<number, number>} */
+  const ranks = new Map()
+  const ranked = records.map((record) => {
+    const rank = Math.max(ranks.get(record.partition) ?? -Infinity, (newestFirst ? -1 : 1) * Number(record.timestamp_ms))
+    ranks.set(record.partition, rank)
+    return { record, rank }
+  })
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ record }) => record)
+}
+
 export class Search {
   /** @type {KafkaRecord[]} */
   records = []
@@ -37,12 +66,12 @@ export class Search {
     this.changed = changed
   }
 
-  get covered() { return this.#covered }
+  /** Absent until the first page has arrived. @returns {Selection | undefined} */
+  get selection() { return this.#covered && { query: this.query, covered: this.#covered, skips: this.skips } }
   /** Resolves when the first request has ended, in whatever way. */
   get started() { return this.#started.promise }
   get total() { return size(this.#covered ?? []) }
   get remaining() { return size(this.#left ?? []) }
-  get partitions() { return this.#covered?.map((r) => r.partition) ?? [] }
 
   cancel() { this.#abort.abort() }
 
@@ -57,7 +86,7 @@ export class Search {
         const page = await this.#readThroughOutage(signal)
         this.#left = page.left
         this.dropped += Math.max(0, this.records.length + page.records.length - MAX_RECORDS)
-        this.records = [...this.records, ...page.records].slice(-MAX_RECORDS)
+        this.records = this.#inOrder([...this.records, ...page.records].slice(-MAX_RECORDS))
         found += page.records.length
       }
     } catch (error) {
@@ -65,6 +94,12 @@ export class Search {
     }
     this.running = false
     this.changed()
+  }
+
+  /** The node reads a key's likely partitions before the others. @param {KafkaRecord[]} records */
+  #inOrder(records) {
+    const { key, key_hex, from } = this.query
+    return key || key_hex ? merged(records, !from || from === 'newest') : records
   }
 
   /** @param {AbortSignal} signal */
@@ -100,8 +135,9 @@ export class Search {
     const after = this.#covered
     const page = await this.#read({ after }, signal)
     if (after) this.skipped += size(page.left)
-    this.#covered = page.covered
-    this.records = [...page.records, ...this.records].slice(0, 2 * PAGE_RECORDS)
+    const starts = new Map(after?.map((r) => [r.partition, r.start]))
+    this.#covered = page.covered.map((r) => ({ ...r, start: starts.get(r.partition) ?? r.start }))
+    this.records = [...this.#inOrder(page.records), ...this.records].slice(0, 2 * PAGE_RECORDS)
   }
 
   /** @param {{ within?: Range[], after?: Range[] }} body @param {AbortSignal} signal */

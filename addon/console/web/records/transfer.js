@@ -5,14 +5,14 @@ import { h, patch } from '../lib/dom.js'
 import { integer, plural, sentence, timestamp } from '../lib/format.js'
 import { ask, toast } from '../ui/dialog.js'
 import { muted, notice } from '../ui/widgets.js'
-import { size } from './search.js'
+import { coverage, size } from './search.js'
 
 /** @import { Page } from '../lib/page.js' */
-/** @import { Search } from './search.js' */
+/** @import { Selection } from './search.js' */
 
 const PARTITIONERS = { '': 'Automatic', java: 'Java, franz-go, KafkaJS', librdkafka: 'librdkafka, kcat', sarama: 'Sarama' }
 
-/** Says in words what a search selects. @param {Search} search */
+/** Says in words what a search selects. @param {Selection} search */
 function conditions({ query: q }) {
   return [
     q.key && `The key is “${q.key}”.`,
@@ -25,20 +25,24 @@ function conditions({ query: q }) {
   ].filter(Boolean).map(String)
 }
 
-/** @param {Search} search */
+/** @param {Selection} search */
 const subject = (search) => `${conditions(search).length > 0 ? 'the matches in' : 'all records of'} ${search.query.topic}`
 
-/** @param {Search} search */
+/** @param {Selection} search */
 const conditionList = (search) => conditions(search).length > 0 &&
   h('ul.notice.neutral', { 'aria-label': 'Conditions' }, conditions(search).map((text) => h('li', {}, text)))
 
-/** @param {Page} page @param {Search} search */
+/** @param {Selection} search */
+const scope = ({ covered }) => `the committed ones among the ${plural(size(covered), 'offset')} of this search, also those not loaded yet`
+
+const SKIP_FIELD = { name: 'skip', label: 'Omit the records that cannot be searched or have been deleted since, instead of failing', type: 'checkbox' }
+
+/** @param {Page} page @param {Selection} search */
 export function exportMatches(page, search) {
-  const { filter, text, key, key_hex } = search.query
   const status = h('div.slot')
   ask(page, {
     title: `Export ${subject(search)}`,
-    text: 'The file has the committed ones, also those not loaded yet. sluice produce reads it back as the same records.',
+    text: `The file has ${scope(search)}. sluice produce reads it back as the same records.`,
     details: [conditionList(search), search.skips && notice('warn', search.skips), status],
     verb: 'Export',
     stoppable: true,
@@ -47,12 +51,19 @@ export function exportMatches(page, search) {
       { name: 'format', label: 'Format', options: { json: 'JSON lines', csv: 'CSV, with the columns of the list' } },
       { name: 'decode', label: 'Decode keys and values that have a schema', type: 'checkbox', checked: true },
       { name: 'uncommitted', label: 'Include aborted and open transactions, which the file does not mark', type: 'checkbox' },
-      Boolean(filter || text || key || key_hex) && { name: 'skip', label: 'Omit the records that cannot be searched, instead of failing', type: 'checkbox' },
+      SKIP_FIELD,
     ],
     async submit({ format, decode, uncommitted, skip }, closed) {
-      const query = { ...search.query, ...(format !== 'csv' && { column: [] }), format, decode: decode && 'true', uncommitted: uncommitted && 'true', skip_failures: skip && 'true' }
-      await checkExport(query, closed, (left) => patch(status, muted(`Checking the records: ${plural(left, 'offset')} left`)))
-        .finally(() => patch(status))
+      const query = {
+        ...search.query,
+        ...(format !== 'csv' && { column: [] }),
+        covered: coverage(search.covered),
+        format,
+        decode: decode && 'true',
+        uncommitted: uncommitted && 'true',
+        skip_failures: skip && 'true',
+      }
+      await check(query, undefined, closed, status)
       if (closed.aborted) return ''
       h('a', { href: apiURL('/console/records/export', query), download: true }).click()
       return 'The download has begun.'
@@ -61,27 +72,30 @@ export function exportMatches(page, search) {
 }
 
 /**
- * Throws what would make a download fail, which the browser would not show.
- * @param {import('../lib/api.js').Query} query @param {AbortSignal} closed @param {(left: number) => void} progress
+ * Throws what would make a transfer fail. A browser would not show why a download has, and a copy would
+ * already have written a part.
+ * @param {import('../lib/api.js').Query} query @param {import('../types.js').Range[] | undefined} within
+ * @param {AbortSignal} closed @param {Element} status
  */
-async function checkExport(query, closed, progress) {
-  /** @type {import('../types.js').Range[] | undefined} */
-  let within
-  do {
-    within = await api('POST /console/records/export/check', { query, body: { within } })
-    progress(size(within))
-  } while (size(within) > 0 && !closed.aborted)
+async function check(query, within, closed, status) {
+  try {
+    do {
+      within = await api('POST /console/records/export/check', { query, body: { within } })
+      patch(status, muted(`Checking the records: ${plural(size(within), 'offset')} left`))
+    } while (size(within) > 0 && !closed.aborted)
+  } finally {
+    patch(status)
+  }
 }
 
 /**
  * The node copies for a moment at a time. Closing the dialog stops after the current step, and
  * submitting it again after a failure continues where the copy stopped.
- * @param {Page} page @param {Search} search
+ * @param {Page} page @param {Selection} search
  */
 export function copyMatches(page, search) {
-  const { covered, total } = search
-  const byKey = Boolean(search.query.key || search.query.key_hex) && !search.query.partition
-  const scope = byKey ? 'in all partitions' : `among ${plural(total, 'offset')}`
+  const { covered } = search
+  const [query, total] = [{ ...search.query, column: [] }, size(covered)]
   const status = h('div.stack')
   /** The states of the copies begun here, by target. @type {Map<string, string>} */
   const states = new Map()
@@ -91,7 +105,7 @@ export function copyMatches(page, search) {
   const failures = new Map()
   ask(page, {
     title: `Copy ${subject(search)} to a topic`,
-    text: `Copies the committed ones ${scope}, also those not loaded yet, with their keys, headers and timestamps.`,
+    text: `Copies ${scope(search)}, with their keys, headers and timestamps.`,
     details: [conditionList(search), status],
     verb: 'Copy',
     stoppable: true,
@@ -102,8 +116,11 @@ export function copyMatches(page, search) {
       !keep && { name: 'partitioner', label: 'Partitioner', options: PARTITIONERS },
       !keep && { name: 'anyOrder', label: 'Allow any order for a key that is in several partitions', type: 'checkbox' },
       { name: 'restamp', label: 'Give new timestamps', type: 'checkbox' },
+      SKIP_FIELD,
     ],
-    async submit({ target, keep, partitioner, anyOrder, restamp }, closed) {
+    async submit({ target, keep, partitioner, anyOrder, restamp, skip }, closed) {
+      if (!states.has(target)) await check({ ...query, committed: 'true', skip_failures: skip && 'true' }, covered, closed, status)
+      if (closed.aborted) return ''
       const body = {
         target,
         keep_partition: Boolean(keep),
@@ -113,7 +130,7 @@ export function copyMatches(page, search) {
         within: covered,
       }
       for (;;) {
-        const step = await api('POST /console/records/copy', { query: { ...search.query, column: [] }, body: { ...body, state: states.get(target) } })
+        const step = await api('POST /console/records/copy', { query, body: { ...body, state: states.get(target) } })
         states.set(target, step.state)
         const failed = (failures.get(target) ?? 0) + Number(step.failed)
         failures.set(target, failed)
@@ -124,10 +141,10 @@ export function copyMatches(page, search) {
         if (step.problem) throw new Error(`Stopped after ${copied}: ${step.problem}. Copy continues from there.`)
         if (step.left !== '0' && closed.aborted) throw new Error(`The copy to ${target} was stopped after ${copied}.`)
         if (step.left !== '0') continue
-        if (step.deleted !== '0') throw new Error(`Copied ${copied}, but ${plural(Number(step.deleted), 'offset')} had been deleted since the search.`)
-        if (failed > 0) throw new Error(`Copied ${copied}, but ${plural(failed, 'record')} could not be searched.`)
+        if (step.deleted !== '0' && !skip) throw new Error(`Copied ${copied}, but ${plural(Number(step.deleted), 'offset')} had been deleted since the search.`)
+        if (failed > 0 && !skip) throw new Error(`Copied ${copied}, but ${plural(failed, 'record')} could not be searched.`)
         for (const note of notes) toast('warn', note)
-        return `Copied ${copied} to ${target}.`
+        return `Copied ${copied} to ${target}${failed > 0 ? `, and omitted ${integer(failed)} that could not be searched` : ''}.`
       }
     },
   })

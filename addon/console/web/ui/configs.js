@@ -31,7 +31,7 @@ export function configList(page, resource, configs) {
   /** @param {Config} c */
   const edit = (c) => ask(page, {
     title: c.key,
-    text: c.doc,
+    text: `${c.doc} ${unitHint(c.key)}`.trim(),
     verb: 'Save',
     fields: () => [{ name: 'value', label: 'Value', value: c.value ?? '', type: c.sensitive ? 'password' : 'text' }],
     submit: ({ value }) => alter(c.key, value),
@@ -56,6 +56,12 @@ export function configList(page, resource, configs) {
       ]),
     ],
   })
+}
+
+/** @param {string} key */
+function unitHint(key) {
+  if (key.endsWith('.ms')) return 'You can type a unit, as in 90s or 1d.'
+  return key.endsWith('.bytes') ? 'You can type a unit, as in 512MiB.' : ''
 }
 
 /** @param {Config} c */

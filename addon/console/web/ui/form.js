@@ -44,8 +44,19 @@ export const DURATION_INPUT = { pattern: '\\s*\\d+(\\.\\d+)?\\s*(ms|s|m|min|h|d)
 export const optionalDuration = (text) =>
   text ? Math.round(parseFloat(text) * (UNIT_MS.get(text.replace(/[\d.\s]/g, '')) ?? 1)) : undefined
 
+/** The inverse of optionalDuration, without rounding. @param {number | undefined} ms */
+export function durationText(ms) {
+  if (ms === undefined) return ''
+  const unit = ['d', 'h', 'm', 's'].find((u) => ms % (UNIT_MS.get(u) ?? 1) === 0) ?? 'ms'
+  return ms === 0 ? '0s' : `${ms / (UNIT_MS.get(unit) ?? 1)}${unit}`
+}
+
 /** Returns the lines that are not blank. @param {string} [text] */
 export const parseLines = (text = '') => text.split('\n').map((line) => line.trim()).filter(Boolean)
+
+/** The attributes of a partition count and of a replication factor, within the protocol's bounds. */
+export const PARTITIONS_INPUT = { label: 'Partitions', type: 'number', min: 1, max: 2 ** 31 - 1, placeholder: 'Broker default' }
+export const REPLICAS_INPUT = { ...PARTITIONS_INPUT, label: 'Replication factor', max: 2 ** 15 - 1 }
 
 /** The attributes of a time. Without a step, it would have no seconds. */
 export const TIME_INPUT = { label: `Time (${new Intl.DateTimeFormat().resolvedOptions().timeZone})`, type: 'datetime-local', step: 1 }
